@@ -2,5 +2,5 @@
 import process from 'node:process';
 
 export function withLeaders(): boolean {
-  return process.env['TORC_LEADERS'] === '1';
+  return process.env['TORC_LEADERS'] !== '0';
 }
