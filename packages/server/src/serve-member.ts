@@ -2,6 +2,7 @@
  * One member of a ring as a process: real ports, its identity and topology on the disk, sockets to its peers, a RESP door. What
  * `torc start --node … --peers …` runs.
  */
+import { assert } from '@torc/base/assert';
 import { featuresOf } from '@torc/base/ports/transport';
 import type { Bucket } from '@torc/node/bucket';
 import { RingDoor } from '@torc/node/door/ring-door';
@@ -30,8 +31,6 @@ export interface MemberOptions extends Omit<ServeOptions, 'host' | 'port'>, Ring
   readonly mayFound: boolean;
   /** Of a ring that is founded; the default ones without. */
   readonly buckets?: readonly Bucket[];
-  /** Each partition has a leader, on all members alike: not finished, and not kept up over versions yet. */
-  readonly hasLeaders?: boolean;
 }
 
 export { MembershipError };
@@ -104,13 +103,13 @@ export class MemberServer {
     setting: NodeSetting,
     port: PeerPort,
   ): Promise<MemberServer> {
-    const { members, node, mayFound, buckets, hasLeaders = false, metricsPort } = options;
+    const { members, node, mayFound, buckets, metricsPort } = options;
     const { disk, clock } = setting.ports;
     const { identity, topology } = enrol(disk, expectedMembers(members, node, mayFound, buckets));
     const { clusterId, actor, boot } = identity;
     const refusals = new PeerRefusals(setting.log, () => clock.monotonicMs());
     await requireNoTwin(clusterId, own, members);
-    const features = featuresOf(hasLeaders);
+    const features = featuresOf(true);
     const places = new Map(members.map((member) => [member.node, member]));
     const ports = {
       ...setting.ports,
@@ -131,17 +130,18 @@ export class MemberServer {
     const nodeOptions = { ...setting.options, buckets: topology.buckets };
     // Before there is a node: with room for no client there is to be none.
     const toDoor = doorOptions({ ...options, host: own.host, port: own.respPort }, setting, members.length - 1);
-    const membership = { actor, topology, boot, hasLeaders };
+    const membership = { actor, topology, boot, hasLeaders: true };
     const member = await composeMember(ports, setting.listener, nodeOptions, membership);
     setting.report(member.node.recovery);
     const ring = new RingDoor(member, clock);
     const { leaders } = member;
+    assert(leaders !== undefined, 'a ring has leaders');
     const { keyScope = 'ring', multiOverSlots = 'each' } = options;
     const placeOf: RingHost['placeOf'] = (name) => places.get(name);
     const ringHost = { ring, placeOf, listed: members, leaders, keyScope, multiOverSlots };
     const door = new RespDoor(member.node, clock, { ...toDoor, ringHost });
     setting.door = door;
-    leaders?.begin(door.runner);
+    leaders.begin(door.runner);
     const watched = { setting, node: member.node, door, ring, ringHost, host: own.host, metricsPort };
     const watching = await Watching.begin(watched).catch(async (error: unknown) => {
       await member.close();

@@ -8,7 +8,6 @@ import { TorcServer, type ServeOptions } from '@torc/server/serve';
 import { MemberServer, type MemberOptions } from '@torc/server/serve-member';
 import { keepHeapSmall, keepMemberHeapSmall } from '@torc/server/small-heap';
 import { LostDirectoryError } from '@torc/server/tenure';
-import { withLeaders } from '@torc/server/with-leaders';
 import { setExitCode } from '../exit.ts';
 import type { Forming } from '../settings/forming.ts';
 import { startProblem } from './start-problem.ts';
@@ -58,7 +57,7 @@ export async function startForming(options: ServeOptions, forming: Forming): Pro
 }
 
 async function serveMember(options: MemberOptions): Promise<Running> {
-  const server = await MemberServer.start({ ...options, hasLeaders: withLeaders() });
+  const server = await MemberServer.start(options);
   printMetrics(server);
   process.stdout.write(`torc ready resp=${server.host}:${server.port} node=${server.node}\n`);
   void server.joined().then(() => {

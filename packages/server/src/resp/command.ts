@@ -93,12 +93,11 @@ export interface Command {
   /** Writes exactly one reply, or throws a `Refusal`. What it wrote before it threw is taken back. */
   readonly run: (session: Session) => void;
   /**
-   * On a node of a ring. `here`: as on a node that is alone, since it is about this node or this connection. A function: what
-   * takes the place of `run` and `begin`, since answers come from other nodes; it settles with what writes the one reply, and
-   * the arguments are valid until it first awaits. Without it the command is refused there: what this node alone holds is not
-   * what the ring holds.
+   * For commands about the whole ring, which no single leader can answer: replaces `run` and `begin` there. It settles
+   * with a function that writes the reply; the arguments are valid until it first awaits. Without it, a command with
+   * keys runs at their leader, and any other on the node that was asked.
    */
-  readonly onRing?: 'here' | OnRing | undefined;
+  readonly onRing?: OnRing | undefined;
   /** In a ring it begins when all before it have been answered, and nothing behind it begins before it is answered. */
   readonly comesAfterAll?: boolean | undefined;
 }

@@ -1,11 +1,9 @@
 /**
- * From arguments to the row that is to be run: subcommands, the arity, MULTI, which keeps commands for later, and whether a ring
- * carries it. What goes
- * wrong is answered here, in Redis's words and order.
+ * From arguments to the row that is to be run: subcommands, the arity, and MULTI, which keeps commands for later.
+ * Errors are answered here, in Redis's words and order.
  */
 import type { Command } from './command.ts';
 import type { CommandTable } from './command-table.ts';
-import { notOnRing } from './ring/not-on-ring.ts';
 import { unknownCommand, unknownSubcommand } from './refusals.ts';
 import type { Session } from './session.ts';
 import { endTransaction, queued } from './transaction.ts';
@@ -17,11 +15,7 @@ export function dispatch(session: Session, table: CommandTable): Command | undef
   const command = base?.subcommands === undefined || args.count < 2 ? base : subcommandOf(session, base);
   if (command !== undefined && arityFits(command, args.count)) {
     if (session.transaction !== undefined && queued(session, command)) return undefined;
-    if (session.host?.leaders !== undefined || session.host === undefined || command.onRing !== undefined)
-      return command;
-    reply.error(notOnRing(command));
-    session.info.stats.rejected(command, reply.bytes, session.replyBegin);
-    return undefined;
+    return command;
   }
   if (base === undefined && isHttp(session)) {
     session.closing = true;

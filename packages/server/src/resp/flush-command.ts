@@ -1,15 +1,12 @@
 /** FLUSHDB and FLUSHALL: every key that is there when the command comes is deleted, page by page, beside other commands. */
 import { Refusal, reasonOf } from '@torc/base/errors';
-import type { Removal, RingDoor } from '@torc/node/door/ring-door';
 import { SYNTAX_ERROR } from './command.ts';
 import { removeLed } from './led/remove-keys.ts';
 import { answerError, outcomeCode, type Failed } from './ring/outcomes.ts';
 import type { Render } from './ring/parked-replies.ts';
+import type { RingHost } from './ring/ring-host.ts';
 import { walkKeys } from './ring/walk-keys.ts';
 import type { Session } from './session.ts';
-
-/** Each lasts as long as one request may. Published in `docs/operating/limits.md`. */
-const MOST_TRIES = 5;
 
 /** Deletes all keys of these buckets. Resolves with an error of syntax when the arguments make no sense. */
 export async function flush(session: Session, dbs: readonly number[]): Promise<string | undefined> {
@@ -25,18 +22,15 @@ export async function flush(session: Session, dbs: readonly number[]): Promise<s
 }
 
 /** The same on a ring: each key is deleted where it lives, by a tombstone. An error: some are deleted, and some not. */
-export async function flushThere(session: Session, ring: RingDoor, dbs: readonly number[]): Promise<Render> {
+export async function flushThere(session: Session, host: RingHost, dbs: readonly number[]): Promise<Render> {
   if (!isSound(session)) return answerError(SYNTAX_ERROR);
-  const { host, readLevel, writeLevel } = session;
   for (const db of dbs) {
     let problem: string | undefined;
     const take = async (keys: readonly Uint8Array[]): Promise<boolean> => {
-      if (host?.leaders === undefined) {
-        problem = told(await removeAll((left) => ring.removeMany(db, left, writeLevel, readLevel), keys));
-      } else problem = await removeLed(session, host, db, keys);
+      problem = await removeLed(session, host, db, keys);
       return problem !== undefined;
     };
-    const failed = told(await walkKeys(session, ring, { db, take }));
+    const failed = told(await walkKeys(session, host.ring, { db, take }));
     problem ??= failed;
     if (problem === undefined) continue;
     return answerError(`${reasonOf(problem)}; some keys may be deleted and some not: flush again`);
@@ -46,25 +40,6 @@ export async function flushThere(session: Session, ring: RingDoor, dbs: readonly
 
 function told(problem: Failed | undefined): string | undefined {
   return problem === undefined ? undefined : `${outcomeCode(problem)} ${problem.text}`;
-}
-
-/** On a busy ring some deletes are not begun in time. Nothing was written then, so these keys are tried again. */
-export async function removeAll(
-  remove: (keys: readonly Uint8Array[]) => Promise<readonly Removal[]>,
-  keys: readonly Uint8Array[],
-): Promise<Failed | undefined> {
-  let left = keys;
-  for (let tries = 1; ; tries += 1) {
-    const outcomes = await remove(left);
-    const failed = outcomes.filter((outcome): outcome is Failed => outcome.outcome !== 'applied');
-    const final = failed.find((outcome) => !isLate(outcome));
-    if (final !== undefined || failed.length === 0 || tries === MOST_TRIES) return final ?? failed[0];
-    left = left.filter((_, at) => isLate(outcomes[at] as Removal));
-  }
-}
-
-function isLate(outcome: Removal): boolean {
-  return outcome.outcome === 'rejected' && outcome.code === 'timed-out';
 }
 
 function isSound(session: Session): boolean {

@@ -1,5 +1,5 @@
 /**
- * The door of a node that runs in a program, where partitions have leaders: commands come as arguments and are answered with values, without a connection.
+ * The door of a node that runs in a program: commands come as arguments and are answered with values, without a connection.
  * It also carries out what other nodes bring to this one as a leader.
  */
 import { assert } from '@torc/base/assert';

@@ -63,7 +63,7 @@ export class Session {
   readonly host: RingHost | undefined;
   readLevel: Level = 'quorum';
   writeLevel: Level = 'quorum';
-  /** READONLY: where partitions have leaders, followers answer reads, too. */
+  /** READONLY: followers answer reads, too. */
   readsCopies = false;
   /** By when leaders have to answer its commands, by the monotonic clock; without it, each as long as the ring's requests may take. */
   deadlineMs: number | undefined;

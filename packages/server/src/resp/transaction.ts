@@ -3,14 +3,12 @@
  *
  * One seat exists and EXEC runs its commands in one turn, so nothing comes between them; their writes are in one batch of
  * the log, so a crash keeps all of them or none. A watched key is remembered by the stamp of its version: every write makes
- * another one, whoever makes it. On a ring EXEC brings all of it to the leader of the keys (`led/exec.ts`); on one without leaders every
- * queued command is refused, so EXEC runs nothing.
+ * another one, whoever makes it. On a ring EXEC brings all of it to the leader of the keys (`led/exec.ts`).
  */
 import type { EngineKey } from '@torc/storage/key';
 import type { Command } from './command.ts';
 import { copyArgs, type CommandArgs } from './command-args.ts';
 import { commandKeys } from './command-keys.ts';
-import { queueNotOnRing } from './ring/not-on-ring.ts';
 import type { Session } from './session.ts';
 
 /** What one connection may queue, and watch. Published in `docs/operating/limits.md`. */
@@ -129,10 +127,7 @@ const AT_ONCE: ReadonlySet<string> = new Set(['exec', 'discard', 'multi', 'watch
 export function queued(session: Session, command: Command): boolean {
   const { transaction, reply } = session;
   if (transaction === undefined || !transaction.isOpen || AT_ONCE.has(command.name)) return false;
-  if (session.host !== undefined && session.host.leaders === undefined) {
-    transaction.isSpoilt = true;
-    reply.error(queueNotOnRing());
-  } else if (command.begin !== undefined || command.flags.includes('no_multi')) {
+  if (command.begin !== undefined || command.flags.includes('no_multi')) {
     transaction.isSpoilt = true;
     reply.error('ERR Command not allowed inside a transaction');
   } else if (!transaction.enqueue(command, session.args)) {

@@ -23,13 +23,10 @@ describe('a ring of three with leaders and redis-server answer alike', { skip: t
   let ring: TorcRing;
   let redis: RedisProcess;
   before(async () => {
-    // Processes that are started meanwhile have it from here.
-    process.env['TORC_LEADERS'] = '1';
     [ring, redis] = await Promise.all([TorcRing.start(3), RedisProcess.start()]);
     await Promise.all(ring.ports.map(emptied));
   });
   after(async () => {
-    delete process.env['TORC_LEADERS'];
     await Promise.all([ring[Symbol.asyncDispose](), redis[Symbol.asyncDispose]()]);
   });
 

@@ -26,9 +26,7 @@ function clientOf(port: number): Redis {
 }
 
 async function startLed(...flags: readonly string[]): Promise<TorcRing> {
-  // Processes that are started meanwhile have it from here.
-  process.env['TORC_LEADERS'] = '1';
-  const ring = await TorcRing.start(3, () => '', ...flags).finally(() => delete process.env['TORC_LEADERS']);
+  const ring = await TorcRing.start(3, () => '', ...flags);
   using client = await RawClient.connect(ring.node(1).port);
   const keys = Array.from({ length: KEYS }, (_, n) => [`k${n}`, '1']).flat();
   await until('all keys have leaders', ELECTED_MS, async () =>

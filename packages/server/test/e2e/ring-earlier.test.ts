@@ -36,9 +36,7 @@ describe('a ring that ran without leaders', { skip: torcOnly }, () => {
   let list = '';
   let ports: number[] = [];
 
-  const start = async (number: number, withLeaders = true): Promise<TorcProcess> => {
-    // The process that is started has it from here.
-    process.env['TORC_LEADERS'] = withLeaders ? '1' : '0';
+  const start = async (number: number): Promise<TorcProcess> => {
     const flags = ['--node', `n${number}`, '--peers', list, '--port', String(ports[number + 2])];
     const node = await TorcProcess.startOn(`${RING}n${number}`, ...flags);
     nodes.push(node);
@@ -50,24 +48,7 @@ describe('a ring that ran without leaders', { skip: torcOnly }, () => {
     list = [1, 2, 3].map((n) => `n${n}=127.0.0.1:${ports[n - 1]}/resp=${ports[n + 2]}`).join(',');
   });
   after(async () => {
-    delete process.env['TORC_LEADERS'];
     await Promise.all(nodes.map((node) => node.remove()));
-  });
-
-  test('a node with leaders among others without waits, and says so to clients and in its log', async () => {
-    const others = await Promise.all([start(1, false), start(2, false)]);
-    const node = await start(3);
-    await until('the node has met both', LED_MS, async () => {
-      using client = await RawClient.connect(node.port);
-      const reply = await client.command('GET', 'k0');
-      return reply instanceof ErrorReply && /^UNAVAILABLE .*n1, n2 run without leaders/.test(reply.message)
-        ? true
-        : undefined;
-    });
-    assert.match(node.output, /leaders-differ/);
-    // They go on by themselves.
-    assert.deepEqual(await found(others[0]), KEYS);
-    await Promise.all(nodes.splice(0).map((one) => one.remove()));
   });
 
   test('two replicas that both lack something have everything together, and a third one changes nothing', async () => {

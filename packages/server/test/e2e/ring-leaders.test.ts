@@ -40,12 +40,9 @@ async function everyCommand(port: number): Promise<void> {
 describe('a ring whose partitions have leaders', { skip: torcOnly }, () => {
   let ring: TorcRing;
   before(async () => {
-    // Processes that are started meanwhile have it from here.
-    process.env['TORC_LEADERS'] = '1';
     ring = await TorcRing.start(3);
   });
   after(async () => {
-    delete process.env['TORC_LEADERS'];
     await ring[Symbol.asyncDispose]();
   });
 

@@ -9,12 +9,6 @@ import { flagsOf } from '../../src/resp/command-description.ts';
 import type { Command } from '../../src/resp/command.ts';
 import { COMMANDS } from '../../src/resp/commands/table.ts';
 
-/** Each decides by what is there, or writes keys that belong together. */
-const NOT_ON_A_RING: readonly string[] = [
-  'append bitfield bitop copy decr decrby expire expireat getdel getex getset incr incrby incrbyfloat move msetnx persist',
-  'pexpire pexpireat rename renamenx setbit setnx setrange watch',
-].flatMap((names) => names.split(' '));
-
 const EVERY_ROW = COMMANDS.rows.flatMap((row) => [row, ...(row.subcommands ?? [])]);
 
 /** That rows say what Redis says is shown where a Redis is asked: `differential/scripts/table.ts`. */
@@ -76,15 +70,10 @@ describe('every row', () => {
     });
   }
 
-  test('is carried on a ring, or says there that it is not', () => {
-    const refused = EVERY_ROW.filter(({ onRing }) => onRing === undefined).map(({ name }) => name);
-    assert.deepEqual(refused.sort(), NOT_ON_A_RING);
-  });
-
-  test('that is run here on a ring looks at no key', () => {
-    for (const row of EVERY_ROW.filter(({ onRing }) => onRing === 'here')) {
-      assert.equal(row.keys[0], 0, row.name);
-    }
+  test('that has keys is written once, for the node that has the data', () => {
+    const twice = EVERY_ROW.filter(({ keys, onRing }) => keys[0] > 0 && onRing !== undefined).map(({ name }) => name);
+    // TORC.EXPLAIN describes all replicas.
+    assert.deepEqual(twice, ['torc.explain']);
   });
 });
 

@@ -26,7 +26,7 @@ export function commandsPage(): string {
 [the RESP door](resp.md).`,
     'They answer as Redis 7.0 does, byte for byte in RESP2 and RESP3: a test sends the same commands to both. What is meant to differ, or\ncannot be the same on two servers, is listed at the end.',
     'Behind each table an example of every command in it, as redis-cli prints the replies; each begins without any keys, and `…` stands for what\ndiffers from call to call. A test runs them.',
-    'On a ring: `yes` is carried there, `here` is about the node or the connection that is asked, `no` is refused with an error.',
+    'Every command works on any node of a ring. The column `ring` says where it runs: `leader` at the leader of its keys, `all` is about\nthe whole ring, `here` about the node or the connection that is asked.',
   ];
   for (const [group, title] of GROUPS) {
     const lines = rows.filter((row) => row.group === group).map((row) => tableLine(row));
@@ -40,14 +40,15 @@ export function commandsPage(): string {
   return `${parts.join('\n\n')}\n`;
 }
 
-function tableLine({ name, onRing, syntax, summary, since }: Command): string {
+function tableLine(row: Command): string {
+  const { name, syntax, summary, since } = row;
   const words = `${name.replace('|', ' ').toUpperCase()} ${withoutTypes(syntax)}`.trim();
-  return `| \`${words.replaceAll('|', '\\|')}\` | ${summary} | ${onRingWord(onRing)} | ${name.startsWith('torc.') ? 'Torc' : since} |`;
+  return `| \`${words.replaceAll('|', '\\|')}\` | ${summary} | ${onRingWord(row)} | ${name.startsWith('torc.') ? 'Torc' : since} |`;
 }
 
-function onRingWord(onRing: Command['onRing']): string {
-  if (onRing === undefined) return 'no';
-  return onRing === 'here' ? 'here' : 'yes';
+function onRingWord({ keys, name, onRing }: Command): string {
+  if (onRing !== undefined) return 'all';
+  return keys[0] > 0 || name === 'exec' ? 'leader' : 'here';
 }
 
 function differences(): string {

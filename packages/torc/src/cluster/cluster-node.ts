@@ -3,6 +3,7 @@
  * holds. After a kill nothing of it has any effect: its clock has ended, its disk is taken away, its connections break.
  */
 import type { Disk } from '@torc/base/ports/disk';
+import { assert } from '@torc/base/assert';
 import { featuresOf } from '@torc/base/ports/transport';
 import type { CallClock } from '@torc/client/api/call';
 import { TorcError } from '@torc/client/api/errors';
@@ -13,7 +14,6 @@ import { composeMember } from '@torc/node/ring/member';
 import { InProcessSetting } from '@torc/server/in-process-setting';
 import { ProgramDoor } from '@torc/server/resp/program-door';
 import type { MemoryNetwork } from '@torc/server/transport-memory';
-import { withLeaders } from '@torc/server/with-leaders';
 import { bucketNamed } from '../embedded/buckets.ts';
 import { MemberDriver, type Incarnation } from '../embedded/member-driver.ts';
 import { OpenCalls } from '../embedded/open-calls.ts';
@@ -111,18 +111,19 @@ export class ClusterNode {
             node: name,
             boot: started,
             formatNumber: FORMAT_NUMBER,
-            features: featuresOf(withLeaders()),
+            features: featuresOf(true),
           },
         });
       const member = await composeMember(
         { ...setting.ports, transport },
         { durable: () => {}, refused: () => {}, stopped: (error) => calls.cut(diskFailed(name, error)) },
         setting.options,
-        { actor, topology, boot, hasLeaders: withLeaders() },
+        { actor, topology, boot, hasLeaders: true },
       );
       const { leaders } = member;
+      assert(leaders !== undefined, 'a ring has leaders');
       const random = (): number => setting.ports.random.uint32() / 2 ** 32;
-      const door = leaders === undefined ? undefined : new ProgramDoor(member, leaders, clock, random);
+      const door = new ProgramDoor(member, leaders, clock, random);
       this.#running = { member, door, setting, release, calls };
       this.#state = 'up';
     } catch (error) {

@@ -13,6 +13,5 @@ export const asking: Command = {
   summary: 'Changes nothing: no node sends a client elsewhere for a slot that moves.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run: ({ reply }) => reply.ok(),
 };

@@ -16,7 +16,6 @@ export const auth: Command = {
   summary: 'Names the user of the connection: there are no passwords.',
   complexity: 'O(N)',
   syntax: '[username] password',
-  onRing: 'here',
   run(session): void {
     const { args, reply } = session;
     if (args.count > 3) return reply.error(SYNTAX_ERROR);

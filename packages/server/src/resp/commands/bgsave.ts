@@ -13,7 +13,6 @@ export const bgsave: Command = {
   summary: 'Begins to write a consistent copy of everything acknowledged.',
   complexity: 'O(1)',
   syntax: '[SCHEDULE]',
-  onRing: 'here',
   comesAfterAll: true,
   run(session): void {
     const { args, info, reply } = session;

@@ -2,7 +2,6 @@
 import { countBits, askedRange, bitRange } from '../bits.ts';
 import { type Command, SYNTAX_ERROR } from '../command.ts';
 import { readKey } from '../key-access.ts';
-import { readThere } from '../ring/read-there.ts';
 
 const ALL = { start: 0, end: -1, inBits: false };
 
@@ -31,5 +30,4 @@ export const bitcount: Command = {
     const range = bitRange(view.valueEnd - view.valueStart, asked);
     reply.integer(range === undefined ? 0 : countBits(view.bytes, view.valueStart, range.first, range.last));
   },
-  onRing: (session, ring) => readThere(bitcount, session, ring),
 };

@@ -3,7 +3,6 @@ import { answerSteps } from './bitfield.ts';
 import { parseSteps, runSteps } from '../bit-field.ts';
 import type { Command } from '../command.ts';
 import { copyValue } from '../key-access.ts';
-import { readThere } from '../ring/read-there.ts';
 
 export const bitfieldRo: Command = {
   name: 'bitfield_ro',
@@ -23,5 +22,4 @@ export const bitfieldRo: Command = {
     if (typeof steps === 'string') return session.reply.error(steps);
     answerSteps(session, runSteps(copyValue(session, 1) ?? new Uint8Array(0), steps).answers);
   },
-  onRing: (session, ring) => readThere(bitfieldRo, session, ring),
 };

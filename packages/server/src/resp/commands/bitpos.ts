@@ -2,7 +2,6 @@
 import { findBit, askedRange, bitRange } from '../bits.ts';
 import { type Command, NOT_AN_INTEGER } from '../command.ts';
 import { readKey } from '../key-access.ts';
-import { readThere } from '../ring/read-there.ts';
 
 const ALL = { start: 0, end: -1, inBits: false };
 
@@ -34,5 +33,4 @@ export const bitpos: Command = {
     // Without an end the string is taken to go on with zeros for ever.
     reply.integer(found < 0 && bit === 0 && args.count < 5 ? bytes * 8 : found);
   },
-  onRing: (session, ring) => readThere(bitpos, session, ring),
 };

@@ -27,7 +27,6 @@ export const client: Command = {
   summary: 'Asks and says things of connections.',
   complexity: 'Depends on subcommand',
   syntax: '',
-  onRing: 'here',
   subcommands: [
     clientGetname,
     clientHelp,

@@ -22,7 +22,6 @@ export const cluster: Command = {
   summary: 'Tells where keys live, in the words of Redis Cluster.',
   complexity: 'Depends on subcommand',
   syntax: '',
-  onRing: 'here',
   subcommands: [
     clusterCountkeysinslot,
     clusterGetkeysinslot,

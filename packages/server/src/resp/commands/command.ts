@@ -23,7 +23,6 @@ export const command: Command = {
   summary: 'Describes the commands.',
   complexity: 'O(N)',
   syntax: '',
-  onRing: 'here',
   subcommands: [
     commandCount,
     commandDocs,

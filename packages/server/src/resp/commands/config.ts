@@ -18,7 +18,6 @@ export const config: Command = {
   summary: 'Tells and changes settings.',
   complexity: 'Depends on subcommand',
   syntax: '',
-  onRing: 'here',
   subcommands: [configGet, configHelp, configResetstat, configRewrite, configSet],
   run(session): void {
     session.reply.error(wrongArity(config));

@@ -29,7 +29,6 @@ export const debug: Command = {
   summary: 'Does things for tests, where the node was started with --enable-debug-command.',
   complexity: 'Depends on subcommand',
   syntax: '<SLEEP seconds:double | ERROR text | HELP>',
-  onRing: 'here',
   comesAfterAll: true,
   begin(session): Promise<void> | undefined {
     if (!session.info.debugAllowed || session.args.count !== 3 || !session.isWord(1, 'sleep')) return undefined;

@@ -1,7 +1,6 @@
 /** DEL key [key …]. */
 import type { Command } from '../command.ts';
 import { removeKey } from '../key-access.ts';
-import { removeThere } from '../ring/many-keys.ts';
 
 export const del: Command = {
   name: 'del',
@@ -22,5 +21,4 @@ export const del: Command = {
     for (let at = 1; at < session.args.count; at += 1) if (removeKey(session, at)) removed += 1;
     session.reply.integer(removed);
   },
-  onRing: (session, ring) => removeThere(del, session, ring),
 };

@@ -14,7 +14,6 @@ export const discard: Command = {
   summary: 'Forgets what was queued since MULTI, and what was watched.',
   complexity: 'O(N)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     if (session.transaction?.isOpen !== true) return session.reply.error('ERR DISCARD without MULTI');
     endTransaction(session);

@@ -13,7 +13,6 @@ export const echo: Command = {
   summary: 'Answers the message.',
   complexity: 'O(1)',
   syntax: 'message',
-  onRing: 'here',
   run(session): void {
     const { args, reply } = session;
     reply.bulk(args.bytes, args.starts[1] as number, args.ends[1] as number);

@@ -18,7 +18,6 @@ export const exec: Command = {
   summary: 'Runs what was queued since MULTI: all at once, or nothing when a watched key has changed.',
   complexity: 'Depends on commands in the transaction',
   syntax: '',
-  onRing: 'here',
   comesAfterAll: true,
   places: (session) => session.transaction?.places(session) ?? [],
   failed: endTransaction,

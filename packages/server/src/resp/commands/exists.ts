@@ -1,7 +1,6 @@
 /** EXISTS key [key …]. */
 import type { Command } from '../command.ts';
 import { readKey } from '../key-access.ts';
-import { readThere } from '../ring/read-there.ts';
 
 export const exists: Command = {
   name: 'exists',
@@ -22,5 +21,4 @@ export const exists: Command = {
     for (let at = 1; at < session.args.count; at += 1) if (readKey(session, at)) found += 1;
     session.reply.integer(found);
   },
-  onRing: (session, ring) => readThere(exists, session, ring),
 };

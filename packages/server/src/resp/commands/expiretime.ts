@@ -1,7 +1,6 @@
 /** EXPIRETIME key: when it expires, in seconds. */
 import type { Command } from '../command.ts';
 import { expiresAt } from '../expiry.ts';
-import { readThere } from '../ring/read-there.ts';
 
 export const expiretime: Command = {
   name: 'expiretime',
@@ -20,5 +19,4 @@ export const expiretime: Command = {
     const atMs = expiresAt(session);
     session.reply.integer(atMs < 0 ? atMs : Math.round(atMs / 1000));
   },
-  onRing: (session, ring) => readThere(expiretime, session, ring),
 };

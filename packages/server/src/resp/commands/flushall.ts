@@ -27,5 +27,5 @@ export const flushall: Command = {
     reply.ok();
   },
   comesAfterAll: true,
-  onRing: (session, ring) => flushThere(session, ring, ring.buckets),
+  onRing: (session, ring, host) => flushThere(session, host, ring.buckets),
 };

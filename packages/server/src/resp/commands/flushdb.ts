@@ -23,5 +23,5 @@ export const flushdb: Command = {
     reply.ok();
   },
   comesAfterAll: true,
-  onRing: (session, ring) => flushThere(session, ring, [session.db]),
+  onRing: (session, _ring, host) => flushThere(session, host, [session.db]),
 };

@@ -15,7 +15,6 @@ export const functionCommand: Command = {
   summary: 'Has one thing to do, for clients that ask: to forget functions, of which there are none.',
   complexity: 'Depends on subcommand',
   syntax: '',
-  onRing: 'here',
   subcommands: [functionFlush, functionHelp],
   run(session): void {
     session.reply.error(wrongArity(functionCommand));

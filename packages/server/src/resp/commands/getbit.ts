@@ -2,7 +2,6 @@
 import { bitAt, bitOffset } from '../bits.ts';
 import type { Command } from '../command.ts';
 import { readKey } from '../key-access.ts';
-import { readThere } from '../ring/read-there.ts';
 
 export const getbit: Command = {
   name: 'getbit',
@@ -23,5 +22,4 @@ export const getbit: Command = {
     if (bit === undefined) return reply.error('ERR bit offset is not an integer or out of range');
     reply.integer(readKey(session, 1) ? bitAt(view.bytes, view.valueStart, view.valueEnd, bit) : 0);
   },
-  onRing: (session, ring) => readThere(getbit, session, ring),
 };

@@ -1,7 +1,6 @@
 /** GETRANGE key start end. */
 import type { Command } from '../command.ts';
 import { answerRange } from '../range.ts';
-import { readThere } from '../ring/read-there.ts';
 
 export const getrange: Command = {
   name: 'getrange',
@@ -19,5 +18,4 @@ export const getrange: Command = {
   run(session): void {
     answerRange(session);
   },
-  onRing: (session, ring) => readThere(getrange, session, ring),
 };

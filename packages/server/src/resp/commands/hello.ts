@@ -14,7 +14,6 @@ export const hello: Command = {
   group: 'connection',
   categories: ['connection'],
   since: '6.0.0',
-  onRing: 'here',
   comesAfterAll: true,
   summary: 'Picks RESP2 or RESP3 and describes the server.',
   complexity: 'O(1)',

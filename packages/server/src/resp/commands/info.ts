@@ -15,7 +15,6 @@ export const info: Command = {
   summary: 'Answers figures of the server, by section.',
   complexity: 'O(1)',
   syntax: '[section ...]',
-  onRing: 'here',
   run(session): void {
     const asked: string[] = [];
     for (let at = 1; at < session.args.count; at += 1) asked.push(session.text(at).toLowerCase());

@@ -14,7 +14,6 @@ export const lastsave: Command = {
   summary: 'Answers when SAVE or BGSAVE last succeeded, or the process began: seconds of Unix time.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     session.reply.integer(Math.floor(session.info.saves.lastMs / 1000));
   },

@@ -19,7 +19,6 @@ export const latency: Command = {
   summary: 'Tells of delays.',
   complexity: 'Depends on subcommand',
   syntax: '',
-  onRing: 'here',
   subcommands: [latencyDoctor, latencyHelp, latencyHistogram, latencyHistory, latencyLatest, latencyReset],
   run(session): void {
     session.reply.error(wrongArity(latency));

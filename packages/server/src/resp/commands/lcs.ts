@@ -4,7 +4,6 @@ import { commonSubsequence, lcsCells, MOST_LCS_CELLS, type CommonSubsequence } f
 import { clampToSafe } from '../int64.ts';
 import { copyValue } from '../key-access.ts';
 import type { Session } from '../session.ts';
-import { readThere } from '../ring/read-there.ts';
 
 interface Asked {
   length: boolean;
@@ -40,7 +39,6 @@ export const lcs: Command = {
     else if (asked.length) reply.integer(found.length);
     else reply.bulk(found.bytes, 0, found.bytes.length);
   },
-  onRing: (session, ring) => readThere(lcs, session, ring),
 };
 
 /** The options, or what is wrong with them. */

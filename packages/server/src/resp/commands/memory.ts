@@ -18,7 +18,6 @@ export const memory: Command = {
   summary: 'Tells what takes memory.',
   complexity: 'Depends on subcommand',
   syntax: '',
-  onRing: 'here',
   subcommands: [memoryDoctor, memoryHelp, memoryPurge, memoryStats, memoryUsage],
   run(session): void {
     session.reply.error(wrongArity(memory));

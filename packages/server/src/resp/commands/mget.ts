@@ -2,7 +2,6 @@
 import { MOST_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '../command.ts';
 import { readKey } from '../key-access.ts';
-import { readThere } from '../ring/read-there.ts';
 import type { Session } from '../session.ts';
 
 /** Of an element beside its value: a length and line ends. */
@@ -42,7 +41,6 @@ export const mget: Command = {
       reply.bulk(view.bytes, view.valueStart, view.valueEnd);
     }
   },
-  onRing: (session, ring) => readThere(mget, session, ring),
 };
 
 /** Bytes of the reply's elements from this argument on, about. */

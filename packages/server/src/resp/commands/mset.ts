@@ -3,8 +3,6 @@ import type { Command } from '../command.ts';
 import { wrongArity } from '../dispatch.ts';
 import { writeArg, requireSizes } from '../key-access.ts';
 import type { Session } from '../session.ts';
-import { answerError } from '../ring/outcomes.ts';
-import { settleMany } from '../ring/many-keys.ts';
 
 export const mset: Command = {
   name: 'mset',
@@ -24,19 +22,6 @@ export const mset: Command = {
     if (session.args.count % 2 === 0) return session.reply.error(wrongArity(mset));
     writePairs(session);
     session.reply.ok();
-  },
-  async onRing(session, ring) {
-    const { args, db, writeLevel } = session;
-    if (args.count % 2 === 0) return answerError(wrongArity(mset));
-    requirePairSizes(session);
-    const keys: Uint8Array[] = [];
-    const values: Uint8Array[] = [];
-    for (let at = 1; at < args.count; at += 2) {
-      keys.push(session.copy(at));
-      values.push(session.copy(at + 1));
-    }
-    const outcomes = await ring.writeMany(db, keys, values, writeLevel);
-    return settleMany(session, keys, outcomes, () => (reply) => reply.ok());
   },
 };
 

@@ -14,7 +14,6 @@ export const multi: Command = {
   summary: 'Begins a transaction.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     const { reply } = session;
     if (session.transaction?.isOpen === true) return reply.error('ERR MULTI calls can not be nested');

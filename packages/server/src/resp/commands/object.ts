@@ -18,7 +18,6 @@ export const object: Command = {
   summary: 'Tells how a value is kept.',
   complexity: 'Depends on subcommand',
   syntax: '',
-  onRing: 'here',
   subcommands: [objectEncoding, objectFreq, objectHelp, objectIdletime, objectRefcount],
   run(session): void {
     session.reply.error(wrongArity(object));

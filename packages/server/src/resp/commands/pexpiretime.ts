@@ -1,7 +1,6 @@
 /** PEXPIRETIME key: when it expires, in milliseconds. */
 import type { Command } from '../command.ts';
 import { expiresAt } from '../expiry.ts';
-import { readThere } from '../ring/read-there.ts';
 
 export const pexpiretime: Command = {
   name: 'pexpiretime',
@@ -19,5 +18,4 @@ export const pexpiretime: Command = {
   run(session): void {
     session.reply.integer(expiresAt(session));
   },
-  onRing: (session, ring) => readThere(pexpiretime, session, ring),
 };

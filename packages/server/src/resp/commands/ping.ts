@@ -15,7 +15,6 @@ export const ping: Command = {
   summary: 'Answers PONG, or the message.',
   complexity: 'O(1)',
   syntax: '[message]',
-  onRing: 'here',
   run(session): void {
     const { args, reply } = session;
     if (args.count === 1) reply.status('PONG');

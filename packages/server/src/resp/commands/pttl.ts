@@ -1,7 +1,6 @@
 /** PTTL key: what is left to live, in milliseconds. */
 import type { Command } from '../command.ts';
 import { remainingMs } from '../expiry.ts';
-import { readThere } from '../ring/read-there.ts';
 
 export const pttl: Command = {
   name: 'pttl',
@@ -20,5 +19,4 @@ export const pttl: Command = {
   run(session): void {
     session.reply.integer(remainingMs(session));
   },
-  onRing: (session, ring) => readThere(pttl, session, ring),
 };

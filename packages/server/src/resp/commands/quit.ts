@@ -13,7 +13,6 @@ export const quit: Command = {
   summary: 'Closes the connection when everything before it has been answered.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     session.reply.ok();
     session.closing = true;

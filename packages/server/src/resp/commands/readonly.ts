@@ -10,10 +10,9 @@ export const readonly: Command = {
   group: 'cluster',
   categories: ['connection'],
   since: '3.0.0',
-  summary: 'Lets followers answer reads where partitions have leaders: what they answer may be a little old.',
+  summary: 'Lets followers answer reads on a ring: what they answer may be a little old.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     session.readsCopies = true;
     session.reply.ok();

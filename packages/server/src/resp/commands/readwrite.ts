@@ -13,7 +13,6 @@ export const readwrite: Command = {
   summary: 'Takes back READONLY.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     session.readsCopies = false;
     session.reply.ok();

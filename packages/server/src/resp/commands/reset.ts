@@ -13,7 +13,6 @@ export const reset: Command = {
   summary: 'Forgets the state of the connection: transaction, bucket, protocol, name.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   comesAfterAll: true,
   run(session): void {
     session.transaction = undefined;

@@ -14,7 +14,6 @@ export const save: Command = {
   summary: 'Writes a consistent copy of everything acknowledged, and answers when it is there.',
   complexity: 'O(N)',
   syntax: '',
-  onRing: 'here',
   comesAfterAll: true,
   begin: ({ info }) => (info.saves.isRunning ? Promise.resolve(RUNNING) : info.saves.save()),
   run(session): void {

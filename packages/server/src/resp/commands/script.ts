@@ -15,7 +15,6 @@ export const script: Command = {
   summary: 'Has one thing to do, for clients that ask: to forget scripts, of which there are none.',
   complexity: 'Depends on subcommand',
   syntax: '',
-  onRing: 'here',
   subcommands: [scriptFlush, scriptHelp],
   run(session): void {
     session.reply.error(wrongArity(script));

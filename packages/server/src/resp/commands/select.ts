@@ -14,7 +14,6 @@ export const select: Command = {
   summary: 'Picks the bucket that later commands use.',
   complexity: 'O(1)',
   syntax: 'index:integer',
-  onRing: 'here',
   run(session): void {
     const db = databaseAt(session, 1);
     if (typeof db === 'string') return session.reply.error(db);

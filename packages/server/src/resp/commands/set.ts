@@ -1,9 +1,6 @@
 /** SET key value with all of its options. */
 import { type Command, SYNTAX_ERROR } from '../command.ts';
 import { writeArg, updateKey, KEEP, WRITE } from '../key-access.ts';
-import { conditionNotOnRing } from '../ring/not-on-ring.ts';
-import { answerError } from '../ring/outcomes.ts';
-import { writeOnRing } from '../ring/write-key.ts';
 import type { Session } from '../session.ts';
 import { StringOptions } from '../string-options.ts';
 
@@ -44,22 +41,7 @@ export const set: Command = {
     if (typeof expiresAtMs === 'string') return reply.error(expiresAtMs);
     perform(session, expiresAtMs);
   },
-  onRing(session, ring) {
-    const expiresAtMs = session.args.count === 3 ? 0 : plainExpiry(session);
-    if (typeof expiresAtMs === 'string') return Promise.resolve(answerError(expiresAtMs));
-    return writeOnRing(session, ring, 1, { value: session.copy(2), expiresAtMs });
-  },
 };
-
-/** When a SET that does not look at what is there expires; or what is wrong with it. */
-function plainExpiry(session: Session): number | string {
-  if (!options.parse(session, 3, true)) return SYNTAX_ERROR;
-  const { answersOld, condition, keepsExpiry } = options;
-  const expiresAtMs = options.expiresAtMs(session, 'set');
-  if (typeof expiresAtMs === 'string') return expiresAtMs;
-  const isPlain = !answersOld && !keepsExpiry && condition === undefined;
-  return isPlain ? expiresAtMs : conditionNotOnRing('SET with NX, XX, GET or KEEPTTL');
-}
 
 function perform(session: Session, expiresAtMs: number): void {
   const { args, reply } = session;

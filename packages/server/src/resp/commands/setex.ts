@@ -2,8 +2,6 @@
 import { type Command, NOT_AN_INTEGER } from '../command.ts';
 import { expiryTime, badExpiry } from '../expiry.ts';
 import { writeArg } from '../key-access.ts';
-import { answerError } from '../ring/outcomes.ts';
-import { writeOnRing } from '../ring/write-key.ts';
 import type { Session } from '../session.ts';
 
 export const setex: Command = {
@@ -24,11 +22,6 @@ export const setex: Command = {
     if (typeof expiresAtMs === 'string') return session.reply.error(expiresAtMs);
     writeArg(session, 1, 3, expiresAtMs);
     session.reply.ok();
-  },
-  async onRing(session, ring) {
-    const expiresAtMs = expiryOf(session);
-    if (typeof expiresAtMs === 'string') return answerError(expiresAtMs);
-    return writeOnRing(session, ring, 1, { value: session.copy(3), expiresAtMs });
   },
 };
 

@@ -12,7 +12,6 @@ export const shutdown: Command = {
   summary: 'Ends the process, when everything acknowledged is durable, as always.',
   complexity: 'O(N)',
   syntax: '[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]',
-  onRing: 'here',
   comesAfterAll: true,
   run(session): void {
     const { args, info, reply } = session;

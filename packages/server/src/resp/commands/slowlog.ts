@@ -17,7 +17,6 @@ export const slowlog: Command = {
   summary: 'Tells which commands were slow.',
   complexity: 'Depends on subcommand',
   syntax: '',
-  onRing: 'here',
   subcommands: [slowlogGet, slowlogHelp, slowlogLen, slowlogReset],
   run(session): void {
     session.reply.error(wrongArity(slowlog));

@@ -1,7 +1,6 @@
 /** STRLEN key. */
 import type { Command } from '../command.ts';
 import { readKey } from '../key-access.ts';
-import { readThere } from '../ring/read-there.ts';
 
 export const strlen: Command = {
   name: 'strlen',
@@ -20,5 +19,4 @@ export const strlen: Command = {
     const { reply, view } = session;
     reply.integer(readKey(session, 1) ? view.valueEnd - view.valueStart : 0);
   },
-  onRing: (session, ring) => readThere(strlen, session, ring),
 };

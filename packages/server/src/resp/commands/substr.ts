@@ -1,7 +1,6 @@
 /** SUBSTR key start end. */
 import type { Command } from '../command.ts';
 import { answerRange } from '../range.ts';
-import { readThere } from '../ring/read-there.ts';
 
 export const substr: Command = {
   name: 'substr',
@@ -19,5 +18,4 @@ export const substr: Command = {
   run(session): void {
     answerRange(session);
   },
-  onRing: (session, ring) => readThere(substr, session, ring),
 };

@@ -13,7 +13,6 @@ export const time: Command = {
   summary: 'Answers the time: seconds of Unix time and microseconds.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     const { node, reply } = session;
     const wallMs = node.wallMs();

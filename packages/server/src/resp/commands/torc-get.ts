@@ -5,7 +5,6 @@ import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '../command.ts';
 import { hexText } from '../hex.ts';
 import { askedLevel } from '../ring/level-of.ts';
-import { answerError, failure } from '../ring/outcomes.ts';
 import { recordHere } from '../ring/record-here.ts';
 import { ringOnly } from '../ring/ring-only.ts';
 
@@ -29,16 +28,6 @@ export const torcGet: Command = {
     if (typeof level === 'object') return reply.error(level.problem);
     const record = recordHere(session);
     answer(reply, record, host.ring.live(db, record));
-  },
-  async onRing(session, ring) {
-    const { db } = session;
-    const level = askedLevel(session, 2);
-    if (typeof level === 'object') return answerError(level.problem);
-    const outcome = await ring.read(db, session.copy(1), level);
-    if (outcome.outcome === 'rejected') return failure(outcome);
-    const { record } = outcome;
-    const live = ring.live(db, record);
-    return (reply) => answer(reply, record, live);
   },
 };
 

@@ -17,7 +17,6 @@ export const torcJoin: Command = {
   summary: 'Answers the list of members, as JSON, to a node that stands in it; torc start --join asks this.',
   complexity: 'O(M) with M members',
   syntax: 'member',
-  onRing: 'here',
   run(session): void {
     const { host, reply } = session;
     if (host === undefined) return ringOnly(session);

@@ -18,7 +18,6 @@ export const torcLevel: Command = {
   summary: 'Sets the levels of this connection, and answers them.',
   complexity: 'O(1)',
   syntax: '[READ level] [WRITE level]',
-  onRing: 'here',
   run(session): void {
     if (session.host === undefined) return ringOnly(session);
     const { reply } = session;

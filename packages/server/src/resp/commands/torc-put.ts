@@ -10,7 +10,6 @@ import { expiryOption, expiryTime } from '../expiry.ts';
 import { hexBytes } from '../hex.ts';
 import { levelOf } from '../ring/level-of.ts';
 import { ringOnly } from '../ring/ring-only.ts';
-import { written } from '../ring/write-key.ts';
 import type { Session } from '../session.ts';
 
 export const torcPut: Command = {
@@ -40,15 +39,6 @@ export const torcPut: Command = {
     const dot = { actor, stamp: coordinator.lastStamp };
     answer(reply, host.ring, dot, [actor]);
     session.heldBy = (later, actors) => answer(later, host.ring, dot, actors);
-  },
-  async onRing(session, ring) {
-    const { db } = session;
-    const options = readOptions(session);
-    if ('problem' in options) return (reply) => reply.error(options.problem);
-    const { level = session.writeLevel, ...rest } = options;
-    const key = session.copy(1);
-    const outcome = await ring.write(db, key, level, { value: session.copy(2), ...rest });
-    return written(session, outcome, (reply, { dot, homes }) => answer(reply, ring, dot, homes));
   },
 };
 

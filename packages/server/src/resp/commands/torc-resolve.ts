@@ -6,7 +6,6 @@ import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '../command.ts';
 import { hexBytes } from '../hex.ts';
 import { askedLevel } from '../ring/level-of.ts';
-import { answerError, failure } from '../ring/outcomes.ts';
 import { recordHere } from '../ring/record-here.ts';
 import { ringOnly } from '../ring/ring-only.ts';
 
@@ -37,14 +36,6 @@ export const torcResolve: Command = {
     const { dot } = found;
     answer(reply, host.ring, { outcome: 'applied', dot, homes: [node.identity.actor] });
     session.heldBy = (later, homes) => answer(later, host.ring, { outcome: 'applied', dot, homes });
-  },
-  async onRing(session, ring) {
-    const level = askedLevel(session, 3);
-    if (typeof level === 'object') return answerError(level.problem);
-    const id = idBytes(session.copy(2));
-    const resolved = await ring.resolve(session.db, session.copy(1), id, level);
-    if (resolved.outcome === 'rejected') return failure(resolved);
-    return (reply) => answer(reply, ring, resolved);
   },
 };
 

@@ -4,7 +4,7 @@ import type { RingDoor } from '@torc/node/door/ring-door';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '../command.ts';
 import { askedLevel } from '../ring/level-of.ts';
-import { answerError, failure, idText } from '../ring/outcomes.ts';
+import { idText } from '../ring/outcomes.ts';
 import { recordHere } from '../ring/record-here.ts';
 import { ringOnly } from '../ring/ring-only.ts';
 
@@ -28,15 +28,6 @@ export const torcSiblings: Command = {
     const level = askedLevel(session, 2);
     if (typeof level === 'object') return reply.error(level.problem);
     answer(reply, host.ring, recordHere(session)?.siblings ?? []);
-  },
-  async onRing(session, ring) {
-    const { db } = session;
-    const level = askedLevel(session, 2);
-    if (typeof level === 'object') return answerError(level.problem);
-    const outcome = await ring.read(db, session.copy(1), level);
-    if (outcome.outcome === 'rejected') return failure(outcome);
-    const siblings = outcome.record?.siblings ?? [];
-    return (reply) => answer(reply, ring, siblings);
   },
 };
 

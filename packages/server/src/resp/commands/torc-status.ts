@@ -13,7 +13,6 @@ export const torcStatus: Command = {
   summary: 'Answers figures of this node and, on a ring, members, seats and exchanges as it sees them; as JSON.',
   complexity: 'O(M) with M members',
   syntax: '',
-  onRing: 'here',
   run({ reply, node, info, host }): void {
     reply.verbatim(JSON.stringify(statusOf(node, info, host)));
   },

@@ -1,7 +1,6 @@
 /** TOUCH key [key …]. */
 import type { Command } from '../command.ts';
 import { readKey } from '../key-access.ts';
-import { readThere } from '../ring/read-there.ts';
 
 export const touch: Command = {
   name: 'touch',
@@ -22,5 +21,4 @@ export const touch: Command = {
     for (let at = 1; at < session.args.count; at += 1) if (readKey(session, at)) found += 1;
     session.reply.integer(found);
   },
-  onRing: (session, ring) => readThere(touch, session, ring),
 };

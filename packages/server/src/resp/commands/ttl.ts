@@ -1,7 +1,6 @@
 /** TTL key: what is left to live, in seconds. */
 import type { Command } from '../command.ts';
 import { remainingMs } from '../expiry.ts';
-import { readThere } from '../ring/read-there.ts';
 
 export const ttl: Command = {
   name: 'ttl',
@@ -21,5 +20,4 @@ export const ttl: Command = {
     const leftMs = remainingMs(session);
     session.reply.integer(leftMs < 0 ? leftMs : Math.round(leftMs / 1000));
   },
-  onRing: (session, ring) => readThere(ttl, session, ring),
 };

@@ -1,7 +1,6 @@
 /** TYPE key: there is one type. */
 import type { Command } from '../command.ts';
 import { readKey } from '../key-access.ts';
-import { readThere } from '../ring/read-there.ts';
 
 export const type: Command = {
   name: 'type',
@@ -19,5 +18,4 @@ export const type: Command = {
   run(session): void {
     session.reply.status(readKey(session, 1) ? 'string' : 'none');
   },
-  onRing: (session, ring) => readThere(type, session, ring),
 };

@@ -1,7 +1,6 @@
 /** UNLINK key [key …]: DEL. Here no delete frees memory in the turn. */
 import type { Command } from '../command.ts';
 import { removeKey } from '../key-access.ts';
-import { removeThere } from '../ring/many-keys.ts';
 
 export const unlink: Command = {
   name: 'unlink',
@@ -22,5 +21,4 @@ export const unlink: Command = {
     for (let at = 1; at < session.args.count; at += 1) if (removeKey(session, at)) removed += 1;
     session.reply.integer(removed);
   },
-  onRing: (session, ring) => removeThere(unlink, session, ring),
 };

@@ -14,7 +14,6 @@ export const unwatch: Command = {
   summary: 'Forgets the keys that are watched.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     const { transaction } = session;
     if (transaction?.isOpen === false) endTransaction(session);

@@ -15,7 +15,6 @@ export const wait: Command = {
   summary: 'Answers how many homes beside the first are known to hold what this client wrote last.',
   complexity: 'O(1)',
   syntax: 'numreplicas:integer timeout:integer',
-  onRing: 'here',
   comesAfterAll: true,
   /** A write on a ring is answered when its level is met: nothing is left to wait for. Alone there is nobody to wait for. */
   run(session): void {

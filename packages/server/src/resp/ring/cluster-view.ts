@@ -1,6 +1,6 @@
 /**
  * Where keys live, in the words of Redis Cluster: what CLUSTER SLOTS, SHARDS, NODES and INFO answer on a ring. The leader of a slot
- * is its master; without leaders the first home that is up is.
+ * is its master; while there is none, the first replica that is up is.
  */
 import type { SlotRange } from '@torc/node/door/ring-door';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
@@ -88,7 +88,7 @@ export function nodesText(host: RingHost, db: number): string {
   const ranges = slotsOf(host, db);
   const lines = ring.members.map(({ actor, id }) => {
     const place = host.placeOf(id);
-    const master = host.leaders === undefined ? undefined : masterOf(ranges, actor);
+    const master = masterOf(ranges, actor);
     const role = master === undefined ? 'master' : 'slave';
     const flags = [...(actor === ring.actor ? ['myself'] : []), role, ...(ring.isDown(actor) ? ['fail?'] : [])];
     const masterId = master === undefined ? '-' : redisNodeId(ring, ring.nameOf(master));

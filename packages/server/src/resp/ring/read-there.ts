@@ -3,35 +3,14 @@
  * it does on a node that is alone, on what came. So there is one way to answer, and it cannot differ.
  */
 import type { Sibling } from '@torc/base/record/record';
-import type { RingDoor } from '@torc/node/door/ring-door';
 import type { ReadView } from '@torc/node/replica/views';
-import { copyArgs, type CommandArgs } from '../command-args.ts';
-import { keyArguments } from '../command-keys.ts';
+import type { CommandArgs } from '../command-args.ts';
 import type { Command } from '../command.ts';
 import { Session } from '../session.ts';
-import { failure } from './outcomes.ts';
 import { holding, type Render } from './parked-replies.ts';
 
 /** By argument; `undefined`: there is no value. */
 export type KeyReads = ReadonlyMap<number, Sibling | undefined>;
-
-export async function readThere(command: Command, session: Session, ring: RingDoor): Promise<Render> {
-  const { db } = session;
-  const args = copyArgs(session.args);
-  const keys = keyArguments(command, args.count);
-  const outcomes = await ring.readMany(
-    db,
-    keys.map((arg) => session.copy(arg)),
-    session.readLevel,
-  );
-  const reads = new Map<number, Sibling | undefined>();
-  for (const [at, outcome] of outcomes.entries()) {
-    // One answer for all keys, as from a node that is alone: without one of them there is none.
-    if (outcome.outcome === 'rejected') return failure(outcome);
-    reads.set(keys[at] as number, ring.live(db, outcome.record)[0]);
-  }
-  return runOn(command, session, { args, db, reads });
-}
 
 /** The reply of a command that finds these values. */
 export function runOn(

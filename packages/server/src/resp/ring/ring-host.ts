@@ -29,8 +29,8 @@ export interface RingHost extends RingManners {
   placeOf(node: string): DoorPlace | undefined;
   /** All members, as they were listed. */
   readonly listed: readonly ListedMember[];
-  /** Where partitions have leaders: these run every command that has keys. */
-  readonly leaders?: LeaderDoor | undefined;
+  /** Leaders run every command that has keys. */
+  readonly leaders: LeaderDoor;
 }
 
 /** 40 hexadecimal digits, as Redis Cluster names a node: always the same for a node of a cluster. */

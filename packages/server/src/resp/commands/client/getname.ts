@@ -13,7 +13,6 @@ export const clientGetname: Command = {
   summary: 'Answers the name of the connection.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     const { name, reply } = session;
     if (name === '') reply.null();

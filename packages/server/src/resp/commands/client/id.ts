@@ -13,7 +13,6 @@ export const clientId: Command = {
   summary: 'Answers the number of the connection: never given twice by one process.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     session.reply.integer(session.id);
   },

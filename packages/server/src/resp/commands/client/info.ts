@@ -15,7 +15,6 @@ export const clientInfo: Command = {
   summary: 'Describes the connection.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     const facts = session.info.clients().find((client) => client.session === session);
     session.reply.verbatim(facts === undefined ? '' : `${clientLine(facts)}\n`);

@@ -19,7 +19,6 @@ export const clientKill: Command = {
   complexity: 'O(N)',
   syntax:
     '<ip:port | <[ID client-id:integer] | [TYPE <NORMAL | MASTER | SLAVE | REPLICA | PUBSUB>] | [USER username] | [ADDR ip:port] | [LADDR ip:port] | [SKIPME yes/no]> ...>',
-  onRing: 'here',
   run(session): void {
     const { args, info, reply } = session;
     if (args.count === 3) {

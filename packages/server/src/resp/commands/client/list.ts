@@ -16,7 +16,6 @@ export const clientList: Command = {
   summary: 'Describes the connections, a line each.',
   complexity: 'O(N)',
   syntax: '[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id:integer ...]',
-  onRing: 'here',
   run(session): void {
     const { args, info, reply } = session;
     let chosen = info.clients();

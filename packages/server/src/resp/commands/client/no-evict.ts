@@ -13,7 +13,6 @@ export const clientNoEvict: Command = {
   summary: 'Says whether the connection is the last to be cut when memory for clients is short.',
   complexity: 'O(1)',
   syntax: '<ON | OFF>',
-  onRing: 'here',
   run(session): void {
     const on = session.isWord(2, 'on');
     if (!on && !session.isWord(2, 'off')) return session.reply.error(SYNTAX_ERROR);

@@ -13,7 +13,6 @@ export const clientNoTouch: Command = {
   summary: 'Says whether reads count as use of a key; noted and shown.',
   complexity: 'O(1)',
   syntax: '<ON | OFF>',
-  onRing: 'here',
   run(session): void {
     const on = session.isWord(2, 'on');
     if (!on && !session.isWord(2, 'off')) return session.reply.error(SYNTAX_ERROR);

@@ -14,7 +14,6 @@ export const clientPause: Command = {
   summary: 'Lets commands of all clients wait.',
   complexity: 'O(1)',
   syntax: 'timeout:integer [WRITE | ALL]',
-  onRing: 'here',
   run(session): void {
     const { args, info, reply } = session;
     let writesOnly = false;

@@ -13,7 +13,6 @@ export const clientReply: Command = {
   summary: 'Says whether commands are answered: all, none, or not the next.',
   complexity: 'O(1)',
   syntax: '<ON | OFF | SKIP>',
-  onRing: 'here',
   run(session): void {
     if (session.isWord(2, 'on')) {
       session.replies = 'on';

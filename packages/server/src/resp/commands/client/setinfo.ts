@@ -14,7 +14,6 @@ export const clientSetinfo: Command = {
   summary: 'Notes the name or the version of the client library.',
   complexity: 'O(1)',
   syntax: '<LIB-NAME libname | LIB-VER libver>',
-  onRing: 'here',
   run(session): void {
     const { reply } = session;
     const value = session.text(3, MOST_NAME_BYTES + 1);

@@ -14,7 +14,6 @@ export const clientSetname: Command = {
   summary: 'Names the connection; an empty name takes it back.',
   complexity: 'O(1)',
   syntax: 'connection-name',
-  onRing: 'here',
   run(session): void {
     const name = session.text(2, MOST_NAME_BYTES + 1);
     if (!isClientName(name)) return session.reply.error(BAD_NAME);

@@ -14,7 +14,6 @@ export const clientUnblock: Command = {
   summary: 'Wakes a connection that waits in a blocking command: there are none.',
   complexity: 'O(log N)',
   syntax: 'client-id:integer [TIMEOUT | ERROR]',
-  onRing: 'here',
   run(session): void {
     const { args, reply } = session;
     if (args.count > 4) return reply.error(badSubcommand(session, 'CLIENT'));

@@ -13,7 +13,6 @@ export const clientUnpause: Command = {
   summary: 'Ends what CLIENT PAUSE began.',
   complexity: 'O(N)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     session.info.pauses.unpause();
     session.reply.ok();

@@ -13,7 +13,6 @@ export const clusterKeyslot: Command = {
   summary: 'Answers the slot of a key.',
   complexity: 'O(N)',
   syntax: 'key',
-  onRing: 'here',
   run(session): void {
     const { args, reply } = session;
     reply.integer(slotOf(positionOf(args.bytes, args.starts[2] as number, args.ends[2] as number)));

@@ -14,7 +14,6 @@ export const commandCount: Command = {
   summary: 'Answers how many commands there are.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     session.reply.integer(COMMANDS.rows.length);
   },

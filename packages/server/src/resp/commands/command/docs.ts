@@ -17,7 +17,6 @@ export const commandDocs: Command = {
   summary: 'Documents commands for people and their tools.',
   complexity: 'O(N)',
   syntax: '[command-name ...]',
-  onRing: 'here',
   run(session): void {
     const { args, reply } = session;
     const rows: Command[] = args.count === 2 ? [...COMMANDS.rows] : [];

@@ -14,7 +14,6 @@ export const commandGetkeys: Command = {
   summary: 'Answers which arguments of a command are keys.',
   complexity: 'O(N)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     const { args, reply } = session;
     const found = askedKeys(session);

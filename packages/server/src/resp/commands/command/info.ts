@@ -18,7 +18,6 @@ export const commandInfo: Command = {
   summary: 'Describes commands for client libraries.',
   complexity: 'O(N)',
   syntax: '[command-name ...]',
-  onRing: 'here',
   run(session): void {
     const { args, reply } = session;
     const asked = args.count === 2 ? COMMANDS.rows : askedRows(session);

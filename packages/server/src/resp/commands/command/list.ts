@@ -19,7 +19,6 @@ export const commandList: Command = {
   summary: 'Answers the names of the commands.',
   complexity: 'O(N)',
   syntax: '[FILTERBY <MODULE module-name | ACLCAT category | PATTERN pattern:pattern>]',
-  onRing: 'here',
   run(session): void {
     const { args, reply } = session;
     const filter = args.count === 2 ? (): boolean => true : parse(session);

@@ -15,7 +15,6 @@ export const configGet: Command = {
   summary: 'Answers settings that match the patterns.',
   complexity: 'O(N)',
   syntax: '{parameter} ...',
-  onRing: 'here',
   run(session): void {
     const { args, info, reply } = session;
     const globs: Glob[] = [];

@@ -12,7 +12,6 @@ export const configResetstat: Command = {
   summary: 'Forgets the statistics of commands and errors.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     session.info.stats.reset();
     session.reply.ok();

@@ -12,7 +12,6 @@ export const configRewrite: Command = {
   summary: 'Answers that there is no configuration file: a node changes none, and its settings are those of its start.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     session.reply.error('ERR The server is running without a config file');
   },

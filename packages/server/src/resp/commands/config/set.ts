@@ -18,7 +18,6 @@ export const configSet: Command = {
   summary: 'Changes settings that can be changed while the node runs.',
   complexity: 'O(N)',
   syntax: '{parameter value} ...',
-  onRing: 'here',
   run(session): void {
     const { args, reply } = session;
     if (args.count % 2 !== 0) return reply.error(wrongArity(configSet));

@@ -15,7 +15,6 @@ export const functionFlush: Command = {
   summary: 'Forgets all functions: there are none.',
   complexity: 'O(N)',
   syntax: '[ASYNC | SYNC]',
-  onRing: 'here',
   run(session): void {
     const { args, reply } = session;
     if (args.count > 3) {

@@ -13,7 +13,6 @@ export const latencyDoctor: Command = {
   summary: 'Says what the latency monitor has seen.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     const { series, thresholdMs } = session.info.stats.latency;
     if (thresholdMs === 0) {

@@ -14,7 +14,6 @@ export const latencyHelp: Command = {
   summary: 'Lists the subcommands.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     answerHelp(session, latency);
   },

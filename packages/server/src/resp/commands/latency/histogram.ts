@@ -14,7 +14,6 @@ export const latencyHistogram: Command = {
   summary: 'Answers how long the calls of commands took.',
   complexity: 'O(N)',
   syntax: '[command ...]',
-  onRing: 'here',
   run(session): void {
     const { args, info, reply } = session;
     const asked = new Set<string>();

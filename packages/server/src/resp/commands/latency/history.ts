@@ -13,7 +13,6 @@ export const latencyHistory: Command = {
   summary: 'Answers the spikes of an event.',
   complexity: 'O(1)',
   syntax: 'event',
-  onRing: 'here',
   run(session): void {
     const { info, reply } = session;
     const samples = info.stats.latency.series.get(session.text(2))?.samples ?? [];

@@ -13,7 +13,6 @@ export const latencyLatest: Command = {
   summary: 'Answers the last and the worst spike of each event.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     const { info, reply } = session;
     const { series } = info.stats.latency;

@@ -13,7 +13,6 @@ export const latencyReset: Command = {
   summary: 'Forgets the spikes of events, or of all.',
   complexity: 'O(1)',
   syntax: '[event ...]',
-  onRing: 'here',
   run(session): void {
     const { args, info, reply } = session;
     const events: string[] = [];

@@ -13,7 +13,6 @@ export const memoryDoctor: Command = {
   summary: 'Says how full the memory budget is.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     const { engine } = session.node.figures();
     const { totalBytes } = engine.memory;

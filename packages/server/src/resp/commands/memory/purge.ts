@@ -13,7 +13,6 @@ export const memoryPurge: Command = {
   summary: 'Does nothing, as there is nothing to hand back.',
   complexity: 'Depends on how much memory is allocated, could be slow',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     session.reply.ok();
   },

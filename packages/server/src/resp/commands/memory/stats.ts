@@ -14,7 +14,6 @@ export const memoryStats: Command = {
   summary: 'Answers figures of memory.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     const { info, node, reply } = session;
     const all = node.figures();

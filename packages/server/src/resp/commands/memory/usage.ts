@@ -1,7 +1,6 @@
 /** MEMORY USAGE key [SAMPLES count]. */
 import { type Command, SYNTAX_ERROR, NOT_AN_INTEGER } from '../../command.ts';
 import { readKey } from '../../key-access.ts';
-import { readThere } from '../../ring/read-there.ts';
 
 /** The header of an entry and of a record with one sibling and one interval. */
 const RECORD_BYTES = 80;
@@ -31,5 +30,4 @@ export const memoryUsage: Command = {
       (args.ends[2] as number) - (args.starts[2] as number) + view.valueEnd - view.valueStart + RECORD_BYTES,
     );
   },
-  onRing: (session, ring) => readThere(memoryUsage, session, ring),
 };

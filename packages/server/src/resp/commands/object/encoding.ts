@@ -2,7 +2,6 @@
 import type { Command } from '../../command.ts';
 import { parseInt64 } from '../../int64.ts';
 import { readKey } from '../../key-access.ts';
-import { readThere } from '../../ring/read-there.ts';
 
 export const objectEncoding: Command = {
   name: 'object|encoding',
@@ -23,7 +22,6 @@ export const objectEncoding: Command = {
     if (!readKey(session, 2)) return reply.null();
     reply.text(encodingOf(view.bytes, view.valueStart, view.valueEnd));
   },
-  onRing: (session, ring) => readThere(objectEncoding, session, ring),
 };
 
 /** Redis keeps what is short in one piece with its header. */

@@ -1,7 +1,6 @@
 /** OBJECT FREQ key. */
 import type { Command } from '../../command.ts';
 import { readKey } from '../../key-access.ts';
-import { readThere } from '../../ring/read-there.ts';
 
 const NO_LFU =
   'ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.';
@@ -24,5 +23,4 @@ export const objectFreq: Command = {
     if (readKey(session, 2)) session.reply.error(NO_LFU);
     else session.reply.null();
   },
-  onRing: (session, ring) => readThere(objectFreq, session, ring),
 };

@@ -15,7 +15,6 @@ export const objectHelp: Command = {
   summary: 'Lists the subcommands.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     answerHelp(session, object);
   },

@@ -2,7 +2,6 @@
 import { wallMsOf } from '@torc/base/record/dot';
 import type { Command } from '../../command.ts';
 import { readKey, stampOfKey } from '../../key-access.ts';
-import { readThere } from '../../ring/read-there.ts';
 
 export const objectIdletime: Command = {
   name: 'object|idletime',
@@ -23,5 +22,4 @@ export const objectIdletime: Command = {
     if (!readKey(session, 2)) return reply.null();
     reply.integer(Math.max(0, Math.floor((node.wallMs() - wallMsOf(stampOfKey(session, 2))) / 1000)));
   },
-  onRing: (session, ring) => readThere(objectIdletime, session, ring),
 };

@@ -1,7 +1,6 @@
 /** OBJECT REFCOUNT key. */
 import type { Command } from '../../command.ts';
 import { readKey } from '../../key-access.ts';
-import { readThere } from '../../ring/read-there.ts';
 
 export const objectRefcount: Command = {
   name: 'object|refcount',
@@ -21,5 +20,4 @@ export const objectRefcount: Command = {
     if (readKey(session, 2)) session.reply.integer(1);
     else session.reply.null();
   },
-  onRing: (session, ring) => readThere(objectRefcount, session, ring),
 };

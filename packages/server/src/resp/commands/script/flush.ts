@@ -14,7 +14,6 @@ export const scriptFlush: Command = {
   summary: 'Forgets all scripts: there are none.',
   complexity: 'O(N)',
   syntax: '[ASYNC | SYNC]',
-  onRing: 'here',
   run(session): void {
     const { args, reply } = session;
     if (args.count > 3 || (args.count === 3 && !session.isWord(2, 'async') && !session.isWord(2, 'sync'))) {

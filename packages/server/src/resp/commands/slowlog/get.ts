@@ -17,7 +17,6 @@ export const slowlogGet: Command = {
   summary: 'Answers the last slow commands.',
   complexity: 'O(N)',
   syntax: '[count:integer]',
-  onRing: 'here',
   run(session): void {
     const { args, info, reply } = session;
     const asked = args.count === 3 ? session.int64(2) : DEFAULT_COUNT;

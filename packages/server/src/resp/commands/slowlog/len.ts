@@ -13,7 +13,6 @@ export const slowlogLen: Command = {
   summary: 'Answers how many slow commands are kept.',
   complexity: 'O(1)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     session.reply.integer(session.info.stats.slowLog.entries.length);
   },

@@ -13,7 +13,6 @@ export const slowlogReset: Command = {
   summary: 'Forgets the slow commands.',
   complexity: 'O(N)',
   syntax: '',
-  onRing: 'here',
   run(session): void {
     session.info.stats.slowLog.reset();
     session.reply.ok();
