@@ -10,7 +10,6 @@ import { ALL_PACES, drawPlan } from '@torc/sim/cluster/plan-draw';
 import { planOf, type ClusterPlan } from '@torc/sim/cluster/plan';
 import { runSeeds } from './sim/run-seeds.ts';
 import { runLeaders } from './sim/run-leaders.ts';
-import { runLed } from './sim/run-led.ts';
 import { runScenario } from './sim/run-scenario.ts';
 import { shrinkOne } from './sim/shrink-one.ts';
 import { freshSeed, minutesOf, wholeNumber } from './sim/whole-number.ts';
@@ -36,7 +35,6 @@ Whole clusters on simulated disks, networks and clocks, under faults, judged whe
   --keep WORDS     and store it in the corpus, with what was found
   --plant BUG      switch a planted bug on
   --leaders        the protocol of leaders alone, over a small store: thousands of seeds in a minute
-  --members        with --leaders: whole members that have leaders, hundreds of seeds in ten minutes
   --scenario NAME  a story with roles and expectations, such as dc-loss
   --json FILE      the sums, as data
   --help           this
@@ -64,7 +62,6 @@ const { values } = parseArgs({
     plant: text,
     scenario: text,
     leaders: flag,
-    members: flag,
     json: text,
     help: flag,
   },
@@ -116,7 +113,7 @@ async function main(): Promise<boolean> {
   if (values.fresh) process.stdout.write(`first seed ${first}\n`);
   if (values.leaders) {
     const goesOn = (done: number): boolean => (untilMs === undefined ? done < count : performance.now() < untilMs);
-    return (values.members ? runLed : runLeaders)({ first, goesOn, planted, verbose });
+    return runLeaders({ first, goesOn, planted, verbose });
   }
   const next = plans();
   if (shrink) {

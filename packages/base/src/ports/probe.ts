@@ -10,7 +10,7 @@
 export interface Probe {
   reached(branch: string): void;
   cruel(choice: string): boolean;
-  planted(bug: PlantedBug): boolean;
+  planted(bug: PlantedBug | LeaderlessBug): boolean;
 }
 
 /** Every bug that a checker has been shown to catch. `npm run bugs` switches each on in turn. */
@@ -39,17 +39,9 @@ export const PLANTED_BUGS = [
   'newest-sequence-wins',
   'scan-skips-moved-keys',
   'frozen-memtable-called-durable',
-  'stored-before-durable',
-  'repair-not-awaited',
   'merge-drops-a-sibling',
-  'second-attempt-takes-local-clock',
   'wall-clock-as-stamp',
-  'newer-not-told',
-  'filling-answers',
-  'filled-after-one-exchange',
-  'leaf-hash-ignores-version',
   'damage-read-as-absent',
-  'late-write-begun',
   'clean-end-forgotten',
   'leader-position-rises',
   'leader-lower-terms-taken',
@@ -76,6 +68,17 @@ export const PLANTED_BUGS = [
 ] as const;
 
 export type PlantedBug = (typeof PLANTED_BUGS)[number];
+
+/** Switches in the leaderless path, which nothing turns on. */
+type LeaderlessBug =
+  | 'stored-before-durable'
+  | 'repair-not-awaited'
+  | 'second-attempt-takes-local-clock'
+  | 'newer-not-told'
+  | 'filling-answers'
+  | 'filled-after-one-exchange'
+  | 'leaf-hash-ignores-version'
+  | 'late-write-begun';
 
 /** The probe of production: nothing is counted, nothing is cruel, nothing is planted. */
 export const SILENT_PROBE: Probe = {

@@ -7,9 +7,6 @@ import { CRASH_MOMENTS } from '../disk/operations.ts';
 import { OneKeyModel, type BrokenRules } from '../models/one-key.ts';
 import { SimRandom } from '../random.ts';
 import { ClusterRun } from '../cluster/cluster-run.ts';
-import type { ClusterPlan } from '../cluster/plan.ts';
-import { behindPlan, lateWritePlan, lossPlan } from './crafted-plans.ts';
-import { DamageRun } from './damage-run.ts';
 import { drawPlan } from '../cluster/plan-draw.ts';
 import { runOnEngines } from '../leader/engine-leader-run.ts';
 import { LeaderRun } from '../leader/leader-run.ts';
@@ -52,35 +49,15 @@ function nodeRunOf(bug: PlantedBug, weightsOf: (seed: number) => Weights): Catch
   };
 }
 
-/** A whole cluster under faults, judged by the oracle: durability, causality, reads that never go back, convergence. */
+/** A whole ring under faults, judged by its answers and by its state after healing. */
 function clusterRun(bug: PlantedBug): Catcher {
   return {
-    name: 'cluster run: the oracle',
+    name: 'ring run: answers and replicas',
     cost: 1,
     async run(seed, on) {
       const plan = drawPlan({ seed, operations: 1000, faults: 30, pace: 'dense', dcs: 1 });
       return (await new ClusterRun({ plan, planted: on ? [bug] : [] }).run()).violations;
     },
-  };
-}
-
-/** The same, with faults in an order that hurts (`crafted-plans.ts`). */
-function craftedRun(planOf: (seed: number) => ClusterPlan): (bug: PlantedBug) => Catcher {
-  return (bug) => ({
-    name: 'cluster run: the oracle',
-    cost: 1,
-    async run(seed, on) {
-      return (await new ClusterRun({ plan: planOf(seed), planted: on ? [bug] : [] }).run()).violations;
-    },
-  });
-}
-
-/** Three homes, one away, one behind, one damaged. */
-function damageRun(bug: PlantedBug): Catcher {
-  return {
-    name: 'damage run: nothing stale',
-    cost: 1,
-    run: (seed, on) => new DamageRun(seed, on ? [bug] : []).run(),
   };
 }
 
@@ -184,17 +161,9 @@ const CATCHERS: Readonly<Record<PlantedBug, (bug: PlantedBug) => Catcher>> = {
   'newest-sequence-wins': engineRun,
   'scan-skips-moved-keys': engineRun,
   'frozen-memtable-called-durable': flushingRun,
-  'stored-before-durable': clusterRun,
-  'repair-not-awaited': clusterRun,
   'merge-drops-a-sibling': clusterRun,
-  'second-attempt-takes-local-clock': clusterRun,
   'wall-clock-as-stamp': clusterRun,
-  'newer-not-told': clusterRun,
-  'filling-answers': craftedRun(lossPlan),
-  'filled-after-one-exchange': craftedRun(lossPlan),
-  'leaf-hash-ignores-version': craftedRun(behindPlan),
-  'damage-read-as-absent': damageRun,
-  'late-write-begun': craftedRun(lateWritePlan),
+  'damage-read-as-absent': engineRun,
   'clean-end-forgotten': cuts,
   'leader-position-rises': leaderRun,
   'leader-lower-terms-taken': leaderRun,

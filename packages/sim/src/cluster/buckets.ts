@@ -1,14 +1,20 @@
-/** The two buckets of every cluster run, and the names of their keys in verdicts. */
+/** The buckets of a simulated ring, and the names of their keys in verdicts. */
 
-/** The one with one answer, and the one that shows all siblings. */
 export const LATEST_DB = 0;
 export const SIBLINGS_DB = 1;
+/** A `latest` bucket with its own number of copies, if the plan has one. */
+export const OTHER_DB = 2;
 
-export function nameOf(db: number, key: Uint8Array): string {
-  return `${db}/${String.fromCharCode(...key)}`;
+export interface BucketKey {
+  readonly db: number;
+  readonly key: string;
+}
+
+export function nameOf({ db, key }: BucketKey): string {
+  return `${db}/${key}`;
 }
 
 /** Whether a key of this name answers one value. */
 export function isLatest(name: string): boolean {
-  return name.startsWith(`${LATEST_DB}/`);
+  return !name.startsWith(`${SIBLINGS_DB}/`);
 }

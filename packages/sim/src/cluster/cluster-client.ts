@@ -1,240 +1,102 @@
-/**
- * A client of a simulated cluster: one operation after the other, at a node of its choice, each told to the oracle. It knows
- * nothing that a real client would not know.
- */
-import { asciiBytes } from '@torc/base/bytes';
-import { unionClocks, type Clock as RecordClock } from '@torc/base/record/clock';
-import type { Dot } from '@torc/base/record/dot';
-import type { TorcRecord } from '@torc/base/record/record';
+/** A client of a simulated ring: one request after the other, each at a node of its choice. */
 import type { Level } from '@torc/cluster/quorum/levels';
-import type { SimClock } from '../clock.ts';
-import { Crash } from '../crash.ts';
 import type { SimRandom } from '../random.ts';
-import { LATEST_DB, nameOf, SIBLINGS_DB } from './buckets.ts';
-import { isMajority, type ClientHistories } from './client-histories.ts';
-import type { Floor, Oracle } from './oracle.ts';
-import type { ClientPlan, PacePlan } from './plan.ts';
-import type { Settled } from './settled.ts';
+import { LATEST_DB, nameOf, OTHER_DB, SIBLINGS_DB } from './buckets.ts';
+import type { CallLog, Intent } from './calls.ts';
+import type { ClusterWorld } from './cluster-world.ts';
+import type { ClientPlan, ClusterPlan } from './plan.ts';
+import type { Answer } from './sim-door.ts';
 import type { SimMember } from './sim-member.ts';
 
-const DEADLINE_MS = 1500;
 const HURRIED_MS = 50;
+/** How often a client looks for a running node before it skips a request, and how long it waits in between. */
+const MOST_LOOKS = 5000;
+const LOOK_MS = 20;
+/** After so many calls one mixed key is left alone and a new one begins, since a later write would hide a lost one. */
+const CALLS_PER_KEY = 40;
 
-/** A client gives up so long after the deadline that it gave the node. */
-const PATIENCE_MS = 500;
+/** With these levels half of the requests go to registers and counters. */
+const STRONG: ReadonlySet<Level> = new Set(['quorum', 'strict', 'all']);
+
+type Drawn = Omit<Intent, 'client' | 'level'>;
 
 export interface ClientWorld {
-  readonly clock: SimClock;
-  readonly members: readonly SimMember[];
-  readonly oracle: Oracle;
-  readonly histories: ClientHistories;
-  /** Absent where acknowledgements may rest on a disk that is lost. */
-  readonly settled: Settled | undefined;
-  /** In which data centre a member is. */
-  readonly dcOf: (member: SimMember) => string;
-  readonly keys: readonly Uint8Array[];
-  readonly counts: OperationCounts;
-  note(text: () => string): void;
+  readonly plan: ClusterPlan;
+  readonly world: ClusterWorld;
+  readonly log: CallLog;
 }
-
-export interface OperationCounts {
-  writes: number;
-  reads: number;
-  applied: number;
-  rejected: number;
-  unknown: number;
-  silent: number;
-}
-
-/** What a client has read of a key, and hands back with its next write. */
-interface Read {
-  readonly context: RecordClock;
-  readonly dots: readonly Dot[];
-  /** Its number in the history. */
-  readonly number: number;
-}
-
-/** How often a client looks for a node that listens before it lets an operation be. */
-const MOST_LOOKS = 5000;
-/** And how long it waits in between, at least. */
-const LOOK_MS = 20;
 
 export class ClusterClient {
   readonly #plan: ClientPlan;
-  readonly #name: string;
-  readonly #world: ClientWorld;
+  readonly #run: ClientWorld;
   readonly #random: SimRandom;
-  readonly #read = new Map<string, Read>();
-  /** Of a session: all that it has seen, by key. */
-  readonly #seen = new Map<string, RecordClock>();
-  #written = 0;
+  /** The last answer to a read, by key. */
+  readonly #read = new Map<string, Answer>();
 
-  constructor(plan: ClientPlan, world: ClientWorld, random: SimRandom) {
+  constructor(plan: ClientPlan, run: ClientWorld, random: SimRandom) {
     this.#plan = plan;
-    this.#name = plan.name;
-    this.#world = world;
+    this.#run = run;
     this.#random = random;
   }
 
-  /** All its operations, in time with the others. */
-  async run({ pauseMs, burst, everyMs }: PacePlan): Promise<void> {
-    const { operations, dc, reads, writes } = this.#plan;
-    const beganMs = this.#world.clock.monotonicMs();
-    const members = this.#world.members.filter((member) => dc === null || this.#world.dcOf(member) === dc);
-    for (let done = 0, looks = 0; done < operations; ) {
-      if (burst > 0 && done > 0 && done % burst === 0 && looks === 0) {
-        await this.#sleep(Math.max(0, beganMs + (done / burst) * everyMs - this.#world.clock.monotonicMs()));
+  async run(): Promise<void> {
+    const { plan, world } = this.#run;
+    const { pauseMs, burst, everyMs } = plan.workload.pace;
+    const { name, operations, dc } = this.#plan;
+    const beganMs = world.scheduler.nowMs();
+    const members = world.members.filter((member) => dc === null || member.dc === dc);
+    for (let done = 0; done < operations; done += 1) {
+      const untilBurstMs = burst > 0 ? beganMs + Math.floor(done / burst) * everyMs - world.scheduler.nowMs() : 0;
+      await world.sleep(Math.max(0, untilBurstMs) + this.#random.fraction() * 2 * pauseMs);
+      let at = this.#random.pick(members);
+      for (let looks = 0; at.member === undefined && looks < MOST_LOOKS; looks += 1) {
+        await world.sleep(LOOK_MS);
+        at = this.#random.pick(members);
       }
-      await this.#sleep(Math.max(looks > 0 ? LOOK_MS : 0, this.#random.fraction() * 2 * pauseMs));
-      const member = this.#random.pick(members);
-      looks += 1;
-      // Nobody listens there: a client takes another node.
-      if (member.member === undefined && looks < MOST_LOOKS) continue;
-      looks = 0;
-      done += 1;
-      if (member.member === undefined) continue;
-      const db = this.#random.chance(0.5) ? LATEST_DB : SIBLINGS_DB;
-      const key = this.#random.pick(this.#world.keys);
-      if (this.#random.chance(0.45)) await this.#readAt(member, db, key, this.#random.pick(reads));
-      else await this.#writeAt(member, db, key, this.#random.pick(writes));
+      if (at.member !== undefined) await this.#ask(at, `${name}.${done}`);
     }
   }
 
-  async #readAt(at: SimMember, db: number, key: Uint8Array, level: Level): Promise<void> {
-    const { counts, histories } = this.#world;
-    const name = nameOf(db, key);
-    const { session } = this.#plan;
-    const atLeast = this.#seen.get(name);
-    const floor = this.#floorOf(name, level, at);
-    counts.reads += 1;
-    const number = histories.begins({ client: this.#name, key: name, level, session }, { kind: 'read' });
-    const { coordinator } = at.member as NonNullable<typeof at.member>;
-    const asked = { bucket: db, key, level, deadlineMs: this.#deadline(at) };
-    const outcome = await this.#patient(
-      coordinator.read(session && atLeast !== undefined ? { ...asked, atLeast } : asked),
-    );
-    this.#note(at, `reads ${name} at ${String(level)}${session ? ' in session' : ''}: ${describe(outcome)}`);
-    if (outcome === undefined) counts.silent += 1;
-    else if (outcome.outcome === 'rejected') {
-      counts.rejected += 1;
-      histories.read(number, 'rejected', undefined);
-    } else {
-      counts.applied += 1;
-      histories.read(number, 'applied', outcome.record);
-      this.#shown(at, name, level, floor, outcome.record, number);
-    }
+  async #ask(at: SimMember, value: string): Promise<void> {
+    const random = this.#random;
+    const { name, reads, writes, hurry } = this.#plan;
+    const isRead = random.chance(0.45);
+    const level = random.pick(isRead ? reads : writes);
+    const read = STRONG.has(level) && random.chance(0.5) ? this.#strongRead() : this.#mixedRead();
+    const intent = { ...(isRead ? read : this.#write(read, value, at)), client: name, level };
+    const answer = await this.#run.log.ask(at, intent, random.chance(hurry) ? HURRIED_MS : undefined);
+    if (isRead && answer.outcome === 'applied') this.#read.set(nameOf(intent), answer);
   }
 
-  /** What the answer has to know. */
-  #floorOf(name: string, level: Level, at: SimMember): Floor {
-    const { oracle, settled, dcOf } = this.#world;
-    const floor = isMajority(level) ? oracle.readBegins(name).dots : [];
-    const more = settled?.floorOf(name, { level, dc: dcOf(at) }) ?? [];
-    return { dots: [...new Set([...floor, ...more])] };
+  #strongRead(): Drawn {
+    const n = this.#random.below(this.#run.plan.workload.keys);
+    const sort = ['register', 'counter', 'pair', 'expiring'][n % 4] as string;
+    const key = `{${sort}-${n}}`;
+    const db = n % 3 === 2 ? this.#otherDb() : LATEST_DB;
+    const twin = sort === 'pair' ? `${key}twin` : undefined;
+    return { kind: 'read', db, key, twin, use: sort === 'counter' ? sort : 'register', isPlain: false };
   }
 
-  #shown(
-    at: SimMember,
-    name: string,
-    level: Level,
-    floor: Floor,
-    record: TorcRecord | undefined,
-    number: number,
-  ): void {
-    const { oracle, settled, dcOf } = this.#world;
-    const who = `${this.#name}, reading at ${String(level)} from ${at.id},`;
-    oracle.readEnds(name, floor, record, who, isMajority(level));
-    if (record === undefined) return;
-    const dots = record.siblings.map(({ dot }) => dot);
-    settled?.showed(name, { level, dc: dcOf(at) }, dots);
-    this.#read.set(name, { context: record.clock, dots, number });
-    this.#seen.set(name, unionClocks(this.#seen.get(name) ?? [], record.clock));
+  #mixedRead(): Drawn {
+    const { plan, log } = this.#run;
+    const n = Math.floor(log.calls.length / CALLS_PER_KEY) + this.#random.below(Math.ceil(plan.workload.keys / 3));
+    const db = this.#random.chance(0.5) ? SIBLINGS_DB : n % 3 === 2 ? this.#otherDb() : LATEST_DB;
+    return { kind: 'read', db, key: `mixed-${n}`, use: 'mixed', isPlain: true };
   }
 
-  async #writeAt(at: SimMember, db: number, key: Uint8Array, level: Level): Promise<void> {
-    const { oracle, counts, histories } = this.#world;
-    const name = nameOf(db, key);
-    const read = this.#read.get(name);
-    // With a context where siblings show, blind where one answer does; now and then the other way round.
-    const seen = this.#random.chance(db === SIBLINGS_DB ? 0.8 : 0.2) ? read : undefined;
-    const isSeen = seen !== undefined;
-    this.#written += 1;
-    const value = this.#random.chance(isSeen ? 0.2 : 0) ? undefined : `${this.#name}.${this.#written}`;
-    const id = asciiBytes(`${this.#name}#${this.#written}`);
-    const withId = isSeen || this.#random.chance(0.3);
-    if (withId) oracle.intends(id, seen?.dots);
-    counts.writes += 1;
-    const number = histories.begins(
-      { client: this.#name, key: name, level, session: this.#plan.session, contextOf: seen?.number },
-      value === undefined ? { kind: 'delete' } : { kind: 'write', value },
-    );
-    const asked = oracle.now();
-    const { coordinator } = at.member as NonNullable<typeof at.member>;
-    const outcome = await this.#patient(
-      coordinator.write({
-        bucket: db,
-        key,
-        level,
-        deadlineMs: this.#deadline(at),
-        value: value === undefined ? undefined : asciiBytes(value),
-        expiresAtMs: 0,
-        ...(seen === undefined ? {} : { context: seen.context }),
-        ...(withId ? { id } : {}),
-      }),
-    );
-    this.#note(at, `writes ${name}=${value} at ${String(level)}${isSeen ? ' having seen' : ''}: ${describe(outcome)}`);
-    if (outcome === undefined) counts.silent += 1;
-    else {
-      counts[outcome.outcome] += 1;
-      const dot = outcome.outcome === 'applied' ? outcome.dot : undefined;
-      histories.wrote(number, outcome.outcome, dot);
-      if (dot !== undefined) this.#acked(at, name, level, dot, asked);
-    }
+  #write(read: Drawn, fresh: string, at: SimMember): Drawn {
+    const random = this.#random;
+    const { values: saw = [], context = [] } = this.#read.get(nameOf(read)) ?? {};
+    const write: Drawn = { ...read, kind: 'write', value: random.chance(0.15) ? undefined : fresh };
+    if (read.use === 'counter') return { ...read, kind: 'increment' };
+    if (read.use === 'mixed') return read.db === SIBLINGS_DB || random.chance(0.2) ? { ...write, saw, context } : write;
+    if (read.key.includes('expiring') && random.chance(0.3))
+      return { ...write, value: fresh, expiresAtMs: at.clock.wallMs() + random.below(1000) };
+    if (random.chance(0.3)) return { ...read, kind: 'compare-and-set', expected: saw[0], value: fresh };
+    return random.chance(0.4) ? { ...write, kind: 'swap' } : write;
   }
 
-  #acked(at: SimMember, name: string, level: Level, dot: Dot, asked: number): void {
-    const { oracle, settled, dcOf } = this.#world;
-    oracle.acked(name, dot, isMajority(level), asked);
-    settled?.wrote(name, { level, dc: dcOf(at) }, dot);
-    const own = [{ actor: dot.actor, since: dot.stamp, upto: dot.stamp }];
-    this.#seen.set(name, unionClocks(this.#seen.get(name) ?? [], own));
+  #otherDb(): number {
+    return this.#run.plan.shape.otherCopies === undefined ? LATEST_DB : OTHER_DB;
   }
-
-  #deadline(at: SimMember): number {
-    return at.clock.monotonicMs() + (this.#random.chance(this.#plan.hurry) ? HURRIED_MS : DEADLINE_MS);
-  }
-
-  /** `undefined`: the node never answered. */
-  #patient<T>(work: Promise<T>): Promise<T | undefined> {
-    const answered = work.catch((error: unknown) => {
-      // The node died inside this very call: its client hears nothing.
-      if (error instanceof Crash) return new Promise<undefined>(() => {});
-      throw error;
-    });
-    return Promise.race([answered, this.#sleep(DEADLINE_MS + PATIENCE_MS).then(() => undefined)]);
-  }
-
-  #sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.#world.clock.setTimer(ms, resolve);
-    });
-  }
-
-  #note(at: SimMember, text: string): void {
-    this.#world.note(() => `${this.#name} at ${at.id} ${text}`);
-  }
-}
-
-interface Described {
-  readonly outcome: string;
-  readonly record?: TorcRecord | undefined;
-  readonly dot?: Dot;
-  readonly text?: string;
-}
-
-function describe(outcome: Described | undefined): string {
-  if (outcome === undefined) return 'no answer';
-  const { record, dot, text } = outcome;
-  const shown = record?.siblings.map((one) => `${one.dot.actor}@${one.dot.stamp}`).join(' ');
-  return [outcome.outcome, shown, dot === undefined ? '' : `${dot.actor}@${dot.stamp}`, text].filter(Boolean).join(' ');
 }

@@ -2,13 +2,14 @@
  * A cluster in virtual time: members on simulated disks, a network between them, clocks that lie, and one topology that
  * stands for the authority which raises placement numbers.
  */
+import { asciiBytes } from '@torc/base/bytes';
+import { partitionOf, positionOf } from '@torc/base/position';
 import { editsOf } from '@torc/cluster/placement/moves';
 import { planSeats } from '@torc/cluster/placement/plan';
 import { addMember, bootstrap, changeMember, type NewMember } from '@torc/cluster/topology/edits';
 import { changeSeats } from '@torc/cluster/topology/seat-edits';
 import type { Bucket, PlacementClass, Topology } from '@torc/cluster/topology/topology';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
-import type { MemberListener } from '@torc/node/ring/member';
 import { runAside } from '@torc/storage/background/run-aside';
 import { SimClock } from '../clock.ts';
 import { Crash } from '../crash.ts';
@@ -17,6 +18,7 @@ import type { SimProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
 import { drawEngineOptions } from '../runs/engine-setting.ts';
 import { Scheduler } from '../scheduler.ts';
+import type { BucketKey } from './buckets.ts';
 import { SimMember } from './sim-member.ts';
 import { Trace } from './trace.ts';
 
@@ -24,16 +26,11 @@ export interface ClusterWorldOptions {
   readonly random: SimRandom;
   readonly probe: SimProbe;
   readonly topology: Topology;
-  readonly began?: MemberListener['began'];
   /** How far wall clocks are off at most, ms. */
   readonly skewMs?: number;
   /** Is given every line of the trace as it happens. */
   readonly print?: ((line: string) => void) | undefined;
   accuse(what: string): void;
-  /** A damaged disk is given up. */
-  lost?(): void;
-  /** Each partition has a leader. */
-  readonly hasLeaders?: boolean;
 }
 
 export class ClusterWorld {
@@ -55,7 +52,7 @@ export class ClusterWorld {
     this.network = new SimNetwork({ scheduler: this.scheduler, random: random.fork('network'), trace: this.trace });
     this.members = topology.members.map(({ id, actor, host, rack, dc }) => {
       this.network.addHost({ name: host, rack, dc });
-      return this.#member(id, actor, host, random.fork(`member ${id}`));
+      return this.#member({ id, actor, host, rack, dc }, random.fork(`member ${id}`));
     });
   }
 
@@ -92,32 +89,36 @@ export class ClusterWorld {
   }
 
   pass(ms: number): Promise<void> {
-    return this.settle(
-      new Promise((resolve) => {
-        this.clock.setTimer(ms, resolve);
-      }),
-    );
+    return this.settle(this.sleep(ms));
   }
 
-  #member(id: string, actor: number, host: string, random: SimRandom): SimMember {
-    const { probe, began, skewMs = 0 } = this.#options;
+  /** Waits while somebody else lets time pass. */
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => void this.clock.setTimer(ms, resolve));
+  }
+
+  /** In order of preference. */
+  replicasOf({ db, key }: BucketKey): readonly SimMember[] {
+    const { buckets, classes, partitionBits } = this.topology;
+    const placed = classes.find(({ name }) => name === buckets.find((bucket) => bucket.db === db)?.placementClass);
+    const placement = placed?.placements[partitionOf(positionOf(asciiBytes(key), 0, key.length), partitionBits)];
+    return placement?.seats.flatMap(({ actor }) => this.members.filter((member) => member.actor === actor)) ?? [];
+  }
+
+  #member(place: Pick<SimMember, 'id' | 'actor' | 'host' | 'rack' | 'dc'>, random: SimRandom): SimMember {
+    const { probe, skewMs = 0 } = this.#options;
     const engine = { ...drawEngineOptions(random.fork('engine')), scrubBytesPerSecond: 0 };
     return new SimMember({
-      id,
-      actor,
-      host,
+      ...place,
       scheduler: this.scheduler,
       network: this.network,
       random,
       probe,
-      options: { ...DEFAULT_NODE_OPTIONS, engine },
+      options: { ...DEFAULT_NODE_OPTIONS, engine, buckets: this.#topology.buckets },
       skewMs: Math.floor((random.fraction() * 2 - 1) * skewMs),
       rate: skewMs === 0 ? 1 : 1 + (random.fraction() - 0.5) * 0.001,
       topology: this.#topology,
-      hasLeaders: this.#options.hasLeaders === true,
-      listener: began === undefined ? {} : { began },
       accuse: (what) => this.#options.accuse(what),
-      lost: () => this.#options.lost?.(),
       note: (text) => this.trace.note(text),
     });
   }

@@ -1,41 +1,30 @@
 /** Carries out the faults of a plan on a running cluster, and undoes them when their time is over. */
-import type { SimNetwork } from '../network/network.ts';
 import type { LossMode } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
-import type { Scheduler } from '../scheduler.ts';
-import type { Fault } from './fault-plan.ts';
+import type { ClusterWorld } from './cluster-world.ts';
+import { DISK_FAULTS, type Fault } from './fault-plan.ts';
 import type { SimMember } from './sim-member.ts';
 
 /** How long after a crash of itself a node is started again, at most. */
 const REVIVE_MS = 800;
 
-export interface FaultRunnerWorld {
-  readonly faults: readonly Fault[];
-  readonly members: readonly SimMember[];
-  readonly network: SimNetwork;
-  readonly scheduler: Scheduler;
-  readonly random: SimRandom;
-  /** The members in the rack or the data centre of one, itself included. */
-  inDomain(at: number, domain: 'rack' | 'dc'): readonly SimMember[];
-  note(text: () => string): void;
-  /** A disk is lost now. */
-  lost(): void;
-}
-
 export class FaultRunner {
-  readonly #world: FaultRunnerWorld;
+  readonly struck: Fault[] = [];
+  readonly #world: ClusterWorld;
+  readonly #random: SimRandom;
   /** What ends the faults that hold. */
   readonly #ends = new Set<() => void>();
   #isHealed = false;
   /** Whose disk has a wrong bit. */
   #rotten: SimMember | undefined;
 
-  constructor(world: FaultRunnerWorld) {
+  constructor(world: ClusterWorld, random: SimRandom) {
+    this.#random = random;
     this.#world = world;
   }
 
-  begin(): void {
-    const { scheduler, faults } = this.#world;
+  begin(faults: readonly Fault[]): void {
+    const { scheduler } = this.#world;
     for (const fault of faults) {
       scheduler.at(scheduler.nowMs() + fault.atMs, () => {
         if (!this.#isHealed) this.#strike(fault);
@@ -62,14 +51,14 @@ export class FaultRunner {
 
   /** A node that died by itself (a crash inside an operation, a log that stopped) is started again after a while. */
   #watch(): void {
-    const { scheduler, members, random } = this.#world;
+    const { scheduler, members } = this.#world;
     if (this.#isHealed) return;
     for (const member of members) {
       if (member.disk.crashed === undefined) continue;
-      member.revive(random.pick<'process' | LossMode>(['process', 'random', 'dropped', 'torn-last']));
+      member.revive(this.#random.pick<'process' | LossMode>(['process', 'random', 'dropped', 'torn-last']));
       void member.start();
     }
-    scheduler.at(scheduler.nowMs() + 50 + random.fraction() * REVIVE_MS, () => this.#watch());
+    scheduler.at(scheduler.nowMs() + 50 + this.#random.fraction() * REVIVE_MS, () => this.#watch());
   }
 
   #strike(fault: Fault): void {
@@ -77,7 +66,8 @@ export class FaultRunner {
     const member = members[fault.node] as SimMember;
     const names = fault.side.map((at) => (members[at] as SimMember).host);
     const others = members.map(({ host }) => host).filter((host) => !names.includes(host));
-    this.#world.note(() => `fault: ${fault.kind} ${member.id} [${names.join(' ')}] for ${fault.lastsMs} ms`);
+    this.#world.trace.note(() => `fault: ${fault.kind} ${member.id} [${names.join(' ')}] for ${fault.lastsMs} ms`);
+    if (!DISK_FAULTS.has(fault.kind)) this.struck.push(fault);
     switch (fault.kind) {
       case 'kill':
         member.crash('process');
@@ -90,7 +80,9 @@ export class FaultRunner {
         return this.#later(fault, () => members.forEach((one) => void one.start()));
       case 'rack-lost':
       case 'dc-lost': {
-        const lost = this.#world.inDomain(fault.node, fault.kind === 'dc-lost' ? 'dc' : 'rack');
+        const lost = members.filter(
+          ({ dc, rack }) => dc === member.dc && (fault.kind === 'dc-lost' || rack === member.rack),
+        );
         for (const one of lost) one.crash(fault.loss);
         return this.#later(fault, () => lost.forEach((one) => void one.start()));
       }
@@ -130,25 +122,25 @@ export class FaultRunner {
   /** What takes something from a disk for good. */
   #strikeDisk(fault: Fault, member: SimMember): void {
     if (fault.kind === 'disk-lost') {
-      this.#replaceDisk(member, 0, () => member.loseDisk());
+      this.#replaceDisk(fault, member, 0, () => member.loseDisk());
     } else if (fault.kind === 'disk-copy') {
       const copy = member.copyDisk();
       const boot = member.member?.node.identity.boot ?? Number.POSITIVE_INFINITY;
       member.crash('process');
       void member.start();
-      this.#later(fault, () => this.#replaceDisk(member, boot, () => member.restoreDisk(copy)));
-    } else if (this.#mayLose(member, 0) && member.rot(this.#world.random)) {
+      this.#later(fault, () => this.#replaceDisk(fault, member, boot, () => member.restoreDisk(copy)));
+    } else if (this.#mayLose(member, 0) && member.rot(this.#random)) {
       this.#rotten = member;
-      this.#world.lost();
+      this.struck.push(fault);
     }
   }
 
-  #replaceDisk(member: SimMember, knownBoot: number, replace: () => void): void {
+  #replaceDisk(fault: Fault, member: SimMember, knownBoot: number, replace: () => void): void {
     if (!this.#mayLose(member, knownBoot)) {
-      this.#world.note(() => `${member.id} keeps its disk: not now`);
+      this.#world.trace.note(() => `${member.id} keeps its disk: not now`);
       return;
     }
-    this.#world.lost();
+    this.struck.push(fault);
     replace();
     void member.start();
   }

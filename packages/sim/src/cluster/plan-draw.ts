@@ -56,7 +56,7 @@ export function drawPlan(options: DrawOptions): ClusterPlan {
     clients: Array.from({ length: CLIENTS }, (_, n) => drawClient(random.fork(`client ${n}`), n, each, dcs)),
   };
   const count = options.faults ?? 14 + Math.floor(lastsMs / MINUTE_MS);
-  const takesDisks = options.takesDisks ?? random.fork('disks').chance(0.5);
+  const takesDisks = options.takesDisks ?? false;
   const within = { withinMs: lastsMs, takesDisks };
   const drawn = drawFaults(random.fork('faults'), shape.members.length, count, within);
   const burstMs = pace.burst * (DENSE_PAUSE_MS + tookMs);
@@ -76,7 +76,12 @@ function drawShape(random: SimRandom, given: 1 | 2 | 3 | undefined): ShapePlan {
   // Two data centres with an unequal number of copies, three with as many each.
   const copiesIn = (n: number): number => (dcs === 1 ? 3 : dcs === 2 ? 3 - n : each);
   const copies = Array.from({ length: dcs }, (_, n) => ({ dc: `d${n + 1}`, copies: copiesIn(n) }));
-  return { members, partitionBits: random.pick([3, 4]), copies };
+  return {
+    members,
+    partitionBits: random.pick([3, 4]),
+    copies,
+    otherCopies: 1 + random.below(Math.min(5, members.length)),
+  };
 }
 
 function paceOf(name: PaceName, random: SimRandom, each: number, lastsMs: number): PacePlan {
@@ -90,23 +95,23 @@ const MIXED: readonly Level[] = ['quorum', 'strict', 'quorum', 'one', 'all'];
 const COUNTS: readonly Level[] = ['one', 'two', 'three', 1, 2, 'all'];
 const PLACES: readonly Level[] = ['local_one', 'local_quorum', 'local_quorum', 'each_quorum', 'quorum'];
 
-type ClientKind = 'mixed' | 'strict' | 'session' | 'counts' | 'places';
+type ClientKind = 'mixed' | 'strict' | 'weak' | 'counts' | 'places';
 
 function drawClient(random: SimRandom, n: number, operations: number, dcs: readonly string[]): ClientPlan {
   const name = `c${n}`;
-  const near: readonly ClientKind[] = ['mixed', 'strict', 'session', 'counts'];
+  const near: readonly ClientKind[] = ['mixed', 'strict', 'weak', 'counts'];
   const kinds = dcs.length > 1 ? [...near, 'places' as const, 'places' as const, 'places' as const] : near;
   // Half of them are of one kind, so that there is always contention at the same levels.
   const kind = n < CLIENTS / 2 && dcs.length === 1 ? 'mixed' : random.pick(kinds);
   const dc = dcs.length > 1 && random.chance(0.75) ? random.pick(dcs) : null;
-  const plain = { name, operations, dc, session: false, hurry: 0.1 };
+  const plain = { name, operations, dc, hurry: 0.1 };
   switch (kind) {
     case 'mixed':
       return { ...plain, reads: MIXED, writes: MIXED };
     case 'strict':
       return { ...plain, reads: ['strict'], writes: ['strict'] };
-    case 'session':
-      return { ...plain, reads: ['one'], writes: ['one', 'quorum'], session: true };
+    case 'weak':
+      return { ...plain, reads: ['one'], writes: ['one', 'quorum'] };
     case 'counts':
       return { ...plain, reads: COUNTS, writes: COUNTS };
     case 'places':

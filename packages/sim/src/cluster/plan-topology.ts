@@ -1,18 +1,23 @@
 /** The topology that a plan begins with: all members active, all seats planned and full, a bucket of each kind. */
 import type { DcCopies, Topology } from '@torc/cluster/topology/topology';
-import { LATEST_DB, SIBLINGS_DB } from './buckets.ts';
+import { LATEST_DB, OTHER_DB, SIBLINGS_DB } from './buckets.ts';
 import { topologyOf } from './cluster-world.ts';
 import type { ShapePlan } from './plan.ts';
 
-export function planTopology({ members, partitionBits, copies }: ShapePlan): Topology {
+export function planTopology({ members, partitionBits, copies, otherCopies }: ShapePlan): Topology {
   const isOnePlace = members.every(({ dc }) => dc === copies[0]?.dc);
+  const others = otherCopies === undefined ? [] : [Math.min(otherCopies, members.length)];
   return topologyOf({
     members: members.map((member) => ({ ...member, weight: 100 })),
     partitionBits,
-    classes: [{ name: 'main', copies: copiesOf(copies), copiesByDc: isOnePlace ? [] : copies }],
+    classes: [
+      { name: 'main', copies: copiesOf(copies), copiesByDc: isOnePlace ? [] : copies },
+      ...others.map((count) => ({ name: 'other', copies: count, copiesByDc: [] })),
+    ],
     buckets: [
       { name: 'default', db: LATEST_DB, conflict: 'latest', placementClass: 'main' },
       { name: 'all', db: SIBLINGS_DB, conflict: 'siblings', placementClass: 'main' },
+      ...others.map(() => ({ name: 'other', db: OTHER_DB, conflict: 'latest' as const, placementClass: 'other' })),
     ],
   });
 }

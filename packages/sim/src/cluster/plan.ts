@@ -27,6 +27,8 @@ export interface ShapePlan {
   readonly partitionBits: number;
   /** How many copies in which data centre. */
   readonly copies: readonly DcCopies[];
+  /** The copies of one more bucket, wherever they fit. */
+  readonly otherCopies?: number;
 }
 
 export interface MemberPlan {
@@ -37,7 +39,7 @@ export interface MemberPlan {
 }
 
 export interface WorkloadPlan {
-  /** In each of the two buckets. */
+  /** Registers and counters. A third as many keys of each bucket are in use at mixed levels at a time. */
   readonly keys: number;
   readonly pace: PacePlan;
   readonly clients: readonly ClientPlan[];
@@ -61,8 +63,6 @@ export interface ClientPlan {
   /** Each operation takes one of these. */
   readonly reads: readonly Level[];
   readonly writes: readonly Level[];
-  /** It hands every read what it has seen of the key. */
-  readonly session: boolean;
   /** How many of its operations have a deadline that is hard to meet, from 0 to 1. */
   readonly hurry: number;
 }

@@ -4,7 +4,7 @@
  */
 import type { Level } from '@torc/cluster/quorum/levels';
 import { groupBy } from '../checkers/history.ts';
-import type { ClientRow } from './client-histories.ts';
+import { LAST_READER, type Call } from './calls.ts';
 import { ClusterRun } from './cluster-run.ts';
 import type { Expectation, Scenario } from './scenarios/scenario.ts';
 
@@ -31,23 +31,26 @@ export interface ScenarioResult {
 export async function runScenario(scenario: Scenario, print?: (line: string) => void): Promise<ScenarioResult> {
   const run = new ClusterRun({ plan: scenario.plan, ...(print === undefined ? {} : { print }) });
   const { violations, hash } = await run.run();
-  const rows = rowsOf(scenario, run.histories.rows(), run.beganMs);
+  const rows = rowsOf(scenario, run.log.calls, run.beganMs);
   return { rows, violations: [...violations, ...scenario.expects.flatMap((expected) => judge(expected, rows))], hash };
 }
 
-function rowsOf({ plan, phases }: Scenario, asked: readonly ClientRow[], beganMs: number): readonly ScenarioRow[] {
+function rowsOf({ plan, phases }: Scenario, asked: readonly Call[], beganMs: number): readonly ScenarioRow[] {
   const dcs = new Map(plan.workload.clients.map(({ name, dc }) => [name, dc ?? 'any']));
   const placed = asked.flatMap((row) => {
-    const atMs = row.atMs - beganMs;
+    const atMs = row.invoked.atMs - beganMs;
     const phase = phases.find(({ fromMs, toMs }) => atMs >= fromMs && atMs < toMs);
-    return phase === undefined ? [] : [{ ...row, phase: phase.name, dc: dcs.get(row.client) ?? 'any' }];
+    const kind: ScenarioRow['kind'] = row.kind === 'read' ? 'read' : 'write';
+    return phase === undefined || row.client === LAST_READER
+      ? []
+      : [{ ...row, kind, phase: phase.name, dc: dcs.get(row.client) ?? 'any' }];
   });
   const groups = groupBy(placed, ({ phase, dc, kind, level }) => `${phase} ${dc} ${kind} ${String(level)}`);
   return [...groups.values()].map((group) => {
     const { phase, dc, kind, level } = group[0] as (typeof group)[number];
     const count = (...outcomes: readonly string[]): number =>
-      group.filter(({ outcome }) => outcomes.includes(outcome)).length;
-    const counts = { applied: count('applied'), rejected: count('rejected'), open: count('unknown', 'no-answer') };
+      group.filter(({ answer }) => outcomes.includes(answer.outcome)).length;
+    const counts = { applied: count('applied'), rejected: count('rejected'), open: count('unknown', 'silent') };
     return { phase, dc, kind, level, asked: group.length, ...counts };
   });
 }

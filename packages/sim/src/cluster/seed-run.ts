@@ -5,8 +5,8 @@
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { ClusterRun, type ClusterRunResult } from './cluster-run.ts';
-import type { OperationCounts } from './cluster-client.ts';
-import type { RegisterCounts } from './client-histories.ts';
+import type { OperationCounts } from './calls.ts';
+import type { RegisterCounts } from './strong-keys.ts';
 import { lacksOf } from './coverage.ts';
 import type { ClusterPlan } from './plan.ts';
 

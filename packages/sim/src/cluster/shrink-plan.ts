@@ -31,10 +31,7 @@ export async function shrinkPlan(plan: ClusterPlan, options: ShrinkOptions): Pro
 /** What kind of a breach it is: the words without names, numbers and lists. */
 export function kindOfViolation(violation: string): string {
   const [line = ''] = violation.split('\n');
-  return line
-    .replaceAll(/\[[^\]]*\]/g, '[]')
-    .replaceAll(/\S*\d\S*/g, '#')
-    .replaceAll(/ at \S+ from/g, ' at # from');
+  return line.replaceAll(/\[[^\]]*\]/g, '[]').replaceAll(/\S*\d\S*/g, '#');
 }
 
 class PlanShrinker {

@@ -1,6 +1,7 @@
 /**
  * One member of a simulated cluster through its lives: a disk that outlives them, a clock that lies, a place in the network.
  */
+import { assert } from '@torc/base/assert';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import { featuresOf } from '@torc/base/ports/transport';
 import type { NodeOptions } from '@torc/node/options';
@@ -13,16 +14,22 @@ import type { LossMode } from '../disk/loss.ts';
 import type { SimNetwork } from '../network/network.ts';
 import type { SimProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
-import { SmallRunner } from '../led/small-runner.ts';
 import { enginePorts } from '../runs/engine-setting.ts';
 import type { Scheduler } from '../scheduler.ts';
+import { SimDoor, type Answer, type SimRequest } from './sim-door.ts';
+import { SimRunner } from './sim-runner.ts';
 
 const WALL_START_MS = 1_800_000_000_000;
+const TIMEOUT_MS = 2500;
+/** A client gives up so long after the deadline that it gave the node. */
+const PATIENCE_MS = 500;
 
 export interface SimMemberOptions {
   readonly id: string;
   readonly actor: number;
   readonly host: string;
+  readonly rack: string;
+  readonly dc: string;
   readonly scheduler: Scheduler;
   readonly network: SimNetwork;
   readonly random: SimRandom;
@@ -33,22 +40,23 @@ export interface SimMemberOptions {
   readonly rate: number;
   /** What it is given when it starts: the first one. Newer ones it has on its disk, or is told by its peers. */
   readonly topology: Topology;
-  readonly hasLeaders: boolean;
-  readonly listener: Pick<MemberListener, 'began'>;
   accuse(what: string): void;
-  /** Its disk is given up, and with it what stood there alone. */
-  lost(): void;
   note(text: () => string): void;
 }
 
 export class SimMember {
   readonly id: string;
   readonly host: string;
+  readonly rack: string;
+  readonly dc: string;
   readonly actor: number;
+  /** When its disk last lost data; infinite while a wrong bit may still cost some. */
+  lostAtMs = -1;
   readonly #options: SimMemberOptions;
   #clock: SimClock;
   #disk: SimDisk;
   #member: Member | undefined;
+  #door: SimDoor | undefined;
   #lives = 0;
   #isStarting = false;
   #isRotten = false;
@@ -61,6 +69,8 @@ export class SimMember {
   constructor(options: SimMemberOptions) {
     this.id = options.id;
     this.host = options.host;
+    this.rack = options.rack;
+    this.dc = options.dc;
     this.actor = options.actor;
     this.#options = options;
     this.#clock = this.#freshClock(options.skewMs);
@@ -69,6 +79,12 @@ export class SimMember {
 
   /** The running node. */
   get member(): Member | undefined {
+    return this.#member;
+  }
+
+  /** The same, for callers who know that it runs. */
+  get running(): Member {
+    assert(this.#member !== undefined, `${this.id} runs`);
     return this.#member;
   }
 
@@ -84,6 +100,27 @@ export class SimMember {
     return this.#lives;
   }
 
+  /** A client's request. */
+  async ask(request: SimRequest, timeoutMs: number = TIMEOUT_MS): Promise<Answer> {
+    const door = this.#door as SimDoor;
+    const answer = await this.serve((deadlineMs) => door.ask(request, deadlineMs), timeoutMs);
+    return answer ?? { outcome: 'silent', values: [] };
+  }
+
+  /** Runs `work` as an event of this node, so not while the node is paused. Undefined: no answer came in time. */
+  serve<T>(work: (deadlineMs: number) => Promise<T>, timeoutMs: number = TIMEOUT_MS): Promise<T | undefined> {
+    const [clock, { scheduler }] = [this.#clock, this.#options];
+    return new Promise((resolve, reject) => {
+      scheduler.at(clock.monotonicMs() + timeoutMs + PATIENCE_MS, () => resolve(undefined));
+      clock.setTimer(0, () => {
+        if (this.#member === undefined) return;
+        work(clock.monotonicMs() + timeoutMs).then(resolve, (error: Error) => {
+          if (!(error instanceof Crash)) reject(error);
+        });
+      });
+    });
+  }
+
   /** Starts it, and again whenever a start dies of a crash that was armed. */
   async start(): Promise<void> {
     await this.#stopping;
@@ -91,8 +128,8 @@ export class SimMember {
     this.#isStarting = true;
     this.#isHeld = false;
     this.#lives += 1;
-    const { hasLeaders, host, network, random, probe, options, topology, listener } = this.#options;
-    const identity = { clusterId: topology.clusterId, formatNumber: 1, features: featuresOf(hasLeaders) };
+    const { host, network, random, probe, options, topology } = this.#options;
+    const identity = { clusterId: topology.clusterId, formatNumber: 1, features: featuresOf(true) };
     const life = this.#lives;
     const disk = this.#disk;
     const clock = this.#clock;
@@ -104,20 +141,24 @@ export class SimMember {
     };
     this.#options.note(() => `${this.id} starts, life ${life}`);
     try {
+      let door: SimDoor | undefined;
       const events: MemberListener = {
-        durable: () => {},
+        durable: (batch) => door?.onCommitted(batch),
+        abandoned: (above) => door?.onAbandoned(above),
         refused: () => {},
         stopped: (error) => {
           this.#options.note(() => `${this.id} stops: ${error.message}`);
           // A process whose log has stopped ends itself.
           clock.onTurnEnd(() => disk.crash('its log stopped'));
         },
-        ...listener,
       };
-      const composed = composeMember(ports, events, options, { actor: this.actor, topology, hasLeaders });
+      const composed = composeMember(ports, events, options, { actor: this.actor, topology, hasLeaders: true });
       const member = await disk.alive(composed);
-      member.leaders?.begin(new SmallRunner(member.node));
-      if (life === this.#lives && disk.crashed === undefined) this.#member = member;
+      const runner = new SimRunner(member.node);
+      assert(member.leaders !== undefined, 'a member has leaders');
+      door = new SimDoor(member.leaders, runner);
+      member.leaders.begin(runner);
+      if (life === this.#lives && disk.crashed === undefined) [this.#member, this.#door] = [member, door];
     } catch (error) {
       this.#explain(error);
     } finally {
@@ -179,6 +220,7 @@ export class SimMember {
     this.#options.note(() => `${this.id}: a bit of ${path} goes wrong`);
     this.#disk.flipBit(path, random.below(sizeBytes), random.below(8));
     this.#isRotten = true;
+    this.lostAtMs = Number.POSITIVE_INFINITY;
     return true;
   }
 
@@ -186,6 +228,7 @@ export class SimMember {
     this.#options.note(() => `${this.id} dies: ${how}`);
     this.#disk.crash('killed by a fault');
     this.#next('process');
+    this.lostAtMs = Math.max(this.lostAtMs, this.#options.scheduler.nowMs());
     const random = this.#options.random.fork(`disk after ${this.#lives}`);
     this.#disk = new SimDisk({ clock: this.#clock, random }, image === undefined ? {} : { image });
   }
@@ -228,7 +271,6 @@ export class SimMember {
     if (error instanceof DamageError && this.#isRotten) {
       this.#options.note(() => `${this.id} does not open: ${error.message}`);
       // Its operator gives it an empty disk.
-      this.#options.lost();
       this.loseDisk();
       const { scheduler } = this.#options;
       scheduler.at(scheduler.nowMs() + 10, () => void this.start());

@@ -34,9 +34,9 @@ test('a number becomes the least that fails', async () => {
 });
 
 test('violations that differ in names and numbers are of one kind; others are not', () => {
-  const one = 'key 0/key-1-2: c1, reading at quorum from n1, was shown [3@4 5@6] without 7@8, settled before';
-  const same = 'key 1/key-9-9: c4, reading at all from n3, was shown [] without 1@1, settled before';
-  const other = 'key 0/key-1-2: homes differ after healing: [["n1","1 2"]]';
+  const one = 'key 0/mixed-1: [c1 at n1 read quorum -> applied c2.1] misses [c3 at n2 write c3.4 one -> applied]';
+  const same = 'key 1/mixed-9: [c4 at n3 read all -> applied] misses [c1 at n1 write c1.1 all -> applied]';
+  const other = 'key 0/key-1-2: replicas differ after healing: [["n1","1 2"]]';
   assert.equal(kindOfViolation(one), kindOfViolation(same));
   assert.notEqual(kindOfViolation(one), kindOfViolation(other));
 });

@@ -1,22 +1,21 @@
 /** What single stories of a ring share: a world of their own shape, and requests at a node by its name. */
 import assert from 'node:assert/strict';
 import { asciiBytes } from '@torc/base/bytes';
+import { positionOf } from '@torc/base/position';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { NewMember } from '@torc/cluster/topology/edits';
 import type { DcCopies } from '@torc/cluster/topology/topology';
 import type { Level } from '@torc/cluster/quorum/levels';
-import type { ReadOutcome, Rejected, WriteOutcome } from '@torc/node/ring/outcome';
 import type { Member } from '@torc/node/ring/member';
 import { ClusterWorld, topologyOf } from '../../src/cluster/cluster-world.ts';
-import { drawFaults } from '../../src/cluster/fault-plan.ts';
-import { FaultRunner } from '../../src/cluster/fault-runner.ts';
+import type { Answer, SimRequest } from '../../src/cluster/sim-door.ts';
+import { recordAt, valuesIn } from '../../src/cluster/sim-runner.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { SimProbe } from '../../src/probe.ts';
 import { SimRandom } from '../../src/random.ts';
 
 export const LATEST = 0;
 export const SIBLINGS = 1;
-const PATIENCE_MS = 1500;
 
 export interface StoryShape {
   readonly seed: number | string;
@@ -38,8 +37,10 @@ export function nodesOf(dc: string, count: number): readonly NewMember[] {
 export class Story {
   readonly world: ClusterWorld;
   readonly random: SimRandom;
+  readonly probe: SimProbe;
 
-  private constructor(world: ClusterWorld, random: SimRandom) {
+  private constructor(world: ClusterWorld, random: SimRandom, probe: SimProbe) {
+    this.probe = probe;
     this.world = world;
     this.random = random;
   }
@@ -53,9 +54,10 @@ export class Story {
     planted = [],
   }: StoryShape): Promise<Story> {
     const random = new SimRandom(`story ${seed}`);
+    const probe = new SimProbe({ random: random.fork('probe'), cruelty: 0, planted });
     const world = new ClusterWorld({
       random,
-      probe: new SimProbe({ random: random.fork('probe'), cruelty: 0, planted }),
+      probe,
       topology: topologyOf({
         members,
         partitionBits,
@@ -68,7 +70,7 @@ export class Story {
       accuse: (what) => assert.fail(what),
     });
     await world.start();
-    return new Story(world, random.fork('story'));
+    return new Story(world, random.fork('story'), probe);
   }
 
   sim(id: string): SimMember {
@@ -76,75 +78,68 @@ export class Story {
   }
 
   node(id: string): Member {
-    return this.sim(id).member as Member;
+    return this.sim(id).running;
   }
 
-  /** The names of the homes of a key in preference order. */
-  homes(key: string, db = LATEST): readonly string[] {
-    const any = this.world.members.find(({ member }) => member !== undefined)?.member;
-    const seats = any?.ring.homeOf(db, asciiBytes(key))?.placement.seats ?? [];
-    return seats.map(({ actor }) => this.nameOf(actor));
+  /** The names of the replicas of a key, in order of preference. */
+  replicas(key: string, db = LATEST): readonly string[] {
+    return this.world.replicasOf({ db, key }).map(({ id }) => id);
   }
 
-  nameOf(actor: number): string {
-    return this.world.members.find((member) => member.actor === actor)?.id ?? '';
+  /** The first running node that believes it leads the key. */
+  leader(key: string, db = LATEST): string | undefined {
+    const position = positionOf(asciiBytes(key), 0, key.length);
+    return this.world.members.find(
+      ({ actor, member }) => member?.leaders?.leaderOf(member.leaders.partitionAt(db, position) ?? 0) === actor,
+    )?.id;
   }
 
-  names(actors: readonly number[]): readonly string[] {
-    return actors.map((actor) => this.nameOf(actor)).sort();
+  /** The live values in one node's own copy. */
+  held(id: string, key: string, db = LATEST): readonly string[] {
+    return valuesIn(db, recordAt(this.node(id).node, { db, key }));
   }
 
-  deadline(id: string): number {
-    return this.sim(id).clock.monotonicMs() + PATIENCE_MS;
+  /** Cuts these nodes off from all others. */
+  cutOff(...ids: readonly string[]): { heal(): void } {
+    return this.world.network.isolate(ids.map((id) => this.sim(id).host));
   }
 
-  write(id: string, key: string, value: string | undefined, level: Level, more: object = {}): Promise<WriteOutcome> {
+  /** Lets time pass until the condition holds. */
+  async until(holds: () => boolean, withinMs = 60_000): Promise<void> {
+    for (let waitedMs = 0; !holds(); waitedMs += 10) {
+      assert.ok(waitedMs < withinMs, `not within ${withinMs} ms: ${holds.toString()}`);
+      await this.world.pass(10);
+    }
+  }
+
+  write(
+    id: string,
+    key: string,
+    value: string | undefined,
+    level: Level,
+    more: Partial<SimRequest> = {},
+  ): Promise<Answer> {
     return this.world.settle(this.writing(id, key, value, level, more));
   }
 
-  read(id: string, key: string, level: Level, more: object = {}): Promise<ReadOutcome> {
-    return this.world.settle(this.reading(id, key, level, more));
+  /** Only sends the write: time passes when the story lets it. */
+  writing(
+    id: string,
+    key: string,
+    value: string | undefined,
+    level: Level,
+    more: Partial<SimRequest> = {},
+  ): Promise<Answer> {
+    return this.sim(id).ask({ kind: 'write', db: LATEST, key, value, level, isPlain: true, ...more });
   }
 
-  /** A write that is asked for, and nothing more: time passes when the story lets it. */
-  writing(id: string, key: string, value: string | undefined, level: Level, more: object = {}): Promise<WriteOutcome> {
-    const bytes = value === undefined ? undefined : asciiBytes(value);
-    const at = { bucket: LATEST, key: asciiBytes(key), level, deadlineMs: this.deadline(id) };
-    return this.node(id).coordinator.write({ ...at, value: bytes, expiresAtMs: 0, ...more });
-  }
-
-  reading(id: string, key: string, level: Level, more: object = {}): Promise<ReadOutcome> {
-    const at = { bucket: LATEST, key: asciiBytes(key), level, deadlineMs: this.deadline(id) };
-    return this.node(id).coordinator.read({ ...at, ...more });
-  }
-
-  /** So many drawn faults begin within `withinMs`, none of which takes a disk; they last until the runner heals them. */
-  beginFaults(count: number, withinMs: number): FaultRunner {
-    const { world, random } = this;
-    const runner = new FaultRunner({
-      faults: drawFaults(random.fork('faults'), world.members.length, count, { withinMs, takesDisks: false }),
-      members: world.members,
-      network: world.network,
-      scheduler: world.scheduler,
-      random: random.fork('fault runner'),
-      inDomain: (at) => world.members.slice(at, at + 1),
-      note: (text) => world.trace.note(text),
-      lost: () => {},
-    });
-    runner.begin();
-    return runner;
+  read(id: string, key: string, level: Level, more: Partial<SimRequest> = {}): Promise<Answer> {
+    return this.world.settle(this.sim(id).ask({ kind: 'read', db: LATEST, key, level, isPlain: true, ...more }));
   }
 }
 
-export function valuesOf(read: ReadOutcome): readonly string[] {
-  assert.ok(read.outcome === 'answered', read.outcome === 'rejected' ? read.text : '');
-  return (read.record?.siblings ?? []).map(({ value, tombstone }) =>
-    tombstone === true ? '(deleted)' : String.fromCharCode(...value),
-  );
-}
-
-/** Fails with what it was, when it is anything else. */
-export function codeOf(outcome: { readonly outcome: string } | Rejected): string {
-  assert.ok('code' in outcome, JSON.stringify(outcome));
-  return outcome.code;
+/** Fails unless the read was answered. */
+export function valuesOf(read: Answer): readonly string[] {
+  assert.equal(read.outcome, 'applied', JSON.stringify(read));
+  return read.values;
 }

@@ -17,7 +17,6 @@ const CLIENTS: readonly ClientPlan[] = DCS.flatMap((dc) =>
       dc,
       reads: level === 'local_quorum' ? ['local_quorum' as const] : ['local_quorum' as const, 'each_quorum' as const],
       writes: [level],
-      session: false,
       hurry: 0,
     })),
   ),

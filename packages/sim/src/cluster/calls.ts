@@ -1,0 +1,87 @@
+/** The log of a run: every request of a client with its answer. The checkers judge a ring by this log. */
+import { groupBy, type Moment } from '../checkers/history.ts';
+import { nameOf } from './buckets.ts';
+import type { ClusterWorld } from './cluster-world.ts';
+import type { Answer, SimRequest } from './sim-door.ts';
+import type { SimMember } from './sim-member.ts';
+
+export interface Intent extends SimRequest {
+  readonly client: string;
+  /** The checker that judges the key. Registers and counters are used at strong levels only. */
+  readonly use: 'register' | 'counter' | 'mixed';
+  /** The values that came with the context of a write. */
+  readonly saw?: readonly string[] | undefined;
+}
+
+export interface Call extends Intent {
+  /** The node that was asked, and whether it is a replica of the key. */
+  readonly node: string;
+  readonly isAtReplica: boolean;
+  readonly invoked: Moment;
+  readonly replied: Moment;
+  readonly answer: Answer;
+}
+
+export type OperationCounts = Readonly<Record<'writes' | 'reads' | Answer['outcome'], number>>;
+
+/** The client that reads every key after the ring has healed. */
+export const LAST_READER = 'last';
+
+export class CallLog {
+  /** In the order of their replies. */
+  readonly calls: Call[] = [];
+  readonly #world: ClusterWorld;
+  #sequence = 0;
+
+  constructor(world: ClusterWorld) {
+    this.#world = world;
+  }
+
+  async ask(at: SimMember, intent: Intent, timeoutMs?: number): Promise<Answer> {
+    const invoked = this.now();
+    const isAtReplica = this.#world.replicasOf(intent).includes(at);
+    const answer = await at.ask(intent, timeoutMs);
+    const call = { ...intent, node: at.id, isAtReplica, invoked, replied: this.now(), answer };
+    this.calls.push(call);
+    this.#world.trace.note(() => `${nameOf(call)} ${describeCall(call)}`);
+    return answer;
+  }
+
+  now(): Moment {
+    this.#sequence += 1;
+    return { atMs: this.#world.scheduler.nowMs(), sequence: this.#sequence };
+  }
+
+  byKey(): ReadonlyMap<string, readonly Call[]> {
+    return groupBy(this.calls, nameOf);
+  }
+
+  counts(): OperationCounts {
+    const counts = { writes: 0, reads: 0, applied: 0, rejected: 0, unknown: 0, silent: 0 };
+    for (const { kind, answer } of this.calls.filter(({ client }) => client !== LAST_READER)) {
+      counts[kind === 'read' ? 'reads' : 'writes'] += 1;
+      counts[answer.outcome] += 1;
+    }
+    return counts;
+  }
+
+  /** Keys that two clients wrote at the same time. */
+  contended(): readonly string[] {
+    return [...this.byKey()].flatMap(([name, calls]) => {
+      const writes = calls.filter(({ kind }) => kind !== 'read');
+      return writes.some((write, at) => at > 0 && !precedes(writes[at - 1] as Call, write)) ? [name] : [];
+    });
+  }
+}
+
+/** The first call was answered before the second was invoked. */
+export function precedes(first: Call, second: Call): boolean {
+  return first.replied.sequence < second.invoked.sequence;
+}
+
+export function describeCall({ client, node, kind, value, level, saw, answer, invoked, replied }: Call): string {
+  const asked = [client, 'at', node, kind, value, saw && `over (${saw.join()})`, level];
+  const answered = [answer.outcome, answer.isWeak && 'without a leader', answer.code, answer.values.join()];
+  const time = `${invoked.atMs.toFixed(1)} to ${replied.atMs.toFixed(1)} ms`;
+  return `[${[...asked, '->', ...answered].filter(Boolean).join(' ')}, ${time}]`;
+}

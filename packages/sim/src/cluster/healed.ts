@@ -1,0 +1,35 @@
+/** The state that a ring must reach by itself once all faults have ended. */
+import { DamageError } from '@torc/base/errors';
+import { nameOf, type BucketKey } from './buckets.ts';
+import type { ClusterWorld } from './cluster-world.ts';
+import type { SimMember } from './sim-member.ts';
+import { recordAt, textOf } from './sim-runner.ts';
+
+/** Lists how the ring still differs from that state. */
+export function unhealed(world: ClusterWorld, keys: readonly BucketKey[]): readonly string[] {
+  const ofNodes = world.members.flatMap(({ id, member }) => {
+    if (member?.leaders === undefined) return [`${id} does not start`];
+    const { leaderless, behind } = member.leaders.overview;
+    if (member.standing.state !== 'sound' || member.ring.isFillingAnywhere) return [`${id} is not rebuilt`];
+    if (leaderless > 0) return [`${id} has ${leaderless} partitions without a leader`];
+    return behind.size > 0 ? [`followers of ${id} are behind`] : [];
+  });
+  if (ofNodes.length > 0) return ofNodes;
+  return keys.flatMap((key) => {
+    const copies = world.replicasOf(key).map((replica) => copyAt(replica, key));
+    return new Set(copies).size > 1 ? [`key ${nameOf(key)}: replicas differ [${copies.join('; ')}]`] : [];
+  });
+}
+
+/** Tombstones and values with an expiry are left out, since each replica drops them when it compacts. */
+function copyAt(replica: SimMember, key: BucketKey): string {
+  try {
+    return (recordAt(replica.running.node, key)?.siblings ?? [])
+      .filter(({ tombstone, expiresAtMs }) => tombstone !== true && expiresAtMs === undefined)
+      .map(({ value, dot }) => `${textOf(value)} ${dot.actor}@${dot.stamp}`)
+      .join();
+  } catch (error) {
+    if (!(error instanceof DamageError)) throw error;
+    return `damaged at ${replica.id}`;
+  }
+}

@@ -1,0 +1,70 @@
+/**
+ * The checker for a key that is used at any level. It goes by the answers that clients got, never by the ring's own
+ * stamps or version vectors.
+ *
+ * 1. A read returns only values that were written and not rejected, and each of them once.
+ * 2. A read reflects every write that it is bound to: it returns that write, or one that may have superseded it, and
+ *    nothing that this write has superseded.
+ * 3. A write takes effect once: a value that a leader has returned and then no longer returned never comes back.
+ */
+import { SIBLINGS_DB } from './buckets.ts';
+import { describeCall, LAST_READER, precedes, type Call } from './calls.ts';
+
+/** `lostAtMs`: by node, when its disk last lost data. A hint may have been on that disk alone. */
+export function judgeMixed(calls: readonly Call[], lostAtMs: ReadonlyMap<string, number>): readonly string[] {
+  const reads = calls.filter(({ kind, answer }) => kind === 'read' && answer.outcome === 'applied');
+  const writes = calls.filter(({ kind, answer }) => kind !== 'read' && answer.outcome !== 'rejected');
+  const kept = writes.filter((write) => isStrong(write) || write.invoked.atMs > (lostAtMs.get(write.node) ?? -1));
+  const strongReads = reads.filter(isStrong);
+  return reads.flatMap((read) => {
+    const { values } = read.answer;
+    const begun = writes.filter((write) => !precedes(read, write));
+    const shown = begun.filter((write) => shows(read, write.value));
+    if (shown.length < values.length) return [`${describeCall(read)} returns a value twice, or one that nobody wrote`];
+    const missed = kept.find((write) => isBound(read, write) && !reflects(shown, write, begun));
+    if (missed !== undefined) return [`${describeCall(read)} misses ${describeCall(missed)}`];
+    return isStrong(read) ? values.flatMap((value) => cameBack(value, read, strongReads)) : [];
+  });
+}
+
+function isStrong({ answer }: Call): boolean {
+  return answer.outcome === 'applied' && answer.isWeak !== true;
+}
+
+function shows(read: Call, value: string | undefined): boolean {
+  return value !== undefined && read.answer.values.includes(value);
+}
+
+function saw(write: Call, { value }: Call): boolean {
+  return value !== undefined && write.saw?.includes(value) === true;
+}
+
+/** A committed write binds reads at a leader. A hint binds reads at the node that took it. After healing, all writes bind. */
+function isBound(read: Call, write: Call): boolean {
+  if (write.answer.outcome !== 'applied' || !precedes(write, read)) return false;
+  if (isStrong(write)) return isStrong(read);
+  return read.client === LAST_READER || (read.node === write.node && (read.isAtReplica || isStrong(read)));
+}
+
+function reflects(shown: readonly Call[], write: Call, begun: readonly Call[]): boolean {
+  if (shown.some((other) => saw(write, other))) return false;
+  if (shown.includes(write)) return true;
+  // Every write to a `siblings` bucket has a context, so only a writer who saw a value can remove it.
+  if (write.db === SIBLINGS_DB) return write.value === undefined || begun.some((other) => saw(other, write));
+  const winners = shown.length > 0 ? shown : begun.filter(({ value }) => value === undefined);
+  return winners.some((winner) => !isOlder(winner, write));
+}
+
+/** Clocks differ, so real time orders two writes only if both went through a leader or both through the same node. */
+function isOlder(first: Call, second: Call): boolean {
+  if (first.answer.outcome !== 'applied' || !precedes(first, second)) return false;
+  return (isStrong(first) && isStrong(second)) || first.node === second.node;
+}
+
+function cameBack(value: string, read: Call, reads: readonly Call[]): readonly string[] {
+  const first = reads.find((other) => shows(other, value)) ?? read;
+  const gone = reads.find((other) => precedes(first, other) && precedes(other, read) && !shows(other, value));
+  return gone === undefined
+    ? []
+    : [`${describeCall(read)} returns ${value} again, which was gone in ${describeCall(gone)}`];
+}

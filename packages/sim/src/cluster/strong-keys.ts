@@ -1,0 +1,50 @@
+/** Checkers for keys that are used at strong levels only: registers are linearizable, and counters are exact. */
+import type { Operation, Reply, Request } from '../checkers/history.ts';
+import { checkRegister, type RegisterVerdict } from '../checkers/linearizability.ts';
+import { describeCall, precedes, type Call } from './calls.ts';
+import { CONDITION_FAILED } from './sim-runner.ts';
+
+export type RegisterCounts = Record<RegisterVerdict['verdict'], number>;
+
+/** Expiry counts as a delete at an unknown time. So clocks may differ, but a value that was seen gone must stay gone. */
+export function judgeRegister(calls: readonly Call[]): RegisterVerdict {
+  const inOrder = calls.toSorted((a, b) => a.invoked.sequence - b.invoked.sequence);
+  const operations = inOrder.flatMap((call): Omit<Operation, 'id'>[] => {
+    const { client, key, invoked, replied } = call;
+    const operation = { client, key, invoked, replied, request: requestOf(call), reply: replyOf(call) };
+    if (call.expiresAtMs === undefined) return [operation];
+    const expiry = { client: 'expiry', key, invoked: { ...invoked, sequence: invoked.sequence + 0.5 } };
+    return [operation, { ...expiry, replied: undefined, request: { kind: 'delete' }, reply: { outcome: 'unknown' } }];
+  });
+  return checkRegister(operations.map((operation, id) => ({ ...operation, id })));
+}
+
+/** No increment is lost or done twice, and the counter never goes back. */
+export function judgeCounter(calls: readonly Call[]): readonly string[] {
+  const applied = calls.filter(({ answer }) => answer.outcome === 'applied');
+  const increments = calls.filter(({ kind, answer }) => kind === 'increment' && answer.outcome !== 'rejected');
+  const countOf = ({ answer }: Call): number => Number(answer.values[0] ?? 0);
+  return applied.flatMap((call) => {
+    const step = call.kind === 'increment' ? 1 : 0;
+    const most = increments.filter((other) => !precedes(call, other)).length;
+    if (countOf(call) > most) return [`${describeCall(call)} counts more than the ${most} increments so far`];
+    const missed = applied.find((other) =>
+      precedes(other, call)
+        ? countOf(call) < countOf(other) + step
+        : other !== call && step === 1 && other.kind === 'increment' && countOf(other) === countOf(call),
+    );
+    return missed === undefined ? [] : [`${describeCall(call)} does not count ${describeCall(missed)}`];
+  });
+}
+
+function requestOf({ kind, value, expected }: Call): Request {
+  if (kind === 'read') return { kind };
+  if (kind === 'swap') return { kind: 'read-modify-write', value };
+  if (value === undefined) return { kind: 'delete' };
+  return kind === 'compare-and-set' ? { kind, expected, value } : { kind: 'write', value };
+}
+
+function replyOf({ answer: { outcome, values, code } }: Call): Reply {
+  if (outcome === 'applied') return { outcome, returned: values[0] };
+  return outcome === 'rejected' ? { outcome, conditionFailed: code === CONDITION_FAILED } : { outcome: 'unknown' };
+}
