@@ -46,6 +46,8 @@ export interface ContextParts {
   readonly nowMs: number;
   /** How often the protocol has begun anew in this start of the node, because the disk took something back. */
   readonly begunAgain?: number;
+  /** A replica here has come level with a leader, with or without a change; or its copying broke off. */
+  readonly onJoin?: (outcome: 'equal' | 'complete' | 'aborted') => void;
 }
 
 /** So many streams begin between two beginnings at most. */
@@ -53,12 +55,13 @@ const STREAMS_EACH = 2 ** 24;
 
 export class Context {
   readonly node: number;
-  /** How often this node has started, this start included. */
+  /** Above that of every earlier start of this node, on whichever disk. */
   readonly boot: number;
   readonly copies: Copies;
   readonly options: LeaderOptions;
   readonly probe: Probe;
   readonly stamp: () => number;
+  readonly onJoin: ContextParts['onJoin'];
   readonly flaws: Flaws;
   readonly replicas: Map<number, Replica> = new Map();
   /** Of all partitions, also of those without a replica here. */
@@ -75,7 +78,7 @@ export class Context {
   /** Streams that began before, at most. */
   readonly streamsBefore: number;
 
-  constructor({ node, boot, copies, options, probe, stamp, nowMs, begunAgain = 0 }: ContextParts) {
+  constructor({ node, boot, copies, options, probe, stamp, nowMs, onJoin, begunAgain = 0 }: ContextParts) {
     this.node = node;
     this.boot = boot;
     this.copies = copies;
@@ -83,6 +86,7 @@ export class Context {
     this.outbox = new Outbox(options.messageBytes);
     this.probe = probe;
     this.stamp = stamp;
+    this.onJoin = onJoin;
     this.flaws = new Flaws(probe);
     this.nowMs = nowMs;
     this.graceEndMs = nowMs + options.leaseMs;
@@ -99,6 +103,7 @@ export class Context {
   /** The copy stays as it is until the next leader changes it. */
   stopFollowing(replica: Replica, waitMs: number): void {
     if (replica.role.state === 'follows') replica.role.incoming.apart.add(replica.partition);
+    if (replica.role.state === 'follows' && replica.role.copying !== undefined) this.onJoin?.('aborted');
     if (!this.flaws.positionRises) replica.copy = stopped(replica.copy);
     replica.role = { state: 'alone', dueMs: this.nowMs + waitMs };
     this.copies.markPartition(replica.partition, replica.mark);

@@ -154,7 +154,8 @@ export class Elections {
     // Each in the order of preference waits a little longer, so that two rarely claim at once.
     const turnMs = (options.leaseMs / 4) * (1 + replica.rank(this.#context.node));
     if (reason === 'lease') role.dueMs = Math.min(role.dueMs, nowMs + waitMs + 1);
-    else if (reason === 'term') role.dueMs = Math.min(role.dueMs, nowMs + turnMs);
+    else if (reason === 'term' || (reason === 'placement' && role.state === 'claims'))
+      role.dueMs = Math.min(role.dueMs, nowMs + turnMs);
   }
 
   /** How long a leader other than this claimant may still count on this node. */

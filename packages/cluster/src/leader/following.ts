@@ -238,6 +238,7 @@ export class Following {
     replica.copy = { state, at, commit: since, horizon: horizonOf(replica.copy), stream: incoming.mark };
     this.#follow(replica, incoming, term, undefined);
     copies.markPartition(partition, replica.mark);
+    this.#context.onJoin?.(copying === undefined && changes.length === 0 ? 'equal' : 'complete');
   }
 
   #takeOver(incoming: Incoming, partition: number, term: Term): void {

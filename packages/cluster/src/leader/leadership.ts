@@ -29,6 +29,7 @@ import type { Notice, Sent } from './outbox.ts';
 import { type Overview, overviewOf } from './overview.ts';
 import { NOWHERE } from './position.ts';
 import { type Placement, Replica } from './replica.ts';
+import { ReplicaCare } from './replica-care.ts';
 import { compareTerms, type Term } from './term.ts';
 
 /** What a start finds of a partition. */
@@ -48,6 +49,7 @@ export interface EarlierCommand {
 }
 
 export class Leadership {
+  readonly care: ReplicaCare;
   readonly #context: Context;
   readonly #leading: Leading;
   readonly #following: Following;
@@ -63,6 +65,7 @@ export class Leadership {
       this.#elections.claim(replica, released),
     );
     this.#elections = new Elections(context, this.#leading, this.#following);
+    this.care = new ReplicaCare(context);
     this.#hints = new Hints(context, this.#leading, hints);
   }
 
@@ -206,7 +209,7 @@ export class Leadership {
   /** Whether commands run here now. Otherwise they are held, or forwarded to the leader. */
   canRun(partition: number): boolean {
     const led = this.#ledAt(partition);
-    return led?.serves === true && !led.isHolding;
+    return led?.serves === true && !led.isHolding && !led.isDraining;
   }
 
   /**

@@ -24,6 +24,8 @@ export class Led {
   serves = false;
   /** Takes no new commands: it hands over, or a majority has been silent for too long. */
   isHolding = false;
+  /** Takes no new commands either: the term is about to end. */
+  isDraining = false;
   /** The successor, once leading is to be handed over. */
   successor: number | undefined;
   /** In the order of their numbers. */

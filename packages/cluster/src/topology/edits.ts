@@ -133,6 +133,15 @@ export function doublePartitions(topology: Topology): Topology {
   return edited(topology, { partitionBits, classes });
 }
 
+/** The same document above an epoch, and above all placement numbers of it, that may have been given and forgotten. */
+export function skipEpoch(topology: Topology): Topology {
+  const classes = topology.classes.map((one) => ({
+    ...one,
+    placements: one.placements.map(({ number, seats }) => ({ number: number === 0 ? 0 : number + 1, seats })),
+  }));
+  return edited(topology, { classes });
+}
+
 function unplaced(count: number): readonly Placement[] {
   return Array.from({ length: count }, () => NOT_PLACED);
 }

@@ -28,6 +28,8 @@ export type SeatEdit = AtPartition &
     | { readonly kind: 'filling'; readonly actor: number }
     /** The seat lacks nothing any more, and votes. */
     | { readonly kind: 'filled'; readonly actor: number }
+    /** Shows whether a replica is being rebuilt. The number stays, since no promise was lost and the same replicas count. */
+    | { readonly kind: 'flag'; readonly actor: number; readonly filling: boolean }
     /** Another preference order of the same seats. */
     | { readonly kind: 'order'; readonly actors: readonly number[] }
   );
@@ -43,12 +45,12 @@ export function changeSeats(topology: Topology, edits: readonly SeatEdit[]): Top
     const before = placements[partition];
     if (before === undefined) throw refused(edit, 'there is no such partition');
     const numbered = touched.get(placementClass) ?? new Set();
-    const number = numbered.has(partition) ? before.number : before.number + 1;
+    const number = numbered.has(partition) || edit.kind === 'flag' ? before.number : before.number + 1;
     if (number > LIMITS.placementNumber) throw refused(edit, 'all placement numbers are used up');
     const fresh = placed.placements[partition]?.number === 0;
     placements[partition] = { number, seats: seatsAfter(topology, before.seats, fresh, edit) };
     changed.set(placementClass, placements);
-    touched.set(placementClass, numbered.add(partition));
+    if (edit.kind !== 'flag') touched.set(placementClass, numbered.add(partition));
   }
   const classes = topology.classes.map((one) => ({ ...one, placements: changed.get(one.name) ?? one.placements }));
   return edited(topology, { classes });
@@ -73,6 +75,8 @@ function seatsAfter(topology: Topology, seats: readonly Seat[], fresh: boolean, 
       return withSeat(seats, seatOf(seats, edit.actor, edit), { filling: true });
     case 'filled':
       return withSeat(seats, seatOf(seats, edit.actor, edit), { filling: false, counted: true });
+    case 'flag':
+      return withSeat(seats, seatOf(seats, edit.actor, edit), { filling: edit.filling });
     case 'order': {
       const ordered = edit.actors.map((actor) => seats[seatOf(seats, actor, edit)] as Seat);
       if (new Set(ordered).size !== seats.length) throw refused(edit, 'the order does not name each seat once');

@@ -5,8 +5,8 @@
  * 1. Lists are sorted: members and voters by actor number, classes by name, buckets by number. Seats are in preference order.
  * 2. The seats of a partition stand on distinct hosts, and their holders are members.
  * 3. An actor number is given once: `nextActor` is above all that ever were.
- * 4. A placement's number rises with every change of its seats, their order and their states, and never falls: not even
- *    when the number of partitions doubles.
+ * 4. A placement's number rises with every change of its replicas, of their order or of those that count, and with
+ *    each lost disk. It never falls: not even when the number of partitions doubles.
  *
  * `faults.ts` checks all of it.
  */
@@ -33,7 +33,7 @@ export interface Member {
 export interface Seat {
   /** Who holds it. */
   readonly actor: number;
-  /** It may lack something: it takes writes, but does not vote (DESIGN section 6). */
+  /** It may lack something, and is being rebuilt. */
   readonly filling: boolean;
   /**
    * Whether majorities are counted over it, too. A seat that was added counts once it is filled; one that was lost and
@@ -45,7 +45,7 @@ export interface Seat {
 export interface Placement {
   /** 0: never placed. */
   readonly number: number;
-  /** In preference order: the first that is not down coordinates. */
+  /** In preference order: the first that is level leads. */
   readonly seats: readonly Seat[];
 }
 

@@ -227,12 +227,12 @@ export class RingDoor {
 
   /** What is counted and measured of the ring here: for metrics and logs, which ask often. */
   figures(): RingFigures {
-    const { coordinator, leaders, peers, ring, standing, upkeep } = this.#member;
+    const { coordinator, leaders, peers, ring, standing } = this.#member;
     return {
       members: memberStatuses(this.#member),
       standing: standing.state,
       epoch: ring.epoch,
-      exchanges: upkeep.runner.outcomes,
+      exchanges: leaders?.joins ?? new Map(),
       requests: leaders?.counts ?? coordinator.counts,
       links: peers.links(),
       leaders: leaders === undefined ? undefined : leaderStatus(this.#member, leaders),

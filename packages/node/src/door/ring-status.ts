@@ -60,7 +60,7 @@ export interface RingStatus {
 }
 
 export function ringStatus(member: Member): RingStatus {
-  const { leaders, ring, standing, upkeep } = member;
+  const { leaders, ring, standing } = member;
   const { buckets, clusterId, epoch, classes, partitionBits } = ring.topology;
   const leadersOf = (placementClass: string, partitions: number): readonly number[] | undefined => {
     const db = buckets.find((bucket) => bucket.placementClass === placementClass)?.db;
@@ -81,7 +81,7 @@ export function ringStatus(member: Member): RingStatus {
       const seats = placed.map((one) => one.seats.map(({ actor, filling }) => (filling ? -actor : actor)));
       return { name, copies, seats, ...(led === undefined ? {} : { leaders: led }) };
     }),
-    exchanges: Object.fromEntries(upkeep.runner.outcomes),
+    exchanges: Object.fromEntries(leaders?.joins ?? []),
     ...(leaders === undefined ? {} : { leaders: leaderStatus(member, leaders) }),
   };
 }

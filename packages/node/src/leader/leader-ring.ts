@@ -21,6 +21,7 @@ import type { Deadlines } from '../ring/deadlines.ts';
 import type { Peers } from '../ring/peers.ts';
 import { RequestCounts } from '../ring/request-counts.ts';
 import type { RingView } from '../ring/ring-view.ts';
+import type { SeatRequests } from '../ring/seat-requests.ts';
 import type { Standing } from '../ring/standing/standing.ts';
 import { Carrying } from './carrying.ts';
 import {
@@ -35,13 +36,18 @@ import { EngineCopies } from './engine-copies.ts';
 import { FrameBatches } from './frame-batches.ts';
 import type { CommandRunner, LeaderDoor, LedCommand, LedOutcome } from './led-command.ts';
 import { Placing } from './placing.ts';
+import { RebuildFlags } from './recovery/rebuild-flags.ts';
+import { WaitingStreams } from './recovery/waiting-streams.ts';
 import { Routes } from './routes.ts';
 
 /** How often it is looked whose leases and patience have run out. */
 const TICK_MS = 10;
 
-/** After a refused batch the disk has so long to find room. */
+/** After a refused batch the disk has so long to find room, and a peer's full queue to drain. */
 const AGAIN_MS = 100;
+
+/** A lost disk counts its starts anew, but under a higher epoch. Streams are named by both, so the newer name is higher. */
+const BOOTS_PER_EPOCH = 2 ** 20;
 
 export interface LeaderRingParts {
   readonly clock: Clock;
@@ -50,6 +56,7 @@ export interface LeaderRingParts {
   readonly peers: Peers;
   readonly deadlines: Deadlines;
   readonly standing: Standing;
+  readonly requests: SeatRequests;
   /** Everything up to this batch may be answered: a majority has it. */
   agreed(batch: number): void;
   /** What stands above this batch and is not answered may be undone: this node has stopped leading. */
@@ -67,6 +74,10 @@ export class LeaderRing implements LeaderDoor {
   readonly counts: RequestCounts = new RequestCounts();
   /** How often this node began to lead a partition. */
   terms = 0;
+  /** How often replicas here came level with a leader, by outcome. */
+  readonly joins: Map<string, number> = new Map();
+  readonly #flags: RebuildFlags;
+  readonly #streams: WaitingStreams;
   /** What was told last. */
   #agreedBatch = 0;
   #runner: CommandRunner | undefined;
@@ -90,6 +101,9 @@ export class LeaderRing implements LeaderDoor {
     this.#parts = parts;
     this.#node = node;
     this.#placing = new Placing({ ...parts, engine });
+    this.#flags = new RebuildFlags(parts);
+    this.#streams = new WaitingStreams(parts);
+    parts.standing.onDoubt(() => this.#beginAgain());
     this.#copies = new EngineCopies(node, () => this.#placing.partitions);
     this.#frames = new FrameBatches(engine.durableBatch);
     this.#leadership = this.#makeLeadership();
@@ -190,10 +204,14 @@ export class LeaderRing implements LeaderDoor {
     this.#parts.clock.setTimer(AGAIN_MS, () => this.#beginAgain());
   }
 
+  /** This disk is not the one that the ring knew: its copies become empty. False: that could not be made durable. */
+  forgetCopies(): boolean {
+    return !this.#isBehindDisk && this.#placing.forget(this.#copies) && !this.#isBehindDisk;
+  }
+
   /** This node reaches a peer, now or again. */
   reached(node: number): void {
-    this.#leadership.connected(node);
-    this.#turnSoon();
+    this.#streams.add(node, this.#parts.clock.monotonicMs());
   }
 
   lost(node: number): void {
@@ -214,6 +232,10 @@ export class LeaderRing implements LeaderDoor {
     if (message === undefined) return false;
     this.#commands.heard(from);
     if (this.#isBehindDisk) return true;
+    const { standing } = this.#parts;
+    // This peer may know that the disk is an old copy. A ballot may be lost; a stream has no hole, so it ends.
+    if (standing.state === 'sound' && !standing.isAcceptedBy(from)) return message.type !== 'frame';
+    if (message.type === 'ballot') this.#placing.place(this.#leadership, this.#copies);
     this.#leadership.receive(from, message, this.#parts.clock.monotonicMs());
     this.#turnSoon();
     return true;
@@ -240,7 +262,8 @@ export class LeaderRing implements LeaderDoor {
     const { identity, stamps } = this.#node;
     const parts = {
       node: identity.actor,
-      boot: identity.boot,
+      boot: this.#parts.ring.epoch * BOOTS_PER_EPOCH + identity.boot,
+      onJoin: (outcome: string): void => void this.joins.set(outcome, (this.joins.get(outcome) ?? 0) + 1),
       copies: this.#copies,
       options: LEADER_OPTIONS,
       probe,
@@ -267,6 +290,7 @@ export class LeaderRing implements LeaderDoor {
     if (this.#isClosed || this.#runner === undefined) return;
     const { peers, ring } = this.#parts;
     const carrying = this.#carrying;
+    if (carrying !== undefined) carrying.isOver = true;
     this.#begunAgain += 1;
     this.#copies.refused();
     this.#parts.abandoned(this.#agreedBatch);
@@ -276,7 +300,7 @@ export class LeaderRing implements LeaderDoor {
     this.#placing.again();
     this.#isBehindDisk = false;
     peers.speaking.cut();
-    for (const { actor } of ring.topology.members) if (peers.isConnected(actor)) this.#leadership.connected(actor);
+    for (const { actor } of ring.topology.members) if (peers.isConnected(actor)) this.reached(actor);
     this.#placing.place(this.#leadership, this.#copies);
     carrying?.leaveAll();
     this.#turnSoon();
@@ -302,7 +326,9 @@ export class LeaderRing implements LeaderDoor {
     const nowMs = clock.monotonicMs();
     if (!this.#isBehindDisk) {
       this.#placing.place(this.#leadership, this.#copies);
+      this.#streams.begin(this.#leadership, nowMs);
       this.#leadership.tick(nowMs);
+      this.#flags.tick(this.#leadership.care, this.#placing.partitions, nowMs);
     }
     this.#commands.tick(nowMs);
     this.#turnSoon();
@@ -347,12 +373,15 @@ export class LeaderRing implements LeaderDoor {
 
   #tell(to: number, message: Message): void {
     const { peers } = this.#parts;
+    // A later, smaller frame of a stream that ended just now might fit the queue, behind a hole.
+    if (message.type === 'frame' && this.#streams.has(to)) return;
     const lead = { kind: 'lead', stamp: this.#node.stamps.last, body: encodeLeader(message) } as const;
     if (message.type === 'ack') peers.tellBack(to, lead);
     // A stream has no hole: where a frame does not fit the queue, a new one begins.
     else if (!peers.tell(to, lead) && message.type === 'frame' && peers.isConnected(to)) {
-      this.#leadership.connected(to);
-      this.#turnSoon();
+      const nowMs = this.#parts.clock.monotonicMs();
+      this.#leadership.streamEnded(to, nowMs);
+      this.#streams.add(to, nowMs + AGAIN_MS);
     }
   }
 

@@ -7,7 +7,7 @@
 import { DiskError, Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Found, Leadership } from '@torc/cluster/leader/leadership';
-import { OLD_COPY } from '@torc/cluster/leader/replica';
+import { EMPTY_COPY, OLD_COPY, type Placement } from '@torc/cluster/leader/replica';
 import { NO_TERM } from '@torc/cluster/leader/term';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { runAside } from '@torc/storage/background/run-aside';
@@ -27,6 +27,9 @@ export interface PlacingParts {
 
 const UNMARKED: Found = { mark: { promised: NO_TERM, copy: OLD_COPY }, backlog: [] };
 
+/** A new placement number waits at most so long for the commands that run under the old one. */
+const DRAIN_MS = 500;
+
 export class Placing {
   /** As of the newest topology that was looked at. */
   partitions: Partitions;
@@ -35,6 +38,9 @@ export class Placing {
   #placed: Topology | undefined;
   #old: { readonly topology: Topology; readonly records: OldRecords | undefined } | undefined;
   #isReading = false;
+  /** The newest number of each partition that the protocol has, or that waits in `#draining`. */
+  readonly #numbers = new Map<number, number>();
+  readonly #draining = new Map<number, { readonly placement: Placement; readonly untilMs: number }>();
 
   constructor(parts: PlacingParts) {
     this.#parts = parts;
@@ -46,24 +52,63 @@ export class Placing {
   again(): void {
     this.#placed = undefined;
     this.#old = undefined;
+    this.#numbers.clear();
+    this.#draining.clear();
+  }
+
+  /** The marks of this disk are not to be believed: all copies that others can rebuild become empty. False: there was no room. */
+  forget(copies: EngineCopies): boolean {
+    const { engine, ring } = this.#parts;
+    this.#look();
+    const batch = engine.openBatch;
+    let isWritten = false;
+    for (const { partition, placement } of this.partitions.all()) {
+      if (placement.seats.length < 2 || !placement.seats.some(({ actor }) => actor === ring.actor)) continue;
+      copies.markPartition(partition, { promised: NO_TERM, copy: EMPTY_COPY });
+      isWritten = true;
+    }
+    return engine.commitNow() >= batch || !isWritten;
   }
 
   place(leadership: Leadership, copies: EngineCopies): void {
+    this.#placeNewest(leadership, copies);
+    for (const [partition, { placement, untilMs }] of this.#draining) {
+      const nowMs = this.#parts.clock.monotonicMs();
+      if (!leadership.care.drain(partition) && nowMs < untilMs) continue;
+      this.#draining.delete(partition);
+      leadership.place(partition, placement, undefined, nowMs);
+    }
+  }
+
+  #look(): void {
+    const { topology } = this.#parts.ring;
+    if (this.#looked !== topology) this.partitions = new Partitions(topology);
+    this.#looked = topology;
+  }
+
+  #placeNewest(leadership: Leadership, copies: EngineCopies): void {
     const { clock, ring, standing } = this.#parts;
     const { actor, topology } = ring;
     if (this.#placed === topology || standing.state !== 'sound') return;
-    if (this.#looked !== topology) this.partitions = new Partitions(topology);
-    this.#looked = topology;
+    this.#look();
     const isFirst = this.#placed === undefined;
     if (isFirst && !this.#hasRead(copies)) return;
     this.#placed = topology;
     for (const { partition, placement } of this.partitions.all()) {
-      const replicas = placement.seats.map((seat) => ({ node: seat.actor, counts: seat.counted }));
-      const isHeld = placement.seats.some((seat) => seat.actor === actor && !seat.filling);
-      const found = isFirst
-        ? this.#based(partition, copies.found(partition) ?? (isHeld ? UNMARKED : undefined))
-        : undefined;
-      leadership.place(partition, { number: placement.number, replicas }, found, clock.monotonicMs());
+      const { number, seats } = placement;
+      if (this.#numbers.get(partition) === number) continue;
+      this.#numbers.set(partition, number);
+      const next = { number, replicas: seats.map((seat) => ({ node: seat.actor, counts: seat.counted })) };
+      if (!isFirst) {
+        const untilMs = this.#draining.get(partition)?.untilMs ?? clock.monotonicMs() + DRAIN_MS;
+        this.#draining.set(partition, { placement: next, untilMs });
+        continue;
+      }
+      const isHeld = seats.some((seat) => seat.actor === actor && !seat.filling);
+      const found = copies.found(partition) ?? (isHeld ? UNMARKED : undefined);
+      // A single copy is all there is, whatever a salvage took from it.
+      const isAll = seats.length === 1 && found?.mark.copy.state === 'empty';
+      leadership.place(partition, next, this.#based(partition, isAll ? UNMARKED : found), clock.monotonicMs());
     }
     this.#old = undefined;
   }

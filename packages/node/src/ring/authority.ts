@@ -1,27 +1,46 @@
 /**
- * Who changes seats: the first voter of the topology, alone, until the topology is changed by agreement. It says which
- * seats are filling and which are filled, and raises placement numbers by it.
+ * The one node that changes the topology: its first voter. It raises placement numbers for a node that lost its disk,
+ * and notes which replicas are being rebuilt. A node speaks for its own replicas only.
  *
- * 1. A node speaks for its own seats only. To make its seats filling raises their numbers, also of those that are filling
- *    already: what was filled under the older number is not believed any more.
- * 2. A seat is filled only under the very number under which its holder says so.
- * 3. A document is durable here before anybody is sent it.
+ * No placement number is given twice, even if the authority loses its own disk:
  *
- * Its limit: an authority that lost its own disk may give one epoch twice. It asks its peers first for what they know.
+ * 1. A change is answered, and the next one is made, only when a majority of the members has it on disk.
+ * 2. An authority that doubts its disk first hears from enough other members to meet every majority.
+ * 3. By rule 1 the members that it did not hear know one more change at most. It skips that epoch and its numbers.
  */
+import type { Clock } from '@torc/base/ports/clock';
+import { skipEpoch } from '@torc/cluster/topology/edits';
 import { changeSeats, type SeatEdit } from '@torc/cluster/topology/seat-edits';
 import { TopologyError, type Topology } from '@torc/cluster/topology/topology';
-import type { ChangeSeats, SeatName } from '@torc/wire/peer/messages';
+import type { ChangeSeats, SeatName, StartName } from '@torc/wire/peer/messages';
+import type { StampSource } from '../replica/stamp-source.ts';
 import type { Answer } from './peer-request.ts';
+import type { Peers } from './peers.ts';
 import type { RingView } from './ring-view.ts';
+import type { Standing } from './standing/standing.ts';
+
+/** How long a majority has to confirm a topology, and how often a member that lacks it is asked again. */
+const CONFIRM_MS = 1000;
+const AGAIN_MS = 10;
+
+const NO_MAJORITY: Answer = { kind: 'refused', code: 'too-busy', text: 'no majority has confirmed the topology' };
+
+export interface AuthorityParts {
+  readonly clock: Clock;
+  readonly ring: RingView;
+  readonly peers: Peers;
+  readonly stamps: StampSource;
+  readonly standing: Standing;
+  readonly start: StartName;
+}
 
 export class SeatAuthority {
-  readonly #ring: RingView;
+  readonly #parts: AuthorityParts;
   /** One change after the other. */
   #turn: Promise<unknown> = Promise.resolve();
 
-  constructor(ring: RingView) {
-    this.#ring = ring;
+  constructor(parts: AuthorityParts) {
+    this.#parts = parts;
   }
 
   /** The actor of the authority. */
@@ -29,53 +48,84 @@ export class SeatAuthority {
     return voters[0];
   }
 
-  serve(from: number, { change, seats }: Pick<ChangeSeats, 'change' | 'seats'>): Promise<Answer> {
-    const turn = this.#turn.then(() => this.#serve(from, change, seats));
+  serve(from: number, request: Pick<ChangeSeats, 'change' | 'seats'>, deadlineMs: number): Promise<Answer> {
+    const isLate = (): boolean => this.#parts.clock.monotonicMs() >= deadlineMs;
+    const turn = this.#turn.then(() => (isLate() ? NO_MAJORITY : this.#serve(from, request)));
     this.#turn = turn;
     return turn;
   }
 
-  async #serve(from: number, change: ChangeSeats['change'], seats: readonly SeatName[]): Promise<Answer> {
-    const ring = this.#ring;
-    if (SeatAuthority.of(ring.topology) !== ring.actor) {
-      return { kind: 'refused', code: 'not-authority', text: 'this node does not change the topology' };
+  async #serve(from: number, { change, seats }: Pick<ChangeSeats, 'change' | 'seats'>): Promise<Answer> {
+    const { ring, standing, peers, stamps } = this.#parts;
+    const isLoss = change === 'filling' && seats.length === 0;
+    const isOwnLoss = isLoss && from === ring.actor;
+    if (SeatAuthority.of(ring.topology) !== ring.actor || (standing.state !== 'sound' && !isOwnLoss)) {
+      return { kind: 'refused', code: 'not-authority', text: 'this node does not change the topology now' };
     }
-    const edits = change === 'filling' ? this.#fillingEdits(from, seats) : this.#filledEdits(from, seats);
-    if (edits.length > 0) {
-      try {
-        if (!(await ring.adopt(changeSeats(ring.topology, edits)))) {
-          return { kind: 'refused', code: 'disk-full', text: 'the authority cannot write the topology' };
-        }
-      } catch (error) {
-        if (!(error instanceof TopologyError)) throw error;
-        return { kind: 'refused', code: 'bad-message', text: error.message };
+    const members = ring.topology.members.length;
+    // With this node they are a majority.
+    const others = members >> 1;
+    if (!(await this.#confirm(isOwnLoss ? Math.min(members - others, members - 1) : others))) return NO_MAJORITY;
+    const edits = isLoss ? this.#lossEdits(from) : this.#flagEdits(from, seats, change === 'filling');
+    if (edits.length === 0 && !isLoss) return { kind: 'seats-changed', document: ring.bytes };
+    try {
+      if (!(await ring.adopt(changeSeats(isOwnLoss ? skipEpoch(ring.topology) : ring.topology, edits)))) {
+        return { kind: 'refused', code: 'disk-full', text: 'the authority cannot write the topology' };
       }
+    } catch (error) {
+      if (!(error instanceof TopologyError)) throw error;
+      return { kind: 'refused', code: 'bad-message', text: error.message };
     }
-    return { kind: 'seats-changed', document: ring.bytes };
+    const document = ring.bytes;
+    for (const { actor } of ring.topology.members)
+      peers.tell(actor, { kind: 'topology', stamp: stamps.last, document });
+    return (await this.#confirm(others)) ? { kind: 'seats-changed', document } : NO_MAJORITY;
   }
 
-  /** `names`: which ones; none: all. */
-  #fillingEdits(actor: number, names: readonly SeatName[]): readonly SeatEdit[] {
+  /** Whether so many other members have this node's topology on disk, and no newer one. */
+  #confirm(wanted: number): Promise<boolean> {
+    if (wanted === 0) return Promise.resolve(true);
+    const { clock, peers, ring, standing, start } = this.#parts;
+    const { epoch, members } = ring.topology;
+    const deadlineMs = clock.monotonicMs() + CONFIRM_MS;
+    let [missing, open] = [wanted, members.length - 1];
+    return new Promise((resolve) => {
+      // The reply to a greeting names the member's epoch, and says whether it doubts this node's disk.
+      const ask = (actor: number): void =>
+        peers.request(actor, { kind: 'greet', ...start }, deadlineMs, (reply) => {
+          const greeted = typeof reply !== 'string' && reply.kind === 'greeted' ? reply : undefined;
+          if (greeted !== undefined && greeted.epoch < epoch && missing > 0) {
+            clock.setTimer(AGAIN_MS, () => ask(actor));
+            return;
+          }
+          open -= 1;
+          if (greeted?.epoch === epoch && (greeted.knows === undefined || standing.doubts > 0)) missing -= 1;
+          if (missing === 0 || open < missing) resolve(missing === 0 && ring.epoch === epoch);
+        });
+      for (const { actor } of members) if (actor !== ring.actor) ask(actor);
+    });
+  }
+
+  /** The node's promises are lost with its disk, so each of its partitions gets a new number. */
+  #lossEdits(actor: number): readonly SeatEdit[] {
     const edits: SeatEdit[] = [];
-    for (const { name, placements } of this.#ring.topology.classes) {
+    for (const { name, placements } of this.#parts.ring.topology.classes) {
       for (const [partition, { seats }] of placements.entries()) {
-        // The only seat is all there is: nobody could fill it.
+        // A single replica has no other to be rebuilt from.
         if (seats.length < 2 || !seats.some((seat) => seat.actor === actor)) continue;
-        const isNamed = names.some((one) => one.placementClass === name && one.partition === partition);
-        if (names.length > 0 && !isNamed) continue;
         edits.push({ kind: 'filling', placementClass: name, partition, actor });
       }
     }
     return edits;
   }
 
-  #filledEdits(actor: number, names: readonly SeatName[]): readonly SeatEdit[] {
-    return names
-      .filter(({ placementClass, partition, placement }) => {
-        const now = this.#ring.placementOf(placementClass, partition);
-        const seat = now?.seats.find((one) => one.actor === actor);
-        return now?.number === placement && seat?.filling === true;
-      })
-      .map(({ placementClass, partition }) => ({ kind: 'filled', placementClass, partition, actor }));
+  #flagEdits(actor: number, names: readonly SeatName[], filling: boolean): readonly SeatEdit[] {
+    return names.flatMap(({ placementClass, partition, placement }): SeatEdit[] => {
+      const now = this.#parts.ring.placementOf(placementClass, partition);
+      const seat = now?.seats.find((one) => one.actor === actor);
+      if (now?.number !== placement || seat?.filling !== !filling) return [];
+      const at = { placementClass, partition, actor };
+      return [seat.counted || filling ? { ...at, kind: 'flag', filling } : { ...at, kind: 'filled' }];
+    });
   }
 }

@@ -22,7 +22,6 @@ import { Peers } from './peers.ts';
 import { RingView } from './ring-view.ts';
 import { SeatAuthority } from './authority.ts';
 import { openClusterFiles, type ClusterFiles } from './disk/cluster-files.ts';
-import { Upkeep } from './exchange/upkeep.ts';
 import { Places } from './scan/cursor.ts';
 import { HomePages } from './scan/home-pages.ts';
 import { SeatRequests } from './seat-requests.ts';
@@ -57,7 +56,6 @@ export interface Member extends Services {
   readonly store: HomeStore;
   readonly standing: Standing;
   readonly heard: HeardStarts;
-  readonly upkeep: Upkeep;
   /** Where partitions have leaders; it begins when a door carries commands out. */
   readonly leaders: LeaderRing | undefined;
   /** Stops taking requests, makes everything accepted durable and lets go of the disk. */
@@ -79,7 +77,6 @@ export async function composeMember(
   const homes = new HomeService({ clock, ring, store, standing, probe });
   const places = new Places(ring.topology.clusterId);
   const pages = new HomePages({ clock, ring, engine, places, standing });
-  const authority = new SeatAuthority(ring);
   const peerPorts = { clock, random: random.fork('peers'), transport };
   const deadlines = new Deadlines(clock);
   const peers = new Peers(peerPorts, {
@@ -91,26 +88,25 @@ export async function composeMember(
     ...peerListener(() => listening),
   });
   const shared = { clock, probe, ring, peers, deadlines, store, standing };
+  const authority = new SeatAuthority({ ...shared, stamps, start });
   const requests = new SeatRequests({ clock, ring, peers, authority });
   const forgotDots = forgetting(stamps, replica);
-  const greeter = new Greeter({ ...shared, ...files, requests, start, forgotDots });
-  const { treesFile } = files;
-  const upkeep = new Upkeep({ ...shared, random: random.fork('upkeep'), engine, replica, requests, treesFile });
+  const forgetCopies = (): boolean => leaders?.forgetCopies() ?? true;
+  const greeter = new Greeter({ ...shared, ...files, requests, start, forgotDots, forgetCopies });
   const leaders =
-    membership.hasLeaders === true ? new LeaderRing({ ...shared, ...agreementOf(listener) }, parts) : undefined;
+    membership.hasLeaders === true
+      ? new LeaderRing({ ...shared, requests, ...agreementOf(listener) }, parts)
+      : undefined;
   base.follow((event, batch) => {
-    upkeep.trees[event](batch);
     leaders?.[event](batch);
   });
   const services = composeServices({ ...shared, start, homes: pages, places }, parts);
 
   const { coordinator } = services;
-  const listening = { ...shared, stamps, homes, pages, authority, greeter, upkeep, coordinator, leaders };
+  const listening = { ...shared, stamps, homes, pages, authority, greeter, coordinator, leaders };
   const node = new TorcNode(parts);
   peers.begin();
   greeter.begin();
-  // Leaders keep replicas the same by themselves.
-  if (leaders === undefined) upkeep.begin();
   return {
     ...services,
     node,
@@ -118,11 +114,9 @@ export async function composeMember(
     peers,
     store,
     standing,
-    upkeep,
     leaders,
     heard: files.heard,
-    close: () =>
-      closeAll([leaders, upkeep, greeter, peers], transport, leaders === undefined ? upkeep : undefined, node),
+    close: () => closeAll([leaders, greeter, peers], transport, node),
   };
 }
 
@@ -166,12 +160,10 @@ function agreementOf(listener: NodeListener): Pick<LeaderRingParts, 'agreed' | '
 async function closeAll(
   talkers: readonly ({ close(): void } | undefined)[],
   transport: Transport,
-  upkeep: Upkeep | undefined,
   node: TorcNode,
 ): Promise<void> {
   for (const talker of talkers) talker?.close();
   await transport.close();
-  await upkeep?.keep();
   await node.close();
 }
 
@@ -217,12 +209,7 @@ async function openBase(
   assert(identity.actor === actor, 'this disk belongs to another member');
   const start = { boot: identity.boot, life: ports.random.fork('life').uint32() };
   await files.starts.add(start);
-  const ring = new RingView(
-    actor,
-    files.topology,
-    (bytes) => files.topologyFile.save(bytes),
-    probe.planted('filling-answers'),
-  );
+  const ring = new RingView(actor, files.topology, (bytes) => files.topologyFile.save(bytes));
   const detector = new SilenceDetector();
   const standing = new Standing({
     probe,

@@ -3,7 +3,6 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { LeaderRing } from '../leader/leader-ring.ts';
 import type { StampSource } from '../replica/stamp-source.ts';
 import type { SeatAuthority } from './authority.ts';
-import type { Upkeep } from './exchange/upkeep.ts';
 import type { HomeService } from './home-service.ts';
 import type { PeerListener, Peers } from './peers.ts';
 import type { RingCoordinator } from './ring-coordinator.ts';
@@ -21,7 +20,6 @@ export interface Listening {
   readonly pages: HomePages;
   readonly authority: SeatAuthority;
   readonly greeter: Greeter;
-  readonly upkeep: Upkeep;
   readonly coordinator: RingCoordinator;
   readonly leaders: LeaderRing | undefined;
 }
@@ -33,14 +31,14 @@ export function peerListener(parts: () => Listening): PeerListener {
       const { authority, greeter, homes, pages } = parts();
       if (request.kind === 'scan-page') return pages.serve(request, deadlineMs);
       if (request.kind === 'greet') return greeter.serve(from, request);
-      if (request.kind === 'change-seats') return authority.serve(from, request);
+      if (request.kind === 'change-seats') return authority.serve(from, request, deadlineMs);
       return homes.serve(request, deadlineMs);
     },
     carry: (request, deadlineMs, answer) => parts().coordinator.carry(request, deadlineMs, answer),
     take: (request, deadlineMs, answer) => parts().homes.take(request, deadlineMs, answer),
     told: (from, message) => {
-      const { clock, leaders, peers, ring, stamps, upkeep } = parts();
-      if (message.kind === 'exchange') return leaders === undefined && upkeep.runner.received(from, message.body);
+      const { clock, leaders, peers, ring, stamps } = parts();
+      if (message.kind === 'exchange') return false;
       if (message.kind === 'lead') return leaders?.received(from, message.body) === true;
       if (message.kind === 'run') return leaders?.told(from, message.body) === true;
       spreadTopology(clock, ring, peers, stamps, from, message);
@@ -50,7 +48,7 @@ export function peerListener(parts: () => Listening): PeerListener {
       parts().greeter.reached(peer);
       parts().leaders?.reached(peer);
     },
-    bulkLost: (peer) => parts().upkeep.runner.peerLost(peer),
+    bulkLost: () => {},
     lost: (peer) => parts().leaders?.lost(peer),
     left: (peer) => parts().leaders?.left(peer),
   };

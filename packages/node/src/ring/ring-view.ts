@@ -27,20 +27,13 @@ export class RingView {
   #bytes: Uint8Array | undefined;
   #buckets: ReadonlyMap<number, Bucket>;
   readonly #listeners: ((topology: Topology) => void)[] = [];
-  readonly #hidesFilling: boolean;
   readonly #save: (bytes: Uint8Array) => Promise<void>;
   /** Documents are taken one after the other. */
   #turn: Promise<unknown> = Promise.resolve();
 
-  /** `save` makes a document durable. `hidesFilling`: a planted bug, for which every seat is full. */
-  constructor(
-    actor: number,
-    topology: Topology,
-    save: (bytes: Uint8Array) => Promise<void>,
-    hidesFilling: boolean = false,
-  ) {
+  /** `save` makes a document durable. */
+  constructor(actor: number, topology: Topology, save: (bytes: Uint8Array) => Promise<void>) {
     this.actor = actor;
-    this.#hidesFilling = hidesFilling;
     this.#save = save;
     this.#topology = topology;
     this.#buckets = bucketsOf(topology);
@@ -85,15 +78,6 @@ export class RingView {
       .join('; ');
   }
 
-  /** Whether every seat of this node is filling, but for those that are the only one. */
-  get isFillingEverywhere(): boolean {
-    return this.#topology.classes.every(({ placements }) =>
-      placements.every(
-        ({ seats }) => seats.length < 2 || seats.every(({ actor, filling }) => actor !== this.actor || filling),
-      ),
-    );
-  }
-
   /** Whether any seat of any node is filling. */
   get isFillingAnywhere(): boolean {
     return this.#topology.classes.some(({ placements }) =>
@@ -118,9 +102,7 @@ export class RingView {
     const partition = partitionOf(position, this.#topology.partitionBits);
     const placement = classOf(this.#topology, bucket.placementClass).placements[partition];
     assert(placement !== undefined, 'every partition has a placement');
-    if (!this.#hidesFilling) return { bucket, partition, placement };
-    const seats = placement.seats.map((seat) => ({ ...seat, filling: false }));
-    return { bucket, partition, placement: { ...placement, seats } };
+    return { bucket, partition, placement };
   }
 
   /** Told of every newer topology, after it was adopted. */

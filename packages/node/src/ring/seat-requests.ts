@@ -26,10 +26,11 @@ export class SeatRequests {
     const { clock, ring, peers, authority } = this.#parts;
     const actor = SeatAuthority.of(ring.topology);
     if (actor === undefined) return false;
+    const deadlineMs = clock.monotonicMs() + WITHIN_MS;
     const answer =
       actor === ring.actor
-        ? await authority.serve(ring.actor, { change, seats })
-        : await peers.ask(actor, { kind: 'change-seats', change, seats }, clock.monotonicMs() + WITHIN_MS);
+        ? await authority.serve(ring.actor, { change, seats }, deadlineMs)
+        : await peers.ask(actor, { kind: 'change-seats', change, seats }, deadlineMs);
     if (typeof answer === 'string' || answer.kind !== 'seats-changed') return false;
     return ring.adoptBytes(answer.document);
   }

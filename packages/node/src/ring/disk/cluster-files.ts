@@ -23,8 +23,6 @@ export interface ClusterFiles {
   readonly heard: HeardStarts;
   readonly starts: OwnStarts;
   readonly marker: AtomicFile;
-  /** Trees of the exchange, kept over a clean stop. */
-  readonly treesFile: AtomicFile;
   /** Whether the mark stood before this start, or the directory has never been a member's. */
   readonly isMarked: boolean;
 }
@@ -50,13 +48,14 @@ export async function openClusterFiles(
   if (!wasMarked && (isMarked || salvage)) await marker.save(MARK);
   if (heard === undefined) heardFile.remove();
   if (starts === undefined) startsFile.remove();
+  // Rings without leaders kept their Merkle trees here.
+  new AtomicFile(disk, DIRECTORY, 'trees').remove();
   const topology = stored !== undefined && stored.epoch >= given.epoch ? stored : given;
   if (topology !== stored) await topologyFile.save(encodeTopology(topology));
   return {
     topology,
     topologyFile,
     marker,
-    treesFile: new AtomicFile(disk, DIRECTORY, 'trees'),
     isMarked,
     heard: heard ?? new HeardStarts(heardFile),
     starts: starts ?? new OwnStarts(startsFile, actor),

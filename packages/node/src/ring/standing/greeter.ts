@@ -40,6 +40,8 @@ export interface GreeterParts {
    * neither. `false`: that could not be made durable, and has to be tried again.
    */
   forgotDots(): boolean;
+  /** Marks this node's copies as empty, durably. `false`: as above. */
+  forgetCopies(): boolean;
 }
 
 export class Greeter {
@@ -52,6 +54,8 @@ export class Greeter {
   #forgotten: StartName[] = [];
   /** The newest topology that was told of. */
   #epoch = 0;
+  /** The placement numbers were raised for the present doubt. */
+  #isRaised = false;
   #isClearing = false;
   #isClosed = false;
 
@@ -114,7 +118,11 @@ export class Greeter {
         standing.met(actor);
         return;
       }
-      if (!starts.knows(knows)) {
+      if (!starts.knows(knows) && standing.isCleared) {
+        // The copies were given up in this very start; only this peer's stamps are news.
+        if (!this.#parts.forgotDots()) return;
+        await starts.add(knows);
+      } else if (!starts.knows(knows)) {
         // It is told again and again while the authority is down, which may be for days.
         if (!this.#forgotten.some((start) => sameStart(start, knows))) this.#forgotten.push(knows);
         standing.suspect('forgot');
@@ -147,19 +155,20 @@ export class Greeter {
     });
   }
 
-  /** Has all seats of this node made filling; then it may act for them again. */
+  /** Has the placement numbers raised and gives up the copies. The marker goes last, so a crash repeats all of it. */
   async #clear(): Promise<void> {
     const { ring, requests, standing, starts, marker } = this.#parts;
     // What changes the topology knows the newest one that was heard of.
     if (ring.epoch < this.#epoch) return;
     const forgotten = this.#forgotten;
-    if (!(await requests.make('filling', [])) || this.#isClosed || !ring.isFillingEverywhere) return;
-    if (!this.#parts.forgotDots()) return;
+    this.#isRaised ||= await requests.make('filling', []);
+    if (!this.#isRaised || this.#isClosed || !this.#parts.forgotDots() || !this.#parts.forgetCopies()) return;
     for (const start of forgotten) await starts.add(start);
     // A peer that has told of another one meanwhile is not forgotten: it is greeted again.
     this.#forgotten = [];
     this.#greeted.clear();
     marker.remove();
+    this.#isRaised = false;
     standing.cleared();
   }
 }

@@ -1,11 +1,10 @@
 /**
  * Whether this node still holds what it once acknowledged, as far as it can tell (DESIGN section 6).
  *
- * - `new`: it has started and has met nobody. It takes records as a home, which adds to what it holds; it shows nothing and
- *   coordinates no write, because its peers may know that this disk is not the one it had.
+ * - `new`: it has started and has met nobody. Its replicas wait, because its peers may know that this disk is not the one it had.
  * - `sound`: those that can be reached have nothing against it.
- * - `suspect`: its disk is another one, an older copy, or was salvaged. It acts for nothing until the topology says that
- *   all its seats are filling; then the seats speak for themselves, and it is sound.
+ * - `suspect`: its disk is another one, an older copy, or was salvaged. Its replicas do nothing until their placement
+ *   numbers are raised and their marks say that they are empty. Then it is sound, and leaders rebuild them.
  *
  * A node whose peers are all held down is sound after all, so that it can be reached at low levels; but not one whose disk has
  * never met anybody: that may be an empty one in the place of another, with nothing to show and stamps that were given before.
@@ -33,6 +32,7 @@ export class Standing {
   readonly #met = new Set<number>();
   #state: StandingState = 'new';
   #doubts = 0;
+  #onDoubt = (): void => {};
 
   constructor(parts: StandingParts) {
     this.#parts = parts;
@@ -61,6 +61,21 @@ export class Standing {
     return this.isSound(seats);
   }
 
+  /** Whether this start has given up all that earlier ones promised: no peer can know anything worse. */
+  get isCleared(): boolean {
+    return this.#doubts > 0 && this.#state === 'sound';
+  }
+
+  /** Whether replicas may talk to a peer. A peer that was down at the start may yet know that this disk is an old copy. */
+  isAcceptedBy(actor: number): boolean {
+    return this.#met.has(actor) || this.isCleared;
+  }
+
+  /** `listener` is called when the node becomes suspect, and when it is cleared. */
+  onDoubt(listener: () => void): void {
+    this.#onDoubt = listener;
+  }
+
   /** A peer has nothing against this start. */
   met(actor: number): void {
     this.#met.add(actor);
@@ -81,11 +96,13 @@ export class Standing {
     this.#parts.probe.reached(`suspect-${why}`);
     this.#state = 'suspect';
     this.#doubts += 1;
+    this.#onDoubt();
   }
 
   /** The topology says that its seats are filling. */
   cleared(): void {
     assert(this.#state === 'suspect', 'only what is suspect is cleared');
     this.#state = 'sound';
+    this.#onDoubt();
   }
 }

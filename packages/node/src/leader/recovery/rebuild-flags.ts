@@ -1,0 +1,58 @@
+/**
+ * Keeps the topology's `filling` flags of this node's replicas true, for operators. Safety does not rest on the flags:
+ * the marks on the disk say whether a copy is whole. So a flag changes without a new term, and may be late.
+ */
+import type { Clock } from '@torc/base/ports/clock';
+import type { Probe } from '@torc/base/ports/probe';
+import type { ReplicaCare } from '@torc/cluster/leader/replica-care';
+import { runAside } from '@torc/storage/background/run-aside';
+import { PEER_LIMITS } from '@torc/wire/peer/limits';
+import type { ChangeSeats, SeatName } from '@torc/wire/peer/messages';
+import type { RingView } from '../../ring/ring-view.ts';
+import type { SeatRequests } from '../../ring/seat-requests.ts';
+import type { Partitions } from '../partitions.ts';
+
+/** Each change is a new topology on every disk, so changes are gathered for this long. */
+const LOOK_MS = 500;
+
+export interface RebuildFlagsParts {
+  readonly clock: Clock;
+  readonly probe: Probe;
+  readonly ring: RingView;
+  readonly requests: SeatRequests;
+}
+
+export class RebuildFlags {
+  readonly #parts: RebuildFlagsParts;
+  #dueMs = 0;
+
+  constructor(parts: RebuildFlagsParts) {
+    this.#parts = parts;
+  }
+
+  tick(care: ReplicaCare, partitions: Partitions, nowMs: number): void {
+    if (nowMs < this.#dueMs) return;
+    this.#dueMs = nowMs + LOOK_MS;
+    const { clock, ring } = this.#parts;
+    const wrong: Record<ChangeSeats['change'], SeatName[]> = { filling: [], filled: [] };
+    for (const { partition, placement } of partitions.all()) {
+      const own = placement.seats.find(({ actor }) => actor === ring.actor);
+      const state = care.stateOf(partition);
+      if (own === undefined || state === undefined || state === 'old' || own.filling === (state !== 'whole')) continue;
+      const { placementClass, index } = partitions.nameOf(partition);
+      wrong[own.filling ? 'filled' : 'filling'].push({ placementClass, partition: index, placement: placement.number });
+    }
+    const change = wrong.filled.length > 0 ? 'filled' : 'filling';
+    if (wrong[change].length > 0) void runAside(clock, this.#ask(change, wrong[change].slice(0, PEER_LIMITS.seats)));
+  }
+
+  async #ask(change: ChangeSeats['change'], replicas: readonly SeatName[]): Promise<void> {
+    const { clock, probe, requests } = this.#parts;
+    this.#dueMs = Number.POSITIVE_INFINITY;
+    try {
+      if ((await requests.make(change, replicas)) && change === 'filled') probe.reached('seats-filled');
+    } finally {
+      this.#dueMs = clock.monotonicMs() + LOOK_MS;
+    }
+  }
+}

@@ -1,0 +1,34 @@
+/**
+ * Streams of frames that may not begin yet: the peer has not accepted this node's disk, or its queue was full just now.
+ */
+import type { Leadership } from '@torc/cluster/leader/leadership';
+import type { Peers } from '../../ring/peers.ts';
+import type { Standing } from '../../ring/standing/standing.ts';
+
+export class WaitingStreams {
+  readonly #peers: Peers;
+  readonly #standing: Standing;
+  /** By node: not before then. */
+  readonly #dueMs = new Map<number, number>();
+
+  constructor({ peers, standing }: { readonly peers: Peers; readonly standing: Standing }) {
+    this.#peers = peers;
+    this.#standing = standing;
+  }
+
+  add(node: number, dueMs: number): void {
+    this.#dueMs.set(node, dueMs);
+  }
+
+  has(node: number): boolean {
+    return this.#dueMs.has(node);
+  }
+
+  begin(leadership: Leadership, nowMs: number): void {
+    for (const [node, dueMs] of this.#dueMs) {
+      if (nowMs < dueMs || !this.#standing.isAcceptedBy(node)) continue;
+      this.#dueMs.delete(node);
+      if (this.#peers.isConnected(node)) leadership.connected(node);
+    }
+  }
+}

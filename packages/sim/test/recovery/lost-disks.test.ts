@@ -1,0 +1,211 @@
+/** A node whose disk is lost, or is an old copy, has no vote until a leader has rebuilt it. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { DiskImage } from '../../src/disk/disk.ts';
+import { type Story, valuesOf } from '../cluster/story.ts';
+import {
+  assertHeld,
+  assertRead,
+  isLevel,
+  KEYS,
+  replaceDisks,
+  restart,
+  start,
+  startRing,
+  underLoad,
+  writeAll,
+} from './ring.ts';
+
+function numbersAt(story: Story, id: string): number[] {
+  return story.node(id).ring.topology.classes.flatMap(({ placements }) => placements.map(({ number }) => number));
+}
+
+/** Leaves `b` on a2 and a3 only, and a1 down. Gives a copy of a3's disk from before. */
+async function writeWithoutA1(story: Story): Promise<DiskImage> {
+  const copy = story.sim('a3').copyDisk();
+  await restart(story, 'a3');
+  story.sim('a1').crash('process');
+  await writeAll(story, 'a2', 'b');
+  return copy;
+}
+
+test('a lost disk is rebuilt under one new placement number, and no request fails for it', async () => {
+  const story = await startRing('lost');
+  const before = numbersAt(story, 'a1');
+  story.sim('a3').loseDisk();
+  await story.world.pass(500);
+  await underLoad(story, ['a1', 'a2'], async () => {
+    await start(story, 'a3');
+    await story.until(() => story.node('a2').ring.isFillingAnywhere);
+    await story.until(() => isLevel(story));
+  });
+  assertHeld(story, 'a3', 'a');
+  assert.deepEqual(
+    numbersAt(story, 'a1'),
+    before.map((number) => number + 1),
+  );
+  assert.equal(story.node('a3').leaders?.joins.get('complete'), 4);
+});
+
+test('a node with a new disk never reads a key as absent', async () => {
+  const story = await startRing('absent');
+  await replaceDisks(story, 'a3');
+  for (let n = 0; !isLevel(story); n += 1) {
+    assert.deepEqual(valuesOf(await story.read('a3', KEYS[n % KEYS.length] as string, 'one')), ['a']);
+    await story.world.pass(5);
+  }
+});
+
+for (const how of ['lost', 'an old copy']) {
+  test(`a disk that is ${how} gives no vote to a replica that missed a write`, async () => {
+    const story = await startRing(how);
+    const copy = await writeWithoutA1(story);
+    story.sim('a2').crash('process');
+    if (how === 'lost') story.sim('a3').loseDisk();
+    else story.sim('a3').restoreDisk(copy);
+    await start(story, 'a1', 'a3');
+    await story.until(() => story.node('a3').standing.isCleared);
+    assert.equal((await story.read('a1', 'key-0', 'strict')).outcome, 'rejected');
+    await start(story, 'a2');
+    await story.until(() => isLevel(story));
+    for (const id of ['a1', 'a2', 'a3']) assertHeld(story, id, 'b');
+  });
+}
+
+test('an old copy that began alone is found out before it votes', async () => {
+  const story = await startRing('late');
+  const copy = await writeWithoutA1(story);
+  story.sim('a2').crash('process');
+  story.sim('a3').restoreDisk(copy);
+  const cut = story.cutOff('a3');
+  await start(story, 'a1', 'a3');
+  await story.until(() => story.node('a3').leaders?.hasCopy(0) === true);
+  cut.heal();
+  await story.until(() => story.node('a3').standing.isCleared);
+  assert.equal(story.node('a3').leaders?.hasCopy(0), false);
+  assert.equal((await story.read('a1', 'key-0', 'strict')).outcome, 'rejected');
+  await start(story, 'a2');
+  await story.until(() => isLevel(story));
+  await assertRead(story, 'a3', 'b');
+});
+
+test('an old copy that crashes at any step of giving up its marks does not believe them afterwards', async () => {
+  const story = await startRing('half-way', { partitionBits: 0 });
+  const copy = await writeWithoutA1(story);
+  story.sim('a2').crash('process');
+  await start(story, 'a1');
+  const node = story.sim('a3');
+  let step = 0;
+  for (let hasCrashed = true; hasCrashed; step += 1) {
+    node.restoreDisk(copy);
+    await start(story, 'a3');
+    node.disk.armCrash({ operation: node.disk.operations + 1 + step, moment: 'during' });
+    await story.until(() => node.member?.standing.isCleared !== false);
+    hasCrashed = node.member === undefined;
+    node.crash('random');
+    await start(story, 'a3');
+    await story.until(() => node.member?.leaders?.overview.leaderless === 1);
+    assert.equal(node.member?.leaders?.hasCopy(0), false, `step ${step}`);
+  }
+  assert.ok(step > 5);
+});
+
+test('keys that were deleted since an old copy was taken stay deleted', async () => {
+  const story = await startRing('deleted');
+  const copy = story.sim('a3').copyDisk();
+  await restart(story, 'a3');
+  await writeAll(story, 'a1', undefined);
+  story.sim('a3').restoreDisk(copy);
+  await start(story, 'a3');
+  await story.until(() => isLevel(story));
+  for (const key of KEYS) assert.deepEqual(story.held('a3', key), []);
+});
+
+test('a start that lost nothing changes no placement', async () => {
+  const story = await startRing('nothing');
+  const { epoch } = story.node('a1').ring;
+  for (const how of ['process', 'random', 'dropped'] as const) {
+    story.sim('a3').crash(how);
+    await start(story, 'a3');
+    await story.until(() => isLevel(story));
+  }
+  assert.equal(story.node('a1').ring.epoch, epoch);
+});
+
+test('all disks are replaced one after the other, and rebuilt nodes lead', async () => {
+  const story = await startRing('replaced');
+  for (const id of ['a3', 'a2', 'a3', 'a1']) {
+    await restart(story, id);
+    await replaceDisks(story, id);
+    await story.until(() => isLevel(story));
+    assertHeld(story, id, 'a');
+  }
+  story.sim('a2').crash('process');
+  await assertRead(story, 'a1', 'a');
+});
+
+test('a lost disk waits for the authority without writing files, and is not suspected a second time', async (t) => {
+  const story = await startRing('no authority', { partitionBits: 0 });
+  story.sim('a1').crash('process');
+  await replaceDisks(story, 'a3');
+  const created = t.mock.method(story.sim('a3').disk, 'create');
+  await story.world.pass(30_000);
+  assert.equal(story.node('a3').standing.state, 'suspect');
+  assert.ok(created.mock.callCount() <= 6, `${created.mock.callCount()} files`);
+  await start(story, 'a1');
+  await story.until(() => isLevel(story));
+  await restart(story, 'a3');
+  assert.equal(story.node('a3').standing.doubts, 0);
+});
+
+for (const [beforeHours, afterHours] of [
+  [2, 0],
+  [0, -2],
+] as const) {
+  test(`a write after a lost disk wins, with clocks off by ${beforeHours} and then ${afterHours} hours`, async () => {
+    const story = await startRing('stamps');
+    story.sim('a3').clock.jumpWall(beforeHours * 3_600_000);
+    await writeAll(story, 'a3', 'old');
+    story.sim('a3').clock.jumpWall((afterHours - beforeHours) * 3_600_000);
+    await replaceDisks(story, 'a3');
+    await writeAll(story, 'a3', 'new');
+    await story.until(() => isLevel(story));
+    assertHeld(story, 'a3', 'new');
+  });
+}
+
+test('no placement number is given without a majority of the members', async () => {
+  const story = await startRing('minority', { nodes: 5 });
+  const { epoch } = story.node('a1').ring;
+  const cut = story.cutOff('a1', 'a2');
+  await replaceDisks(story, 'a2');
+  await story.world.pass(5000);
+  assert.deepEqual([story.node('a1').ring.epoch, story.node('a2').standing.state], [epoch, 'suspect']);
+  cut.heal();
+  await story.until(() => isLevel(story));
+  assertHeld(story, 'a2', 'a');
+});
+
+test('an authority that lost its disk gives no number again that only a minority has', async () => {
+  const story = await startRing('twice', { nodes: 5, copies: 5 });
+  const { epoch } = story.node('a1').ring;
+  let cut: { heal(): void } | undefined;
+  story.node('a1').ring.onChange(() => void (cut ??= story.cutOff('a1', 'a2')));
+  await replaceDisks(story, 'a2');
+  await story.until(() => story.node('a2').ring.epoch > epoch);
+  const given = numbersAt(story, 'a2');
+  await story.world.pass(5000);
+  assert.deepEqual([story.node('a1').ring.epoch, story.node('a2').standing.state], [epoch + 1, 'suspect']);
+  for (const id of ['a1', 'a2', 'a3', 'a4', 'a5']) story.sim(id).crash('process');
+  cut?.heal();
+  await start(story, 'a3', 'a4');
+  await replaceDisks(story, 'a1');
+  await story.world.pass(5000);
+  assert.equal(story.node('a1').ring.epoch, epoch, 'two others are too few to ask');
+  await start(story, 'a5');
+  await story.until(() => story.node('a1').standing.isCleared);
+  assert.ok(numbersAt(story, 'a1').every((number, at) => number > (given[at] as number)));
+  await start(story, 'a2');
+  await story.until(() => isLevel(story));
+  await assertRead(story, 'a2', 'a');
+});

@@ -1,0 +1,78 @@
+/** What the stories of recovery share: a ring with some keys, and clients that count. `a1` is the authority. */
+import assert from 'node:assert/strict';
+import { LATEST, nodesOf, Story, valuesOf } from '../cluster/story.ts';
+
+export const KEYS: readonly string[] = Array.from({ length: 40 }, (_, n) => `key-${n}`);
+
+/** Every key has the value `a` on every replica. */
+export async function startRing(seed: string, { nodes = 3, copies = 3, partitionBits = 2 } = {}): Promise<Story> {
+  const story = await Story.start({ seed, members: nodesOf('a', nodes), copies, partitionBits });
+  await writeAll(story, 'a1', 'a');
+  await story.until(() => isLevel(story));
+  await story.world.pass(100);
+  return story;
+}
+
+export async function writeAll(story: Story, at: string, value: string | undefined, keys = KEYS): Promise<void> {
+  for (const key of keys) {
+    const answer = await story.write(at, key, value, 'strict');
+    assert.equal(answer.outcome, 'applied', `${key}: ${JSON.stringify(answer)}`);
+  }
+}
+
+export async function assertRead(story: Story, at: string, value: string): Promise<void> {
+  for (const key of KEYS) assert.deepEqual(valuesOf(await story.read(at, key, 'strict')), [value], key);
+}
+
+export function assertHeld(story: Story, id: string, value: string): void {
+  for (const key of KEYS) if (story.replicas(key).includes(id)) assert.deepEqual(story.held(id, key), [value], key);
+}
+
+/** All nodes run, all partitions have leaders, and no replica is behind or shown as being rebuilt. */
+export function isLevel({ world }: Story): boolean {
+  return world.members.every(({ member }) => {
+    if (member?.standing.state !== 'sound' || member.ring.isFillingAnywhere) return false;
+    return member.leaders?.overview.leaderless === 0 && member.leaders.overview.behind.size === 0;
+  });
+}
+
+export function leadsOf({ world }: Story): number[] {
+  return world.members.map(({ member }) => member?.leaders?.overview.leads ?? 0);
+}
+
+export async function start(story: Story, ...ids: readonly string[]): Promise<void> {
+  await story.world.settle(Promise.all(ids.map((id) => story.sim(id).start())));
+}
+
+export async function restart(story: Story, id: string): Promise<void> {
+  story.sim(id).crash('process');
+  await start(story, id);
+  await story.until(() => isLevel(story));
+}
+
+export async function replaceDisks(story: Story, ...ids: readonly string[]): Promise<void> {
+  for (const id of ids) story.sim(id).loseDisk();
+  await start(story, ...ids);
+}
+
+/** Runs `during` while clients of these nodes increment counters. No request may fail. Gives the longest wait. */
+export async function underLoad(story: Story, ids: readonly string[], during: () => Promise<void>): Promise<number> {
+  const { world } = story;
+  const load = { isOver: false, longestMs: 0, failed: [] as string[] };
+  const count = async (id: string, key: string): Promise<void> => {
+    for (let n = 1; !load.isOver; n += 1) {
+      const beganMs = world.scheduler.nowMs();
+      const answer = await story.sim(id).ask({ kind: 'increment', db: LATEST, key, level: 'quorum', isPlain: false });
+      if (answer.values[0] !== String(n)) return void load.failed.push(`${key} ${n}: ${JSON.stringify(answer)}`);
+      load.longestMs = Math.max(load.longestMs, world.scheduler.nowMs() - beganMs);
+      await world.sleep(3);
+    }
+  };
+  const clients = ids.flatMap((id) => [1, 2, 3, 4].map((n) => count(id, `${n} counter of ${id}`)));
+  await world.pass(20);
+  await during();
+  load.isOver = true;
+  await world.settle(Promise.all(clients));
+  assert.deepEqual(load.failed, []);
+  return load.longestMs;
+}
