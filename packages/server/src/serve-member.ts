@@ -130,7 +130,7 @@ export class MemberServer {
     const nodeOptions = { ...setting.options, buckets: topology.buckets };
     // Before there is a node: with room for no client there is to be none.
     const toDoor = doorOptions({ ...options, host: own.host, port: own.respPort }, setting, members.length - 1);
-    const membership = { actor, topology, boot, hasLeaders: true };
+    const membership = { actor, topology, boot, hasLeaders: true, withoutMajority: options.withoutMajority };
     const member = await composeMember(ports, setting.listener, nodeOptions, membership);
     setting.report(member.node.recovery);
     const ring = new RingDoor(member, clock);

@@ -27,3 +27,16 @@ export function stampAt(wallMs: number): number {
 export function wallMsOf(stamp: number): number {
   return Math.floor(stamp / STAMPS_PER_MS) + STAMP_EPOCH_MS;
 }
+
+/** Actors are given one after the other from 1, so no node ever has one of these. */
+const FIRST_HINT_ACTOR: number = 2 ** 30;
+
+/** The actor under which a node gives the dots of its hints. */
+export function hintActorOf(actor: number): number {
+  return FIRST_HINT_ACTOR + actor;
+}
+
+/** The actor of the node that gave a dot. */
+export function nodeOfDot({ actor }: Dot): number {
+  return actor % FIRST_HINT_ACTOR;
+}

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { LOG_FORMATS, LOG_LEVELS } from '@torc/server/log/logger';
 import { parseBucketList } from '@torc/server/member/bucket-list';
 import { MOST_MEMBERS, parsePeerList, PeerListError } from '@torc/server/member/peer-list';
-import { KEY_SCOPES, MULTI_OVER_SLOTS } from '@torc/server/resp/ring/ring-host';
+import { KEY_SCOPES, MULTI_OVER_SLOTS, WITHOUT_MAJORITY } from '@torc/server/resp/ring/ring-host';
 import {
   DEFAULT_MAX_CONNECTIONS,
   DEFAULT_PORT,
@@ -151,6 +151,13 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         'join the ring of the node that has this RESP port, while it is founded',
         undefined,
         (door) => ({ join: doorOf(door) }),
+      ),
+      choice(
+        'without-majority',
+        'plain reads and writes at level quorum while no majority of replicas can be reached: served by copies and hints, or refused',
+        'serve',
+        WITHOUT_MAJORITY,
+        option('withoutMajority'),
       ),
       choice(
         'multi-over-slots',

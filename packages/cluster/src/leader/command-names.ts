@@ -50,7 +50,7 @@ export class CommandNames {
     const seen = { name, at, stamp, reply };
     this.#seen.push(seen);
     this.#replyBytes += reply.length;
-    this.#byName?.set(textOf(name), seen);
+    this.#byName?.set(nameText(name), seen);
   }
 
   /** What was carried out after a position. */
@@ -69,8 +69,8 @@ export class CommandNames {
   }
 
   find(name: CommandName, firstSent: number): Earlier {
-    this.#byName ??= new Map(this.#seen.map((seen) => [textOf(seen.name), seen]));
-    const seen = this.#byName.get(textOf(name));
+    this.#byName ??= new Map(this.#seen.map((seen) => [nameText(seen.name), seen]));
+    const seen = this.#byName.get(nameText(name));
     if (seen !== undefined) return { was: 'done', at: seen.at, reply: seen.reply };
     return { was: firstSent > this.#since ? 'new' : 'lost' };
   }
@@ -102,6 +102,6 @@ export function copyOf(reply: KeptReply): KeptReply {
   return reply.length === 0 ? NO_REPLY : reply.slice();
 }
 
-function textOf({ node, boot, count }: CommandName): string {
+export function nameText({ node, boot, count }: CommandName): string {
   return `${node}.${boot}.${count}`;
 }

@@ -1,72 +1,103 @@
 /**
- * Writes that were taken without the leader: kept apart from the records, on the disks of replicas, until the leader has committed them.
+ * Writes that were taken without the leader: kept apart from the records until the leader has committed them.
  *
- * 1. The node that was asked always holds one. It is answered when as many disks have it as the caller wanted.
+ * 1. The node that was asked always holds one, and hears of each disk that has it.
  * 2. The leader alone merges hints, by record rules, and they leave it as whole records in a frame.
- * 3. "It is in" is said only when the leader has committed the hint, or what had replaced it. The holder still keeps it until its own copy has got that
- *    far: a reader here must not miss what was written here.
- * 4. A hint has the name of its command. A leader that merges it does not carry the same command out afterwards, nor the other way round.
+ * 3. "It is in" is said only when the leader has committed the hint, or what had replaced it. The holder still keeps it
+ *    until its own copy has got that far: a reader here must not miss what was written here.
+ * 4. A hint has the name of its command. A leader that has run the command does not merge the hint, nor the other way
+ *    round.
  * 5. A node says up to which stamp it brings nothing more, and takes no hint below that from others.
- * 6. A command that became a hint is answered as one, whatever a leader says of it later: a `DEL` that found nothing left no trace there, and the hint is
- *    still to come.
+ * 6. A command that became a hint is answered as one, whatever a leader says of it later: a `DEL` that found nothing
+ *    left no trace there, and the hint is still to come.
  */
+import { nameText } from './command-names.ts';
 import type { Context } from './context.ts';
 import type { Leading } from './leading.ts';
 import { horizonOf, positionOf } from './marks.ts';
 import type { CommandName, Hint, HintMessage, Taken } from './messages.ts';
-import { comparePositions } from './position.ts';
 import { sizeOf } from './portions.ts';
-import type { Replica } from './replica.ts';
+import { comparePositions, type Position } from './position.ts';
+
+/** Hints of one partition that are on their way to a leader that answers. */
+const WINDOW = 128;
 
 interface Held {
   readonly hint: Hint;
-  /** To whom it was given last; undefined: to all that may know the leader. */
+  /** Counts the hints that this node has held. */
+  readonly serial: number;
+}
+
+/** The hints of one partition. */
+class Queue {
+  /** Not committed yet, oldest first. */
+  readonly open: Set<Held> = new Set();
+  /** Committed at these positions, which the copy here has not reached. */
+  readonly taken: Map<Held, Position> = new Map();
+  /** Undefined: to all replicas, since this node has none and does not know the leader. */
   givenTo: number | undefined;
-  /** Before this it is not given there again. */
-  againMs: number;
-  /** Where the leader has it, once that is committed. */
-  taken: Taken | undefined;
+  /** Open hints up to this serial are on their way. */
+  given = 0;
+  /** Without an answer by then they are given again. */
+  againMs: number = Number.POSITIVE_INFINITY;
+  window: number = WINDOW;
 }
-
-interface Wanted {
-  readonly token: number;
-  readonly disks: number;
-  readonly on: Set<number>;
-}
-
-const NOT_GIVEN = { givenTo: undefined, againMs: Number.NEGATIVE_INFINITY };
 
 export class Hints {
   readonly #context: Context;
   readonly #leading: Leading;
   readonly #held = new Map<string, Held>();
-  /** Hints of this node that are not on as many disks yet as was asked for. */
-  readonly #wanted = new Map<string, Wanted>();
-  /** What this node said before it started: it takes nothing older from others. */
+  readonly #queues = new Map<number, Queue>();
+  /** Partitions in which something can go on. */
+  readonly #due = new Set<number>();
+  readonly #onKept = new Map<string, (node: number) => void>();
+  /** The most that this node may have said before it started: it takes nothing older from others. */
   readonly #startStamp: number;
   /** When it last said what it may bring: writes that began in other nodes since then are not refused. */
   #saidAtStamp: number;
+  #serial = 0;
 
-  /** `hints`: what a start finds. */
+  /** `hints`: those that a start finds. */
   constructor(context: Context, leading: Leading, hints: readonly Hint[]) {
     this.#context = context;
     this.#leading = leading;
     this.#startStamp = context.stamp();
     this.#saidAtStamp = this.#startStamp;
-    for (const hint of hints) this.#held.set(textOf(hint.name), { hint, taken: undefined, ...NOT_GIVEN });
+    for (const hint of hints) this.#enqueue(hint);
   }
 
-  /** A write for `disks` disks, this node's among them. The token comes back when they have it. */
-  keep(hint: Hint, disks: number, others: readonly number[], token: number): void {
-    this.#hold(hint);
-    this.#wanted.set(textOf(hint.name), { token, disks, on: new Set() });
+  /** Of the newest hint. */
+  get serial(): number {
+    return this.#serial;
+  }
+
+  /** Keeps a write here and at `others`. Until `release`, `onKept` is given each node whose disk has it. */
+  keep(hint: Hint, others: readonly number[], onKept: (node: number) => void): void {
     const { node, outbox } = this.#context;
+    this.#hold(hint);
+    this.#onKept.set(nameText(hint.name), onKept);
     outbox.hints(node).kept.push(hint.name);
-    if (disks > 1) for (const other of others) outbox.hints(other).keep.push(hint);
+    for (const other of others) outbox.hints(other).keep.push(hint);
+  }
+
+  release(name: CommandName): void {
+    this.#onKept.delete(nameText(name));
+  }
+
+  has(partition: number): boolean {
+    return this.#queues.size > 0 && this.#queues.has(partition);
+  }
+
+  /** Whether the leader has committed all hints of a partition up to this serial. */
+  areDelivered(partition: number, serial: number): boolean {
+    if (this.#queues.size === 0) return true;
+    const [oldest] = this.#queues.get(partition)?.open ?? [];
+    return oldest === undefined || oldest.serial > serial;
   }
 
   of(partition: number): Hint[] {
-    return [...this.#held.values()].filter(({ hint }) => hint.partition === partition).map(({ hint }) => hint);
+    const queue = this.#queues.get(partition);
+    return queue === undefined ? [] : [...queue.taken.keys(), ...queue.open].map(({ hint }) => hint);
   }
 
   smallestStamp(unanswered: number | undefined): number {
@@ -81,69 +112,91 @@ export class Hints {
   }
 
   take(from: number, { keep, kept, give, taken }: HintMessage): void {
-    const { outbox } = this.#context;
-    const { horizon } = this.#context;
+    const { horizon, outbox } = this.#context;
     for (const hint of keep) {
       const isTooOld = hint.stamp < Math.max(horizon.own, this.#startStamp);
-      if (isTooOld && !this.#held.has(textOf(hint.name))) continue;
+      if (isTooOld && !this.#held.has(nameText(hint.name))) continue;
       this.#hold(hint);
       outbox.hints(from).kept.push(hint.name);
     }
-    for (const name of kept) this.#keptOn(from, name);
+    for (const name of kept) this.#onKept.get(nameText(name))?.(from);
     for (const hint of give) this.#merge(from, hint);
     for (const each of taken) this.#took(each);
-    this.#letGo();
   }
 
-  /** Gives what is still here to whoever leads. */
   tick(): void {
-    this.#letGo();
-    const { node, nowMs, options, replicas } = this.#context;
-    // After a long time without a leader there may be thousands: they go a few at a time.
-    let roomBytes = options.messageBytes / 16;
-    for (const held of this.#held.values()) {
-      if (held.taken !== undefined) continue;
-      const role = replicas.get(held.hint.partition)?.role;
-      if (role?.state === 'alone' || role?.state === 'claims') continue;
-      const to = role?.state === 'follows' ? role.incoming.from : role === undefined ? undefined : node;
-      if (held.givenTo === to && nowMs < held.againMs) continue;
+    for (const partition of this.#queues.keys()) this.#due.add(partition);
+    this.deliver();
+  }
+
+  /** Gives hints to their leaders, and lets go of those that are done. It writes, so no command may be running. */
+  deliver(): void {
+    let roomBytes = this.#context.options.messageBytes / 16;
+    for (const partition of this.#due) {
       if (roomBytes <= 0) return;
-      roomBytes -= sizeOf(held.hint);
-      held.givenTo = to;
-      held.againMs = nowMs + options.leaseMs;
-      this.#give(held.hint, to);
+      this.#due.delete(partition);
+      const queue = this.#queues.get(partition);
+      if (queue === undefined) continue;
+      this.#letGo(partition, queue);
+      if (queue.open.size > 0) roomBytes -= this.#give(partition, queue, roomBytes);
+      else if (queue.taken.size === 0) this.#queues.delete(partition);
     }
   }
 
-  #give(hint: Hint, to: number | undefined): void {
-    const { node, outbox } = this.#context;
-    if (to === node) this.#merge(node, hint);
-    // Without a replica here nobody says who leads: all are asked, and one of them does.
-    else
-      for (const each of to === undefined ? this.#context.holdersOf(hint.partition) : [to])
-        outbox.hints(each).give.push(hint);
+  /** Answers how many bytes left. */
+  #give(partition: number, queue: Queue, roomBytes: number): number {
+    const { node, nowMs, options, outbox, replicas } = this.#context;
+    const role = replicas.get(partition)?.role;
+    if (role?.state === 'alone' || role?.state === 'claims') return 0;
+    const to = role?.state === 'follows' ? role.incoming.from : role === undefined ? undefined : node;
+    if (queue.givenTo !== to || nowMs >= queue.againMs) {
+      // A leader that did not answer gets one hint at a time until it does.
+      queue.window = queue.givenTo === to ? 1 : WINDOW;
+      queue.givenTo = to;
+      queue.given = 0;
+    }
+    const receivers = to === undefined ? this.#context.holdersOf(partition) : [to];
+    let [left, bytes] = [queue.window, 0];
+    for (const { hint, serial } of queue.open) {
+      if (left === 0 || bytes >= roomBytes) break;
+      // The oldest one sets the time: newer ones must not put off its next try.
+      if (left === queue.window && serial > queue.given) queue.againMs = nowMs + options.leaseMs;
+      left -= 1;
+      if (serial <= queue.given) continue;
+      queue.given = serial;
+      bytes += sizeOf(hint);
+      if (to === node) this.#merge(node, hint);
+      else for (const receiver of receivers) outbox.hints(receiver).give.push(hint);
+    }
+    return bytes;
   }
 
-  #took(taken: Taken): void {
-    const held = this.#held.get(textOf(taken.name));
-    if (held !== undefined) held.taken = taken;
+  #took({ name, at }: Taken): void {
+    const held = this.#held.get(nameText(name));
+    const queue = held && this.#queues.get(held.hint.partition);
+    if (held === undefined || queue === undefined || !queue.open.has(held)) return;
+    const [oldest] = queue.open;
+    if (held === oldest) queue.againMs = this.#context.nowMs + this.#context.options.leaseMs;
+    queue.open.delete(held);
+    queue.taken.set(held, at);
+    queue.window = WINDOW;
+    this.#due.add(held.hint.partition);
   }
 
   #hold(hint: Hint): void {
-    const name = textOf(hint.name);
-    if (!this.#held.has(name)) this.#held.set(name, { hint, taken: undefined, ...NOT_GIVEN });
+    if (!this.#held.has(nameText(hint.name))) this.#enqueue(hint);
     // Also one that is here already: so the batch that the answer waits for has it.
     this.#context.copies.keepHint(hint);
   }
 
-  #keptOn(node: number, name: CommandName): void {
-    const wanted = this.#wanted.get(textOf(name));
-    if (wanted === undefined) return;
-    wanted.on.add(node);
-    // Also where enough others were faster: after a crash a reader here would miss what was written here.
-    if (wanted.on.size < wanted.disks || !wanted.on.has(this.#context.node)) return;
-    this.#wanted.delete(textOf(name));
-    this.#context.outbox.notify({ type: 'committed', token: wanted.token });
+  #enqueue(hint: Hint): void {
+    this.#serial += 1;
+    const held = { hint, serial: this.#serial };
+    const queue = this.#queues.get(hint.partition) ?? new Queue();
+    this.#queues.set(hint.partition, queue);
+    this.#held.set(nameText(hint.name), held);
+    queue.open.add(held);
+    this.#due.add(hint.partition);
   }
 
   #merge(from: number, hint: Hint): void {
@@ -153,10 +206,10 @@ export class Hints {
     if (role?.state !== 'leads' || !role.led.serves || role.led.isHolding) return;
     const { led } = role;
     // Below the horizon it was delivered long ago, and what replaced it may be forgotten.
-    const isOld = hint.stamp < horizonOf(led.replica.copy);
-    const changes = isOld ? 'had' : copies.merge(partition, hint.changes, this.#leading.nextNumber());
+    const isIn = hint.stamp < horizonOf(led.replica.copy) || led.replica.commands.find(name, 0).was === 'done';
+    const changes = isIn ? 'had' : copies.merge(partition, hint.changes, this.#leading.nextNumber());
     if (changes === 'loading') return;
-    // What replaced it may not be committed yet.
+    // The write that replaced it may not be committed yet.
     const number = changes === 'had' ? led.touched : this.#leading.wrote(led, changes, name);
     const say = (): void => {
       const taken: Taken = { name, at: { term: led.term, number } };
@@ -167,21 +220,14 @@ export class Hints {
     else this.#leading.wait(led, number, say);
   }
 
-  #letGo(): void {
+  #letGo(partition: number, { taken }: Queue): void {
     const { copies, flaws, replicas } = this.#context;
-    for (const [name, { hint, taken }] of this.#held) {
-      if (taken === undefined) continue;
-      if (isBehind(replicas.get(hint.partition), taken) && !flaws.hintsLetGoEarly) continue;
-      this.#held.delete(name);
-      copies.forgetHint(hint.name);
+    const copy = replicas.get(partition)?.copy;
+    for (const [held, at] of taken) {
+      if (copy !== undefined && comparePositions(positionOf(copy), at) < 0 && !flaws.hintsLetGoEarly) return;
+      taken.delete(held);
+      this.#held.delete(nameText(held.hint.name));
+      copies.forgetHint(held.hint.name);
     }
   }
-}
-
-function isBehind(replica: Replica | undefined, { at }: Taken): boolean {
-  return replica !== undefined && comparePositions(positionOf(replica.copy), at) < 0;
-}
-
-function textOf({ node, boot, count }: CommandName): string {
-  return `${node}.${boot}.${count}`;
 }

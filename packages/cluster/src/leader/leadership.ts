@@ -50,11 +50,11 @@ export interface EarlierCommand {
 
 export class Leadership {
   readonly care: ReplicaCare;
+  readonly hints: Hints;
   readonly #context: Context;
   readonly #leading: Leading;
   readonly #following: Following;
   readonly #elections: Elections;
-  readonly #hints: Hints;
 
   /** `hints`: what a start finds of them. */
   constructor(parts: ContextParts, hints: readonly Hint[]) {
@@ -66,7 +66,7 @@ export class Leadership {
     );
     this.#elections = new Elections(context, this.#leading, this.#following);
     this.care = new ReplicaCare(context);
-    this.#hints = new Hints(context, this.#leading, hints);
+    this.hints = new Hints(context, this.#leading, hints);
   }
 
   /**
@@ -137,6 +137,11 @@ export class Leadership {
     return overviewOf(this.#context);
   }
 
+  /** Whether this node knows the partitions of its ring. */
+  get isPlaced(): boolean {
+    return this.#context.placements.size > 0;
+  }
+
   /** Whether the copy here is whole, up to some position. */
   hasCopy(partition: number): boolean {
     return this.#context.replicas.get(partition)?.copy.state === 'whole';
@@ -156,7 +161,7 @@ export class Leadership {
     this.#context.nowMs = nowMs;
     this.#leading.tick();
     this.#elections.tick();
-    this.#hints.tick();
+    this.hints.tick();
   }
 
   /**
@@ -164,12 +169,18 @@ export class Leadership {
    * so many disks have it.
    */
   keepHint(hint: Hint, disks: number, others: readonly number[], token: number): void {
-    this.#hints.keep(hint, disks, others, token);
+    const { node, outbox } = this.#context;
+    const holders = new Set<number>();
+    this.hints.keep(hint, disks > 1 ? others : [], (holder) => {
+      if (holders.add(holder).size < disks || !holders.has(node)) return;
+      this.hints.release(hint.name);
+      outbox.notify({ type: 'committed', token });
+    });
   }
 
   /** What reads without a leader have to merge with the record here. */
   hintsOf(partition: number): Hint[] {
-    return this.#hints.of(partition);
+    return this.hints.of(partition);
   }
 
   /**
@@ -177,7 +188,7 @@ export class Leadership {
    * that may be sent again or become a hint.
    */
   smallestStamp(unanswered: number | undefined): number {
-    return this.#hints.smallestStamp(unanswered);
+    return this.hints.smallestStamp(unanswered);
   }
 
   /** The smallest of what all other nodes of the ring say; infinite where there are none. */
@@ -210,6 +221,11 @@ export class Leadership {
   canRun(partition: number): boolean {
     const led = this.#ledAt(partition);
     return led?.serves === true && !led.isHolding && !led.isDraining;
+  }
+
+  /** As `canRun`, and a majority has answered within a lease. */
+  isFollowed(partition: number): boolean {
+    return this.canRun(partition) && this.#leading.leaseLeftMs(this.#mustLead(partition)) > 0;
   }
 
   /**
@@ -298,7 +314,7 @@ export class Leadership {
       case 'ballot':
         return this.#elections.take(from, message);
       case 'hints':
-        return this.#hints.take(from, message);
+        return this.hints.take(from, message);
     }
   }
 

@@ -1,6 +1,6 @@
 /**
- * The coordinator: carries one client request. With one seat per partition every request ends at the local replica; the
- * ring will stand between the two, behind the same calls.
+ * The calls through which a command sees its keys: on this node's own records, or on those that were gathered for a
+ * command that runs beside the leader.
  *
  * Calls are synchronous and answer at once; whether the answer may leave yet is told by batches: a write waits for the
  * node's open batch, a read for its `pendingBatch`.
@@ -24,14 +24,22 @@ export interface Change {
   decide(current: ReadView, next: NextVersion): typeof KEEP | typeof WRITE;
 }
 
+type Reads = 'read' | 'stampOf' | 'record';
+type Writes = 'prepare' | 'requireSizes' | 'withRoom' | 'write' | 'writeSeen' | 'lastStamp';
+
+export interface Records extends Pick<Replica, Reads | Writes>, Partial<Pick<Replica, 'fetch' | 'forget'>> {
+  /** A key that is absent here may have a value elsewhere. */
+  readonly mayBeStale: boolean;
+}
+
 export class Coordinator {
-  readonly #replica: Replica;
+  readonly #replica: Records;
   readonly #key = new EngineKey();
   readonly #next = new NextVersion();
   readonly #view = new ReadView();
   readonly #foreseen = new Foreseen();
 
-  constructor(replica: Replica) {
+  constructor(replica: Records) {
     this.#replica = replica;
   }
 
@@ -41,13 +49,13 @@ export class Coordinator {
    */
   foresee(db: number, bytes: Uint8Array, starts: Int32Array, ends: Int32Array, count: number): void {
     this.#foreseen.take(db, bytes, starts, ends, count);
-    this.#replica.fetch(this.#foreseen.keys, count);
+    this.#replica.fetch?.(this.#foreseen.keys, count);
   }
 
   /** The bytes that were told of may change. */
   forget(): void {
     this.#foreseen.clear();
-    this.#replica.forget();
+    this.#replica.forget?.();
   }
 
   #aim(db: number, bytes: Uint8Array, start: number, end: number): EngineKey {
@@ -118,8 +126,8 @@ export class Coordinator {
    */
   remove(db: number, bytes: Uint8Array, start: number, end: number, seen: ReadView = this.#view): boolean {
     const key = this.#aim(db, bytes, start, end);
-    if (!this.#replica.read(key, seen)) return false;
-    this.#replica.write(key, this.#next.deletion());
-    return true;
+    const isLive = this.#replica.read(key, seen);
+    if (isLive || this.#replica.mayBeStale) this.#replica.write(key, this.#next.deletion());
+    return isLive;
   }
 }

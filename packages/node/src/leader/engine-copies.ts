@@ -25,6 +25,8 @@ import { PartitionRecords } from './copies/partition-records.ts';
 import type { Partitions } from './partitions.ts';
 
 export class EngineCopies implements Copies {
+  /** A record that no command wrote leaves with this frame: its readers have to wait for that. */
+  onMerged: (number: number) => void = () => {};
   readonly #parts: NodeParts;
   readonly #partitions: () => Partitions;
   readonly #putter: RecordPutter;
@@ -58,6 +60,10 @@ export class EngineCopies implements Copies {
   /** What a start finds of them. */
   get hints(): readonly Hint[] {
     return this.#hints.all();
+  }
+
+  get hinted(): HintRecords {
+    return this.#hints;
   }
 
   get batch(): number {
@@ -135,14 +141,16 @@ export class EngineCopies implements Copies {
     this.#hints.forget(name);
   }
 
-  gather(_partition: number, page: Changes, changed: (changes: Changes) => void): boolean {
+  gather(_partition: number, page: Changes, changed: (changes: Changes) => number): boolean {
     this.#marks.writes();
-    return this.#records.gather(page, this.#parts.replica, this.#writes, changed);
+    return this.#records.gather(page, this.#parts.replica, this.#writes, (changes) => this.onMerged(changed(changes)));
   }
 
-  merge(_partition: number, changes: Changes): Changes | 'had' | 'loading' {
+  merge(_partition: number, changes: Changes, number = 0): Changes | 'had' | 'loading' {
     this.#marks.writes();
-    return this.#records.merge(changes, this.#parts.replica, this.#writes);
+    const merged = this.#records.merge(changes, this.#parts.replica, this.#writes);
+    if (typeof merged !== 'string') this.onMerged(number);
+    return merged;
   }
 
   #read(): [Marks, HintRecords] {

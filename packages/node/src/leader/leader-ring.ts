@@ -6,6 +6,7 @@
  *    where that stands.
  * 3. A partition begins when nobody has anything against this start: an empty disk in the place of a lost one must not vote.
  */
+import { assert } from '@torc/base/assert';
 import { CodecError } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
@@ -13,32 +14,24 @@ import { decodeLeader, encodeLeader } from '@torc/cluster/leader/codec';
 import { LEADER_OPTIONS } from '@torc/cluster/leader/context';
 import { Leadership } from '@torc/cluster/leader/leadership';
 import type { Message } from '@torc/cluster/leader/messages';
-import type { Notice } from '@torc/cluster/leader/outbox';
 import { NO_OVERVIEW, type Overview } from '@torc/cluster/leader/overview';
 import type { Term } from '@torc/cluster/leader/term';
+import type { Level } from '@torc/cluster/quorum/levels';
 import type { NodeParts } from '../node.ts';
 import type { Deadlines } from '../ring/deadlines.ts';
+import { rejected, type Rejected } from '../ring/outcome.ts';
 import type { Peers } from '../ring/peers.ts';
-import { RequestCounts } from '../ring/request-counts.ts';
+import type { RequestCounts } from '../ring/request-counts.ts';
 import type { RingView } from '../ring/ring-view.ts';
 import type { SeatRequests } from '../ring/seat-requests.ts';
 import type { Standing } from '../ring/standing/standing.ts';
-import { Carrying } from './carrying.ts';
-import {
-  decodeCommandMessage,
-  encodeCommands,
-  encodeResults,
-  type SentCommand,
-  type SentEnd,
-} from './command-codec.ts';
-import { Commands } from './commands.ts';
+import { Router } from '../routing/router.ts';
 import { EngineCopies } from './engine-copies.ts';
 import { FrameBatches } from './frame-batches.ts';
-import type { CommandRunner, LeaderDoor, LedCommand, LedOutcome } from './led-command.ts';
+import type { CommandRunner, LeaderDoor, LedCommand, LedOutcome, WithoutMajority } from './led-command.ts';
 import { Placing } from './placing.ts';
 import { RebuildFlags } from './recovery/rebuild-flags.ts';
 import { WaitingStreams } from './recovery/waiting-streams.ts';
-import { Routes } from './routes.ts';
 
 /** How often it is looked whose leases and patience have run out. */
 const TICK_MS = 10;
@@ -57,6 +50,9 @@ export interface LeaderRingParts {
   readonly deadlines: Deadlines;
   readonly standing: Standing;
   readonly requests: SeatRequests;
+  /** Names this start. */
+  readonly life: number;
+  readonly withoutMajority: WithoutMajority;
   /** Everything up to this batch may be answered: a majority has it. */
   agreed(batch: number): void;
   /** What stands above this batch and is not answered may be undone: this node has stopped leading. */
@@ -69,9 +65,7 @@ export class LeaderRing implements LeaderDoor {
   #leadership: Leadership;
   readonly #copies: EngineCopies;
   readonly #frames: FrameBatches;
-  readonly #commands: Commands;
-  /** Commands of clients; one that several leaders had a part of is several. */
-  readonly counts: RequestCounts = new RequestCounts();
+  readonly router: Router;
   /** How often this node began to lead a partition. */
   terms = 0;
   /** How often replicas here came level with a leader, by outcome. */
@@ -81,23 +75,18 @@ export class LeaderRing implements LeaderDoor {
   /** What was told last. */
   #agreedBatch = 0;
   #runner: CommandRunner | undefined;
-  #carrying: Carrying | undefined;
   /** How often the protocol began anew because the disk took something back. */
   #begunAgain = 0;
   /** It did, and what is in memory says more than the disk has. */
   #isBehindDisk = false;
   readonly #placing: Placing;
-  readonly #routes: Routes;
-  /** For other nodes, at the end of the turn. */
-  readonly #results = new Map<number, SentEnd[]>();
   #timer: Timer | undefined;
   #isTurnSet = false;
   #isClosed = false;
   readonly #turnEnd = (): void => this.#endTurn();
 
   constructor(parts: LeaderRingParts, node: NodeParts) {
-    const { clock, deadlines } = parts;
-    const { engine, identity, stamps } = node;
+    const { engine } = node;
     this.#parts = parts;
     this.#node = node;
     this.#placing = new Placing({ ...parts, engine });
@@ -107,31 +96,38 @@ export class LeaderRing implements LeaderDoor {
     this.#copies = new EngineCopies(node, () => this.#placing.partitions);
     this.#frames = new FrameBatches(engine.durableBatch);
     this.#leadership = this.#makeLeadership();
-    this.#routes = new Routes({
+    this.#copies.onMerged = (number) => this.#frames.wrote(engine.openBatch, number);
+    this.router = new Router({
       ...parts,
-      replicasOf: (partition) => this.#placing.partitions.replicasOf(partition),
+      node,
+      copies: this.#copies,
+      frames: this.#frames,
+      runner: () => {
+        assert(this.#runner !== undefined, 'no command runs before the protocol has begun');
+        return this.#runner;
+      },
+      partitions: () => this.#placing.partitions,
       leadership: () => (this.#isBehindDisk ? undefined : this.#leadership),
+      wake: () => this.#turnSoon(),
     });
-    this.#commands = new Commands({
-      clock,
-      deadlines,
-      counts: this.counts,
-      node: identity.actor,
-      boot: identity.boot,
-      stamp: () => stamps.highest + 1,
-      routeTo: (partition) => this.#routes.to(partition),
-      hears: (partition, leader) => this.#routes.heard(partition, leader),
-      carry: (errand) => this.#carrying?.carry(errand),
-      send: (to, commands) => this.#send(to, commands),
-      suspect: (partition) => this.#leadership.suspect(partition, clock.monotonicMs()),
-    });
+  }
+
+  get counts(): RequestCounts {
+    return this.router.counts;
+  }
+
+  get withoutMajority(): WithoutMajority {
+    return this.#parts.withoutMajority;
+  }
+
+  get hintCount(): number {
+    return this.#copies.hinted.count;
   }
 
   /** From now on this node votes, leads and follows. `runner` carries commands out. */
   begin(runner: CommandRunner): void {
     const { engine } = this.#node;
     this.#runner = runner;
-    this.#carrying = this.#makeCarrying(runner);
     engine.pending.waitFor(this.#frames);
     engine.beforeBatch(() => this.#sendFrames());
     this.#tick();
@@ -142,7 +138,18 @@ export class LeaderRing implements LeaderDoor {
   }
 
   leaderOf(partition: number): number | undefined {
-    return this.#routes.leaderOf(partition);
+    return this.router.routes.leaderOf(partition);
+  }
+
+  /** Where a command of the partition can go now. */
+  routeTo(partition: number): number | undefined {
+    return this.router.routes.to(partition);
+  }
+
+  /** Why the replicas of a partition can never satisfy a level. */
+  impossible(partition: number, level: Level): Rejected | undefined {
+    const demand = this.router.routes.demandOf(partition, level);
+    return 'impossible' in demand ? rejected('level-impossible', demand.impossible) : undefined;
   }
 
   termOf(partition: number): Term | undefined {
@@ -157,35 +164,24 @@ export class LeaderRing implements LeaderDoor {
     return !this.#isBehindDisk && this.#leadership.hasCopy(partition);
   }
 
-  begins(partition: number): boolean {
-    if (this.#isBehindDisk || this.#commands.holds(partition) || !this.#leadership.canRun(partition)) return false;
-    this.#copies.begin();
-    return true;
+  hasHints(partition: number): boolean {
+    return this.#leadership.hints.has(partition);
   }
 
-  ran(partition: number): boolean {
-    const changes = this.#copies.written();
-    if (changes === undefined) {
-      const isSure = this.#leadership.isSure(partition, this.#parts.clock.monotonicMs());
-      // Otherwise it goes by way of `run`.
-      if (isSure) this.counts.ranHere(false);
-      return isSure;
-    }
-    this.counts.ranHere(true);
-    this.#frames.wrote(this.#copies.batch, this.#leadership.wrote(partition, changes));
-    this.#turnSoon();
-    return true;
+  begins(partition: number): boolean {
+    return this.router.begins(partition);
+  }
+
+  ran(partition: number, isConfirmed: boolean): boolean {
+    return this.router.ran(partition, isConfirmed);
   }
 
   waits(): void {
-    this.#copies.written();
+    this.router.waits();
   }
 
   run(command: LedCommand, deadlineMs: number, ended: (outcome: LedOutcome) => void): void {
-    const refusal = this.#routes.refusal(command.partition);
-    if (refusal !== undefined) return ended(refusal);
-    this.#commands.run(command, deadlineMs, ended);
-    this.#turnSoon();
+    this.router.run(command, deadlineMs, ended);
   }
 
   durable(batch: number): void {
@@ -200,7 +196,6 @@ export class LeaderRing implements LeaderDoor {
   refused(): void {
     if (this.#isBehindDisk || this.#isClosed) return;
     this.#isBehindDisk = true;
-    if (this.#carrying !== undefined) this.#carrying.isOver = true;
     this.#parts.clock.setTimer(AGAIN_MS, () => this.#beginAgain());
   }
 
@@ -216,13 +211,13 @@ export class LeaderRing implements LeaderDoor {
 
   lost(node: number): void {
     this.#leadership.streamEnded(node, this.#parts.clock.monotonicMs());
-    this.#commands.lost(node);
+    this.router.lost(node, this.#parts.clock.monotonicMs());
     this.#turnSoon();
   }
 
   left(node: number): void {
     this.#leadership.leaderGone(node, this.#parts.clock.monotonicMs());
-    this.#results.delete(node);
+    this.router.left(node);
     this.#turnSoon();
   }
 
@@ -230,7 +225,7 @@ export class LeaderRing implements LeaderDoor {
   received(from: number, body: Uint8Array): boolean {
     const message = decoded(() => decodeLeader(body));
     if (message === undefined) return false;
-    this.#commands.heard(from);
+    this.router.heard(from);
     if (this.#isBehindDisk) return true;
     const { standing } = this.#parts;
     // This peer may know that the disk is an old copy. A ballot may be lost; a stream has no hole, so it ends.
@@ -243,13 +238,12 @@ export class LeaderRing implements LeaderDoor {
 
   /** Commands of another node, or what became of this node's. */
   told(from: number, body: Uint8Array): boolean {
-    const message = decoded(() => decodeCommandMessage(body));
-    if (message === undefined) return false;
-    this.#commands.heard(from);
-    if (message.type === 'results') this.#commands.took(from, message.results);
-    else for (const command of message.commands) this.#carry(from, message.boot, command);
     this.#turnSoon();
-    return true;
+    const receive = (): boolean => {
+      this.router.receive(from, body, this.#parts.clock.monotonicMs());
+      return true;
+    };
+    return decoded(receive) === true;
   }
 
   close(): void {
@@ -274,51 +268,22 @@ export class LeaderRing implements LeaderDoor {
     return new Leadership(parts, this.#copies.hints);
   }
 
-  #makeCarrying(runner: CommandRunner): Carrying {
-    return new Carrying({
-      clock: this.#parts.clock,
-      leadership: this.#leadership,
-      copies: this.#copies,
-      frames: this.#frames,
-      runner,
-      leaderOf: (partition) => this.leaderOf(partition) ?? 0,
-    });
-  }
-
   /** As after a start: with what the disk has, and with new streams in both directions. */
   #beginAgain(): void {
     if (this.#isClosed || this.#runner === undefined) return;
     const { peers, ring } = this.#parts;
-    const carrying = this.#carrying;
-    if (carrying !== undefined) carrying.isOver = true;
     this.#begunAgain += 1;
     this.#copies.refused();
     this.#parts.abandoned(this.#agreedBatch);
     this.#frames.clear();
     this.#leadership = this.#makeLeadership();
-    this.#carrying = this.#makeCarrying(this.#runner);
     this.#placing.again();
     this.#isBehindDisk = false;
     peers.speaking.cut();
     for (const { actor } of ring.topology.members) if (peers.isConnected(actor)) this.reached(actor);
     this.#placing.place(this.#leadership, this.#copies);
-    carrying?.leaveAll();
+    this.router.leaveAll();
     this.#turnSoon();
-  }
-
-  #carry(from: number, boot: number, command: SentCommand): void {
-    const { count } = command;
-    this.counts.carried(command.writes ? 'write' : 'read', 'for-peer');
-    this.#carrying?.carry({
-      ...command,
-      name: { node: from, boot, count },
-      ended: (end) => {
-        const results = this.#results.get(from);
-        if (results === undefined) this.#results.set(from, [{ count, ...end }]);
-        else results.push({ count, ...end });
-        this.#turnSoon();
-      },
-    });
   }
 
   #tick(): void {
@@ -330,7 +295,7 @@ export class LeaderRing implements LeaderDoor {
       this.#leadership.tick(nowMs);
       this.#flags.tick(this.#leadership.care, this.#placing.partitions, nowMs);
     }
-    this.#commands.tick(nowMs);
+    this.router.tick(nowMs);
     this.#turnSoon();
     this.#timer = clock.setTimer(TICK_MS, () => this.#tick());
   }
@@ -344,13 +309,14 @@ export class LeaderRing implements LeaderDoor {
   #endTurn(): void {
     this.#isTurnSet = false;
     if (this.#isClosed) return;
+    if (!this.#isBehindDisk) this.#leadership.hints.deliver();
     this.#sendFrames();
-    for (const notice of this.#leadership.takeNotices()) this.#hear(notice);
-    this.#commands.flush();
-    for (const [to, results] of this.#results) {
-      this.#parts.peers.tellBack(to, { kind: 'run', stamp: this.#node.stamps.last, body: encodeResults(results) });
+    const nowMs = this.#parts.clock.monotonicMs();
+    for (const notice of this.#leadership.takeNotices()) {
+      if (notice.type === 'serves') this.terms += 1;
+      this.router.notice(notice, nowMs);
     }
-    this.#results.clear();
+    this.router.endTurn(nowMs);
   }
 
   #sendFrames(): void {
@@ -383,27 +349,6 @@ export class LeaderRing implements LeaderDoor {
       this.#leadership.streamEnded(to, nowMs);
       this.#streams.add(to, nowMs + AGAIN_MS);
     }
-  }
-
-  #hear(notice: Notice): void {
-    switch (notice.type) {
-      case 'committed':
-        return this.#carrying?.committed(notice.token);
-      case 'unknown':
-        return this.#carrying?.left(notice.token);
-      case 'serves':
-        this.terms += 1;
-        return this.#commands.goOn(notice.partition);
-      case 'left':
-      case 'level':
-      case 'placement':
-        return undefined;
-    }
-  }
-
-  #send(to: number, commands: readonly SentCommand[]): boolean {
-    const body = encodeCommands(this.#node.identity.boot, commands);
-    return this.#parts.peers.tell(to, { kind: 'run', stamp: this.#node.stamps.last, body });
   }
 }
 

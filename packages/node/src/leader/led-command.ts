@@ -1,27 +1,39 @@
 /**
  * A client's command on its way to the leader of its keys: the door that was asked gives it, the door of the leader's node carries it out.
  */
+import type { Level } from '@torc/cluster/quorum/levels';
+import type { EngineKey } from '@torc/storage/key';
+import type { Coordinator } from '../coordinator/coordinator.ts';
 import type { Rejected } from '../ring/outcome.ts';
+
+/** Whether plain commands at `quorum` are served by copies and hints while no majority can be reached. */
+export const WITHOUT_MAJORITY = ['serve', 'refuse'] as const;
+export type WithoutMajority = (typeof WITHOUT_MAJORITY)[number];
 
 export interface LedCommand {
   /** Where all of its keys are. */
   readonly partition: number;
-  /** For the door at the leader, which alone reads it. */
+  /** For the door at the leader, which alone reads it. An empty read only asks whether the leader leads. */
   readonly body: Uint8Array;
   readonly writes: boolean;
-  /** Of a read: a majority has to confirm that the leader still leads. */
-  readonly isStrict: boolean;
+  readonly level: Level;
 }
 
 /**
- * `answered`: with the reply as the leader's door wrote it. `done`: it was carried out once, and committed, but the reply was lost with the leader that wrote
- * it. `unknown`: it may have been carried out, or may not. `rejected`: it was not.
+ * - `answered`: with its reply. `isWeak`: it was served beside the leader. At least `disks` disks have what it wrote.
+ * - `done`: it ran once, and is committed, but the reply was lost with the leader that wrote it.
+ * - `unknown`: it may have run, or may not.
+ * - `rejected`: it did not run.
  */
 export type LedOutcome =
-  | { readonly outcome: 'answered'; readonly reply: Uint8Array }
-  | { readonly outcome: 'done' }
+  | { readonly outcome: 'answered'; readonly reply: Uint8Array; readonly isWeak: boolean; readonly disks: number }
+  | { readonly outcome: 'done'; readonly disks: number }
   | { readonly outcome: 'unknown'; readonly text: string }
   | Rejected;
+
+export function unknownOutcome(why: string): LedOutcome {
+  return { outcome: 'unknown', text: `${why}; the write may have been carried out, or may be yet` };
+}
 
 /** What a command did on the records of this node. */
 export interface Carried {
@@ -38,9 +50,11 @@ export interface Carried {
 export interface CommandRunner {
   /**
    * Runs a command in this turn, all of it. A promise: something has to be loaded first, and nothing was done; `run` is to be called again when the promise has
-   * settled.
+   * settled. `coordinator`: in place of the node's own, for a command that runs beside the leader.
    */
-  run(body: Uint8Array): Carried | Promise<void>;
+  run(body: Uint8Array, coordinator?: Coordinator): Carried | Promise<void>;
+  /** The keys of a command that may run beside the leader: a read, or a write that depends on nothing. Else undefined. */
+  plainKeys(body: Uint8Array): readonly EngineKey[] | undefined;
 }
 
 /** What a door asks of a node whose partitions have leaders. */
@@ -55,11 +69,13 @@ export interface LeaderDoor {
    */
   begins(partition: number): boolean;
   /** The command that began here has run: its reply may leave when its batch is agreed on. False: it changed nothing, and a majority has to confirm what it saw. */
-  ran(partition: number): boolean;
+  ran(partition: number, isConfirmed: boolean): boolean;
   /** The command that began here needs something that has to be loaded first, and did nothing. */
   waits(): void;
   /** Whether this node has a whole copy of the partition: it may be a little old, and may show what is never committed. */
   hasCopy(partition: number): boolean;
+  /** Whether this node holds hints of the partition: then its copy alone does not show all that was written here. */
+  hasHints(partition: number): boolean;
   /** The actor of the node that leads a partition, as far as this node knows. */
   leaderOf(partition: number): number | undefined;
 }

@@ -66,6 +66,12 @@ export class Partitions {
     return placement?.seats.map(({ actor }) => actor) ?? [];
   }
 
+  /** Those of them that count for majorities. */
+  countedOf(partition: number): number[] {
+    const placement = this.#topology.classes[Math.floor(partition / PER_CLASS)]?.placements[partition % PER_CLASS];
+    return placement?.seats.filter(({ counted }) => counted).map(({ actor }) => actor) ?? [];
+  }
+
   /** The keys of a partition, a range for each bucket, in the order of the engine's keys. */
   rangesOf(partition: number): KeyRange[] {
     const { classes, buckets, partitionBits } = this.#topology;

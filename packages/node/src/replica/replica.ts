@@ -39,6 +39,7 @@ import type { NodeLimits } from '../options.ts';
 import type { ChangeSink } from './change-sink.ts';
 import type { ExpiryClock } from './expiry-clock.ts';
 import { requireFewSiblings } from './few-siblings.ts';
+import { LedWork } from './led-work.ts';
 import { standingIn } from './standing-in.ts';
 import type { StampSource } from './stamp-source.ts';
 import { ValueCopier } from './value-copier.ts';
@@ -80,6 +81,8 @@ export class Replica {
   readonly #asked = new RecordView();
   /** Whether room was asked for, and found, for all writes of the operation that runs. */
   #hasRoom = false;
+  readonly led: LedWork = new LedWork();
+  readonly mayBeStale = false;
   sink: ChangeSink | undefined;
   readonly #values = new ValueCopier();
   readonly #seen = new SeenClock();
@@ -118,16 +121,15 @@ export class Replica {
     into.live = false;
     into.pendingBatch = 0;
     if (!this.#engine.read(key, view)) return false;
-    return this.#show(view, into);
-  }
-
-  #show(view: RecordView, into: ReadView): boolean {
     const { bytes, start } = view;
     into.pendingBatch = view.pendingBatch;
     if (winnerIsTombstone(bytes, start)) return false;
     const words = view.from === FROM_ACTIVE ? this.#engine.memtable.wordsOf(view.ref) : undefined;
     const expiresAtMs = words === undefined ? winnerExpiresAtMs(bytes, start) : winnerExpiresIn(words, start);
-    if (expiresAtMs !== 0 && expiresAtMs <= this.#clock.wallMs()) return false;
+    if (expiresAtMs !== 0 && expiresAtMs <= this.#clock.wallMs()) {
+      this.led.foundExpired(key);
+      return false;
+    }
     into.live = true;
     into.bytes = bytes;
     into.words = words;
@@ -153,6 +155,10 @@ export class Replica {
   recordBytes(key: EngineKey): Uint8Array | undefined {
     const view = this.#view;
     return this.#engine.read(key, view) ? cutCopy(view.bytes, view.start, view.end) : undefined;
+  }
+
+  get lineageFloor(): number {
+    return this.#identity.lineageFloor;
   }
 
   /**
@@ -181,7 +187,6 @@ export class Replica {
   /** A blind write: its context is the local record's clock. Throws a `Refusal`; then nothing changed. */
   write(key: EngineKey, next: NextVersion): void {
     this.#admit(key, next);
-    if (next.isSecond) return this.#writeLong(key, next, { lineageFloor: this.#identity.lineageFloor });
     const old = this.#view;
     let found = this.#engine.readForWrite(key, old);
     if (old.from === FROM_ACTIVE) {
@@ -235,7 +240,8 @@ export class Replica {
   /** Publishes what stands at `ref`. `before`: the digest of what it replaces, where somebody is told. */
   #publish(ref: number, key: EngineKey, old: RecordView, change: number, before: Digest | undefined): void {
     const engine = this.#engine;
-    const { sink } = this;
+    const { led, sink } = this;
+    if (led.isOn) led.wrote(key.end - key.start + engine.memtable.recordBytes(ref));
     if (sink === undefined) return engine.publish(ref, key, old, change);
     const { memtable } = engine;
     const at = memtable.recordAt(ref);
@@ -249,8 +255,9 @@ export class Replica {
   #aim(next: NextVersion, oldAt: number): BlindVersion {
     const version = this.#version;
     version.stamp = this.#stamps.next(this.#seen);
+    const { sentStamp } = this.led;
     version.firstStamp =
-      next.firstStamp === 0 ? 0 : standingOf(next.firstStamp, version.stamp, winnerOrderStamp(this.#view.bytes, oldAt));
+      sentStamp === 0 ? 0 : standingOf(sentStamp, version.stamp, winnerOrderStamp(this.#view.bytes, oldAt));
     version.tombstone = next.tombstone;
     version.expiresAtMs = next.expiresAtMs;
     version.id = next.id;
@@ -278,6 +285,7 @@ export class Replica {
       const bytes = encodeRecord(merged);
       if (equalBytes(bytes, 0, size, view.bytes, view.start, view.end)) return view.pendingBatch;
     }
+    requireFewSiblings(merged, size, Number.POSITIVE_INFINITY);
     this.#engine.admit(merged.siblings.every((sibling) => sibling.tombstone === true));
     const before = found ? this.sink?.digest(view.bytes, view.start, view.end) : undefined;
     const ref = this.#engine.stage(key, view, size, false);
@@ -336,12 +344,18 @@ export class Replica {
   }
 
   #admit(key: EngineKey, next: NextVersion): void {
-    this.requireSizes(key.end - key.start, next.valueEnd - next.valueStart);
+    this.#requireSizes(key.end - key.start, next.valueEnd - next.valueStart);
+    if (this.led.isOn) this.led.requireRoom(next.valueEnd - next.valueStart);
     if (!this.#hasRoom) this.#engine.admit(next.tombstone);
   }
 
   /** Whether a key and a value of these sizes may be written: throws a `Refusal`. */
   requireSizes(keyBytes: number, valueBytes: number): void {
+    this.#requireSizes(keyBytes, valueBytes);
+    this.led.announce(keyBytes + valueBytes);
+  }
+
+  #requireSizes(keyBytes: number, valueBytes: number): void {
     const limits = this.#limits;
     if (keyBytes > limits.keyBytes) {
       throw new Refusal('key-too-long', `a key has at most ${limits.keyBytes} bytes; nothing was written`);
@@ -370,13 +384,15 @@ export class Replica {
     const view = this.#view;
     const before = this.record(key);
     // Every version's stamp is above its place: so what is above all stamps is above all places.
-    const seen = { highest: Math.max(highestKnown(before, options.context), next.isSecond ? next.firstStamp : 0) };
+    const seen = { highest: highestKnown(before, options.context) };
     // A durable write may have taken back what was found.
     const local = this.#stamps.prepare(seen) ? this.record(key) : before;
     const dot = { actor: this.#identity.actor, stamp: this.#stamps.next(seen) };
-    const record = writeRecord(local, next.version(standingIn(local, next, dot.stamp, options.context)), dot, options);
+    const place = standingIn(local, this.led.sentStamp, dot.stamp, options.context);
+    const record = writeRecord(local, next.version(place), dot, options);
     const size = encodedBytes(record);
     requireFewSiblings(record, size, this.#limits.siblings);
+    this.led.requireRoom(size);
     const change = changeOf(isValue(local), isValue(record));
     const replaced = local === undefined ? undefined : this.sink?.digest(view.bytes, view.start, view.end);
     const ref = this.#engine.stage(key, view, size, false);

@@ -140,6 +140,12 @@ export class StampSource {
     return this.#last;
   }
 
+  /** Moves on to the present, and answers a stamp that none known here is above. It orders a write, and is no dot. */
+  advance(): number {
+    this.#last = this.#following(0);
+    return Math.max(this.#last, this.#heard + 1);
+  }
+
   /**
    * Time that a peer told. It is adopted unless it is further ahead of the wall clock than `skewMs`: then the peer's clock is
    * wrong, and not to be believed.

@@ -18,6 +18,15 @@ export class ReadView {
   valueEnd = 0;
   /** ms since 1970; 0 means never. */
   expiresAtMs = 0;
+
+  /** Points at a version that is not in the engine. */
+  show({ expiresAtMs = 0, value }: Pick<NewVersion, 'expiresAtMs' | 'value'>): void {
+    this.bytes = value;
+    this.words = undefined;
+    this.valueStart = 0;
+    this.valueEnd = value.length;
+    this.expiresAtMs = expiresAtMs;
+  }
 }
 
 /** What a write is to put there. The value's range stays as it is until the call returns. */

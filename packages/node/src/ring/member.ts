@@ -8,6 +8,7 @@ import type { Topology } from '@torc/cluster/topology/topology';
 import type { StartName } from '@torc/wire/peer/messages';
 import { composeParts, type NodePorts } from '../compose.ts';
 import { LeaderRing, type LeaderRingParts } from '../leader/leader-ring.ts';
+import type { WithoutMajority } from '../leader/led-command.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { StampSource } from '../replica/stamp-source.ts';
 import { TorcNode, type NodeListener, type NodeParts } from '../node.ts';
@@ -45,6 +46,7 @@ export interface Membership {
   readonly topology: Topology;
   /** The number of this start is at least this: where it is also kept beside the engine. */
   readonly boot?: number;
+  readonly withoutMajority?: WithoutMajority | undefined;
   /** Each partition has a leader: on all members of a ring, or on none. */
   readonly hasLeaders?: boolean;
 }
@@ -93,9 +95,10 @@ export async function composeMember(
   const forgotDots = forgetting(stamps, replica);
   const forgetCopies = (): boolean => leaders?.forgetCopies() ?? true;
   const greeter = new Greeter({ ...shared, ...files, requests, start, forgotDots, forgetCopies });
+  const { withoutMajority = 'serve' } = membership;
   const leaders =
     membership.hasLeaders === true
-      ? new LeaderRing({ ...shared, requests, ...agreementOf(listener) }, parts)
+      ? new LeaderRing({ ...shared, requests, life: start.life, withoutMajority, ...agreementOf(listener) }, parts)
       : undefined;
   base.follow((event, batch) => {
     leaders?.[event](batch);

@@ -26,7 +26,7 @@ const MOST_DIGITS = 17;
 export class Session {
   readonly id: number;
   readonly node: TorcNode;
-  readonly coordinator: Coordinator;
+  coordinator: Coordinator;
   /** The command's arguments as ranges; the name is argument 0. */
   args: CommandArgs;
   readonly reply: ReplyBuffer;

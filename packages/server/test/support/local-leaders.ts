@@ -64,6 +64,10 @@ export class LocalLeaders implements LeaderDoor {
     return false;
   }
 
+  hasHints(): boolean {
+    return false;
+  }
+
   ran(): boolean {
     return true;
   }
@@ -73,7 +77,8 @@ export class LocalLeaders implements LeaderDoor {
   durable(batch: number): void {
     const all = this.#waiting;
     this.#waiting = all.filter((one) => one.batch > batch);
-    for (const one of all) if (one.batch <= batch) one.ended({ outcome: 'answered', reply: one.reply });
+    for (const one of all)
+      if (one.batch <= batch) one.ended({ outcome: 'answered', reply: one.reply, isWeak: false, disks: 1 });
   }
 
   refused(batch: number): void {
@@ -88,7 +93,7 @@ export class LocalLeaders implements LeaderDoor {
     if (carried instanceof Promise)
       return void carried.then(() => this.#leading(command.partition).#carry(command, ended));
     const { pendingBatch, reply } = carried;
-    if (pendingBatch === 0) ended({ outcome: 'answered', reply });
+    if (pendingBatch === 0) ended({ outcome: 'answered', reply, isWeak: false, disks: 1 });
     else this.#waiting.push({ batch: pendingBatch, reply, ended });
   }
 }

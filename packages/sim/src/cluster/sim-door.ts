@@ -45,7 +45,7 @@ export class SimDoor {
       partition: this.partitionOf(request),
       body: asciiBytes(JSON.stringify(request)),
       writes: kind !== 'read',
-      isStrict: level !== 'quorum',
+      level,
     };
     return new Promise((send) => {
       if (level === 'quorum' && twin === undefined && this.#runsHere(command, send)) return;
@@ -71,7 +71,7 @@ export class SimDoor {
       ran.catch(() => {});
       return false;
     }
-    if (!this.#leaders.ran(partition)) return false;
+    if (!this.#leaders.ran(partition, false)) return false;
     const answer = answerIn(ran.reply);
     if (ran.pendingBatch === 0) send(answer);
     else this.#parked.add({ batch: ran.pendingBatch, answer, send });

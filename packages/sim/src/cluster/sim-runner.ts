@@ -58,6 +58,10 @@ export class SimRunner implements CommandRunner {
     this.#node = node;
   }
 
+  plainKeys(): undefined {
+    return undefined;
+  }
+
   run(body: Uint8Array): Carried | Promise<void> {
     const node = this.#node;
     const command = JSON.parse(textOf(body)) as SimCommand;

@@ -1,53 +1,91 @@
-/** Hints on this node's disk. */
+/** Hints on this node's disk, and by key in memory: for reads beside the leader. */
+import { decodeRecord } from '@torc/base/record/codec';
+import { mergeRecords } from '@torc/base/record/merge';
+import type { TorcRecord } from '@torc/base/record/record';
+import { nameText } from '@torc/cluster/leader/command-names';
 import type { CommandName, Hint } from '@torc/cluster/leader/messages';
 import { EngineKey } from '@torc/storage/key';
 import type { Partitions } from '../partitions.ts';
-import { ChangeReader } from './change-list.ts';
+import { ChangeReader, keyText } from './change-list.ts';
 import { readHint, type StoredHint, writeHint } from './mark-codec.ts';
 import type { FoundRecord, MarkRecords } from './mark-records.ts';
+
+/** The memory that a hint takes beside its bytes, about. */
+const OVERHEAD_BYTES = 1024;
+
+interface Kept {
+  readonly hint: StoredHint;
+  readonly place: EngineKey;
+  readonly key: EngineKey;
+}
 
 export class HintRecords {
   readonly #records: MarkRecords;
   readonly #partitions: () => Partitions;
-  readonly #keys = new Map<string, EngineKey>();
-  readonly #found: readonly StoredHint[];
+  readonly #kept = new Map<string, Kept>();
+  /** The merge of all hints of a key. It stays until the last of them goes: merging a record twice changes nothing. */
+  readonly #byKey = new Map<string, { readonly record: TorcRecord; hints: number }>();
+  #memoryBytes = 0;
 
   constructor(records: MarkRecords, partitions: () => Partitions, found: readonly FoundRecord[]) {
     this.#records = records;
     this.#partitions = partitions;
-    const hints = found.filter(({ kind }) => kind === 'hint');
-    this.#found = hints.map(({ value }) => readHint(value));
-    for (const [at, { key }] of hints.entries()) this.#keys.set(textOf((this.#found[at] as StoredHint).name), key);
+    for (const { kind, key, value } of found) if (kind === 'hint') this.#add(readHint(value), key);
   }
 
-  /** Those that were there when this began. */
+  get count(): number {
+    return this.#kept.size;
+  }
+
+  get memoryBytes(): number {
+    return this.#memoryBytes;
+  }
+
   all(): Hint[] {
     const partitions = this.#partitions();
-    return this.#found.flatMap(({ name, stamp, changes }) => {
-      const reader = new ChangeReader(changes);
-      if (!reader.next()) return [];
-      const { bucket, position } = new EngineKey().aimAt(changes, reader.keyStart, reader.keyEnd);
-      const partition = partitions.at(bucket, position);
-      return partition === undefined ? [] : [{ name, partition, stamp, changes }];
+    return [...this.#kept.values()].flatMap(({ hint, key }) => {
+      const partition = partitions.at(key.bucket, key.position);
+      return partition === undefined ? [] : [{ ...hint, partition }];
     });
   }
 
+  recordOf(key: EngineKey): TorcRecord | undefined {
+    return this.#byKey.get(textOfKey(key))?.record;
+  }
+
   /** Also one that is here already: the batch that is open has it then. */
-  keep({ name, stamp, changes }: Hint): void {
-    const text = textOf(name);
-    const key = this.#keys.get(text) ?? this.#records.place('hint');
-    this.#keys.set(text, key);
-    this.#records.put(key, (writer) => writeHint(writer, { name, stamp, changes }));
+  keep(hint: Hint): void {
+    const { place } = this.#kept.get(nameText(hint.name)) ?? this.#add(hint, this.#records.place('hint'));
+    this.#records.put(place, (writer) => writeHint(writer, hint));
   }
 
   forget(name: CommandName): void {
-    const key = this.#keys.get(textOf(name));
-    if (key === undefined) return;
-    this.#keys.delete(textOf(name));
-    this.#records.remove(key, 'hint');
+    const kept = this.#kept.get(nameText(name));
+    if (kept === undefined) return;
+    this.#kept.delete(nameText(name));
+    this.#memoryBytes -= OVERHEAD_BYTES + kept.hint.changes.length;
+    const ofKey = this.#byKey.get(textOfKey(kept.key));
+    if (ofKey !== undefined && ofKey.hints > 1) ofKey.hints -= 1;
+    else this.#byKey.delete(textOfKey(kept.key));
+    this.#records.remove(kept.place, 'hint');
+  }
+
+  #add(hint: StoredHint, place: EngineKey): Kept {
+    const { changes } = hint;
+    const reader = new ChangeReader(changes);
+    reader.next();
+    const kept = { hint, place, key: new EngineKey().aimAt(changes, reader.keyStart, reader.keyEnd) };
+    const record = decodeRecord(changes, reader.keyEnd, reader.end);
+    const text = textOfKey(kept.key);
+    const before = this.#byKey.get(text) ?? { record, hints: 0 };
+    this.#byKey.set(text, { record: mergeRecords(before.record, record), hints: before.hints + 1 });
+    this.#kept.set(nameText(hint.name), kept);
+    this.#memoryBytes += OVERHEAD_BYTES + changes.length;
+    return kept;
   }
 }
 
-function textOf({ node, boot, count }: CommandName): string {
-  return `${node}.${boot}.${count}`;
+/** For maps by key. */
+export function textOfKey({ bucket, bytes, start, end }: EngineKey): string {
+  return `${bucket} ${keyText(bytes, start, end)}`;
 }

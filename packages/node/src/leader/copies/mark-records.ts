@@ -111,21 +111,24 @@ export class MarkRecords {
 
 /** Numbers that are in use, from 0 on, without many between them that are not. */
 class Places {
-  readonly #taken = new Set<number>();
+  readonly #found = new Set<number>();
+  readonly #freed: number[] = [];
+  #next = 0;
 
   found(place: number): void {
-    this.#taken.add(place);
+    this.#found.add(place);
   }
 
   take(): number {
-    let place = 0;
-    while (this.#taken.has(place)) place += 1;
-    this.#taken.add(place);
-    return place;
+    const freed = this.#freed.pop();
+    if (freed !== undefined) return freed;
+    while (this.#found.delete(this.#next)) this.#next += 1;
+    this.#next += 1;
+    return this.#next - 1;
   }
 
   free(place: number): void {
-    this.#taken.delete(place);
+    if (!this.#found.delete(place)) this.#freed.push(place);
   }
 }
 

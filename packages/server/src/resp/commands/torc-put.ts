@@ -2,7 +2,7 @@
 import { CodecError } from '@torc/base/errors';
 import { decodeClock } from '@torc/base/record/clock-codec';
 import { MAX_ID_BYTES } from '@torc/base/record/codec';
-import type { Dot } from '@torc/base/record/dot';
+import { type Dot, nodeOfDot } from '@torc/base/record/dot';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { DoorWrite, Level, RingDoor } from '@torc/node/door/ring-door';
 import { NOT_AN_INTEGER, SYNTAX_ERROR, type Command } from '../command.ts';
@@ -45,7 +45,7 @@ export const torcPut: Command = {
 function answer(reply: ReplyBuffer, ring: RingDoor, dot: Dot, homes: readonly number[]): void {
   reply.map(2);
   reply.text('dot');
-  reply.text(`${ring.nameOf(dot.actor)}:${dot.stamp}`);
+  reply.text(`${ring.nameOf(nodeOfDot(dot))}:${dot.stamp}`);
   reply.text('homes');
   reply.array(homes.length);
   for (const actor of homes) reply.text(ring.nameOf(actor));

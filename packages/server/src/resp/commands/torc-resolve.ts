@@ -1,6 +1,6 @@
 /** TORC.RESOLVE key id [LEVEL level]: what became of a write that was answered UNKNOWN, or that had this id of the client's. */
 import { equalBytes } from '@torc/base/bytes';
-import type { Dot } from '@torc/base/record/dot';
+import { type Dot, nodeOfDot } from '@torc/base/record/dot';
 import type { RingDoor } from '@torc/node/door/ring-door';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '../command.ts';
@@ -51,7 +51,7 @@ function answer(reply: ReplyBuffer, ring: RingDoor, { dot, homes, outcome }: Fou
   reply.text(outcome);
   reply.text('dot');
   if (dot === undefined) reply.null();
-  else reply.text(`${ring.nameOf(dot.actor)}:${dot.stamp}`);
+  else reply.text(`${ring.nameOf(nodeOfDot(dot))}:${dot.stamp}`);
   reply.text('homes');
   reply.array(homes.length);
   for (const actor of homes) reply.text(ring.nameOf(actor));

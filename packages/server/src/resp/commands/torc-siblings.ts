@@ -1,4 +1,5 @@
 /** TORC.SIBLINGS key [LEVEL level]: every version that the homes hold, those that lost included. */
+import { nodeOfDot } from '@torc/base/record/dot';
 import type { Sibling } from '@torc/base/record/record';
 import type { RingDoor } from '@torc/node/door/ring-door';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
@@ -35,7 +36,7 @@ function answer(reply: ReplyBuffer, ring: RingDoor, siblings: readonly Sibling[]
   reply.array(siblings.length);
   for (const { dot, value, tombstone, expiresAtMs, id } of siblings) {
     reply.array(4);
-    reply.text(`${ring.nameOf(dot.actor)}:${dot.stamp}`);
+    reply.text(`${ring.nameOf(nodeOfDot(dot))}:${dot.stamp}`);
     if (tombstone === true) reply.null();
     else reply.bulk(value, 0, value.length);
     reply.integer(expiresAtMs ?? 0);

@@ -8,7 +8,7 @@ import { holding, type Render } from '../ring/parked-replies.ts';
 import type { RingHost } from '../ring/ring-host.ts';
 import type { Session } from '../session.ts';
 import { argsOf, commandBody } from './body.ts';
-import { bring, bringAll } from './bring.ts';
+import { bring, bringAll, noteWrite } from './bring.ts';
 import { CROSS_SLOT } from './led-place.ts';
 import { ledReply } from './led-reply.ts';
 import { COMPARING, lookThere } from './look-there.ts';
@@ -26,13 +26,11 @@ class Asker implements Caller {
   readonly command: Command;
   readonly body: Uint8Array;
   readonly #session: Session;
-  readonly #db: number;
 
   constructor(session: Session, command: Command) {
     this.command = command;
     this.body = commandBody(session.args, session.db, session.reply.protocol);
     this.#session = session;
-    this.#db = session.db;
   }
 
   get args(): CommandArgs {
@@ -53,7 +51,7 @@ class Asker implements Caller {
     const { name, writes } = this.command;
     if (name === 'watch') return watched(session, this.args, reply);
     const render = holding(reply.length, (into) => {
-      if (writes) session.lastLedDb = isError(reply) ? undefined : this.#db;
+      if (writes) noteWrite(session, isError(reply) ? [] : outcomes);
       into.raw(reply);
     });
     if (outcomes.some(({ outcome }) => outcome === 'unknown' || outcome === 'rejected')) render.hasFailed = true;
@@ -63,7 +61,6 @@ class Asker implements Caller {
 
 export function askLeader(session: Session, host: RingHost, command: Command, settle: Settle): void {
   const { leaders } = host;
-  if (leaders === undefined) return;
   const asker = new Asker(session, command);
   try {
     if (command.name === 'exec') return askExec(session, host, leaders, (render) => settle(render, 0, asker));

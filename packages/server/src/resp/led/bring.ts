@@ -3,10 +3,7 @@ import type { LedOutcome } from '@torc/node/leader/led-command';
 import type { Command } from '../command.ts';
 import type { RingHost } from '../ring/ring-host.ts';
 import type { Session } from '../session.ts';
-import { readLevelOf } from './read-level.ts';
-
-/** Whether reads are to be confirmed by a majority, whatever the leader's leases say. */
-const CONFIRMED: ReadonlySet<string | number> = new Set(['strict', 'all']);
+import { commandLevel } from './command-level.ts';
 
 export interface Errand {
   readonly partition: number;
@@ -22,9 +19,9 @@ export function bring(
   { name, writes }: Asked,
   ended: (outcome: LedOutcome) => void,
 ): void {
-  const isStrict = !writes && CONFIRMED.has(readLevelOf(session, { name }));
+  const level = commandLevel(session, { name, writes });
   const deadlineMs = session.deadlineMs ?? ring.monotonicMs() + ring.options.deadlineMs;
-  leaders?.run({ partition, body, writes, isStrict }, deadlineMs, ended);
+  leaders.run({ partition, body, writes, level }, deadlineMs, ended);
 }
 
 /** As `bring`, of several at once. `ended` gets their outcomes in the same order. */
@@ -45,4 +42,11 @@ export function bringAll(
       if (missing === 0) ended(outcomes);
     });
   }
+}
+
+/** Notes for WAIT how many disks have all parts of the connection's last write. */
+export function noteWrite(session: Session, outcomes: readonly LedOutcome[]): void {
+  const disks = outcomes.map((outcome) => ('disks' in outcome ? outcome.disks : 0));
+  session.lastLedDb = undefined;
+  session.lastHomes = disks.length === 0 ? 0 : Math.min(...disks);
 }

@@ -19,6 +19,8 @@ export class LedHere {
   #partition: number = NOWHERE;
   /** It reads, and waits for nothing that is not committed yet. */
   #takesOld = false;
+  /** A majority has to confirm the leader, should it change nothing. */
+  #isConfirmed = false;
 
   constructor(session: Session) {
     this.#session = session;
@@ -27,7 +29,7 @@ export class LedHere {
   /** Whether a command with one key runs here and now. */
   begins(command: Command): boolean {
     const session = this.#session;
-    const { args, db, host, readLevel } = session;
+    const { args, db, host, readLevel, writeLevel } = session;
     const leaders = host?.leaders;
     const [first] = command.keys;
     if (leaders === undefined || first === 0 || !isLed(session, command) || hasSeveralKeys(command, args)) return false;
@@ -36,15 +38,17 @@ export class LedHere {
     const takesOld = !command.writes && (session.readsCopies || NEAREST.has(readLevel));
     // A majority has to confirm such a read in any case.
     if (!command.writes && !takesOld && readLevel !== 'quorum') return false;
+    if (command.writes && writeLevel !== 'quorum' && writeLevel !== 'strict') return false;
     const position = positionOf(args.bytes, args.starts[first] as number, args.ends[first] as number);
     const partition = leaders.partitionAt(db, position);
     if (partition === undefined) return false;
-    if (takesOld && leaders.hasCopy(partition)) {
+    if (takesOld && leaders.hasCopy(partition) && !leaders.hasHints(partition)) {
       this.#takesOld = true;
       return true;
     }
     if (!leaders.begins(partition)) return false;
     this.#partition = partition;
+    this.#isConfirmed = command.writes && writeLevel === 'strict';
     if (command.writes) session.lastLedDb = db;
     return true;
   }
@@ -57,7 +61,7 @@ export class LedHere {
     if (partition === NOWHERE) return true;
     const { host, reply, replyBegin } = this.#session;
     this.#partition = NOWHERE;
-    if (host?.leaders?.ran(partition) !== false) return true;
+    if (host?.leaders.ran(partition, this.#isConfirmed) !== false) return true;
     reply.end = replyBegin;
     return false;
   }
@@ -67,6 +71,6 @@ export class LedHere {
     this.#takesOld = false;
     if (this.#partition === NOWHERE) return;
     this.#partition = NOWHERE;
-    this.#session.host?.leaders?.waits();
+    this.#session.host?.leaders.waits();
   }
 }

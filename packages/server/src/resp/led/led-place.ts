@@ -12,7 +12,7 @@ const OTHER_PLACES =
 
 /** Whether leaders run the command: those that have the records of its keys. */
 export function isLed({ host, transaction }: Session, { keys, name }: Command): boolean {
-  if (host?.leaders === undefined) return false;
+  if (host === undefined) return false;
   if (name === 'exec') return transaction?.isOpen === true && !transaction.isSpoilt;
   // Inside MULTI it is refused.
   if (name === 'watch') return transaction?.isOpen !== true;

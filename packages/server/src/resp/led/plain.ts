@@ -26,6 +26,13 @@ export function isBlind({ name }: Command, args: CommandArgs): boolean {
   return SETS.has(name) && (name !== 'set' || !hasOption(args, LOOKING));
 }
 
+/** Whether it may run on copies that lack something: it reads, or its write depends on nothing that is there. */
+export function needsNoLeader(command: Command, args: CommandArgs): boolean {
+  const { name, writes } = command;
+  if (name === 'exec' || name === 'watch') return false;
+  return !writes || isBlind(command, args) || name === 'del' || name === 'unlink' || name === 'torc.put';
+}
+
 /**
  * Whether nobody minds what happens between it and others: it reads, or what it leaves does not depend on what was there. A MULTI of such commands is how
  * clients send many at once.

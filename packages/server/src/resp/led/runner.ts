@@ -7,8 +7,10 @@
 import { copyBytes, readU32, writeU32 } from '@torc/base/bytes';
 import { CodecError, DamageError, DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
+import type { Coordinator } from '@torc/node/coordinator/coordinator';
 import type { Carried, CommandRunner } from '@torc/node/leader/led-command';
 import type { TorcNode } from '@torc/node/node';
+import type { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { callCommand } from '../call-command.ts';
@@ -21,7 +23,7 @@ import type { RingHost } from '../ring/ring-host.ts';
 import { Session } from '../session.ts';
 import { Transaction } from '../transaction.ts';
 import { BodyArgs, BodyReader, COMMAND, TRANSACTION } from './body.ts';
-import { onlyReply } from './plain.ts';
+import { needsNoLeader, onlyReply } from './plain.ts';
 import { writeVersions } from './watch.ts';
 
 const TIME_BYTES = 4;
@@ -51,12 +53,21 @@ export class LedRunner implements CommandRunner {
     this.#session = this.#newSession();
   }
 
-  run(body: Uint8Array): Carried | Promise<void> {
+  plainKeys(body: Uint8Array): readonly EngineKey[] | undefined {
+    const session = this.#session;
+    session.reply.end = 0;
+    session.transaction = undefined;
+    const command = this.#commandIn(body);
+    return command !== undefined && needsNoLeader(command, session.args) ? commandKeys(command, session) : undefined;
+  }
+
+  run(body: Uint8Array, coordinator: Coordinator = this.#host.node.coordinator): Carried | Promise<void> {
     const { clock, node } = this.#host;
     const session = this.#session;
     const { reply } = session;
     const beganMs = clock.monotonicMs();
     reply.end = 0;
+    session.coordinator = coordinator;
     session.replyBegin = 0;
     session.waitBatch = 0;
     session.heldBy = undefined;

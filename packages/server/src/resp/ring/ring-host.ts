@@ -1,7 +1,7 @@
 /** The ring as commands of a door see it: requests, and where the members' own doors are. */
 import { createHash } from 'node:crypto';
 import type { RingDoor } from '@torc/node/door/ring-door';
-import type { LeaderDoor } from '@torc/node/leader/led-command';
+import { type LeaderDoor, WITHOUT_MAJORITY, type WithoutMajority } from '@torc/node/leader/led-command';
 import type { ListedMember } from '../../member/peer-list.ts';
 
 /** A member as clients find it. */
@@ -17,9 +17,12 @@ export const MULTI_OVER_SLOTS = ['each', 'refuse'] as const;
 /** Whose keys a command about all keys is for. `node`: those that the asked node leads, so that what all masters answer adds up. */
 export const KEY_SCOPES = ['ring', 'node'] as const;
 
+export { WITHOUT_MAJORITY };
+
 /** How an operator wants a ring to answer. */
 export interface RingManners {
   readonly multiOverSlots?: (typeof MULTI_OVER_SLOTS)[number];
+  readonly withoutMajority?: WithoutMajority;
   readonly keyScope?: (typeof KEY_SCOPES)[number];
 }
 

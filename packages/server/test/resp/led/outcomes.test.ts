@@ -37,7 +37,7 @@ describe('commands that leaders run', () => {
   });
 
   test('a reply that was lost with its leader is given where there can be only one', async () => {
-    talk.endAll({ outcome: 'done' });
+    talk.endAll({ outcome: 'done', disks: 1 });
     const replies = await ask('SET k 1', 'SET k 1 NX', 'DEL k', 'SET k 1 GET', 'INCR k');
     assert.deepEqual(replies.slice(0, 3), ['+"OK"', '+"OK"', ':"1"']);
     for (const reply of replies.slice(3)) assert.match(reply, /^-"UNKNOWN it was carried out once/);

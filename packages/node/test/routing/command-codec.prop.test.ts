@@ -3,12 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodecError } from '@torc/base/errors';
 import fc from 'fast-check';
-import {
-  type CommandMessage,
-  decodeCommandMessage,
-  encodeCommands,
-  encodeResults,
-} from '../../src/leader/command-codec.ts';
+import { ENDS, decodeCommandMessage, encodeCommands, encodeResults } from '../../src/routing/command-codec.ts';
 
 const number = fc.maxSafeNat();
 const bytes = fc.uint8Array({ maxLength: 40 });
@@ -18,9 +13,11 @@ const commands = fc.array(
     count: number,
     partition: number,
     firstSent: number,
-    remainingMs: number,
+    attempt: number,
+    withinMs: number,
+    level: fc.constantFrom(...(['one', 'each_quorum', 1, 16] as const)),
     writes: fc.boolean(),
-    isStrict: fc.boolean(),
+    isFetch: fc.boolean(),
     isAgain: fc.boolean(),
     body: bytes,
   }),
@@ -30,7 +27,8 @@ const commands = fc.array(
 const results = fc.array(
   fc.record({
     count: number,
-    what: fc.constantFrom('answered', 'done', 'unknown', 'elsewhere', 'left'),
+    attempt: number,
+    what: fc.constantFrom(...ENDS),
     leader: number,
     reply: bytes,
   }),
@@ -38,7 +36,7 @@ const results = fc.array(
 );
 
 /** Byte fields of another array, so that equal ones are equal. */
-function plain(message: CommandMessage): unknown {
+function plain(message: object): unknown {
   return JSON.parse(
     JSON.stringify(message, (_, value: unknown) => (ArrayBuffer.isView(value) ? [...(value as Uint8Array)] : value)),
   );
@@ -46,38 +44,29 @@ function plain(message: CommandMessage): unknown {
 
 test('commands and results come back as they were', () => {
   fc.assert(
-    fc.property(number, commands, (boot, list) => {
-      const message = decodeCommandMessage(encodeCommands(boot, list));
-      assert.deepEqual(plain(message), plain({ type: 'commands', boot, commands: list }));
+    fc.property(number, number, commands, (life, sentMs, list) => {
+      const message = { type: 'commands', life, sentMs, commands: list } as const;
+      assert.deepEqual(plain(decodeCommandMessage(encodeCommands(message))), plain(message));
     }),
     { seed: 1, numRuns: 300 },
   );
   fc.assert(
-    fc.property(results, (list) => {
-      assert.deepEqual(plain(decodeCommandMessage(encodeResults(list))), plain({ type: 'results', results: list }));
+    fc.property(number, results, (nowMs, list) => {
+      const message = { type: 'results', nowMs, results: list } as const;
+      assert.deepEqual(plain(decodeCommandMessage(encodeResults(message))), plain(message));
     }),
     { seed: 2, numRuns: 300 },
   );
 });
 
 test('bytes that are no message are refused before anything is made for what they claim', () => {
-  const whole = encodeCommands(3, [
-    {
-      count: 1,
-      partition: 2,
-      firstSent: 3,
-      remainingMs: 4,
-      writes: true,
-      isStrict: false,
-      isAgain: true,
-      body: new Uint8Array(9),
-    },
-  ]);
+  const some = fc.sample(commands, { seed: 3, numRuns: 4 }).flat();
+  const whole = encodeCommands({ type: 'commands', life: 3, sentMs: 4, commands: some });
   for (let length = 0; length < whole.length; length += 1) {
     assert.throws(() => decodeCommandMessage(whole.slice(0, length)), CodecError, `${length} bytes`);
   }
   assert.throws(() => decodeCommandMessage(Uint8Array.of(...whole, 0)), CodecError);
   assert.throws(() => decodeCommandMessage(Uint8Array.of(2, 0, 0, 0)), /version 2/);
   // A list of 2^34 commands in four bytes.
-  assert.throws(() => decodeCommandMessage(Uint8Array.of(1, 1, 0xff, 0xff, 0xff, 0xff, 0x3f)), CodecError);
+  assert.throws(() => decodeCommandMessage(Uint8Array.of(1, 1, 0, 0xff, 0xff, 0xff, 0xff, 0x3f)), CodecError);
 });

@@ -1,7 +1,7 @@
 /** A leader is silent when it says nothing while this node listens. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Silence } from '../../src/leader/silence.ts';
+import { Silence } from '../../src/routing/silence.ts';
 
 /** Lets time pass, a tick every 10 ms. */
 function pass(silence: Silence, fromMs: number, ms: number): number {

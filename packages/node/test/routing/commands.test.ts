@@ -2,15 +2,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LEADER_LIMITS } from '@torc/cluster/leader/limits';
-import type { Errand } from '../../src/leader/carrying.ts';
-import type { SentCommand } from '../../src/leader/command-codec.ts';
-import { Commands } from '../../src/leader/commands.ts';
+import { demandOf } from '@torc/cluster/quorum/demand';
+import type { SentCommand } from '../../src/routing/command-codec.ts';
+import { Commands } from '../../src/routing/commands.ts';
 import type { LedOutcome } from '../../src/leader/led-command.ts';
 import { Deadlines } from '../../src/ring/deadlines.ts';
 import { RequestCounts } from '../../src/ring/request-counts.ts';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
 
+const REPLICAS = [1, 2, 3].map((node) => ({ node, dc: 'a' }));
 const REPLY = Uint8Array.of(1);
 
 /** Node 1 among others; `leader` says where commands go. */
@@ -18,8 +19,8 @@ interface World {
   readonly scheduler: Scheduler;
   readonly clock: SimClock;
   readonly commands: Commands;
-  readonly here: Errand[];
-  readonly sent: { to: number; commands: readonly SentCommand[] }[];
+  readonly here: SentCommand[];
+  readonly sent: SentCommand[];
   readonly ends: string[];
   readonly counts: RequestCounts;
   leader: number | undefined;
@@ -29,8 +30,8 @@ interface World {
 function world(): World {
   const scheduler = new Scheduler();
   const clock = new SimClock(scheduler);
-  const here: Errand[] = [];
-  const sent: { to: number; commands: readonly SentCommand[] }[] = [];
+  const here: SentCommand[] = [];
+  const sent: SentCommand[] = [];
   const ends: string[] = [];
   const counts = new RequestCounts();
   const self: World = {
@@ -46,21 +47,25 @@ function world(): World {
       deadlines: new Deadlines(clock),
       counts,
       node: 1,
-      boot: 1,
+      life: 1,
       stamp: () => 100,
-      routeTo: () => self.leader,
-      hears: (_, leader) => {
-        if (leader !== 0) self.leader = leader;
+      routes: {
+        to: () => self.leader,
+        leaderOf: () => self.leader,
+        heard: (_, leader) => {
+          if (leader !== 0) self.leader = leader;
+        },
+        isReachable: () => true,
+        hasMajority: () => true,
+        demandOf: (_, level) => demandOf(level, REPLICAS, 'a'),
       },
-      carry: (errand) => void here.push(errand),
-      send: (to, commands) => {
-        sent.push({ to, commands });
-        return true;
-      },
+      hints: () => ({ serial: 0, areDelivered: () => true }),
+      send: (to, command) => void (to === 1 ? here : sent).push(command),
+      weaken: () => 'never',
       suspect: () => {},
     }),
     ask: (text: string, writes = true): void => {
-      const command = { partition: 7, body: new TextEncoder().encode(text), writes, isStrict: false };
+      const command = { partition: 7, body: new TextEncoder().encode(text), writes, level: 'quorum' } as const;
       self.commands.run(command, clock.monotonicMs() + 1000, ({ outcome, ...rest }: LedOutcome) =>
         ends.push(`${text} ${'code' in rest ? rest.code : outcome}`),
       );
@@ -89,17 +94,15 @@ test('what another node had, and did not answer, is sent again under the same na
   ring.leader = 2;
   ring.ask('a');
   ring.ask('b');
-  ring.commands.flush();
-  assert.deepEqual(bodies(ring.sent[0]?.commands ?? []), ['a', 'b']);
-  ring.commands.took(2, [{ count: 2, what: 'answered', reply: REPLY, leader: 0 }]);
+  assert.deepEqual(bodies(ring.sent.splice(0)), ['a', 'b']);
+  ring.commands.took(2, { count: 2, attempt: 1 }, { what: 'answered', reply: REPLY, leader: 0 });
   assert.deepEqual(ring.ends, ['b answered']);
   ring.leader = undefined;
   ring.commands.lost(2);
   ring.ask('c');
   ring.leader = 3;
   ring.commands.goOn(7);
-  ring.commands.flush();
-  const again = ring.sent[1]?.commands ?? [];
+  const again = ring.sent;
   assert.deepEqual(bodies(again), ['a', 'c'], 'the older one first');
   assert.deepEqual(
     again.map(({ count, isAgain }) => [count, isAgain]),
@@ -109,9 +112,9 @@ test('what another node had, and did not answer, is sent again under the same na
     ],
   );
   // The old leader's answer comes late, from a connection that is gone.
-  ring.commands.took(2, [{ count: 1, what: 'answered', reply: REPLY, leader: 0 }]);
+  ring.commands.took(2, { count: 1, attempt: 1 }, { what: 'answered', reply: REPLY, leader: 0 });
   assert.deepEqual(ring.ends, ['b answered']);
-  ring.commands.took(3, [{ count: 1, what: 'done', reply: REPLY, leader: 0 }]);
+  ring.commands.took(3, { count: 1, attempt: 2 }, { what: 'done', reply: REPLY, leader: 0 });
   assert.deepEqual(ring.ends, ['b answered', 'a done']);
 });
 
@@ -119,9 +122,8 @@ test('a command larger than what may travel is refused, and none goes anywhere',
   const ring = world();
   ring.leader = 2;
   const body = new Uint8Array(LEADER_LIMITS.changesBytes + 1);
-  const command = { partition: 7, body, writes: true, isStrict: false };
+  const command = { partition: 7, body, writes: true, level: 'quorum' } as const;
   ring.commands.run(command, 1000, ({ outcome, ...rest }) => ring.ends.push('code' in rest ? rest.code : outcome));
-  ring.commands.flush();
   assert.deepEqual([ring.ends, ring.sent, ring.commands.open], [['batch-too-large'], [], 0]);
 });
 
@@ -129,10 +131,9 @@ test('a leader that has stopped says where the next one is', () => {
   const ring = world();
   ring.leader = 2;
   ring.ask('a');
-  ring.commands.flush();
-  ring.commands.took(2, [{ count: 1, what: 'elsewhere', reply: REPLY, leader: 1 }]);
+  ring.commands.took(2, { count: 1, attempt: 1 }, { what: 'elsewhere', reply: REPLY, leader: 1 });
   assert.deepEqual(bodies(ring.here), ['a']);
-  ring.here[0]?.ended({ what: 'answered', reply: REPLY, leader: 0 });
+  ring.commands.took(1, { count: 1, attempt: 2 }, { what: 'answered', reply: REPLY, leader: 0 });
   assert.deepEqual(ring.ends, ['a answered']);
   assert.equal(ring.commands.open, 0);
 });
@@ -146,7 +147,6 @@ test('a deadline ends everything: unknown only where a leader may have had a wri
   ring.leader = 2;
   ring.ask('write');
   ring.ask('read', false);
-  ring.commands.flush();
   await ring.scheduler.settle(new Promise<void>((resolve) => void ring.clock.setTimer(1100, resolve)));
   assert.deepEqual(ring.ends.sort(), ['read unavailable', 'write unknown']);
   assert.deepEqual(
@@ -158,4 +158,30 @@ test('a deadline ends everything: unknown only where a leader may have had a wri
   );
   assert.deepEqual([...ring.counts.ends.read], [['unavailable', 1]]);
   assert.deepEqual(ring.counts.carries.write, { here: 0, forwarded: 1, 'for-peer': 0 });
+});
+
+test('the answer to an earlier attempt does not end a command that is on its way again', () => {
+  const ring = world();
+  ring.leader = 2;
+  ring.ask('a');
+  ring.commands.lost(2);
+  ring.commands.goOn(7);
+  ring.commands.took(2, { count: 1, attempt: 1 }, { what: 'answered', reply: REPLY, leader: 0 });
+  assert.deepEqual(ring.ends, []);
+  ring.commands.took(2, { count: 1, attempt: 2 }, { what: 'answered', reply: REPLY, leader: 0 });
+  assert.deepEqual(ring.ends, ['a answered']);
+});
+
+test('a command at a silent leader goes to the next one as soon as that is known', () => {
+  const ring = world();
+  ring.leader = 2;
+  ring.ask('a');
+  for (let nowMs = 0; nowMs <= 300; nowMs += 10) ring.commands.tick(nowMs);
+  assert.equal(ring.sent.length, 1);
+  ring.leader = 1;
+  ring.commands.tick(310);
+  assert.deepEqual(
+    ring.here.map(({ isAgain }) => isAgain),
+    [true],
+  );
 });

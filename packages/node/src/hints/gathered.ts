@@ -1,0 +1,46 @@
+/** Records of a few keys, merged from copies and hints. They travel between nodes as lists of changes. */
+import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
+import { mergeRecords } from '@torc/base/record/merge';
+import type { TorcRecord } from '@torc/base/record/record';
+import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
+import { ChangeReader, ChangeWriter } from '../leader/copies/change-list.ts';
+import { textOfKey } from '../leader/copies/hint-records.ts';
+
+export class Gathered {
+  readonly #records = new Map<string, TorcRecord>();
+
+  get(key: EngineKey): TorcRecord | undefined {
+    return this.#records.get(textOfKey(key));
+  }
+
+  add(key: EngineKey, record: TorcRecord | undefined): void {
+    if (record === undefined) return;
+    const text = textOfKey(key);
+    this.#records.set(text, mergeRecords(this.#records.get(text) ?? record, record));
+  }
+
+  /** Adds the records of a list, and answers all of its keys. Throws a `CodecError`. */
+  addList(list: Uint8Array): EngineKey[] {
+    const keys: EngineKey[] = [];
+    for (const reader = new ChangeReader(list); reader.next(); ) {
+      const key = new EngineKey().aimAt(list, reader.keyStart, reader.keyEnd);
+      keys.push(key);
+      if (!reader.isAbsent) this.add(key, decodeRecord(list, reader.keyEnd, reader.end));
+    }
+    return keys;
+  }
+}
+
+/** A list of these keys, each with the record that `recordOf` gives. */
+export function listOf(keys: readonly EngineKey[], recordOf?: (key: EngineKey) => TorcRecord | undefined): Uint8Array {
+  const writer = new ChangeWriter(64);
+  for (const key of keys) {
+    const bytes = new Uint8Array(KEY_PREFIX_BYTES + key.end - key.start);
+    writeKeyPrefix(bytes, 0, key.bucket, key.position);
+    bytes.set(key.bytes.subarray(key.start, key.end), KEY_PREFIX_BYTES);
+    const record = recordOf?.(key);
+    if (record === undefined) writer.absent(bytes);
+    else writer.record(bytes, encodeRecord(record));
+  }
+  return writer.written;
+}

@@ -1,0 +1,87 @@
+/**
+ * Makes the record of a hint.
+ *
+ * 1. A node gives the dots of its hints under an actor of their own (`hintActorOf`). Otherwise an interval that it
+ *    extends as a leader would cover a hint that it has not merged yet.
+ * 2. An interval of that actor is extended only over hints that the new record has seen, or that lose to it anyway.
+ * 3. A write that may have reached a leader supersedes nothing, and stands at the stamp that it was sent with. So it
+ *    stays below every write that replaced it meanwhile.
+ */
+import { Refusal } from '@torc/base/errors';
+import type { Clock as RecordClock } from '@torc/base/record/clock';
+import { encodedBytes } from '@torc/base/record/codec';
+import { hintActorOf } from '@torc/base/record/dot';
+import type { TorcRecord } from '@torc/base/record/record';
+import { highestKnown, writeRecord } from '@torc/base/record/write';
+import type { EngineKey } from '@torc/storage/key';
+import { textOfKey } from '../leader/copies/hint-records.ts';
+import type { NodeParts } from '../node.ts';
+import { requireFewSiblings } from '../replica/few-siblings.ts';
+import type { NextVersion } from '../replica/views.ts';
+
+/** A node makes no new hints while those that it holds take so much memory. */
+export const MOST_HINT_BYTES: number = 256 * 1024 * 1024;
+
+/** For so many keys without a copy here the last hint is remembered. */
+const REMEMBERED_KEYS = 4096;
+
+export interface HintedWrite {
+  readonly key: EngineKey;
+  readonly next: NextVersion;
+  readonly context: RecordClock | undefined;
+  /** The merge of the copies and hints that were asked. */
+  readonly base: TorcRecord | undefined;
+  /** A whole copy on this node is among them. */
+  readonly hasCopy: boolean;
+  /** The stamp with which the command was sent to a leader; 0: no leader has it. */
+  readonly sentStamp: number;
+}
+
+export class HintMaker {
+  readonly #node: NodeParts;
+  readonly #heldBytes: () => number;
+  readonly #lastStamps = new Map<string, number>();
+
+  constructor(node: NodeParts, heldBytes: () => number) {
+    this.#node = node;
+    this.#heldBytes = heldBytes;
+  }
+
+  keepsSiblings({ bucket }: EngineKey): boolean {
+    return this.#node.buckets.some(({ db, conflict }) => db === bucket && conflict === 'siblings');
+  }
+
+  /** Throws a `Refusal`. */
+  make(write: HintedWrite): TorcRecord {
+    const { engine, identity, limits, replica, stamps } = this.#node;
+    const { key, next, context, base, sentStamp } = write;
+    replica.requireSizes(key.end - key.start, next.valueEnd - next.valueStart);
+    if (this.#heldBytes() >= MOST_HINT_BYTES) {
+      const text =
+        'this node holds as many hints as it may: bring back a majority of the replicas; nothing was written';
+      throw new Refusal('memory-full', text);
+    }
+    engine.admit(next.tombstone);
+    const seen = { highest: Math.max(highestKnown(base, context), sentStamp) };
+    stamps.prepare(seen);
+    const dot = { actor: hintActorOf(identity.actor), stamp: stamps.next(seen) };
+    if (sentStamp > 0) return writeRecord(undefined, next.version(sentStamp), dot, { lineageFloor: 0 });
+    const options = { lineageFloor: this.#floorOf(write, dot.stamp), ...(context === undefined ? {} : { context }) };
+    const record = writeRecord(base, next.version(0), dot, options);
+    requireFewSiblings(record, encodedBytes(record), limits.siblings);
+    return record;
+  }
+
+  /** The stamp that the newest interval has to reach to be extended. */
+  #floorOf({ key, hasCopy }: HintedWrite, stamp: number): number {
+    if (!this.keepsSiblings(key)) return 0;
+    const text = textOfKey(key);
+    const last = this.#lastStamps.get(text) ?? stamp;
+    this.#lastStamps.delete(text);
+    // A replica holds each hint until its copy has it.
+    if (hasCopy) return this.#node.replica.lineageFloor;
+    if (this.#lastStamps.size >= REMEMBERED_KEYS) this.#lastStamps.clear();
+    this.#lastStamps.set(text, stamp);
+    return last;
+  }
+}

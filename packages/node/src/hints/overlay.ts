@@ -1,0 +1,73 @@
+/**
+ * The records that a command sees when it runs beside the leader: those that were gathered for it. Its writes are
+ * collected, to become hints. So a command is written once, whichever way it is served.
+ */
+import type { Clock as RecordClock } from '@torc/base/record/clock';
+import { isLive } from '@torc/base/record/fate';
+import type { TorcRecord } from '@torc/base/record/record';
+import type { EngineKey } from '@torc/storage/key';
+import type { Records } from '../coordinator/coordinator.ts';
+import type { NodeParts } from '../node.ts';
+import type { NextVersion, ReadView } from '../replica/views.ts';
+import { type Gathered, listOf } from './gathered.ts';
+import type { HintedWrite } from './hint-maker.ts';
+
+type Make = (write: Pick<HintedWrite, 'key' | 'next' | 'context' | 'base'>) => TorcRecord;
+
+export class Overlay implements Records {
+  readonly mayBeStale = true;
+  /** One list of changes for each write. */
+  readonly written: Uint8Array[] = [];
+  readonly #node: NodeParts;
+  readonly #gathered: Gathered;
+  readonly #make: Make;
+
+  constructor(node: NodeParts, gathered: Gathered, make: Make) {
+    this.#node = node;
+    this.#gathered = gathered;
+    this.#make = make;
+  }
+
+  get lastStamp(): number {
+    return this.#node.stamps.last;
+  }
+
+  read(key: EngineKey, into: ReadView): boolean {
+    const winner = this.record(key)?.siblings[0];
+    into.pendingBatch = 0;
+    into.live = winner !== undefined && isLive(winner, this.#node.clock.wallMs());
+    if (winner !== undefined && into.live) into.show(winner);
+    return into.live;
+  }
+
+  stampOf(key: EngineKey): number {
+    return this.record(key)?.siblings[0]?.dot.stamp ?? 0;
+  }
+
+  record(key: EngineKey): TorcRecord | undefined {
+    return this.#gathered.get(key);
+  }
+
+  write(key: EngineKey, next: NextVersion): void {
+    this.writeSeen(key, next, undefined);
+  }
+
+  writeSeen(key: EngineKey, next: NextVersion, context: RecordClock | undefined): void {
+    const record = this.#make({ key, next, context, base: this.record(key) });
+    this.#gathered.add(key, record);
+    this.written.push(listOf([key], () => record));
+  }
+
+  requireSizes(keyBytes: number, valueBytes: number): void {
+    this.#node.replica.requireSizes(keyBytes, valueBytes);
+  }
+
+  /** Nothing takes room before the command has ended. */
+  withRoom<T>(work: () => T): T {
+    return work();
+  }
+
+  prepare(): void {
+    this.#node.replica.prepare();
+  }
+}

@@ -1,0 +1,214 @@
+/**
+ * One plain command that is served beside the leader, in three steps:
+ *
+ * 1. The records of its keys are gathered from as many replicas as the level asks for.
+ * 2. The command runs here, on their merge.
+ * 3. Its writes are kept as hints: on this disk always, and on as many as the level asks for.
+ *
+ * A step waits for a peer while that can be reached. A sloppy level goes on with the answers that it has then.
+ */
+import { assert } from '@torc/base/assert';
+import type { Hints } from '@torc/cluster/leader/hints';
+import type { CommandName } from '@torc/cluster/leader/messages';
+import { isMet, type WeakDemand } from '@torc/cluster/quorum/demand';
+import type { EngineKey } from '@torc/storage/key';
+import { Coordinator } from '../coordinator/coordinator.ts';
+import {
+  type Carried,
+  type CommandRunner,
+  type LedCommand,
+  type LedOutcome,
+  unknownOutcome,
+} from '../leader/led-command.ts';
+import type { NodeParts } from '../node.ts';
+import { rejected } from '../ring/outcome.ts';
+import { Gathered, listOf } from './gathered.ts';
+import type { HintMaker } from './hint-maker.ts';
+import type { Nearby } from './nearby.ts';
+import { Overlay } from './overlay.ts';
+
+/** A sloppy level waits so long in each step for peers that seem to be up. */
+const PATIENCE_MS = 500;
+
+export interface WeakHost {
+  readonly node: NodeParts;
+  readonly nearby: Nearby;
+  readonly maker: HintMaker;
+  runner(): CommandRunner;
+  /** Undefined: this node may not keep hints now. */
+  hints(): Hints | undefined;
+  isReachable(node: number): boolean;
+  nextName(): CommandName;
+  /** Asks a replica for records; its answer comes to `fetched`. */
+  fetch(node: number, count: number, partition: number, keys: Uint8Array): void;
+  /** `goOn` is to be called at the end of this turn. */
+  wake(): void;
+}
+
+export interface WeakAsk {
+  readonly command: LedCommand;
+  readonly name: CommandName;
+  readonly keys: readonly EngineKey[];
+  readonly demand: WeakDemand;
+  /** The stamp with which a write was sent to a leader that may have run it; 0: none has. */
+  readonly sentStamp: number;
+  onEnd(outcome: LedOutcome): void;
+}
+
+export class WeakCommand {
+  readonly #host: WeakHost;
+  readonly #ask: WeakAsk;
+  readonly #gathered = new Gathered();
+  #step: 'reads' | 'gathers' | 'keeps' | 'over' = 'reads';
+  /** Nodes that have done their part of this step, and peers that are waited for. */
+  #done: number[] = [];
+  #awaited: number[] = [];
+  #sinceMs = 0;
+  #kept: { readonly hints: Hints; readonly names: CommandName[]; readonly carried: Carried } | undefined;
+
+  constructor(host: WeakHost, ask: WeakAsk) {
+    this.#host = host;
+    this.#ask = ask;
+  }
+
+  /** The write may take effect, whatever its answer is. */
+  get hasWritten(): boolean {
+    return this.#kept !== undefined;
+  }
+
+  begin(): void {
+    const { command, demand, keys, name } = this.#ask;
+    this.#readHere((hasCopy) => {
+      if (hasCopy) this.#done.push(this.#self);
+      if (isMet(demand, this.#done)) return this.#run(hasCopy);
+      this.#await('gathers', this.#reachable());
+      const list = listOf(keys);
+      for (const node of this.#awaited) this.#host.fetch(node, name.count, command.partition, list);
+    });
+  }
+
+  /** Without `records` the node has no whole copy. */
+  fetched(node: number, records: Uint8Array | undefined): void {
+    if (this.#step !== 'gathers' || !this.#awaited.includes(node)) return;
+    if (records !== undefined) {
+      this.#gathered.addList(records);
+      this.#done.push(node);
+    }
+    this.lost(node);
+  }
+
+  /** Nothing more comes from this node in this step. */
+  lost(node: number): void {
+    this.#awaited = this.#awaited.filter((other) => other !== node);
+  }
+
+  goOn(nowMs: number): void {
+    const { demand } = this.#ask;
+    const isLate = demand.isSloppy && nowMs - this.#sinceMs >= PATIENCE_MS;
+    const waits = this.#awaited.some((node) => this.#host.isReachable(node));
+    if (this.#step === 'gathers') {
+      if (isMet(demand, this.#done) || !waits || (isLate && this.#mayRun())) this.#endGathering();
+    } else if (this.#step === 'keeps') this.#endKeeping(waits && !isLate);
+  }
+
+  /** The command has its answer. */
+  close(): void {
+    this.#step = 'over';
+    for (const name of this.#kept?.names ?? []) this.#kept?.hints.release(name);
+  }
+
+  get #self(): number {
+    return this.#host.node.identity.actor;
+  }
+
+  #reachable(): number[] {
+    return this.#ask.demand.nodes.filter((node) => node !== this.#self && this.#host.isReachable(node));
+  }
+
+  #await(step: 'gathers' | 'keeps', nodes: number[]): void {
+    this.#step = step;
+    this.#awaited = nodes;
+    this.#sinceMs = this.#host.node.ports.clock.monotonicMs();
+    this.#host.wake();
+  }
+
+  #readHere(onRead: (hasCopy: boolean) => void): void {
+    const { command, keys } = this.#ask;
+    this.#step = 'reads';
+    this.#host.nearby.read(command.partition, keys, this.#gathered, (hasCopy) => {
+      if (this.#step !== 'over') onRead(hasCopy);
+    });
+  }
+
+  /** Without any copy a key must not pass for absent, and a write to siblings cannot supersede them. */
+  #mayRun(): boolean {
+    const { command, demand, keys } = this.#ask;
+    if (!demand.isSloppy) return isMet(demand, this.#done);
+    if (this.#done.length > 0) return true;
+    return keys.every((key) => !this.#host.maker.keepsSiblings(key) && (command.writes || this.#gathered.get(key)));
+  }
+
+  #endGathering(): void {
+    const { command, demand } = this.#ask;
+    // Other commands may have written here meanwhile.
+    if (this.#mayRun()) return this.#readHere((hasCopy) => this.#run(hasCopy));
+    this.#refuse(`${this.#done.length} replicas of the key answered, and ${command.level} wants ${demand.count}`);
+  }
+
+  #run(hasCopy: boolean): void {
+    const { maker, node } = this.#host;
+    const { command, sentStamp } = this.#ask;
+    const overlay = new Overlay(node, this.#gathered, (write) => maker.make({ ...write, hasCopy, sentStamp }));
+    const carried = this.#host.runner().run(command.body, new Coordinator(overlay));
+    assert(!(carried instanceof Promise), 'gathered records are in memory');
+    const hints = this.#host.hints();
+    if (overlay.written.length > 0 && hints !== undefined) return this.#keep(hints, overlay.written, carried);
+    // A refusal here says nothing of the leader that had the write before.
+    if (overlay.written.length > 0 || sentStamp > 0) return this.#refuse('this node cannot keep a hint now');
+    this.#answer(carried);
+  }
+
+  #keep(hints: Hints, written: readonly Uint8Array[], carried: Carried): void {
+    const { command, name, sentStamp } = this.#ask;
+    const names = written.map((_, at) => (at === 0 ? name : this.#host.nextName()));
+    const stamp = sentStamp > 0 ? sentStamp : this.#host.node.stamps.highest;
+    const counts = new Map<number, number>();
+    const onKept = (node: number): void => {
+      counts.set(node, (counts.get(node) ?? 0) + 1);
+      if (counts.get(node) !== names.length) return;
+      this.#done.push(node);
+      this.lost(node);
+    };
+    this.#kept = { hints, names, carried };
+    this.#done = [];
+    this.#await('keeps', this.#isEnough([this.#self]) ? [] : this.#reachable());
+    for (const [at, changes] of written.entries()) {
+      const hint = { name: names[at] as CommandName, partition: command.partition, stamp, changes };
+      hints.keep(hint, this.#awaited, onKept);
+    }
+  }
+
+  #isEnough(holders: readonly number[]): boolean {
+    const { demand } = this.#ask;
+    return demand.isSloppy ? holders.length >= demand.count : isMet(demand, holders);
+  }
+
+  #endKeeping(waits: boolean): void {
+    assert(this.#kept !== undefined, 'hints were made');
+    const { carried, hints } = this.#kept;
+    if (hints !== this.#host.hints()) return this.#ask.onEnd(unknownOutcome('the disk of this node refused the hint'));
+    // Also where others were faster: after a crash a reader here would miss what was written here.
+    if (!this.#done.includes(this.#self)) return;
+    if (this.#isEnough(this.#done) || (!waits && this.#ask.demand.isSloppy)) this.#answer(carried);
+    else if (!waits) this.#ask.onEnd(unknownOutcome('too few replicas took the hint'));
+  }
+
+  #answer({ heldBy, reply }: Carried): void {
+    const holders = this.#done;
+    this.#ask.onEnd({ outcome: 'answered', reply: heldBy?.(holders) ?? reply, isWeak: true, disks: holders.length });
+  }
+
+  #refuse(why: string): void {
+    this.#ask.onEnd(this.#ask.sentStamp > 0 ? unknownOutcome(why) : rejected('unavailable', why));
+  }
+}

@@ -1,0 +1,60 @@
+/** A command that this node was asked for, from then until its answer. */
+import type { CommandName } from '@torc/cluster/leader/messages';
+import type { Demand } from '@torc/cluster/quorum/demand';
+import type { WeakCommand } from '../hints/weak-command.ts';
+import type { LedCommand, LedOutcome } from '../leader/led-command.ts';
+import { Deadline } from '../ring/deadlines.ts';
+
+type Head = Pick<Asked, 'command' | 'name' | 'demand' | 'askedMs' | 'deadlineMs' | 'afterHint' | 'onEnd'>;
+
+export class Asked extends Deadline {
+  readonly command: LedCommand;
+  readonly name: CommandName;
+  readonly demand: Demand;
+  /** By `Silence.awakeMs`. */
+  readonly askedMs: number;
+  readonly deadlineMs: number;
+  /** The leader gets it behind this node's hints up to this serial. */
+  readonly afterHint: number;
+  readonly onEnd: (outcome: LedOutcome) => void;
+  /** The node that has it; undefined: it is held here, or served beside the leader. */
+  at: number | undefined;
+  /** When it came, or was sent last, by `Silence.awakeMs`. */
+  sentMs: number;
+  /** This node's stamp when it was first sent to a leader that may have run it. */
+  firstSent = 0;
+  /** The node that it was sent to last does not begin it after this. */
+  beginByMs = 0;
+  /** The same of all nodes that had it and did not answer. */
+  strayUntilMs = 0;
+  attempt = 0;
+  /** A leader may have run it. */
+  isAgain = false;
+  /** Until it turns out that only a leader can run it. */
+  mayBeWeak: boolean;
+  weak: WeakCommand | undefined;
+  isOver = false;
+  readonly #onExpired: (asked: Asked) => void;
+
+  constructor(head: Head, onExpired: (asked: Asked) => void) {
+    super();
+    this.command = head.command;
+    this.name = head.name;
+    this.demand = head.demand;
+    this.askedMs = head.askedMs;
+    this.deadlineMs = head.deadlineMs;
+    this.afterHint = head.afterHint;
+    this.onEnd = head.onEnd;
+    this.sentMs = head.askedMs;
+    this.mayBeWeak = head.demand.weak !== undefined && head.command.body.length > 0;
+    this.#onExpired = onExpired;
+  }
+
+  get mayHaveWritten(): boolean {
+    return this.command.writes && (this.isAgain || this.at !== undefined || this.weak?.hasWritten === true);
+  }
+
+  expired(): void {
+    this.#onExpired(this);
+  }
+}

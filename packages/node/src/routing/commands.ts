@@ -1,0 +1,293 @@
+/**
+ * Commands that this node was asked for. Each goes to the leader of its partition, again to the next one when that is
+ * gone, or is served beside the leader where its level allows that.
+ *
+ * 1. Commands of a partition go in the order in which they came, and behind the hints that this node held then.
+ * 2. A command that a leader may have run keeps its name and its first stamp, so no leader runs it a second time.
+ * 3. A write becomes a hint only when no leader can begin it any more: begun after its answer, it would replace later
+ *    writes.
+ * 4. Each ends by its deadline. One that no leader had is refused; a write that one may have had is unknown.
+ */
+import type { Clock } from '@torc/base/ports/clock';
+import type { Hints } from '@torc/cluster/leader/hints';
+import { LEADER_LIMITS } from '@torc/cluster/leader/limits';
+import type { CommandName } from '@torc/cluster/leader/messages';
+import type { WeakCommand } from '../hints/weak-command.ts';
+import { type LedCommand, type LedOutcome, unknownOutcome } from '../leader/led-command.ts';
+import type { Deadlines } from '../ring/deadlines.ts';
+import { rejected } from '../ring/outcome.ts';
+import type { EndedHow, RequestCounts } from '../ring/request-counts.ts';
+import { Asked } from './asked.ts';
+import type { CommandEnd, SentCommand } from './command-codec.ts';
+import { LEADER_PATIENCE_MS, type Routes } from './routes.ts';
+import { Silence } from './silence.ts';
+
+/** So often a command goes at once where another node sends it; then it waits for a tick, since the two may disagree. */
+const MOST_HOPS = 3;
+
+const TOO_LARGE: LedOutcome = rejected(
+  'batch-too-large',
+  `on a ring one command has at most ${LEADER_LIMITS.changesBytes} bytes; nothing was written`,
+);
+const NO_MAJORITY: LedOutcome = rejected('unavailable', "no majority of the key's replicas can be reached");
+const NO_LEADER: LedOutcome = rejected('unavailable', 'no leader of the key could be reached before the deadline');
+
+export interface CommandsParts {
+  readonly clock: Clock;
+  readonly deadlines: Deadlines;
+  readonly counts: RequestCounts;
+  readonly routes: Pick<Routes, 'to' | 'heard' | 'leaderOf' | 'isReachable' | 'hasMajority' | 'demandOf'>;
+  /** This node, and the name of its start. */
+  readonly node: number;
+  readonly life: number;
+  /** A stamp above all that this node knows of. */
+  stamp(): number;
+  hints(): Pick<Hints, 'serial' | 'areDelivered'>;
+  /** Brings a command to a node, which may be this one. Its end comes to `took`. */
+  send(node: number, command: SentCommand, nowMs: number): void;
+  /** Prepares to serve a command beside the leader. `never`: only a leader can run it. */
+  weaken(asked: Asked, onEnd: (outcome: LedOutcome) => void): WeakCommand | 'never' | 'later';
+  /** The leader has been silent for too long. */
+  suspect(partition: number): void;
+}
+
+export class Commands {
+  readonly #parts: CommandsParts;
+  /** All that have no end yet, by their count, oldest first. */
+  readonly #open = new Map<number, Asked>();
+  /** By partition, in order: those that wait for a leader. */
+  readonly #held = new Map<number, Asked[]>();
+  readonly #weak = new Set<WeakCommand>();
+  readonly #silence = new Silence();
+  readonly #onExpired = (asked: Asked): void =>
+    this.#end(asked, asked.mayHaveWritten ? unknownOutcome('no answer came before the deadline') : NO_LEADER);
+  /** Partitions whose commands wait for hints to be delivered. */
+  readonly #behindHints = new Set<number>();
+  #count = 0;
+
+  constructor(parts: CommandsParts) {
+    this.#parts = parts;
+  }
+
+  get open(): number {
+    return this.#open.size;
+  }
+
+  /** Commands of this partition wait for a leader: others go behind them. */
+  holds(partition: number): boolean {
+    return this.#held.size > 0 && this.#held.has(partition);
+  }
+
+  nextName(): CommandName {
+    this.#count += 1;
+    return { node: this.#parts.node, boot: this.#parts.life, count: this.#count };
+  }
+
+  run(command: LedCommand, deadlineMs: number, onEnd: (outcome: LedOutcome) => void): void {
+    const { deadlines, routes } = this.#parts;
+    if (command.body.length > LEADER_LIMITS.changesBytes) return onEnd(this.#counted(command, TOO_LARGE));
+    const demand = routes.demandOf(command.partition, command.level);
+    if ('impossible' in demand) return onEnd(this.#counted(command, rejected('level-impossible', demand.impossible)));
+    const [name, askedMs, afterHint] = [this.nextName(), this.#silence.awakeMs, this.#parts.hints().serial];
+    const asked = new Asked({ command, name, demand, askedMs, deadlineMs, afterHint, onEnd }, this.#onExpired);
+    this.#open.set(name.count, asked);
+    deadlines.set(asked, deadlineMs);
+    if (demand.weak?.isFallback === false && this.#weaken(asked)) return;
+    if (!this.holds(command.partition) && this.#go(asked)) return;
+    if (!this.#doWithout(asked)) this.#hold(asked);
+  }
+
+  /** A node said something, whatever it was. */
+  heard(node: number): void {
+    this.#silence.heard(node);
+  }
+
+  /** The end of a command at the node that had it. */
+  took(
+    node: number,
+    { attempt, count }: Pick<SentCommand, 'attempt' | 'count'>,
+    { what, reply, leader }: CommandEnd,
+  ): void {
+    const asked = this.#open.get(count);
+    if (what === 'fetched') return asked?.weak?.fetched(node, reply.length === 0 ? undefined : reply);
+    if (asked?.at !== node || asked.attempt !== attempt) return;
+    const { command, demand } = asked;
+    switch (what) {
+      case 'answered':
+        this.#silence.answered(asked.sentMs);
+        return this.#end(asked, { outcome: 'answered', reply, isWeak: false, disks: demand.disks });
+      case 'done':
+        return this.#end(asked, { outcome: 'done', disks: demand.disks });
+      case 'unknown':
+        return this.#end(asked, unknownOutcome('the leader that had the command is gone'));
+      case 'left':
+        asked.isAgain = true;
+        return this.#hold(asked);
+      case 'short':
+        return this.#short(asked);
+      case 'elsewhere':
+        this.#parts.routes.heard(command.partition, leader, node);
+        this.#hold(asked);
+        if (leader !== 0 && attempt <= MOST_HOPS) this.goOn(command.partition);
+    }
+  }
+
+  /** These never left. */
+  unsent(node: number, commands: readonly SentCommand[]): void {
+    for (const { count } of commands) {
+      const asked = this.#open.get(count);
+      if (asked?.at === node) this.#hold(asked);
+      else asked?.weak?.lost(node);
+    }
+  }
+
+  /** Nothing that this node was sent will be answered. */
+  lost(node: number): void {
+    for (const asked of this.#open.values()) if (asked.at === node) this.#takeBack(asked);
+    for (const weak of this.#weak) weak.lost(node);
+  }
+
+  /** There may be a leader again. */
+  goOn(partition: number): void {
+    this.#sift(partition, (asked, isFirst) => isFirst && this.#go(asked));
+  }
+
+  tick(nowMs: number): void {
+    const { node, routes } = this.#parts;
+    this.#silence.tick(nowMs);
+    if (this.#open.size === 0 && this.#held.size === 0) return;
+    const silent = new Set<number>();
+    for (const asked of this.#open.values()) {
+      const { at, command, sentMs, weak } = asked;
+      if (weak !== undefined) continue;
+      const isSilent = this.#silence.isSilent(at, sentMs);
+      if (isSilent) silent.add(command.partition);
+      if (at === undefined || at === node) continue;
+      const isReplaced = isSilent && (routes.leaderOf(command.partition) ?? at) !== at;
+      if (isReplaced || !routes.isReachable(at)) this.#takeBack(asked);
+    }
+    // Those that cannot go on are held again meanwhile.
+    const partitions = [...this.#held.keys()];
+    for (const partition of partitions) {
+      this.#sift(partition, (asked, isFirst) => this.#doWithout(asked) || (isFirst && this.#go(asked)));
+    }
+    for (const partition of silent) this.#parts.suspect(partition);
+  }
+
+  /** Hints may have been delivered or kept in this turn, and records fetched. */
+  endTurn(nowMs: number): void {
+    for (const weak of this.#weak) weak.goOn(nowMs);
+    if (this.#behindHints.size === 0) return;
+    const partitions = [...this.#behindHints];
+    this.#behindHints.clear();
+    for (const partition of partitions) this.goOn(partition);
+  }
+
+  /** Holds on to those commands of a partition that `leaves` does not take. `isFirst`: none before it stays. */
+  #sift(partition: number, leaves: (asked: Asked, isFirst: boolean) => boolean): void {
+    const held = this.#held.get(partition) ?? [];
+    this.#held.delete(partition);
+    for (const asked of held) if (!asked.isOver && !leaves(asked, !this.holds(partition))) this.#hold(asked);
+  }
+
+  /** Sends it to the leader. False: none is known, or can be reached. */
+  #go(asked: Asked): boolean {
+    const { clock, counts, node, routes } = this.#parts;
+    const { body, level, partition, writes } = asked.command;
+    const to = routes.to(partition);
+    if (to === undefined) return false;
+    if (!this.#parts.hints().areDelivered(partition, asked.afterHint)) {
+      this.#behindHints.add(partition);
+      return false;
+    }
+    const nowMs = clock.monotonicMs();
+    const mostMs = writes && asked.mayBeWeak ? LEADER_PATIENCE_MS : Number.POSITIVE_INFINITY;
+    const withinMs = Math.max(0, Math.floor(Math.min(asked.deadlineMs - nowMs, mostMs)));
+    if (asked.attempt === 0 && body.length > 0)
+      counts.carried(writes ? 'write' : 'read', to === node ? 'here' : 'forwarded');
+    if (writes && !asked.isAgain) asked.firstSent = this.#parts.stamp();
+    asked.at = to;
+    asked.attempt += 1;
+    asked.sentMs = this.#silence.awakeMs;
+    asked.beginByMs = nowMs + withinMs;
+    const { attempt, firstSent, isAgain } = asked;
+    const { count } = asked.name;
+    const sent = { count, attempt, partition, firstSent, withinMs, level, writes, isAgain, isFetch: false, body };
+    this.#parts.send(to, sent, nowMs);
+    return true;
+  }
+
+  /** Serves or refuses a command for which no leader is to be had. False: it waits on. */
+  #doWithout(asked: Asked): boolean {
+    const { clock, routes } = this.#parts;
+    const { partition } = asked.command;
+    const isCutOff = !routes.hasMajority(partition, LEADER_PATIENCE_MS) && routes.to(partition) === undefined;
+    const hasWaited = this.#silence.awakeMs - asked.askedMs >= LEADER_PATIENCE_MS;
+    if (!isCutOff && !hasWaited && asked.demand.weak?.isFallback !== false) return false;
+    if (clock.monotonicMs() >= asked.strayUntilMs && this.#weaken(asked)) return true;
+    if (!isCutOff || asked.mayBeWeak || asked.mayHaveWritten) return false;
+    this.#end(asked, NO_MAJORITY);
+    return true;
+  }
+
+  #weaken(asked: Asked): boolean {
+    const weak = asked.mayBeWeak ? this.#parts.weaken(asked, (outcome) => this.#end(asked, outcome)) : 'never';
+    if (weak === 'never') asked.mayBeWeak = false;
+    if (typeof weak === 'string') return false;
+    this.#parts.counts.carried(asked.command.writes ? 'write' : 'read', 'here');
+    asked.weak = weak;
+    this.#weak.add(weak);
+    weak.begin();
+    return true;
+  }
+
+  /** Too few followers are level. They are waited for while they can be reached: a join takes a moment. */
+  #short(asked: Asked): void {
+    const { routes } = this.#parts;
+    const { command, demand } = asked;
+    const isNear = (node: number): boolean => routes.isReachable(node);
+    const mayJoin = demand.beyond.every(({ nodes, count }) => nodes.filter(isNear).length >= count);
+    if (mayJoin || asked.isAgain) return this.#hold(asked);
+    const text = `${command.level} wants ${demand.disks} replicas, and fewer can be reached; nothing was written`;
+    this.#end(asked, rejected('unavailable', text));
+  }
+
+  #hold(asked: Asked): void {
+    const { partition } = asked.command;
+    const held = this.#held.get(partition) ?? [];
+    this.#held.set(partition, held);
+    asked.at = undefined;
+    let at = held.length;
+    while (at > 0 && (held[at - 1] as Asked).name.count > asked.name.count) at -= 1;
+    held.splice(at, 0, asked);
+  }
+
+  /** The node that has it is not waited for any more. The next leader may know what became of it. */
+  #takeBack(asked: Asked): void {
+    asked.isAgain = true;
+    if (asked.command.writes) asked.strayUntilMs = asked.beginByMs;
+    this.#hold(asked);
+  }
+
+  #end(asked: Asked, outcome: LedOutcome): void {
+    asked.isOver = true;
+    this.#parts.deadlines.cancel(asked);
+    this.#open.delete(asked.name.count);
+    if (asked.weak !== undefined) {
+      asked.weak.close();
+      this.#weak.delete(asked.weak);
+    }
+    asked.onEnd(this.#counted(asked.command, outcome));
+  }
+
+  #counted({ body, writes }: LedCommand, outcome: LedOutcome): LedOutcome {
+    if (body.length > 0) this.#parts.counts.endedSo(writes ? 'write' : 'read', endOf(writes, outcome));
+    return outcome;
+  }
+}
+
+function endOf(writes: boolean, outcome: LedOutcome): EndedHow {
+  if (outcome.outcome === 'rejected') return outcome.code;
+  if (outcome.outcome === 'unknown') return 'unknown';
+  return writes ? 'applied' : 'answered';
+}

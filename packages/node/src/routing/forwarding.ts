@@ -1,0 +1,91 @@
+/** Commands and their ends between this node and others: gathered during a turn, and sent in few messages at its end. */
+import type { Clock } from '@torc/base/ports/clock';
+import type { StampSource } from '../replica/stamp-source.ts';
+import type { Peers } from '../ring/peers.ts';
+import { encodeCommands, encodeResults, HEAD_BYTES, type SentCommand, type SentEnd } from './command-codec.ts';
+import { PeerClocks } from './peer-clocks.ts';
+
+/** A message has about so much, or one item. */
+const MESSAGE_BYTES = 512 * 1024;
+
+export interface ForwardingParts {
+  readonly clock: Clock;
+  readonly peers: Pick<Peers, 'tell' | 'tellBack'>;
+  readonly stamps: Pick<StampSource, 'last'>;
+  readonly life: number;
+}
+
+/** The commands of one turn for one node. */
+interface Leaving {
+  readonly sinceMs: number;
+  readonly commands: SentCommand[];
+}
+
+export class Forwarding {
+  readonly clocks: PeerClocks = new PeerClocks();
+  readonly #parts: ForwardingParts;
+  readonly #leaving = new Map<number, Leaving>();
+  readonly #results = new Map<number, SentEnd[]>();
+
+  constructor(parts: ForwardingParts) {
+    this.#parts = parts;
+  }
+
+  send(to: number, command: SentCommand, nowMs: number): void {
+    const leaving = this.#leaving.get(to);
+    if (leaving === undefined) this.#leaving.set(to, { sinceMs: nowMs, commands: [command] });
+    else leaving.commands.push(command);
+  }
+
+  answer(to: number, end: SentEnd): void {
+    const results = this.#results.get(to);
+    if (results === undefined) this.#results.set(to, [end]);
+    else results.push(end);
+  }
+
+  /** The connection for this node's commands is gone. */
+  lost(node: number): void {
+    this.#leaving.delete(node);
+    this.clocks.forget(node);
+  }
+
+  /** The connection on which a peer's commands came is gone. */
+  left(node: number): void {
+    this.#results.delete(node);
+  }
+
+  /** `onUnsent` is given commands for which the connection had no room. Ends wait for room. */
+  flush(onUnsent: (to: number, commands: readonly SentCommand[]) => void): void {
+    const { clock, life, peers, stamps } = this.#parts;
+    for (const [to, { commands, sinceMs }] of this.#leaving) {
+      this.#leaving.delete(to);
+      const sentMs = Math.floor(this.clocks.at(to, sinceMs));
+      const unsent = sendAll(commands, (some) => {
+        const body = encodeCommands({ type: 'commands', life, sentMs, commands: some });
+        return peers.tell(to, { kind: 'run', stamp: stamps.last, body });
+      });
+      if (unsent.length > 0) onUnsent(to, unsent);
+    }
+    for (const [to, results] of this.#results) {
+      const unsent = sendAll(results, (some) => {
+        const body = encodeResults({ type: 'results', nowMs: Math.floor(clock.monotonicMs()), results: some });
+        return peers.tellBack(to, { kind: 'run', stamp: stamps.last, body });
+      });
+      if (unsent.length > 0) this.#results.set(to, unsent);
+      else this.#results.delete(to);
+    }
+  }
+}
+
+/** Sends message after message, and answers the items from the first one on that was refused. */
+function sendAll<T extends SentCommand | SentEnd>(items: readonly T[], send: (some: readonly T[]) => boolean): T[] {
+  let [from, bytes] = [0, 0];
+  for (let at = 0; at < items.length; at += 1) {
+    const item: SentCommand | SentEnd = items[at] as T;
+    bytes += HEAD_BYTES + ('body' in item ? item.body : item.reply).length;
+    if (bytes < MESSAGE_BYTES && at + 1 < items.length) continue;
+    if (!send(items.slice(from, at + 1))) break;
+    [from, bytes] = [at + 1, 0];
+  }
+  return items.slice(from);
+}

@@ -1,0 +1,288 @@
+/**
+ * Where commands run: on a client's own connection where this node leads their keys, at another leader, or beside the
+ * leader. Both ends of forwarding meet here.
+ */
+import type { Leadership } from '@torc/cluster/leader/leadership';
+import { LEADER_LIMITS } from '@torc/cluster/leader/limits';
+import type { Notice } from '@torc/cluster/leader/outbox';
+import { Gathered, listOf } from '../hints/gathered.ts';
+import { HintMaker } from '../hints/hint-maker.ts';
+import { Nearby } from '../hints/nearby.ts';
+import { WeakCommand, type WeakHost } from '../hints/weak-command.ts';
+import type { EngineCopies } from '../leader/engine-copies.ts';
+import type { FrameBatches } from '../leader/frame-batches.ts';
+import type { CommandRunner, LedCommand, LedOutcome, WithoutMajority } from '../leader/led-command.ts';
+import type { Partitions } from '../leader/partitions.ts';
+import type { NodeParts } from '../node.ts';
+import type { Deadlines } from '../ring/deadlines.ts';
+import { SKEW_MS } from '../ring/heard-message.ts';
+import type { Peers } from '../ring/peers.ts';
+import { RequestCounts } from '../ring/request-counts.ts';
+import type { RingView } from '../ring/ring-view.ts';
+import type { Standing } from '../ring/standing/standing.ts';
+import type { Asked } from './asked.ts';
+import { Carrying, endWithout, type Errand } from './carrying.ts';
+import { type CommandsMessage, decodeCommandMessage, type SentCommand } from './command-codec.ts';
+import { Commands } from './commands.ts';
+import { Forwarding } from './forwarding.ts';
+import { Routes } from './routes.ts';
+
+export interface RouterParts {
+  readonly node: NodeParts;
+  readonly ring: RingView;
+  readonly peers: Peers;
+  readonly deadlines: Deadlines;
+  readonly standing: Standing;
+  readonly copies: EngineCopies;
+  readonly frames: FrameBatches;
+  /** Names this start. The number of starts would not do: it begins anew with a lost disk. */
+  readonly life: number;
+  readonly withoutMajority: WithoutMajority;
+  runner(): CommandRunner;
+  partitions(): Partitions;
+  /** Undefined: its knowledge is void for now. */
+  leadership(): Leadership | undefined;
+  /** `endTurn` is to be called at the end of this turn. */
+  wake(): void;
+}
+
+/** The connection on which a peer's commands come. */
+interface Caller {
+  readonly sinceMs: number;
+  readonly onEnd: Errand['onEnd'];
+}
+
+const FETCH = {
+  attempt: 0,
+  firstSent: 0,
+  withinMs: 0,
+  level: 'one',
+  writes: false,
+  isAgain: false,
+  isFetch: true,
+} as const;
+
+export class Router {
+  readonly routes: Routes;
+  /** Commands of clients; one that several leaders had a part of is several. */
+  readonly counts: RequestCounts = new RequestCounts();
+  /** Commands that wanted a leader, and were served without. */
+  sloppyCommands = 0;
+  readonly #parts: RouterParts;
+  readonly #commands: Commands;
+  readonly #carrying: Carrying;
+  readonly #forwarding: Forwarding;
+  readonly #weakHost: WeakHost;
+  readonly #callers = new Map<number, Caller>();
+
+  constructor(parts: RouterParts) {
+    const { identity, ports, stamps } = parts.node;
+    const { clock } = ports;
+    const [routes, node] = [new Routes(parts), identity.actor];
+    const onEnd: Errand['onEnd'] = (command, end) => this.#commands.took(node, command, end);
+    this.#parts = parts;
+    this.routes = routes;
+    this.#carrying = new Carrying({ ...parts, routes });
+    this.#forwarding = new Forwarding({ ...parts, clock, stamps });
+    this.#weakHost = this.#makeWeakHost();
+    this.#commands = new Commands({
+      ...parts,
+      clock,
+      node,
+      routes,
+      counts: this.counts,
+      stamp: () => stamps.advance(),
+      hints: () =>
+        parts.leadership()?.hints ?? { serial: Infinity, areDelivered: () => parts.copies.hinted.count === 0 },
+      send: (to, command, sentMs) => {
+        if (to !== node) return this.#forwarding.send(to, command, sentMs);
+        this.#carrying.carry(
+          { command, name: { node, boot: parts.life, count: command.count }, sentMs, onEnd },
+          sentMs,
+        );
+        parts.wake();
+      },
+      weaken: (asked, onWeakEnd) => this.#weaken(asked, onWeakEnd),
+      suspect: (partition) => parts.leadership()?.suspect(partition, clock.monotonicMs()),
+    });
+  }
+
+  /** Commands of this node's clients that have no answer yet, but for those that ran on their own connection. */
+  get open(): number {
+    return this.#commands.open;
+  }
+
+  run(command: LedCommand, deadlineMs: number, onEnd: (outcome: LedOutcome) => void): void {
+    const refusal = this.routes.refusal(command.partition);
+    if (refusal !== undefined) return onEnd(refusal);
+    this.#commands.run(command, deadlineMs, onEnd);
+    this.#parts.wake();
+  }
+
+  /**
+   * As `LeaderDoor.begins`. A command that runs so has no name, and cannot be sent again or become a hint: so only while
+   * followers answer.
+   */
+  begins(partition: number): boolean {
+    const leadership = this.#parts.leadership();
+    if (leadership?.isFollowed(partition) !== true || this.#commands.holds(partition)) return false;
+    if (!leadership.hints.areDelivered(partition, Number.POSITIVE_INFINITY)) return false;
+    this.#parts.copies.begin();
+    this.#parts.node.replica.led.begin(0);
+    return true;
+  }
+
+  ran(partition: number, isConfirmed: boolean): boolean {
+    const { copies, frames, node } = this.#parts;
+    const leadership = this.#parts.leadership();
+    const expired = node.replica.led.end();
+    const changes = copies.written();
+    if (changes === undefined) {
+      if (isConfirmed || expired.length > 0) return false;
+      if (leadership?.isSure(partition, node.ports.clock.monotonicMs()) !== true) return false;
+    } else if (leadership !== undefined) {
+      frames.wrote(copies.batch, leadership.wrote(partition, changes));
+      this.#parts.wake();
+    }
+    this.counts.ranHere(changes !== undefined);
+    return true;
+  }
+
+  waits(): void {
+    this.#parts.node.replica.led.end();
+    this.#parts.copies.written();
+  }
+
+  /** A peer said something, whatever it was. */
+  heard(node: number): void {
+    this.#commands.heard(node);
+  }
+
+  /** Commands of another node, or the ends of this node's. Throws a `CodecError`. */
+  receive(from: number, body: Uint8Array, nowMs: number): void {
+    const message = decodeCommandMessage(body);
+    this.#commands.heard(from);
+    if (message.type === 'commands') return this.#serve(from, message, nowMs);
+    this.#forwarding.clocks.heard(from, message.nowMs, nowMs);
+    for (const end of message.results) this.#commands.took(from, end, end);
+  }
+
+  /** The connection for this node's commands is gone. */
+  lost(node: number, nowMs: number): void {
+    this.routes.look(nowMs);
+    this.#forwarding.lost(node);
+    this.#commands.lost(node);
+  }
+
+  /** The connection on which a peer's commands came is gone. */
+  left(node: number): void {
+    this.#callers.delete(node);
+    this.#forwarding.left(node);
+  }
+
+  /** The protocol begins anew, and gives no notice of the commands that waited for it. */
+  leaveAll(): void {
+    this.#carrying.leaveAll();
+  }
+
+  notice(notice: Notice, nowMs: number): void {
+    if (notice.type === 'committed') this.#carrying.committed(notice.token);
+    else if (notice.type === 'unknown') this.#carrying.left(notice.token);
+    else if (notice.type === 'left') this.#carrying.steppedDown(notice.partition);
+    else if (notice.type === 'serves') {
+      this.#carrying.serves(notice.partition, nowMs);
+      this.#commands.goOn(notice.partition);
+    }
+  }
+
+  tick(nowMs: number): void {
+    this.routes.look(nowMs);
+    this.#commands.tick(nowMs);
+  }
+
+  endTurn(nowMs: number): void {
+    this.#carrying.endTurn(nowMs);
+    this.#commands.endTurn(nowMs);
+    this.#forwarding.flush((to, commands) => this.#commands.unsent(to, commands));
+  }
+
+  #serve(from: number, { commands, life, sentMs }: CommandsMessage, nowMs: number): void {
+    const { onEnd, sinceMs } = this.#callerOf(from, nowMs);
+    for (const command of commands) {
+      const { count, partition } = command;
+      if (command.isFetch) {
+        this.#fetch(command, onEnd);
+        continue;
+      }
+      // The sender may have no replica, and then cannot ask for votes itself.
+      const leader = this.routes.leaderOf(partition);
+      if (leader !== undefined && !this.routes.isReachable(leader)) this.#parts.leadership()?.suspect(partition, nowMs);
+      // It may come late on an earlier connection, and have been sent again on this one.
+      if (sentMs < sinceMs) {
+        onEnd(command, endWithout('elsewhere', leader));
+        continue;
+      }
+      // Names are trusted by their stamps: the command must not run below the one that it was sent with.
+      this.#parts.node.stamps.adopt(command.firstSent, SKEW_MS);
+      if (command.body.length > 0) this.counts.carried(command.writes ? 'write' : 'read', 'for-peer');
+      this.#carrying.carry({ command, name: { node: from, boot: life, count }, sentMs, onEnd }, nowMs);
+    }
+  }
+
+  /** Ends go back on the connection of their commands only: after a restart the same counts name other commands. */
+  #callerOf(node: number, nowMs: number): Caller {
+    const known = this.#callers.get(node);
+    if (known !== undefined) return known;
+    const onEnd: Errand['onEnd'] = ({ attempt, count }, { what, reply, leader }) => {
+      if (this.#callers.get(node)?.onEnd !== onEnd) return;
+      this.#forwarding.answer(node, { count, attempt, what, reply, leader });
+      this.#parts.wake();
+    };
+    const caller = { sinceMs: Math.floor(nowMs), onEnd };
+    this.#callers.set(node, caller);
+    return caller;
+  }
+
+  #fetch(command: SentCommand, onEnd: Errand['onEnd']): void {
+    const { body, partition } = command;
+    const gathered = new Gathered();
+    const keys = gathered.addList(body);
+    this.#weakHost.nearby.read(partition, keys, gathered, (hasCopy) => {
+      const reply = listOf(hasCopy ? keys : [], (key) => gathered.get(key));
+      const fits = reply.length <= LEADER_LIMITS.changesBytes;
+      onEnd(command, fits ? { what: 'fetched', reply, leader: 0 } : endWithout('fetched'));
+    });
+  }
+
+  #weaken(asked: Asked, onEnd: (outcome: LedOutcome) => void): WeakCommand | 'never' | 'later' {
+    const { command, name } = asked;
+    const demand = asked.demand.weak;
+    if (demand === undefined || (demand.isFallback && this.#parts.withoutMajority === 'refuse')) return 'never';
+    if (this.#weakHost.hints() === undefined) return 'later';
+    const keys = this.#parts.runner().plainKeys(command.body);
+    const sentStamp = asked.mayHaveWritten ? asked.firstSent : 0;
+    // Beside the version that a leader made of it, the write would be a second sibling.
+    if (keys === undefined || (sentStamp > 0 && keys.some((key) => this.#weakHost.maker.keepsSiblings(key))))
+      return 'never';
+    if (demand.isFallback) this.sloppyCommands += 1;
+    return new WeakCommand(this.#weakHost, { command, name, keys, demand, sentStamp, onEnd });
+  }
+
+  #makeWeakHost(): WeakHost {
+    const parts = this.#parts;
+    const { copies, node, standing } = parts;
+    // A disk that may be an old one shows nothing, and gives no dots.
+    const trusted = (): Leadership | undefined => (standing.state === 'sound' ? parts.leadership() : undefined);
+    const hasCopy = (partition: number): boolean => trusted()?.hasCopy(partition) === true;
+    return {
+      ...parts,
+      nearby: new Nearby({ node, hasCopy, hinted: () => copies.hinted }),
+      maker: new HintMaker(node, () => copies.hinted.memoryBytes),
+      hints: () => (trusted()?.isPlaced === true ? trusted()?.hints : undefined),
+      isReachable: (peer) => this.routes.isReachable(peer),
+      nextName: () => this.#commands.nextName(),
+      fetch: (to, count, partition, body) =>
+        this.#forwarding.send(to, { ...FETCH, count, partition, body }, node.ports.clock.monotonicMs()),
+    };
+  }
+}

@@ -1,0 +1,123 @@
+/** Where the commands of a partition go: its leader as far as this node knows, and which replicas can be reached. */
+import type { Leadership } from '@torc/cluster/leader/leadership';
+import { type Demand, demandOf, type Impossible } from '@torc/cluster/quorum/demand';
+import type { Level } from '@torc/cluster/quorum/levels';
+import type { Partitions } from '../leader/partitions.ts';
+import { rejected, type Rejected } from '../ring/outcome.ts';
+import type { Peers } from '../ring/peers.ts';
+import type { RingView } from '../ring/ring-view.ts';
+
+/** So long a command waits for a leader before it does without, and a node for a majority before none waits. */
+export const LEADER_PATIENCE_MS = 1000;
+
+export interface RoutesParts {
+  readonly ring: Pick<RingView, 'actor' | 'member' | 'dcOf' | 'topology'>;
+  readonly peers: Pick<Peers, 'isConnected' | 'isDown' | 'unlike'>;
+  partitions(): Partitions;
+  /** Undefined: its knowledge is void for now. */
+  leadership(): Pick<Leadership, 'canRun' | 'hasCopy' | 'leaderOf'> | undefined;
+}
+
+export class Routes {
+  readonly #parts: RoutesParts;
+  /** The last leaders that other nodes named. */
+  readonly #heard = new Map<number, number>();
+  /** Peers that cannot be reached, and since when. */
+  readonly #away = new Map<number, number>();
+  readonly #demands = new Map<Level, Map<number, Demand | Impossible>>();
+  #demandsOf: Partitions | undefined;
+  #nowMs = 0;
+
+  constructor(parts: RoutesParts) {
+    this.#parts = parts;
+  }
+
+  /** Notes which peers can be reached: with each tick, and when a connection begins or ends. */
+  look(nowMs: number): void {
+    const { peers, ring } = this.#parts;
+    this.#nowMs = nowMs;
+    for (const { actor } of ring.topology.members) {
+      if (actor === ring.actor || (peers.isConnected(actor) && !peers.isDown(actor))) this.#away.delete(actor);
+      else if (!this.#away.has(actor)) this.#away.set(actor, nowMs);
+    }
+  }
+
+  isReachable(node: number): boolean {
+    return !this.#away.has(node);
+  }
+
+  /** Whether a majority of the replicas can be reached, or could within the last `withinMs`. */
+  hasMajority(partition: number, withinMs = 0): boolean {
+    if (this.#away.size === 0) return true;
+    const demand = this.demandOf(partition, 'quorum');
+    if ('impossible' in demand || demand.weak === undefined) return false;
+    let near = 0;
+    for (const node of demand.weak.nodes) if (this.#nowMs - (this.#away.get(node) ?? Infinity) < withinMs) near += 1;
+    return near >= demand.weak.count;
+  }
+
+  demandOf(partition: number, level: Level): Demand | Impossible {
+    const { ring } = this.#parts;
+    const partitions = this.#parts.partitions();
+    if (this.#demandsOf !== partitions) this.#demands.clear();
+    this.#demandsOf = partitions;
+    let demands = this.#demands.get(level);
+    if (demands === undefined) this.#demands.set(level, (demands = new Map()));
+    let demand = demands.get(partition);
+    if (demand === undefined) {
+      const replicas = partitions.countedOf(partition).map((node) => ({ node, dc: ring.dcOf(node) }));
+      demands.set(partition, (demand = demandOf(level, replicas, ring.dcOf(ring.actor))));
+    }
+    return demand;
+  }
+
+  /** Node `from` does not run the partition's commands. It names the leader, or 0: then the next replica is tried. */
+  heard(partition: number, leader: number, from: number): void {
+    const { actor } = this.#parts.ring;
+    if (from === actor) return;
+    const others = this.#othersOf(partition);
+    const next = others.includes(leader) ? leader : others[(others.indexOf(from) + 1) % others.length];
+    if (next !== undefined) this.#heard.set(partition, next);
+  }
+
+  /** Without a whole copy here this is a guess, which costs one hop where it is wrong. */
+  leaderOf(partition: number): number | undefined {
+    const leadership = this.#parts.leadership();
+    const known = leadership?.leaderOf(partition);
+    if (known !== undefined || leadership?.hasCopy(partition) === true) return known;
+    const heard = this.#heard.get(partition);
+    return heard !== undefined && this.isReachable(heard) ? heard : undefined;
+  }
+
+  /** Where a command can go now. */
+  to(partition: number): number | undefined {
+    const { actor } = this.#parts.ring;
+    const leadership = this.#parts.leadership();
+    if (leadership?.canRun(partition) === true) return this.hasMajority(partition) ? actor : undefined;
+    const leader = this.leaderOf(partition);
+    if (leader !== undefined) return leader !== actor && this.isReachable(leader) ? leader : undefined;
+    // A node with a copy hears when there is a leader; others ask one that has a replica.
+    if (leadership?.hasCopy(partition) === true || !this.hasMajority(partition)) return undefined;
+    return this.#othersOf(partition)[0];
+  }
+
+  /** A partition has no leader while most of its replicas run a release without leaders: clients hear what to do. */
+  refusal(partition: number): Rejected | undefined {
+    const { peers, ring } = this.#parts;
+    if (peers.unlike.size === 0) return undefined;
+    const replicas = this.#parts.partitions().countedOf(partition);
+    const others = replicas.filter((actor) => peers.unlike.has(actor));
+    if (others.length === 0 || replicas.length - others.length > replicas.length / 2) return undefined;
+    const names = others.map((actor) => ring.member(actor)?.id ?? String(actor));
+    return rejected(
+      'unavailable',
+      `${names.sort().join(', ')} run without leaders, and this node with them: stop all nodes of the ring, then start them all alike`,
+    );
+  }
+
+  /** The other replicas that can be reached, in order of preference. */
+  #othersOf(partition: number): number[] {
+    const replicas = this.#parts.partitions().countedOf(partition);
+    return replicas.filter((node) => node !== this.#parts.ring.actor && this.isReachable(node));
+  }
+}
