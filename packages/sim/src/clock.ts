@@ -11,17 +11,20 @@
 import { assert } from '@torc/base/assert';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Scheduler } from './scheduler.ts';
+import type { TimerSlack } from './timer-slack.ts';
 
 export interface SimClockOptions {
   /** The wall clock at virtual time 0. */
   readonly wallStartMs?: number;
   /** How many wall milliseconds pass in one of virtual time. */
   readonly wallRate?: number;
+  readonly slack?: TimerSlack | undefined;
 }
 
 export class SimClock implements Clock {
   readonly scheduler: Scheduler;
   readonly #wallStartMs: number;
+  readonly #slack: TimerSlack | undefined;
   #wallRate: number;
   #wallOffsetMs = 0;
   #blockedUntilMs = 0;
@@ -32,6 +35,7 @@ export class SimClock implements Clock {
     this.scheduler = scheduler;
     this.#wallStartMs = options.wallStartMs ?? 1_700_000_000_000;
     this.#wallRate = options.wallRate ?? 1;
+    this.#slack = options.slack;
   }
 
   monotonicMs(): number {
@@ -51,9 +55,11 @@ export class SimClock implements Clock {
     if (!this.#alive) return { cancel(): void {} };
     const dueMs = this.monotonicMs() + delayMs;
     let pending: Timer;
+    let isWanted = true;
     const fire = (): void => {
-      if (!this.#alive) return;
+      if (!this.#alive || !isWanted) return;
       const nowMs = this.scheduler.nowMs();
+      if (nowMs === dueMs && this.#slack?.defers(delayMs, fire) === true) return;
       if (nowMs < this.#blockedUntilMs) {
         pending = this.scheduler.at(this.#blockedUntilMs, fire);
         return;
@@ -64,6 +70,7 @@ export class SimClock implements Clock {
     pending = this.scheduler.at(dueMs, fire);
     return {
       cancel(): void {
+        isWanted = false;
         pending.cancel();
       },
     };

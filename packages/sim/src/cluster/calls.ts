@@ -13,12 +13,15 @@ export interface Intent extends SimRequest {
   readonly saw?: readonly string[] | undefined;
 }
 
-export interface Call extends Intent {
+export interface Span {
+  readonly invoked: Moment;
+  readonly replied: Moment;
+}
+
+export interface Call extends Intent, Span {
   /** The node that was asked, and whether it is a replica of the key. */
   readonly node: string;
   readonly isAtReplica: boolean;
-  readonly invoked: Moment;
-  readonly replied: Moment;
   readonly answer: Answer;
 }
 
@@ -37,14 +40,14 @@ export class CallLog {
     this.#world = world;
   }
 
-  async ask(at: SimMember, intent: Intent, timeoutMs?: number): Promise<Answer> {
+  async ask(at: SimMember, intent: Intent, timeoutMs?: number): Promise<Call> {
     const invoked = this.now();
     const isAtReplica = this.#world.replicasOf(intent).includes(at);
     const answer = await at.ask(intent, timeoutMs);
     const call = { ...intent, node: at.id, isAtReplica, invoked, replied: this.now(), answer };
     this.calls.push(call);
     this.#world.trace.note(() => `${nameOf(call)} ${describeCall(call)}`);
-    return answer;
+    return call;
   }
 
   now(): Moment {
@@ -75,8 +78,13 @@ export class CallLog {
 }
 
 /** The first call was answered before the second was invoked. */
-export function precedes(first: Call, second: Call): boolean {
+export function precedes(first: Span, second: Span): boolean {
   return first.replied.sequence < second.invoked.sequence;
+}
+
+/** A leader answered it. */
+export function isStrong({ answer }: Call): boolean {
+  return answer.outcome === 'applied' && answer.isWeak !== true;
 }
 
 export function describeCall({ client, node, kind, value, level, saw, answer, invoked, replied }: Call): string {

@@ -2,8 +2,11 @@
 import type { Level } from '@torc/cluster/quorum/levels';
 import type { SimRandom } from '../random.ts';
 import { LATEST_DB, nameOf, OTHER_DB, SIBLINGS_DB } from './buckets.ts';
-import type { CallLog, Intent } from './calls.ts';
+import { describeCall, isStrong, type Call, type CallLog, type Intent } from './calls.ts';
 import type { ClusterWorld } from './cluster-world.ts';
+import type { FaultRunner } from './fault-runner.ts';
+import type { DiskSample } from './on-disks.ts';
+import { scanBucket, type Scan } from './scans.ts';
 import type { ClientPlan, ClusterPlan } from './plan.ts';
 import type { Answer } from './sim-door.ts';
 import type { SimMember } from './sim-member.ts';
@@ -14,6 +17,9 @@ const MOST_LOOKS = 5000;
 const LOOK_MS = 20;
 /** After so many calls one mixed key is left alone and a new one begins, since a later write would hide a lost one. */
 const CALLS_PER_KEY = 40;
+/** The shares of requests after which a client scans, or samples the disks. */
+const SCANS = 0.003;
+const SAMPLES = 0.005;
 
 /** With these levels half of the requests go to registers and counters. */
 const STRONG: ReadonlySet<Level> = new Set(['quorum', 'strict', 'all']);
@@ -24,6 +30,11 @@ export interface ClientWorld {
   readonly plan: ClusterPlan;
   readonly world: ClusterWorld;
   readonly log: CallLog;
+  readonly faults: FaultRunner;
+  /** The clients add to these. */
+  readonly scans: Scan[];
+  readonly samples: DiskSample[];
+  readonly violations: string[];
 }
 
 export class ClusterClient {
@@ -53,7 +64,10 @@ export class ClusterClient {
         await world.sleep(LOOK_MS);
         at = this.#random.pick(members);
       }
-      if (at.member !== undefined) await this.#ask(at, `${name}.${done}`);
+      if (at.member === undefined) continue;
+      await (this.#random.chance(SAMPLES) ? this.#sample(at, `${name}.${done}`) : this.#ask(at, `${name}.${done}`));
+      const scan = this.#random.chance(SCANS) ? await scanBucket(world, this.#run.log, this.#random) : undefined;
+      if (scan !== undefined) this.#run.scans.push(scan);
     }
   }
 
@@ -64,8 +78,43 @@ export class ClusterClient {
     const level = random.pick(isRead ? reads : writes);
     const read = STRONG.has(level) && random.chance(0.5) ? this.#strongRead() : this.#mixedRead();
     const intent = { ...(isRead ? read : this.#write(read, value, at)), client: name, level };
-    const answer = await this.#run.log.ask(at, intent, random.chance(hurry) ? HURRIED_MS : undefined);
-    if (isRead && answer.outcome === 'applied') this.#read.set(nameOf(intent), answer);
+    const isHurried = random.chance(hurry);
+    const call = await this.#run.log.ask(at, intent, isHurried ? HURRIED_MS : undefined);
+    if (call.answer.outcome === 'applied') {
+      if (isRead) this.#read.set(nameOf(call), call.answer);
+    } else if (!isHurried && this.#wasOwed(at, call)) {
+      this.#run.violations.push(
+        `key ${nameOf(call)}: ${describeCall(call)} failed, although enough nodes were in reach`,
+      );
+    }
+  }
+
+  /** Availability: a majority serves every command, and any node serves plain commands at `one` and `quorum`. */
+  #wasOwed(at: SimMember, call: Call): boolean {
+    const { level, kind, db, isPlain, answer } = call;
+    if (this.#run.plan.shape.isCruel === true) return false;
+    const reached = this.#run.faults.reachable(at, call.invoked.atMs);
+    if (reached === undefined || ![undefined, 'unavailable', 'timed-out'].includes(answer.code)) return false;
+    const replicas = this.#run.world.replicasOf(call);
+    const { length } = replicas.filter((replica) => reached.includes(replica));
+    if (length === replicas.length) return true;
+    if (level !== 'one' && level !== 'quorum' && level !== 'strict') return false;
+    if (length > replicas.length / 2) return true;
+    if (!isPlain || level === 'strict') return false;
+    if (kind !== 'read' && db !== SIBLINGS_DB) return true;
+    // The others need a copy. In a `siblings` bucket a write that may have reached a leader cannot become a hint.
+    return length > 0 && answer.outcome !== 'unknown';
+  }
+
+  /** Writes a new key, and copies the disks of its replicas when the answer comes. */
+  async #sample(at: SimMember, value: string): Promise<void> {
+    const { log, samples, world } = this.#run;
+    const level = this.#random.pick(this.#plan.writes);
+    const key = { db: LATEST_DB, key: `sample-${value}`, use: 'mixed', isPlain: true } as const;
+    const write = await log.ask(at, { ...key, client: this.#plan.name, kind: 'write', value, level });
+    const replicas = world.replicasOf(write);
+    if (!isStrong(write) || replicas.some(({ lostAtMs }) => lostAtMs >= write.invoked.atMs)) return;
+    samples.push({ write, disks: replicas.map(({ dc, disk }) => ({ dc, image: disk.snapshot('dropped') })) });
   }
 
   #strongRead(): Drawn {

@@ -7,6 +7,7 @@
 import { InvariantError } from '@torc/base/assert';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { groupBy } from '../checkers/history.ts';
+import { CALM_NETWORK, CRUEL_NETWORK } from '../network/settings.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { nameOf } from './buckets.ts';
@@ -17,9 +18,11 @@ import type { FaultKind } from './fault-plan.ts';
 import { FaultRunner } from './fault-runner.ts';
 import { unhealed } from './healed.ts';
 import { judgeMixed } from './mixed-keys.ts';
+import { judgeDisks, type DiskSample } from './on-disks.ts';
 import { drawPlan, type DrawOptions } from './plan-draw.ts';
 import { planTopology } from './plan-topology.ts';
 import type { ClusterPlan } from './plan.ts';
+import { judgeScan, type Scan } from './scans.ts';
 import { judgeCounter, judgeRegister, type RegisterCounts } from './strong-keys.ts';
 
 /** A plan, or what one is drawn from. */
@@ -59,6 +62,8 @@ export class ClusterRun {
   readonly #world: ClusterWorld;
   readonly #faults: FaultRunner;
   readonly #violations: string[] = [];
+  readonly #scans: Scan[] = [];
+  readonly #samples: DiskSample[] = [];
   readonly #registers: RegisterCounts = { legal: 0, illegal: 0, undecided: 0 };
 
   constructor(options: ClusterRunOptions) {
@@ -72,6 +77,9 @@ export class ClusterRun {
       probe: this.#probe,
       topology: planTopology(plan.shape),
       skewMs: 1000,
+      roomyShare: 0.7,
+      hasSlack: true,
+      settings: plan.shape.isCruel === true ? CRUEL_NETWORK : CALM_NETWORK,
       print: options.print,
       accuse: (what) => this.#violations.push(what),
     });
@@ -85,7 +93,7 @@ export class ClusterRun {
     try {
       await this.#live();
       await this.#heal();
-      this.#judge();
+      await this.#judge();
     } catch (error) {
       if (!(error instanceof InvariantError)) throw error;
       this.#violations.push(`an invariant broke: ${error.stack ?? error.message}`);
@@ -111,8 +119,10 @@ export class ClusterRun {
     await world.start();
     this.#faults.begin(plan.faults);
     this.beganMs = world.scheduler.nowMs();
+    const found = { scans: this.#scans, samples: this.#samples, violations: this.#violations };
+    const shared = { plan, world, log: this.log, faults: this.#faults, ...found };
     const clients = plan.workload.clients.map(
-      (client) => new ClusterClient(client, { plan, world, log: this.log }, this.#random.fork(`client ${client.name}`)),
+      (client) => new ClusterClient(client, shared, this.#random.fork(`client ${client.name}`)),
     );
     await world.settle(Promise.all(clients.map((client) => client.run())));
   }
@@ -124,6 +134,7 @@ export class ClusterRun {
     const keys = [...this.log.byKey().values()].map(([first]) => first as Call);
     let left: readonly string[] = [];
     for (let waitedMs = 0; waitedMs < HEALED_WITHIN_MS; waitedMs += LOOK_EVERY_MS) {
+      world.slack.wake();
       await world.pass(LOOK_EVERY_MS);
       left = unhealed(world, keys);
       if (left.length === 0) break;
@@ -135,11 +146,14 @@ export class ClusterRun {
   async #readLast({ db, key, twin, use }: Call): Promise<void> {
     const read = { client: LAST_READER, kind: 'read', level: 'strict', isPlain: false, db, key, twin, use } as const;
     const at = this.#random.pick(this.#world.members);
-    const { outcome, code = outcome } = await this.log.ask(at, read, LAST_READ_MS);
+    const { outcome, code = outcome } = (await this.log.ask(at, read, LAST_READ_MS)).answer;
     if (outcome !== 'applied') this.#violations.push(`after healing: ${at.id} cannot read ${nameOf(read)}: ${code}`);
   }
 
-  #judge(): void {
+  async #judge(): Promise<void> {
+    for (const sample of this.#samples) this.#violations.push(...(await judgeDisks(sample)));
+    for (const scan of this.#scans) this.#violations.push(...judgeScan(scan, this.log.calls));
+    this.#probe.counts.set('judged: disks', this.#samples.length).set('judged: scans', this.#scans.length);
     const lostAtMs = new Map(this.#world.members.map((member) => [member.id, member.lostAtMs]));
     for (const [name, calls] of this.log.byKey()) {
       const { use } = calls[0] as Call;

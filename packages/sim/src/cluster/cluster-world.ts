@@ -14,13 +14,23 @@ import { runAside } from '@torc/storage/background/run-aside';
 import { SimClock } from '../clock.ts';
 import { Crash } from '../crash.ts';
 import { SimNetwork } from '../network/network.ts';
+import { CALM_NETWORK, type NetworkSettings } from '../network/settings.ts';
 import type { SimProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
 import { drawEngineOptions } from '../runs/engine-setting.ts';
 import { Scheduler } from '../scheduler.ts';
+import { TimerSlack } from '../timer-slack.ts';
 import type { BucketKey } from './buckets.ts';
 import { SimMember } from './sim-member.ts';
 import { Trace } from './trace.ts';
+
+const ROOMY = {
+  segmentBytes: 16_384,
+  memoryBytes: 262_144,
+  memtableBytes: 32_768,
+  logBytes: 65_536,
+  tableBytes: 16_384,
+};
 
 export interface ClusterWorldOptions {
   readonly random: SimRandom;
@@ -30,11 +40,17 @@ export interface ClusterWorldOptions {
   readonly skewMs?: number;
   /** Is given every line of the trace as it happens. */
   readonly print?: ((line: string) => void) | undefined;
+  /** The share of members with larger memtables and tables, from 0 to 1. */
+  readonly roomyShare?: number;
+  readonly settings?: NetworkSettings;
+  /** Timers are late while the ring is idle. */
+  readonly hasSlack?: boolean;
   accuse(what: string): void;
 }
 
 export class ClusterWorld {
   readonly scheduler: Scheduler = new Scheduler();
+  readonly slack: TimerSlack = new TimerSlack(this.scheduler);
   readonly trace: Trace;
   readonly network: SimNetwork;
   readonly members: readonly SimMember[];
@@ -44,12 +60,19 @@ export class ClusterWorld {
   #topology: Topology;
 
   constructor(options: ClusterWorldOptions) {
-    const { random, topology, print } = options;
+    const { random, topology, print, settings = CALM_NETWORK } = options;
     this.#options = options;
     this.#topology = topology;
     this.trace = new Trace(() => this.scheduler.nowMs(), print);
     this.clock = new SimClock(this.scheduler);
-    this.network = new SimNetwork({ scheduler: this.scheduler, random: random.fork('network'), trace: this.trace });
+    this.network = new SimNetwork(
+      {
+        scheduler: this.scheduler,
+        random: random.fork('network'),
+        trace: this.trace,
+      },
+      settings,
+    );
     this.members = topology.members.map(({ id, actor, host, rack, dc }) => {
       this.network.addHost({ name: host, rack, dc });
       return this.#member({ id, actor, host, rack, dc }, random.fork(`member ${id}`));
@@ -107,10 +130,13 @@ export class ClusterWorld {
 
   #member(place: Pick<SimMember, 'id' | 'actor' | 'host' | 'rack' | 'dc'>, random: SimRandom): SimMember {
     const { probe, skewMs = 0 } = this.#options;
-    const engine = { ...drawEngineOptions(random.fork('engine')), scrubBytesPerSecond: 0 };
+    // Tiny engines flush and compact all the time, which is slow. The first member always has one.
+    const sizes = place.actor > 1 && random.fork('sizes').chance(this.#options.roomyShare ?? 0) ? ROOMY : {};
+    const engine = { ...drawEngineOptions(random.fork('engine')), ...sizes, scrubBytesPerSecond: 0 };
     return new SimMember({
       ...place,
       scheduler: this.scheduler,
+      slack: this.#options.hasSlack === true ? this.slack : undefined,
       network: this.network,
       random,
       probe,

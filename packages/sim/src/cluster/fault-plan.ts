@@ -69,7 +69,7 @@ const WEIGHTS: Readonly<Record<FaultKind, number>> = {
   stall: 3,
   'disk-lost': 3,
   'disk-copy': 2,
-  'bit-rot': 3,
+  'bit-rot': 0,
 };
 
 export const FAULT_KINDS = Object.keys(WEIGHTS) as readonly FaultKind[];

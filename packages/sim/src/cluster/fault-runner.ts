@@ -2,18 +2,25 @@
 import type { LossMode } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
 import type { ClusterWorld } from './cluster-world.ts';
-import { DISK_FAULTS, type Fault } from './fault-plan.ts';
+import { DISK_FAULTS, type Fault, type FaultKind } from './fault-plan.ts';
 import type { SimMember } from './sim-member.ts';
 
 /** How long after a crash of itself a node is started again, at most. */
 const REVIVE_MS = 800;
+
+/** Faults that only take nodes out of reach. The ring has to get over them within `FAILOVER_MS`. */
+const CLEAN: ReadonlySet<FaultKind> = new Set(['kill', 'power', 'rack-lost', 'dc-lost', 'stop', 'cut']);
+const FAILOVER_MS = 1000;
+/** After any other change, connections have so long to come back. */
+const RECONNECT_MS = 5000;
 
 export class FaultRunner {
   readonly struck: Fault[] = [];
   readonly #world: ClusterWorld;
   readonly #random: SimRandom;
   /** What ends the faults that hold. */
-  readonly #ends = new Set<() => void>();
+  readonly #ends = new Map<() => void, Fault>();
+  #steadyFromMs = 0;
   #isHealed = false;
   /** Whose disk has a wrong bit. */
   #rotten: SimMember | undefined;
@@ -37,7 +44,7 @@ export class FaultRunner {
   async heal(): Promise<void> {
     const { members, network } = this.#world;
     this.#isHealed = true;
-    for (const end of this.#ends) end();
+    for (const end of this.#ends.keys()) end();
     network.heal();
     for (const { host } of members) network.powerOn(host);
     for (const member of members) {
@@ -49,12 +56,34 @@ export class FaultRunner {
     await Promise.all(members.map((member) => member.start()));
   }
 
+  /** The running members that `from` has reached ever since `sinceMs`. Undefined: faults leave that in doubt. */
+  reachable(from: SimMember, sinceMs: number): readonly SimMember[] | undefined {
+    const { members } = this.#world;
+    const holding = [...this.#ends.values()];
+    if (sinceMs < this.#steadyFromMs || holding.some(({ kind }) => !CLEAN.has(kind))) return undefined;
+    const isShaky = ({ disk, member }: SimMember): boolean =>
+      disk.crashed !== undefined ||
+      (member !== undefined && (member.standing.state !== 'sound' || member.ring.isFillingAnywhere));
+    if (members.some(isShaky)) return undefined;
+    const cuts = holding.filter(({ kind }) => kind === 'cut');
+    return members.filter(
+      ({ member }, at) =>
+        member !== undefined && cuts.every(({ side }) => side.includes(at) === side.includes(members.indexOf(from))),
+    );
+  }
+
+  #unsettle(forMs: number): void {
+    this.#world.slack.wake();
+    this.#steadyFromMs = Math.max(this.#steadyFromMs, this.#world.scheduler.nowMs() + forMs);
+  }
+
   /** A node that died by itself (a crash inside an operation, a log that stopped) is started again after a while. */
   #watch(): void {
     const { scheduler, members } = this.#world;
     if (this.#isHealed) return;
     for (const member of members) {
       if (member.disk.crashed === undefined) continue;
+      this.#unsettle(RECONNECT_MS);
       member.revive(this.#random.pick<'process' | LossMode>(['process', 'random', 'dropped', 'torn-last']));
       void member.start();
     }
@@ -68,6 +97,7 @@ export class FaultRunner {
     const others = members.map(({ host }) => host).filter((host) => !names.includes(host));
     this.#world.trace.note(() => `fault: ${fault.kind} ${member.id} [${names.join(' ')}] for ${fault.lastsMs} ms`);
     if (!DISK_FAULTS.has(fault.kind)) this.struck.push(fault);
+    this.#unsettle(CLEAN.has(fault.kind) ? FAILOVER_MS : RECONNECT_MS);
     switch (fault.kind) {
       case 'kill':
         member.crash('process');
@@ -147,11 +177,11 @@ export class FaultRunner {
 
   /**
    * One disk at a time, and only where every other node runs and knows of a start that the new disk does not: what only a
-   * node knows that is down goes unnoticed (`standing.ts`). Never the authority's, which would give epochs twice.
+   * node knows that is down goes unnoticed (`standing.ts`). Never with fewer than three copies: that takes an operator.
    */
   #mayLose(member: SimMember, knownBoot: number): boolean {
     const { members } = this.#world;
-    if (this.#isHealed || member === members[0]) return false;
+    if (this.#isHealed || this.#world.topology.classes.some(({ copies }) => copies < 3)) return false;
     // Nobody knows when that is mended.
     if (this.#rotten !== undefined && this.#rotten !== member) return false;
     const others = members.filter((one) => one !== member);
@@ -164,9 +194,10 @@ export class FaultRunner {
   #later(fault: Fault, end: () => void): void {
     const { scheduler } = this.#world;
     const ending = (): void => {
+      this.#unsettle(RECONNECT_MS);
       if (this.#ends.delete(ending)) end();
     };
-    this.#ends.add(ending);
+    this.#ends.set(ending, fault);
     scheduler.at(scheduler.nowMs() + fault.lastsMs, ending);
   }
 }

@@ -12,6 +12,7 @@ export function unhealed(world: ClusterWorld, keys: readonly BucketKey[]): reado
     const { leaderless, behind } = member.leaders.overview;
     if (member.standing.state !== 'sound' || member.ring.isFillingAnywhere) return [`${id} is not rebuilt`];
     if (leaderless > 0) return [`${id} has ${leaderless} partitions without a leader`];
+    if (member.leaders.hintCount > 0) return [`${id} still holds hints`];
     return behind.size > 0 ? [`followers of ${id} are behind`] : [];
   });
   if (ofNodes.length > 0) return ofNodes;

@@ -8,7 +8,7 @@
  * 3. A write takes effect once: a value that a leader has returned and then no longer returned never comes back.
  */
 import { SIBLINGS_DB } from './buckets.ts';
-import { describeCall, LAST_READER, precedes, type Call } from './calls.ts';
+import { describeCall, isStrong, LAST_READER, precedes, type Call } from './calls.ts';
 
 /** `lostAtMs`: by node, when its disk last lost data. A hint may have been on that disk alone. */
 export function judgeMixed(calls: readonly Call[], lostAtMs: ReadonlyMap<string, number>): readonly string[] {
@@ -25,10 +25,6 @@ export function judgeMixed(calls: readonly Call[], lostAtMs: ReadonlyMap<string,
     if (missed !== undefined) return [`${describeCall(read)} misses ${describeCall(missed)}`];
     return isStrong(read) ? values.flatMap((value) => cameBack(value, read, strongReads)) : [];
   });
-}
-
-function isStrong({ answer }: Call): boolean {
-  return answer.outcome === 'applied' && answer.isWeak !== true;
 }
 
 function shows(read: Call, value: string | undefined): boolean {

@@ -1,7 +1,8 @@
 /**
  * Draws the plan of a seed. Three paces, because each finds what the others do not: a dense minute, in which operations and
  * faults stand close together; bursts, with quiet minutes in which what runs by the minute runs; and a trickle, a few operations
- * of all clients every few seconds. A fourth is drawn by nobody and has to be asked for: hours, with a fault in most of their minutes.
+ * of all clients every few seconds, with a fault for each such round.
+ * A fourth is drawn by nobody and has to be asked for: hours, with a fault in most of their minutes.
  */
 import type { Level } from '@torc/cluster/quorum/levels';
 import { SimRandom } from '../random.ts';
@@ -43,25 +44,30 @@ export function drawPlan(options: DrawOptions): ClusterPlan {
   const random = new SimRandom(seed).fork('plan');
   const shape = drawShape(random.fork('shape'), options.dcs);
   const dcs = [...new Set(shape.members.map(({ dc }) => dc))];
-  const name = options.pace ?? random.fork('pace').pick([...PACES, 'dense', 'bursts'] as const);
+  const name = options.pace ?? random.fork('pace').pick([...PACES, 'trickle'] as const);
   const each = Math.ceil(operations / CLIENTS);
   const tookMs = dcs.length > 1 ? FAR_MS : NEAR_MS;
-  const minutes = 10 + random.fraction() * 10;
-  const lastsMs =
-    name === 'dense' ? each * (DENSE_PAUSE_MS + tookMs) : minutes * (name === 'hours' ? 12 : 1) * MINUTE_MS;
+  const rounds = Math.ceil(each / TRICKLE);
+  const minutes = 2 + random.fraction() * 2;
+  const lastsMs = {
+    dense: each * (DENSE_PAUSE_MS + tookMs),
+    bursts: minutes * MINUTE_MS,
+    trickle: rounds * random.pick([700, 1500, 3000, 7000]),
+    hours: minutes * 60 * MINUTE_MS,
+  }[name];
   const pace = paceOf(name, random.fork('bursts'), each, lastsMs);
   const workload: WorkloadPlan = {
     keys: KEYS,
     pace,
     clients: Array.from({ length: CLIENTS }, (_, n) => drawClient(random.fork(`client ${n}`), n, each, dcs)),
   };
-  const count = options.faults ?? 14 + Math.floor(lastsMs / MINUTE_MS);
-  const takesDisks = options.takesDisks ?? false;
+  const count = options.faults ?? 14 + (name === 'trickle' ? rounds : Math.floor(lastsMs / MINUTE_MS));
+  const takesDisks = options.takesDisks ?? random.fork('disks').chance(0.5);
   const within = { withinMs: lastsMs, takesDisks };
   const drawn = drawFaults(random.fork('faults'), shape.members.length, count, within);
   const burstMs = pace.burst * (DENSE_PAUSE_MS + tookMs);
   const faults = drawn.map((fault) =>
-    fitted(fault, random, shape, { pace, burstMs, lastsMs, isLong: name !== 'dense' }),
+    fitted(fault, random, shape, { pace, burstMs, lastsMs, isLong: pace.everyMs > 5000 }),
   );
   return { format: 1, seed, shape, workload, faults: faults.sort((a, b) => a.atMs - b.atMs) };
 }
@@ -80,7 +86,8 @@ function drawShape(random: SimRandom, given: 1 | 2 | 3 | undefined): ShapePlan {
     members,
     partitionBits: random.pick([3, 4]),
     copies,
-    otherCopies: 1 + random.below(Math.min(5, members.length)),
+    otherCopies: Math.min(1 + random.below(5), members.length),
+    isCruel: dcs === 1 && random.chance(0.25),
   };
 }
 

@@ -29,6 +29,8 @@ export interface ShapePlan {
   readonly copies: readonly DcCopies[];
   /** The copies of one more bucket, wherever they fit. */
   readonly otherCopies?: number;
+  /** The network has long delays, and connections break at any time, sometimes at one end only. */
+  readonly isCruel?: boolean;
 }
 
 export interface MemberPlan {

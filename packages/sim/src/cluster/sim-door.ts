@@ -11,8 +11,6 @@ import { textOf, type SimCommand, type SimReply, type SimRunner } from './sim-ru
 
 export interface SimRequest extends SimCommand {
   readonly level: Level;
-  /** A read or write that may be served without a leader, if its level allows that. */
-  readonly isPlain: boolean;
 }
 
 export interface Answer extends SimReply {
@@ -82,7 +80,7 @@ export class SimDoor {
 function answerOf({ kind }: SimRequest, outcome: LedOutcome): Answer {
   switch (outcome.outcome) {
     case 'answered':
-      return answerIn(outcome.reply);
+      return { ...answerIn(outcome.reply), isWeak: outcome.isWeak };
     case 'rejected':
       return { outcome: 'rejected', values: [], code: outcome.code };
     case 'done':

@@ -16,6 +16,7 @@ import type { SimProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
 import { enginePorts } from '../runs/engine-setting.ts';
 import type { Scheduler } from '../scheduler.ts';
+import type { TimerSlack } from '../timer-slack.ts';
 import { SimDoor, type Answer, type SimRequest } from './sim-door.ts';
 import { SimRunner } from './sim-runner.ts';
 
@@ -31,6 +32,7 @@ export interface SimMemberOptions {
   readonly rack: string;
   readonly dc: string;
   readonly scheduler: Scheduler;
+  readonly slack: TimerSlack | undefined;
   readonly network: SimNetwork;
   readonly random: SimRandom;
   readonly probe: SimProbe;
@@ -109,8 +111,8 @@ export class SimMember {
 
   /** Runs `work` as an event of this node, so not while the node is paused. Undefined: no answer came in time. */
   serve<T>(work: (deadlineMs: number) => Promise<T>, timeoutMs: number = TIMEOUT_MS): Promise<T | undefined> {
-    const [clock, { scheduler }] = [this.#clock, this.#options];
-    return new Promise((resolve, reject) => {
+    const [clock, { scheduler, slack }] = [this.#clock, this.#options];
+    const answered = new Promise<T | undefined>((resolve, reject) => {
       scheduler.at(clock.monotonicMs() + timeoutMs + PATIENCE_MS, () => resolve(undefined));
       clock.setTimer(0, () => {
         if (this.#member === undefined) return;
@@ -119,6 +121,7 @@ export class SimMember {
         });
       });
     });
+    return slack?.during(answered) ?? answered;
   }
 
   /** Starts it, and again whenever a start dies of a crash that was armed. */
@@ -258,11 +261,12 @@ export class SimMember {
   }
 
   #freshClock(offsetMs: number): SimClock {
-    const { scheduler, rate } = this.#options;
+    const { scheduler, rate, slack } = this.#options;
     const startedMs = scheduler.nowMs();
     return new SimClock(scheduler, {
       wallStartMs: WALL_START_MS + offsetMs + startedMs - startedMs * rate,
       wallRate: rate,
+      slack,
     });
   }
 

@@ -3,6 +3,7 @@ import { asciiBytes } from '@torc/base/bytes';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Clock as RecordClock } from '@torc/base/record/clock';
 import type { TorcRecord } from '@torc/base/record/record';
+import type { Coordinator } from '@torc/node/coordinator/coordinator';
 import type { Carried, CommandRunner } from '@torc/node/leader/led-command';
 import type { TorcNode } from '@torc/node/node';
 import { NextVersion, ReadView } from '@torc/node/replica/views';
@@ -13,6 +14,8 @@ import { SIBLINGS_DB, type BucketKey } from './buckets.ts';
 export interface SimCommand extends BucketKey {
   /** `swap` returns the old value; `increment` returns the new one. */
   readonly kind: 'read' | 'write' | 'swap' | 'compare-and-set' | 'increment';
+  /** A read or write that may be served without a leader, if its level allows that. */
+  readonly isPlain: boolean;
   /** A write without a value deletes. */
   readonly value?: string | undefined;
   readonly expected?: string | undefined;
@@ -58,15 +61,16 @@ export class SimRunner implements CommandRunner {
     this.#node = node;
   }
 
-  plainKeys(): undefined {
-    return undefined;
+  plainKeys(body: Uint8Array): readonly EngineKey[] | undefined {
+    const { db, key, isPlain } = JSON.parse(textOf(body)) as SimCommand;
+    return isPlain ? [new EngineKey().aim(db, asciiBytes(key), 0, key.length)] : undefined;
   }
 
-  run(body: Uint8Array): Carried | Promise<void> {
+  run(body: Uint8Array, records: Coordinator = this.#node.coordinator): Carried | Promise<void> {
     const node = this.#node;
     const command = JSON.parse(textOf(body)) as SimCommand;
     const keys = [command.key, command.twin ?? []].flat().map((key) => asciiBytes(key));
-    const perform = (): SimReply => this.#perform(command, keys);
+    const perform = (): SimReply => this.#perform(records, command, keys);
     let reply: SimReply;
     this.#pendingBatch = 0;
     try {
@@ -85,37 +89,41 @@ export class SimRunner implements CommandRunner {
     return { reply: asciiBytes(JSON.stringify(reply)), pendingBatch, isForeseen: command.kind === 'write' };
   }
 
-  #perform(command: SimCommand, keys: readonly Uint8Array[]): SimReply {
+  #perform(records: Coordinator, command: SimCommand, keys: readonly Uint8Array[]): SimReply {
     const { db, kind } = command;
-    if (kind !== 'read') this.#node.coordinator.prepare();
-    const found = keys.map((key) => this.#read(db, key));
+    if (kind !== 'read') records.prepare();
+    const found = keys.map((key) => this.#read(records, db, key));
     // Twins that differ give a value that nobody wrote, which the checker reports.
     const old = new Set(found).size === 1 ? found[0] : `torn(${found.join()})`;
     const values = old === undefined ? [] : [old];
     if (kind === 'read') {
-      const record = recordAt(this.#node, command);
+      const record = records.record(db, asciiBytes(command.key), 0, command.key.length);
       return { values: db === SIBLINGS_DB ? valuesIn(db, record) : values, context: record?.clock };
     }
     if (kind === 'compare-and-set' && old !== command.expected) return { values: [], code: CONDITION_FAILED };
     const value = kind === 'increment' ? String(Number(old ?? 0) + 1) : command.value;
-    if ((value ?? old ?? command.context) !== undefined) this.#write({ ...command, value }, keys);
+    this.#write(records, { ...command, value }, keys);
     return { values: kind === 'increment' ? [String(value)] : kind === 'swap' ? values : [] };
   }
 
-  #read(db: number, key: Uint8Array): string | undefined {
+  #read(records: Coordinator, db: number, key: Uint8Array): string | undefined {
     const view = this.#view;
-    const isLive = this.#node.coordinator.read(db, key, 0, key.length, view);
+    const isLive = records.read(db, key, 0, key.length, view);
     this.#pendingBatch = Math.max(this.#pendingBatch, view.pendingBatch);
     return isLive ? textOf(view.bytes.subarray(view.valueStart, view.valueEnd)) : undefined;
   }
 
-  #write({ db, value, expiresAtMs = 0, context }: SimCommand, keys: readonly Uint8Array[]): void {
-    const node = this.#node;
+  #write(records: Coordinator, { db, value, expiresAtMs = 0, context }: SimCommand, keys: readonly Uint8Array[]): void {
     const next = new NextVersion().deletion();
     if (value !== undefined) next.value(asciiBytes(value), 0, value.length, expiresAtMs);
-    const write = (): void => keys.forEach((key) => node.coordinator.write(db, key, 0, key.length, next, context));
-    node.withLoaded(keys.length === 1 ? write : () => node.coordinator.together(write));
-    this.#pendingBatch = node.openBatch;
+    const write = (): void => {
+      for (const key of keys) {
+        if ((value ?? context) !== undefined) records.write(db, key, 0, key.length, next, context);
+        else if (!records.remove(db, key, 0, key.length)) continue;
+        this.#pendingBatch = this.#node.openBatch;
+      }
+    };
+    this.#node.withLoaded(keys.length === 1 ? write : () => records.together(write));
   }
 }
 

@@ -19,13 +19,13 @@ export class Trace {
   }
 
   event(timeMs: number, text: string): void {
-    const line = `${timeMs.toFixed(3).padStart(10)}  ${text}`;
-    for (let at = 0; at < line.length; at += 1) {
-      const unit = line.charCodeAt(at);
+    this.#low ^= Math.round(timeMs * 1000);
+    for (let at = 0; at < text.length; at += 1) {
+      const unit = text.charCodeAt(at);
       this.#low = Math.imul(this.#low ^ unit, 0x01000193);
       this.#high = Math.imul(this.#high ^ unit, 0x85ebca6b) ^ (this.#low >>> 15);
     }
-    this.#print?.(line);
+    this.#print?.(`${timeMs.toFixed(3).padStart(10)}  ${text}`);
   }
 
   hash(): string {

@@ -1,0 +1,50 @@
+/**
+ * Checks that a committed write is on as many disks as its level says at the moment of its answer. The replicas' disks
+ * are copied as a power cut would leave them, and each copy is opened after the run.
+ */
+import type { Level } from '@torc/cluster/quorum/levels';
+import { composeParts } from '@torc/node/compose';
+import { TorcNode } from '@torc/node/node';
+import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
+import { groupBy } from '../checkers/history.ts';
+import { SimClock } from '../clock.ts';
+import { SimDisk, type DiskImage } from '../disk/disk.ts';
+import { SimProbe } from '../probe.ts';
+import { SimRandom } from '../random.ts';
+import { drawEngineOptions, enginePorts } from '../runs/engine-setting.ts';
+import { Scheduler } from '../scheduler.ts';
+import { nameOf } from './buckets.ts';
+import type { Intent } from './calls.ts';
+import { recordAt } from './sim-runner.ts';
+
+export interface DiskSample {
+  /** The only write of its key. */
+  readonly write: Intent;
+  readonly disks: readonly { readonly dc: string; readonly image: DiskImage }[];
+}
+
+export async function judgeDisks({ write, disks }: DiskSample): Promise<readonly string[]> {
+  const { level } = write;
+  for (const group of groupBy(disks, ({ dc }) => (level === 'each_quorum' ? dc : '')).values()) {
+    let missing = needed(level, group.length);
+    for (const { image } of group) if (missing > 0 && (await holds(image, write))) missing -= 1;
+    if (missing > 0) return [`key ${nameOf(write)}: a write at [${level}] was answered ${missing} disks too early`];
+  }
+  return [];
+}
+
+function needed(level: Level, replicas: number): number {
+  const count = level === 'all' ? replicas : level === 'three' ? 3 : typeof level === 'number' ? level : 0;
+  return Math.max(count, (replicas >> 1) + 1);
+}
+
+async function holds(image: DiskImage, write: Intent): Promise<boolean> {
+  const clock = new SimClock(new Scheduler());
+  const random = new SimRandom('copy of a disk');
+  const disk = new SimDisk({ clock, random }, { image });
+  const ports = enginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
+  const options = { ...DEFAULT_NODE_OPTIONS, engine: drawEngineOptions(random) };
+  const deaf = { durable(): void {}, refused(): void {}, stopped(): void {} };
+  const parts = await clock.scheduler.settle(composeParts(ports, deaf, options, { actor: 1, isAlone: false }));
+  return recordAt(new TorcNode(parts), write) !== undefined;
+}

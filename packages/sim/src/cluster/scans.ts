@@ -1,0 +1,48 @@
+/** A scan of a whole bucket while other clients write, with each page asked of another node, and its checker. */
+import type { SimRandom } from '../random.ts';
+import { LATEST_DB } from './buckets.ts';
+import { isStrong, precedes, type Call, type CallLog, type Span } from './calls.ts';
+import type { ClusterWorld } from './cluster-world.ts';
+import { textOf } from './sim-runner.ts';
+
+const MOST_FAILURES = 3;
+
+/** Undefined: too many pages failed, and the scan was given up. */
+export async function scanBucket(world: ClusterWorld, log: CallLog, random: SimRandom): Promise<Scan | undefined> {
+  const invoked = log.now();
+  const keys = new Set<string>();
+  const asked = { bucket: LATEST_DB, count: random.pick([3, 10, 100]), level: 'strict' } as const;
+  for (let cursor = 0, failures = 0; failures < MOST_FAILURES; ) {
+    const at = random.pick(world.members);
+    const from = { ...asked, cursor };
+    const page = at.member && (await at.serve((deadlineMs) => at.running.scans.page({ ...from, deadlineMs })));
+    if (page?.outcome === 'scanned') {
+      for (const key of page.keys) keys.add(textOf(key));
+      cursor = page.cursor;
+      if (cursor === 0) return { keys, invoked, replied: log.now() };
+    } else failures += 1;
+  }
+  return undefined;
+}
+
+export interface Scan extends Span {
+  readonly keys: ReadonlySet<string>;
+}
+
+/** A scan returns every key that had a value all the time, and no key that had none at any time. */
+export function judgeScan(scan: Scan, calls: readonly Call[]): readonly string[] {
+  const writes = calls.filter(
+    (call) =>
+      call.db === LATEST_DB && call.kind !== 'read' && call.answer.outcome !== 'rejected' && !precedes(scan, call),
+  );
+  return [...new Set([...scan.keys, ...writes.map(({ key }) => key)])].flatMap((key) => {
+    const own = writes.filter((write) => write.key === key || write.twin === key);
+    const settled = own.filter((write) => isStrong(write) && write.context === undefined && precedes(write, scan));
+    const current = own.filter((write) => !isStrong(write) || !settled.some((later) => precedes(write, later)));
+    const sets = ({ kind, value }: Call): boolean => kind === 'increment' || value !== undefined;
+    const what = `the scan from ${scan.invoked.atMs.toFixed(1)} ms`;
+    if (scan.keys.has(key)) return current.some(sets) ? [] : [`${what} returns ${key}, which had no value`];
+    const stays = settled.length > 0 && current.every((write) => sets(write) && write.expiresAtMs === undefined);
+    return stays ? [`${what} misses ${key}, which had a value all the time`] : [];
+  });
+}

@@ -1,0 +1,49 @@
+/**
+ * Makes idle time cheap. When no request and no fault has happened for a while, the nodes' timers fire late and
+ * together, as on a machine that saves power. Otherwise nearly all events of a long run would be idle ticks.
+ */
+import type { Scheduler } from './scheduler.ts';
+
+/** Shorter timers stand for disks and networks, and are never late. */
+const SHORTEST_MS = 10;
+/** Below the pause after which a node doubts its own failure detector. */
+const SLACK_MS = 450;
+const IDLE_AFTER_MS = 1000;
+
+export class TimerSlack {
+  readonly #scheduler: Scheduler;
+  readonly #late: (() => void)[] = [];
+  #idleFromMs = 0;
+  #holds = 0;
+
+  constructor(scheduler: Scheduler) {
+    this.#scheduler = scheduler;
+  }
+
+  /** Something happens: timers are punctual again, and late ones fire now. */
+  wake(): void {
+    this.#idleFromMs = this.#scheduler.nowMs() + IDLE_AFTER_MS;
+    this.#fire();
+  }
+
+  /** Timers are punctual until `work` has settled. */
+  during<T>(work: Promise<T>): Promise<T> {
+    this.#holds += 1;
+    this.wake();
+    return work.finally(() => {
+      this.#holds -= 1;
+    });
+  }
+
+  /** Asked when a timer is due. True: `fire` is called later. */
+  defers(delayMs: number, fire: () => void): boolean {
+    const nowMs = this.#scheduler.nowMs();
+    if (delayMs < SHORTEST_MS || this.#holds > 0 || nowMs < this.#idleFromMs) return false;
+    if (this.#late.push(fire) === 1) this.#scheduler.at(nowMs + SLACK_MS, () => this.#fire());
+    return true;
+  }
+
+  #fire(): void {
+    for (const fire of this.#late.splice(0)) this.#scheduler.at(0, fire);
+  }
+}
