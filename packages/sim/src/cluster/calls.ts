@@ -19,8 +19,9 @@ export interface Span {
 }
 
 export interface Call extends Intent, Span {
-  /** The node that was asked, and whether it is a replica of the key. */
+  /** The node that was asked, its data centre, and whether it is a replica of the key. */
   readonly node: string;
+  readonly dc: string;
   readonly isAtReplica: boolean;
   readonly answer: Answer;
 }
@@ -44,7 +45,7 @@ export class CallLog {
     const invoked = this.now();
     const isAtReplica = this.#world.replicasOf(intent).includes(at);
     const answer = await at.ask(intent, timeoutMs);
-    const call = { ...intent, node: at.id, isAtReplica, invoked, replied: this.now(), answer };
+    const call = { ...intent, node: at.id, dc: at.dc, isAtReplica, invoked, replied: this.now(), answer };
     this.calls.push(call);
     this.#world.trace.note(() => `${nameOf(call)} ${describeCall(call)}`);
     return call;

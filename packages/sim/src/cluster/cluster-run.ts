@@ -154,7 +154,7 @@ export class ClusterRun {
     for (const sample of this.#samples) this.#violations.push(...(await judgeDisks(sample)));
     for (const scan of this.#scans) this.#violations.push(...judgeScan(scan, this.log.calls));
     this.#probe.counts.set('judged: disks', this.#samples.length).set('judged: scans', this.#scans.length);
-    const lostAtMs = new Map(this.#world.members.map((member) => [member.id, member.lostAtMs]));
+    const lostAtMs = Math.max(...this.#world.members.map((member) => member.lostAtMs));
     for (const [name, calls] of this.log.byKey()) {
       const { use } = calls[0] as Call;
       const [first] =

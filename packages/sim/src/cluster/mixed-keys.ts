@@ -10,11 +10,11 @@
 import { SIBLINGS_DB } from './buckets.ts';
 import { describeCall, isStrong, LAST_READER, precedes, type Call } from './calls.ts';
 
-/** `lostAtMs`: by node, when its disk last lost data. A hint may have been on that disk alone. */
-export function judgeMixed(calls: readonly Call[], lostAtMs: ReadonlyMap<string, number>): readonly string[] {
+/** `lostAtMs`: when a disk last lost data. Earlier hints may have been on it. */
+export function judgeMixed(calls: readonly Call[], lostAtMs: number): readonly string[] {
   const reads = calls.filter(({ kind, answer }) => kind === 'read' && answer.outcome === 'applied');
   const writes = calls.filter(({ kind, answer }) => kind !== 'read' && answer.outcome !== 'rejected');
-  const kept = writes.filter((write) => isStrong(write) || write.invoked.atMs > (lostAtMs.get(write.node) ?? -1));
+  const kept = writes.filter((write) => isStrong(write) || write.invoked.atMs > lostAtMs);
   const strongReads = reads.filter(isStrong);
   return reads.flatMap((read) => {
     const { values } = read.answer;
@@ -38,8 +38,16 @@ function saw(write: Call, { value }: Call): boolean {
 /** A committed write binds reads at a leader. A hint binds reads at the node that took it. After healing, all writes bind. */
 function isBound(read: Call, write: Call): boolean {
   if (write.answer.outcome !== 'applied' || !precedes(write, read)) return false;
+  if (sharesReplica(read, write)) return true;
   if (isStrong(write)) return isStrong(read);
   return read.client === LAST_READER || (read.node === write.node && (read.isAtReplica || isStrong(read)));
+}
+
+/** Levels whose replicas overlap without a leader. A delete is left out: it writes nothing if the key is absent. */
+function sharesReplica(read: Call, { dc, level, value }: Call): boolean {
+  if (value === undefined) return false;
+  if (read.level !== 'local_quorum') return level === 'all' && read.isAtReplica;
+  return level === 'each_quorum' || (level === 'local_quorum' && dc === read.dc);
 }
 
 function reflects(shown: readonly Call[], write: Call, begun: readonly Call[]): boolean {

@@ -1,0 +1,157 @@
+/** Each checker of ring runs reports the bug that it is for. The bugs are planted by replacing methods of the product. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { CommandNames } from '@torc/cluster/leader/command-names';
+import { Leadership } from '@torc/cluster/leader/leadership';
+import { Coordinator } from '@torc/node/coordinator/coordinator';
+import { HintMaker } from '@torc/node/hints/hint-maker';
+import { WeakCommand } from '@torc/node/hints/weak-command';
+import { HintRecords } from '@torc/node/leader/copies/hint-records';
+import { EngineCopies } from '@torc/node/leader/engine-copies';
+import { LedWork } from '@torc/node/replica/led-work';
+import { RingScan } from '@torc/node/ring/scan/ring-scan';
+import { ClusterRun } from '../../src/cluster/cluster-run.ts';
+import type { FaultKind } from '../../src/cluster/fault-plan.ts';
+import { drawPlan } from '../../src/cluster/plan-draw.ts';
+import type { ClientPlan, ClusterPlan } from '../../src/cluster/plan.ts';
+
+const MOST_SEEDS = 60;
+
+interface Bug {
+  readonly name: string;
+  readonly verdict: RegExp;
+  readonly levels: ClientPlan['writes'];
+  /** This fault strikes one node after the other. */
+  readonly fault?: readonly [kind: FaultKind, lastsMs: number, everyMs: number];
+  plant(mock: TestContext['mock']): unknown;
+}
+
+const nothing = (): undefined => undefined;
+const forgetNames: Bug['plant'] = (mock) => mock.method(CommandNames.prototype, 'find', () => ({ was: 'new' }));
+
+const BUGS: readonly Bug[] = [
+  {
+    name: 'an increment runs twice',
+    verdict: /counts more than/,
+    levels: ['strict'],
+    fault: ['reset', 0, 70],
+    plant: forgetNames,
+  },
+  {
+    name: 'a swap runs twice',
+    verdict: /(register|pair).*not linearizable/,
+    levels: ['strict'],
+    fault: ['reset', 0, 70],
+    plant: forgetNames,
+  },
+  {
+    name: 'an expired value returns under the next leader',
+    verdict: /expiring.*not linearizable/,
+    levels: ['strict'],
+    fault: ['kill', 50, 500],
+    plant: (mock) => mock.method(LedWork.prototype, 'foundExpired', nothing),
+  },
+  {
+    name: 'a leader drops hints',
+    verdict: /key 0.*\[last .* misses/,
+    levels: ['one'],
+    plant: (mock) => mock.method(EngineCopies.prototype, 'merge', () => 'had'),
+  },
+  {
+    name: 'reads ignore hints',
+    verdict: /key 1.*read one .* misses/,
+    levels: ['one'],
+    fault: ['cut', 5000, 6000],
+    plant: (mock) => mock.method(HintRecords.prototype, 'recordOf', nothing),
+  },
+  {
+    name: 'a write leaves the siblings that its writer saw',
+    verdict: /key 1.* misses .* over \(c/,
+    levels: ['strict'],
+    plant(mock) {
+      const write = Reflect.get(Coordinator.prototype, 'write');
+      mock.method(Coordinator.prototype, 'write', function (this: Coordinator, ...args: Parameters<typeof write>) {
+        args[5] &&= [];
+        write.apply(this, args);
+      });
+    },
+  },
+  {
+    name: 'a forwarded write takes effect again as a hint',
+    verdict: /again, which was gone/,
+    levels: ['quorum'],
+    fault: ['cut-one-way', 1800, 2000],
+    plant(mock) {
+      const make = Reflect.get(HintMaker.prototype, 'make');
+      forgetNames(mock);
+      mock.method(HintMaker.prototype, 'make', function (this: HintMaker, write: Parameters<typeof make>[0]) {
+        return make.call(this, { ...write, sentStamp: 0 });
+      });
+    },
+  },
+  {
+    name: 'a write at all waits for a majority only',
+    verdict: /disks too early/,
+    levels: ['all'],
+    fault: ['slow-link', 900, 1000],
+    plant: (mock) => mock.method(Leadership.prototype, 'holdersOf', () => [1, 2, 3]),
+  },
+  {
+    name: 'a node that is cut off serves nothing',
+    verdict: /quorum .* enough nodes were in reach/,
+    levels: ['quorum'],
+    fault: ['cut', 9000, 60_000],
+    plant: (mock) => mock.method(WeakCommand.prototype, 'begin', nothing),
+  },
+  {
+    name: 'a scan ends early',
+    verdict: /scan .* misses/,
+    levels: ['strict'],
+    plant: (mock) => mock.method(RingScan.prototype, 'page', async () => ({ outcome: 'scanned', cursor: 0, keys: [] })),
+  },
+  {
+    name: 'followers store nothing',
+    verdict: /replicas differ/,
+    levels: ['strict'],
+    plant: (mock) => mock.method(EngineCopies.prototype, 'put', nothing),
+  },
+  {
+    name: 'hints stay',
+    verdict: /still holds hints/,
+    levels: ['one'],
+    plant: (mock) => mock.method(HintRecords.prototype, 'forget', nothing),
+  },
+  {
+    name: 'no election begins',
+    verdict: /without a leader$/,
+    levels: ['one'],
+    plant: (mock) => mock.method(Leadership.prototype, 'tick', nothing),
+  },
+];
+
+function planFor({ levels, fault }: Bug, seed: number): ClusterPlan {
+  const plan = drawPlan({ seed, operations: 400, faults: 0, pace: 'dense', dcs: 1 });
+  const { members, copies } = plan.shape;
+  const clients = plan.workload.clients.map((client) => ({ ...client, reads: levels, writes: levels, hurry: 0 }));
+  const [kind = 'reset', lastsMs = 0, everyMs = 0] = fault ?? [];
+  const faults = Array.from({ length: fault === undefined ? 0 : 60 }, (_, n) => {
+    return { kind, atMs: 100 + n * everyMs, lastsMs, node: n % 3, side: [n % 3], loss: 'dropped', ms: 0 } as const;
+  });
+  const shape = { members: members.slice(0, 3), partitionBits: 2, copies };
+  return { ...plan, shape, workload: { ...plan.workload, keys: 4, clients }, faults };
+}
+
+for (const bug of BUGS) {
+  test(`a checker reports it when ${bug.name}`, async (t) => {
+    for (let seed = 0; seed < MOST_SEEDS; seed += 1) {
+      const plan = planFor(bug, seed);
+      bug.plant(t.mock);
+      const { violations } = await new ClusterRun({ plan }).run();
+      t.mock.reset();
+      if (!violations.some((violation) => bug.verdict.test(violation))) continue;
+      t.diagnostic(`seed ${seed}`);
+      return assert.deepEqual((await new ClusterRun({ plan }).run()).violations, [], 'without the bug');
+    }
+    assert.fail(`not in ${MOST_SEEDS} seeds`);
+  });
+}

@@ -1,0 +1,127 @@
+/** Stories of three data centres with three copies each: which levels go on while one is cut off, and what they promise. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { unhealed } from '../../src/cluster/healed.ts';
+import { nodesOf, Story, valuesOf } from './story.ts';
+
+const DCS = ['a', 'b', 'c'] as const;
+
+async function threeDcs(seed: string): Promise<Story> {
+  const story = await Story.start({
+    seed,
+    members: DCS.flatMap((dc) => nodesOf(dc, 3)),
+    copies: 9,
+    copiesByDc: DCS.map((dc) => ({ dc, copies: 3 })),
+    partitionBits: 3,
+  });
+  await story.until(() => unhealed(story.world, []).length === 0);
+  return story;
+}
+
+const KEYS = Array.from({ length: 6 }, (_, n) => `key ${n}`);
+
+test('a local level waits for no other data centre, and its write is read at the other nodes of its own', async () => {
+  const story = await threeDcs('local');
+  for (const dc of DCS) {
+    for (const key of KEYS) {
+      const beganMs = story.world.scheduler.nowMs();
+      assert.equal((await story.write(`${dc}2`, `${dc} ${key}`, 'v', 'local_quorum')).outcome, 'applied');
+      assert.deepEqual(valuesOf(await story.read(`${dc}3`, `${dc} ${key}`, 'local_quorum')), ['v']);
+      assert.ok(story.world.scheduler.nowMs() - beganMs < 80, 'less than one round trip between data centres');
+    }
+  }
+});
+
+test('a write through the leader is at so many replicas when it is answered, through any node', async () => {
+  const story = await threeDcs('levels');
+  const least = [
+    ['two', 5],
+    ['quorum', 5],
+    ['strict', 5],
+    ['each_quorum', 6],
+    [7, 7],
+    ['all', 9],
+  ] as const;
+  for (const [level, count] of least) {
+    for (const at of ['a1', 'b1', 'c1']) {
+      const key = `${level} at ${at}`;
+      assert.equal((await story.write(at, key, 'v', level)).outcome, 'applied', key);
+      assert.ok(story.replicas(key).filter((id) => story.held(id, key).length > 0).length >= count, key);
+    }
+  }
+  assert.equal((await story.write('b1', 'never', 'v', 10)).code, 'level-impossible');
+  assert.equal((await story.read('b1', 'never', 10)).code, 'level-impossible');
+});
+
+test('one data centre cut off: each_quorum writes stop, local_quorum goes on on both sides, and nothing is lost', async () => {
+  const story = await threeDcs('cut off');
+  const { world } = story;
+  for (const key of KEYS) assert.equal((await story.write('a1', key, 'before', 'each_quorum')).outcome, 'applied');
+  const cut = story.cutOff('c1', 'c2', 'c3');
+  await world.pass(1500);
+  let silent = 0;
+  for (const key of KEYS) {
+    const refused = await story.write('a1', key, 'never', 'each_quorum');
+    // Now and then a packet between data centres takes longer than anybody waits: then nobody can say.
+    if (refused.outcome === 'unknown') silent += 1;
+    else assert.equal(refused.code, 'unavailable', 'nothing was written, and it says so');
+    // What each_quorum wrote, a majority of any one data centre shows.
+    for (const at of ['a2', 'b3', 'c1']) {
+      assert.deepEqual(valuesOf(await story.read(at, key, 'local_quorum')), ['before']);
+    }
+  }
+  assert.ok(silent <= 2, `${silent} without an answer`);
+  for (const [n, key] of KEYS.entries()) {
+    const at = ['a1', 'b2', 'c3'][n % 3] as string;
+    assert.equal((await story.write(at, key, `by ${at}`, 'local_quorum')).outcome, 'applied');
+    assert.deepEqual(valuesOf(await story.read(at, key, 'local_quorum')), [`by ${at}`]);
+    // Five of nine are on the larger side.
+    const quorum = await story.read('a1', key, 'strict');
+    assert.equal(quorum.outcome, 'applied');
+    assert.equal((await story.read('c1', key, 'strict')).code, 'unavailable');
+  }
+  cut.heal();
+  await world.pass(5000);
+  for (const [n, key] of KEYS.entries()) {
+    const at = ['a1', 'b2', 'c3'][n % 3] as string;
+    for (const reader of ['a3', 'b1', 'c2']) {
+      assert.equal(valuesOf(await story.read(reader, key, 'each_quorum'))[0], `by ${at}`);
+    }
+    assert.equal((await story.write('b1', key, 'after', 'each_quorum')).outcome, 'applied');
+    for (const reader of ['a2', 'b2', 'c3']) {
+      assert.deepEqual(valuesOf(await story.read(reader, key, 'local_quorum')), ['after']);
+    }
+  }
+});
+
+test('one data centre without power: the others go on at quorum, and it reads back what it missed', async () => {
+  const story = await threeDcs('power');
+  const { world } = story;
+  for (const key of KEYS) assert.equal((await story.write('b1', key, 'before', 'each_quorum')).outcome, 'applied');
+  const lost = world.members.filter(({ id }) => id.startsWith('b'));
+  for (const member of lost) member.crash('dropped');
+  await world.pass(1500);
+  for (const key of KEYS) {
+    assert.equal((await story.write('a1', key, 'meanwhile', 'quorum')).outcome, 'applied');
+    assert.deepEqual(valuesOf(await story.read('c1', key, 'quorum')), ['meanwhile']);
+  }
+  for (const { host } of lost) world.network.powerOn(host);
+  await world.settle(Promise.all(lost.map((member) => member.start())));
+  await world.pass(5000);
+  for (const key of KEYS) {
+    assert.deepEqual(valuesOf(await story.read('b3', key, 'quorum')), ['meanwhile']);
+    assert.deepEqual(valuesOf(await story.read('b3', key, 'all')), ['meanwhile']);
+    assert.deepEqual(valuesOf(await story.read('b2', key, 'local_one')), ['meanwhile']);
+  }
+});
+
+test('a local level where the partition has no replica is impossible, and no other data centre answers for it', async () => {
+  const members = [...nodesOf('a', 3), ...nodesOf('b', 1)];
+  const story = await Story.start({ seed: 'none here', members, copies: 3, copiesByDc: [{ dc: 'a', copies: 3 }] });
+  for (const level of ['local_one', 'local_quorum'] as const) {
+    assert.equal((await story.write('b1', 'key', 'v', level)).code, 'level-impossible');
+    assert.equal((await story.read('b1', 'key', level)).code, 'level-impossible');
+  }
+  const wrote = await story.write('b1', 'key', 'v', 'quorum');
+  assert.ok(wrote.outcome === 'applied');
+});

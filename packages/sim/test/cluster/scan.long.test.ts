@@ -1,0 +1,102 @@
+/** Scans of a ring: pages, cursors and refusals. Every simulated run scans under faults. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { asciiBytes } from '@torc/base/bytes';
+import { positionOf } from '@torc/base/position';
+import type { Level } from '@torc/cluster/quorum/levels';
+import type { SimRequest } from '../../src/cluster/sim-door.ts';
+import { LATEST, nodesOf, Story } from './story.ts';
+
+interface Scanned {
+  readonly keys: readonly string[];
+  readonly pages: number;
+  readonly most: number;
+}
+
+async function scanAll(story: Story, ids: readonly string[], count: number, level: Level = 'quorum'): Promise<Scanned> {
+  const keys: string[] = [];
+  let cursor = 0;
+  let most = 0;
+  for (let pages = 1; pages < 2000; pages += 1) {
+    const id = ids[pages % ids.length] as string;
+    const ask = { bucket: LATEST, cursor, count, level, deadlineMs: story.sim(id).clock.monotonicMs() + 2500 };
+    const page = await story.world.settle(story.node(id).scans.page(ask));
+    assert.ok(page.outcome === 'scanned', JSON.stringify(page));
+    assert.ok(Number.isSafeInteger(page.cursor) && page.cursor >= 0);
+    keys.push(...page.keys.map((key) => String.fromCharCode(...key)));
+    most = Math.max(most, page.keys.length);
+    cursor = page.cursor;
+    if (cursor === 0) return { keys, pages, most };
+  }
+  throw new Error('a scan does not end');
+}
+
+function ring(seed: string, partitionBits = 3): Promise<Story> {
+  return Story.start({ seed, members: nodesOf('a', 4), copies: 3, partitionBits });
+}
+
+async function writeAll(story: Story, names: readonly string[], more: Partial<SimRequest> = {}): Promise<void> {
+  for (let at = 0; at < names.length; at += 100) {
+    const writes = names.slice(at, at + 100).map((name) => story.writing('a1', name, 'value', 'strict', more));
+    for (const { outcome } of await story.world.settle(Promise.all(writes))) assert.equal(outcome, 'applied');
+  }
+}
+
+test('a scan shows every key once when nothing else happens, in pages of any size, each of another node', async () => {
+  const story = await ring('still');
+  const names = Array.from({ length: 150 }, (_, n) => `key ${n}`);
+  names.push(...Array.from({ length: 150 }, (_, n) => `{tag}${n}`), '', '{', '__proto__');
+  await writeAll(story, names);
+  for (const count of [1, 7, 100, 4096]) {
+    const { keys } = await scanAll(story, ['a1', 'a2', 'a3', 'a4'], count);
+    assert.deepEqual([...keys].sort(), [...names].sort(), `pages of ${count}`);
+  }
+});
+
+test('a scan goes on inside one large tag, by a cursor that any node understands', async () => {
+  const story = await ring('large tag');
+  const names = Array.from({ length: 2500 }, (_, n) => `{user:1}${n}`);
+  const [first] = names.map((name) => positionOf(asciiBytes(name), 0, name.length));
+  assert.ok(names.every((name) => positionOf(asciiBytes(name), 0, name.length) === first));
+  await writeAll(story, names);
+  const { keys, pages, most } = await scanAll(story, ['a1', 'a2', 'a3', 'a4'], 10);
+  assert.deepEqual([...keys].sort(), [...names].sort());
+  assert.ok(pages >= 3 && most <= 2 * 1024, `${pages} pages, of ${most} keys at most`);
+});
+
+test('deleted and expired keys are not shown, nor new ones missed, after a replica was cut off', async () => {
+  const story = await ring('deleted', 1);
+  const names = Array.from({ length: 240 }, (_, n) => `key ${n}`);
+  const fresh = Array.from({ length: 120 }, (_, n) => `fresh ${n}`);
+  await writeAll(story, names, { level: 'all' });
+  const cut = story.world.network.isolate([story.sim('a2').host]);
+  await story.world.pass(1500);
+  await writeAll(story, names.slice(0, 90), { value: undefined });
+  await writeAll(story, names.slice(90, 120), { expiresAtMs: story.node('a1').node.wallMs() + 1000 });
+  await writeAll(story, fresh);
+  cut.heal();
+  await story.world.pass(3000);
+  const expected = [...names.slice(120), ...fresh].sort();
+  for (const count of [5, 40]) {
+    const { keys } = await scanAll(story, ['a2', 'a1'], count);
+    assert.deepEqual([...new Set(keys)].sort(), expected);
+  }
+});
+
+test('a page is rejected when too few replicas can be reached, and of numbers that no scan gave', async () => {
+  const story = await ring('rejected');
+  await writeAll(story, ['a', 'b', 'c']);
+  const ask = { bucket: LATEST, count: 10, level: 'quorum' as const };
+  const at = async (cursor: number, more: object = {}): Promise<string> => {
+    const deadlineMs = story.sim('a1').clock.monotonicMs() + 2500;
+    const page = await story.world.settle(story.node('a1').scans.page({ ...ask, cursor, deadlineMs, ...more }));
+    return page.outcome === 'rejected' ? page.code : page.outcome;
+  };
+  assert.equal(await at(-1), 'bad-cursor');
+  assert.equal(await at(2 ** 53), 'bad-cursor');
+  assert.equal(await at(0, { bucket: 7 }), 'no-bucket');
+  assert.equal(await at(0, { level: 9 }), 'level-impossible');
+  story.world.network.isolate([story.sim('a1').host]);
+  await story.world.pass(1500);
+  assert.equal(await at(0, { level: 'strict' }), 'unavailable');
+});
