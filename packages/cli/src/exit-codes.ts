@@ -22,6 +22,14 @@ export const EXIT_CODES: readonly ExitRow[] = [
   { commands: ['bench'], means: ['every request was answered, and rightly', 'some were not', NOT_ASKED] },
   { commands: ['status'], means: ['all is well', 'something is not: it says what, and what to do', NOT_ASKED] },
   {
+    commands: ['recover'],
+    means: [
+      'no partition is stuck, or none any more',
+      'some are',
+      'the command was not understood, or not every member of a ring could be asked',
+    ],
+  },
+  {
     commands: ['ring'],
     means: ['shown', '–', 'the command was not understood, nobody could be asked, or the node is alone, on no ring'],
   },

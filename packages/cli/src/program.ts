@@ -23,6 +23,7 @@ const ENTRIES: readonly Entry[] = [
   { name: 'start', group: NODES, load: async () => (await import('./commands/start.ts')).startCommand() },
   { name: 'dev', group: NODES, load: async (_, main) => (await import('./commands/dev.ts')).devCommand(main) },
   { name: 'status', group: NODES, load: async () => (await import('./commands/status.ts')).statusCommand() },
+  { name: 'recover', group: NODES, load: async () => (await import('./commands/recover.ts')).recoverCommand() },
   { name: 'ring', group: NODES, load: async () => (await import('./commands/ring.ts')).ringCommand() },
   { name: 'info', group: NODES, load: async () => (await import('./commands/info.ts')).infoCommand() },
   { name: 'get', group: KEYS, load: async () => (await import('./commands/get.ts')).getCommand() },

@@ -155,6 +155,7 @@ function writeAck(writer: ItemWriter, ack: Ack): void {
   writer.list(ack.apart, writeQuestion);
   writer.list(ack.inventories, writeHeld);
   writer.list(ack.offers, writeOffer);
+  writer.number(ack.condition);
 }
 
 function readAck(reader: ItemReader): Ack {
@@ -166,6 +167,7 @@ function readAck(reader: ItemReader): Ack {
     apart: reader.list(readQuestion),
     inventories: reader.list(readHeld),
     offers: reader.list(readOffer),
+    condition: reader.number(),
   };
 }
 

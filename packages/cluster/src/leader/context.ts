@@ -48,6 +48,8 @@ export interface ContextParts {
   readonly begunAgain?: number;
   /** A replica here has come level with a leader, with or without a change; or its copying broke off. */
   readonly onJoin?: (outcome: 'equal' | 'complete' | 'aborted') => void;
+  /** Whether the copy here has a damaged block that is not given up yet. */
+  readonly isDamaged?: (partition: number) => boolean;
 }
 
 /** So many streams begin between two beginnings at most. */
@@ -62,6 +64,9 @@ export class Context {
   readonly probe: Probe;
   readonly stamp: () => number;
   readonly onJoin: ContextParts['onJoin'];
+  readonly isDamaged: (partition: number) => boolean;
+  /** By node, this one too: its `Ack.condition`, unless that is 0. */
+  readonly conditions: Map<number, number> = new Map();
   readonly flaws: Flaws;
   readonly replicas: Map<number, Replica> = new Map();
   /** Of all partitions, also of those without a replica here. */
@@ -78,7 +83,7 @@ export class Context {
   /** Streams that began before, at most. */
   readonly streamsBefore: number;
 
-  constructor({ node, boot, copies, options, probe, stamp, nowMs, onJoin, begunAgain = 0 }: ContextParts) {
+  constructor({ node, boot, copies, options, probe, stamp, nowMs, onJoin, isDamaged, begunAgain = 0 }: ContextParts) {
     this.node = node;
     this.boot = boot;
     this.copies = copies;
@@ -87,6 +92,7 @@ export class Context {
     this.probe = probe;
     this.stamp = stamp;
     this.onJoin = onJoin;
+    this.isDamaged = isDamaged ?? (() => false);
     this.flaws = new Flaws(probe);
     this.nowMs = nowMs;
     this.graceEndMs = nowMs + options.leaseMs;

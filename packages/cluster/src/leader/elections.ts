@@ -5,12 +5,13 @@
  * 2. No vote for a copy that is behind the voter's. The voter says so, and claims itself.
  * 3. No vote while another leader may still count on this one: not before its lease has run out, or the leader has given it back.
  * 4. A promise is durable before the vote leaves.
+ * 5. A replica that has lost its copy has no vote, except as one of two: then the other has all that was committed.
  */
 import type { Context } from './context.ts';
 import type { Following } from './following.ts';
 import type { Leading } from './leading.ts';
 import { positionOf } from './marks.ts';
-import type { Ballot, Claim, Reason, Refusal, Vote } from './messages.ts';
+import { type Ballot, type Claim, type Reason, type Refusal, STOPPING, type Vote } from './messages.ts';
 import { comparePositions } from './position.ts';
 import type { Replica } from './replica.ts';
 import { compareTerms, type Term, termAfter } from './term.ts';
@@ -39,7 +40,11 @@ export class Elections {
       const { leaseMs } = this.#context.options;
       const dueMs = this.#context.nowMs + leaseMs * (2 + replica.rank(this.#context.node));
       replica.role = { state: 'alone', dueMs };
-      this.ask(replica);
+      // A full or damaged replica leads only if no other does.
+      const { conditions, isDamaged, node } = this.#context;
+      const isUnfit = replica.majority > 1 && (conditions.has(node) || isDamaged(replica.partition));
+      replica.hasYielded = isUnfit && !replica.hasYielded;
+      if (!replica.hasYielded) this.ask(replica);
     }
   }
 
@@ -110,10 +115,13 @@ export class Elections {
   #objection(from: number, claim: Claim, replica: Replica | undefined): Reason | undefined {
     const { flaws, node } = this.#context;
     if (replica === undefined || replica.placement.number !== claim.term.placement) return 'placement';
-    if (!replica.counts(node) || (replica.copy.state === 'empty' && !flaws.lostDiskVotes)) return 'cannot';
+    const { state } = replica.copy;
+    const isPair = replica.placement.replicas.length === 2;
+    if (!replica.counts(node) || (state === 'empty' && !isPair && !flaws.lostDiskVotes)) return 'cannot';
     if (compareTerms(claim.term, replica.promised) <= 0) return 'term';
     const isReleased = claim.released !== undefined && compareTerms(claim.released, replica.promised) === 0;
     if (!isReleased && this.#leaseLeftMs(replica, from) > 0) return 'lease';
+    if (isPair && state === 'damaged') return undefined;
     if (comparePositions(claim.position, positionOf(replica.copy)) < 0 && !flaws.worseCopyLeads) return 'ahead';
     return undefined;
   }
@@ -169,7 +177,8 @@ export class Elections {
   }
 
   #isEligible({ copy, placement }: Replica): boolean {
-    const { node } = this.#context;
+    const { conditions, node } = this.#context;
+    if (((conditions.get(node) ?? 0) & STOPPING) !== 0) return false;
     const isWhole = copy.state === 'whole' || copy.state === 'old';
     return isWhole && placement.replicas.some((replica) => replica.node === node && replica.counts);
   }

@@ -67,13 +67,22 @@ export class Following {
   }
 
   durable(batch: number): void {
-    const { nowMs, options, outbox, replicas } = this.#context;
+    const { conditions, node, nowMs, options, outbox, replicas } = this.#context;
     for (const incoming of this.#incoming.values()) {
       const promisedIn = (partition: number): Term => replicas.get(partition)?.promised ?? NO_TERM;
-      for (const ack of incoming.acks(batch, promisedIn, options.messageBytes)) {
+      for (const ack of incoming.acks(batch, promisedIn, options.messageBytes, conditions.get(node) ?? 0)) {
         incoming.leaseEndMs = nowMs + options.leaseMs;
         outbox.send(incoming.from, ack);
       }
+    }
+  }
+
+  /** Something has changed that leaders have to know, idle ones too. */
+  acknowledgeAgain(): void {
+    const { copies } = this.#context;
+    for (const incoming of this.#incoming.values()) {
+      copies.markStream(incoming.mark);
+      incoming.oweAgain(copies.batch);
     }
   }
 
@@ -123,7 +132,8 @@ export class Following {
     const { replicas } = this.#context;
     const replica = replicas.get(partition);
     if (replica !== undefined && this.#follows(replica, incoming)) {
-      this.#context.stopFollowing(replica, 0);
+      // A successor may be claiming already, and is not to be disturbed.
+      this.#context.stopFollowing(replica, this.#context.options.leaseMs);
       replica.lease = undefined;
     }
     incoming.apart.delete(partition);
@@ -187,11 +197,17 @@ export class Following {
     if (replica === undefined) return;
     const at = { term, number };
     if (isFirst) {
-      this.#follow(replica, incoming, term, { staged: inPlace ? undefined : [], recent: new Backlog(at, []) });
+      // Only a copy that may be elected is worth keeping until the last piece.
+      const isStaged = !inPlace && (replica.copy.state === 'whole' || replica.copy.state === 'old');
+      this.#follow(replica, incoming, term, { staged: isStaged ? [] : undefined, recent: new Backlog(at, []) });
       replica.base = 0;
       // What an old copy has is merged into what comes.
       const isMerged = replica.copy.state === 'old' && !settled.includes(partition);
       if (inPlace && !isMerged) this.#replaced(replica, incoming, at);
+      else if (!inPlace && !isStaged) {
+        replica.copy = { ...replica.copy, stream: incoming.mark };
+        this.#context.copies.markPartition(partition, replica.mark);
+      }
     }
     const { role } = replica;
     if (role.state !== 'follows' || role.incoming !== incoming) incoming.apart.add(partition);
@@ -264,7 +280,14 @@ export class Following {
     const { flaws, outbox, replicas } = this.#context;
     const replica = replicas.get(partition);
     const isCurrent = replica?.placement.number === term.placement;
-    if (replica !== undefined && isCurrent && (flaws.lowerTermsTaken || compareTerms(term, replica.promised) >= 0))
+    // Pieces have to wait until the damaged block is gone: older records may show through where it was.
+    const isReady = replica?.copy.state === 'whole' || !this.#context.isDamaged(partition);
+    if (
+      replica !== undefined &&
+      isCurrent &&
+      isReady &&
+      (flaws.lowerTermsTaken || compareTerms(term, replica.promised) >= 0)
+    )
       return replica;
     if (!isCurrent) outbox.notify({ type: 'placement', partition, node: incoming.from });
     incoming.apart.add(partition);

@@ -19,6 +19,7 @@ export class Incoming {
   leaseEndMs = 0;
   /** Partitions of this stream that are not followed: every acknowledgement names them, until the leader has drawn the consequence. */
   readonly apart: Set<number> = new Set();
+  #echoMs = 0;
   readonly #due: Due[] = [];
   readonly #offers: { readonly batch: number; readonly offer: Offer }[] = [];
   readonly #inventories: { batch: number; partition: number; term: Term; has: Inventory }[] = [];
@@ -35,6 +36,12 @@ export class Incoming {
   /** A frame is to be acknowledged when this batch is durable. */
   owe(batch: number, number: number, echoMs: number): void {
     this.#due.push({ batch, number, echoMs });
+    this.#echoMs = echoMs;
+  }
+
+  /** The last frame is to be acknowledged once more. */
+  oweAgain(batch: number): void {
+    this.owe(batch, this.mark.number, this.#echoMs);
   }
 
   tellInventory(batch: number, partition: number, term: Term, has: Inventory): void {
@@ -46,7 +53,7 @@ export class Incoming {
   }
 
   /** One acknowledgement for all that has become durable, if there is anything; several where it has more to say than a message may. */
-  acks(durable: number, promisedIn: (partition: number) => Term, mostBytes: number): Ack[] {
+  acks(durable: number, promisedIn: (partition: number) => Term, mostBytes: number, condition: number): Ack[] {
     const due = takeUntil(this.#due, durable);
     const told = {
       inventories: takeUntil(this.#inventories, durable).map(({ partition, term, has }) => ({ partition, term, has })),
@@ -57,7 +64,16 @@ export class Incoming {
     const apart: Question[] = [];
     for (const partition of this.apart) apart.push({ partition, term: promisedIn(partition) });
     const { number, echoMs } = last;
-    const ack: Ack = { type: 'ack', stream: this.mark.name, number, echoMs, apart, inventories: [], offers: [] };
+    const ack: Ack = {
+      type: 'ack',
+      stream: this.mark.name,
+      number,
+      echoMs,
+      apart,
+      inventories: [],
+      offers: [],
+      condition,
+    };
     const parts = [...split(told, mostBytes)];
     return parts.length === 0 ? [ack] : parts.map((part) => ({ ...ack, ...part }));
   }

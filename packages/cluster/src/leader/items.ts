@@ -33,7 +33,7 @@ import { compareTerms, NO_TERM, type Term } from './term.ts';
 type Held = Ack['inventories'][number];
 
 /** In this order from 0 in the protocol. */
-const STATES: readonly [CopyState, ...CopyState[]] = ['whole', 'behind', 'empty', 'old'];
+const STATES: readonly [CopyState, ...CopyState[]] = ['whole', 'behind', 'empty', 'old', 'damaged'];
 const REASONS: readonly [Reason, ...Reason[]] = ['term', 'ahead', 'lease', 'placement', 'cannot'];
 
 export function writeClaim(writer: ItemWriter, claim: Claim, before: Claim | undefined): void {

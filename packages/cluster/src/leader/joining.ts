@@ -22,7 +22,15 @@ import type { Position } from './position.ts';
 
 const NOTHING = new Uint8Array(0);
 
+/**
+ * What a follower may have unacknowledged before the next piece, or the next join, waits. Commands share the connection
+ * with them, and a queue that overflows ends the stream and begins every copy anew.
+ */
+const PIECES_BYTES: number = 2 * 1024 * 1024;
+const JOINS_BYTES: number = 16 * 1024 * 1024;
+
 export class Joining {
+  readonly #unacknowledged = new WeakMap<Outgoing, { readonly number: number; readonly sizeBytes: number }[]>();
   readonly #context: Context;
   readonly #oldCopies: OldCopies;
   /** The number of the frame that gathers. */
@@ -40,13 +48,28 @@ export class Joining {
   /** Puts into the next frame what brings the follower's partitions further. */
   go(stream: Outgoing): void {
     const half = this.#context.options.messageBytes / 2;
-    if (stream.unfinished.length > 0 && stream.sizeBytes > half) this.#send();
-    for (const partition of stream.unfinished) {
+    const { unfinished } = stream;
+    if (unfinished.length === 0) return;
+    if (stream.sizeBytes > half) this.#send();
+    const sent = (this.#unacknowledged.get(stream) ?? []).filter(({ number }) => number > stream.acked);
+    this.#unacknowledged.set(stream, sent);
+    let sentBytes = sent.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    for (const partition of unfinished) {
+      const before = stream.sizeBytes;
       // The others follow with the next turns.
-      if (stream.sizeBytes > half) return;
+      if (before > half) return;
       const role = this.#context.replicas.get(partition)?.role;
       const stage = stream.stageOf(partition);
-      if (role?.state === 'leads' && stage !== undefined) this.#step(stream, role.led, stage);
+      if (role?.state !== 'leads' || stage === undefined) continue;
+      if (sentBytes > (stage.at === 'copied' && !stage.isLast ? PIECES_BYTES : JOINS_BYTES)) {
+        role.led.progressMs = Math.max(role.led.progressMs, stream.ackedSentMs);
+        continue;
+      }
+      this.#step(stream, role.led, stage);
+      const sizeBytes = stream.sizeBytes - before;
+      if (sizeBytes <= 0) continue;
+      sent.push({ number: this.#context.row.number, sizeBytes });
+      sentBytes += sizeBytes;
     }
   }
 
@@ -80,6 +103,8 @@ export class Joining {
       if (changes.length <= options.messageBytes) return this.#join(stream, led, has.commit, changes, isOld);
       probe.reached('leader: a join is too large');
     }
+    // The follower's copy would be replaced by a part of this one.
+    if (this.#context.isDamaged(led.partition)) return;
     const { touched, untilMs } = copy ?? { touched: led.touched, untilMs: nowMs + options.leaseMs };
     // What replaces the records of an old copy has them: nothing is lost if it breaks off.
     const isMerge = isOld && led.replica.copy.state === 'old';
@@ -103,6 +128,8 @@ export class Joining {
     const { copies, options } = this.#context;
     const { partition, replica, term } = led;
     const { inPlace, isOld, tail } = stage;
+    // A damaged copy cannot be read to its end. Without a majority its leader steps down, and a sound one may lead.
+    if (this.#context.isDamaged(partition)) return;
     led.progressMs = this.#context.nowMs;
     if (stage.isLast) {
       const since = commitOf(replica.copy);

@@ -65,7 +65,7 @@ export class Leadership {
       this.#elections.claim(replica, released),
     );
     this.#elections = new Elections(context, this.#leading, this.#following);
-    this.care = new ReplicaCare(context);
+    this.care = new ReplicaCare(context, this.#leading, this.#following);
     this.hints = new Hints(context, this.#leading, hints);
   }
 
@@ -144,7 +144,8 @@ export class Leadership {
 
   /** Whether the copy here is whole, up to some position. */
   hasCopy(partition: number): boolean {
-    return this.#context.replicas.get(partition)?.copy.state === 'whole';
+    const state = this.care.stateOf(partition);
+    return state === 'whole' || state === 'old';
   }
 
   /** Everything up to this frame is committed, in all partitions that this node leads. */
@@ -220,7 +221,7 @@ export class Leadership {
   /** Whether commands run here now. Otherwise they are held, or forwarded to the leader. */
   canRun(partition: number): boolean {
     const led = this.#ledAt(partition);
-    return led?.serves === true && !led.isHolding && !led.isDraining;
+    return led?.serves === true && !led.isHolding && !led.isDraining && !led.isLeaving;
   }
 
   /** As `canRun`, and a majority has answered within a lease. */
@@ -323,7 +324,10 @@ export class Leadership {
     if (found === 'new') replica.copy = { state: 'whole', at: NOWHERE, commit: NOWHERE, horizon: 0, stream: undefined };
     else if (found !== undefined) replica.restore(found.mark, found.backlog);
     replica.base = found === 'new' || found?.base === undefined ? 0 : found.base;
-    replica.role = { state: 'alone', dueMs: graceEndMs + options.leaseMs * replica.rank(node) };
+    replica.role = {
+      state: 'alone',
+      dueMs: Math.max(graceEndMs, this.#context.nowMs) + options.leaseMs * replica.rank(node),
+    };
     copies.markPartition(replica.partition, replica.mark);
   }
 

@@ -68,6 +68,8 @@ export class Leading {
     this.disconnected(node);
     this.#streamCount += 1;
     const stream = new Outgoing(node, { boot: this.#context.boot, count: this.#streamCount });
+    // The follower learns from any frame that the older stream is over, and with it all that was led there.
+    stream.isWanted = this.#context.streamsBefore > 0;
     this.#outgoing.set(node, stream);
     for (const { partition, replica } of this.#led)
       if (replica.holds(node)) stream.enter(partition, { at: 'unknown', fromMs: 0 });
@@ -78,6 +80,10 @@ export class Leading {
     if (stream === undefined) return;
     this.#outgoing.delete(node);
     for (const partition of stream.partitions) this.#regroup(partition);
+  }
+
+  reaches(node: number): boolean {
+    return this.#outgoing.has(node);
   }
 
   /** A majority voted. This copy is what the partition is from now on. */
@@ -260,10 +266,11 @@ export class Leading {
     return hasAbandoned;
   }
 
-  /** Another node is to lead. That happens when everything here is committed and the successor has it. */
+  /** Another node is to lead. That happens when everything here is committed and the successor has it, or not at all. */
   handOver(led: Led, successor: number): void {
     led.isHolding = true;
     led.successor = successor;
+    led.handOverEndMs = this.#context.nowMs + this.#context.options.stuckMs / 2;
     led.group?.busy.add(led);
     this.#settle(led);
   }
@@ -272,6 +279,7 @@ export class Leading {
     const { nowMs, options, row } = this.#context;
     for (const led of this.#led) {
       led.replica.trim(options);
+      if (nowMs > led.handOverEndMs) led.successor = undefined;
       // Not every host asks for a notice: what was written and is not committed waits, too.
       const isWaiting = led.waits.length > 0 || (led.serves && !isCommitted(led, led.touched));
       const waitedMs = isWaiting ? nowMs - Math.max(led.waitingSinceMs, led.group?.advancedMs ?? 0) : 0;

@@ -26,6 +26,10 @@ export class Led {
   isHolding = false;
   /** Takes no new commands either: the term is about to end. */
   isDraining = false;
+  /** Takes no new commands either: it has to hand over, and waits for a successor to answer. */
+  isLeaving = false;
+  /** The hand-over is called off then. */
+  handOverEndMs = 0;
   /** The successor, once leading is to be handed over. */
   successor: number | undefined;
   /** In the order of their numbers. */

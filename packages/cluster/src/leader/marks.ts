@@ -35,9 +35,10 @@ export interface StreamMark {
 
 /**
  * `old`: it has what was written before there were leaders, and a leader may lack some of that (`old-copies.ts`). `whole`: it has everything up to its position. `behind`: a leader is replacing it, part by part; it has no position, so it votes but
- * cannot be elected. `empty`: its disk was lost, or never had it; it does not vote either.
+ * cannot be elected. `empty`: its disk was lost, or never had it; it does not vote either. `damaged`: it has lost records, but
+ * knows how far it went; it cannot be elected, and votes for no copy that is behind that position.
  */
-export type CopyState = 'whole' | 'behind' | 'empty' | 'old';
+export type CopyState = 'whole' | 'behind' | 'empty' | 'old' | 'damaged';
 
 export interface Copy {
   readonly state: CopyState;
@@ -59,7 +60,9 @@ export interface PartitionMark {
 
 export function positionOf({ state, at, stream }: Copy): Position {
   if (state === 'behind' || state === 'empty') return NOWHERE;
-  return stream === undefined ? at : { term: at.term, number: Math.max(at.number, stream.number) };
+  return stream === undefined || state === 'damaged'
+    ? at
+    : { term: at.term, number: Math.max(at.number, stream.number) };
 }
 
 /** Up to where a copy is known to be committed. */

@@ -147,6 +147,10 @@ export interface Frame {
   readonly settled: readonly number[];
 }
 
+/** Bits of a node's condition: reasons why it should not lead. */
+export const DISK_FULL = 1;
+export const STOPPING = 2;
+
 export interface Ack {
   readonly type: 'ack';
   readonly stream: StreamName;
@@ -158,6 +162,8 @@ export interface Ack {
   readonly apart: readonly Question[];
   readonly inventories: readonly { readonly partition: number; readonly term: Term; readonly has: Inventory }[];
   readonly offers: readonly Offer[];
+  /** Of the sender: `DISK_FULL`, `STOPPING`, or 0. */
+  readonly condition: number;
 }
 
 export interface Ballot {

@@ -1,18 +1,43 @@
-/** What the host asks of single replicas, and does to them, when disks are lost or damaged. */
+/** What the host asks of single replicas, and does to them, when disks are lost, damaged or full. */
+import { Backlog } from './backlog.ts';
 import { isCommitted } from './commits.ts';
 import type { Context } from './context.ts';
-import type { CopyState } from './marks.ts';
+import type { Following } from './following.ts';
+import { HandOvers } from './hand-overs.ts';
+import type { Leading } from './leading.ts';
+import { type CopyState, positionOf } from './marks.ts';
+import { NOWHERE } from './position.ts';
+import type { RecoveryStep, ReplicaReport } from './recovery-plan.ts';
+
+/** Replicas that merge what is left wait so long before an election, until the operator's word has reached them all. */
+const MERGE_AFTER_MS = 2000;
 
 export class ReplicaCare {
+  readonly handOvers: HandOvers;
   readonly #context: Context;
+  readonly #leading: Leading;
+  readonly #following: Following;
 
-  constructor(context: Context) {
+  constructor(context: Context, leading: Leading, following: Following) {
+    this.handOvers = new HandOvers(context, leading);
     this.#context = context;
+    this.#leading = leading;
+    this.#following = following;
   }
 
   /** Undefined: no replica of the partition is placed here. */
   stateOf(partition: number): CopyState | undefined {
     return this.#context.replicas.get(partition)?.copy.state;
+  }
+
+  /** Notes the condition of a node, as in `Ack.condition`. Leaders hear at once of a change of this node's. */
+  setCondition(node: number, condition: number): void {
+    const { conditions } = this.#context;
+    if ((conditions.get(node) ?? 0) === condition) return;
+    if (condition === 0) conditions.delete(node);
+    else conditions.set(node, condition);
+    this.handOvers.wake();
+    if (node === this.#context.node) this.#following.acknowledgeAgain();
   }
 
   /**
@@ -25,5 +50,61 @@ export class ReplicaCare {
     const { led } = role;
     led.isDraining = true;
     return !led.serves || (led.waits.length === 0 && isCommitted(led, led.touched));
+  }
+
+  /**
+   * Gives up a damaged copy as soon as another replica leads; until then it may be the best there is. True: it is given
+   * up, and records may vanish from it once the open batch is durable.
+   */
+  discardIfLed(partition: number): boolean {
+    const replica = this.#context.replicas.get(partition);
+    if (replica?.role.state === 'follows' || replica?.copy.state === 'old') this.discard(partition);
+    return replica !== undefined && replica.copy.state !== 'whole';
+  }
+
+  /** The records of this copy are not to be believed any more. Its promise and its position still are. */
+  discard(partition: number): void {
+    const { copies, replicas } = this.#context;
+    const replica = replicas.get(partition);
+    if (replica === undefined) return;
+    this.#leading.stepDown(replica);
+    this.#context.stopFollowing(replica, 0);
+    const { state } = replica.copy;
+    // An old copy has no position that could stand for what it acknowledged.
+    replica.copy = { ...replica.copy, state: state === 'whole' ? 'damaged' : state === 'old' ? 'empty' : state };
+    copies.markPartition(partition, replica.mark);
+    this.#following.acknowledgeAgain();
+  }
+
+  reportOf(partition: number): ReplicaReport | undefined {
+    const { isDamaged, replicas } = this.#context;
+    const replica = replicas.get(partition);
+    if (replica === undefined) return undefined;
+    return { state: replica.copy.state, position: positionOf(replica.copy), hasDamage: isDamaged(partition) };
+  }
+
+  /** Takes a step that an operator has agreed to (`recovery-plan.ts`). False: it does not fit the replica as it is now. */
+  recover(partition: number, step: RecoveryStep): boolean {
+    const { copies, isDamaged, nowMs, replicas } = this.#context;
+    const replica = replicas.get(partition);
+    if (replica === undefined || isDamaged(partition) !== (step === 'discard')) return false;
+    if (step === 'discard') {
+      this.discard(partition);
+      return true;
+    }
+    const { state, horizon } = replica.copy;
+    if (state === 'whole' || state === 'old' || replica.role.state !== 'alone') return false;
+    replica.copy = {
+      state: step === 'merge' ? 'old' : 'behind',
+      at: NOWHERE,
+      commit: NOWHERE,
+      horizon,
+      stream: undefined,
+    };
+    replica.backlog = new Backlog(NOWHERE, []);
+    replica.base = 0;
+    replica.role.dueMs = nowMs + MERGE_AFTER_MS;
+    copies.markPartition(partition, replica.mark);
+    return true;
   }
 }

@@ -68,6 +68,8 @@ export class Replica {
   role: Role = { state: 'alone', dueMs: Number.POSITIVE_INFINITY };
   /** Would a majority vote for this node? Nothing is promised yet, and the node goes on with its role meanwhile. */
   poll: { readonly term: Term; readonly votes: Set<number> } | undefined;
+  /** It should not lead, and has let the other replicas try first. */
+  hasYielded = false;
   /** The highest term that was heard of. */
   highest: Term = NO_TERM;
   /** The stream whose leader may still count on this node's vote. */

@@ -50,7 +50,7 @@ const released: fc.Arbitrary<Term | undefined> = fc.option(
 );
 
 const inventory: fc.Arbitrary<Inventory> = record({
-  state: fc.constantFrom('whole', 'behind', 'empty', 'old'),
+  state: fc.constantFrom('whole', 'behind', 'empty', 'old', 'damaged'),
   commit: position,
   tail: bytes,
   base: number,
@@ -124,6 +124,7 @@ const ack: fc.Arbitrary<Ack> = record({
   stream: record({ boot: number, count: number }),
   number,
   echoMs: timeMs,
+  condition: fc.nat(3),
   apart: fc.array(question),
   inventories: fc.array(record({ partition, term, has: inventory })),
   offers: fc.array(offer),

@@ -43,6 +43,7 @@ export const EXAMPLES: Readonly<Record<string, Message>> = {
     stream: STREAM,
     number: 1001,
     echoMs: 2500.5,
+    condition: 0,
     apart: [{ partition: 10, term: NEW }],
     inventories: [],
     offers: [],

@@ -6,6 +6,7 @@
  * - has `begin` and `written` around each command that runs here;
  * - calls `refused` when the engine has taken a batch back, and then asks anew for what it finds.
  */
+import { DamageError } from '@torc/base/errors';
 import type { Changes, Copies, Keys, Page } from '@torc/cluster/leader/changes';
 import type { Found } from '@torc/cluster/leader/leadership';
 import type { PartitionMark, StreamMark } from '@torc/cluster/leader/marks';
@@ -19,7 +20,7 @@ import { DroppedPartitions } from './copies/dropped-partitions.ts';
 import { HintRecords } from './copies/hint-records.ts';
 import { Loads } from './copies/loads.ts';
 import { LogTail } from './copies/log-tail.ts';
-import { MarkRecords } from './copies/mark-records.ts';
+import { type FoundRecord, MarkRecords } from './copies/mark-records.ts';
 import { Marks } from './copies/marks.ts';
 import { PartitionRecords } from './copies/partition-records.ts';
 import type { Partitions } from './partitions.ts';
@@ -27,6 +28,10 @@ import type { Partitions } from './partitions.ts';
 export class EngineCopies implements Copies {
   /** A record that no command wrote leaves with this frame: its readers have to wait for that. */
   onMerged: (number: number) => void = () => {};
+  /** Partitions in which a damaged block kept a piece from being put in place. The host discards their copies. */
+  readonly spoiled: number[] = [];
+  /** A block of the marks was damaged when they were read, so none was found. */
+  areMarksLost = false;
   readonly #parts: NodeParts;
   readonly #partitions: () => Partitions;
   readonly #putter: RecordPutter;
@@ -103,9 +108,21 @@ export class EngineCopies implements Copies {
     this.#tail = undefined;
   }
 
+  /** Makes the open batch durable in this turn. False: the disk refused it. */
+  commit(): boolean {
+    const { engine } = this.#parts;
+    const batch = engine.openBytes > 0 ? engine.openBatch : 0;
+    engine.settleNow();
+    return engine.durableBatch >= batch;
+  }
+
+  rewriteMarks(): void {
+    this.#marks.rewrite();
+  }
+
   put(partition: number, changes: Changes, at: Position): void {
     this.#marks.puts(partition, at);
-    this.#records.put(changes);
+    if (!this.#records.put(changes)) this.spoiled.push(partition);
   }
 
   keysOf(changes: readonly Changes[]): Keys {
@@ -156,7 +173,14 @@ export class EngineCopies implements Copies {
   #read(): [Marks, HintRecords] {
     const { engine, identity } = this.#parts;
     const records = new MarkRecords(engine, this.#putter);
-    const found = records.load();
+    let found: FoundRecord[] = [];
+    try {
+      found = records.load();
+      this.areMarksLost = false;
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+      this.areMarksLost = true;
+    }
     const marks = new Marks({ engine, records, partitions: this.#partitions, node: identity.actor }, found);
     return [marks, new HintRecords(records, this.#partitions, found)];
   }

@@ -30,7 +30,7 @@ import { EngineCopies } from './engine-copies.ts';
 import { FrameBatches } from './frame-batches.ts';
 import type { CommandRunner, LeaderDoor, LedCommand, LedOutcome, WithoutMajority } from './led-command.ts';
 import { Placing } from './placing.ts';
-import { RebuildFlags } from './recovery/rebuild-flags.ts';
+import { Recovery } from './recovery/recovery.ts';
 import { WaitingStreams } from './recovery/waiting-streams.ts';
 
 /** How often it is looked whose leases and patience have run out. */
@@ -70,7 +70,7 @@ export class LeaderRing implements LeaderDoor {
   terms = 0;
   /** How often replicas here came level with a leader, by outcome. */
   readonly joins: Map<string, number> = new Map();
-  readonly #flags: RebuildFlags;
+  readonly recovery: Recovery;
   readonly #streams: WaitingStreams;
   /** What was told last. */
   #agreedBatch = 0;
@@ -90,11 +90,18 @@ export class LeaderRing implements LeaderDoor {
     this.#parts = parts;
     this.#node = node;
     this.#placing = new Placing({ ...parts, engine });
-    this.#flags = new RebuildFlags(parts);
     this.#streams = new WaitingStreams(parts);
     parts.standing.onDoubt(() => this.#beginAgain());
     this.#copies = new EngineCopies(node, () => this.#placing.partitions);
     this.#frames = new FrameBatches(engine.durableBatch);
+    this.recovery = new Recovery({
+      ...parts,
+      node,
+      copies: this.#copies,
+      placing: this.#placing,
+      leadership: () => this.#leadership,
+      isBehindDisk: () => this.#isBehindDisk,
+    });
     this.#leadership = this.#makeLeadership();
     this.#copies.onMerged = (number) => this.#frames.wrote(engine.openBatch, number);
     this.router = new Router({
@@ -161,7 +168,7 @@ export class LeaderRing implements LeaderDoor {
   }
 
   hasCopy(partition: number): boolean {
-    return !this.#isBehindDisk && this.#leadership.hasCopy(partition);
+    return !this.#isBehindDisk && this.#leadership.hasCopy(partition) && !this.recovery.damage.has(partition);
   }
 
   hasHints(partition: number): boolean {
@@ -199,9 +206,8 @@ export class LeaderRing implements LeaderDoor {
     this.#parts.clock.setTimer(AGAIN_MS, () => this.#beginAgain());
   }
 
-  /** This disk is not the one that the ring knew: its copies become empty. False: that could not be made durable. */
   forgetCopies(): boolean {
-    return !this.#isBehindDisk && this.#placing.forget(this.#copies) && !this.#isBehindDisk;
+    return this.recovery.forgetCopies();
   }
 
   /** This node reaches a peer, now or again. */
@@ -227,13 +233,9 @@ export class LeaderRing implements LeaderDoor {
     if (message === undefined) return false;
     this.router.heard(from);
     if (this.#isBehindDisk) return true;
-    const { standing } = this.#parts;
-    // This peer may know that the disk is an old copy. A ballot may be lost; a stream has no hole, so it ends.
-    if (standing.state === 'sound' && !standing.isAcceptedBy(from)) return message.type !== 'frame';
-    if (message.type === 'ballot') this.#placing.place(this.#leadership, this.#copies);
-    this.#leadership.receive(from, message, this.#parts.clock.monotonicMs());
+    const isTaken = this.recovery.receive(from, message);
     this.#turnSoon();
-    return true;
+    return isTaken;
   }
 
   /** Commands of another node, or what became of this node's. */
@@ -257,6 +259,7 @@ export class LeaderRing implements LeaderDoor {
     const parts = {
       node: identity.actor,
       boot: this.#parts.ring.epoch * BOOTS_PER_EPOCH + identity.boot,
+      isDamaged: (partition: number): boolean => this.recovery.damage.has(partition),
       onJoin: (outcome: string): void => void this.joins.set(outcome, (this.joins.get(outcome) ?? 0) + 1),
       copies: this.#copies,
       options: LEADER_OPTIONS,
@@ -281,6 +284,7 @@ export class LeaderRing implements LeaderDoor {
     this.#isBehindDisk = false;
     peers.speaking.cut();
     for (const { actor } of ring.topology.members) if (peers.isConnected(actor)) this.reached(actor);
+    this.#streams.begin(this.#leadership, this.#parts.clock.monotonicMs());
     this.#placing.place(this.#leadership, this.#copies);
     this.router.leaveAll();
     this.#turnSoon();
@@ -293,7 +297,7 @@ export class LeaderRing implements LeaderDoor {
       this.#placing.place(this.#leadership, this.#copies);
       this.#streams.begin(this.#leadership, nowMs);
       this.#leadership.tick(nowMs);
-      this.#flags.tick(this.#leadership.care, this.#placing.partitions, nowMs);
+      this.recovery.tick(nowMs);
     }
     this.router.tick(nowMs);
     this.#turnSoon();

@@ -5,6 +5,7 @@ import type { Level } from '@torc/cluster/quorum/levels';
 import type { EngineKey } from '@torc/storage/key';
 import type { Coordinator } from '../coordinator/coordinator.ts';
 import type { Rejected } from '../ring/outcome.ts';
+import type { Recovery } from './recovery/recovery.ts';
 
 /** Whether plain commands at `quorum` are served by copies and hints while no majority can be reached. */
 export const WITHOUT_MAJORITY = ['serve', 'refuse'] as const;
@@ -59,6 +60,8 @@ export interface CommandRunner {
 
 /** What a door asks of a node whose partitions have leaders. */
 export interface LeaderDoor {
+  /** For `torc recover`. */
+  readonly recovery?: Pick<Recovery, 'reports' | 'recover'>;
   /** Undefined: there is no such bucket. */
   partitionAt(db: number, position: number): number | undefined;
   /** Brings a command to the leader. `ended` is called once, unless the node is going down. */

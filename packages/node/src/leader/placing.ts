@@ -56,18 +56,23 @@ export class Placing {
     this.#draining.clear();
   }
 
-  /** The marks of this disk are not to be believed: all copies that others can rebuild become empty. False: there was no room. */
-  forget(copies: EngineCopies): boolean {
-    const { engine, ring } = this.#parts;
+  /** The marks of this disk are not to be believed: all copies that others can rebuild become empty. */
+  forget(copies: EngineCopies): void {
+    for (const partition of this.#shared()) copies.markPartition(partition, { promised: NO_TERM, copy: EMPTY_COPY });
+  }
+
+  /** Whether promises to other replicas are lost with a damaged block. */
+  lacksMarks(copies: EngineCopies): boolean {
+    return copies.areMarksLost && this.#shared().length > 0;
+  }
+
+  /** The partitions that have a replica here and one elsewhere. */
+  #shared(): number[] {
     this.#look();
-    const batch = engine.openBatch;
-    let isWritten = false;
-    for (const { partition, placement } of this.partitions.all()) {
-      if (placement.seats.length < 2 || !placement.seats.some(({ actor }) => actor === ring.actor)) continue;
-      copies.markPartition(partition, { promised: NO_TERM, copy: EMPTY_COPY });
-      isWritten = true;
-    }
-    return engine.commitNow() >= batch || !isWritten;
+    const { actor } = this.#parts.ring;
+    return [...this.partitions.all()]
+      .filter(({ placement: { seats } }) => seats.length > 1 && seats.some((seat) => seat.actor === actor))
+      .map(({ partition }) => partition);
   }
 
   place(leadership: Leadership, copies: EngineCopies): void {
@@ -89,7 +94,7 @@ export class Placing {
   #placeNewest(leadership: Leadership, copies: EngineCopies): void {
     const { clock, ring, standing } = this.#parts;
     const { actor, topology } = ring;
-    if (this.#placed === topology || standing.state !== 'sound') return;
+    if (this.#placed === topology || standing.state !== 'sound' || this.lacksMarks(copies)) return;
     this.#look();
     const isFirst = this.#placed === undefined;
     if (isFirst && !this.#hasRead(copies)) return;

@@ -4,6 +4,7 @@
  * An absent key is a tombstone that nobody wrote: its stamp is the lowest there is, so it is newer than nothing, and any horizon forgets it.
  */
 import { copyBytes } from '@torc/base/bytes';
+import { DamageError } from '@torc/base/errors';
 import { encodeRecord } from '@torc/base/record/codec';
 import { winnerIsTombstone, winnerStamp } from '@torc/base/record/single';
 import { ADDS_VALUE, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log/entry';
@@ -37,7 +38,7 @@ export class RecordPutter {
   put(key: EngineKey, from: Uint8Array, start: number, end: number, sink?: ChangeSink): void {
     const engine = this.#engine;
     const view = this.#view;
-    const found = engine.readForWrite(key, view);
+    const found = this.#find(key) === true;
     const change = this.#changeOf(key, found, !winnerIsTombstone(from, start));
     const before = found ? sink?.digest(view.bytes, view.start, view.end) : undefined;
     const ref = engine.stage(key, view, end - start, view.from === FROM_ACTIVE);
@@ -54,10 +55,21 @@ export class RecordPutter {
   /** The key has no record from now on, and no older one comes back. */
   putAbsent(key: EngineKey, sink?: ChangeSink): void {
     const view = this.#view;
+    const found = this.#engine.withLoaded(() => this.#find(key));
     // Nothing to hide: then nothing is written.
-    if (!this.#engine.withLoaded(() => this.#engine.readForWrite(key, view)) || isAbsent(view.bytes, view.start))
-      return;
+    if (found === false || (found === true && isAbsent(view.bytes, view.start))) return;
     this.put(key, ABSENT, 0, ABSENT.length, sink);
+  }
+
+  /** A damaged record is replaced like any other. */
+  #find(key: EngineKey): boolean | 'damaged' {
+    try {
+      return this.#engine.readForWrite(key, this.#view);
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+      this.#view.clear();
+      return 'damaged';
+    }
   }
 
   /** What it does to the number of values. One that is being forgotten just now is counted out already. */

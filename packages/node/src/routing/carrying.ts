@@ -37,7 +37,7 @@ export interface CarryingParts {
   readonly node: NodeParts;
   readonly copies: Pick<EngineCopies, 'batch' | 'begin' | 'written'>;
   readonly frames: FrameBatches;
-  readonly routes: Pick<Routes, 'demandOf' | 'hasMajority'>;
+  readonly routes: Pick<Routes, 'demandOf' | 'hasMajority' | 'isReachable'>;
   runner(): CommandRunner;
   /** Undefined: its knowledge is void for now, and nothing runs here. */
   leadership(): Leadership | undefined;
@@ -99,7 +99,8 @@ export class Carrying {
     }
     if (command.writes && command.isAgain && !this.#isNew(leadership, errand)) return;
     for (const quorum of this.#beyondOf(command)) {
-      if (!isMet(quorum, leadership.holdersOf(partition, 0))) return errand.onEnd(errand.command, endWithout('short'));
+      const level = leadership.holdersOf(partition, 0).filter((node) => this.#parts.routes.isReachable(node));
+      if (!isMet(quorum, level)) return errand.onEnd(errand.command, endWithout('short'));
     }
     this.#run(leadership, errand);
   }
@@ -146,6 +147,8 @@ export class Carrying {
     const { heldBy, reply } = carried;
     const end: CommandEnd = { what: 'answered', reply, leader: 0 };
     if (changes === undefined) {
+      // It met a damaged block: the next leader answers.
+      if (!leadership.canRun(partition)) return errand.onEnd(errand.command, endWithout('elsewhere'));
       const seen = Math.max(frames.frameOf(carried.pendingBatch), this.#bury(leadership, partition, expired));
       const token = this.#token({ errand, end, number: undefined, heldBy });
       return leadership.whenRead(partition, seen, token, isConfirmed(level), clock.monotonicMs());

@@ -139,7 +139,8 @@ export class Router {
     const changes = copies.written();
     if (changes === undefined) {
       if (isConfirmed || expired.length > 0) return false;
-      if (leadership?.isSure(partition, node.ports.clock.monotonicMs()) !== true) return false;
+      if (leadership?.canRun(partition) !== true || !leadership.isSure(partition, node.ports.clock.monotonicMs()))
+        return false;
     } else if (leadership !== undefined) {
       frames.wrote(copies.batch, leadership.wrote(partition, changes));
       this.#parts.wake();

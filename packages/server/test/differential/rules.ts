@@ -135,6 +135,7 @@ export const ONLY_TORC: ReadonlyMap<string, string> = new Map([
   ['torc.put', 'a command of Torc, for a ring'],
   ['torc.resolve', 'a command of Torc, for a ring'],
   ['torc.siblings', 'a command of Torc, for a ring'],
+  ['torc.recover', 'a command of Torc'],
   ['torc.status', 'a command of Torc'],
   ['client|setinfo', 'Redis has it since 7.2, and clients send it to every server'],
   ['client|no-touch', 'Redis has it since 7.2'],

@@ -1,5 +1,12 @@
 /** What the stories of recovery share: a ring with some keys, and clients that count. `a1` is the authority. */
 import assert from 'node:assert/strict';
+import { asciiBytes } from '@torc/base/bytes';
+import { positionOf } from '@torc/base/position';
+import { overlap, positionRange } from '@torc/node/replica/ranges';
+import type { KeyRange } from '@torc/storage/manifest/edit';
+import { tableBlocks } from '@torc/storage/sstable/table-blocks';
+import { BLOCK_DATA } from '@torc/storage/sstable/table-format';
+import { SimCompressor } from '../../src/compressor.ts';
 import { LATEST, nodesOf, Story, valuesOf } from '../cluster/story.ts';
 
 export const KEYS: readonly string[] = Array.from({ length: 40 }, (_, n) => `key-${n}`);
@@ -75,4 +82,25 @@ export async function underLoad(story: Story, ids: readonly string[], during: ()
   await world.settle(Promise.all(clients));
   assert.deepEqual(load.failed, []);
   return load.longestMs;
+}
+
+/** Flips a bit in every block that has keys of the range, and empties the caches. The node goes on running. */
+export async function damage(story: Story, id: string, range: KeyRange): Promise<void> {
+  const { node } = story.node(id);
+  await story.world.settle(node.flush().then(() => node.engine.compact()));
+  const { cache, memtables, records, shelf } = node.engine.parts;
+  for (const { table } of shelf.current.runs.flatMap(({ tables }) => tables)) {
+    for (const block of [...tableBlocks(table, new SimCompressor())]) {
+      if (block.type === BLOCK_DATA && overlap(block.range, range))
+        story.sim(id).disk.flipBit(table.path, block.offset + 9, 3);
+    }
+    cache.dropTable(table.number);
+  }
+  memtables.letKeptGo();
+  records.clear();
+}
+
+export function rangeOfKey(key: string): KeyRange {
+  const position = positionOf(asciiBytes(key), 0, key.length);
+  return positionRange(LATEST, position, position);
 }

@@ -232,6 +232,12 @@ export class Compactor {
     for (const { tables } of plan.inputs) for (const { table } of tables) this.#context.disk.remove(table.path);
   }
 
+  /** The keys that a damaged block may hold. Undefined: it is no block of a live table. */
+  rangeOfDamage({ path, offset }: DamageError): KeyRange | undefined {
+    const [number] = tableNumbers([path]);
+    return number === undefined ? undefined : this.#context.damagedRange(number, offset);
+  }
+
   /** Marks what could not be read, so that it is reported, and left alone. False when it is in no block of a table. */
   async markDamage(error: DamageError): Promise<boolean> {
     const number = tableNumbers([error.path])[0];

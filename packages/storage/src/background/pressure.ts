@@ -64,6 +64,13 @@ function between(low: number, high: number, value: number): number {
 /** Writes are refused when so many memtables' worth could not be flushed. */
 const MAX_MEMTABLES = 8;
 
+/** Changes from another node cannot be refused one by one, so they may go this far beyond that. */
+const OVERRUN_BYTES: number = 8 * 1024 * 1024;
+
+export function isOverrun(usedBytes: number, memtableBytes: number): boolean {
+  return usedBytes > MAX_MEMTABLES * memtableBytes + OVERRUN_BYTES;
+}
+
 /** Throws a `Refusal` when neither disk nor memory has room for a write. */
 export function requireRoom(isDiskFull: boolean, usedBytes: number, memtableBytes: number): void {
   if (isDiskFull) {

@@ -7,6 +7,7 @@
  * What a load brought is held until its reader has used it (`hold`, `letGo`): so a load makes progress even when the
  * cache has no room for what it needs.
  */
+import { DamageError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Probe } from '@torc/base/ports/probe';
@@ -38,6 +39,8 @@ export type SoonReader = (inTurn: boolean) => void;
 
 export class BlockStore implements BlockSource {
   readonly pace: TurnPace = new TurnPace(FAST_READ_MS);
+  /** Called from within each read that meets a damaged block, before the read fails. */
+  onDamage: ((error: DamageError) => void) | undefined;
   readonly #ports: BlockStorePorts;
   readonly #cache: BlockCache;
   readonly #room = new BlockRoom();
@@ -131,18 +134,28 @@ export class BlockStore implements BlockSource {
   loadNow(want: BlockWant): Uint8Array {
     const { owner, handle } = want;
     const began = this.#ports.clock.monotonicMs();
-    const block = readBlockInto(this.#room, fileOf(owner), owner, handle, this.#ports.compressor);
-    this.#measure(began);
-    return this.#keep(owner, handle, block) ?? block.slice();
+    try {
+      const block = readBlockInto(this.#room, fileOf(owner), owner, handle, this.#ports.compressor);
+      this.#measure(began);
+      return this.#keep(owner, handle, block) ?? block.slice();
+    } catch (error) {
+      if (error instanceof DamageError) this.onDamage?.(error);
+      throw error;
+    }
   }
 
   /** As `loadNow`, for whoever needs the block beyond the turn. */
   loadToHold({ owner, handle }: BlockWant): Uint8Array {
     const began = this.#ports.clock.monotonicMs();
-    const block = readBlockNow(fileOf(owner), owner, handle, this.#ports.compressor);
-    this.#measure(began);
-    this.#keep(owner, handle, block);
-    return block;
+    try {
+      const block = readBlockNow(fileOf(owner), owner, handle, this.#ports.compressor);
+      this.#measure(began);
+      this.#keep(owner, handle, block);
+      return block;
+    } catch (error) {
+      if (error instanceof DamageError) this.onDamage?.(error);
+      throw error;
+    }
   }
 
   #measure(began: number): void {
@@ -171,6 +184,9 @@ export class BlockStore implements BlockSource {
       const block = await readBlockLater(fileOf(owner), owner, handle, this.#ports.compressor);
       this.#keep(owner, handle, block);
       return block;
+    } catch (error) {
+      if (error instanceof DamageError) this.onDamage?.(error);
+      throw error;
     } finally {
       const next = this.#poolWaits.shift();
       if (next === undefined) this.#onThePool -= 1;

@@ -2,7 +2,7 @@
  * Partitions that this node has no replica of any more: their records leave the tables, one range after the other. A partition that comes back before its turn keeps what
  * is there, and its leader replaces it.
  */
-import { DiskError, Refusal } from '@torc/base/errors';
+import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import { runAside } from '@torc/storage/background/run-aside';
 import type { Engine } from '@torc/storage/engine';
@@ -53,7 +53,10 @@ export class DroppedPartitions {
         this.#hooks.isGone(next.partition);
       }
     } catch (error) {
-      const mayGoLater = error instanceof DiskError || (error instanceof Refusal && error.code === 'disk-full');
+      const mayGoLater =
+        error instanceof DiskError ||
+        error instanceof DamageError ||
+        (error instanceof Refusal && error.code === 'disk-full');
       if (!mayGoLater) throw error;
       this.#clock.setTimer(RETRY_MS, () => {
         if (!this.#isRunning) void runAside(this.#clock, this.#run());

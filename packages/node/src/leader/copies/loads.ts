@@ -1,4 +1,5 @@
 /** What has to come from the disk before an answer can be given: asked for once, and there at a later call, for all that ask in its turn. */
+import { DamageError, DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import { runAside } from '@torc/storage/background/run-aside';
 import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
@@ -22,6 +23,8 @@ export class Loads {
     try {
       return work(hasArrived === true);
     } catch (error) {
+      // The engine has reported the damage, and another replica will lead.
+      if (error instanceof DamageError || error instanceof DiskError) return undefined;
       if (error !== NEEDS_LOAD) throw error;
     }
     this.#arrived.set(name, false);
@@ -42,7 +45,7 @@ export class Loads {
     } catch (error) {
       // It is asked for again.
       this.#arrived.delete(name);
-      throw error;
+      if (!(error instanceof DamageError)) throw error;
     }
   }
 }

@@ -10,7 +10,7 @@ import type { CommandName, Hint } from '@torc/cluster/leader/messages';
 import type { Position } from '@torc/cluster/leader/position';
 import type { Term } from '@torc/cluster/leader/term';
 
-const STATES: readonly CopyState[] = ['whole', 'behind', 'empty', 'old'];
+const STATES: readonly CopyState[] = ['whole', 'behind', 'empty', 'old', 'damaged'];
 
 /** Of a stream: who sends it, and its name. */
 export interface StreamId {

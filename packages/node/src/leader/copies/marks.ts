@@ -133,6 +133,14 @@ export class Marks {
     this.#writeStream(stream, number);
   }
 
+  /** Writes all marks once more, as they were written last. */
+  rewrite(): void {
+    for (const stream of this.#streams.values()) this.#writeStream(stream, stream.written.number);
+    for (const { key, mark, sinceBatch } of this.#held.values()) {
+      this.#records.put(key, (writer) => writePartition(writer, { mark, stream: mark.copy.stream, sinceBatch }));
+    }
+  }
+
   /** This node has no replica of it any more. Until `forget` the disk says that its records may still be there. */
   drop(partition: number): void {
     const text = this.#textOf(partition);
@@ -246,7 +254,9 @@ function tailOf({ mark, stream, sinceBatch }: Held): number {
   const isJoinCommitted = stream.written.committed >= copy.at.number;
   if (isJoinCommitted) return stream.sinceBatch;
   // What comes while a copy is replaced may be all that a start finds of its tail.
-  const isOpen = copy.state === 'behind' || comparePositions(commitOf(asWritten), positionOf(asWritten)) < 0;
+  const isOpen =
+    (copy.state !== 'whole' && copy.state !== 'old') ||
+    comparePositions(commitOf(asWritten), positionOf(asWritten)) < 0;
   return isOpen ? sinceBatch : NO_TAIL;
 }
 

@@ -2,7 +2,7 @@
  * The records of a partition as the protocol of leaders moves them: put in place, named by their keys, or page by page.
  */
 import { compareBytes } from '@torc/base/bytes';
-import { Refusal } from '@torc/base/errors';
+import { DamageError, Refusal } from '@torc/base/errors';
 import type { Changes, Keys, Page } from '@torc/cluster/leader/changes';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey } from '@torc/storage/key';
@@ -34,8 +34,15 @@ export class PartitionRecords {
     this.#sink = sink;
   }
 
-  put(changes: Changes): void {
-    this.#engine.withLoaded(() => this.#put(changes, this.#sink()));
+  /** False: a range that they replace has a damaged block, and only some of them are in place. */
+  put(changes: Changes): boolean {
+    try {
+      this.#engine.withLoaded(() => this.#put(changes, this.#sink()));
+      return true;
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+      return false;
+    }
   }
 
   #put(changes: Changes, sink: ChangeSink | undefined): void {
@@ -95,7 +102,13 @@ export class PartitionRecords {
 
   /** As `valuesOf`, and waits for the disk. */
   valuesNow(keys: Keys): Changes {
-    return this.#engine.withLoaded(() => this.#valuesOf(keysIn([keys])));
+    try {
+      return this.#engine.withLoaded(() => this.#valuesOf(keysIn([keys])));
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+      // A damaged copy is never copied to a follower, and a join reads the values anew.
+      return keys;
+    }
   }
 
   #valuesOf(keys: readonly Uint8Array[]): Changes {
@@ -150,7 +163,7 @@ export class PartitionRecords {
           this.#merge(new EngineKey().aimAt(bytes, keyStart, keyEnd), bytes, keyEnd, end, replica),
         );
       } catch (error) {
-        if (error instanceof Refusal) return false;
+        if (error instanceof Refusal || error instanceof DamageError) return false;
         throw error;
       } finally {
         const written = writes.written();

@@ -84,6 +84,7 @@ import { torcGet } from './torc-get.ts';
 import { torcJoin } from './torc-join.ts';
 import { torcLevel } from './torc-level.ts';
 import { torcPut } from './torc-put.ts';
+import { torcRecover } from './torc-recover.ts';
 import { torcResolve } from './torc-resolve.ts';
 import { torcSiblings } from './torc-siblings.ts';
 import { torcStatus } from './torc-status.ts';
@@ -180,6 +181,7 @@ export const COMMANDS: CommandTable = new CommandTable([
   torcJoin,
   torcLevel,
   torcPut,
+  torcRecover,
   torcResolve,
   torcSiblings,
   torcStatus,

@@ -44,6 +44,7 @@ export class LedHere {
     if (partition === undefined) return false;
     if (takesOld && leaders.hasCopy(partition) && !leaders.hasHints(partition)) {
       this.#takesOld = true;
+      this.#partition = partition;
       return true;
     }
     if (!leaders.begins(partition)) return false;
@@ -56,21 +57,23 @@ export class LedHere {
   /** What began has run. False: it has to go by way of a majority after all. It changed nothing, and its reply is taken back. */
   ran(): boolean {
     const partition = this.#partition;
-    if (this.#takesOld) this.#session.waitBatch = 0;
+    const tookOld = this.#takesOld;
+    if (tookOld) this.#session.waitBatch = 0;
     this.#takesOld = false;
     if (partition === NOWHERE) return true;
     const { host, reply, replyBegin } = this.#session;
     this.#partition = NOWHERE;
-    if (host?.leaders.ran(partition, this.#isConfirmed) !== false) return true;
+    // A copy in which the read met damage is none any more.
+    const stands = tookOld ? host?.leaders.hasCopy(partition) : host?.leaders.ran(partition, this.#isConfirmed);
+    if (stands !== false) return true;
     reply.end = replyBegin;
     return false;
   }
 
   /** What began has to have something loaded first. */
   waits(): void {
+    if (this.#partition !== NOWHERE && !this.#takesOld) this.#session.host?.leaders.waits();
     this.#takesOld = false;
-    if (this.#partition === NOWHERE) return;
     this.#partition = NOWHERE;
-    this.#session.host?.leaders.waits();
   }
 }

@@ -1,0 +1,89 @@
+/** `torc recover`: names the partitions that lost most of their copies, and lets them go on with what is left. */
+import process from 'node:process';
+import { Command, Option } from 'commander';
+import { SLOT_COUNT } from '@torc/base/position';
+import { AskError } from '@torc/server/ask-door';
+import { acceptLoss, findStuck, type StuckPartition } from '@torc/server/member/recover';
+import { askStatus } from '../ask-node.ts';
+import { setExitCode } from '../exit.ts';
+import { printJson } from '../print-json.ts';
+import { teach } from '../teach.ts';
+import { nodeOptions, NOT_ASKED, type NodeFlags } from './node-flags.ts';
+
+interface RecoverFlags extends NodeFlags {
+  readonly acceptLoss: boolean;
+  readonly json: boolean;
+}
+
+interface Shown extends Omit<StuckPartition, 'step' | 'at'> {
+  /** The first and the last. */
+  readonly slots: readonly [number, number];
+}
+
+export function recoverCommand(): Command {
+  const command = new Command('recover')
+    .summary('go on after most copies of a partition were lost')
+    .description(
+      'Names the partitions that can elect no leader because most of their copies are lost, and what may be missing there. Changes nothing without --accept-loss. Every member has to run.',
+    );
+  for (const option of nodeOptions()) command.addOption(option);
+  command.addOption(new Option('--accept-loss', 'go on with what is left; this cannot be undone').default(false));
+  command.addOption(new Option('--json', 'print it as JSON').default(false));
+  teach(command, {
+    examples: [
+      ['torc recover', 'only looks'],
+      ['torc recover --json | jq .partitions', ''],
+      ['torc recover --accept-loss', 'what is left is all there is'],
+    ],
+  });
+  return command.action((flags: RecoverFlags) => recover(flags));
+}
+
+async function recover({ host, port, json, acceptLoss: isAccepted }: RecoverFlags): Promise<void> {
+  try {
+    const status = await askStatus(host, port);
+    if (status.ring === undefined) throw new AskError(`${host}:${port} is alone, on no ring`, 'see torc fsck');
+    const width = SLOT_COUNT / status.ring.partitions;
+    const found = await findStuck(status);
+    const partitions = found.map(({ placementClass, partition, left, lost }): Shown => {
+      return { placementClass, partition, slots: [partition * width, (partition + 1) * width - 1], left, lost };
+    });
+    if (!json) process.stdout.write(lossText(partitions));
+    const stuck = (isAccepted ? await acceptLoss(status, found) : found).length;
+    if (json) printJson({ partitions, recovered: found.length - stuck, stuck });
+    else if (found.length > 0) process.stdout.write(`${verdict(isAccepted, stuck)}\n`);
+    setExitCode(stuck === 0 ? 0 : 1);
+  } catch (error) {
+    if (!(error instanceof AskError)) throw error;
+    process.stderr.write(`torc: ${error.line}\n`);
+    setExitCode(NOT_ASKED);
+  }
+}
+
+function verdict(isAccepted: boolean, stuck: number): string {
+  if (!isAccepted) return 'Nothing was changed. To go on with what is left: torc recover --accept-loss';
+  if (stuck > 0) return `Partitions that are still stuck: ${stuck}. See torc status, and try again.`;
+  return 'The loss is accepted. Leaders are elected and rebuild the other copies: torc status shows how far they are.';
+}
+
+/** One paragraph for all partitions that lost the same members' copies. */
+function lossText(partitions: readonly Shown[]): string {
+  if (partitions.length === 0) return 'Nothing to recover: every partition has the copies to elect a leader.\n';
+  const alike = new Map<string, [number, number][]>();
+  for (const { left, lost, slots } of partitions) {
+    const risk =
+      left.length === 0
+        ? 'No whole copy is left. Any key may be missing or old, and deleted keys may return.'
+        : `Whole on ${left.join(', ')}. Acknowledged writes and deletes that reached only the lost copies are missing.`;
+    const text = `  Lost on ${lost.join(', ')}. ${risk}\n`;
+    const ranges = alike.get(text) ?? [];
+    const last = ranges.at(-1);
+    if (last?.[1] === slots[0] - 1) last[1] = slots[1];
+    else ranges.push([...slots]);
+    alike.set(text, ranges);
+  }
+  const parts = [...alike].map(
+    ([text, ranges]) => `Slots ${ranges.map((range) => range.join('-')).join(', ')}\n${text}`,
+  );
+  return `Partitions that can elect no leader: ${partitions.length}\n${parts.join('')}`;
+}

@@ -1,0 +1,46 @@
+/** `torc recover` on a ring of processes that loses two of its three directories. */
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { freeRow, Place, type RunningTorc } from '../running-torc.ts';
+
+test('it names what may be missing, and goes on with what is left only when told to', {
+  timeout: 480_000,
+}, async (t) => {
+  const place = new Place();
+  t.after(() => place.remove());
+  const port = await freeRow(3);
+  const peers = [0, 1, 2].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();
+  const start = (n: number): Promise<RunningTorc> => {
+    const flags = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n}`;
+    return place.start(/^torc ready/m, 'start', ...flags.split(' '));
+  };
+  const run = async (line: string, wanted: number): Promise<string> => {
+    const { code, text, err } = await place.sh(line, port + 2);
+    assert.equal(code, wanted, `${line}\n${text}${err}`);
+    return text + err;
+  };
+  const well = 'until torc status; do sleep 0.5; done';
+  const [first, second] = await Promise.all([start(1), start(2), start(3)]);
+  await run(`${well}; until torc put greeting hello --level all; do sleep 0.5; done`, 0);
+  assert.match(await run('torc recover --accept-loss', 0), /^Nothing to recover/);
+
+  assert.deepEqual(await Promise.all([first.stop(), second.stop()]), [0, 0]);
+  assert.match(await run('torc recover --accept-loss', 2), /every member has to run/);
+  for (const name of ['n1', 'n2']) rmSync(join(place.folder, name), { recursive: true });
+  await Promise.all([start(1), start(2)]);
+  const said = await run('while torc recover; [ $? != 1 ]; do sleep 0.5; done', 0);
+  assert.match(said, /Slots 0-16383\n {2}Lost on n1, n2\. Whole on n3\..*\nNothing was changed/);
+  await run('torc get greeting --level strict', 1);
+
+  const { partitions, recovered, stuck } = JSON.parse(await run('torc recover --accept-loss --json', 0)) as {
+    partitions: { left: string[]; lost: string[] }[];
+    recovered: number;
+    stuck: number;
+  };
+  assert.deepEqual([partitions[0]?.left, partitions[0]?.lost], [['n3'], ['n1', 'n2']]);
+  assert.deepEqual([recovered, stuck], [partitions.length, 0]);
+  await run(well, 0);
+  assert.match(await run(`torc get greeting --level one --port ${port}`, 0), /^hello/);
+});

@@ -1,0 +1,147 @@
+/**
+ * When a leader lets another replica lead, and which one.
+ *
+ * 1. It has to go when its node stops or its copy is damaged.
+ * 2. It has room on its disk exactly if a majority has. Otherwise a full replica leads, which refuses writes before they
+ *    run and answers reads.
+ * 3. A preferred replica gets its partitions back when it has been level for a while, a few at a time.
+ * 4. A successor first acknowledges a fresh frame, since an idle leader cannot tell a silent follower from a level one.
+ */
+import type { Context } from './context.ts';
+import type { Leading } from './leading.ts';
+import type { Led } from './led.ts';
+import { DISK_FULL, STOPPING } from './messages.ts';
+import type { Outgoing } from './outgoing.ts';
+import type { Replica } from './replica.ts';
+
+const LOOK_MS = 100;
+/** How long a preferred replica is level before it leads again, and how many partitions return at one look. */
+const LEVEL_MS = 10_000;
+const MOST_RETURNED = 64;
+/** How long a successor has to answer, and the pause before a leader that has to go tries again. */
+const ANSWER_MS = 400;
+const AGAIN_MS = 1000;
+
+interface Attempt {
+  /** The frame that a successor has to acknowledge. */
+  readonly number: number;
+  readonly untilMs: number;
+}
+
+export class HandOvers {
+  readonly #context: Context;
+  readonly #leading: Leading;
+  readonly #attempts = new Map<Led, Attempt>();
+  readonly #triedMs = new WeakMap<Led, number>();
+  /** A stream that breaks is replaced, so the same stream means the follower has stayed. */
+  readonly #preferred = new WeakMap<Led, { readonly stream: Outgoing; readonly sinceMs: number }>();
+  /** What a stopping node has given away, and to which node. */
+  readonly #given = new Map<Replica, number>();
+  #dueMs = 0;
+
+  constructor(context: Context, leading: Leading) {
+    this.#context = context;
+    this.#leading = leading;
+  }
+
+  /** Whether a stopping node has nothing more to wait for: others lead, or nobody can take over. */
+  get isDone(): boolean {
+    for (const replica of this.#context.replicas.values()) {
+      const { role } = replica;
+      if (role.state === 'leads' && this.#successors(role.led).length > 0) return false;
+      const successor = this.#given.get(replica);
+      if (role.state !== 'alone' || successor === undefined) continue;
+      if (this.#leading.reaches(successor) && !this.#has(successor, STOPPING)) return false;
+    }
+    return true;
+  }
+
+  /** The next tick looks at all partitions. */
+  wake(): void {
+    this.#dueMs = 0;
+  }
+
+  /** Damage was met just now. Commands wait for the next leader, if there can be one. */
+  onDamage(partition: number): void {
+    const role = this.#context.replicas.get(partition)?.role;
+    if (role?.state === 'leads' && this.#isDue(role.led)) role.led.isLeaving = true;
+    this.wake();
+  }
+
+  tick(): void {
+    const { nowMs, replicas } = this.#context;
+    for (const [led, attempt] of this.#attempts) this.#goOn(led, attempt);
+    if (nowMs < this.#dueMs) return;
+    this.#dueMs = nowMs + LOOK_MS;
+    for (const { role } of replicas.values()) {
+      if (role.state !== 'leads' || this.#attempts.has(role.led)) continue;
+      const { led } = role;
+      const isDue = this.#isDue(led);
+      led.isLeaving = isDue && this.#mustGo(led);
+      if (!isDue || (!led.isLeaving && this.#attempts.size >= MOST_RETURNED)) continue;
+      this.#triedMs.set(led, nowMs);
+      this.#preferred.delete(led);
+      this.#attempts.set(led, { number: this.#leading.confirm(led), untilMs: nowMs + ANSWER_MS });
+    }
+  }
+
+  #goOn(led: Led, { number, untilMs }: Attempt): void {
+    const { node, nowMs } = this.#context;
+    const successors = this.#successors(led);
+    const successor = successors.find(({ acked }) => acked >= number);
+    if (successor === undefined && successors.length > 0 && nowMs < untilMs) return;
+    this.#attempts.delete(led);
+    led.isLeaving = false;
+    // Only a successor that failed to answer is a reason to pause.
+    if (successors.length === 0) this.#triedMs.delete(led);
+    if (successor === undefined) return;
+    if (this.#has(node, STOPPING)) this.#given.set(led.replica, successor.to);
+    this.#leading.handOver(led, successor.to);
+  }
+
+  #isDue(led: Led): boolean {
+    const { node, nowMs } = this.#context;
+    const [stream] = this.#successors(led);
+    if (stream === undefined) this.#preferred.delete(led);
+    if (stream === undefined || !led.serves || led.successor !== undefined) return false;
+    const triedMs = this.#triedMs.get(led);
+    if (this.#mustGo(led)) return triedMs === undefined || nowMs - triedMs >= AGAIN_MS || this.#has(node, STOPPING);
+    // The nodes of a new ring start one after the other, so its first leaders are a matter of chance.
+    const isFirstLeader = led.replica.copy.commit.term.count === 0;
+    if (isFirstLeader && triedMs === undefined && led.replica.rank(stream.to) === 0) return true;
+    const known = this.#preferred.get(led);
+    if (known?.stream === stream) return nowMs - known.sinceMs >= LEVEL_MS;
+    this.#preferred.set(led, { stream, sinceMs: nowMs });
+    return false;
+  }
+
+  #mustGo(led: Led): boolean {
+    const { isDamaged, node } = this.#context;
+    return this.#has(node, STOPPING) || isDamaged(led.partition) || !this.#suits(led, node);
+  }
+
+  /** Level followers that are to lead rather than this node, the best first. */
+  #successors(led: Led): Outgoing[] {
+    const { isDamaged, node } = this.#context;
+    const { group, partition, replica } = led;
+    if (!this.#mustGo(led) && replica.rank(node) === 0) return [];
+    const staying = (group?.followers ?? []).filter(({ to }) => !this.#has(to, STOPPING));
+    staying.sort((a, b) => replica.rank(a.to) - replica.rank(b.to));
+    const suited = staying.filter(({ to }) => this.#suits(led, to));
+    if (!this.#mustGo(led)) return suited.filter(({ to }) => replica.rank(to) < replica.rank(node)).slice(0, 1);
+    return suited.length === 0 && (this.#has(node, STOPPING) || isDamaged(partition)) ? staying : suited;
+  }
+
+  /** Rule 2. */
+  #suits({ group, replica }: Led, candidate: number): boolean {
+    const { conditions, node } = this.#context;
+    if (conditions.size === 0) return true;
+    const level = [node, ...(group?.followers ?? []).map(({ to }) => to)];
+    const withRoom = level.filter((one) => !this.#has(one, DISK_FULL));
+    return withRoom.includes(candidate) === withRoom.length >= replica.majority;
+  }
+
+  #has(node: number, condition: number): boolean {
+    return ((this.#context.conditions.get(node) ?? 0) & condition) !== 0;
+  }
+}

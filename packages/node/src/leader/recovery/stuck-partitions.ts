@@ -1,0 +1,41 @@
+/** The partitions that can elect no leader, by what all members report of their replicas. */
+import { planRecovery, RECOVERY_STEPS, type RecoveryStep } from '@torc/cluster/leader/recovery-plan';
+import type { NamedReport } from './recovery.ts';
+
+export interface StuckPartition {
+  readonly placementClass: string;
+  readonly partition: number;
+  /** The members with a whole copy, and those without. */
+  readonly left: readonly string[];
+  readonly lost: readonly string[];
+  /** What helps, and at which members. */
+  readonly step: RecoveryStep;
+  readonly at: readonly string[];
+}
+
+export function stepNamed(name: string): RecoveryStep | undefined {
+  return RECOVERY_STEPS.find((step) => step === name.toLowerCase());
+}
+
+/** `reports`: by member, of every member. */
+export function stuckPartitions(reports: ReadonlyMap<string, readonly NamedReport[]>): StuckPartition[] {
+  const partitions = new Map<string, (NamedReport & { readonly node: string })[]>();
+  for (const [node, own] of reports) {
+    for (const report of own) {
+      const name = `${report.partition} ${report.placementClass}`;
+      partitions.set(name, [...(partitions.get(name) ?? []), { ...report, node }]);
+    }
+  }
+  const stuck = [...partitions.values()].flatMap((replicas) => {
+    const plan = planRecovery(replicas);
+    if (plan === undefined) return [];
+    const { placementClass, partition } = replicas[0] as NamedReport;
+    const lost = namesOf(replicas.filter((replica) => !plan.left.includes(replica)));
+    return [{ placementClass, partition, left: namesOf(plan.left), lost, step: plan.step, at: namesOf(plan.at) }];
+  });
+  return stuck.sort((a, b) => a.partition - b.partition);
+}
+
+function namesOf(replicas: readonly { readonly node: string }[]): string[] {
+  return replicas.map(({ node }) => node);
+}
