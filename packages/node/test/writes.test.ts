@@ -53,14 +53,6 @@ test('a write with a context supersedes what it saw and leaves what it did not',
   assert.deepEqual(values(world, 'a'), ['all']);
 });
 
-test('what is written later answers, also over a second attempt whose first one was stamped by a clock that is ahead', async () => {
-  const world = await opened();
-  world.write('a', 'again', { context: [], firstStamp: world.write('b', '') + 1_000_000 });
-  world.write('a', 'later', { context: [] });
-  assert.deepEqual(values(world, 'a'), ['again', 'later']);
-  assert.equal(world.value('a'), 'later');
-});
-
 test('siblings that no other home could be brought are refused', () => {
   const record = { clock: [], siblings: [] };
   requireFewSiblings(record, PEER_LIMITS.recordBytes, 100);

@@ -116,14 +116,14 @@ export class NodeWatch {
 
   #lookAtRing(ring: WatchedRing): void {
     const { leaders, members, links, standing } = ring.figures();
-    const open = new Set(links.filter(({ kind, isOpen }) => kind === 'urgent' && isOpen).map(({ actor }) => actor));
+    const open = new Set(links.filter(({ isOpen }) => isOpen).map(({ actor }) => actor));
     for (const actor of open) if (!this.#met.has(actor)) this.#met.set(actor, new Spell());
     for (const { actor, node, isUp } of members) if (actor !== ring.actor) this.#lookAtPeer(actor, node, isUp);
     if (this.#standing !== undefined && standing !== this.#standing) {
       this.#log.tell('standing-changed', { from: this.#standing, to: standing });
     }
     this.#standing = standing;
-    if (leaders !== undefined) this.#lookAtLeaders(leaders.leaderless);
+    this.#lookAtLeaders(leaders.leaderless);
     this.#lookAtSeats(members.find(({ actor }) => actor === ring.actor)?.fillingSeats ?? 0);
     this.#lookAtJoining(ring, () =>
       members.filter(({ actor }) => actor !== ring.actor && !open.has(actor)).map(({ node }) => node),

@@ -2,8 +2,7 @@
  * One member of a ring as a process: real ports, its identity and topology on the disk, sockets to its peers, a RESP door. What
  * `torc start --node … --peers …` runs.
  */
-import { assert } from '@torc/base/assert';
-import { featuresOf } from '@torc/base/ports/transport';
+import { FEATURES } from '@torc/base/ports/transport';
 import type { Bucket } from '@torc/node/bucket';
 import { RingDoor } from '@torc/node/door/ring-door';
 import { enrol, MembershipError } from '@torc/node/membership/enrol';
@@ -109,14 +108,13 @@ export class MemberServer {
     const { clusterId, actor, boot } = identity;
     const refusals = new PeerRefusals(setting.log, () => clock.monotonicMs());
     await requireNoTwin(clusterId, own, members);
-    const features = featuresOf(true);
     const places = new Map(members.map((member) => [member.node, member]));
     const ports = {
       ...setting.ports,
       transport: (started: number) =>
         tcpTransport({
           clock,
-          identity: { clusterId, node, boot: started, formatNumber: FORMAT_NUMBER, features },
+          identity: { clusterId, node, boot: started, formatNumber: FORMAT_NUMBER, features: FEATURES },
           address: node,
           port,
           book: (name) => {
@@ -130,12 +128,11 @@ export class MemberServer {
     const nodeOptions = { ...setting.options, buckets: topology.buckets };
     // Before there is a node: with room for no client there is to be none.
     const toDoor = doorOptions({ ...options, host: own.host, port: own.respPort }, setting, members.length - 1);
-    const membership = { actor, topology, boot, hasLeaders: true, withoutMajority: options.withoutMajority };
+    const membership = { actor, topology, boot, withoutMajority: options.withoutMajority };
     const member = await composeMember(ports, setting.listener, nodeOptions, membership);
     setting.report(member.node.recovery);
     const ring = new RingDoor(member, clock);
     const { leaders } = member;
-    assert(leaders !== undefined, 'a ring has leaders');
     const { keyScope = 'ring', multiOverSlots = 'each' } = options;
     const placeOf: RingHost['placeOf'] = (name) => places.get(name);
     const ringHost = { ring, placeOf, listed: members, leaders, keyScope, multiOverSlots };

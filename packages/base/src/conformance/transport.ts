@@ -3,7 +3,7 @@
  * ends have files of their own. The cases pass on a network that breaks connections by itself, too.
  */
 import { InvariantError } from '../assert.ts';
-import { featuresOf } from '../ports/transport.ts';
+import { FEATURES } from '../ports/transport.ts';
 import { type Case, expectEqual, expectList, expectThrows, noise } from './suite.ts';
 import { type End, messages, type TransportBench, transportCase } from './transport-bench.ts';
 import { BOUND_CASES } from './transport-bounds.ts';
@@ -37,10 +37,7 @@ const PEER_CASES: readonly Case<TransportBench>[] = [
     expectEqual(there.connection.peer?.node, undefined, 'the peer of a connection that never was');
   }),
   transportCase('a peer with leaders and one without refuse each other', async (world) => {
-    const [a, b] = [
-      world.bench.open('a', { features: featuresOf(true) }),
-      world.bench.open('b', { features: ['more'] }),
-    ];
+    const [a, b] = [world.bench.open('a', { features: FEATURES }), world.bench.open('b', { features: ['more'] })];
     const [takenA, takenB] = [world.listen(a), world.listen(b)];
     const [there, back] = [world.dial(a, b.address), world.dial(b, a.address, 'bulk')];
     await world.expectSoon(() => there.isClosed && back.isClosed, 'both were refused');

@@ -88,9 +88,7 @@ export type CloseReason = 'refused' | 'wrong-peer' | 'leaders-differ' | 'timed-o
 export const LEADERS = 'leaders';
 
 /** What a node tells of itself. */
-export function featuresOf(hasLeaders: boolean): readonly string[] {
-  return hasLeaders ? [LEADERS] : [];
-}
+export const FEATURES: readonly string[] = [LEADERS];
 
 export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {
   return a.features.includes(LEADERS) !== b.features.includes(LEADERS);

@@ -6,11 +6,11 @@ import { composeParts, FIRST_ACTOR, type NodePorts } from '../compose.ts';
 import { TorcNode, type NodeListener } from '../node.ts';
 import type { NodeOptions } from '../options.ts';
 import { BatchWaits } from '@torc/storage/commit-log/batch-waits';
-import { HomeStore } from '../ring/home-store.ts';
+import { DurableStore } from './durable-store.ts';
 
 export interface AloneNode {
   readonly node: TorcNode;
-  readonly store: HomeStore;
+  readonly store: DurableStore;
   /** Waits for what was written in this turn: `true` when it is durable, `false` when it was taken back. */
   written(): Promise<boolean>;
 }
@@ -32,7 +32,6 @@ export async function composeAlone(ports: NodePorts, listener: NodeListener, opt
     },
   };
   const parts = await composeParts(ports, events, options, { actor: FIRST_ACTOR, isAlone: true });
-  const { engine, replica, identity } = parts;
-  const store = new HomeStore({ engine, replica, waits, actor: identity.actor, probe: ports.probe });
-  return { node: new TorcNode(parts), store, written: () => waits.wait(engine.openBatch) };
+  const store = new DurableStore(parts, waits);
+  return { node: new TorcNode(parts), store, written: () => waits.wait(parts.engine.openBatch) };
 }

@@ -1,17 +1,19 @@
 /**
  * Why a key of a ring is answered as it is: where it lives, who leads it, what each of its homes holds, asked one by one, and what a read at a
- * level meets. The homes are asked first: without leaders the read may repair what they tell.
+ * level meets.
  */
-import { CodecError, DamageError, DiskError, Refusal } from '@torc/base/errors';
+import { CodecError } from '@torc/base/errors';
 import { positionOf, slotOf } from '@torc/base/position';
 import { decodeRecord } from '@torc/base/record/codec';
 import type { Dot } from '@torc/base/record/dot';
 import type { TorcRecord } from '@torc/base/record/record';
+import { demandOf, isMet } from '@torc/cluster/quorum/demand';
 import { levelText, NAMED_LEVELS, type Level } from '@torc/cluster/quorum/levels';
 import type { Seat } from '@torc/cluster/topology/topology';
+import { fetchRecord } from '../ring/fetch-record.ts';
 import type { Member } from '../ring/member.ts';
-import { LevelTable } from '../ring/level-table.ts';
 import type { Home } from '../ring/ring-view.ts';
+import { confirmLeader } from '../ring/scan/key-lister.ts';
 
 /** One line each, `name: what`, as `explainKey` gives them. */
 export async function explainOnRing(
@@ -34,14 +36,20 @@ export async function explainOnRing(
   const held = await Promise.all(placement.seats.map((seat) => heldAt(member, home, seat, key, deadlineMs)));
   const seats = placement.seats.map((seat, at) => seatLine(member, seat, at, held[at] as string));
   const { leaders } = member;
-  if (leaders === undefined) return [...lines, ...seats, ...(await readLines(member, bucket, key, level, deadlineMs))];
   const led = leaders.partitionAt(bucket, position) ?? 0;
-  const leader = leaders.leaderOf(led);
+  // A node without a replica learns the leader by asking.
+  if (!leaders.hasCopy(led)) await confirmLeader(leaders, led, deadlineMs);
+  const leader = leaders.leaderOf(led) ?? leaders.routeTo(led);
   const term = leaders.termOf(led);
   const termText = term === undefined ? '' : `, term ${term.placement}.${term.count}`;
   const leaderLine =
     leader === undefined ? 'leader: this node knows of none' : `leader: ${nameOf(member, leader)}${termText}`;
-  return [...lines, leaderLine, ...seats, ...ledReadLines(member, home, level, leader, held)];
+  const impossible = leaders.impossible(led, level);
+  const read =
+    impossible === undefined
+      ? ledReadLines(member, home, level, leader, held)
+      : [`read: at ${levelText(level)}: ${impossible.text}`];
+  return [...lines, leaderLine, ...seats, ...read];
 }
 
 /** What a read finds, which the leader answers, and which homes hold the same. */
@@ -53,10 +61,20 @@ function ledReadLines(
   held: readonly string[],
 ): string[] {
   const answered = held[placement.seats.findIndex(({ actor }) => actor === leader)];
-  if (answered === undefined) return [`read: at ${levelText(level)}: waits for a leader`];
+  if (answered === undefined) return [`read: at ${levelText(level)}: no leader is known`];
   const homes = placement.seats.filter((_, at) => held[at] === answered).map(({ actor }) => actor);
-  const met = new LevelTable(member.ring).metByHomes(placement, homes, 'read');
-  return foundLines(member, level, answered, { homes, met });
+  const { ring } = member;
+  const replicas = placement.seats
+    .filter(({ counted }) => counted)
+    .map(({ actor }) => ({ node: actor, dc: ring.dcOf(actor) }));
+  const met = NAMED_LEVELS.filter((named) => {
+    const demand = demandOf(named, replicas, ring.dcOf(ring.actor));
+    if ('impossible' in demand) return false;
+    if (demand.weak !== undefined) return isMet(demand.weak, homes);
+    return homes.length >= demand.disks && demand.beyond.every((quorum) => isMet(quorum, homes));
+  });
+  const names = homes.map((actor) => nameOf(member, actor));
+  return [`read: at ${levelText(level)}: ${answered}`, `homes: ${names.join(', ')}`, `met: ${met.join(', ')}`];
 }
 
 function seatLine({ ring, peers }: Member, seat: Seat, at: number, held: string): string {
@@ -76,20 +94,19 @@ async function heldAt(
   key: Uint8Array,
   deadlineMs: number,
 ): Promise<string> {
-  const { ring, peers, store } = member;
+  const { ring, peers, node } = member;
   const { db: bucket } = home.bucket;
   try {
-    if (actor === ring.actor) return recordText(member, await store.read(bucket, key));
-    const ask = { kind: 'fetch', placement: home.placement.number, bucket, key, digestOnly: false } as const;
-    const reply = await peers.ask(actor, ask, deadlineMs);
+    const reply = await (actor === ring.actor
+      ? fetchRecord(node, bucket, key)
+      : peers.ask(actor, { kind: 'fetch', bucket, key }, deadlineMs));
     if (typeof reply === 'string') return `did not answer (${reply})`;
-    if (reply.kind === 'refused') return `does not answer reads (${reply.code})`;
-    if (reply.kind !== 'fetched' || !reply.found) return 'no record';
+    if (reply.kind === 'refused') return `cannot be read (${reply.text})`;
+    if (reply.kind !== 'fetched') return 'no record';
     return recordText(member, reply.record === undefined ? undefined : decodeRecord(reply.record));
   } catch (error) {
-    const isKnown = [CodecError, DamageError, DiskError, Refusal].some((kind) => error instanceof kind);
-    if (!isKnown) throw error;
-    return `cannot be read (${(error as Error).message})`;
+    if (!(error instanceof CodecError)) throw error;
+    return `cannot be read (${error.message})`;
   }
 }
 
@@ -103,29 +120,6 @@ function recordText(member: Member, record: TorcRecord | undefined): string {
 
 function dotText({ ring }: Member, { actor, stamp }: Dot): string {
   return `${ring.member(actor)?.id ?? actor}:${stamp}`;
-}
-
-async function readLines(
-  member: Member,
-  bucket: number,
-  key: Uint8Array,
-  level: Level,
-  deadlineMs: number,
-): Promise<string[]> {
-  const outcome = await member.coordinator.read({ bucket, key, level, deadlineMs });
-  if (outcome.outcome === 'rejected') return [`read: at ${levelText(level)}: ${outcome.text}`];
-  return foundLines(member, level, recordText(member, outcome.record), outcome);
-}
-
-function foundLines(
-  member: Member,
-  level: Level,
-  found: string,
-  { homes, met }: { readonly homes: readonly number[]; readonly met: number },
-): string[] {
-  const names = homes.map((actor) => nameOf(member, actor)).join(', ');
-  const levels = NAMED_LEVELS.filter((_, bit) => (met & (1 << bit)) !== 0).join(', ');
-  return [`read: at ${levelText(level)}: ${found}`, `homes: ${names}`, `met: ${levels}`];
 }
 
 function nameOf({ ring }: Member, actor: number): string {

@@ -27,7 +27,7 @@ export interface ClassStatus {
   readonly copies: number;
   /** By partition: the actors of its seats in preference order; negative: that seat is filling. */
   readonly seats: readonly (readonly number[])[];
-  /** By partition: the actor of its leader, as far as this member knows; 0: of none. Where partitions have leaders. */
+  /** By partition: the actor of its leader, as far as this member knows; 0: of none. Absent in the answers of release ec3adf9. */
   readonly leaders?: readonly number[];
 }
 
@@ -55,7 +55,7 @@ export interface RingStatus {
   readonly classes: readonly ClassStatus[];
   /** Exchanges of this member since it started, by how they ended. */
   readonly exchanges: Readonly<Record<string, number>>;
-  /** Where partitions have leaders. */
+  /** Absent in the answers of release ec3adf9. */
   readonly leaders?: LeaderStatus;
 }
 
@@ -64,7 +64,7 @@ export function ringStatus(member: Member): RingStatus {
   const { buckets, clusterId, epoch, classes, partitionBits } = ring.topology;
   const leadersOf = (placementClass: string, partitions: number): readonly number[] | undefined => {
     const db = buckets.find((bucket) => bucket.placementClass === placementClass)?.db;
-    if (leaders === undefined || db === undefined) return undefined;
+    if (db === undefined) return undefined;
     const first = leaders.partitionAt(db, 0) ?? 0;
     return Array.from({ length: partitions }, (_, partition) => leaders.leaderOf(first + partition) ?? 0);
   };
@@ -81,8 +81,8 @@ export function ringStatus(member: Member): RingStatus {
       const seats = placed.map((one) => one.seats.map(({ actor, filling }) => (filling ? -actor : actor)));
       return { name, copies, seats, ...(led === undefined ? {} : { leaders: led }) };
     }),
-    exchanges: Object.fromEntries(leaders?.joins ?? []),
-    ...(leaders === undefined ? {} : { leaders: leaderStatus(member, leaders) }),
+    exchanges: Object.fromEntries(leaders.joins),
+    leaders: leaderStatus(member, leaders),
   };
 }
 

@@ -9,7 +9,7 @@ import { Refusal } from '@torc/base/errors';
 import type { Clock as RecordClock } from '@torc/base/record/clock';
 import { decodeRecord, encodedBytes, encodeRecord, encodeRecordInto } from '@torc/base/record/codec';
 import { clockEnd, rewriteBlindRecord, winnerExpiresIn, SeenClock } from '@torc/base/record/in-place';
-import { digestRecordAt, type Digest } from '@torc/base/record/hash';
+import type { Digest } from '@torc/base/record/hash';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
 import {
@@ -51,14 +51,6 @@ export interface ReplicaIdentity {
   readonly lineageFloor: number;
 }
 
-/** One of the two, or neither: there is no record. */
-export interface Shown {
-  readonly digest: Digest | undefined;
-  readonly record: Uint8Array | undefined;
-  /** The batch that the answer waits for: 0 when it is durable. */
-  readonly pendingBatch: number;
-}
-
 /** The parts of a node that a replica stands on. */
 export interface ReplicaParts {
   readonly engine: Engine;
@@ -78,7 +70,6 @@ export class Replica {
   readonly #version: BlindVersion;
   readonly #dropsSiblings: boolean;
   readonly #view = new RecordView();
-  readonly #asked = new RecordView();
   /** Whether room was asked for, and found, for all writes of the operation that runs. */
   #hasRoom = false;
   readonly led: LedWork = new LedWork();
@@ -313,34 +304,10 @@ export class Replica {
     return batch;
   }
 
-  /**
-   * The actor and stamp of the key's winner are those of the record that was sent. Throws `NEEDS_LOAD` as `read` does. It may be called
-   * when a batch becomes durable, in the middle of a write that waits for that: so it has a view of its own.
-   */
-  isWinner(key: EngineKey, sent: Uint8Array): boolean {
-    const view = this.#asked;
-    return this.#engine.read(key, view) && equalBytes(view.bytes, view.start + 12, view.start + 24, sent, 12, 24);
-  }
-
   #mergeWith(local: TorcRecord | undefined, incoming: TorcRecord): TorcRecord {
     const merged = local === undefined ? incoming : mergeRecords(local, incoming);
     if (this.#dropsSiblings && merged.siblings.length > 2) return { ...merged, siblings: merged.siblings.slice(0, 2) };
     return merged;
-  }
-
-  /** As `record`, with the batch that the answer waits for: 0 when it is durable. */
-  recordNow(key: EngineKey): { readonly record: TorcRecord | undefined; readonly pendingBatch: number } {
-    const record = this.record(key);
-    return { record, pendingBatch: record === undefined ? 0 : this.#view.pendingBatch };
-  }
-
-  /** What a peer is shown of the key: the record's digest, or its bytes. Throws `NEEDS_LOAD` when that takes the disk. */
-  show(key: EngineKey, digestOnly: boolean): Shown {
-    const view = this.#view;
-    if (!this.#engine.read(key, view)) return { digest: undefined, record: undefined, pendingBatch: 0 };
-    const { bytes, start, end, pendingBatch } = view;
-    if (digestOnly) return { digest: digestRecordAt(bytes, start, end), record: undefined, pendingBatch };
-    return { digest: undefined, record: cutCopy(bytes, start, end), pendingBatch };
   }
 
   #admit(key: EngineKey, next: NextVersion): void {

@@ -37,12 +37,8 @@ export class NextVersion {
   /** ms since 1970; 0 means never. */
   expiresAtMs = 0;
   tombstone = false;
-  /** The operation id, when the client sent one or another node coordinates. */
+  /** The operation id, when the client sent one. */
   id: Uint8Array | undefined;
-  /** When it was asked for, by the clock of the node that handed it over; else 0. */
-  firstStamp = 0;
-  /** The first coordinator stayed silent, and may have written it. */
-  isSecond = false;
 
   value(bytes: Uint8Array, start: number, end: number, expiresAtMs: number): this {
     // Values of one pipeline stand in one array, and to look is cheaper than to have the collector told.
@@ -52,8 +48,6 @@ export class NextVersion {
     this.expiresAtMs = expiresAtMs;
     this.tombstone = false;
     this.id = undefined;
-    this.firstStamp = 0;
-    this.isSecond = false;
     return this;
   }
 
@@ -64,8 +58,6 @@ export class NextVersion {
     this.expiresAtMs = 0;
     this.tombstone = true;
     this.id = undefined;
-    this.firstStamp = 0;
-    this.isSecond = false;
     return this;
   }
 
@@ -80,11 +72,9 @@ export class NextVersion {
     };
   }
 
-  /** Names the operation, and says when it was asked for where another node did that. */
-  named(id: Uint8Array | undefined, firstStamp = 0, isSecond = false): this {
+  /** Names the operation. */
+  named(id: Uint8Array | undefined): this {
     this.id = id;
-    this.firstStamp = firstStamp;
-    this.isSecond = isSecond;
     return this;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * A member of a cluster: a node whose requests go to the homes of their keys, wherever those are.
+ * A member of a cluster: a node whose requests go to the leaders of their keys, wherever those are.
  */
 import { assert } from '@torc/base/assert';
 import type { Transport } from '@torc/base/ports/transport';
@@ -13,20 +13,16 @@ import type { Replica } from '../replica/replica.ts';
 import type { StampSource } from '../replica/stamp-source.ts';
 import { TorcNode, type NodeListener, type NodeParts } from '../node.ts';
 import type { NodeOptions } from '../options.ts';
-import { BatchWaits } from '@torc/storage/commit-log/batch-waits';
 import { Deadlines } from './deadlines.ts';
-import { HomeService } from './home-service.ts';
-import { HomeStore, type BeganListener } from './home-store.ts';
 import { SKEW_MS } from './heard-message.ts';
 import { peerListener } from './peer-listener.ts';
 import { Peers } from './peers.ts';
 import { RingView } from './ring-view.ts';
 import { SeatAuthority } from './authority.ts';
 import { openClusterFiles, type ClusterFiles } from './disk/cluster-files.ts';
-import { Places } from './scan/cursor.ts';
-import { HomePages } from './scan/home-pages.ts';
+import { Cursors } from './scan/cursor.ts';
+import { RingScan } from './scan/ring-scan.ts';
 import { SeatRequests } from './seat-requests.ts';
-import { composeServices, type Services } from './services.ts';
 import { Greeter } from './standing/greeter.ts';
 import type { HeardStarts } from './standing/heard-starts.ts';
 import { Standing } from './standing/standing.ts';
@@ -36,10 +32,6 @@ export interface MemberPorts extends NodePorts {
   transport(boot: number): Transport;
 }
 
-export interface MemberListener extends NodeListener {
-  readonly began?: BeganListener;
-}
-
 export interface Membership {
   readonly actor: number;
   /** The newest topology that is known at the start. */
@@ -47,19 +39,17 @@ export interface Membership {
   /** The number of this start is at least this: where it is also kept beside the engine. */
   readonly boot?: number;
   readonly withoutMajority?: WithoutMajority | undefined;
-  /** Each partition has a leader: on all members of a ring, or on none. */
-  readonly hasLeaders?: boolean;
 }
 
-export interface Member extends Services {
+export interface Member {
   readonly node: TorcNode;
   readonly ring: RingView;
   readonly peers: Peers;
-  readonly store: HomeStore;
   readonly standing: Standing;
   readonly heard: HeardStarts;
-  /** Where partitions have leaders; it begins when a door carries commands out. */
-  readonly leaders: LeaderRing | undefined;
+  /** Begins when a server gives it a runner for commands. */
+  readonly leaders: LeaderRing;
+  readonly scans: RingScan;
   /** Stops taking requests, makes everything accepted durable and lets go of the disk. */
   close(): Promise<void>;
 }
@@ -67,18 +57,15 @@ export interface Member extends Services {
 /** Opens the node on its disk and joins it to its peers. */
 export async function composeMember(
   ports: MemberPorts,
-  listener: MemberListener,
+  listener: NodeListener,
   options: NodeOptions,
   membership: Membership,
 ): Promise<Member> {
   const base = await openBase(ports, listener, options, membership);
-  const { parts, files, ring, standing, store, start, detector } = base;
+  const { parts, files, ring, standing, start, detector } = base;
   const { clock, probe, random } = ports;
-  const { engine, replica, stamps } = parts;
+  const { replica, stamps } = parts;
   const transport = ports.transport(start.boot);
-  const homes = new HomeService({ clock, ring, store, standing, probe });
-  const places = new Places(ring.topology.clusterId);
-  const pages = new HomePages({ clock, ring, engine, places, standing });
   const peerPorts = { clock, random: random.fork('peers'), transport };
   const deadlines = new Deadlines(clock);
   const peers = new Peers(peerPorts, {
@@ -89,33 +76,29 @@ export async function composeMember(
     boot: start.boot,
     ...peerListener(() => listening),
   });
-  const shared = { clock, probe, ring, peers, deadlines, store, standing };
+  const shared = { clock, probe, ring, peers, deadlines, standing };
   const authority = new SeatAuthority({ ...shared, stamps, start });
   const requests = new SeatRequests({ clock, ring, peers, authority });
   const forgotDots = forgetting(stamps, replica);
-  const forgetCopies = (): boolean => leaders?.forgetCopies() ?? true;
+  const forgetCopies = (): boolean => leaders.forgetCopies();
   const greeter = new Greeter({ ...shared, ...files, requests, start, forgotDots, forgetCopies });
   const { withoutMajority = 'serve' } = membership;
-  const leaders =
-    membership.hasLeaders === true
-      ? new LeaderRing({ ...shared, requests, life: start.life, withoutMajority, ...agreementOf(listener) }, parts)
-      : undefined;
-  base.follow((event, batch) => {
-    leaders?.[event](batch);
-  });
-  const services = composeServices({ ...shared, start, homes: pages, places }, parts);
+  const leaders = new LeaderRing(
+    { ...shared, requests, life: start.life, withoutMajority, ...agreementOf(listener) },
+    parts,
+  );
+  base.follow((event, batch) => leaders[event](batch));
 
-  const { coordinator } = services;
-  const listening = { ...shared, stamps, homes, pages, authority, greeter, coordinator, leaders };
   const node = new TorcNode(parts);
+  const cursors = new Cursors(ring.topology.clusterId);
+  const listening = { ...shared, stamps, node, cursors, authority, greeter, leaders };
   peers.begin();
   greeter.begin();
   return {
-    ...services,
+    scans: new RingScan(listening),
     node,
     ring,
     peers,
-    store,
     standing,
     leaders,
     heard: files.heard,
@@ -143,29 +126,28 @@ function forgetting(stamps: StampSource, replica: Replica): () => boolean {
  * The frame of a batch leaves before this node's own disk has it. When the disk refuses the batch, others may have it all the same, so nobody may be told that
  * nothing was written.
  */
-function ledListener(listener: NodeListener): NodeListener {
+function ledListener(listener: NodeListener, followers: readonly BatchFollower[]): NodeListener {
   return {
-    ...listener,
-    durable: () => {},
+    stopped: (error) => listener.stopped(error),
+    durable: (batch) => {
+      for (const follower of followers) follower('durable', batch);
+    },
     refused: (batch) => {
+      for (const follower of followers) follower('refused', batch);
       listener.abandoned?.(batch - 1);
       listener.refused(batch);
     },
   };
 }
 
-/** Where partitions have leaders, clients' answers wait for what others have, too. */
+/** Clients' answers wait for what others have, too. */
 function agreementOf(listener: NodeListener): Pick<LeaderRingParts, 'agreed' | 'abandoned'> {
   return { agreed: (batch) => listener.durable(batch), abandoned: (above) => listener.abandoned?.(above) };
 }
 
 /** What talks first, then the connections, then the disk. */
-async function closeAll(
-  talkers: readonly ({ close(): void } | undefined)[],
-  transport: Transport,
-  node: TorcNode,
-): Promise<void> {
-  for (const talker of talkers) talker?.close();
+async function closeAll(talkers: readonly { close(): void }[], transport: Transport, node: TorcNode): Promise<void> {
+  for (const talker of talkers) talker.close();
   await transport.close();
   await node.close();
 }
@@ -180,7 +162,6 @@ interface MemberBase {
   readonly ring: RingView;
   readonly standing: Standing;
   readonly detector: Detector;
-  readonly store: HomeStore;
   readonly start: StartName;
   /** Tells what becomes of batches, before those hear it who wait for one. */
   follow(follower: BatchFollower): void;
@@ -188,27 +169,17 @@ interface MemberBase {
 
 async function openBase(
   ports: MemberPorts,
-  listener: MemberListener,
+  listener: NodeListener,
   options: NodeOptions,
-  { actor, topology, boot = 1, hasLeaders = false }: Membership,
+  { actor, topology, boot = 1 }: Membership,
 ): Promise<MemberBase> {
   const { clock, probe } = ports;
-  const waits = new BatchWaits();
   const followers: BatchFollower[] = [];
   const files = await openClusterFiles(ports.disk, topology, { actor, salvage: options.engine.salvage });
-  const parts = await composeParts(
-    ports,
-    toldBy(waits, hasLeaders ? ledListener(listener) : listener, followers),
-    options,
-    {
-      actor,
-      isAlone: false,
-      boot,
-    },
-  );
+  const parts = await composeParts(ports, ledListener(listener, followers), options, { actor, isAlone: false, boot });
   const { engine, replica, identity } = parts;
   // Until somebody has read what leaders and followers wrote down, nobody knows which of the log they need.
-  if (hasLeaders) engine.keptLog.keepFrom(() => 0);
+  engine.keptLog.keepFrom(() => 0);
   assert(identity.actor === actor, 'this disk belongs to another member');
   const start = { boot: identity.boot, life: ports.random.fork('life').uint32() };
   await files.starts.add(start);
@@ -233,27 +204,6 @@ async function openBase(
   const isFirst = identity.boot === 1;
   if (!isFirst && (files.isMarked || engine.recovery.gaps.length > 0)) standing.suspect('marked');
   else files.marker.remove();
-  const store = new HomeStore({ engine, replica, waits, actor, probe, began: listener.began });
   const follow = (follower: BatchFollower): void => void followers.push(follower);
-  return { parts, files, ring, standing, detector, store, start, follow };
-}
-
-/** The same events for those who wait for a batch, for what follows batches in the node, and then for the listener. */
-function toldBy(waits: BatchWaits, listener: NodeListener, others: readonly BatchFollower[]): NodeListener {
-  return {
-    durable: (batch) => {
-      for (const other of others) other('durable', batch);
-      waits.durable(batch);
-      listener.durable(batch);
-    },
-    refused: (batch) => {
-      for (const other of others) other('refused', batch);
-      waits.refused(batch);
-      listener.refused(batch);
-    },
-    stopped: (error) => {
-      waits.stopped(error);
-      listener.stopped(error);
-    },
-  };
+  return { parts, files, ring, standing, detector, start, follow };
 }

@@ -1,25 +1,22 @@
 /** What a node knows of its connection to a peer. */
 import type { Timer } from '@torc/base/ports/clock';
-import type { Connection, ConnectionKind } from '@torc/base/ports/transport';
+import type { Connection } from '@torc/base/ports/transport';
 import type { Waiting } from './peer-request.ts';
 
 /** A connection to a peer that this node opened, or opens again. */
 export interface Link {
   readonly actor: number;
   readonly address: string;
-  readonly kind: ConnectionKind;
   connection: Connection | undefined;
   isOpen: boolean;
   backoffMs: number;
   retry: Timer | undefined;
   readonly waiting: Map<number, Waiting>;
-  /** What the peer's clock said on this connection last, and when that was heard. */
-  clock: PeerClock | undefined;
 }
 
-export function closedLink(actor: number, address: string, kind: ConnectionKind, backoffMs: number): Link {
-  const state = { connection: undefined, isOpen: false, retry: undefined, clock: undefined };
-  return { actor, address, kind, backoffMs, waiting: new Map(), ...state };
+export function closedLink(actor: number, address: string, backoffMs: number): Link {
+  const state = { connection: undefined, isOpen: false, retry: undefined };
+  return { actor, address, backoffMs, waiting: new Map(), ...state };
 }
 
 /** What one peer has under way here. */
@@ -27,15 +24,9 @@ export interface PeerLoad {
   underWay: number;
 }
 
-interface PeerClock {
-  readonly theirsMs: number;
-  readonly oursMs: number;
-}
-
 /** How full a connection to a peer is. */
 export interface LinkFigures {
   readonly actor: number;
-  readonly kind: ConnectionKind;
   readonly isOpen: boolean;
   /** Bytes that were sent and have not gone out. */
   readonly queuedBytes: number;
@@ -43,6 +34,6 @@ export interface LinkFigures {
   readonly waiting: number;
 }
 
-export function figuresOf({ actor, kind, isOpen, connection, waiting }: Link): LinkFigures {
-  return { actor, kind, isOpen, queuedBytes: connection?.queuedBytes ?? 0, waiting: waiting.size };
+export function figuresOf({ actor, isOpen, connection, waiting }: Link): LinkFigures {
+  return { actor, isOpen, queuedBytes: connection?.queuedBytes ?? 0, waiting: waiting.size };
 }

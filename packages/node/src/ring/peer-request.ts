@@ -1,5 +1,5 @@
 /** Requests between nodes before they are sent, and while their replies are waited for. */
-import type { PeerMessage, Reply, Request } from '@torc/wire/peer/messages';
+import type { PeerMessage, PeerRefusalCode, Reply, Request } from '@torc/wire/peer/messages';
 import { Deadline, type Deadlines } from './deadlines.ts';
 
 /** Why there is no reply. `unreachable`: nothing was sent. The others: it may have been carried out. */
@@ -13,6 +13,10 @@ type WithoutReplyHead<T> = T extends PeerReply ? Omit<T, 'id' | 'stamp'> : never
 export type Ask = WithoutHead<PeerRequest>;
 /** A reply before it is sent. */
 export type Answer = WithoutReplyHead<PeerReply>;
+
+export function refused(code: PeerRefusalCode, text: string): Extract<Answer, { kind: 'refused' }> {
+  return { kind: 'refused', code, text };
+}
 
 /** What hears the reply to a request, or why there is none: once. */
 export type Heard = (reply: PeerReply | NoReply) => void;

@@ -6,12 +6,12 @@
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Random } from '@torc/base/ports/random';
-import type { Connection, ConnectionHandler, ConnectionKind, Transport } from '@torc/base/ports/transport';
+import type { Connection, ConnectionHandler, Transport } from '@torc/base/ports/transport';
 import { CodecError } from '@torc/base/errors';
 import type { Detector } from '@torc/cluster/failure/detector';
 import { runAside } from '@torc/storage/background/run-aside';
 import { encodeMessageInto, messageBytes } from '@torc/wire/peer/codec';
-import type { Forward, PeerMessage, Store } from '@torc/wire/peer/messages';
+import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { StampSource } from '../replica/stamp-source.ts';
 import type { Deadlines } from './deadlines.ts';
 import { heardMessage } from './heard-message.ts';
@@ -34,17 +34,12 @@ const BEAT_MS = 250;
 const FIRST_BACKOFF_MS = 50;
 const MOST_BACKOFF_MS = 2000;
 
-/** Requests that leave something behind. */
-const MAY_WRITE: ReadonlySet<PeerRequest['kind']> = new Set(['store', 'forward', 'change-seats']);
-
 /** Requests of one peer that are carried out at a time, and requests to one peer that wait for their replies. */
 const MOST_SERVED = 4096;
 const MOST_WAITING = 16_384;
 
 /** Messages of usual length are written here one after the other: sending copies them at once. */
 const OUT = new Uint8Array(4096);
-
-const LINK_KINDS = ['urgent', 'bulk'] as const satisfies readonly ConnectionKind[];
 
 export interface PeersPorts {
   readonly clock: Clock;
@@ -63,17 +58,11 @@ export interface PeersParts extends PeerListener {
 /** Who hears of peers. */
 export interface PeerListener {
   /** Carries out what a peer asks. Rejects only when the node is going down. */
-  serve(from: number, request: Exclude<PeerRequest, Store | Forward>, deadlineMs: number): Promise<Answer>;
-  /** Coordinates what a peer hands over. `answer` is called once, unless the node is going down. */
-  carry(request: Forward, deadlineMs: number, answer: (answer: Answer) => void): void;
-  /** Takes a record that a peer brings. `answer` is called once, unless the node is going down. */
-  take(request: Store, deadlineMs: number, answer: (answer: Answer) => void): void;
+  serve(from: number, request: PeerRequest, deadlineMs: number): Promise<Answer>;
   /** What is neither a request nor a reply. False: it was none, and its connection is closed. */
   told(from: number, message: PeerMessage): boolean;
   /** This node reaches a peer, now or again. */
   reached(actor: number): void;
-  /** The bulk connection to a peer is gone, and what was under way on it may be. */
-  bulkLost(actor: number): void;
   /** The connection for requests is gone. */
   lost(actor: number): void;
   /** The connection is gone on which the peer sent what is answered with `tellBack`. */
@@ -83,12 +72,9 @@ export interface PeerListener {
 export class Peers {
   readonly #ports: PeersPorts;
   readonly #parts: PeersParts;
-  /** For requests, beats and what has to be quick. */
   readonly #links = new Map<number, Link>();
-  /** For exchanges, so that they hold up no request. */
-  readonly #bulk = new Map<number, Link>();
   readonly speaking: Speaking;
-  /** Members that have leaders for partitions where this node has none, or the other way round: nothing is said to them. */
+  /** Members that run a release without leaders: nothing is said to them. */
   readonly unlike: Set<number> = new Set();
   /** By actor, how many of its requests are under way here. */
   readonly #served = new Map<number, PeerLoad>();
@@ -119,9 +105,9 @@ export class Peers {
     return this.#links.get(actor)?.isOpen === true;
   }
 
-  /** Of both connections to every other member. */
+  /** Of the connection to every other member. */
   links(): readonly LinkFigures[] {
-    return [...this.#links.values(), ...this.#bulk.values()].map(figuresOf);
+    return [...this.#links.values()].map(figuresOf);
   }
 
   /** Asks a peer. Settles with its reply, or why there is none; never rejects. */
@@ -129,7 +115,7 @@ export class Peers {
     return new Promise((resolve) => this.request(actor, ask, deadlineMs, resolve));
   }
 
-  /** As `ask`, for what is asked often. `heard` may be called before this returns. */
+  /** As `ask`, with a callback, which may be called before this returns. */
   request(actor: number, ask: Ask, deadlineMs: number, heard: Heard): void {
     const link = this.#links.get(actor);
     const remainingMs = Math.floor(deadlineMs - this.#ports.clock.monotonicMs());
@@ -155,23 +141,6 @@ export class Peers {
     return this.#sendNow(this.speaking.of(actor), message);
   }
 
-  /**
-   * A time that a peer's monotonic clock has passed by now, as near as is known; `undefined` before it was heard of on the
-   * connection that takes requests. It is that of the process at the other end, and of no later one.
-   */
-  clockOf(actor: number): number | undefined {
-    const clock = this.#links.get(actor)?.clock;
-    if (clock === undefined) return undefined;
-    return clock.theirsMs + Math.floor(this.#ports.clock.monotonicMs() - clock.oursMs);
-  }
-
-  /** Sends a message of an exchange on the bulk connection. False: it will not arrive. */
-  tellBulk(actor: number, body: Uint8Array): boolean {
-    const link = this.#bulk.get(actor);
-    if (link?.connection === undefined || !link.isOpen) return false;
-    return this.#send(link.connection, { kind: 'exchange', stamp: this.#parts.stamps.last, body });
-  }
-
   get isClosed(): boolean {
     return this.#isClosed;
   }
@@ -180,10 +149,8 @@ export class Peers {
     this.#isClosed = true;
     this.#beat?.cancel();
     // What was asked may have been carried out: who waits must not say that nothing was sent.
-    for (const links of [this.#links, this.#bulk]) {
-      for (const link of links.values()) this.#drop(link, 'lost');
-      links.clear();
-    }
+    for (const link of this.#links.values()) this.#drop(link, 'lost');
+    this.#links.clear();
   }
 
   #nextId(): number {
@@ -210,41 +177,32 @@ export class Peers {
     return connection.send(bytes, 0, length) !== 'refused';
   }
 
-  /** Two links to each member; none to those that have gone. */
+  /** A link to each member; none to those that have gone. */
   #meetMembers(): void {
     if (this.#isClosed) return;
     const { ring } = this.#parts;
     const members = new Map(ring.topology.members.map(({ actor, id }) => [actor, id]));
     members.delete(ring.actor);
-    for (const kind of LINK_KINDS) {
-      const links = this.#linksOf(kind);
-      for (const [actor, link] of links) {
-        if (members.has(actor)) continue;
-        links.delete(actor);
-        this.#drop(link, 'lost');
-      }
-      for (const [actor, address] of members) {
-        if (links.has(actor)) continue;
-        const link = closedLink(actor, address, kind, FIRST_BACKOFF_MS);
-        links.set(actor, link);
-        this.#connect(link);
-      }
+    for (const [actor, link] of this.#links) {
+      if (members.has(actor)) continue;
+      this.#links.delete(actor);
+      this.#drop(link, 'lost');
     }
-  }
-
-  #linksOf(kind: ConnectionKind): Map<number, Link> {
-    return kind === 'urgent' ? this.#links : this.#bulk;
+    for (const [actor, address] of members) {
+      if (this.#links.has(actor)) continue;
+      const link = closedLink(actor, address, FIRST_BACKOFF_MS);
+      this.#links.set(actor, link);
+      this.#connect(link);
+    }
   }
 
   #connect(link: Link): void {
     const { transport, clock } = this.#ports;
-    const isUrgent = link.kind === 'urgent';
-    const connection = transport.connect(link.address, link.kind, {
+    const connection = transport.connect(link.address, 'urgent', {
       opened: () => {
         link.isOpen = true;
         this.unlike.delete(link.actor);
         this.#heard(link.actor);
-        if (!isUrgent) return;
         this.#sendBeat(link);
         this.#parts.reached(link.actor);
       },
@@ -254,18 +212,17 @@ export class Peers {
         if (link.connection !== connection) return;
         if (reason === 'leaders-differ') this.unlike.add(link.actor);
         else this.unlike.delete(link.actor);
-        if (isUrgent && reason === 'refused') this.#parts.detector.refused(link.actor, clock.monotonicMs());
+        if (reason === 'refused') this.#parts.detector.refused(link.actor, clock.monotonicMs());
         this.#drop(link, 'lost');
         this.#connectLater(link);
-        if (isUrgent) this.#parts.lost(link.actor);
-        else this.#parts.bulkLost(link.actor);
+        this.#parts.lost(link.actor);
       },
     });
     link.connection = connection;
   }
 
   #connectLater(link: Link): void {
-    if (this.#isClosed || this.#linksOf(link.kind).get(link.actor) !== link) return;
+    if (this.#isClosed || this.#links.get(link.actor) !== link) return;
     // Half to one and a half: nodes that lost each other do not come back in step.
     const delayMs = link.backoffMs * (0.5 + this.#ports.random.fraction());
     link.backoffMs = Math.min(link.backoffMs * 2, MOST_BACKOFF_MS);
@@ -276,7 +233,6 @@ export class Peers {
     const { connection } = link;
     link.connection = undefined;
     link.isOpen = false;
-    link.clock = undefined;
     link.retry?.cancel();
     connection?.close();
     for (const waiting of link.waiting.values()) waiting.resolve(why);
@@ -291,9 +247,6 @@ export class Peers {
     this.#heard(link.actor);
     // Not when it opens: a peer that takes connections and ends them would be dialled without a pause.
     link.backoffMs = FIRST_BACKOFF_MS;
-    if (message.kind === 'beat') {
-      link.clock = { theirsMs: message.nowMs, oursMs: this.#ports.clock.monotonicMs() };
-    }
     if ('id' in message && !('remainingMs' in message)) link.waiting.get(message.id)?.resolve(message);
     else if (!this.#parts.told(link.actor, message)) link.connection?.close();
   }
@@ -342,9 +295,7 @@ export class Peers {
       load.underWay -= 1;
       this.#answer(connection, request, said);
     };
-    if (request.kind === 'store') this.#parts.take(request, deadlineMs, answer);
-    else if (request.kind === 'forward') this.#parts.carry(request, deadlineMs, answer);
-    else void runAside(clock, this.#parts.serve(from, request, deadlineMs).then(answer));
+    void runAside(clock, this.#parts.serve(from, request, deadlineMs).then(answer));
   }
 
   #loadOf(actor: number): PeerLoad {
@@ -363,7 +314,7 @@ export class Peers {
     const head = { id: request.id, stamp: answer.kind === 'greeted' ? stamps.highest : stamps.last };
     if (this.#send(connection, { ...answer, ...head })) return;
     // A refusal says that nothing was done. Where something may have been, silence is all that is true.
-    if (MAY_WRITE.has(request.kind)) return connection.close();
+    if (request.kind === 'change-seats') return connection.close();
     this.#send(connection, { kind: 'refused', code: 'too-busy', text: 'the answer does not fit', ...head });
   }
 

@@ -2,7 +2,7 @@
  * What this node did for requests on single keys since its start. Each key of a batch is one, and a delete is a read and, where
  * there was something, a write. An attempt that was made again elsewhere was carried twice, and ended once.
  */
-import type { ReadOutcome, RejectionCode, WriteOutcome } from './outcome.ts';
+import type { RejectionCode } from './outcome.ts';
 
 export type RequestKind = 'read' | 'write';
 
@@ -10,7 +10,10 @@ export type RequestKind = 'read' | 'write';
 export type CarriedWhere = 'here' | 'forwarded' | 'for-peer';
 
 /** `applied`, `answered`, `unknown`, or why it was rejected; `other`: in more ways than are told apart. */
-export type EndedHow = 'applied' | 'answered' | 'unknown' | 'other' | RejectionCode;
+export type EndedHow = 'applied' | 'answered' | 'unknown' | 'other' | RejectionCode | RetiredEnd;
+
+/** No request ends so, but the series of these labels were released. */
+type RetiredEnd = 'needs-register' | 'elsewhere';
 
 /** Codes come from other nodes, too, and a newer one may have others. */
 const MOST_ENDS = 32;
@@ -44,12 +47,6 @@ export class RequestCounts {
 
   carried(kind: RequestKind, where: CarriedWhere): void {
     this.#carries[kind][where] += 1;
-  }
-
-  /** Counts how a request of a client of this node ended, and hands the outcome on. */
-  ended<O extends ReadOutcome | WriteOutcome>(kind: RequestKind, outcome: O): O {
-    this.endedSo(kind, outcome.outcome === 'rejected' ? outcome.code : outcome.outcome);
-    return outcome;
   }
 
   endedSo(kind: RequestKind, code: EndedHow, times: number = 1): void {

@@ -43,8 +43,6 @@ export interface Answer {
 export interface WriteOptions {
   readonly expiresAtMs?: number;
   readonly context?: RecordClock;
-  /** Of a second attempt: the stamp of the first. */
-  readonly firstStamp?: number;
 }
 
 export class NodeWorld {
@@ -105,7 +103,6 @@ export class NodeWorld {
   write(key: string | Uint8Array, value: string | Uint8Array, options: WriteOptions = {}): number {
     const [bytes, raw] = [asBytes(key), asBytes(value)];
     const next = new NextVersion().value(raw, 0, raw.length, options.expiresAtMs ?? 0);
-    next.named(undefined, options.firstStamp, options.firstStamp !== undefined);
     this.node.coordinator.write(0, bytes, 0, bytes.length, next, options.context);
     return this.node.coordinator.lastStamp;
   }

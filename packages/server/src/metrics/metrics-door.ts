@@ -91,10 +91,14 @@ async function answerOf(url: string, { ring }: Observed, pages: FreshPages): Pro
     case '/ready':
       return isReady(ring)
         ? { status: 200, text: 'ready\n' }
-        : { status: 503, text: `not ready: its standing in the ring is ${ring?.standing}\n` };
+        : { status: 503, text: `not ready: ${whyNotReady(ring?.standing)}\n` };
     default:
       return { status: 404, text: 'there are /metrics, /health and /ready\n' };
   }
+}
+
+function whyNotReady(standing: string | undefined): string {
+  return standing === 'sound' ? 'it waits for leaders' : `its standing in the ring is ${standing}`;
 }
 
 /** Makes one page at a time, and hands it out for a moment. */

@@ -35,9 +35,9 @@ export function observe({ node, info, lags, jobs, ring }: Observed): Observation
 }
 
 /**
- * Whether clients may be sent here. A member is ready when those that it can reach have taken it in, and stays so when another
+ * Whether clients may be sent here. A member is ready when it can serve, and stays so when another
  * one dies: it answers what can be answered, and if it called itself unready too, a balancer would take away all that is left.
  */
-export function isReady(ring: Pick<RingDoor, 'standing'> | undefined): boolean {
-  return ring === undefined || ring.standing === 'sound';
+export function isReady(ring: Pick<RingDoor, 'isReady'> | undefined): boolean {
+  return ring === undefined || ring.isReady;
 }

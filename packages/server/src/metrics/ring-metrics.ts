@@ -91,8 +91,8 @@ export const RING_METRICS: readonly Metric[] = [
     labels: ['member'],
     onRing: true,
     read: of(({ leaders, members, node }) => {
-      const others = leaders === undefined ? [] : members.filter((member) => member.node !== node);
-      return others.map((member) => [{ member: member.node }, leaders?.behind[member.node] ?? 0]);
+      const others = members.filter((member) => member.node !== node);
+      return others.map((member) => [{ member: member.node }, leaders.behind[member.node] ?? 0]);
     }),
   },
   {
@@ -137,11 +137,14 @@ export const RING_METRICS: readonly Metric[] = [
   {
     name: 'torc_ring_peer_queue_bytes',
     type: 'gauge',
-    help: 'Bytes that wait to go out to a member: urgent is for requests, bulk for exchanges. At 64 MiB more is refused.',
+    help: 'Bytes that wait to go out to a member: all traffic is urgent, bulk is always 0. At 64 MiB more is refused.',
     labels: ['member', 'connection'],
     onRing: true,
     read: of(({ links }, nameOf) =>
-      links.map(({ actor, kind, queuedBytes }) => [{ member: nameOf(actor), connection: kind }, queuedBytes]),
+      links.flatMap(({ actor, queuedBytes }) => [
+        [{ member: nameOf(actor), connection: 'urgent' }, queuedBytes],
+        [{ member: nameOf(actor), connection: 'bulk' }, 0],
+      ]),
     ),
   },
   {
@@ -150,9 +153,7 @@ export const RING_METRICS: readonly Metric[] = [
     help: 'Requests to a member that have no reply yet. It grows when that member is slow.',
     labels: ['member'],
     onRing: true,
-    read: of(({ links }, nameOf) =>
-      links.filter(({ kind }) => kind === 'urgent').map(({ actor, waiting }) => [{ member: nameOf(actor) }, waiting]),
-    ),
+    read: of(({ links }, nameOf) => links.map(({ actor, waiting }) => [{ member: nameOf(actor) }, waiting])),
   },
 ];
 
@@ -166,11 +167,10 @@ function of(
   };
 }
 
-/** Nothing where partitions have no leaders. */
 function led(
-  read: (leaders: NonNullable<Ring['leaders']>) => readonly (readonly [Labels, number])[],
+  read: (leaders: Ring['leaders']) => readonly (readonly [Labels, number])[],
 ): (now: Observation) => readonly Sample[] {
-  return of(({ leaders }) => (leaders === undefined ? [] : read(leaders)));
+  return of(({ leaders }) => read(leaders));
 }
 
 function own(read: (ring: Ring) => number): (now: Observation) => number {

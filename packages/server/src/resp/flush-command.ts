@@ -2,7 +2,7 @@
 import { Refusal, reasonOf } from '@torc/base/errors';
 import { SYNTAX_ERROR } from './command.ts';
 import { removeLed } from './led/remove-keys.ts';
-import { answerError, outcomeCode, type Failed } from './ring/outcomes.ts';
+import { answerError, REJECTION_CODES } from './ring/outcomes.ts';
 import type { Render } from './ring/parked-replies.ts';
 import type { RingHost } from './ring/ring-host.ts';
 import { walkKeys } from './ring/walk-keys.ts';
@@ -30,16 +30,12 @@ export async function flushThere(session: Session, host: RingHost, dbs: readonly
       problem = await removeLed(session, host, db, keys);
       return problem !== undefined;
     };
-    const failed = told(await walkKeys(session, host.ring, { db, take }));
-    problem ??= failed;
+    const failed = await walkKeys(session, host.ring, { db, take });
+    if (failed !== undefined) problem ??= `${REJECTION_CODES[failed.code]} ${failed.text}`;
     if (problem === undefined) continue;
     return answerError(`${reasonOf(problem)}; some keys may be deleted and some not: flush again`);
   }
   return (reply) => reply.ok();
-}
-
-function told(problem: Failed | undefined): string | undefined {
-  return problem === undefined ? undefined : `${outcomeCode(problem)} ${problem.text}`;
 }
 
 function isSound(session: Session): boolean {

@@ -1,10 +1,6 @@
-/**
- * Three nodes that are one ring beside the redis-server of the machine: every command that a ring carries, the same bytes back, with
- * the connections spread over the nodes. The values are written with what a ring carries, too, so with plain `SET`s.
- */
+/** A ring of three beside redis-server: the same commands, spread over the nodes, and the same bytes back. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import type { Command } from '../../src/resp/command.ts';
 import { COMMANDS } from '../../src/resp/commands/table.ts';
 import { torcOnly } from '../support/launch.ts';
 import { redisCliMissing } from '../support/redis-cli.ts';
@@ -12,8 +8,11 @@ import { TorcRing } from '../support/torc-ring.ts';
 import { Coverage } from './coverage.ts';
 import { Line } from './pair.ts';
 import { RedisProcess, redisServerMissing } from './redis-process.ts';
+import { CHANGES } from './scripts/changes.ts';
+import { COMPLAINTS } from './scripts/complaints.ts';
 import { RING } from './scripts/ring.ts';
 import { SCANS } from './scripts/scans.ts';
+import { TRANSACTIONS } from './scripts/transactions.ts';
 import { runStream, STREAMED } from './stream.ts';
 
 const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? 1500);
@@ -22,19 +21,7 @@ const seed = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 1e9))
 /** Those that go from node to node; each has to be compared. Where slots live, a script of the ring's own looks at. */
 const CARRIED = COMMANDS.rows
   .flatMap((row) => row.subcommands ?? [row])
-  .filter(({ name, onRing }) => typeof onRing === 'function' && !/^(torc\.|cluster\|)/.test(name));
-
-/** With a few that are answered at once: replies keep their order between them. */
-const AT_ONCE: ReadonlySet<string> = new Set(['select', 'ping', 'echo', 'client|getname']);
-
-const ROWS: readonly Command[] = STREAMED.filter((row) => CARRIED.includes(row) || AT_ONCE.has(row.name));
-
-const CONDITIONS: ReadonlySet<string> = new Set(['nx', 'xx', 'get', 'keepttl']);
-
-/** A SET that a ring refuses: Redis would do it. */
-function isRefused(row: Command, words: readonly string[]): boolean {
-  return row.name === 'set' && words.slice(3).some((word) => CONDITIONS.has(word));
-}
+  .filter(({ keys, name, onRing }) => (keys[0] > 0 || onRing !== undefined) && !/^(torc\.|cluster\|)/.test(name));
 
 describe('a ring of three and redis-server answer alike', {
   skip: torcOnly || redisServerMissing || redisCliMissing,
@@ -48,6 +35,13 @@ describe('a ring of three and redis-server answer alike', {
   after(async () => {
     await Promise.all([ring[Symbol.asyncDispose](), redis[Symbol.asyncDispose]()]);
   });
+
+  for (const script of [TRANSACTIONS, COMPLAINTS, CHANGES]) {
+    test(script.name, async () => {
+      const between = { torcPort: ring.node(2).port, redisPort: redis.port, protocol: 2 as const, coverage };
+      await script.run({ ...between, isRing: true, isTagged: true });
+    });
+  }
 
   for (const protocol of [2, 3] as const) {
     for (const script of [SCANS, RING]) {
@@ -63,7 +57,7 @@ describe('a ring of three and redis-server answer alike', {
         await line.send([['FLUSHALL']]);
         line.socket.destroy();
       }
-      const between = { torcPorts: ring.ports, redisPort: redis.port, rows: ROWS, skips: isRefused };
+      const between = { torcPorts: ring.ports, redisPort: redis.port, rows: STREAMED, isTagged: true };
       const problems = await runStream({ ...between, seed, commands, protocol, coverage, goesOn: false });
       assert.deepEqual(problems, [], `TORC_SEED=${seed} repeats it\n${problems.join('\n')}`);
     });

@@ -36,8 +36,6 @@ export interface StreamOptions {
   readonly torcPorts: readonly number[];
   /** What is made up, of what needs no script. */
   readonly rows: readonly Command[];
-  /** What is not to be sent, though it can be made up. */
-  readonly skips?: (row: Command, words: readonly string[]) => boolean;
   readonly redisPort: number;
   readonly seed: number;
   readonly commands: number;
@@ -106,7 +104,7 @@ interface Made {
 }
 
 /** Strings and keys most of all; what ends a transaction now and then. */
-function makeBatch(talk: Talk, { rows, skips }: StreamOptions, random: Seeded): Made[] {
+function makeBatch(talk: Talk, { rows }: StreamOptions, random: Seeded): Made[] {
   const batch: Made[] = [];
   const data = rows.filter(({ group }) => ['string', 'generic', 'bitmap'].includes(group));
   // Whether it may be inside MULTI: so it is taken to be from the first MULTI of a batch on.
@@ -116,13 +114,6 @@ function makeBatch(talk: Talk, { rows, skips }: StreamOptions, random: Seeded): 
       inside && random.chance(15) ? (COMMANDS.named('exec') as Command) : random.pick(random.chance(75) ? data : rows);
     if (inside && NOT_IN_MULTI.has(row.name)) continue;
     const command = makeCommand(row, random);
-    if (
-      skips?.(
-        row,
-        command.map((arg) => arg.toString('latin1').toLowerCase()),
-      ) === true
-    )
-      continue;
     if (row.name === 'multi') inside = true;
     batch.push({ row, command });
   }

@@ -1,7 +1,9 @@
-/** Every command of the page answers on any node of a ring as its example says, where partitions have leaders. */
+/** Every command of the page answers on any node of a ring as its example says. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Redis } from 'ioredis';
+import { keyArguments } from '../../src/resp/command-keys.ts';
+import { COMMANDS } from '../../src/resp/commands/table.ts';
 import { EXAMPLES, expectedOutput } from '../resp/command-examples.ts';
 import { torcOnly } from '../support/launch.ts';
 import { RawClient } from '../support/raw-client.ts';
@@ -21,6 +23,23 @@ const ABOUT_NODES = /^(cluster\|(info|nodes|shards|slots)|torc\.(explain|put|res
 /** What redis-cli says below an answer that took half a second or more. */
 const TIME_TAKEN = /^\(\d+\.\d+s\)\n?/gm;
 
+const NO_ERROR = /^(?!.*\(error\)).+/s;
+
+/** What redis-cli prints for these lines on an empty ring. */
+async function answersTo(port: number, input: string): Promise<string> {
+  const { stdout } = await redisCli(port, ['--no-raw'], `FLUSHALL\n${input}`);
+  return stdout.toString('utf8').replaceAll('\r', '').replace(TIME_TAKEN, '').replace(/^OK\n/, '').trim();
+}
+
+function inOneSlot(input: string): string {
+  return input.replaceAll(/^(\w+).*/gm, (line, name: string) => {
+    const words = line.split(' ');
+    const command = COMMANDS.named(name.toLowerCase());
+    const keys = command === undefined ? [] : keyArguments(command, words.length);
+    return words.map((word, at) => (keys.includes(at) ? `{slot}${word}` : word)).join(' ');
+  });
+}
+
 function clientOf(port: number): Redis {
   return new Redis({ host: '127.0.0.1', port });
 }
@@ -29,9 +48,7 @@ async function startLed(...flags: readonly string[]): Promise<TorcRing> {
   const ring = await TorcRing.start(3, () => '', ...flags);
   using client = await RawClient.connect(ring.node(1).port);
   const keys = Array.from({ length: KEYS }, (_, n) => [`k${n}`, '1']).flat();
-  await until('all keys have leaders', ELECTED_MS, async () =>
-    (await client.command('MSET', ...keys)) === 'OK' ? true : undefined,
-  );
+  assert.equal(await client.command('MSET', ...keys), 'OK');
   return ring;
 }
 
@@ -40,20 +57,21 @@ describe('commands on a ring of three with leaders', { skip: torcOnly || redisCl
   before(async () => (ring = await startLed('--enable-debug-command')));
   after(() => ring[Symbol.asyncDispose]());
 
-  test('any node answers as the examples say', async () => {
-    const problems: string[] = [];
-    for (const [i, example] of EXAMPLES.entries()) {
-      if (ABOUT_NODES.test(example.command)) continue;
-      const port = ring.ports[i % ring.ports.length] as number;
-      await redisCli(port, ['FLUSHALL']);
-      const input = example.exchanges.map(({ request }) => `${request}\n`).join('');
-      const { stdout } = await redisCli(port, ['--no-raw'], input);
-      const answers = stdout.toString('utf8').replaceAll('\r', '').replace(TIME_TAKEN, '').trim();
-      const expected = OVER_SLOTS.has(example.command) ? /CROSSSLOT/ : expectedOutput(example);
-      if (!expected.test(answers)) problems.push(`${example.command}\n${answers}`);
-    }
-    assert.deepEqual(problems, []);
-  });
+  for (const number of [1, 2, 3]) {
+    test(`node ${number} answers every command as its example says`, async () => {
+      const problems: string[] = [];
+      for (const example of EXAMPLES) {
+        const input = example.exchanges.map(({ request }) => `${request}\n`).join('');
+        const isOverSlots = OVER_SLOTS.has(example.command);
+        const { port } = ring.node(number);
+        if (isOverSlots) assert.match(await answersTo(port, input), /CROSSSLOT/);
+        const answers = await answersTo(port, isOverSlots ? inOneSlot(input) : input);
+        const expected = ABOUT_NODES.test(example.command) ? NO_ERROR : expectedOutput(example);
+        if (!expected.test(answers)) problems.push(`${example.command}\n${answers}`);
+      }
+      assert.deepEqual(problems, []);
+    });
+  }
 
   test('followers answer reads behind READONLY and at level one, and soon have what was written', async () => {
     for (const port of ring.ports) {

@@ -4,14 +4,17 @@
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import type { Status } from '../../src/resp/status.ts';
 import { torcOnly } from '../support/launch.ts';
 import { RawClient } from '../support/raw-client.ts';
 import { ErrorReply } from '../support/reply-reader.ts';
 import { TorcProcess } from '../support/torc-process.ts';
 import { freePorts, joined } from '../support/torc-ring.ts';
 import { until } from '../support/until.ts';
+import { helloFrame } from '../transport/raw-peer.ts';
 
 const RING = fileURLToPath(new URL('../fixtures/ring-ec3adf9/', import.meta.url));
 /** With `null` for what was deleted. */
@@ -49,6 +52,30 @@ describe('a ring that ran without leaders', { skip: torcOnly }, () => {
   });
   after(async () => {
     await Promise.all(nodes.map((node) => node.remove()));
+  });
+
+  test('a node among nodes of that release waits, and says so to clients and in its log', async (context) => {
+    await using node = await start(3);
+    using client = await RawClient.connect(node.port);
+    const clusterId = (JSON.parse(String(await client.command('TORC.STATUS'))) as Status).ring?.clusterId ?? '';
+    for (const number of [1, 2]) {
+      // The handshake of that release names no features.
+      const hello = helloFrame({ clusterId, node: `n${number}`, boot: 2, formatNumber: 1, features: [] });
+      const peer = createServer((socket) =>
+        socket
+          .on('error', () => undefined)
+          .resume()
+          .write(hello),
+      );
+      peer.listen(ports[number - 1], '127.0.0.1');
+      context.after(() => void peer.close());
+    }
+    await until('the node has met both', LED_MS, async () => {
+      const reply = await client.command('GET', 'k0');
+      return (reply instanceof ErrorReply && /^UNAVAILABLE .*n1, n2 .*stop all nodes/.test(reply.message)) || undefined;
+    });
+    assert.match(node.output, /leaders-differ/);
+    assert.doesNotMatch(node.output, /^torc joined/m);
   });
 
   test('two replicas that both lack something have everything together, and a third one changes nothing', async () => {

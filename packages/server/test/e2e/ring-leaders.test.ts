@@ -1,4 +1,4 @@
-/** Rings of processes whose partitions have leaders: every node runs every command, and counters stay exact when a node dies. */
+/** Rings of processes whose nodes die or restart: counters stay exact, and scans complete. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -22,21 +22,6 @@ async function led(client: RawClient): Promise<void> {
   });
 }
 
-async function everyCommand(port: number): Promise<void> {
-  using client = await RawClient.connect(port);
-  await led(client);
-  const key = `{${port}}`;
-  assert.equal(await client.command('SET', key, '1', 'NX', 'EX', '100'), 'OK');
-  assert.equal(await client.command('SET', key, '2', 'NX'), null);
-  assert.ok(Number(await client.command('TTL', key)) > 0);
-  assert.equal(await client.command('APPEND', key, '0'), 2);
-  assert.equal(await client.command('RENAMENX', key, `${key}b`), 1);
-  assert.equal(await client.command('MULTI'), 'OK');
-  for (const name of ['INCR', 'DECR']) assert.equal(await client.command(name, `${key}b`), 'QUEUED');
-  assert.deepEqual(await client.command('EXEC'), [11, 10]);
-  assert.equal(await client.command('EXISTS', key, `${key}b`), 1);
-}
-
 describe('a ring whose partitions have leaders', { skip: torcOnly }, () => {
   let ring: TorcRing;
   before(async () => {
@@ -44,10 +29,6 @@ describe('a ring whose partitions have leaders', { skip: torcOnly }, () => {
   });
   after(async () => {
     await ring[Symbol.asyncDispose]();
-  });
-
-  test('commands that no ring could run before answer on any node as on one', async () => {
-    for (const port of ring.ports) await everyCommand(port);
   });
 
   test('a read that no lease covers has one reply, and the right one', async () => {
@@ -98,5 +79,54 @@ describe('a ring whose partitions have leaders', { skip: torcOnly }, () => {
       const isExact = least > 0 && value >= least && value <= least + (unknown[n] as number);
       assert.ok(isExact, `${keyOf(n)} is ${value}: ${least} were acknowledged, ${unknown[n]} are unknown`);
     }
+  });
+
+  test('a rolling restart fails no request on the nodes that stay', async () => {
+    const keys = Array.from({ length: 40 }, (_, n) => `rolling-${n}`).sort();
+    let rounds = 0;
+    for (const [at, node] of ring.nodes.entries()) {
+      using client = await RawClient.connect(ring.node(((at + 1) % 3) + 1).port);
+      let isBack = false;
+      const restart = async (): Promise<void> => {
+        await node.stop();
+        await node.restart();
+        await joined(node);
+      };
+      const serve = async (): Promise<void> => {
+        while (!isBack) {
+          rounds += 1;
+          assert.deepEqual(
+            await Promise.all(keys.map((key) => client.command('INCR', key))),
+            keys.map(() => rounds),
+          );
+          assert.deepEqual(
+            String(await client.command('KEYS', 'rolling-*'))
+              .split(',')
+              .sort(),
+            keys,
+          );
+        }
+      };
+      await Promise.all([serve(), restart().finally(() => (isBack = true))]);
+    }
+  });
+
+  test('without a majority the copy that is left answers scans, except at strict', async () => {
+    using client = await RawClient.connect(ring.node(1).port);
+    await client.command('SELECT', '7');
+    await client.command('TORC.LEVEL', 'write', 'all');
+    await until(
+      'every replica has the keys',
+      ELECTED_MS,
+      async () => (await client.command('MSET', 'a', '1', 'b', '2', 'c', '3')) === 'OK' || undefined,
+    );
+    await Promise.all([ring.node(2).kill(), ring.node(3).kill()]);
+    for (const level of ['quorum', 'one']) {
+      await client.command('TORC.LEVEL', 'read', level);
+      assert.equal(await client.command('DBSIZE'), 3);
+    }
+    await client.command('TORC.LEVEL', 'read', 'strict');
+    const reply = await client.command('DBSIZE');
+    assert.ok(reply instanceof ErrorReply && reply.message.startsWith('UNAVAILABLE'));
   });
 });

@@ -11,6 +11,26 @@ import { until } from '../support/until.ts';
 
 const LIMIT_MS = 60_000;
 
+const BAD_INPUT: readonly (readonly [string, RegExp])[] = [
+  ['set bad', /wrong number of arguments/],
+  ['mset bad v elsewhere', /wrong number of arguments/],
+  ['set bad v nx xx', /syntax error/],
+  ['set bad v ex 0', /invalid expire time/],
+  ['expire bad soon', /not an integer/],
+  ['incr bad', /not an integer/],
+  ['setrange bad -1 v', /offset is out of range/],
+  ['move bad 99', /DB index is out of range/],
+  ['copy bad {bad}2 db -1', /out of range/],
+  ['rename bad elsewhere', /CROSSSLOT/],
+  ['scan first', /invalid cursor/],
+  ['flushdb now', /syntax error/],
+  ['torc.level read most', /there is no level "most"/],
+  ['torc.get bad level 4', /LEVEL /],
+  ['torc.put bad v level 4', /LEVEL /],
+  ['torc.put bad v context 00', /a context is what TORC.GET answered/],
+  ['cluster meet', /CLUSTER HELP/],
+];
+
 describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () => {
   let ring: TorcRing;
   const ends: (() => void)[] = [];
@@ -77,41 +97,53 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     );
   });
 
-  test('what is not supported on a ring says what to use, and the connection goes on', async () => {
-    const redis = single(ring.node(1).port);
-    await assert.rejects(
-      redis.set('k', 'v', 'NX'),
-      /NX, XX, GET or KEEPTTL is not supported on a ring yet: .*TORC\.GET/,
-    );
-    await assert.rejects(redis.set('k', 'v', 'EX', 0), /invalid expire time/);
-    await assert.rejects(redis.call('torc.level', 'read', 'most'), /there is no level "most"/);
-    await assert.rejects(redis.call('torc.put', 'k', 'v', 'context', '00'), /a context is what TORC.GET answered/);
-    await assert.rejects(redis.call('cluster', 'meet'), /CLUSTER HELP/);
-    await assert.rejects(redis.incr('k'), /INCR is not supported on a ring yet/);
-    await assert.rejects(redis.watch('k'), /WATCH is not supported on a ring yet/);
-    assert.equal(await redis.ping(), 'PONG');
+  test('a transaction runs on any node, and WAIT counts a majority at least', async () => {
+    for (const redis of ring.ports.map(single)) {
+      assert.deepEqual(await redis.multi().set('inside', '1').incr('inside').exec(), [
+        [null, 'OK'],
+        [null, 2],
+      ]);
+      assert.equal(await redis.set('inside', 'other', 'NX'), null);
+      await redis.set('waited', '1');
+      assert.ok((await redis.wait(1, 100)) >= 1);
+    }
   });
 
-  test('nothing of a transaction runs, whether it is sent in one piece or waits for its answers', async () => {
-    const redis = single(ring.node(1).port);
-    await redis.set('inside', 'before');
-    await assert.rejects(redis.multi().set('inside', 'piped').exec(), /EXECABORT/);
-    await redis.multi({ pipeline: false });
-    await assert.rejects(redis.set('inside', 'waited'), /MULTI is not supported on a ring yet/);
-    await assert.rejects(redis.exec(), /EXECABORT/);
-    assert.equal(await redis.get('inside'), 'before');
+  // The same keys go through every node, so through their leader and through both followers.
+  test('bad input gets the same error from a leader and through a follower, and changes nothing', async () => {
+    for (const redis of ring.ports.map(single)) {
+      await redis.set('bad', 'text');
+      for (const [line, error] of BAD_INPUT) {
+        const [name = '', ...args] = line.split(' ');
+        await assert.rejects(redis.call(name, args), error, line);
+      }
+      await assert.rejects(redis.multi().set('bad', 'v').call('incr').exec(), /EXECABORT/);
+      await assert.rejects(redis.multi().set('bad', 'v').incr('elsewhere').exec(), /CROSSSLOT/);
+      assert.deepEqual([await redis.get('bad'), await redis.ttl('bad')], ['text', -1]);
+    }
   });
 
-  test('limits hold wherever a key would live', async () => {
-    const redis = single(ring.node(2).port);
-    for (let n = 0; n < 3; n += 1) {
-      const long = `${n}`.repeat(64 * 1024 + 1);
-      await assert.rejects(redis.set(long, 'v'), /ERR a key has at most 65536 bytes/);
-      assert.equal(await redis.get(long), null);
-      await assert.rejects(redis.set(`large${n}`, Buffer.alloc(1024 * 1024 + 1)), /ERR a value has at most/);
+  test('limits hold at a leader and through a follower', async () => {
+    const longest = 'k'.repeat(64 * 1024);
+    for (const [n, redis] of ring.ports.map(single).entries()) {
       const value = Buffer.alloc(1024 * 1024, n);
-      assert.equal(await redis.set(`${n}`.repeat(64 * 1024), value), 'OK');
-      assert.deepEqual(await redis.getBuffer(`${n}`.repeat(64 * 1024)), value);
+      await assert.rejects(redis.set(`${longest}k`, 'v'), /ERR a key has at most 65536 bytes/);
+      assert.equal(await redis.get(`${longest}k`), null);
+      assert.equal(await redis.set(longest, value), 'OK');
+      await assert.rejects(redis.set(longest, Buffer.alloc(value.length + 1)), /ERR a value has at most/);
+      await assert.rejects(redis.append(longest, 'x'), /ERR .*(at most|maximum)/);
+      assert.deepEqual(await redis.getBuffer(longest), value);
+      await assert.rejects(redis.mset('fits', 'v', 'large', Buffer.alloc(value.length + 1)), /ERR a value has at most/);
+      assert.equal(await redis.exists('fits', 'large'), 0);
+    }
+  });
+
+  test('a small transaction that would change more than a frame holds is refused whole', async () => {
+    for (const redis of ring.ports.map(single)) {
+      const multi = redis.multi();
+      for (let n = 0; n < 30; n += 1) multi.setrange(`{grown}${n}`, 1024 * 1024 - 1, 'x');
+      await assert.rejects(multi.exec(), /at most/);
+      assert.equal(await redis.exists('{grown}0'), 0);
     }
   });
 
@@ -137,7 +169,12 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
   test('a write is resolved by its id, and explained at every home', async () => {
     const redis = single(ring.node(1).port);
     const other = single(ring.node(3).port);
-    const put = (await redis.call('torc.put', 'traced', 'one', 'id', 'mine:1')) as [string, string, string, string[]];
+    const put = (await redis.call('torc.put', 'traced', 'one', 'id', 'mine:1', 'level', 'all')) as [
+      string,
+      string,
+      string,
+      string[],
+    ];
     assert.equal(await redis.wait(0, 0), put[3].length - 1);
     const resolved = (await other.call('torc.resolve', 'traced', 'mine:1', 'level', 'all')) as unknown[];
     assert.deepEqual(resolved.slice(0, 5), ['outcome', 'applied', 'dot', put[1], 'homes']);
@@ -184,7 +221,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     assert.notEqual(await redis.dbsize(), 0);
   });
 
-  test('Redis Cluster clients find every slot, and ask the node that coordinates', async () => {
+  test('Redis Cluster clients find every slot, and ask its leader', async () => {
     const slots = (await single(ring.node(1).port).call('cluster', 'slots')) as [number, number, ...unknown[][]][];
     assert.equal(
       slots.reduce((sum, [from, to]) => sum + to - from + 1, 0),
@@ -277,7 +314,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
         } catch (error) {
           // Nobody knows: the value may be there or the one before it.
           unsure.push(key);
-          assert.match(String(error), /UNKNOWN id=|UNAVAILABLE|TIMEOUT/);
+          assert.match(String(error), /UNKNOWN|UNAVAILABLE|TIMEOUT/);
         }
       }
     };

@@ -3,9 +3,10 @@
  */
 import { assert } from '@torc/base/assert';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
-import { featuresOf } from '@torc/base/ports/transport';
+import { FEATURES } from '@torc/base/ports/transport';
 import type { NodeOptions } from '@torc/node/options';
-import { composeMember, type Member, type MemberListener } from '@torc/node/ring/member';
+import type { NodeListener } from '@torc/node/node';
+import { composeMember, type Member } from '@torc/node/ring/member';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { SimClock } from '../clock.ts';
 import { Crash } from '../crash.ts';
@@ -132,7 +133,7 @@ export class SimMember {
     this.#isHeld = false;
     this.#lives += 1;
     const { host, network, random, probe, options, topology } = this.#options;
-    const identity = { clusterId: topology.clusterId, formatNumber: 1, features: featuresOf(true) };
+    const identity = { clusterId: topology.clusterId, formatNumber: 1, features: FEATURES };
     const life = this.#lives;
     const disk = this.#disk;
     const clock = this.#clock;
@@ -145,7 +146,7 @@ export class SimMember {
     this.#options.note(() => `${this.id} starts, life ${life}`);
     try {
       let door: SimDoor | undefined;
-      const events: MemberListener = {
+      const events: NodeListener = {
         durable: (batch) => door?.onCommitted(batch),
         abandoned: (above) => door?.onAbandoned(above),
         refused: () => {},
@@ -155,10 +156,9 @@ export class SimMember {
           clock.onTurnEnd(() => disk.crash('its log stopped'));
         },
       };
-      const composed = composeMember(ports, events, options, { actor: this.actor, topology, hasLeaders: true });
+      const composed = composeMember(ports, events, options, { actor: this.actor, topology });
       const member = await disk.alive(composed);
       const runner = new SimRunner(member.node);
-      assert(member.leaders !== undefined, 'a member has leaders');
       door = new SimDoor(member.leaders, runner);
       member.leaders.begin(runner);
       if (life === this.#lives && disk.crashed === undefined) [this.#member, this.#door] = [member, door];

@@ -15,12 +15,6 @@ export class BatchWaits {
   #waits: BatchWait[] = [];
   #durable = 0;
   #stopped: Error | undefined;
-  #isTelling = false;
-
-  /** Somebody is just being told of a batch. That can be in the middle of a write, so no other may begin. */
-  get isTelling(): boolean {
-    return this.#isTelling;
-  }
 
   isDurable(batch: number): boolean {
     return batch <= this.#durable;
@@ -70,11 +64,6 @@ export class BatchWaits {
     this.#waits = [];
     const settled: BatchWait[] = [];
     for (const wait of waits) (which(wait.batch) ? settled : this.#waits).push(wait);
-    this.#isTelling = true;
-    try {
-      for (const wait of settled) wait.settled(fate);
-    } finally {
-      this.#isTelling = false;
-    }
+    for (const wait of settled) wait.settled(fate);
   }
 }

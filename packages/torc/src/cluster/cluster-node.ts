@@ -3,14 +3,14 @@
  * holds. After a kill nothing of it has any effect: its clock has ended, its disk is taken away, its connections break.
  */
 import type { Disk } from '@torc/base/ports/disk';
-import { assert } from '@torc/base/assert';
-import { featuresOf } from '@torc/base/ports/transport';
+import { FEATURES } from '@torc/base/ports/transport';
 import type { CallClock } from '@torc/client/api/call';
 import { TorcError } from '@torc/client/api/errors';
 import { Store, type StoreOptions } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
 import { enrol, type Expected } from '@torc/node/membership/enrol';
 import { composeMember } from '@torc/node/ring/member';
+import { hasMet } from '@torc/node/ring/readiness';
 import { InProcessSetting } from '@torc/server/in-process-setting';
 import { ProgramDoor } from '@torc/server/resp/program-door';
 import type { MemoryNetwork } from '@torc/server/transport-memory';
@@ -81,15 +81,10 @@ export class ClusterNode {
     return this.#inTurn(() => this.#kill());
   }
 
-  /** Whether it may serve and has a connection to every one of these nodes. @internal */
+  /** Whether it serves together with every one of these nodes. @internal */
   hasMet(others: readonly string[]): boolean {
     const member = this.#running?.member;
-    if (member === undefined || member.standing.state !== 'sound') return false;
-    const { members } = member.ring.topology;
-    return others.every((name) => {
-      const other = members.find(({ id }) => id === name);
-      return name === this.name || (other !== undefined && member.peers.isConnected(other.actor));
-    });
+    return member !== undefined && hasMet(member, others);
   }
 
   async #start(): Promise<void> {
@@ -111,19 +106,17 @@ export class ClusterNode {
             node: name,
             boot: started,
             formatNumber: FORMAT_NUMBER,
-            features: featuresOf(true),
+            features: FEATURES,
           },
         });
       const member = await composeMember(
         { ...setting.ports, transport },
         { durable: () => {}, refused: () => {}, stopped: (error) => calls.cut(diskFailed(name, error)) },
         setting.options,
-        { actor, topology, boot, hasLeaders: true },
+        { actor, topology, boot },
       );
-      const { leaders } = member;
-      assert(leaders !== undefined, 'a ring has leaders');
       const random = (): number => setting.ports.random.uint32() / 2 ** 32;
-      const door = new ProgramDoor(member, leaders, clock, random);
+      const door = new ProgramDoor(member, member.leaders, clock, random);
       this.#running = { member, door, setting, release, calls };
       this.#state = 'up';
     } catch (error) {

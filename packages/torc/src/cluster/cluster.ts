@@ -176,7 +176,7 @@ export class Cluster {
   }
 }
 
-/** Starts a cluster in this process, and waits until its nodes have met. */
+/** Starts a cluster in this process, and waits until its nodes have elected leaders and serve. */
 export function cluster(options: ClusterOptions): Promise<Cluster> {
   return Cluster.start(options);
 }

@@ -1,5 +1,4 @@
 /** A store over a node that is alone in this process. Every answer rests on what is durable. */
-import { Refusal } from '@torc/base/errors';
 import { liveSiblings, type ConflictRule } from '@torc/base/record/fate';
 import type { TorcRecord } from '@torc/base/record/record';
 import { bufferOf } from '@torc/client/api/bytes';
@@ -11,7 +10,6 @@ import { idOfText, idText } from '@torc/client/api/ids';
 import type { AloneNode } from '@torc/node/alone/compose-alone';
 import type { ScanPlace } from '@torc/node/node';
 import { NextVersion } from '@torc/node/replica/views';
-import { dotIn } from '@torc/node/ring/resolver';
 import { thrown } from './failures.ts';
 
 /** Keys of a page of a scan. */
@@ -96,7 +94,8 @@ export class AloneDriver implements StoreDriver {
   resolve(key: Uint8Array, id: string, call: Call): Promise<Resolution> {
     return this.#guarded(call, async () => {
       const record = await this.#record(key, call);
-      return dotIn(record, idOfText(id)) === undefined ? 'not-seen' : 'applied';
+      const wanted = bufferOf(idOfText(id));
+      return record?.siblings.some((one) => one.id !== undefined && wanted.equals(one.id)) ? 'applied' : 'not-seen';
     });
   }
 
@@ -118,15 +117,11 @@ export class AloneDriver implements StoreDriver {
       call.mayHaveBegun = true;
       return true;
     };
-    const begun = await store.begin(this.#bucket.db, key, { next: next(), context: context?.clock, mayBegin });
-    if (begun === undefined) {
+    const dot = await store.write(this.#bucket.db, key, { next: next(), context: context?.clock, mayBegin });
+    if (dot === undefined) {
       call.check();
       throw new TorcError('timed-out', 'it came too late to be begun: nothing was written');
     }
-    const { dot } = begun;
-    const fate = await begun.fate();
-    if (fate === 'refused') throw new Refusal('disk-full', 'the disk is full: nothing was written');
-    if (fate === 'stopped') throw new Refusal('stopped', 'the log stopped: it may be written or not');
     return { dot: `${dot.actor}:${dot.stamp}`, homes: [] };
   }
 

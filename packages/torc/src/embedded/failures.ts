@@ -2,8 +2,7 @@
 import { DamageError, DiskError, Refusal, reasonOf } from '@torc/base/errors';
 import { TorcError, UnknownOutcome, type TorcErrorCode } from '@torc/client/api/errors';
 import type { Call } from '@torc/client/api/call';
-import { idText } from '@torc/client/api/ids';
-import type { Rejected, Unknown } from '@torc/node/ring/outcome';
+import type { Rejected } from '@torc/node/ring/outcome';
 
 const CODES: Readonly<Record<Rejected['code'], TorcErrorCode>> = {
   'key-too-long': 'invalid',
@@ -21,13 +20,10 @@ const CODES: Readonly<Record<Rejected['code'], TorcErrorCode>> = {
   damaged: 'damaged',
   'bad-cursor': 'invalid',
   'batch-too-large': 'invalid',
-  'needs-register': 'unsupported',
-  elsewhere: 'unsupported',
 };
 
 /** Of an outcome that is none that a caller wanted. */
-export function failed(outcome: Rejected | Unknown): TorcError {
-  if (outcome.outcome === 'unknown') return new UnknownOutcome(idText(outcome.id), outcome.text);
+export function failed(outcome: Rejected): TorcError {
   return new TorcError(CODES[outcome.code], outcome.text);
 }
 

@@ -10,18 +10,15 @@ import { CodecError } from '@torc/base/errors';
 import { cutBytes } from '@torc/base/slab';
 import { beatForm } from './beat.ts';
 import { changeSeatsForm, seatsChangedForm } from './change-seats.ts';
-import { exchangeForm } from './exchange.ts';
 import { fetchedForm, fetchForm } from './fetch.ts';
 import type { MessageForm } from './form.ts';
-import { forwardedForm, forwardForm } from './forward.ts';
 import { greetedForm, greetForm } from './greet.ts';
 import { leadForm, runForm } from './lead.ts';
 import { PEER_LIMITS, tooLong } from './limits.ts';
 import type { PeerMessage } from './messages.ts';
 import { Reader } from './reader.ts';
 import { refusedForm } from './refused.ts';
-import { scannedPageForm, scanPageForm } from './scan-page.ts';
-import { storedForm, storeForm } from './store.ts';
+import { listedKeysForm, listKeysForm } from './list-keys.ts';
 import { topologyForm, wantTopologyForm } from './topology.ts';
 import { Writer } from './writer.ts';
 
@@ -30,21 +27,16 @@ const VERSION = 1;
 /** Version, kind, stamp. */
 const HEAD_BYTES = 10;
 
-/** A kind without a form, or with that of another one, does not compile. */
+/** The numbers 1 to 4, 6, 7 and 11 to 13 belong to earlier releases and are never used again. */
 const FORMS: { readonly [K in PeerMessage['kind']]: MessageForm<Extract<PeerMessage, { kind: K }>> } = {
-  store: storeForm,
-  stored: storedForm,
   fetch: fetchForm,
   fetched: fetchedForm,
   refused: refusedForm,
-  forward: forwardForm,
-  forwarded: forwardedForm,
   'want-topology': wantTopologyForm,
   topology: topologyForm,
   beat: beatForm,
-  'scan-page': scanPageForm,
-  'scanned-page': scannedPageForm,
-  exchange: exchangeForm,
+  'list-keys': listKeysForm,
+  'listed-keys': listedKeysForm,
   greet: greetForm,
   greeted: greetedForm,
   'change-seats': changeSeatsForm,

@@ -3,21 +3,14 @@
  * beyond one is not sent, and one that comes is a `CodecError` before anything is made for it.
  */
 import { CodecError } from '@torc/base/errors';
-import { INTERVAL_BYTES, MAX_INTERVALS } from '@torc/base/record/clock-codec';
-import { MAX_ID_BYTES } from '@torc/base/record/codec';
 
 interface PeerLimits {
   /** A message as a whole. */
   readonly messageBytes: number;
   readonly keyBytes: number;
-  /** The largest that a node can be told to take. */
-  readonly valueBytes: number;
   readonly recordBytes: number;
-  /** An encoded clock of as many intervals as there may be. */
-  readonly clockBytes: number;
   /** A topology. */
   readonly documentBytes: number;
-  readonly operationIdBytes: number;
   /** For people: what is longer is cut. */
   readonly textBytes: number;
   /** For programs. */
@@ -31,11 +24,8 @@ interface PeerLimits {
 export const PEER_LIMITS: PeerLimits = {
   messageBytes: 24 * 1024 * 1024,
   keyBytes: 64 * 1024,
-  valueBytes: 16 * 1024 * 1024,
   recordBytes: 20 * 1024 * 1024,
-  clockBytes: 1 + MAX_INTERVALS * INTERVAL_BYTES,
   documentBytes: 8 * 1024 * 1024,
-  operationIdBytes: MAX_ID_BYTES,
   textBytes: 512,
   codeBytes: 64,
   pageEntries: 4096,

@@ -8,8 +8,6 @@
  * Every message carries the sender's stamp, to which the receiver advances, and every request how long its sender still
  * waits: as what is left and not as a time, because clocks differ.
  */
-/** While it is put together. */
-export type Writable<M> = { -readonly [K in keyof M]: M[K] };
 
 export interface Sent {
   /** The sender's. */
@@ -28,38 +26,43 @@ export interface Reply extends Sent {
   readonly id: number;
 }
 
-/** Merge this record, and answer when it is durable. */
-export interface Store extends Request {
-  readonly kind: 'store';
-  readonly placement: number;
-  readonly bucket: number;
-  readonly key: Uint8Array;
-  readonly record: Uint8Array;
-  readonly wantsNewer: boolean;
-}
-
-/** Merged and durable. */
-export interface Stored extends Reply {
-  readonly kind: 'stored';
-  /** The home's whole record, when it still answers something newer. */
-  readonly newer?: Uint8Array;
-}
-
+/** Asks a replica for its record of a key. */
 export interface Fetch extends Request {
   readonly kind: 'fetch';
-  readonly placement: number;
   readonly bucket: number;
   readonly key: Uint8Array;
-  readonly digestOnly: boolean;
 }
 
-/** When `found`: either the digest or the record. Otherwise the key is absent, and neither is there. */
 export interface Fetched extends Reply {
   readonly kind: 'fetched';
-  readonly found: boolean;
-  /** Two u32 (`packages/base/src/record/hash.ts`). */
-  readonly digest?: { readonly low: number; readonly high: number };
   readonly record?: Uint8Array;
+}
+
+/** Both ends are included: u32. */
+export interface PositionRange {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Asks for a page of live keys (`docs/concepts/scan.md`). */
+export interface ListKeys extends Request {
+  readonly kind: 'list-keys';
+  readonly bucket: number;
+  /** Any whole copy may answer; otherwise only the leader of all the ranges. */
+  readonly fromCopy: boolean;
+  /** Where the page begins within the first position: u32. */
+  readonly place: number;
+  /** About how many keys are wanted. */
+  readonly limit: number;
+  /** At least one; ascending, without overlap. */
+  readonly ranges: readonly PositionRange[];
+}
+
+export interface ListedKeys extends Reply {
+  readonly kind: 'listed-keys';
+  /** Every key below this cursor is listed: u53. 0: all keys of the ranges are. */
+  readonly next: number;
+  readonly keys: readonly Uint8Array[];
 }
 
 /** In this order from 1 in the format: a new code goes to the end. */
@@ -100,54 +103,6 @@ export interface Refused extends Reply {
   readonly topology?: Uint8Array;
 }
 
-/** One client's operation, handed to the node that coordinates it. */
-export interface Operation {
-  readonly op: 'read' | 'write' | 'remove';
-  readonly bucket: number;
-  readonly key: Uint8Array;
-  /** u8: a place in a table that the caller owns, or 0x80 + n for a number. */
-  readonly level: number;
-  /** Of a write, and of nothing else. */
-  readonly value?: Uint8Array;
-  /** ms since 1970, u53; 0 means never. */
-  readonly expiresAtMs: number;
-  /** What the client has read: an encoded clock (`packages/base/src/record/clock-codec.ts`). */
-  readonly context?: Uint8Array;
-  /** 1 to 64 bytes. */
-  readonly operationId?: Uint8Array;
-  readonly firstStamp?: number;
-  readonly isSecondAttempt: boolean;
-  /** What the session has seen: an encoded clock. */
-  readonly atLeast?: Uint8Array;
-}
-
-export interface Forward extends Request {
-  readonly kind: 'forward';
-  readonly placement: number;
-  /** Of a write: by the receiver's monotonic clock, when it is begun at the latest; 0 for a read. u53. */
-  readonly beginByMs: number;
-  readonly operation: Operation;
-}
-
-export interface Forwarded extends Reply {
-  readonly kind: 'forwarded';
-  readonly outcome: 'applied' | 'rejected' | 'unknown';
-  /** For programs: 1 to 64 bytes of printable ASCII. */
-  readonly code?: string;
-  /** For people, as in `Refused`. */
-  readonly text?: string;
-  readonly record?: Uint8Array;
-  /** Stamp and actor of the version that was written: both or neither. */
-  readonly stamp0?: number;
-  readonly actor0?: number;
-  /** A set of bits, u16, whose meaning is the caller's. */
-  readonly met: number;
-  /** 1 to 64 bytes. */
-  readonly operationId?: Uint8Array;
-  /** The actors of the homes that hold it durably: 1 to 16. */
-  readonly homes?: readonly number[];
-}
-
 /** Send me the topology if yours is newer than this epoch (u53). */
 export interface WantTopology extends Sent {
   readonly kind: 'want-topology';
@@ -171,48 +126,6 @@ export interface Beat extends Sent {
   readonly lagMs: number;
   /** Its monotonic clock: u53. Whoever hears it knows since when at the latest the sender's clock has been there. */
   readonly nowMs: number;
-}
-
-/**
- * Send me entries of this range of positions, which lies in one partition. In order of position and key; or, of one position
- * alone, in order of places: a place is a part of a position by a hash of the key, so that a short cursor can name it.
- */
-export interface ScanPage extends Request {
-  readonly kind: 'scan-page';
-  readonly placement: number;
-  readonly bucket: number;
-  /** The first position, u32. */
-  readonly from: number;
-  /** The last one, u32, itself included. */
-  readonly to: number;
-  /** Entries wanted at most: 1 to 4096. */
-  readonly limit: number;
-  /** Records without their values: enough to tell what is live. */
-  readonly bare: boolean;
-  /** In order of keys: the key at the first position behind which to go on. */
-  readonly after?: Uint8Array;
-  /** In order of places: the first of them, u32. There is one position then, and no `after`. */
-  readonly place?: number;
-}
-
-export interface ScannedPage extends Reply {
-  readonly kind: 'scanned-page';
-  readonly entries: readonly PageEntry[];
-  /** In order of keys: there are more, behind the last of these. */
-  readonly more: boolean;
-  /** In order of places: there are more, from this place on; all below it is in the page. u32. */
-  readonly place?: number;
-}
-
-export interface PageEntry {
-  readonly key: Uint8Array;
-  readonly record: Uint8Array;
-}
-
-/** A message of the exchange protocol, which has a codec of its own. */
-export interface Exchange extends Sent {
-  readonly kind: 'exchange';
-  readonly body: Uint8Array;
 }
 
 /** What the protocol of leaders says (`docs/protocols/leader-messages.md`), which has a codec of its own. */
@@ -274,19 +187,14 @@ export interface SeatsChanged extends Reply {
 }
 
 export type PeerMessage =
-  | Store
-  | Stored
   | Fetch
   | Fetched
   | Refused
-  | Forward
-  | Forwarded
   | WantTopology
   | TopologyIs
   | Beat
-  | ScanPage
-  | ScannedPage
-  | Exchange
+  | ListKeys
+  | ListedKeys
   | Greet
   | Greeted
   | ChangeSeats

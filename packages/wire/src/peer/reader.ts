@@ -59,12 +59,6 @@ export class Reader {
     return this.#range(this.u32(), limit);
   }
 
-  operationId(): Uint8Array {
-    const length = this.u8();
-    if (length === 0) throw this.error('an operation id is empty');
-    return this.#range(length, 'operationIdBytes');
-  }
-
   text(): string {
     return this.#printable(this.u16(), 'textBytes');
   }

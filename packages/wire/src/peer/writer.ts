@@ -74,14 +74,6 @@ export class Writer {
     if (bytes !== undefined) this.blob(bytes, limit);
   }
 
-  /** A length in one byte, then the id. */
-  operationId(id: Uint8Array): void {
-    assert(id.length > 0, 'an operation id is empty');
-    if (id.length > PEER_LIMITS.operationIdBytes) throw tooLong(id.length, 'operationIdBytes');
-    this.u8(id.length);
-    this.#copy(id);
-  }
-
   /** A length in two bytes, then printable ASCII; `?` stands for each unit that is not. */
   text(text: string): void {
     const length = textLength(text);
@@ -120,10 +112,6 @@ export class Writer {
 
 export function blobBytes(bytes: Uint8Array | undefined): number {
   return bytes === undefined ? 0 : 4 + bytes.length;
-}
-
-export function operationIdBytes(id: Uint8Array | undefined): number {
-  return id === undefined ? 0 : 1 + id.length;
 }
 
 export function textBytes(text: string | undefined): number {

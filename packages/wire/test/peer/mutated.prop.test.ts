@@ -15,6 +15,8 @@ import { byteFieldsOf } from './byte-fields.ts';
 
 const RUNS = 100_000;
 const BATCH = 1000;
+/** More than have been given. */
+const KIND_NUMBERS = 32;
 const KINDS = Object.keys(MESSAGES).length;
 
 /** Lengths and counts that a decoder may be asked to believe. */
@@ -44,7 +46,7 @@ const MUTATIONS: readonly Mutation[] = [
   },
   function anotherKind(bytes, random) {
     const changed = bytes.slice();
-    if (changed.length > 1) changed[1] = random.below(KINDS + 2);
+    if (changed.length > 1) changed[1] = random.below(KIND_NUMBERS);
     return changed;
   },
   (bytes, random) => bytes.slice(0, random.below(bytes.length)),
@@ -108,7 +110,7 @@ test(`${RUNS} mutated messages: a CodecError or a message of exactly those bytes
 
 test('arbitrary bytes behind a good head are a message or a CodecError', () => {
   fc.assert(
-    fc.property(fc.integer({ min: 0, max: KINDS + 1 }), fc.uint8Array({ maxLength: 80 }), (kind, rest) => {
+    fc.property(fc.integer({ min: 0, max: KIND_NUMBERS }), fc.uint8Array({ maxLength: 80 }), (kind, rest) => {
       const bytes = Uint8Array.of(1, kind, 1, 2, 3, 4, 5, 6, 0, 0, ...rest);
       const message = decoded(bytes);
       if (message !== undefined) assert.deepEqual(encodeMessage(message), bytes);

@@ -5,24 +5,22 @@
  * A place is a hash of the key. Keys of one position are visited in order of places, so a page can end inside one large tag, and
  * a cursor means the same whatever was written, deleted or forgotten since, on every node: a key never moves.
  *
- * The hash is keyed with the cluster's id: who does not know that cannot choose keys that share a place.
+ * The hash is keyed with the cluster's id, so that clients cannot easily choose keys that share a place.
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { halfSipHash13, hash32 } from '@torc/base/hash';
+import type { EngineKey } from '@torc/storage/key';
 
 const PLACE_BITS = 21;
 /** Places of one position. */
 export const PLACES: number = 2 ** PLACE_BITS;
 
+/** Above every cursor. Clients and peers see 0 in its place. */
+export const END: number = 2 ** 53;
+
 const LAST_POSITION = 0xffffffff;
 
-export interface ScanSpot {
-  readonly position: number;
-  /** 0: the position from its beginning. */
-  readonly place: number;
-}
-
-export class Places {
+export class Cursors {
   readonly #key0: number;
   readonly #key1: number;
 
@@ -32,26 +30,14 @@ export class Places {
     this.#key1 = hash32(bytes, 0, bytes.length, 2) | 0;
   }
 
-  of(bytes: Uint8Array, start: number, end: number): number {
-    return halfSipHash13(bytes, start, end, this.#key0, this.#key1) >>> (32 - PLACE_BITS);
+  of({ position, bytes, start, end }: EngineKey): number {
+    return firstCursor(position) + (halfSipHash13(bytes, start, end, this.#key0, this.#key1) >>> (32 - PLACE_BITS));
   }
-}
-
-/** `place` may be `PLACES`: the next position then. Behind the last position it is 0: the end. */
-export function cursorOf({ position, place }: ScanSpot): number {
-  const cursor = position * PLACES + place;
-  return cursor > Number.MAX_SAFE_INTEGER ? 0 : cursor;
 }
 
 /** The cursor of a scan that begins at a position. */
 export function firstCursor(position: number): number {
-  return cursorOf({ position, place: 0 });
-}
-
-/** `undefined`: no scan gave such a number. */
-export function spotOf(cursor: number): ScanSpot | undefined {
-  if (!Number.isSafeInteger(cursor) || cursor < 0) return undefined;
-  return { position: Math.floor(cursor / PLACES), place: cursor % PLACES };
+  return position * PLACES;
 }
 
 /** The last position of the partition that a position is in. A shift by 32 is no shift, hence the first line. */

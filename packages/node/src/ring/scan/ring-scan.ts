@@ -1,164 +1,186 @@
 /**
- * A scan across the ring: partition after partition, each page of as many homes as the level asks for. Any node may be asked for
- * any page: all that a scan knows is in its cursor (`cursor.ts`).
- *
- * What it promises, when every page is asked at a level that sees the writes (`quorum` sees those at `quorum`):
- * 1. A key that is there from the first page to the last is shown, whatever happens to nodes and placements between.
- * 2. A key that is not there from the first page to the last is not.
- * 3. A key may be shown more than once, and one that came or went meanwhile may be shown or not.
+ * A scan across the ring (`docs/concepts/scan.md`). A round asks the leaders of the next partitions at once, each for
+ * all of its own, and keeps the keys below the first cursor at which one of them stopped. The cursor is the whole state
+ * of a scan, so any node can be asked for any page.
  */
-import type { Clock } from '@torc/base/ports/clock';
-import { liveSiblings } from '@torc/base/record/fate';
 import type { Level } from '@torc/cluster/quorum/levels';
-import type { ExpiryClock } from '../../replica/expiry-clock.ts';
-import type { LevelTable } from '../level-table.ts';
-import { rejected, type Rejected } from '../outcome.ts';
-import type { RingView } from '../ring-view.ts';
-import { cursorOf, lastPositionOf, PLACES, spotOf, type ScanSpot } from './cursor.ts';
-import { SCAN_LIMITS } from './limits.ts';
-import type { PageAsk } from './page-ask.ts';
-import { spanEnd } from './page-span.ts';
-import { PageRound, type MergedEntry, type PageEnd, type PageRoundParts } from './page-round.ts';
+import { EngineKey } from '@torc/storage/key';
+import { PEER_LIMITS } from '@torc/wire/peer/limits';
+import type { PositionRange } from '@torc/wire/peer/messages';
+import { noBucket, rejected, type Rejected } from '../outcome.ts';
+import type { Answer, NoReply } from '../peer-request.ts';
+import type { Peers } from '../peers.ts';
+import { hasMajority, reachableReplicas } from '../reachable.ts';
+import { sleep } from '../sleep.ts';
+import { END, firstCursor, lastPositionOf, PLACES } from './cursor.ts';
+import { confirmLeaders, listKeys, PAGE_BYTES, type KeysAsk, type ScanParts } from './key-lister.ts';
 
-export interface RingScanParts extends PageRoundParts {
-  readonly clock: Clock;
-  readonly ring: RingView;
-  readonly levels: LevelTable;
-  readonly expiry: ExpiryClock;
-}
+/**
+ * Partitions in each round of a call: a full ring wastes no pages of other leaders, and an empty one takes few rounds.
+ * These limits are published in `docs/operating/limits.md`.
+ */
+const ROUND_PARTITIONS = [1, 16, 256, 1024, 1024, 1024, 1024];
+const LEAST_KEYS = 32;
+
+/** How often a request that has no answer checks that its node is still up. */
+const WATCH_MS = 250;
+const RETRY_MS = 10;
+
+/** In place of an actor: no node is known that could answer. */
+const NOBODY = 0;
 
 export interface ScanOperation {
   readonly bucket: number;
-  /** 0: from the beginning; else what the page before gave. */
+  /** 0, or the cursor of the previous page. */
   readonly cursor: number;
-  /** Keys wanted, about: 1 to 4096, anything else is brought into that. */
+  /** About how many keys are wanted. */
   readonly count: number;
   readonly level: Level;
-  /** Only keys at such positions, the same for all of a partition; without it, all keys. */
+  /** Only keys at such positions; the answer has to be the same for a whole partition. */
   readonly isWanted?: ((position: number) => boolean) | undefined;
   readonly deadlineMs: number;
 }
 
 export interface ScannedKeys {
   readonly outcome: 'scanned';
-  /** For the next page: below 2^53. 0: that was all. */
+  /** For the next page: below 2^53. 0: the scan is complete. */
   readonly cursor: number;
-  /** May be none, though there are more. */
+  /** In order of positions. May be empty before the scan is complete. */
   readonly keys: readonly Uint8Array[];
 }
 
-const POSITIONS: number = 2 ** 32;
-
-/** Where the next page begins. `isLarge`: a position that is visited place by place. */
-interface Spot extends ScanSpot {
-  readonly isLarge: boolean;
+interface Source {
+  readonly actor: number;
+  readonly fromCopy: boolean;
 }
 
-/** `to`: the last position that it was asked for. */
-type Page = Extract<PageEnd, { end: 'page' }> & { readonly to: number };
+interface Page {
+  readonly keys: readonly Uint8Array[];
+  /** Every key below this cursor is listed. */
+  readonly next: number;
+  /** A failure that another attempt would not mend. */
+  readonly failure?: Rejected | undefined;
+}
 
 export class RingScan {
-  readonly #parts: RingScanParts;
+  readonly #parts: ScanParts & { readonly peers: Peers };
 
-  constructor(parts: RingScanParts) {
+  constructor(parts: ScanParts & { readonly peers: Peers }) {
     this.#parts = parts;
   }
 
   async page(operation: ScanOperation): Promise<ScannedKeys | Rejected> {
-    const start = spotOf(operation.cursor);
-    if (start === undefined) return rejected('bad-cursor', 'no scan gave this cursor');
-    const wanted = Math.min(Math.max(Math.floor(operation.count), 1), SCAN_LIMITS.keys);
+    let { cursor } = operation;
+    if (!Number.isSafeInteger(cursor) || cursor < 0) return rejected('bad-cursor', 'no scan gave this cursor');
+    const { leaders } = this.#parts;
+    const partition = leaders.partitionAt(operation.bucket, Math.floor(cursor / PLACES));
+    if (partition === undefined) return noBucket(operation.bucket);
+    const impossible = leaders.impossible(partition, operation.level);
+    if (impossible !== undefined) return impossible;
+    const count = Math.min(Math.max(Math.floor(operation.count), 1), PEER_LIMITS.pageEntries);
     const keys: Uint8Array[] = [];
-    let bytes = 0;
-    let spot: Spot = { ...start, isLarge: start.place > 0 };
-    for (let pages = 0; pages < SCAN_LIMITS.pages; pages += 1) {
-      const wantedFrom = this.#nextWanted(operation, spot.position);
-      if (wantedFrom === undefined) return { outcome: 'scanned', cursor: 0, keys };
-      if (wantedFrom > spot.position) spot = { position: wantedFrom, place: 0, isLarge: false };
-      const page = await this.#ask(operation, spot, wanted - keys.length);
+    for (const partitions of ROUND_PARTITIONS) {
+      const page = await this.#advance({ ...operation, cursor, count: count - keys.length }, partitions);
       if ('outcome' in page) {
-        // How far it came is worth more than the reason why not further: the next page will tell it.
-        const cursor = cursorOf(spot);
-        // Inside a large tag it may be where it began: then the next page would not tell it either.
-        return cursor === operation.cursor ? page : { outcome: 'scanned', cursor, keys };
+        if (cursor === operation.cursor) return page;
+        // The caller gets the keys so far, and the failure with its next page.
+        break;
       }
-      const next = this.#next(spot, page);
-      for (const entry of page.entries) {
-        if (!isBefore(entry, next) || !this.#isLive(operation.bucket, entry)) continue;
-        if (operation.isWanted?.(entry.position) === false) continue;
-        keys.push(entry.key);
-        bytes += entry.key.length;
+      keys.push(...page.keys);
+      cursor = page.next;
+      const bytes = keys.reduce((sum, key) => sum + key.length, 0);
+      if (cursor === END || keys.length >= count || bytes >= PAGE_BYTES / 2) break;
+    }
+    return { outcome: 'scanned', cursor: cursor % END, keys };
+  }
+
+  /** Repeats a round until it gets beyond the cursor. */
+  async #advance(operation: ScanOperation, partitions: number): Promise<Page | Rejected> {
+    const { clock, peers } = this.#parts;
+    if (clock.monotonicMs() >= operation.deadlineMs) return rejected('timed-out', 'the deadline has passed');
+    for (let attempt = 0; clock.monotonicMs() < operation.deadlineMs; attempt += 1) {
+      if (peers.isClosed) return rejected('stopped', 'the node is stopping');
+      // A partition without a leader must not hold up the ones before it.
+      const page = await this.#round(operation, attempt < 2 ? partitions : 1, attempt);
+      if (page.next > operation.cursor) return page;
+      if (page.failure !== undefined) return page.failure;
+      if (attempt > 0) await sleep(clock, RETRY_MS);
+    }
+    return rejected('unavailable', 'no leader of a partition answered before the deadline');
+  }
+
+  async #round(operation: ScanOperation, partitions: number, attempt: number): Promise<Page> {
+    const { bucket, count, cursor, deadlineMs, isWanted } = operation;
+    const { cursors, ring } = this.#parts;
+    const shares = new Map<string, Source & { readonly ranges: PositionRange[] }>();
+    let from = Math.floor(cursor / PLACES);
+    for (let left = partitions; left > 0 && firstCursor(from) < END; left -= 1) {
+      const to = lastPositionOf(from, ring.topology.partitionBits);
+      if (isWanted?.(from) !== false) {
+        const source = this.#sourceOf(operation, from, attempt);
+        const name = `${source.actor} ${source.fromCopy}`;
+        const share = shares.get(name) ?? { ...source, ranges: [] };
+        shares.set(name, share);
+        const adjoining = share.ranges.at(-1)?.to === from - 1 ? share.ranges.pop() : undefined;
+        share.ranges.push({ from: adjoining?.from ?? from, to });
       }
-      spot = next;
-      const isDone = !next.isLarge && cursorOf(next) === 0;
-      if (isDone || keys.length >= wanted || bytes >= SCAN_LIMITS.pageBytes) break;
+      from = to + 1;
     }
-    return { outcome: 'scanned', cursor: cursorOf(spot), keys };
+    const limit = Math.max(LEAST_KEYS, Math.ceil(count / shares.size));
+    const pages = await Promise.all(
+      [...shares.values()].map(({ actor, fromCopy, ranges }) => {
+        const place = Math.max(0, cursor - firstCursor(ranges[0]?.from ?? 0));
+        return this.#list(actor, { kind: 'list-keys', bucket, fromCopy, place, limit, ranges }, deadlineMs);
+      }),
+    );
+    const next = Math.min(firstCursor(from), ...pages.map((page) => page.next));
+    const keys = pages
+      .flatMap((page) => page.keys.map((key) => new EngineKey().aim(bucket, key, 0, key.length)))
+      .filter((key) => cursors.of(key) < next)
+      .sort((a, b) => a.position - b.position);
+    return { keys: keys.map(({ bytes }) => bytes), next, failure: pages[0]?.failure };
   }
 
-  /** The position, or where the next partition begins that is wanted. */
-  #nextWanted({ isWanted }: ScanOperation, position: number): number | undefined {
-    if (isWanted === undefined) return position;
-    const { partitionBits } = this.#parts.ring.topology;
-    for (let at = position; at < POSITIONS; at = lastPositionOf(at, partitionBits) + 1) if (isWanted(at)) return at;
-    return undefined;
+  /** The leader; or, where the level allows a copy, this node first and another replica with each attempt. */
+  #sourceOf({ bucket, level }: ScanOperation, position: number, attempt: number): Source {
+    const { leaders, ring } = this.#parts;
+    const partition = leaders.partitionAt(bucket, position) ?? 0;
+    const replicas = ring.homeAt(bucket, position)?.placement.seats ?? [];
+    const mayFallBack = (level === 'quorum' || level === 'local_quorum') && leaders.withoutMajority !== 'refuse';
+    const isOne = level === 'one' || level === 'local_one' || level === 1;
+    const fromCopy = isOne || (mayFallBack && !hasMajority(this.#parts, replicas));
+    if (!fromCopy) return { actor: leaders.routeTo(partition) ?? NOBODY, fromCopy };
+    const others = reachableReplicas(this.#parts, replicas).filter((actor) => actor !== ring.actor);
+    const copies = leaders.hasCopy(partition) ? [ring.actor, ...others] : others;
+    return { actor: copies[attempt % copies.length] ?? NOBODY, fromCopy };
   }
 
-  /** One page from the spot on, under whatever placement holds. */
-  async #ask({ bucket, level, deadlineMs }: ScanOperation, spot: Spot, wanted: number): Promise<Page | Rejected> {
-    const { ring, levels } = this.#parts;
-    const { leastPlaced, leastEntries } = SCAN_LIMITS;
-    for (;;) {
-      const home = ring.homeAt(bucket, spot.position);
-      if (home === undefined) return rejected('no-bucket', `there is no bucket ${bucket}`);
-      const need = levels.need(home.placement, level, 'read');
-      if ('outcome' in need) return need;
-      const { seats, number } = home.placement;
-      const ask: PageAsk = {
-        kind: 'scan-page',
-        placement: number,
-        bucket,
-        from: spot.position,
-        to: spot.isLarge ? spot.position : spanEnd(ring, bucket, spot.position),
-        // One more than wanted: the last position of a page may go on behind it.
-        limit: Math.min(Math.max(wanted + 1, spot.isLarge ? leastPlaced : leastEntries), SCAN_LIMITS.keys),
-        bare: true,
-        ...(spot.isLarge ? { place: spot.place } : {}),
-      };
-      const found = await new PageRound(this.#parts, { ask, seats, need, deadlineMs }).run();
-      if (found.end === 'page') return { ...found, to: ask.to };
-      if (found.end !== 'placement-changed') return failed(found.end);
-      if (this.#parts.clock.monotonicMs() >= deadlineMs) return failed('timed-out');
+  /** A node that does not answer gives an empty page that ends where it began. */
+  async #list(actor: number, ask: KeysAsk, deadlineMs: number): Promise<Page> {
+    const answer = await this.#ask(actor, ask, deadlineMs);
+    const none = { keys: [], next: firstCursor(ask.ranges[0]?.from ?? 0) + ask.place };
+    if (typeof answer !== 'string') {
+      if (answer.kind === 'listed-keys') return { keys: answer.keys, next: answer.next || END };
+      const isDamaged = answer.kind === 'refused' && answer.code === 'damaged';
+      if (isDamaged) return { ...none, failure: rejected('damaged', answer.text) };
     }
+    const soonMs = Math.min(deadlineMs, this.#parts.clock.monotonicMs() + WATCH_MS);
+    if (!ask.fromCopy) await confirmLeaders(this.#parts, ask, soonMs);
+    return none;
   }
 
-  /** Where to go on. All that is before it has been seen at every home that was counted. */
-  #next(spot: Spot, { entries, more, to, upTo }: Page): Spot {
-    const { position } = spot;
-    if (spot.isLarge) {
-      if (upTo < PLACES) return { position, place: upTo, isLarge: true };
-      return { position: position + 1, place: 0, isLarge: false };
+  /** A large tag takes long to walk, so a node has until the deadline, unless it or its majority goes silent. */
+  async #ask(actor: number, ask: KeysAsk, deadlineMs: number): Promise<Answer | NoReply> {
+    const { clock, peers, ring } = this.#parts;
+    const downCount = (): number =>
+      ring.topology.members.filter((member) => member.actor !== ring.actor && peers.isDown(member.actor)).length;
+    if (actor === NOBODY || (actor !== ring.actor && peers.isDown(actor))) return 'unreachable';
+    const before = downCount();
+    const asked = actor === ring.actor ? listKeys(this.#parts, ask, deadlineMs) : peers.ask(actor, ask, deadlineMs);
+    while (downCount() <= before) {
+      const answer = await Promise.race([asked, sleep(clock, WATCH_MS)]);
+      if (answer !== undefined) return answer;
     }
-    if (!more) return { position: to + 1, place: 0, isLarge: false };
-    // The last position of the page may go on behind it. When the page has no other one, it goes place by place.
-    const last = entries.at(-1)?.position ?? position;
-    return { position: last, place: 0, isLarge: last === position };
+    return 'lost';
   }
-
-  #isLive(bucket: number, { record, position }: MergedEntry): boolean {
-    const { ring, expiry } = this.#parts;
-    const rule = ring.homeAt(bucket, position)?.bucket.conflict ?? 'latest';
-    return liveSiblings(record, rule, expiry.wallMs()).length > 0;
-  }
-}
-
-function isBefore(entry: MergedEntry, next: Spot): boolean {
-  if (entry.position !== next.position) return entry.position < next.position;
-  return entry.place < next.place;
-}
-
-function failed(end: Exclude<PageEnd['end'], 'page'>): Rejected {
-  if (end === 'timed-out') return rejected('timed-out', 'too few homes answered in time');
-  if (end === 'damaged') return rejected('damaged', 'a replica is damaged here, and too few others answered');
-  return rejected('unavailable', 'too few homes of a partition can be reached');
 }

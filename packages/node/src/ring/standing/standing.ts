@@ -14,7 +14,6 @@
  */
 import { assert } from '@torc/base/assert';
 import type { Probe } from '@torc/base/ports/probe';
-import type { Seat } from '@torc/cluster/topology/topology';
 
 export type StandingState = 'new' | 'sound' | 'suspect';
 
@@ -49,16 +48,6 @@ export class Standing {
 
   get isSuspect(): boolean {
     return this.#state === 'suspect';
-  }
-
-  /** Whether it may show what it holds of a partition with these seats, and vouch for it. */
-  isSound(seats: readonly Seat[]): boolean {
-    return this.#state !== 'suspect' && (seats.length < 2 || this.#state === 'sound');
-  }
-
-  /** Whether it may give dots to writes of a partition with these seats. */
-  mayCoordinate(seats: readonly Seat[]): boolean {
-    return this.isSound(seats);
   }
 
   /** Whether this start has given up all that earlier ones promised: no peer can know anything worse. */

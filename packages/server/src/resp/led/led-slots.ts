@@ -7,7 +7,6 @@ export const POSITIONS_PER_SLOT: number = 2 ** 18;
 /** The slots of a bucket, neighbours with the same homes taken together. Where nobody is known to lead, the first home that is up is asked. */
 export function slotsOf({ leaders, ring }: RingHost, db: number): readonly SlotRange[] {
   const ranges = ring.slots(db);
-  if (leaders === undefined) return ranges;
   const found: SlotRange[] = [];
   for (const { from, to, homes } of ranges) {
     let last: number | undefined;
@@ -26,7 +25,7 @@ export function servedSlots({ leaders, ring }: RingHost, db: number): number {
   let served = 0;
   for (const { from, to, homes } of ring.slots(db)) {
     const isUp = homes.some((actor) => !ring.isDown(actor));
-    if (leaders === undefined || !homes.includes(ring.actor)) {
+    if (!homes.includes(ring.actor)) {
       served += isUp ? to - from + 1 : 0;
       continue;
     }

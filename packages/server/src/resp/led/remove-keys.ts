@@ -21,7 +21,7 @@ export async function removeLed(
 ): Promise<string | undefined> {
   const groups = new Map<number, Uint8Array[]>();
   for (const key of keys) {
-    const partition = host.leaders?.partitionAt(db, positionOf(key, 0, key.length));
+    const partition = host.leaders.partitionAt(db, positionOf(key, 0, key.length));
     if (partition === undefined) return `ERR there is no bucket ${db}`;
     const group = groups.get(partition);
     if (group === undefined) groups.set(partition, [key]);

@@ -1,27 +1,8 @@
-/** What a ring carries of several keys at once, and what it refuses: nothing of that is done. */
+/** Commands with keys in many slots. */
 import { Judge, type Script } from '../script.ts';
 
-const REFUSED = [
-  'SET k v NX',
-  'SET k v XX GET',
-  'SET k v KEEPTTL',
-  'INCR k',
-  'APPEND k x',
-  'GETSET k v',
-  'GETDEL k',
-  'SETNX k v',
-  'SETBIT k 1 1',
-  'EXPIRE k 100',
-  'PERSIST k',
-  'RENAME k other',
-  'COPY k other',
-  'MSETNX k v',
-  'BITOP NOT k k',
-  'WATCH k',
-];
-
 export const RING: Script = {
-  name: 'many keys on a ring, and what it refuses',
+  name: 'many keys on a ring',
   async run(context) {
     using judge = await Judge.open(context);
     await judge.same('FLUSHALL');
@@ -47,17 +28,6 @@ export const RING: Script = {
     await judge.same('TTL', 'timed');
     await judge.same('EXPIRETIME', 'timed');
     await judge.same('MEMORY', 'USAGE', 'none');
-    await judge.same('SET', 'k', 'before');
-    for (const command of REFUSED) {
-      const words = command.split(' ');
-      const [reply] = await judge.pair.torc.send([words]);
-      judge.is(reply, /^-"ERR .* is not supported on a ring yet: /, command);
-    }
-    const [ok, queued, executed] = await judge.pair.torc.send([['MULTI'], ['SET', 'k', 'inside'], ['EXEC']]);
-    judge.is(ok, /OK/, 'MULTI');
-    judge.is(queued, /^-"ERR MULTI is not supported on a ring yet/, 'SET inside MULTI');
-    judge.is(executed, /^-"EXECABORT/, 'EXEC');
-    await judge.same('MGET', 'k', 'other');
     await judge.same('FLUSHALL');
     await judge.same('DBSIZE');
   },

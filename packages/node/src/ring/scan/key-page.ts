@@ -1,0 +1,50 @@
+/**
+ * Collects the keys with the lowest cursors from a walk that meets the keys of a tag in another order. It holds about
+ * two pages at most, however large the tag is. Keys that share a cursor stay together.
+ */
+import { END } from './cursor.ts';
+
+export class KeyPage {
+  /** Every key below this cursor is in the page. */
+  next: number = END;
+  bytes = 0;
+  #entries: { readonly cursor: number; readonly key: Uint8Array }[] = [];
+  readonly #mostKeys: number;
+  readonly #mostBytes: number;
+
+  constructor(mostKeys: number, mostBytes: number) {
+    this.#mostKeys = mostKeys;
+    this.#mostBytes = mostBytes;
+  }
+
+  get length(): number {
+    return this.#entries.length;
+  }
+
+  /** The cursor has to be below `next`. */
+  add(cursor: number, key: Uint8Array): void {
+    this.#entries.push({ cursor, key });
+    this.bytes += key.length;
+    if (this.length > 2 * this.#mostKeys || this.bytes > 2 * this.#mostBytes) this.#trim();
+  }
+
+  /** In the order in which they were added. */
+  finish(): Uint8Array[] {
+    this.#trim();
+    return this.#entries.map(({ key }) => key);
+  }
+
+  /** The lowest cursor always stays, so that every page makes progress. */
+  #trim(): void {
+    const sorted = this.#entries.toSorted((a, b) => a.cursor - b.cursor);
+    let bytes = 0;
+    const beyond = sorted.find(({ cursor, key }, at) => {
+      bytes += key.length;
+      return (at >= this.#mostKeys || bytes > this.#mostBytes) && cursor !== sorted[0]?.cursor;
+    });
+    if (beyond === undefined) return;
+    this.next = beyond.cursor;
+    this.#entries = this.#entries.filter(({ cursor }) => cursor < this.next);
+    this.bytes = this.#entries.reduce((sum, { key }) => sum + key.length, 0);
+  }
+}
