@@ -1,7 +1,7 @@
 /**
  * `npm run nemesis`: a ring of real processes under load, killed and stopped at random for so many minutes; then everything
- * heals, and every key is judged. Exit code 0: nothing lost, stale at strict or forged; 1: something was, and the data stay; 2:
- * the command was not understood.
+ * heals, and every key is judged. Exit code 0: nothing lost, stale at strict, forged or out of order; 1: something was,
+ * and the data stay; 2: the command was not understood.
  */
 import { randomInt } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -16,7 +16,7 @@ const help = `npm run nemesis -- [options]
   --minutes M      for so long (1)
   --seed N         what is done to whom; when it strikes depends on the machine
   --nodes K        so many processes (5)
-  --clients C      so many clients, half of them at strict and half at quorum (16)
+  --clients C      so many clients for each of the two loads, half at strict and half at quorum (16)
   --think MS       between two operations of a client, on average (10)
   --json FILE      the report as data; - prints it instead of the table
   --help           this

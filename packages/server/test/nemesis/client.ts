@@ -4,14 +4,16 @@
  */
 import type { Random } from '@torc/base/ports/random';
 import { encode, RawClient } from '../support/raw-client.ts';
-import { ErrorReply, type Reply } from '../support/reply-reader.ts';
+import { ErrorReply, textOf, type Reply } from '../support/reply-reader.ts';
+import type { Caller, Outcome } from './slot-history.ts';
+import type { Transaction } from './string-model.ts';
 
 /** Longer than the deadline of a request, so that a node that lives says itself what became of it. */
 const ANSWER_MS = 5000;
 
 /** Answers that say that nothing was written, and that faults explain. */
 const REJECTED = /^(UNAVAILABLE|TIMEOUT|STOPPED|SIBLINGS) /;
-const UNKNOWN = /^UNKNOWN id=/;
+const UNKNOWN = /^UNKNOWN /;
 
 export type Answer =
   | { readonly kind: 'answered'; readonly reply: Reply }
@@ -21,7 +23,10 @@ export type Answer =
   /** What no server may answer. */
   | { readonly kind: 'wrong'; readonly text: string };
 
-export class NemesisClient {
+export class NemesisClient implements Caller, Disposable {
+  via = '';
+  /** The database of the next commands. */
+  db = 0;
   readonly isStrict: boolean;
   readonly #ports: readonly number[];
   readonly #random: Random;
@@ -39,12 +44,32 @@ export class NemesisClient {
     this.#connection = undefined;
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  /** Several commands go as one MULTI. */
+  async call(commands: Transaction): Promise<Outcome> {
+    // Without this all clients would end up at the nodes that were never in trouble.
+    if (this.#random.below(100) === 0) this.close();
+    const answer = await this.#send(commands.length > 1 ? [['MULTI'], ...commands, ['EXEC']] : commands);
+    if (answer.kind !== 'answered') return answer;
+    const replies = Array.isArray(answer.reply) ? answer.reply : [answer.reply];
+    if (replies.some((reply) => reply instanceof ErrorReply)) return { kind: 'wrong', text: JSON.stringify(replies) };
+    const results = replies.map((reply) => (reply === null || typeof reply === 'number' ? reply : textOf(reply)));
+    return { kind: 'answered', results };
+  }
+
   /** `sending` is called in the moment in which the command leaves. */
-  async ask(args: readonly string[], sending: () => void): Promise<Answer> {
+  ask(args: readonly string[], sending?: () => void): Promise<Answer> {
+    return this.#send([args], sending);
+  }
+
+  async #send(commands: Transaction, sending?: () => void): Promise<Answer> {
     const connection = await this.#connected();
     if (connection === undefined) return { kind: 'unreachable' };
-    sending();
-    const reply = await answerOf(connection, args);
+    sending?.();
+    const reply = await answerOf(connection, [['SELECT', String(this.db)], ...commands]);
     if (reply instanceof Error) {
       this.close();
       return { kind: 'unknown', code: reply.message };
@@ -53,7 +78,7 @@ export class NemesisClient {
     const [code = ''] = reply.message.split(' ');
     if (UNKNOWN.test(reply.message)) return { kind: 'unknown', code };
     if (REJECTED.test(reply.message)) return { kind: 'rejected', code };
-    return { kind: 'wrong', text: `${args[0]} ${args[1]}: ${reply.message}` };
+    return { kind: 'wrong', text: `${commands.flat().join(' ')}: ${reply.message}` };
   }
 
   async #connected(): Promise<RawClient | undefined> {
@@ -66,20 +91,23 @@ export class NemesisClient {
       return undefined;
     }
     const level = this.isStrict ? 'strict' : 'quorum';
-    const reply = await answerOf(connection, ['TORC.LEVEL', 'READ', level, 'WRITE', level]);
+    this.via = `:${port} ${level}`;
+    const reply = await answerOf(connection, [['TORC.LEVEL', 'READ', level, 'WRITE', level]]);
     if (Array.isArray(reply)) return (this.#connection = connection);
     connection.socket.destroy();
     return undefined;
   }
 }
 
-function answerOf(connection: RawClient, args: readonly string[]): Promise<Reply | Error> {
+/** The reply to the last of the commands. */
+function answerOf(connection: RawClient, commands: Transaction): Promise<Reply | Error> {
   return new Promise((resolve) => {
     const timer = setTimeout(() => {
       resolve(new Error('no answer'));
       connection.socket.destroy();
     }, ANSWER_MS);
-    connection.request(encode(args), (reply) => {
+    for (const words of commands.slice(0, -1)) connection.request(encode(words), () => undefined);
+    connection.request(encode(commands.at(-1) ?? []), (reply) => {
       clearTimeout(timer);
       resolve(reply instanceof Error ? new Error('connection lost') : reply);
     });

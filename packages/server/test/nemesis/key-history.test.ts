@@ -95,17 +95,17 @@ describe('a read', () => {
 });
 
 describe('a key that is written with contexts', () => {
-  const none = { context: [], values: [] };
+  const none = { values: [] };
 
   test('holds all acknowledged values that no other write had seen', () => {
     const history = new KeyHistory('k');
     const a = history.sent(next(), 'a', true, none);
     const b = history.sent(next(), 'b', true, none);
-    history.acknowledged(a, next(), { actor: 1, stamp: 5 });
-    history.acknowledged(b, next(), { actor: 2, stamp: 6 });
+    history.acknowledged(a, next());
+    history.acknowledged(b, next());
     assert.deepEqual(history.versionsAtEnd(['a', 'b']), []);
     assert.match(history.versionsAtEnd(['b'])[0]?.text ?? '', /^a was acknowledged/);
-    const basis = { context: [{ actor: 1, since: 5, upto: 5 }], values: [] };
+    const basis = { values: ['a'] };
     const c = history.sent(next(), 'c', true, basis);
     assert.deepEqual(history.versionsAtEnd(['b']), [], 'c may be there, had seen a, and nobody knows of it');
     history.rejected(c);

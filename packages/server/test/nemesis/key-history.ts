@@ -5,13 +5,11 @@
  * 1. Values are unique. An operation that was acknowledged took place between its sending and its answer; one whose outcome
  *    nobody knows takes place then, later or never; one that was rejected never.
  * 2. A key of a `latest` bucket holds the value of an operation that no acknowledged one came wholly after. Nor may one come
- *    wholly after it that was shown to somebody: what was shown must not go back.
- * 3. Where all writes carry contexts, an acknowledged value is held, or some other write had seen it.
+ *    wholly after it that was shown at strict. A read at quorum may be sloppy, and show a write that is never committed.
+ * 3. In a `siblings` bucket where all writes carry contexts, an acknowledged value is held, or some other write had seen it.
  *
  * Pure: no clock, no socket.
  */
-import { covers, type Clock } from '@torc/base/record/clock';
-import type { Dot } from '@torc/base/record/dot';
 
 /** null: no such key. */
 export type Held = string | null;
@@ -23,7 +21,7 @@ export type Fault =
   | 'stale'
   /** A value that nobody wrote to this key, or whose write was rejected. */
   | 'forged'
-  /** As stale, of a read and writes at quorum: no fault where a stand-in answered. */
+  /** As stale, of a read and writes at quorum: no fault, since either may have been served without a majority. */
   | 'behind';
 
 export interface Violation {
@@ -36,7 +34,6 @@ type Outcome = 'pending' | 'acknowledged' | 'rejected' | 'unknown';
 
 /** What a write with a context had seen. */
 export interface Basis {
-  readonly context: Clock;
   readonly values: readonly string[];
 }
 
@@ -49,7 +46,6 @@ export interface Write {
   outcome: Outcome;
   /** When it was over: never, for what may still take place. */
   over: number;
-  dot: Dot | undefined;
 }
 
 /** The newest that must be seen: by when they were sent, of all writes and of those that set a value. */
@@ -81,18 +77,23 @@ export class KeyHistory {
   }
 
   sent(at: number, value: Held, isStrict: boolean, basis?: Basis): Write {
-    const write: Write = { value, isStrict, basis, sent: at, outcome: 'pending', over: Infinity, dot: undefined };
+    const write: Write = { value, isStrict, basis, sent: at, outcome: 'pending', over: Infinity };
     this.#writes.push(write);
     if (value !== null) this.#byValue.set(value, write);
     return write;
   }
 
   /** Without a call the outcome stays unknown. */
-  acknowledged(write: Write, at: number, dot?: Dot): void {
+  acknowledged(write: Write, at: number): void {
     write.outcome = 'acknowledged';
     write.over = at;
-    write.dot = dot;
     this.#raise(write, write.isStrict);
+  }
+
+  /** A delete that found no value. A leader writes nothing then, so an older hint that it has not merged yet survives. */
+  foundNothing(write: Write, at: number): void {
+    write.outcome = 'acknowledged';
+    write.over = at;
   }
 
   unknown(write: Write): void {
@@ -114,7 +115,7 @@ export class KeyHistory {
     if (found !== null && (write === undefined || write.outcome === 'rejected')) return this.#forged(found, 'a read');
     const isStale = isStrict && this.#isBelow(write, strict);
     const isBehind = !isStale && this.#isBelow(write, quorum);
-    if (write !== undefined) this.#raise(write, isStrict);
+    if (write !== undefined && isStrict) this.#raise(write, true);
     if (!isStale && !isBehind) return undefined;
     return this.#violation(isStale ? 'stale' : 'behind', found, isStale ? strict : quorum);
   }
@@ -126,7 +127,7 @@ export class KeyHistory {
     return this.#isBelow(write, this.#quorum) ? this.#violation('lost', found, this.#quorum) : undefined;
   }
 
-  /** At the end, of a key that was only written with contexts: everything that its homes hold. */
+  /** At the end, of a key that was only written with contexts: everything that its replicas hold. */
   versionsAtEnd(held: readonly string[]): Violation[] {
     const violations: Violation[] = [];
     for (const value of held) {
@@ -178,7 +179,7 @@ export class KeyHistory {
   }
 }
 
-function hadSeen({ basis }: Write, { dot, value }: Write): boolean {
+function hadSeen({ basis }: Write, { value }: Write): boolean {
   if (basis === undefined) return false;
-  return (dot !== undefined && covers(basis.context, dot)) || (value !== null && basis.values.includes(value));
+  return value !== null && basis.values.includes(value);
 }

@@ -1,10 +1,9 @@
 /**
  * The load of the nemesis: clients at strict and at quorum that contend for a few keys, which are given up for new ones after
- * some hundred operations. There are three kinds of keys: set only; set and deleted; read for their context and put with it,
- * sometimes with one that is no longer the newest.
+ * some hundred operations. There are four kinds of keys: set only; set and deleted; read for their context and put with
+ * it, sometimes with one that is no longer the newest; and the same in a bucket that keeps siblings.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { decodeClock } from '@torc/base/record/clock-codec';
 import type { Random } from '@torc/base/ports/random';
 import { textOf, type Reply } from '../support/reply-reader.ts';
 import { NemesisClient, type Answer } from './client.ts';
@@ -13,12 +12,15 @@ import { KeyHistory, type Basis, type Violation, type Write } from './key-histor
 const LIVE_KEYS = 36;
 const MOST_OPERATIONS = 400;
 const REST_MS = 100;
-const KINDS = ['set', 'delete', 'context'] as const;
+const KINDS = ['set', 'delete', 'context', 'siblings'] as const;
+
+export const SIBLINGS_DB = 1;
 
 export type KeyKind = (typeof KINDS)[number];
 
 export interface NemesisKey {
   readonly kind: KeyKind;
+  readonly db: number;
   readonly history: KeyHistory;
   operationsLeft: number;
 }
@@ -29,8 +31,6 @@ export interface LoadOptions {
   readonly clients: number;
   /** On average, between two operations of a client. */
   readonly thinkMs: number;
-  /** The actor number of a node, by its name. */
-  readonly actorOf: (node: string) => number;
 }
 
 export class NemesisLoad {
@@ -91,7 +91,8 @@ export class NemesisLoad {
   }
 
   #operate(client: NemesisClient, key: NemesisKey, draw: Random): Promise<boolean> {
-    if (key.kind === 'context') return this.#replace(client, key, draw);
+    client.db = key.db;
+    if (key.kind === 'context' || key.kind === 'siblings') return this.#replace(client, key, draw);
     const kind = draw.fraction();
     if (kind < 0.5) return this.#read(client, key);
     if (key.kind === 'delete' && kind < 0.6) return this.#delete(client, key);
@@ -100,7 +101,7 @@ export class NemesisLoad {
 
   async #read(client: NemesisClient, { history }: NemesisKey): Promise<boolean> {
     const mark = history.mark(client.isStrict);
-    const answer = await client.ask(['GET', history.key], () => undefined);
+    const answer = await client.ask(['GET', history.key]);
     const reply = this.#take('read', client, answer);
     if (reply === undefined) return answer.kind !== 'unreachable';
     this.#note(history.shown(reply === null ? null : textOf(reply), mark));
@@ -119,7 +120,7 @@ export class NemesisLoad {
   /** Reads a context, and most times writes with it, after a while in which others may have written. */
   async #replace(client: NemesisClient, { history }: NemesisKey, draw: Random): Promise<boolean> {
     const mark = history.mark(client.isStrict);
-    const answer = await client.ask(['TORC.GET', history.key], () => undefined);
+    const answer = await client.ask(['TORC.GET', history.key]);
     const reply = this.#take('read', client, answer);
     if (!Array.isArray(reply)) return answer.kind !== 'unreachable';
     const [context, ...values] = reply.map((item) => textOf(item));
@@ -127,8 +128,7 @@ export class NemesisLoad {
     if (draw.fraction() < 0.3) return true;
     await sleep(draw.below(4) === 0 ? draw.fraction() * 100 : 0);
     const value = this.#value(draw);
-    const basis = { context: decodeClock(Buffer.from(context ?? '', 'hex')), values };
-    return this.#write(client, history, ['TORC.PUT', history.key, value, 'CONTEXT', context ?? ''], value, basis);
+    return this.#write(client, history, ['TORC.PUT', history.key, value, 'CONTEXT', context ?? ''], value, { values });
   }
 
   async #write(
@@ -144,7 +144,8 @@ export class NemesisLoad {
     });
     if (write === undefined) return false;
     const reply = this.#take('write', client, answer);
-    if (reply !== undefined) history.acknowledged(write, this.#event(), this.#dotOf(reply));
+    if (reply === 0) history.foundNothing(write, this.#event());
+    else if (reply !== undefined) history.acknowledged(write, this.#event());
     else if (answer.kind === 'rejected') history.rejected(write);
     else history.unknown(write);
     return true;
@@ -158,13 +159,6 @@ export class NemesisLoad {
     const name = answer.kind === 'unreachable' ? 'unreachable' : `${what} ${level} ${answer.kind}${detail}`;
     this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
     return answer.kind === 'answered' ? answer.reply : undefined;
-  }
-
-  /** TORC.PUT answers `dot`, `node:stamp` and more. */
-  #dotOf(reply: Reply): { readonly actor: number; readonly stamp: number } | undefined {
-    if (!Array.isArray(reply)) return undefined;
-    const [node = '', stamp] = textOf(reply[1]).split(':');
-    return { actor: this.#options.actorOf(node), stamp: Number(stamp) };
   }
 
   #note(violation: Violation | undefined): void {
@@ -184,7 +178,7 @@ export class NemesisLoad {
   #newKey(slot: number): NemesisKey {
     const kind = KINDS[slot % KINDS.length] as KeyKind;
     const history = new KeyHistory(`${kind}:${this.keys.length}`);
-    const key = { kind, history, operationsLeft: MOST_OPERATIONS };
+    const key = { kind, db: kind === 'siblings' ? SIBLINGS_DB : 0, history, operationsLeft: MOST_OPERATIONS };
     this.keys.push(key);
     return key;
   }

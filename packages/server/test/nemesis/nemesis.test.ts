@@ -30,5 +30,8 @@ test('five processes that are killed and stopped under load keep what they ackno
   assert.ok(struck >= 4, `only ${struck} times was a node in trouble`);
   const { strict, quorum } = report.acknowledged;
   assert.ok(strict > 40 && quorum > 40, `no load: ${strict} and ${quorum} writes were acknowledged`);
-  assert.ok(report.versions >= 12, `only ${report.versions} versions under contexts were judged`);
+  for (const name of ['INCR', 'SET NX', 'APPEND', 'GETDEL', 'MULTI']) {
+    assert.ok((report.ordered.answered[name] ?? 0) >= 10, `hardly any ${name} was answered\n${lines}`);
+  }
+  assert.ok(report.versions >= 6, `only ${report.versions} versions under contexts were judged`);
 });

@@ -1,6 +1,6 @@
 /**
  * The nemesis: a ring of real processes under load and in trouble, for so long; then everything heals, and every key is judged
- * (`key-history.ts`). The seed draws what is done; when it strikes depends on the machine.
+ * (`key-history.ts`, `slot-history.ts`). The seed draws what is done; when it strikes depends on the machine.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SimRandom } from '@torc/sim/random';
@@ -8,7 +8,10 @@ import { RawClient } from '../support/raw-client.ts';
 import { ErrorReply, textOf, type Reply } from '../support/reply-reader.ts';
 import { TorcRing } from '../support/torc-ring.ts';
 import { until } from '../support/until.ts';
-import { NemesisLoad, type NemesisKey } from './load.ts';
+import { NemesisClient } from './client.ts';
+import { NemesisLoad, SIBLINGS_DB, type NemesisKey } from './load.ts';
+import { leaderMix, strictMix } from './mixes.ts';
+import { judgeHistories, OrderedLoad } from './ordered-load.ts';
 import { nemesisReport, type NemesisReport } from './report.ts';
 import { Trouble } from './trouble.ts';
 
@@ -30,7 +33,7 @@ export interface NemesisOptions {
 
 /** Starts, torments, heals, judges and ends the ring. After a violation the data of the nodes stay. */
 export async function runNemesis(options: NemesisOptions): Promise<NemesisReport> {
-  const ring = await TorcRing.start(options.nodes);
+  const ring = await TorcRing.start(options.nodes, undefined, '--bucket', `db${SIBLINGS_DB}:siblings`);
   let keepsData = false;
   try {
     const report = await torment(ring, options);
@@ -45,16 +48,21 @@ export async function runNemesis(options: NemesisOptions): Promise<NemesisReport
 async function torment(ring: TorcRing, options: NemesisOptions): Promise<NemesisReport> {
   const { seed, seconds, clients, thinkMs, progress } = options;
   const random = new SimRandom(seed);
-  const actors = new Map(await Promise.all(ring.ports.map((port) => nameAndActor(port))));
-  const actorOf = (node: string): number => actors.get(node) ?? 0;
-  const load = new NemesisLoad({ ports: ring.ports, random: random.fork('load'), clients, thinkMs, actorOf });
+  const load = new NemesisLoad({ ports: ring.ports, random: random.fork('load'), clients, thinkMs });
   const trouble = new Trouble(ring.nodes, random.fork('trouble'));
   const began = performance.now();
+  const ordered = new OrderedLoad();
+  const callers = Array.from({ length: clients }, (_, n) => {
+    const caller = new NemesisClient(ring.ports, random.fork(`ports ${n}`), n % 2 === 0);
+    ordered.add(caller, caller.isStrict ? strictMix : leaderMix, random.fork(`calls ${n}`), thinkMs);
+    return caller;
+  });
   load.begin();
   trouble.begin();
   const { troubles = 0, writes = 0 } = options.least ?? {};
   const isEnough = (): boolean =>
     [...trouble.counts.values()].reduce((sum, times) => sum + times, 0) >= troubles &&
+    ordered.answeredCalls >= 4 * writes &&
     Math.min(load.count('write strict answered'), load.count('write quorum answered')) >= writes;
   const leftSeconds = (): number => seconds - (performance.now() - began) / 1000;
   for (let left = seconds; left > 0 || (!isEnough() && left > -9 * seconds); left = leftSeconds()) {
@@ -65,27 +73,27 @@ async function torment(ring: TorcRing, options: NemesisOptions): Promise<Nemesis
     );
   }
   const loadMs = performance.now() - began;
-  await trouble.finish();
-  await load.finish();
+  try {
+    await trouble.finish();
+  } finally {
+    await Promise.all([load.finish(), ordered.finish()]);
+    for (const caller of callers) caller.close();
+  }
   await healed(ring);
   const verdict = await judge(ring, load);
-  return nemesisReport({ seed, nodes: options.nodes, loadMs, load, trouble, verdict });
+  using reader = new NemesisClient(ring.ports, random.fork('reader'), true);
+  const disorders = await judgeHistories(ordered.histories, reader);
+  return nemesisReport({ seed, nodes: options.nodes, loadMs, load, trouble, verdict, ordered, disorders });
 }
 
-async function nameAndActor(port: number): Promise<[string, number]> {
-  using client = await RawClient.connect(port);
-  const info = textOf(await client.command('INFO', 'torc'));
-  const field = (name: string): string => new RegExp(`^${name}:(.*)\r$`, 'm').exec(info)?.[1] ?? '';
-  return [field('torc_node'), Number(field('torc_actor'))];
-}
-
-/** Until every node sees all others. */
+/** Until every node sees all others, and the leaders have all its hints. */
 async function healed(ring: TorcRing): Promise<void> {
   await Promise.all(
     ring.ports.map((port) =>
       until('everything heals', HEAL_MS, async () => {
         using client = await RawClient.connect(port);
         const info = textOf(await client.command('CLUSTER', 'INFO'));
+        if (/^torc_hints:[1-9]/m.test(textOf(await client.command('INFO', 'torc')))) return undefined;
         return info.includes(`torc_nodes_up:${ring.ports.length}\r\n`) ? true : undefined;
       }),
     ),
@@ -96,11 +104,11 @@ export interface Verdict {
   readonly keys: number;
   /** Versions that were held, over all keys with contexts. */
   readonly versions: number;
-  /** What the homes of keys with a violation hold, each by itself. */
+  /** The writes of each key with a violation. */
   readonly evidence: readonly string[];
 }
 
-/** Reads every key at strict, and everything that its homes hold at all. */
+/** Reads every key at strict, and everything that its replicas hold at all. */
 async function judge(ring: TorcRing, load: NemesisLoad): Promise<Verdict> {
   const left = [...load.keys];
   let versions = 0;
@@ -115,11 +123,12 @@ async function judge(ring: TorcRing, load: NemesisLoad): Promise<Verdict> {
   return { keys: load.keys.length, versions, evidence: evidenceOf(load) };
 }
 
-async function judgeKey(client: RawClient, load: NemesisLoad, { kind, history }: NemesisKey): Promise<number> {
+async function judgeKey(client: RawClient, load: NemesisLoad, { kind, db, history }: NemesisKey): Promise<number> {
+  await client.command('SELECT', String(db));
   const [, value = null] = (await surely(client, 'TORC.GET', history.key, 'LEVEL', 'strict')) as Reply[];
   const atEnd = history.atEnd(value === null ? null : textOf(value));
   if (atEnd !== undefined) load.violations.push(atEnd);
-  if (kind !== 'context') return 0;
+  if (kind !== 'siblings') return 0;
   const siblings = (await surely(client, 'TORC.SIBLINGS', history.key, 'LEVEL', 'all')) as Reply[][];
   load.violations.push(...history.versionsAtEnd(siblings.flatMap(([, held]) => (held === null ? [] : [textOf(held)]))));
   return siblings.length;
@@ -142,9 +151,9 @@ function evidenceOf({ keys, violations }: NemesisLoad): string[] {
   return keys
     .filter(({ history }) => wrong.has(history.key))
     .flatMap(({ history: { key, writes } }) =>
-      writes.map(({ value, outcome, isStrict, sent, over, dot }) => {
+      writes.map(({ value, outcome, isStrict, sent, over, basis }) => {
         const when = `${sent} to ${over === Infinity ? 'ever' : over}`;
-        const at = dot === undefined ? '' : `, dot ${dot.actor}:${dot.stamp}`;
+        const at = basis === undefined ? '' : `, over [${basis.values.join(' ')}]`;
         return `${key} ${value ?? 'DEL'} ${isStrict ? 'strict' : 'quorum'} ${outcome}, ${when}${at}`;
       }),
     );

@@ -1,0 +1,61 @@
+/**
+ * A linearizability checker for any deterministic model: is there one order of the calls, keeping real time, in which
+ * every reply is right? The search is that of Wing and Gong, and visits each pair of (calls placed, state) once.
+ *
+ * The simulator's checker is faster, but knows only registers with unique values: no INCR, APPEND or MULTI.
+ */
+
+/** A call that was not rejected. Times are the values of one counter that rises with every event. */
+export interface Call<Input> {
+  readonly input: Input;
+  readonly sent: number;
+  /** Absent where the outcome is unknown: the call takes effect at any time after `sent`, or never. */
+  readonly answer?: { readonly at: number; readonly output: string };
+}
+
+/** States and outputs are strings, so that equal ones compare equal. */
+export interface Model<Input> {
+  readonly initial: string;
+  step(state: string, input: Input): { readonly state: string; readonly output: string };
+}
+
+export type Order<Input> =
+  | { readonly verdict: 'legal' }
+  /** The search reached its limit. */
+  | { readonly verdict: 'undecided' }
+  /** `stuck` is the first call whose reply no order explains. */
+  | { readonly verdict: 'illegal'; readonly stuck: Call<Input> };
+
+const MAX_STATES = 2_000_000;
+
+/** `legal` and `illegal` are exact. The cost grows exponentially with the number of calls that are open at once. */
+export function findOrder<Input>(
+  model: Model<Input>,
+  history: readonly Call<Input>[],
+  maxStates: number = MAX_STATES,
+): Order<Input> {
+  const endOf = ({ answer }: Call<Input>): number => answer?.at ?? Number.MAX_SAFE_INTEGER;
+  const calls = history.toSorted((a, b) => endOf(a) - endOf(b)).map((call, n) => ({ call, bit: 1n << BigInt(n) }));
+  const visited = new Set<string>();
+  const stack = [{ placed: 0n, state: model.initial }];
+  let stuck: Call<Input> | undefined;
+  for (let top = stack.pop(); top !== undefined; top = stack.pop()) {
+    const { placed, state } = top;
+    const left = calls.filter(({ bit }) => (placed & bit) === 0n);
+    // No call that was sent after this reply can come next.
+    const due = left[0]?.call;
+    if (due?.answer === undefined) return { verdict: 'legal' };
+    if (stuck === undefined || endOf(due) > endOf(stuck)) stuck = due;
+    // Reversed, so that the order of the replies is tried first and unknown outcomes last.
+    for (const { call, bit } of left.reverse()) {
+      if (call.sent > due.answer.at) continue;
+      const next = model.step(state, call.input);
+      if (call.answer !== undefined && call.answer.output !== next.output) continue;
+      const name = `${(placed | bit).toString(32)} ${next.state}`;
+      if (visited.has(name)) continue;
+      if (visited.add(name).size > maxStates) return { verdict: 'undecided' };
+      stack.push({ placed: placed | bit, state: next.state });
+    }
+  }
+  return { verdict: 'illegal', stuck: stuck as Call<Input> };
+}

@@ -1,0 +1,38 @@
+/** The commands that the clients of an `OrderedLoad` choose from. */
+import type { Mix } from './ordered-load.ts';
+import type { Transaction } from './string-model.ts';
+
+/** Commands with `; ` between them are one MULTI. */
+export function transaction(text: string): Transaction {
+  return text.split('; ').map((command) => command.split(' '));
+}
+
+/** Every third slot has counters. Nothing resets them, so one lost or doubled increment shows in all later replies. */
+function isCounter(lane: number): boolean {
+  return lane % 3 === 0;
+}
+
+/** All that the library has. At `quorum` these are sloppy without a majority, so they are sent at `strict`. */
+export const plainMix: Mix = ([a], value) =>
+  [`GET ${a}`, `GET ${a}`, `SET ${a} ${value}`, `SET ${a} ${value}`, `DEL ${a}`].map(transaction);
+
+/** Only a leader runs these, so they are linearizable at `quorum`, too. There GETRANGE rests on the leader's leases. */
+export const leaderMix: Mix = ([a, b], value, lane) => {
+  const reads = [`GETRANGE ${a} 0 -1`, `GETRANGE ${b} 0 -1`, `GET ${a}; GET ${b}`];
+  const writes = isCounter(lane)
+    ? [`INCR ${a}`, `INCR ${b}`, `INCR ${a}; INCR ${b}`]
+    : [
+        `SET ${a} ${value} NX`,
+        `APPEND ${a} ${value}`,
+        `GETDEL ${a}`,
+        `GETSET ${b} ${value}`,
+        `GETDEL ${a}; APPEND ${b} ${value}`,
+        `SET ${a} ${value}; SET ${b} ${value}`,
+      ];
+  return [...reads, ...writes].map(transaction);
+};
+
+export const strictMix: Mix = (keys, value, lane) => [
+  ...leaderMix(keys, value, lane),
+  ...(isCounter(lane) ? [transaction(`GET ${keys[0]}`)] : plainMix(keys, value, lane)),
+];

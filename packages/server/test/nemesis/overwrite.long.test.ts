@@ -1,0 +1,164 @@
+/**
+ * A value is read and overwritten while the attempt that wrote it is still open, and a node of that attempt dies. A ring
+ * that repeats the attempt without recognizing it puts the old value back, above an acknowledged write.
+ */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SimRandom } from '@torc/sim/random';
+import { torcOnly } from '../support/launch.ts';
+import { RawClient } from '../support/raw-client.ts';
+import type { TorcProcess } from '../support/torc-process.ts';
+import { TorcRing } from '../support/torc-ring.ts';
+import { until } from '../support/until.ts';
+import { NemesisClient } from './client.ts';
+import { judgeHistories } from './ordered-load.ts';
+import { SlotHistory } from './slot-history.ts';
+
+/** Five, so that many partitions keep a majority without the leader and the node that was asked. */
+const NODES = 5;
+const KEYS = 32;
+const MIN_ROUNDS = 2;
+const MAX_ROUNDS = 25;
+const LIMIT_MS = 60_000;
+/** Below the deadline of a command, so that the stalled node still sends its open writes again. */
+const STALL_MS = 1500;
+
+const random = new SimRandom('overwrite');
+let slots = 0;
+
+interface Cast {
+  readonly leader: TorcProcess;
+  readonly asked: TorcProcess;
+  readonly other: TorcProcess;
+  /** Of new slots that `leader` leads. */
+  readonly histories: readonly SlotHistory[];
+}
+
+/** `overwrite` ends when every key is overwritten, or after `STALL_MS`. */
+type Fault = (cast: Cast, overwrite: () => Promise<unknown>) => Promise<void>;
+
+const FAULTS: Readonly<Record<string, Fault>> = {
+  'the node that was asked is killed': async ({ asked }, overwrite) => {
+    await Promise.all([asked.kill(), overwrite()]);
+  },
+  'the leader is killed': async ({ leader }, overwrite) => {
+    await Promise.all([leader.kill(), overwrite()]);
+  },
+  'the leader is killed, and the node that was asked learns it late': async ({ leader, asked }, overwrite) => {
+    process.kill(asked.pid, 'SIGSTOP');
+    await Promise.all([leader.kill(), overwrite()]);
+    process.kill(asked.pid, 'SIGCONT');
+  },
+};
+
+async function castOf(ring: TorcRing): Promise<Cast> {
+  using client = await RawClient.connect(ring.node(1).port);
+  const ranges = (await client.command('CLUSTER', 'SLOTS')) as [number, number, [Buffer, number]][];
+  const led = new Map(ring.nodes.map((node): [TorcProcess, SlotHistory[]] => [node, []]));
+  return await until('a node leads enough slots', LIMIT_MS, async () => {
+    const history = new SlotHistory(`overwrite${++slots}`);
+    const slot = Number(await client.command('CLUSTER', 'KEYSLOT', history.keys[0]));
+    const port = ranges.find(([from, to]) => from <= slot && slot <= to)?.[2][1];
+    for (const [leader, histories] of led) {
+      if (leader.port !== port || histories.push(history) < KEYS) continue;
+      const [asked, other] = ring.nodes.filter((node) => node !== leader) as [TorcProcess, TorcProcess];
+      return { leader, asked, other, histories };
+    }
+    return undefined;
+  });
+}
+
+/** One key with its two writers. */
+class Contest {
+  acknowledged = 0;
+  /** The second writer read the value of the attempt that was open at the fault, and overwrote it. */
+  isHit = false;
+  readonly written: Promise<void>;
+  readonly #history: SlotHistory;
+  #openValue: string | undefined;
+  #isOver = false;
+
+  constructor(history: SlotHistory, port: number) {
+    this.#history = history;
+    this.written = this.#write(port);
+  }
+
+  async overwrite(port: number): Promise<void> {
+    this.#isOver = true;
+    const [key] = this.#history.keys;
+    using client = new NemesisClient([port], random, true);
+    const answered = (...words: readonly string[]): Promise<readonly unknown[]> =>
+      until(words.join(' '), LIMIT_MS, async () => {
+        const outcome = await this.#history.call(client, [words]);
+        return outcome.kind === 'answered' ? outcome.results : undefined;
+      });
+    // Replies that had left before the fault have arrived by the time that another node answers.
+    await client.ask(['PING']);
+    const openValue = this.#openValue;
+    const [seen] = await answered('GET', key);
+    await answered('SET', key, 'second');
+    this.isHit = seen === openValue;
+  }
+
+  async #write(port: number): Promise<void> {
+    using client = new NemesisClient([port], random, true);
+    for (let n = 0; !this.#isOver; n += 1) {
+      this.#openValue = `first${n}`;
+      const { kind } = await this.#history.call(client, [['SET', this.#history.keys[0], this.#openValue]]);
+      if (kind === 'answered') {
+        this.acknowledged += 1;
+        this.#openValue = undefined;
+      }
+      // Out of step with the other writers, so that the fault finds attempts at every stage.
+      await sleep(random.below(6));
+    }
+  }
+}
+
+/** Returns the number of keys that were hit. */
+async function round(ring: TorcRing, fault: Fault): Promise<number> {
+  const cast = await castOf(ring);
+  const contests = cast.histories.map((history) => new Contest(history, cast.asked.port));
+  let overwritten: Promise<unknown> | undefined;
+  try {
+    await until(
+      'all writers write',
+      LIMIT_MS,
+      () => contests.every(({ acknowledged }) => acknowledged >= 5) || undefined,
+    );
+  } finally {
+    await fault(cast, () => {
+      overwritten = Promise.all(contests.map((contest) => contest.overwrite(cast.other.port)));
+      return Promise.race([overwritten, sleep(STALL_MS)]);
+    });
+  }
+  await Promise.all([overwritten, ...contests.map(({ written }) => written)]);
+  for (const node of ring.nodes) if (!node.isRunning && node.ending === 'SIGKILL') await node.restart();
+  for (let number = 1; number <= NODES; number += 1) await ring.sees(number, NODES);
+  using reader = new NemesisClient(ring.ports, random, true);
+  const disorders = await judgeHistories(cast.histories, reader);
+  assert.equal(
+    disorders.length,
+    0,
+    [...disorders.map(({ text }) => text), ...(disorders[0]?.evidence ?? [])].join('\n'),
+  );
+  return contests.filter(({ isHit }) => isHit).length;
+}
+
+describe('a write above an attempt that is still open stays', { skip: torcOnly }, () => {
+  let ring: TorcRing;
+  before(async () => (ring = await TorcRing.start(NODES)));
+  after(() => ring[Symbol.asyncDispose]());
+
+  for (const [name, fault] of Object.entries(FAULTS)) {
+    test(name, async (t) => {
+      let hits = 0;
+      for (let rounds = 0; rounds < MIN_ROUNDS || hits === 0; rounds += 1) {
+        assert.ok(rounds < MAX_ROUNDS, 'no fault met an attempt that was open and had taken effect');
+        hits += await round(ring, fault);
+      }
+      t.diagnostic(`${hits} open attempts were read and overwritten`);
+    });
+  }
+});

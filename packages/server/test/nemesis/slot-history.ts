@@ -1,0 +1,88 @@
+/** The calls on two keys of one slot, recorded as they are made, and judged for linearizability. */
+import { findOrder, type Call } from './find-order.ts';
+import { isReadOnly, STRINGS, type Result, type Transaction } from './string-model.ts';
+
+export type Outcome =
+  | { readonly kind: 'answered'; readonly results: readonly Result[] }
+  /** `rejected` promises that nothing was written. */
+  | { readonly kind: 'rejected' | 'unknown'; readonly code: string }
+  | { readonly kind: 'unreachable' }
+  /** An answer that no fault explains. */
+  | { readonly kind: 'wrong'; readonly text: string };
+
+/** A connection, or the library. */
+export interface Caller {
+  /** The node and level of the latest call, for the evidence. */
+  readonly via: string;
+  call(commands: Transaction): Promise<Outcome>;
+}
+
+interface Entry {
+  readonly commands: Transaction;
+  readonly via: string;
+  readonly sent: number;
+  readonly ended: number;
+  readonly outcome: Outcome;
+}
+
+export interface Disorder {
+  readonly text: string;
+  /** The history, a line for each call. */
+  readonly evidence: readonly string[];
+}
+
+export class SlotHistory {
+  readonly keys: readonly [string, string];
+  /** Calls that are under way, and writes whose outcome stays unknown. */
+  open = 0;
+  readonly #tag: string;
+  readonly #entries: Entry[] = [];
+  #events = 0;
+
+  constructor(tag: string) {
+    this.#tag = tag;
+    this.keys = [`{${tag}}a`, `{${tag}}b`];
+  }
+
+  get length(): number {
+    return this.#entries.length;
+  }
+
+  async call(caller: Caller, commands: Transaction): Promise<Outcome> {
+    const sent = ++this.#events;
+    this.open += 1;
+    const outcome = await caller.call(commands);
+    if (outcome.kind !== 'unknown' || isReadOnly(commands)) this.open -= 1;
+    if (outcome.kind !== 'unreachable') {
+      this.#entries.push({ commands, via: caller.via, sent, ended: ++this.#events, outcome });
+    }
+    return outcome;
+  }
+
+  /** To be called when every call has ended. A history that is too hard to decide fails, too. */
+  judge(): Disorder | undefined {
+    const problem = this.#problem();
+    if (problem === undefined) return undefined;
+    return { text: `${this.#tag}: ${problem}`, evidence: this.#entries.map(lineOf) };
+  }
+
+  #problem(): string | undefined {
+    const wrong = this.#entries.find(({ outcome }) => outcome.kind === 'wrong');
+    if (wrong !== undefined) return `no fault explains ${lineOf(wrong)}`;
+    const order = findOrder(STRINGS, this.#entries.flatMap(callsOf));
+    if (order.verdict === 'legal') return undefined;
+    if (order.verdict === 'undecided') return 'too many orders to try';
+    return `no order explains ${lineOf(this.#entries.find(({ sent }) => sent === order.stuck.sent) as Entry)}`;
+  }
+}
+
+function callsOf({ commands: input, sent, ended, outcome }: Entry): Call<Transaction>[] {
+  if (outcome.kind === 'answered')
+    return [{ input, sent, answer: { at: ended, output: JSON.stringify(outcome.results) } }];
+  return outcome.kind === 'unknown' && !isReadOnly(input) ? [{ input, sent }] : [];
+}
+
+function lineOf({ commands, via, sent, ended, outcome }: Entry): string {
+  const answer = JSON.stringify(outcome.kind === 'answered' ? outcome.results : outcome);
+  return `${sent}..${ended} ${via}: ${commands.map((words) => words.join(' ')).join('; ')} -> ${answer}`;
+}

@@ -1,0 +1,105 @@
+/** The library's cluster under cuts, kills and stops: calls at `strict` are linearizable. TORC_SEED=N repeats the faults. */
+import assert from 'node:assert/strict';
+import { randomInt } from 'node:crypto';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SimRandom } from '@torc/sim/random';
+import { cluster, TorcError, type Cluster, type ClusterNode, type Level } from 'torc';
+import { plainMix } from '../../server/test/nemesis/mixes.ts';
+import { judgeHistories, OrderedLoad } from '../../server/test/nemesis/ordered-load.ts';
+import { SlotHistory, type Caller } from '../../server/test/nemesis/slot-history.ts';
+import type { Result, Words } from '../../server/test/nemesis/string-model.ts';
+import { until } from '../../server/test/support/until.ts';
+
+const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
+const LIMIT_MS = 60_000;
+const REJECTED: ReadonlySet<string> = new Set(['unavailable', 'timed-out', 'closed']);
+
+function callerAt({ name, store }: ClusterNode, level: Level): Caller {
+  const run = async ([command, key = '', value = '']: Words): Promise<Result> => {
+    if (command === 'GET') return (await store.get(key, { level }))?.toString() ?? null;
+    if (command === 'DEL') return Number(await store.delete(key, { level }));
+    await store.put(key, value, { level });
+    return 'OK';
+  };
+  return {
+    via: `${name} ${level}`,
+    async call([words = []]) {
+      try {
+        return { kind: 'answered', results: [await run(words)] };
+      } catch (error) {
+        const code = error instanceof TorcError ? error.code : '';
+        if (code === 'unknown') return { kind: 'unknown', code };
+        return REJECTED.has(code) ? { kind: 'rejected', code: String(error) } : { kind: 'wrong', text: String(error) };
+      }
+    },
+  };
+}
+
+type Fault = (ring: Cluster, victim: ClusterNode, others: readonly ClusterNode[]) => Promise<void> | void;
+
+const FAULTS: Readonly<Record<string, Fault>> = {
+  'one node cut off': (ring, victim, others) => ring.cut([victim], others),
+  'a kill': (_ring, victim) => victim.kill(),
+  'one link cut': (ring, victim, others) => ring.cut([victim], others.slice(0, 1)),
+  'a planned stop': (_ring, victim) => victim.stop(),
+  'two nodes cut off': (ring, victim, others) => ring.cut([victim, ...others.slice(0, 1)], others.slice(1)),
+  'a kill behind a cut': async (ring, victim, others) => {
+    ring.cut([victim], others);
+    await sleep(50);
+    await victim.kill();
+  },
+  'every link cut': (ring) => {
+    for (const [n, node] of ring.nodes.entries()) ring.cut([node], ring.nodes.slice(n + 1));
+  },
+};
+
+for (const nodes of [3, 5]) {
+  test(`${nodes} nodes that are cut, killed and stopped answer in one order at strict`, async (t) => {
+    t.diagnostic(`TORC_SEED=${seed}`);
+    const random = new SimRandom(`${seed} ${nodes}`);
+    const ring = await cluster({ nodes });
+    const load = new OrderedLoad();
+    t.after(() => load.finish().then(() => ring.close()));
+    for (let n = 0; n < 15; n += 1) {
+      load.add(callerAt(ring.node(1 + (n % nodes)), 'strict'), plainMix, random.fork(`client ${n}`), 10);
+    }
+    for (const [name, fault] of [...Object.entries(FAULTS), ...Object.entries(FAULTS)]) {
+      const victim = ring.node(1 + random.below(nodes));
+      await fault(
+        ring,
+        victim,
+        ring.nodes.filter((node) => node !== victim),
+      );
+      await sleep(100 + random.below(1500));
+      ring.mend();
+      if (victim.state !== 'up') await victim.start();
+      const enough = load.answeredCalls + 200;
+      await until(`calls are answered after ${name}`, LIMIT_MS, () => load.answeredCalls >= enough || undefined);
+    }
+    await load.finish();
+    const disorders = await judgeHistories(load.histories, callerAt(ring.node(1), 'strict'));
+    t.diagnostic(`${load.answeredCalls} calls answered, ${load.unknown} unknown, ${load.histories.length} histories`);
+    const lines = [`TORC_SEED=${seed}`, ...disorders.map(({ text }) => text), ...(disorders[0]?.evidence ?? [])];
+    assert.equal(disorders.length, 0, lines.join('\n'));
+  });
+}
+
+test('the judge fails a read at one behind a cut, which is stale by design', async (t) => {
+  const ring = await cluster({ nodes: 3 });
+  t.after(() => ring.close());
+  const history = new SlotHistory('stale');
+  const answered = (number: number, level: Level, ...words: Words): Promise<true> =>
+    until(words.join(' '), LIMIT_MS, async () => {
+      const { kind } = await history.call(callerAt(ring.node(number), level), [words]);
+      return kind === 'answered' || undefined;
+    });
+  await until('every node is a replica in use', LIMIT_MS, () =>
+    ring.store.put(history.keys[1], 'v', { level: 'all' }).catch(() => undefined),
+  );
+  ring.cut([ring.node(1)], ring.nodes.slice(1));
+  await answered(2, 'strict', 'SET', history.keys[0], 'new');
+  assert.equal(history.judge(), undefined);
+  await answered(1, 'one', 'GET', history.keys[0]);
+  assert.match(history.judge()?.text ?? '', /no order explains .* n1 one: GET \S+ -> \[null\]/);
+});
