@@ -1,0 +1,41 @@
+// Writes 200 keys with go-redis and prints DBSize. Arguments: "single" or "cluster", and the port of a node.
+package main
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"os"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		log.Fatal(err)
+	}
+	return value
+}
+
+func connect(kind, address string) redis.UniversalClient {
+	if kind == "single" {
+		return redis.NewClient(&redis.Options{Addr: address, ReadTimeout: time.Minute})
+	}
+	// ReadOnly makes it send READONLY, and parse the reply to COMMAND.
+	return redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{address}, ReadOnly: true, ReadTimeout: time.Minute})
+}
+
+func main() {
+	ctx := context.Background()
+	client := connect(os.Args[1], "127.0.0.1:"+os.Args[2])
+	if get := must(client.Command(ctx).Result())["get"]; !get.ReadOnly || get.FirstKeyPos != 1 {
+		log.Fatalf("COMMAND describes GET as %+v", get)
+	}
+	pipe := client.Pipeline()
+	for n := 0; n < 200; n++ {
+		pipe.Set(ctx, fmt.Sprint("go:", n), n, 0)
+	}
+	must(pipe.Exec(ctx))
+	fmt.Println(must(client.DBSize(ctx).Result()))
+}

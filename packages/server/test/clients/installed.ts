@@ -1,0 +1,45 @@
+/** The programs of one language with their pinned libraries, installed once into `build`. */
+import { spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+const LIMIT_MS = 600_000;
+
+const LANGUAGES = {
+  node: { needs: 'npm and its registry', steps: ['npm ci --prefix . --ignore-scripts --no-audit --no-fund'] },
+  python: {
+    needs: 'Python 3.10 or newer (Debian: python3-venv) and PyPI',
+    steps: ['python3 -m venv venv', 'venv/bin/python -m pip install --quiet --no-compile -r requirements.txt'],
+  },
+  go: { needs: 'Go (Debian: golang-go) and its module proxy', steps: ['go build -buildvcs=false -o dbsize .'] },
+} as const;
+
+export interface Installed {
+  readonly folder: string;
+  /** For `{ skip }`: why the programs cannot run here. */
+  readonly missing: string | false;
+}
+
+export function installed(language: keyof typeof LANGUAGES): Installed {
+  const source = fileURLToPath(new URL(language, import.meta.url));
+  const folder = fileURLToPath(new URL(`../../../../build/clients-${language}`, import.meta.url));
+  const hash = createHash('sha256');
+  for (const name of readdirSync(source).sort()) hash.update(name).update(readFileSync(join(source, name)));
+  // Written last, so that an interrupted or outdated installation is made again.
+  const complete = join(folder, `complete-${hash.digest('hex')}`);
+  if (existsSync(complete)) return { folder, missing: false };
+  rmSync(folder, { recursive: true, force: true });
+  cpSync(source, folder, { recursive: true });
+  const { needs, steps } = LANGUAGES[language];
+  // Go then needs no C compiler.
+  const env = { ...process.env, CGO_ENABLED: '0' };
+  for (const step of steps) {
+    const [file = '', ...args] = step.split(' ');
+    const { status, error, stderr } = spawnSync(file, args, { cwd: folder, env, encoding: 'utf8', timeout: LIMIT_MS });
+    if (status !== 0) return { folder, missing: `needs ${needs}; ${step}: ${error?.message ?? stderr.slice(-500)}` };
+  }
+  writeFileSync(complete, '');
+  return { folder, missing: false };
+}

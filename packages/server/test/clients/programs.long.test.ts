@@ -1,0 +1,58 @@
+/** Small programs that use popular client libraries as their manuals say get the right results from a ring. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { after, before, describe, test } from 'node:test';
+import { promisify } from 'node:util';
+import { torcOnly } from '../support/launch.ts';
+import { RawClient } from '../support/raw-client.ts';
+import { TorcRing } from '../support/torc-ring.ts';
+import { until, untilNumber } from '../support/until.ts';
+import { installed, type Installed } from './installed.ts';
+
+const LIMIT_MS = 120_000;
+
+async function outputOf({ folder }: Installed, file: string, program: string, ring: TorcRing): Promise<string> {
+  const args = [program, ...ring.ports.map(String)];
+  const { stdout } = await promisify(execFile)(file, args, { cwd: folder, timeout: LIMIT_MS, killSignal: 'SIGKILL' });
+  return stdout.trim();
+}
+
+async function empty(ring: TorcRing): Promise<void> {
+  using client = await RawClient.connect(ring.node(1).port);
+  await until('the ring is empty', LIMIT_MS, async () => (await client.command('FLUSHALL')) === 'OK' || undefined);
+}
+
+describe('programs with client libraries on a ring of three', { skip: torcOnly }, () => {
+  const [node, python, go] = [installed('node'), installed('python'), installed('go')];
+  let ring: TorcRing;
+  before(async () => {
+    ring = await TorcRing.start(3);
+    await empty(ring);
+  });
+  after(() => ring[Symbol.asyncDispose]());
+
+  for (const [name, language, file, program] of [
+    ['redis-py: the default pipeline(), and WATCH', python, 'venv/bin/python', 'pipeline.py'],
+    ['Django: every call of the cache', python, 'venv/bin/python', 'django-cache.py'],
+    ['connect-redis: sessions of active users outlive their ttl', node, process.execPath, 'sessions.mjs'],
+    ['Keyv: setMany and the other bulk calls', node, process.execPath, 'keyv.mjs'],
+    ['node-redis: a cluster client with useReplicas', node, process.execPath, 'use-replicas.mjs'],
+  ] as const) {
+    test(name, { skip: language.missing }, async () => {
+      assert.equal(await outputOf(language, file, program, ring), 'done');
+    });
+  }
+
+  test('go-redis: DBSize of a plain client counts the whole ring', { skip: go.missing }, async () => {
+    await empty(ring);
+    assert.equal(await outputOf(go, './dbsize', 'single', ring), '200');
+  });
+
+  test('go-redis: DBSize of a cluster client is right with --key-scope node', { skip: go.missing }, async () => {
+    await using scoped = await TorcRing.start(3, undefined, '--key-scope', 'node');
+    await empty(scoped);
+    // The sum is no snapshot: a partition that changes its leader meanwhile is counted twice or not at all.
+    const sum = async (): Promise<number> => Number(await outputOf(go, './dbsize', 'cluster', scoped));
+    await untilNumber('the sum over all masters is 200', LIMIT_MS / 4, sum, (keys) => keys === 200);
+  });
+});
