@@ -118,6 +118,7 @@ export class EngineCopies implements Copies {
 
   rewriteMarks(): void {
     this.#marks.rewrite();
+    for (const hint of this.hints) this.keepHint(hint);
   }
 
   put(partition: number, changes: Changes, at: Position): void {

@@ -1,0 +1,32 @@
+/** A directory with version 1 of the marks, which every later release has to open. */
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { at, CopiesWorld, partitionOf } from '../support/copies-world.ts';
+
+const FIXTURE = new URL('../fixtures/leader-marks-1/', import.meta.url);
+
+test('a follower with a tail, a damaged copy and a hint are found as they were written', async () => {
+  const world = new CopiesWorld();
+  for (const name of readdirSync(FIXTURE)) {
+    const bytes = readFileSync(new URL(name, FIXTURE));
+    const file = world.disk.create(name);
+    file.writeNow(bytes, 0, bytes.length, 0);
+    file.close();
+  }
+  const { copies } = await world.open();
+  const partition = partitionOf('k0');
+  assert.deepEqual(copies.found(partition)?.mark, {
+    promised: at(0).term,
+    copy: { state: 'whole', at: at(300), commit: at(1), horizon: 5, stream: undefined },
+  });
+  assert.ok(Buffer.from(copies.found(partition)?.backlog[0]?.changes ?? []).includes('tail'));
+  assert.deepEqual(copies.found(1 - partition)?.mark, {
+    promised: at(0, 3).term,
+    copy: { state: 'damaged', at: at(7, 2), commit: at(7, 2), horizon: 3, stream: undefined },
+  });
+  assert.deepEqual(
+    copies.hints.map(({ changes, ...hint }) => ({ ...hint, hasValue: Buffer.from(changes).includes('hinted') })),
+    [{ name: { node: 1, boot: 4_000_000_000, count: 9 }, stamp: 1000, partition, hasValue: true }],
+  );
+});
