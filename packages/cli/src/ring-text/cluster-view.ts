@@ -68,10 +68,12 @@ export function problemsOf({ ring, answers }: ClusterView): string[] {
     if (standing === 'new') problems.push(`${node} has not met the others yet: it holds its votes back until it has`);
     if (standing === 'suspect')
       problems.push(`${node} may lack what it acknowledged: it votes again when its seats are filled`);
-    if (fillingSeats > 0)
-      problems.push(`${node} is filling ${fillingSeats} seats: wait; it needs the other homes to be up`);
+    if (fillingSeats > 0) problems.push(`${node} is filling ${fillingSeats} seats: wait; their leaders copy them`);
     if (answer.engine.isDiskFull) problems.push(`${node} has a full disk: make room; reads and deletes go on`);
-    if (answer.engine.damagedRanges > 0) problems.push(`${node} has damaged ranges: stop it and run torc fsck`);
+    if (answer.engine.damagedRanges > 0)
+      problems.push(
+        `${node} has damaged ranges: other replicas rebuild them; if this stays, stop it and run torc fsck`,
+      );
     if (answer.ring !== undefined && answer.ring.epoch !== ring.epoch)
       problems.push(`${node} has topology ${answer.ring.epoch}, ${ring.node} has ${ring.epoch}: wait a second`);
     problems.push(...leaderProblems(node, answer.ring?.leaders, ring));
@@ -87,7 +89,9 @@ function leaderProblems(node: string, leaders: Ring['leaders'], { members }: Rin
   const late = Object.entries(behind).filter(([name]) => members.some((member) => member.node === name && member.isUp));
   return [
     ...(leaderless > 0
-      ? [`${node} knows no leader of ${leaderless} partitions: their keys wait until a majority of their copies is up`]
+      ? [
+          `${node} knows no leader of ${leaderless} partitions: their keys wait until a majority of their copies is up; if all are up, run torc recover`,
+        ]
       : []),
     ...late.map(([name, count]) => `${name} is behind its leader ${node} in ${count} partitions: wait, it catches up`),
   ];

@@ -44,11 +44,11 @@ export class EngineCopies implements Copies {
   #tail: LogTail | undefined;
 
   constructor(parts: NodeParts, partitions: () => Partitions) {
-    const { engine, ports, replica } = parts;
+    const { engine, ports } = parts;
     this.#parts = parts;
     this.#partitions = partitions;
     this.#putter = new RecordPutter(engine);
-    this.#records = new PartitionRecords(engine, this.#putter, new Loads(ports.clock), () => replica.sink);
+    this.#records = new PartitionRecords(engine, this.#putter, new Loads(ports.clock));
     this.#writes = new CommandWrites(engine);
     this.#dropped = new DroppedPartitions(engine, ports.clock, {
       holds: (partition) => this.#marks.holds(partition),

@@ -206,10 +206,6 @@ export class LeaderRing implements LeaderDoor {
     this.#parts.clock.setTimer(AGAIN_MS, () => this.#beginAgain());
   }
 
-  forgetCopies(): boolean {
-    return this.recovery.forgetCopies();
-  }
-
   /** This node reaches a peer, now or again. */
   reached(node: number): void {
     this.#streams.add(node, this.#parts.clock.monotonicMs());

@@ -11,7 +11,6 @@ import { ADDS_VALUE, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import { FROM_ACTIVE, RecordView } from '@torc/storage/read/record-view';
-import type { ChangeSink } from './change-sink.ts';
 
 /** Of what no client wrote. No node has this actor, and no write has this stamp. */
 export const NOBODY = { actor: 0, stamp: 1 } as const;
@@ -34,31 +33,26 @@ export class RecordPutter {
     this.#engine = engine;
   }
 
-  /** The record `[start, end)` is the key's from now on; `sink` is told. Throws `NEEDS_LOAD` where `Engine.read` does: so within `withLoaded`. */
-  put(key: EngineKey, from: Uint8Array, start: number, end: number, sink?: ChangeSink): void {
+  /** The record `[start, end)` is the key's from now on. Throws `NEEDS_LOAD` where `Engine.read` does: so within `withLoaded`. */
+  put(key: EngineKey, from: Uint8Array, start: number, end: number): void {
     const engine = this.#engine;
     const view = this.#view;
     const found = this.#find(key) === true;
     const change = this.#changeOf(key, found, !winnerIsTombstone(from, start));
-    const before = found ? sink?.digest(view.bytes, view.start, view.end) : undefined;
     const ref = engine.stage(key, view, end - start, view.from === FROM_ACTIVE);
     const { memtable } = engine;
     const [into, at] = [memtable.bytesOf(ref), memtable.recordAt(ref)];
     copyBytes(from, start, end, into, at);
-    const batch = engine.openBatch;
     engine.publish(ref, key, view, change);
-    const after = sink?.digest(into, at, at + end - start);
-    if (after !== undefined)
-      sink?.changed({ key, bytes: into, start: memtable.keyAt(ref), end: at }, before, after, batch);
   }
 
   /** The key has no record from now on, and no older one comes back. */
-  putAbsent(key: EngineKey, sink?: ChangeSink): void {
+  putAbsent(key: EngineKey): void {
     const view = this.#view;
     const found = this.#engine.withLoaded(() => this.#find(key));
     // Nothing to hide: then nothing is written.
     if (found === false || (found === true && isAbsent(view.bytes, view.start))) return;
-    this.put(key, ABSENT, 0, ABSENT.length, sink);
+    this.put(key, ABSENT, 0, ABSENT.length);
   }
 
   /** A damaged record is replaced like any other. */

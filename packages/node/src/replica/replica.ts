@@ -9,7 +9,6 @@ import { Refusal } from '@torc/base/errors';
 import type { Clock as RecordClock } from '@torc/base/record/clock';
 import { decodeRecord, encodedBytes, encodeRecord, encodeRecordInto } from '@torc/base/record/codec';
 import { clockEnd, rewriteBlindRecord, winnerExpiresIn, SeenClock } from '@torc/base/record/in-place';
-import type { Digest } from '@torc/base/record/hash';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
 import {
@@ -36,7 +35,6 @@ import { ADDS_VALUE, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log
 import type { EngineKey } from '@torc/storage/key';
 import { FROM_ACTIVE, RecordView } from '@torc/storage/read/record-view';
 import type { NodeLimits } from '../options.ts';
-import type { ChangeSink } from './change-sink.ts';
 import type { ExpiryClock } from './expiry-clock.ts';
 import { requireFewSiblings } from './few-siblings.ts';
 import { LedWork } from './led-work.ts';
@@ -74,7 +72,6 @@ export class Replica {
   #hasRoom = false;
   readonly led: LedWork = new LedWork();
   readonly mayBeStale = false;
-  sink: ChangeSink | undefined;
   readonly #values = new ValueCopier();
   readonly #seen = new SeenClock();
 
@@ -161,11 +158,6 @@ export class Replica {
     this.#version.lineageFloor = this.#identity.lineageFloor;
   }
 
-  /** From now on it is told of every change. */
-  tells(sink: ChangeSink): void {
-    this.sink = sink;
-  }
-
   prepare(): void {
     this.#stamps.refresh();
   }
@@ -196,7 +188,6 @@ export class Replica {
     const version = this.#aim(next, old.start);
     const change = changeOf(!winnerIsTombstone(old.bytes, old.start), !next.tombstone);
     const clockBytes = clockEnd(words, old.start);
-    const before = this.sink?.digest(old.bytes, old.start, old.end);
     const ref = engine.stage(key, old, clockBytes + namesBytes(version) + version.valueBytes, true);
     const into = engine.memtable.bytesOf(ref);
     const at = engine.memtable.recordAt(ref);
@@ -205,7 +196,7 @@ export class Replica {
     const intoWords = engine.memtable.wordsOf(ref);
     const namesAt = rewriteBlindRecord(intoWords, at, this.#seen.own + at - old.start, version);
     this.#values.copy(next, into, intoWords, writeNames(into, namesAt, version));
-    this.#publish(ref, key, old, change, before);
+    this.#publish(ref, key, old, change);
   }
 
   #replace(key: EngineKey, next: NextVersion, foundBefore: boolean): void {
@@ -220,26 +211,19 @@ export class Replica {
     if (intervals < 0) return this.#writeLong(key, next, { lineageFloor });
     const version = this.#aim(next, oldAt);
     const change = changeOf(found && !winnerIsTombstone(old.bytes, oldAt), !next.tombstone);
-    const before = found ? this.sink?.digest(old.bytes, old.start, old.end) : undefined;
     const ref = engine.stage(key, old, blindRecordBytes(intervals, version), false);
     const into = engine.memtable.bytesOf(ref);
     const valueAt = writeBlindRecord(into, engine.memtable.recordAt(ref), old.bytes, oldAt, version);
     this.#values.copy(next, into, engine.memtable.wordsOf(ref), valueAt);
-    this.#publish(ref, key, old, change, before);
+    this.#publish(ref, key, old, change);
   }
 
-  /** Publishes what stands at `ref`. `before`: the digest of what it replaces, where somebody is told. */
-  #publish(ref: number, key: EngineKey, old: RecordView, change: number, before: Digest | undefined): void {
+  /** Publishes what stands at `ref`. */
+  #publish(ref: number, key: EngineKey, old: RecordView, change: number): void {
     const engine = this.#engine;
-    const { led, sink } = this;
+    const { led } = this;
     if (led.isOn) led.wrote(key.end - key.start + engine.memtable.recordBytes(ref));
-    if (sink === undefined) return engine.publish(ref, key, old, change);
-    const { memtable } = engine;
-    const at = memtable.recordAt(ref);
-    const after = sink.digest(memtable.bytesOf(ref), at, at + memtable.recordBytes(ref));
-    const batch = engine.openBatch;
     engine.publish(ref, key, old, change);
-    sink.changed({ key, bytes: memtable.bytesOf(ref), start: memtable.keyAt(ref), end: at }, before, after, batch);
   }
 
   /** `oldAt`: where the record stands that it replaces, or -1. */
@@ -278,11 +262,10 @@ export class Replica {
     }
     requireFewSiblings(merged, size, Number.POSITIVE_INFINITY);
     this.#engine.admit(merged.siblings.every((sibling) => sibling.tombstone === true));
-    const before = found ? this.sink?.digest(view.bytes, view.start, view.end) : undefined;
     const ref = this.#engine.stage(key, view, size, false);
     encodeRecordInto(merged, this.#engine.memtable.bytesOf(ref), this.#engine.memtable.recordAt(ref));
     const batch = this.#engine.openBatch;
-    this.#publish(ref, key, view, changeOf(isValue(local), isValue(merged)), before);
+    this.#publish(ref, key, view, changeOf(isValue(local), isValue(merged)));
     return batch;
   }
 
@@ -296,11 +279,10 @@ export class Replica {
     if (found && !supersedes(incoming, 0, view.bytes, view.start)) return this.merge(key, decodeRecord(incoming));
     engine.admit(!isValueNow);
     const change = changeOf(found && !winnerIsTombstone(view.bytes, view.start), isValueNow);
-    const before = found ? this.sink?.digest(view.bytes, view.start, view.end) : undefined;
     const ref = engine.stage(key, view, incoming.length, view.from === FROM_ACTIVE);
     copyBytes(incoming, 0, incoming.length, engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref));
     const batch = engine.openBatch;
-    this.#publish(ref, key, view, change, before);
+    this.#publish(ref, key, view, change);
     return batch;
   }
 
@@ -361,10 +343,9 @@ export class Replica {
     requireFewSiblings(record, size, this.#limits.siblings);
     this.led.requireRoom(size);
     const change = changeOf(isValue(local), isValue(record));
-    const replaced = local === undefined ? undefined : this.sink?.digest(view.bytes, view.start, view.end);
     const ref = this.#engine.stage(key, view, size, false);
     encodeRecordInto(record, this.#engine.memtable.bytesOf(ref), this.#engine.memtable.recordAt(ref));
-    this.#publish(ref, key, view, change, replaced);
+    this.#publish(ref, key, view, change);
   }
 }
 

@@ -50,7 +50,7 @@ export interface Member {
   /** Begins when a server gives it a runner for commands. */
   readonly leaders: LeaderRing;
   readonly scans: RingScan;
-  /** Stops taking requests, makes everything accepted durable and lets go of the disk. */
+  /** Hands its partitions over, makes everything accepted durable and lets go of the disk. */
   close(): Promise<void>;
 }
 
@@ -80,7 +80,7 @@ export async function composeMember(
   const authority = new SeatAuthority({ ...shared, stamps, start });
   const requests = new SeatRequests({ clock, ring, peers, authority });
   const forgotDots = forgetting(stamps, replica);
-  const forgetCopies = (): boolean => leaders.forgetCopies();
+  const forgetCopies = (): boolean => leaders.recovery.forgetCopies();
   const greeter = new Greeter({ ...shared, ...files, requests, start, forgotDots, forgetCopies });
   const { withoutMajority = 'serve' } = membership;
   const leaders = new LeaderRing(
@@ -102,7 +102,7 @@ export async function composeMember(
     standing,
     leaders,
     heard: files.heard,
-    close: () => closeAll([leaders, greeter, peers], transport, node),
+    close: () => leaders.recovery.handOver().then(() => closeAll([leaders, greeter, peers], transport, node)),
   };
 }
 

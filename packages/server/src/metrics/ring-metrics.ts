@@ -68,7 +68,7 @@ export const RING_METRICS: readonly Metric[] = [
   {
     name: 'torc_ring_filling_seats',
     type: 'gauge',
-    help: 'Of those, the ones that are being filled and do not vote: after a lost disk, an old copy, or damage. It falls to 0 while the other homes are up.',
+    help: 'Of those, the ones that are being rebuilt and do not count: after a lost disk, an old copy, damage or a long absence. It falls to 0 while their partitions have leaders.',
     onRing: true,
     read: own(({ members, node }) => members.find((one) => one.node === node)?.fillingSeats ?? 0),
   },
@@ -129,7 +129,7 @@ export const RING_METRICS: readonly Metric[] = [
   {
     name: 'torc_ring_exchanges_total',
     type: 'counter',
-    help: 'Exchanges in which homes of a partition compared what they hold, by how they ended, those that others began as well.',
+    help: 'Joins of replicas here with a leader: equal without a change, complete with changes, aborted for a copy that broke off.',
     labels: ['outcome'],
     onRing: true,
     read: of(({ exchanges }) => withZeros(EXCHANGE_ENDS, exchanges).map(([outcome, count]) => [{ outcome }, count])),

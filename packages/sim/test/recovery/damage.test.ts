@@ -28,7 +28,7 @@ async function mended(story: Story, ...ids: readonly string[]): Promise<void> {
     damagedRanges(story.node(id).node.engine).length === 0 &&
     story
       .node(id)
-      .leaders?.recovery.reports()
+      .leaders.recovery.reports()
       .every(({ state }) => state === 'whole') === true;
   await story.until(() => story.probe.counts.has('damage-given-up') && ids.every(isMended));
 }
@@ -132,12 +132,12 @@ test('damaged marks are written anew by a running node', async () => {
     }
   });
   await mended(story, 'a2');
-  const before = story.node('a2').leaders?.recovery.reports();
+  const before = story.node('a2').leaders.recovery.reports();
   story.cutOff('a2');
   await story.world.settle(story.sim('a2').stop());
   await start(story, 'a2');
-  await story.until(() => story.node('a2').leaders?.hasCopy(0) === true);
-  assert.deepEqual(story.node('a2').leaders?.recovery.reports()[0]?.position.term, before?.[0]?.position.term);
+  await story.until(() => story.node('a2').leaders.hasCopy(0) === true);
+  assert.deepEqual(story.node('a2').leaders.recovery.reports()[0]?.position.term, before?.[0]?.position.term);
   assertHeld(story, 'a2', 'a');
 });
 

@@ -20,15 +20,15 @@ import {
 
 /** One round of `torc recover`, for a ring of one partition that is stuck. Gives the step. */
 async function recover(story: Story): Promise<string | undefined> {
-  await story.until(() => story.world.members.every(({ member }) => member?.leaders?.recovery.reports().length === 1));
+  await story.until(() => story.world.members.every(({ member }) => member?.leaders.recovery.reports().length === 1));
   assert.equal((await story.read('a1', 'key-0', 'strict')).outcome, 'rejected');
   const plan = planRecovery(
     story.world.members.flatMap(
-      ({ id, member }) => member?.leaders?.recovery.reports().map((one) => ({ ...one, id })) ?? [],
+      ({ id, member }) => member?.leaders.recovery.reports().map((one) => ({ ...one, id })) ?? [],
     ),
   );
   if (plan === undefined) return undefined;
-  for (const { id } of plan.at) assert.equal(story.node(id).leaders?.recovery.recover(plan.step, 'main', [0]), 1);
+  for (const { id } of plan.at) assert.equal(story.node(id).leaders.recovery.recover(plan.step, 'main', [0]), 1);
   return plan.step;
 }
 

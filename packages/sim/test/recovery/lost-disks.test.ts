@@ -44,7 +44,7 @@ test('a lost disk is rebuilt under one new placement number, and no request fail
     numbersAt(story, 'a1'),
     before.map((number) => number + 1),
   );
-  assert.equal(story.node('a3').leaders?.joins.get('complete'), 4);
+  assert.equal(story.node('a3').leaders.joins.get('complete'), 4);
 });
 
 test('a node with a new disk never reads a key as absent', async () => {
@@ -79,10 +79,10 @@ test('an old copy that began alone is found out before it votes', async () => {
   story.sim('a3').restoreDisk(copy);
   const cut = story.cutOff('a3');
   await start(story, 'a1', 'a3');
-  await story.until(() => story.node('a3').leaders?.hasCopy(0) === true);
+  await story.until(() => story.node('a3').leaders.hasCopy(0) === true);
   cut.heal();
   await story.until(() => story.node('a3').standing.isCleared);
-  assert.equal(story.node('a3').leaders?.hasCopy(0), false);
+  assert.equal(story.node('a3').leaders.hasCopy(0), false);
   assert.equal((await story.read('a1', 'key-0', 'strict')).outcome, 'rejected');
   await start(story, 'a2');
   await story.until(() => isLevel(story));
@@ -104,8 +104,8 @@ test('an old copy that crashes at any step of giving up its marks does not belie
     hasCrashed = node.member === undefined;
     node.crash('random');
     await start(story, 'a3');
-    await story.until(() => node.member?.leaders?.overview.leaderless === 1);
-    assert.equal(node.member?.leaders?.hasCopy(0), false, `step ${step}`);
+    await story.until(() => node.member?.leaders.overview.leaderless === 1);
+    assert.equal(node.member?.leaders.hasCopy(0), false, `step ${step}`);
   }
   assert.ok(step > 5);
 });

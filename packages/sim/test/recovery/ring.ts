@@ -39,12 +39,12 @@ export function assertHeld(story: Story, id: string, value: string): void {
 export function isLevel({ world }: Story): boolean {
   return world.members.every(({ member }) => {
     if (member?.standing.state !== 'sound' || member.ring.isFillingAnywhere) return false;
-    return member.leaders?.overview.leaderless === 0 && member.leaders.overview.behind.size === 0;
+    return member.leaders.overview.leaderless === 0 && member.leaders.overview.behind.size === 0;
   });
 }
 
 export function leadsOf({ world }: Story): number[] {
-  return world.members.map(({ member }) => member?.leaders?.overview.leads ?? 0);
+  return world.members.map(({ member }) => member?.leaders.overview.leads ?? 0);
 }
 
 export async function start(story: Story, ...ids: readonly string[]): Promise<void> {

@@ -9,7 +9,6 @@ import { EngineKey } from '@torc/storage/key';
 import type { KeyRange } from '@torc/storage/manifest/edit';
 import { FETCH_KEYS } from '@torc/storage/memtable/memtable';
 import { RecordView } from '@torc/storage/read/record-view';
-import type { ChangeSink } from '../../replica/change-sink.ts';
 import { isAbsent, type RecordPutter } from '../../replica/record-putter.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { ChangeReader, ChangeWriter, keysIn, keyText } from './change-list.ts';
@@ -22,22 +21,20 @@ export class PartitionRecords {
   readonly #engine: Engine;
   readonly #putter: RecordPutter;
   readonly #loads: Loads;
-  readonly #sink: () => ChangeSink | undefined;
   readonly #key = new EngineKey();
   readonly #keys = Array.from({ length: FETCH_KEYS }, () => new EngineKey());
   readonly #view = new RecordView();
 
-  constructor(engine: Engine, putter: RecordPutter, loads: Loads, sink: () => ChangeSink | undefined) {
+  constructor(engine: Engine, putter: RecordPutter, loads: Loads) {
     this.#engine = engine;
     this.#putter = putter;
     this.#loads = loads;
-    this.#sink = sink;
   }
 
   /** False: a range that they replace has a damaged block, and only some of them are in place. */
   put(changes: Changes): boolean {
     try {
-      this.#engine.withLoaded(() => this.#put(changes, this.#sink()));
+      this.#engine.withLoaded(() => this.#put(changes));
       return true;
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
@@ -45,7 +42,7 @@ export class PartitionRecords {
     }
   }
 
-  #put(changes: Changes, sink: ChangeSink | undefined): void {
+  #put(changes: Changes): void {
     const ahead = new ChangeReader(changes);
     const reader = new ChangeReader(changes);
     for (let count = 0; reader.next(); count += 1) {
@@ -54,9 +51,9 @@ export class PartitionRecords {
       if (next === 0) this.#fetch(ahead);
       const key = this.#keys[next] as EngineKey;
       if (reader.isRange) {
-        this.#clear({ from: bytes.subarray(keyStart, keyEnd), to: bytes.subarray(keyEnd, end) }, changes, sink);
-      } else if (reader.isAbsent) this.#putter.putAbsent(key, sink);
-      else this.#putter.put(key, bytes, keyEnd, end, sink);
+        this.#clear({ from: bytes.subarray(keyStart, keyEnd), to: bytes.subarray(keyEnd, end) }, changes);
+      } else if (reader.isAbsent) this.#putter.putAbsent(key);
+      else this.#putter.put(key, bytes, keyEnd, end);
     }
   }
 
@@ -71,14 +68,14 @@ export class PartitionRecords {
   }
 
   /** Makes absent what is here in a range and not in the list. */
-  #clear(range: KeyRange, changes: Changes, sink: ChangeSink | undefined): void {
+  #clear(range: KeyRange, changes: Changes): void {
     const listed = new Set(keysIn([changes]).map((key) => keyText(key, 0, key.length)));
     const surplus: Uint8Array[] = [];
     eachRecordNow(this.#engine, range, ({ keyBytes, keyStart, keyEnd, recordBytes, recordStart }) => {
       if (isAbsent(recordBytes, recordStart) || listed.has(keyText(keyBytes, keyStart, keyEnd))) return;
       surplus.push(keyBytes.slice(keyStart, keyEnd));
     });
-    for (const key of surplus) this.#putter.putAbsent(this.#key.aimAt(key, 0, key.length), sink);
+    for (const key of surplus) this.#putter.putAbsent(this.#key.aimAt(key, 0, key.length));
   }
 
   keysOf(changes: readonly Changes[]): Keys {
@@ -175,7 +172,7 @@ export class PartitionRecords {
 
   #merge(key: EngineKey, bytes: Uint8Array, start: number, end: number, replica: Replica): void {
     const isNone = this.#engine.read(key, this.#view) && isAbsent(this.#view.bytes, this.#view.start);
-    if (isNone) this.#putter.put(key, bytes, start, end, this.#sink());
+    if (isNone) this.#putter.put(key, bytes, start, end);
     else replica.mergeBytes(key, bytes.subarray(start, end));
   }
 

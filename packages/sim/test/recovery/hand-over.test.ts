@@ -1,0 +1,106 @@
+/** Leaders move on purpose, and clients hardly notice. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Leading } from '@torc/cluster/leader/leading';
+import { nodesOf, Story } from '../cluster/story.ts';
+import { assertRead, isLevel, KEYS, leadsOf, restart, start, startRing, underLoad } from './ring.ts';
+
+/** An election after a crash takes a lease, 100 ms, at least. */
+const LEASE_MS = 100;
+
+async function stopMs({ world }: Story, ...ids: readonly string[]): Promise<number> {
+  const beganMs = world.scheduler.nowMs();
+  await world.settle(Promise.all(world.members.filter(({ id }) => ids.includes(id)).map((member) => member.stop())));
+  return world.scheduler.nowMs() - beganMs;
+}
+
+test('a new ring is led by its preferred replicas, also when one of them starts late', async () => {
+  const story = await Story.start({ seed: 'new', members: nodesOf('a', 3), copies: 3, partitionBits: 3 });
+  const isSpread = (): boolean => KEYS.every((key) => story.leader(key) === story.replicas(key)[0]);
+  assert.ok(isSpread());
+  for (const member of story.world.members) member.loseDisk();
+  await start(story, 'a1', 'a2');
+  await story.until(() => KEYS.every((key) => story.leader(key) !== undefined));
+  await start(story, 'a3');
+  await story.until(() => isLevel(story) && story.node('a3').leaders.overview.follows > 0);
+  await story.until(isSpread, 500);
+});
+
+for (const nodes of [3, 5]) {
+  test(`one of ${nodes} nodes stops: no request fails, and none waits for an election`, async () => {
+    const story = await startRing('stop', { nodes, partitionBits: 3 });
+    const longestMs = await underLoad(story, ['a1', 'a3'], async () => {
+      await stopMs(story, 'a2');
+      await story.world.pass(100);
+    });
+    assert.ok(longestMs < LEASE_MS, `${longestMs} ms`);
+  });
+}
+
+test('a whole ring stops without waiting for successors', async () => {
+  const story = await startRing('all');
+  assert.ok((await stopMs(story, 'a1', 'a2', 'a3')) < 300);
+  await start(story, 'a1', 'a2', 'a3');
+  await assertRead(story, 'a1', 'a');
+  for (const id of ['a1', 'a2', 'a3']) assert.ok((await stopMs(story, id)) < 300, id);
+});
+
+test('the hand-over of a stop ends in time when the followers are silent', async () => {
+  const story = await startRing('silent');
+  story.cutOff('a2');
+  const { scheduler } = story.world;
+  const beganMs = scheduler.nowMs();
+  await story.world.settle(story.node('a2').leaders.recovery.handOver());
+  assert.ok(scheduler.nowMs() - beganMs < 1600);
+});
+
+test('a preferred replica gets its partitions back after ten seconds, and no request fails', async () => {
+  const story = await startRing('back');
+  const spread = leadsOf(story).join();
+  story.sim('a2').crash('process');
+  await assertRead(story, 'a1', 'a');
+  await restart(story, 'a2');
+  await story.world.pass(9700);
+  assert.equal(leadsOf(story)[1], 0);
+  const longestMs = await underLoad(story, ['a1', 'a2', 'a3'], () =>
+    story.until(() => leadsOf(story).join() === spread, 1000),
+  );
+  assert.ok(longestMs < LEASE_MS, `${longestMs} ms`);
+});
+
+test('partitions return 64 at a time', async (t) => {
+  const story = await Story.start({ seed: 'many', members: nodesOf('a', 3), copies: 3, partitionBits: 8 });
+  await story.until(() => isLevel(story) && leadsOf(story).every((leads) => leads >= 85));
+  await stopMs(story, 'a2');
+  await stopMs(story, 'a3');
+  await start(story, 'a2', 'a3');
+  await story.until(() => isLevel(story) && leadsOf(story)[0] === 256);
+  const { mock } = t.mock.method(Leading.prototype, 'handOver');
+  await story.until(() => mock.callCount() > 0);
+  await story.world.pass(50);
+  assert.equal(mock.callCount(), 64);
+  await story.until(() => leadsOf(story).every((leads) => leads >= 85), 2000);
+});
+
+for (const moment of ['handOver', 'stepDown'] as const) {
+  test(`a successor that falls silent at ${moment} holds no partition`, async (t) => {
+    const story = await startRing(moment, { partitionBits: 0 });
+    const [preferred = '', ...others] = story.replicas('key-0');
+    await stopMs(story, preferred);
+    await start(story, preferred);
+    await story.until(() => isLevel(story));
+    await story.world.pass(9800);
+    const real: (...args: never[]) => void = Reflect.get(Leading.prototype, moment);
+    const { mock } = t.mock.method(Leading.prototype, moment, function (this: Leading, ...args: never[]) {
+      if (mock.callCount() === 0) story.sim(preferred).crash('dropped');
+      // The leader has not noticed the end of the stream when it hands over, or has just noticed it.
+      if (moment === 'handOver') this.disconnected(story.sim(preferred).actor);
+      real.apply(this, args);
+    });
+    const longestMs = await underLoad(story, others, async () => {
+      await story.until(() => mock.callCount() > 0);
+      await story.world.pass(50);
+    });
+    assert.ok(longestMs < 1000, `${longestMs} ms`);
+  });
+}
