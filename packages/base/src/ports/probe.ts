@@ -10,7 +10,7 @@
 export interface Probe {
   reached(branch: string): void;
   cruel(choice: string): boolean;
-  planted(bug: PlantedBug | LeaderlessBug): boolean;
+  planted(bug: PlantedBug): boolean;
 }
 
 /** Every bug that a checker has been shown to catch. `npm run bugs` switches each on in turn. */
@@ -68,17 +68,6 @@ export const PLANTED_BUGS = [
 ] as const;
 
 export type PlantedBug = (typeof PLANTED_BUGS)[number];
-
-/** Switches in the leaderless path, which nothing turns on. */
-type LeaderlessBug =
-  | 'stored-before-durable'
-  | 'repair-not-awaited'
-  | 'second-attempt-takes-local-clock'
-  | 'newer-not-told'
-  | 'filling-answers'
-  | 'filled-after-one-exchange'
-  | 'leaf-hash-ignores-version'
-  | 'late-write-begun';
 
 /** The probe of production: nothing is counted, nothing is cruel, nothing is planted. */
 export const SILENT_PROBE: Probe = {

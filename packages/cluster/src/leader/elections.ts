@@ -109,6 +109,8 @@ export class Elections {
     if (replica === undefined || reason !== 'ahead') return;
     probe.reached('leader: a voter was ahead');
     if (replica.role.state === 'alone') replica.role.dueMs = this.#context.nowMs;
+    // Its leader may be gone without a word, and the claimant cannot take over.
+    else if (replica.role.state === 'follows') this.ask(replica);
   }
 
   /** Why this node does not vote for a claim. */

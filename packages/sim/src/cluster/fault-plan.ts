@@ -64,12 +64,12 @@ const WEIGHTS: Readonly<Record<FaultKind, number>> = {
   reset: 3,
   'slow-link': 2,
   'slow-disk': 2,
-  'full-disk': 1,
+  'full-disk': 3,
   'clock-jump': 3,
   stall: 3,
   'disk-lost': 3,
   'disk-copy': 2,
-  'bit-rot': 0,
+  'bit-rot': 3,
 };
 
 export const FAULT_KINDS = Object.keys(WEIGHTS) as readonly FaultKind[];
@@ -85,7 +85,8 @@ export function drawFaults(
   { withinMs, takesDisks }: { readonly withinMs: number; readonly takesDisks: boolean },
 ): readonly Fault[] {
   const drawn = FAULT_KINDS.filter((kind) => takesDisks || !DISK_FAULTS.has(kind));
-  const kinds = drawn.flatMap((kind) => new Array<FaultKind>(WEIGHTS[kind]).fill(kind));
+  // Each seed favours some kinds, so that rare ones also meet each other.
+  const kinds = drawn.flatMap((kind) => new Array<FaultKind>(WEIGHTS[kind] * random.pick([1, 1, 3, 12])).fill(kind));
   const faults = Array.from({ length: count }, (): Fault => {
     const side = Array.from({ length: nodes }, (_, node) => node).filter(() => random.chance(0.4));
     return {

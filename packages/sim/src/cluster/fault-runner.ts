@@ -3,6 +3,7 @@ import type { LossMode } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import { DISK_FAULTS, type Fault, type FaultKind } from './fault-plan.ts';
+import { isWhole } from './healed.ts';
 import type { SimMember } from './sim-member.ts';
 
 /** How long after a crash of itself a node is started again, at most. */
@@ -62,8 +63,7 @@ export class FaultRunner {
     const holding = [...this.#ends.values()];
     if (sinceMs < this.#steadyFromMs || holding.some(({ kind }) => !CLEAN.has(kind))) return undefined;
     const isShaky = ({ disk, member }: SimMember): boolean =>
-      disk.crashed !== undefined ||
-      (member !== undefined && (member.standing.state !== 'sound' || member.ring.isFillingAnywhere));
+      disk.crashed !== undefined || (member !== undefined && !isWhole(member));
     if (members.some(isShaky)) return undefined;
     const cuts = holding.filter(({ kind }) => kind === 'cut');
     return members.filter(
@@ -177,17 +177,17 @@ export class FaultRunner {
 
   /**
    * One disk at a time, and only where every other node runs and knows of a start that the new disk does not: what only a
-   * node knows that is down goes unnoticed (`standing.ts`). Never with fewer than three copies: that takes an operator.
+   * node knows that is down goes unnoticed (`standing.ts`). Never where a bucket has one copy.
    */
   #mayLose(member: SimMember, knownBoot: number): boolean {
     const { members } = this.#world;
-    if (this.#isHealed || this.#world.topology.classes.some(({ copies }) => copies < 3)) return false;
+    if (this.#isHealed || this.#world.topology.classes.some(({ copies }) => copies < 2)) return false;
     // Nobody knows when that is mended.
     if (this.#rotten !== undefined && this.#rotten !== member) return false;
     const others = members.filter((one) => one !== member);
     return others.every(({ member: other }) => {
       const heard = other?.heard.of(member.actor)?.boot ?? 0;
-      return other?.standing.state === 'sound' && !other.ring.isFillingAnywhere && heard > knownBoot;
+      return isWhole(other) && heard > knownBoot;
     });
   }
 

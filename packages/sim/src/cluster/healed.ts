@@ -1,5 +1,6 @@
 /** The state that a ring must reach by itself once all faults have ended. */
 import { DamageError } from '@torc/base/errors';
+import type { Member } from '@torc/node/ring/member';
 import { nameOf, type BucketKey } from './buckets.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { SimMember } from './sim-member.ts';
@@ -8,10 +9,10 @@ import { recordAt, textOf } from './sim-runner.ts';
 /** Lists how the ring still differs from that state. */
 export function unhealed(world: ClusterWorld, keys: readonly BucketKey[]): readonly string[] {
   const ofNodes = world.members.flatMap(({ id, member }) => {
-    if (member?.leaders === undefined) return [`${id} does not start`];
+    if (member === undefined) return [`${id} does not start`];
     const { leaderless, behind } = member.leaders.overview;
-    if (member.standing.state !== 'sound' || member.ring.isFillingAnywhere) return [`${id} is not rebuilt`];
     if (leaderless > 0) return [`${id} has ${leaderless} partitions without a leader`];
+    if (!isWhole(member)) return [`${id} is not rebuilt`];
     if (member.leaders.hintCount > 0) return [`${id} still holds hints`];
     return behind.size > 0 ? [`followers of ${id} are behind`] : [];
   });
@@ -20,6 +21,13 @@ export function unhealed(world: ClusterWorld, keys: readonly BucketKey[]): reado
     const copies = world.replicasOf(key).map((replica) => copyAt(replica, key));
     return new Set(copies).size > 1 ? [`key ${nameOf(key)}: replicas differ [${copies.join('; ')}]`] : [];
   });
+}
+
+/** The node runs, trusts its disk, and knows of no replica that is being rebuilt. */
+export function isWhole(member: Member | undefined): boolean {
+  if (member?.standing.state !== 'sound' || member.ring.isFillingAnywhere) return false;
+  const reports = member.leaders.recovery.reports();
+  return reports.length > 0 && reports.every(({ state }) => state === 'whole');
 }
 
 /** Tombstones and values with an expiry are left out, since each replica drops them when it compacts. */

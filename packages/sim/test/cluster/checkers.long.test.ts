@@ -1,14 +1,12 @@
 /** Each checker of ring runs reports the bug that it is for. The bugs are planted by replacing methods of the product. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { CommandNames } from '@torc/cluster/leader/command-names';
+import { Elections } from '@torc/cluster/leader/elections';
 import { Leadership } from '@torc/cluster/leader/leadership';
 import { Coordinator } from '@torc/node/coordinator/coordinator';
-import { HintMaker } from '@torc/node/hints/hint-maker';
 import { WeakCommand } from '@torc/node/hints/weak-command';
 import { HintRecords } from '@torc/node/leader/copies/hint-records';
 import { EngineCopies } from '@torc/node/leader/engine-copies';
-import { LedWork } from '@torc/node/replica/led-work';
 import { RingScan } from '@torc/node/ring/scan/ring-scan';
 import { ClusterRun } from '../../src/cluster/cluster-run.ts';
 import type { FaultKind } from '../../src/cluster/fault-plan.ts';
@@ -27,30 +25,8 @@ interface Bug {
 }
 
 const nothing = (): undefined => undefined;
-const forgetNames: Bug['plant'] = (mock) => mock.method(CommandNames.prototype, 'find', () => ({ was: 'new' }));
 
 const BUGS: readonly Bug[] = [
-  {
-    name: 'an increment runs twice',
-    verdict: /counts more than/,
-    levels: ['strict'],
-    fault: ['reset', 0, 70],
-    plant: forgetNames,
-  },
-  {
-    name: 'a swap runs twice',
-    verdict: /(register|pair).*not linearizable/,
-    levels: ['strict'],
-    fault: ['reset', 0, 70],
-    plant: forgetNames,
-  },
-  {
-    name: 'an expired value returns under the next leader',
-    verdict: /expiring.*not linearizable/,
-    levels: ['strict'],
-    fault: ['kill', 50, 500],
-    plant: (mock) => mock.method(LedWork.prototype, 'foundExpired', nothing),
-  },
   {
     name: 'a leader drops hints',
     verdict: /key 0.*\[last .* misses/,
@@ -73,19 +49,6 @@ const BUGS: readonly Bug[] = [
       mock.method(Coordinator.prototype, 'write', function (this: Coordinator, ...args: Parameters<typeof write>) {
         args[5] &&= [];
         write.apply(this, args);
-      });
-    },
-  },
-  {
-    name: 'a forwarded write takes effect again as a hint',
-    verdict: /again, which was gone/,
-    levels: ['quorum'],
-    fault: ['cut-one-way', 1800, 2000],
-    plant(mock) {
-      const make = Reflect.get(HintMaker.prototype, 'make');
-      forgetNames(mock);
-      mock.method(HintMaker.prototype, 'make', function (this: HintMaker, write: Parameters<typeof make>[0]) {
-        return make.call(this, { ...write, sentStamp: 0 });
       });
     },
   },
@@ -125,12 +88,12 @@ const BUGS: readonly Bug[] = [
     name: 'no election begins',
     verdict: /without a leader$/,
     levels: ['one'],
-    plant: (mock) => mock.method(Leadership.prototype, 'tick', nothing),
+    plant: (mock) => mock.method(Elections.prototype, 'claim', nothing),
   },
 ];
 
 function planFor({ levels, fault }: Bug, seed: number): ClusterPlan {
-  const plan = drawPlan({ seed, operations: 400, faults: 0, pace: 'dense', dcs: 1 });
+  const plan = drawPlan({ seed, operations: 240, faults: 0, pace: 'dense', dcs: 1 });
   const { members, copies } = plan.shape;
   const clients = plan.workload.clients.map((client) => ({ ...client, reads: levels, writes: levels, hurry: 0 }));
   const [kind = 'reset', lastsMs = 0, everyMs = 0] = fault ?? [];

@@ -1,0 +1,104 @@
+/** Moments that random faults seldom hit. Each story passes its checker, and fails it with a planted bug. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { CommandNames } from '@torc/cluster/leader/command-names';
+import { HintMaker } from '@torc/node/hints/hint-maker';
+import { LedWork } from '@torc/node/replica/led-work';
+import { CallLog, type Call, type Intent } from '../../src/cluster/calls.ts';
+import { judgeMixed } from '../../src/cluster/mixed-keys.ts';
+import { judgeCounter, judgeRegister } from '../../src/cluster/strong-keys.ts';
+import { LATEST, nodesOf, Story } from './story.ts';
+
+const READ: Intent = { client: 'c', kind: 'read', db: LATEST, key: 'k', level: 'strict', isPlain: false, use: 'mixed' };
+
+interface Stage {
+  readonly story: Story;
+  readonly leader: string;
+  readonly follower: string;
+  readonly ask: (id: string, more?: Partial<Intent>) => Promise<Call>;
+  /** Sends a write through the follower, and returns when the leader has run it, before its answer. */
+  readonly forward: (more: Partial<Intent>) => Promise<{ readonly call: Promise<Call> }>;
+}
+
+/** The calls of a story, and of one more read after it. */
+async function play(script: (stage: Stage) => Promise<void>): Promise<readonly Call[]> {
+  const story = await Story.start({ seed: 'once', members: nodesOf('a', 3), copies: 3 });
+  const { world } = story;
+  const log = new CallLog(world);
+  await world.pass(1000);
+  const leader = story.leader('k') as string;
+  const follower = story.replicas('k').find((id) => id !== leader) as string;
+  const ask: Stage['ask'] = (id, more) => world.settle(log.ask(story.sim(id), { ...READ, ...more }));
+  const forward: Stage['forward'] = async (more) => {
+    const call = log.ask(story.sim(follower), { ...READ, ...more });
+    assert.ok(await world.scheduler.runUntil(() => story.held(leader, 'k').length > 0, 1000));
+    return { call };
+  };
+  await script({ story, leader, follower, ask, forward });
+  await world.pass(3000);
+  assert.equal((await ask(story.leader('k') as string)).answer.outcome, 'applied');
+  return log.calls;
+}
+
+function forgetNames({ mock }: TestContext): void {
+  mock.method(CommandNames.prototype, 'find', () => ({ was: 'new' }));
+}
+
+function sentTwice(write: Partial<Intent>): Promise<readonly Call[]> {
+  return play(async ({ story, follower, forward }) => {
+    const { call } = await forward(write);
+    story.world.network.reset([story.sim(follower).host]);
+    assert.equal((await story.world.settle(call)).answer.outcome, 'applied');
+  });
+}
+
+test('an increment or a swap whose answer was lost is sent again, and runs once', async (t) => {
+  assert.deepEqual(judgeCounter(await sentTwice({ kind: 'increment' })), []);
+  assert.equal(judgeRegister(await sentTwice({ kind: 'swap', value: 'v' })).verdict, 'legal');
+  forgetNames(t);
+  assert.match(judgeCounter(await sentTwice({ kind: 'increment' })).join(), /counts more than/);
+  assert.equal(judgeRegister(await sentTwice({ kind: 'swap', value: 'v' })).verdict, 'illegal');
+});
+
+test('a write that was both forwarded and kept as a hint takes effect once', async (t) => {
+  const script = async ({ story, leader, follower, ask, forward }: Stage): Promise<void> => {
+    const { call } = await forward({ kind: 'write', value: 'first', level: 'quorum', isPlain: true });
+    const cut = story.cutOff(follower);
+    await ask(leader);
+    await ask(leader, { kind: 'write', value: 'second' });
+    await ask(leader);
+    assert.equal((await story.world.settle(call)).answer.isWeak, true);
+    cut.heal();
+  };
+  assert.deepEqual(judgeMixed(await play(script), -1), []);
+  forgetNames(t);
+  assert.deepEqual(judgeMixed(await play(script), -1), [], 'its stamp is enough where its name is forgotten');
+  const make = Reflect.get(HintMaker.prototype, 'make');
+  t.mock.method(HintMaker.prototype, 'make', function (this: HintMaker, write: Parameters<typeof make>[0]) {
+    return make.call(this, { ...write, sentStamp: 0 });
+  });
+  assert.match(judgeMixed(await play(script), -1).join(), /returns first again/);
+});
+
+test('a value that was seen expired stays gone under a leader whose clock is behind', async (t) => {
+  const script = async ({ story, leader, ask }: Stage): Promise<void> => {
+    const { clock } = story.sim(leader);
+    await ask(leader, { kind: 'write', value: 'v', expiresAtMs: clock.wallMs() + 20_000 });
+    clock.jumpWall(30_000);
+    assert.deepEqual((await ask(leader)).answer.values, []);
+    story.sim(leader).crash('process');
+  };
+  assert.equal(judgeRegister(await play(script)).verdict, 'legal');
+  t.mock.method(LedWork.prototype, 'foundExpired', () => {});
+  assert.equal(judgeRegister(await play(script)).verdict, 'illegal');
+});
+
+test('a node that stops does not reject a write that it has forwarded', async () => {
+  const calls = await play(async ({ story, follower, forward }) => {
+    const { call } = await forward({ kind: 'write', value: 'v' });
+    story.cutOff(follower);
+    void story.sim(follower).stop();
+    assert.match((await story.world.settle(call)).answer.outcome, /unknown|silent/);
+  });
+  assert.deepEqual(calls.at(-1)?.answer.values, ['v']);
+});
