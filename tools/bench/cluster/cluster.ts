@@ -8,7 +8,7 @@ import { describeMachine } from '../machine.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { etcdVersion, startCluster, type Cluster, type ClusterName } from './contenders.ts';
 import type { ClusterCommand } from './lane.ts';
-import { fillCluster, runClusterLoad, type ClusterLoad, type LoadResult } from './load.ts';
+import { fillCluster, runClusterLoad, sharesOf, type ClusterLoad, type LoadResult } from './load.ts';
 import type { ClusterOptions } from './options.ts';
 import { clusterReport } from './report.ts';
 import { usageOf, usedBetween } from './usage.ts';
@@ -43,7 +43,7 @@ export async function benchCluster(asked: ClusterOptions): Promise<void> {
   const dataRoot = makeDataRoot(options.dataFolder);
   const say = (line: string): void => void process.stderr.write(`${line}\n`);
   const machine = describeMachine(dataRoot);
-  const rows = (['SET', 'GET'] as const).flatMap((command) =>
+  const rows = options.commands.flatMap((command) =>
     options.pipelines.map((pipeline): ClusterRow => ({ command, pipeline })),
   );
   const results = await measure(options, rows, dataRoot, say);
@@ -60,15 +60,19 @@ async function measure(
   dataRoot: string,
   say: (line: string) => void,
 ): Promise<readonly ClusterResult[]> {
-  const { servers, torcMain, profileFolder, rounds } = options;
+  const { findsLeaders, servers, torcMain, profileFolder, rounds } = options;
   const nodeFlags = profileFolder === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profileFolder}`];
   const clusters: Cluster[] = [];
   try {
-    for (const name of servers) clusters.push(await startCluster({ name, dataRoot, torcMain, nodeFlags }));
+    for (const name of servers)
+      clusters.push(await startCluster({ name, dataRoot, torcMain, nodeFlags, findsLeaders }));
     for (const cluster of clusters) {
       say(`warm-up: ${cluster.name}`);
       await fillCluster(cluster, KEYS, VALUE_BYTES);
-      for (const row of rows) await runClusterLoad(cluster, loadOf(options, row, WARM_SECONDS));
+      for (const row of rows) {
+        const load = loadOf(options, row, WARM_SECONDS);
+        await runClusterLoad(cluster.open, await sharesOf(cluster, load), load);
+      }
     }
     const results = rows.map((row) => ({ ...row, servers: {} as Partial<Record<ClusterName, ClusterMeasured[]>> }));
     const beganMs = performance.now();
@@ -94,8 +98,10 @@ async function measure(
 
 async function measureOne(options: ClusterOptions, row: ClusterRow, cluster: Cluster): Promise<ClusterMeasured> {
   const pids = cluster.servers.map(({ pid }) => pid);
+  const load = loadOf(options, row, options.seconds);
+  const shares = await sharesOf(cluster, load);
   const before = usageOf(pids);
-  const result = await runClusterLoad(cluster, loadOf(options, row, options.seconds));
+  const result = await runClusterLoad(cluster.open, shares, load);
   const { cpuSeconds, writtenBytes, diskBytes } = usedBetween(before, usageOf(pids));
   const { operations } = result;
   return {
@@ -103,7 +109,10 @@ async function measureOne(options: ClusterOptions, row: ClusterRow, cluster: Clu
     cpuMicros: (cpuSeconds * 1e6) / operations,
     writtenBytes: writtenBytes / operations,
     diskBytes: diskBytes / operations,
-    redisBenchmark: cluster.name === 'torc' ? await underRedisBenchmark(options, row, cluster, result) : undefined,
+    redisBenchmark:
+      cluster.name === 'torc' && !options.findsLeaders
+        ? await underRedisBenchmark(options, row, cluster, result)
+        : undefined,
   };
 }
 

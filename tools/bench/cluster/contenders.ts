@@ -16,7 +16,7 @@ export const clusterNames = ['torc', 'redis-wait', 'etcd'] as const;
 export type ClusterName = (typeof clusterNames)[number];
 
 export const clusterMeaning: Readonly<Record<ClusterName, string>> = {
-  torc: 'three Torc nodes with their defaults: three copies, two durable before the acknowledgement; reads ask two',
+  torc: 'three Torc nodes with their defaults: three copies, two durable before the acknowledgement; linearizable reads',
   'redis-wait':
     'redis-server and two replicas, appendfsync always, one WAIT 1 behind each pipeline of SETs; GET asks the master alone',
   etcd: 'three etcd nodes with their defaults, over gRPC: durable puts, linearizable gets, each a call of its own',
@@ -32,6 +32,7 @@ export interface StartOptions {
   readonly name: ClusterName;
   readonly dataRoot: string;
   readonly torcMain: string;
+  readonly findsLeaders: boolean;
   /** Flags of Node for each Torc node. */
   readonly nodeFlags: readonly string[];
 }
@@ -53,7 +54,10 @@ export async function startCluster(options: StartOptions): Promise<Cluster> {
   return name === 'etcd' ? startEtcd(folders) : startRedis(folders);
 }
 
-async function startTorc({ torcMain, nodeFlags }: StartOptions, folders: readonly string[]): Promise<Cluster> {
+async function startTorc(
+  { findsLeaders, torcMain, nodeFlags }: StartOptions,
+  folders: readonly string[],
+): Promise<Cluster> {
   const source = torcMain.endsWith('.ts') ? ['--conditions=torc-src'] : [];
   const ports = await Promise.all(folders.map(() => freePort()));
   const peers = await Promise.all(folders.map(() => freePort()));
@@ -80,7 +84,7 @@ async function startTorc({ torcMain, nodeFlags }: StartOptions, folders: readonl
       }),
     ),
   );
-  return clusterOf('torc', servers, { ports, open: respLanes(false) });
+  return clusterOf('torc', servers, { ports, open: respLanes(false), findsLeaders });
 }
 
 async function startRedis(folders: readonly string[]): Promise<Cluster> {

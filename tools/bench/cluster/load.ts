@@ -7,7 +7,8 @@
  * Every answer is looked at: errors are counted, and are no operations.
  */
 import { percentile } from '../spread.ts';
-import type { ClusterCommand, OpenLane } from './lane.ts';
+import { type ClusterCommand, nameOf, type OpenLane } from './lane.ts';
+import { keysByLeader } from './leaders.ts';
 
 export interface ClusterLoad {
   readonly command: ClusterCommand;
@@ -23,6 +24,8 @@ export interface LoadTarget {
   /** Connections are shared out over these. */
   readonly ports: readonly number[];
   readonly open: OpenLane;
+  /** Each connection asks its node only for keys that the node leads, as clients of Redis Cluster do. */
+  readonly findsLeaders?: boolean;
 }
 
 export interface LoadResult {
@@ -37,10 +40,23 @@ export interface LoadResult {
   readonly clientMicros: number;
 }
 
-export async function runClusterLoad({ ports, open }: LoadTarget, load: ClusterLoad): Promise<LoadResult> {
-  const lanes = await Promise.all(
-    Array.from({ length: load.connections }, (_, n) => open(ports[n % ports.length] as number, load.valueBytes)),
-  );
+/** A node, and the keys that it is asked for. */
+export interface Share {
+  readonly port: number;
+  readonly keys: readonly number[];
+}
+
+/** The share of each connection. A node gets connections in proportion to its keys. */
+export async function sharesOf({ findsLeaders, ports }: LoadTarget, load: ClusterLoad): Promise<readonly Share[]> {
+  const all = Array.from({ length: load.keys }, (_, key) => key);
+  const led = findsLeaders === true ? await keysByLeader(ports, all.map(nameOf)) : ports.map(() => all);
+  const byKey = led.flatMap((keys, at) => new Array<Share>(keys.length).fill({ port: ports[at] as number, keys }));
+  const step = byKey.length / load.connections;
+  return Array.from({ length: load.connections }, (_, n) => byKey[Math.floor(n * step)] as Share);
+}
+
+export async function runClusterLoad(open: OpenLane, shares: readonly Share[], load: ClusterLoad): Promise<LoadResult> {
+  const lanes = await Promise.all(shares.map(({ port }) => open(port, load.valueBytes)));
   const began = performance.now();
   const cpuBefore = process.cpuUsage();
   const until = began + load.seconds * 1000;
@@ -49,9 +65,10 @@ export async function runClusterLoad({ ports, open }: LoadTarget, load: ClusterL
   let errors = 0;
   try {
     await Promise.all(
-      lanes.map(async (lane) => {
+      lanes.map(async (lane, at) => {
+        const own = (shares[at] as Share).keys;
         while (performance.now() < until) {
-          const keys = Array.from({ length: load.pipeline }, () => next(draw) % load.keys);
+          const keys = Array.from({ length: load.pipeline }, () => own[next(draw) % own.length] as number);
           const sent = performance.now();
           const failed = await lane.exchange(load.command, keys);
           errors += failed;

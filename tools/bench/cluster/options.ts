@@ -5,8 +5,11 @@ import { root } from '../../root.ts';
 import { chosen, list, whole } from '../arguments.ts';
 import { runArguments, runOptions, text, type RunOptions } from '../run-options.ts';
 import { clusterMeaning, clusterNames, type ClusterName } from './contenders.ts';
+import type { ClusterCommand } from './lane.ts';
 
 export interface ClusterOptions extends RunOptions {
+  readonly commands: readonly ClusterCommand[];
+  readonly findsLeaders: boolean;
   readonly pipelines: readonly number[];
   readonly connections: number;
   readonly servers: readonly ClusterName[];
@@ -27,6 +30,8 @@ installed.
   --seconds S       length of one measurement (${full.seconds})
   --quick           ${quick.rounds} round of ${quick.seconds} s: to see that it runs, not to quote
   --pipelines LIST  commands sent before waiting for their replies (1,16,100)
+  --commands LIST   SET, GET or both (both)
+  --any-node        clients ask any node of Torc, which forwards; without it they go to the leader of each key
   --connections N   so many (50)
   --servers LIST    who takes part (all of them)
   --profile FOLDER  each Torc node writes a .cpuprofile there when it stops
@@ -43,11 +48,22 @@ ${clusterNames.map((name) => `  ${name.padEnd(12)} ${clusterMeaning[name]}`).joi
 export function parseClusterOptions(args: readonly string[]): ClusterOptions | undefined {
   const { values } = parseArgs({
     args: [...args],
-    options: { ...runArguments, pipelines: text, connections: text, servers: text, torc: text, profile: text },
+    options: {
+      ...runArguments,
+      commands: text,
+      'any-node': { type: 'boolean' },
+      pipelines: text,
+      connections: text,
+      servers: text,
+      torc: text,
+      profile: text,
+    },
   });
   if (values.help) return undefined;
   return {
     ...runOptions('cluster', values, values.quick ? quick : full),
+    commands: chosen('--commands', values.commands, ['SET', 'GET'] as const),
+    findsLeaders: values['any-node'] !== true,
     pipelines: list(values.pipelines ?? '1,16,100').map((item) => whole('--pipelines', item, 1, 1000)),
     connections: whole('--connections', values.connections ?? '50', 1, 1000),
     servers: chosen('--servers', values.servers, clusterNames),

@@ -15,14 +15,18 @@ interface Aim {
   readonly atLeast: number;
 }
 
-/** DESIGN section 15, row "three nodes". Redis answers a GET out of one node's memory, which is another thing: no aim. */
+/** DESIGN section 11: the peer's processor time for an operation, divided by Torc's. */
 const AIMS: readonly Aim[] = [
-  { against: 'redis-wait', command: 'SET', pipeline: 1, atLeast: 2 },
-  { against: 'redis-wait', command: 'SET', pipeline: 16, atLeast: 3 },
-  { against: 'etcd', command: 'SET', pipeline: 1, atLeast: 5 },
-  { against: 'etcd', command: 'SET', pipeline: 16, atLeast: 15 },
-  { against: 'etcd', command: 'GET', pipeline: 1, atLeast: 5 },
-  { against: 'etcd', command: 'GET', pipeline: 16, atLeast: 15 },
+  { against: 'redis-wait', command: 'SET', pipeline: 1, atLeast: 1 },
+  { against: 'redis-wait', command: 'SET', pipeline: 16, atLeast: 1.5 },
+  { against: 'redis-wait', command: 'SET', pipeline: 100, atLeast: 2 },
+  { against: 'redis-wait', command: 'GET', pipeline: 1, atLeast: 0.9 },
+  { against: 'redis-wait', command: 'GET', pipeline: 16, atLeast: 1 },
+  { against: 'redis-wait', command: 'GET', pipeline: 100, atLeast: 1.2 },
+  { against: 'etcd', command: 'SET', pipeline: 1, atLeast: 6 },
+  { against: 'etcd', command: 'SET', pipeline: 16, atLeast: 20 },
+  { against: 'etcd', command: 'GET', pipeline: 1, atLeast: 6 },
+  { against: 'etcd', command: 'GET', pipeline: 16, atLeast: 20 },
 ];
 
 /** With so much of a core the load is what sets a rate: the rest goes into waking up. */
@@ -56,7 +60,7 @@ export function clusterReport(
 }
 
 function rateTable(servers: readonly ClusterName[], results: readonly ClusterResult[]): string {
-  const hasTorc = servers.includes('torc');
+  const hasTorc = results.some((result) => underRedisBenchmark(result) !== undefined);
   return table(
     ['row', ...servers, ...(hasTorc ? ['torc, redis-benchmark on one node'] : [])],
     results.map((result) => [
@@ -86,7 +90,7 @@ function costTable(servers: readonly ClusterName[], results: readonly ClusterRes
         of(result, name, value)?.median.toFixed(digits) ?? '-';
       const cells = servers.flatMap((name) => [
         `${median(name, 2, (one) => one.p50Ms)} / ${median(name, 2, (one) => one.p99Ms)}`,
-        median(name, 0, (one) => one.cpuMicros),
+        median(name, 1, (one) => one.cpuMicros),
         `${median(name, 0, (one) => one.writtenBytes)} (${median(name, 0, (one) => one.diskBytes)})`,
       ]);
       return [rowName(result), ...cells];
@@ -126,10 +130,13 @@ function ratioText(servers: readonly ClusterName[], results: readonly ClusterRes
   if (peers.length === 0 || peers.length === servers.length) return '';
   const rows = results.map((result) => [
     rowName(result),
-    ...peers.map((against) => spread(ratioOf(result, against), ratio)),
+    ...peers.flatMap((against) => [byRate, byTime].map((worth) => spread(ratioOf(result, against, worth), ratio))),
   ]);
-  const ratios = table(['row', ...peers.map((against) => `torc / ${against}`)], rows);
-  return `\nRatios, one a round: median (least - most)\n\n${ratios}\nAims\n\n${aimTable(verdictsOf(results))}`;
+  const ratios = table(
+    ['row', ...peers.flatMap((against) => [`rate: torc / ${against}`, `cpu: ${against} / torc`])],
+    rows,
+  );
+  return `\nRatios, one a round: median (least - most)\n\n${ratios}\nAims, by processor time\n\n${aimTable(verdictsOf(results))}`;
 }
 
 function rowName({ command, pipeline }: ClusterResult): string {
@@ -144,17 +151,19 @@ function of(result: ClusterResult, name: ClusterName, value: (one: ClusterMeasur
 function verdictsOf(results: readonly ClusterResult[]): readonly Verdict[] {
   return AIMS.flatMap(({ against, command, pipeline, atLeast }) => {
     const result = results.find((one) => one.command === command && one.pipeline === pipeline);
-    const over = result === undefined ? undefined : ratioOf(result, against);
+    const over = result === undefined ? undefined : ratioOf(result, against, byTime);
     if (result === undefined || over === undefined) return [];
     return [{ met: over.median >= atLeast, row: rowName(result), against, atLeast, ratio: over }];
   });
 }
 
-function ratioOf({ servers }: ClusterResult, against: Peer): Spread | undefined {
+type Worth = (one: ClusterMeasured) => number;
+
+const byRate: Worth = ({ opsPerSec }) => opsPerSec;
+const byTime: Worth = ({ cpuMicros }) => 1 / cpuMicros;
+
+function ratioOf({ servers }: ClusterResult, against: Peer, worth: Worth): Spread | undefined {
   const { torc, [against]: peer } = servers;
   if (torc === undefined || peer === undefined) return undefined;
-  return ratioSpread(
-    torc.map(({ opsPerSec }) => opsPerSec),
-    peer.map(({ opsPerSec }) => opsPerSec),
-  );
+  return ratioSpread(torc.map(worth), peer.map(worth));
 }

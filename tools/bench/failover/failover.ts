@@ -5,6 +5,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { Progress } from '../../progress.ts';
 import { root } from '../../root.ts';
+import { keysByLeader } from '../cluster/leaders.ts';
 import { describeMachine } from '../machine.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { freePort, startServer, type Program, type ServerProcess } from '../server-process.ts';
@@ -20,36 +21,28 @@ const CALM_MS = 700;
 const AIM_MS = 200;
 
 export async function benchFailover(options: FailoverBenchOptions): Promise<void> {
-  // The nodes have it from here.
-  process.env['TORC_LEADERS'] = '1';
   const dataRoot = makeDataRoot(options.dataFolder);
   const machine = describeMachine(dataRoot);
   const programs = await programsIn(dataRoot);
   const nodes = await Promise.all(programs.map((program) => startServer(program)));
-  const [first] = nodes as [ServerProcess, ...ServerProcess[]];
-  const counters = await Promise.all(
-    Array.from({ length: options.clients }, (_, n) => Counter.open(first.port, `counter-${n}`)),
-  );
-  for (const counter of counters) await counter.value();
-  const counting = counters.map((counter) => counter.count());
+  const ports = nodes.map(({ port }) => port);
+  const keys = Array.from({ length: options.clients }, (_, n) => `counter-${n}`);
+  const counters = keys.map((key) => new Counter(key));
   const progress = new Progress('failover', options.kills);
   const pausesMs: number[] = [];
   for (let kill = 0; kill < options.kills; kill += 1) {
-    const at = 1 + (kill % (NODES - 1));
-    pausesMs.push(await pauseOf(nodes[at] as ServerProcess, counters));
+    const led = (await keysByLeader(ports, keys)).map(({ length }) => length);
+    const at = led.indexOf(Math.max(...led));
+    pausesMs.push(await pauseOf(nodes[at] as ServerProcess, ports.toSpliced(at, 1), counters));
     nodes[at] = await startServer(programs[at] as Program);
-    await levelAt(nodes[at], options.clients);
     progress.at(kill + 1);
   }
-  for (const counter of counters) counter.stop();
-  await Promise.all(counting);
   const wrong: string[] = [];
   for (const counter of counters) {
     const { key, acknowledged, unknown } = counter;
-    const value = await counter.value();
-    if (value < acknowledged || value > acknowledged + unknown)
+    const value = await counter.value(ports[0] as number);
+    if (!(value >= acknowledged && value <= acknowledged + unknown))
       wrong.push(`${key} is ${value}: ${acknowledged} were acknowledged, ${unknown} are unknown`);
-    counter.close();
   }
   await Promise.all(nodes.map((node) => node.stop()));
   const sum = (pick: (counter: Counter) => number): number => counters.reduce((all, one) => all + pick(one), 0);
@@ -89,21 +82,15 @@ async function programsIn(dataRoot: string): Promise<Program[]> {
 }
 
 /** Kills a node, and gives the longest that a client waited for a reply meanwhile. */
-async function pauseOf(node: ServerProcess, counters: readonly Counter[]): Promise<number> {
+async function pauseOf(node: ServerProcess, others: readonly number[], counters: readonly Counter[]): Promise<number> {
+  const counting = counters.map((counter, n) => counter.count(others[n % others.length] as number));
   await calm();
   for (const counter of counters) counter.longestMs = 0;
   await node.kill();
   await calm();
+  for (const counter of counters) counter.stop();
+  await Promise.all(counting);
   return Math.max(...counters.map(({ longestMs }) => longestMs));
-}
-
-/** The node answers for every key, so it knows the leaders. */
-async function levelAt({ port }: ServerProcess, clients: number): Promise<void> {
-  for (let n = 0; n < clients; n += 1) {
-    const counter = await Counter.open(port, `counter-${n}`);
-    await counter.value();
-    counter.close();
-  }
 }
 
 function calm(): Promise<void> {

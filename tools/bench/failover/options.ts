@@ -13,8 +13,8 @@ export interface FailoverBenchOptions {
 
 export const failoverHelp = `npm run bench -- failover [options]
 
-Three nodes whose partitions have leaders. Clients at the first node count, each its own key, one INCR after the other. The other
-two are killed in turn (SIGKILL), and started again when everybody goes on. How long did a client wait for one reply, at most?
+Three nodes. Clients count, each its own key, one INCR after the other. The node that leads most of their keys is killed
+(SIGKILL) while they ask the other two, and is started again. How long did a client wait for one reply, at most?
 In the end each counter has to be what was acknowledged.
 
   --kills N     how often (50)

@@ -1,0 +1,18 @@
+/** The leaders of a ring's keys, found as a client of Redis Cluster finds them. */
+import { positionOf, slotOf } from '@torc/base/position';
+import { Redis } from 'ioredis';
+
+/** For each of `ports`, the places in `keys` of those that its node leads. */
+export async function keysByLeader(ports: readonly number[], keys: readonly string[]): Promise<number[][]> {
+  const client = new Redis({ host: '127.0.0.1', port: ports[0] as number });
+  const ranges = await client.cluster('SLOTS').finally(() => client.disconnect());
+  const leaders = new Map<number, number>();
+  for (const [first, last, master] of ranges) {
+    for (let slot = first; slot <= last; slot += 1) leaders.set(slot, ports.indexOf(master?.[1] ?? 0));
+  }
+  const led = ports.map((): number[] => []);
+  for (const [at, key] of keys.entries()) {
+    led[leaders.get(slotOf(positionOf(Buffer.from(key), 0, key.length))) ?? 0]?.push(at);
+  }
+  return led;
+}
