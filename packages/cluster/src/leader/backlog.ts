@@ -4,25 +4,70 @@
  * 1. It has every change after `since`.
  * 2. It goes back at least to the last commit that the copy knows: what is newer may have to be undone.
  * 3. Changes that came with a join stand at the join's position. That is later than they were made, so more is sent, never less.
+ * 4. Changes are copied into chunks. An object for each would keep the collector busy, and a range of a frame would keep
+ *    the whole frame. Bytes of a chunk are never written over, so ranges that were handed out stay true.
  */
 import { assert } from '@torc/base/assert';
 import type { Changes } from './changes.ts';
 import { comparePositions, type Position } from './position.ts';
+import { compareTerms, type Term } from './term.ts';
 
 export interface BacklogEntry {
   readonly at: Position;
   readonly changes: Changes;
 }
 
+/** Before the changes of an entry: the number of its frame as f64, and their length as u32. */
+const HEAD_BYTES = 12;
+
+/** Chunks grow with the backlog, since most partitions of most rings change little. */
+const CHUNK_BYTES = { least: 256, most: 32 * 1024 };
+
+/** Entries of one term, in `[start, end)`. */
+class Chunk {
+  readonly term: Term;
+  readonly bytes: Uint8Array;
+  readonly words: DataView;
+  start = 0;
+  end = 0;
+  /** Of its last entry. */
+  number = 0;
+  /** Of its changes alone. */
+  sizeBytes = 0;
+
+  constructor(term: Term, roomBytes: number) {
+    this.term = term;
+    this.bytes = new Uint8Array(roomBytes);
+    this.words = new DataView(this.bytes.buffer);
+  }
+
+  add(number: number, changes: Changes): void {
+    this.words.setFloat64(this.end, number, true);
+    this.words.setUint32(this.end + 8, changes.length, true);
+    this.bytes.set(changes, this.end + HEAD_BYTES);
+    this.end += HEAD_BYTES + changes.length;
+    this.number = number;
+    this.sizeBytes += changes.length;
+  }
+
+  *entries(): Generator<BacklogEntry> {
+    for (let from = this.start; from < this.end; ) {
+      const at = { term: this.term, number: this.words.getFloat64(from, true) };
+      const end = from + HEAD_BYTES + this.words.getUint32(from + 8, true);
+      yield { at, changes: this.bytes.subarray(from + HEAD_BYTES, end) };
+      from = end;
+    }
+  }
+}
+
 export class Backlog {
-  #entries: BacklogEntry[];
+  readonly #chunks: Chunk[] = [];
   #since: Position;
   #sizeBytes = 0;
 
   constructor(since: Position, entries: readonly BacklogEntry[]) {
     this.#since = since;
-    this.#entries = [...entries];
-    for (const { changes } of entries) this.#sizeBytes += changes.length;
+    for (const { at, changes } of entries) this.add(at, changes);
   }
 
   get since(): Position {
@@ -34,9 +79,15 @@ export class Backlog {
   }
 
   add(at: Position, changes: Changes): void {
-    const last = this.#entries.at(-1);
-    assert(last === undefined || comparePositions(last.at, at) <= 0, 'a backlog grows at its end');
-    this.#entries.push({ at, changes });
+    const bytes = HEAD_BYTES + changes.length;
+    let last = this.#chunks.at(-1);
+    assert(last === undefined || comparePositions(last, at) <= 0, 'a backlog grows at its end');
+    if (last === undefined || last.end + bytes > last.bytes.length || compareTerms(last.term, at.term) !== 0) {
+      const roomBytes = Math.min(Math.max(this.#sizeBytes, CHUNK_BYTES.least), CHUNK_BYTES.most);
+      last = new Chunk(at.term, Math.max(bytes, roomBytes));
+      this.#chunks.push(last);
+    }
+    last.add(at.number, changes);
     this.#sizeBytes += changes.length;
   }
 
@@ -45,14 +96,13 @@ export class Backlog {
     return comparePositions(this.#since, position) <= 0;
   }
 
+  /** The newest first. */
   after(position: Position): Changes[] {
-    const found: Changes[] = [];
-    for (let i = this.#entries.length - 1; i >= 0; i -= 1) {
-      const { at, changes } = this.#entries[i] as BacklogEntry;
-      if (comparePositions(at, position) <= 0) break;
-      found.push(changes);
-    }
-    return found;
+    return this.#chunks
+      .flatMap((chunk) => (comparePositions(chunk, position) > 0 ? [...chunk.entries()] : []))
+      .filter(({ at }) => comparePositions(at, position) > 0)
+      .map(({ changes }) => changes)
+      .reverse();
   }
 
   /** It is known now from where on it has every change. */
@@ -62,27 +112,33 @@ export class Backlog {
 
   /** What came after a commit was replaced by what the leader has. */
   rejoin(commit: Position, at: Position, changes: Changes): void {
-    while (this.#entries.length > 0 && comparePositions((this.#entries.at(-1) as BacklogEntry).at, commit) > 0) {
-      this.#sizeBytes -= (this.#entries.pop() as BacklogEntry).changes.length;
+    const kept = this.#chunks.findLastIndex((chunk) => comparePositions(chunk, commit) <= 0) + 1;
+    const cut = this.#chunks.splice(kept);
+    for (const { sizeBytes } of cut) this.#sizeBytes -= sizeBytes;
+    for (const entry of cut[0]?.entries() ?? []) {
+      if (comparePositions(entry.at, commit) <= 0) this.add(entry.at, entry.changes);
     }
     this.add(at, changes);
   }
 
-  /** Whether there is so much more than `keepBytes` that `trim` pays: each time it costs as much as all that stays. */
+  /** Whether there is so much more than `keepBytes` that `trim` pays. */
   isOver(keepBytes: number): boolean {
     return this.#sizeBytes > keepBytes + keepBytes / 4;
   }
 
   /** Lets go of the oldest changes, down to so many bytes, but keeps all after the last known commit. */
   trim(commit: Position, keepBytes: number): void {
-    let gone = 0;
-    while (this.#sizeBytes > keepBytes && gone < this.#entries.length) {
-      const { at, changes } = this.#entries[gone] as BacklogEntry;
-      if (comparePositions(at, commit) > 0) break;
-      this.#sizeBytes -= changes.length;
+    for (let [first] = this.#chunks; first !== undefined && this.#sizeBytes > keepBytes; [first] = this.#chunks) {
+      // A large backlog goes by whole chunks, which need not be read.
+      const isWhole = keepBytes > CHUNK_BYTES.most && comparePositions(first, commit) <= 0;
+      const at = { term: first.term, number: isWhole ? first.number : first.words.getFloat64(first.start, true) };
+      if (comparePositions(at, commit) > 0) return;
+      const bytes = isWhole ? first.sizeBytes : first.words.getUint32(first.start + 8, true);
+      first.start = isWhole ? first.end : first.start + HEAD_BYTES + bytes;
+      first.sizeBytes -= bytes;
+      this.#sizeBytes -= bytes;
       this.#since = at;
-      gone += 1;
+      if (first.start === first.end) this.#chunks.shift();
     }
-    if (gone > 0) this.#entries.splice(0, gone);
   }
 }

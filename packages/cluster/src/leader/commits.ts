@@ -31,20 +31,30 @@ export class Group {
 
   /** The highest number that a majority has. */
   count(ownSynced: number): number {
-    const numbers = this.followers.map((follower) => follower.acked);
-    numbers.push(ownSynced);
-    if (numbers.length < this.majority) return 0;
-    numbers.sort((a, b) => b - a);
-    return numbers[this.majority - 1] as number;
+    let committed = this.#havingAtLeast(ownSynced) + 1 >= this.majority ? ownSynced : 0;
+    for (const { acked } of this.followers) {
+      const having = this.#havingAtLeast(acked) + (ownSynced >= acked ? 1 : 0);
+      if (acked > committed && having >= this.majority) committed = acked;
+    }
+    return committed;
+  }
+
+  #havingAtLeast(number: number): number {
+    let having = 0;
+    for (const { acked } of this.followers) if (acked >= number) having += 1;
+    return having;
   }
 
   /** How long ago, at most, a majority said that it votes for nobody else. */
   confirmedMs(): number {
-    const times = this.followers.map((follower) => follower.ackedSentMs);
-    times.push(Number.POSITIVE_INFINITY);
-    if (times.length < this.majority) return Number.NEGATIVE_INFINITY;
-    times.sort((a, b) => b - a);
-    return times[this.majority - 1] as number;
+    let confirmedMs = this.majority === 1 ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY;
+    // Asked for each command, of a few followers: so nothing is sorted.
+    for (const { ackedSentMs } of this.followers) {
+      let since = 1;
+      for (const other of this.followers) if (other.ackedSentMs >= ackedSentMs) since += 1;
+      if (since >= this.majority && ackedSentMs > confirmedMs) confirmedMs = ackedSentMs;
+    }
+    return confirmedMs;
   }
 }
 

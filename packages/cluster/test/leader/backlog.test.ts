@@ -30,6 +30,21 @@ test('the oldest changes go first, and none after the last known commit', () => 
   assert.equal(backlog.after(at(1, 2)).length, 2, 'what may have to be undone stays, however large');
 });
 
+test('changes are copied, and come back as they were across chunks and terms', () => {
+  const backlog = new Backlog(at(1, 0), []);
+  const all = Array.from({ length: 600 }, (_, n) => change((n * 7919) % (n % 50 === 0 ? 40_000 : 300)).fill(n));
+  for (const [n, changes] of all.entries()) {
+    const given = changes.slice();
+    backlog.add(at(1 + Math.floor(n / 200), n + 1), given);
+    given.fill(0);
+  }
+  const before = backlog.after(at(2, 250));
+  backlog.trim(at(2, 230), 0);
+  backlog.rejoin(at(2, 390), at(4, 1), change(5));
+  assert.deepEqual(backlog.after(at(1, 0)).reverse(), [...all.slice(230, 390), change(5)]);
+  assert.deepEqual(before.reverse(), all.slice(250));
+});
+
 test('a join takes the place of what was never committed', () => {
   const backlog = new Backlog(at(1, 0), []);
   for (let number = 1; number <= 3; number += 1) backlog.add(at(1, number), change(number));
