@@ -115,7 +115,7 @@ test('a directory with marks, hints and a log that stays is in order', async () 
     name: { node: 1, boot: 1, count: 1 },
     partition: PARTITION,
     stamp: 1000,
-    changes: new Uint8Array(0),
+    changes: (await new CopiesWorld(2).open()).write(KEYS[0] as string, 'v').slice(),
   });
   for (let number = 2; number <= 60; number += 1) await follower.take(number, 10);
   await world.flush();

@@ -1,0 +1,67 @@
+/** The promises of `docs/concepts/consistency.md` that follow from counting, over all sets of replicas. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { type CountedReplica, type Demand, demandOf, isMet } from '../../src/quorum/demand.ts';
+import { type Level, NAMED_LEVELS } from '../../src/quorum/levels.ts';
+
+const placements = fc
+  .array(fc.constantFrom('a', 'b', 'c'), { maxLength: 6 })
+  .map((dcs) => ['a', ...dcs].map((dc, node): CountedReplica => ({ node, dc })));
+
+function forAll(check: (replicas: readonly CountedReplica[]) => void): void {
+  fc.assert(fc.property(placements, check), { seed: 1, numRuns: 60 });
+}
+
+function possible(level: Level, replicas: readonly CountedReplica[]): Demand {
+  const demand = demandOf(level, replicas, 'a');
+  assert.ok(!('impossible' in demand), `${level} is possible`);
+  return demand;
+}
+
+/** Every set of replicas on which a command at this level may be answered while there is a leader. */
+function answering(level: Level, replicas: readonly CountedReplica[]): number[][] {
+  const { beyond, weak } = possible(level, replicas);
+  const nodes = replicas.map(({ node }) => node);
+  const sets = Array.from({ length: 2 ** nodes.length }, (_, bits) => nodes.filter((node) => bits & (1 << node)));
+  if (weak?.isFallback === false) return sets.filter((set) => isMet(weak, set));
+  return sets.filter((set) => 2 * set.length > nodes.length && beyond.every((quorum) => isMet(quorum, set)));
+}
+
+test('a number is at least so many disks, and `all` is all', () => {
+  forAll((replicas) => {
+    for (let count = 2; count <= replicas.length; count += 1) {
+      const least = Math.min(...answering(count, replicas).map(({ length }) => length));
+      assert.equal(least, Math.max(count, Math.floor(replicas.length / 2) + 1));
+      assert.equal(possible(count, replicas).disks, least);
+    }
+    assert.deepEqual(answering('all', replicas), [replicas.map(({ node }) => node)]);
+  });
+});
+
+test('a read at local_quorum meets every write at each_quorum, and those at local_quorum of its data centre', () => {
+  forAll((replicas) => {
+    const writes = [...answering('each_quorum', replicas), ...answering('local_quorum', replicas)];
+    for (const read of answering('local_quorum', replicas)) {
+      for (const write of writes) assert.ok(read.some((node) => write.includes(node)));
+    }
+  });
+});
+
+test('only `one` and `quorum` do with fewer nodes than they name', () => {
+  forAll((replicas) => {
+    const sloppy = NAMED_LEVELS.filter((level) => {
+      const demand = demandOf(level, replicas, 'a');
+      return 'weak' in demand && demand.weak?.isSloppy === true;
+    });
+    assert.deepEqual(sloppy, ['one', 'quorum']);
+  });
+});
+
+test('a level that the replicas cannot satisfy says why', () => {
+  const two = [1, 2].map((node) => ({ node, dc: 'a' }));
+  assert.deepEqual(demandOf('three', two, 'a'), { impossible: 'three wants 3 replicas, and the partition has 2' });
+  assert.deepEqual(demandOf('local_one', two, 'b'), {
+    impossible: 'local_one: the partition has no replica in data centre b',
+  });
+});

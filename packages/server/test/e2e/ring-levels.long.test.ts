@@ -1,0 +1,100 @@
+/** Levels on a ring of processes: with all nodes, with a majority, and with one node of three. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { torcOnly } from '../support/launch.ts';
+import { RawClient } from '../support/raw-client.ts';
+import { ErrorReply } from '../support/reply-reader.ts';
+import { joined, TorcRing } from '../support/torc-ring.ts';
+import { until } from '../support/until.ts';
+
+const LIMIT_MS = 60_000;
+
+/** The reply as text; of an error, its code. */
+async function ask(client: RawClient, line: string): Promise<string> {
+  const reply = await client.command(...line.split(' '));
+  return reply instanceof ErrorReply ? `-${reply.message.split(' ')[0]}` : [reply].flat().map(String).join();
+}
+
+async function expect(client: RawClient, ...steps: readonly (readonly [line: string, reply: string])[]): Promise<void> {
+  for (const [line, reply] of steps) assert.equal(await ask(client, line), reply, line);
+}
+
+async function eventually(client: RawClient, line: string, reply: string): Promise<void> {
+  await until(`${line} answers ${reply}`, LIMIT_MS, async () => (await ask(client, line)) === reply || undefined);
+}
+
+test('a write at level one is seen at once through its node, also by a leader', { skip: torcOnly }, async () => {
+  await using ring = await TorcRing.start(3);
+  for (const port of ring.ports) {
+    using client = await RawClient.connect(port);
+    await expect(
+      client,
+      ['TORC.LEVEL READ one WRITE one', 'read,one,write,one'],
+      [`SET k ${port}`, 'OK'],
+      ['WAIT 0 0', '0'],
+      ['GET k', `${port}`],
+      ['INCR k', `${port + 1}`],
+      ['WAIT 0 0', '1'],
+      ['SET k v EX nonsense', '-ERR'],
+      ['TORC.LEVEL WRITE all', 'read,one,write,all'],
+      ['SET k v', 'OK'],
+      ['WAIT 0 0', '2'],
+      ['TORC.PUT k v LEVEL 4', '-LEVEL'],
+    );
+  }
+});
+
+test('the last node serves plain commands, and they outlive its crash', { skip: torcOnly }, async () => {
+  await using ring = await TorcRing.start(3);
+  using client = await RawClient.connect(ring.node(1).port);
+  await expect(client, ['TORC.LEVEL WRITE all', 'read,quorum,write,all'], ['MSET kept 1 gone 2 changed 3', 'OK']);
+  await ring.node(2).kill();
+  await ring.sees(1, 2);
+  await expect(
+    client,
+    ['SET refused 1', '-UNAVAILABLE'],
+    ['TORC.LEVEL WRITE quorum', 'read,quorum,write,quorum'],
+    ['INCR n', '1'],
+  );
+  await ring.node(3).kill();
+  await ring.sees(1, 1);
+  await expect(
+    client,
+    ['GET kept', '1'],
+    ['DEL gone never', '1'],
+    ['MSET changed 4 {t}a 5 {t}b 6', 'OK'],
+    ['SETEX timed 1000 seven', 'OK'],
+    ['STRLEN timed', '5'],
+    ['INCR n', '-UNAVAILABLE'],
+    ['SET refused 1 NX', '-UNAVAILABLE'],
+    ['TORC.PUT refused 1 LEVEL strict', '-UNAVAILABLE'],
+    ['TORC.GET kept LEVEL strict', '-UNAVAILABLE'],
+  );
+  const all = ['MGET kept gone changed {t}a {t}b timed n refused', '1,null,4,5,6,seven,1,null'] as const;
+  await ring.node(1).kill();
+  await ring.node(1).restart();
+  using again = await RawClient.connect(ring.node(1).port);
+  await eventually(again, ...all);
+  await Promise.all([2, 3].map((number) => ring.node(number).restart()));
+  await joined(ring.node(2));
+  using other = await RawClient.connect(ring.node(2).port);
+  await expect(other, ['TORC.LEVEL READ strict', 'read,strict,write,quorum']);
+  await eventually(other, ...all);
+  assert.ok(Number(await ask(other, 'TTL timed')) > 0);
+});
+
+test('--without-majority refuse leaves level one alone to the last node', { skip: torcOnly }, async () => {
+  await using ring = await TorcRing.start(3, () => '', '--without-majority', 'refuse');
+  using client = await RawClient.connect(ring.node(1).port);
+  await Promise.all([2, 3].map((number) => ring.node(number).kill()));
+  await ring.sees(1, 1);
+  await expect(
+    client,
+    ['SET k 1', '-UNAVAILABLE'],
+    ['GET k', '-UNAVAILABLE'],
+    ['TORC.LEVEL READ one WRITE one', 'read,one,write,one'],
+    ['GET k', 'null'],
+    ['SET k 2', 'OK'],
+    ['GET k', '2'],
+  );
+});

@@ -1,0 +1,63 @@
+/** Hints on whole members: the cases that random runs meet seldom. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { recordAt } from '../../src/cluster/sim-runner.ts';
+import { LATEST, nodesOf, SIBLINGS, Story, valuesOf } from '../cluster/story.ts';
+
+/** A ring in which the key `k` has a value and a leader. */
+async function ring(nodes: number): Promise<{ story: Story; leader: string; followers: string[] }> {
+  const story = await Story.start({ seed: 1, members: nodesOf('a', nodes), copies: 3 });
+  assert.equal((await story.write('a1', 'k', 'first', 'all')).outcome, 'applied');
+  const leader = story.leader('k') as string;
+  return { story, leader, followers: story.replicas('k').filter((id) => id !== leader) };
+}
+
+function delivered(story: Story): Promise<void> {
+  return story.until(() => story.world.members.every(({ id }) => story.node(id).leaders.hintCount === 0));
+}
+
+test('a write that reaches its leader after it was answered as a hint replaces no later write', async () => {
+  const { story, leader, followers } = await ring(3);
+  const [asked = ''] = followers;
+  await story.read(asked, 'k', 'strict');
+  const cut = story.cutOff(asked);
+  assert.equal((await story.write(asked, 'k', 'late', 'quorum')).isWeak, true);
+  assert.equal((await story.write(leader, 'k', 'later', 'strict')).outcome, 'applied');
+  cut.heal();
+  await delivered(story);
+  assert.deepEqual(valuesOf(await story.read(asked, 'k', 'strict')), ['later']);
+});
+
+test('a delete beside the leader takes a value that its node has never seen', async () => {
+  const { story, leader, followers } = await ring(3);
+  const [asked = ''] = followers;
+  const cut = story.cutOff(asked);
+  await story.write(leader, 'unseen', 'v', 'strict');
+  await story.world.pass(2000);
+  assert.equal((await story.write(asked, 'unseen', undefined, 'one')).outcome, 'applied');
+  cut.heal();
+  await delivered(story);
+  assert.deepEqual(valuesOf(await story.read(leader, 'unseen', 'strict')), []);
+});
+
+for (const db of [LATEST, SIBLINGS]) {
+  test(`hints for one key do not lengthen its version vector, in bucket ${db}`, async () => {
+    const { story, leader } = await ring(4);
+    for (const { id } of story.world.members) {
+      for (let n = 0; n < 30; n += 1) await story.write(id, 'hot', `${id}.${n}`, 'one', { db });
+      await delivered(story);
+    }
+    assert.deepEqual(story.held(leader, 'hot', db), ['a4.29']);
+    assert.ok((recordAt(story.node(leader).node, { db, key: 'hot' })?.clock.length ?? 99) <= 8);
+  });
+}
+
+test('a value that a leader found expired is a tombstone at a majority before the answer leaves', async () => {
+  const { story, leader } = await ring(3);
+  await story.write(leader, 'k', 'brief', 'all', { expiresAtMs: story.node(leader).node.wallMs() + 500 });
+  await story.world.pass(600);
+  const holding = (): number => story.replicas('k').filter((id) => story.held(id, 'k').length > 0).length;
+  assert.equal(holding(), 3);
+  assert.deepEqual(valuesOf(await story.read(leader, 'k', 'quorum')), []);
+  assert.ok(holding() <= 1);
+});
