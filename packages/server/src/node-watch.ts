@@ -23,6 +23,8 @@ const JOIN_MS = 10_000;
 const AGREE_MS = 30_000;
 /** A start, and a leader that dies, leave partitions without a leader for a moment. */
 const LEADERLESS_MS = 3000;
+/** Serving without a majority is over when no command needed it for so long. */
+const SLOPPY_MS = 5000;
 
 export interface WatchedNode {
   figures(): Pick<NodeFigures, 'engine'>;
@@ -49,6 +51,8 @@ export class NodeWatch {
   readonly #met = new Map<number, Spell>();
   readonly #full = new Spell(ROOM_MS);
   readonly #slowed = new Spell(FREE_MS);
+  readonly #sloppy = new Spell(SLOPPY_MS);
+  #sloppyCommands = 0;
   #damagedRanges = 0;
   readonly #setBack = new Spell();
   /** By member. */
@@ -124,10 +128,18 @@ export class NodeWatch {
     }
     this.#standing = standing;
     this.#lookAtLeaders(leaders.leaderless);
+    this.#lookAtSloppy(leaders);
     this.#lookAtSeats(members.find(({ actor }) => actor === ring.actor)?.fillingSeats ?? 0);
     this.#lookAtJoining(ring, () =>
       members.filter(({ actor }) => actor !== ring.actor && !open.has(actor)).map(({ node }) => node),
     );
+  }
+
+  #lookAtSloppy({ hints, sloppyCommands }: RingFigures['leaders']): void {
+    const spell = this.#sloppy.look(sloppyCommands > this.#sloppyCommands, this.#clock.monotonicMs());
+    this.#sloppyCommands = sloppyCommands;
+    if (spell === 'began') this.#log.tell('sloppy-began', {});
+    else if (spell !== undefined) this.#log.tell('sloppy-ended', { tookMs: spell, hints });
   }
 
   #lookAtSeats(filling: number): void {

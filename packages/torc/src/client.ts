@@ -12,7 +12,7 @@ export type { ConnectOptions };
 export type { Bytes, NodeBuffer, PlainBuffer } from '@torc/client/api/bytes';
 export type { CallOptions } from '@torc/client/api/call';
 export { Context } from '@torc/client/api/context';
-export type { Applied, Reading, Resolution } from '@torc/client/api/driver';
+export type { Applied, Met, Reading, Resolution } from '@torc/client/api/driver';
 export { TorcError, UnknownOutcome, type TorcErrorCode } from '@torc/client/api/errors';
 export type { Level } from '@torc/client/api/levels';
 export { latest, unionOfSets, type Resolver } from '@torc/client/api/resolvers';

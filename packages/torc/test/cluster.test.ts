@@ -137,6 +137,17 @@ describe('cluster', () => {
       assert.equal(String(await ring.node(3).store.get('k', { level: 'all' })), shown);
     }));
 
+  it('answers say whether a majority stands behind them', () =>
+    withCluster({ nodes: 3 }, async (ring) => {
+      const { store } = ring.node(1);
+      assert.equal((await store.put('met', 'met', { level: 'all', id: 'met' })).met, 'linearizable');
+      assert.equal((await store.read('met', { level: 'strict' })).met, 'linearizable');
+      await Promise.all([ring.node(2).kill(), ring.node(3).kill()]);
+      assert.equal((await store.put('met', 'hinted')).met, 'eventual');
+      const { met, values } = await store.read('met');
+      assert.deepEqual([met, values.map(String)], ['eventual', ['hinted']]);
+    }));
+
   it('local levels in three data centres', () =>
     withCluster({ nodes: 3, dcs: ['a', 'b', 'c'] }, async (ring) => {
       await ring.node(1).store.put('k', 'v', { level: 'each_quorum' });

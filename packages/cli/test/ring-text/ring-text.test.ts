@@ -100,7 +100,7 @@ function ledRing(node: string, actor: number, change: Partial<NonNullable<Ring['
   const ring = ringOf({
     node,
     actor,
-    leaders: { leads: 32, follows: 32, leaderless: 0, behind: {}, terms: 1, ...change },
+    leaders: { leads: 32, follows: 32, leaderless: 0, behind: {}, terms: 1, hints: 0, sloppyCommands: 0, ...change },
   });
   const leaders = Array.from({ length: 64 }, (_, at) => (at === 63 ? 0 : at < 32 ? 1 : 2));
   const known = leaders.map((leader) => (leader === actor ? leader : 0));

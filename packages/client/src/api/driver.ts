@@ -3,12 +3,20 @@ import type { NodeBuffer } from './bytes.ts';
 import type { Call } from './call.ts';
 import type { Context } from './context.ts';
 
+/**
+ * The guarantee of an answer of a ring. `linearizable`: the leader gave it, with a majority. `eventual`: a read of
+ * copies that may be old, or a write kept as a hint.
+ */
+export type Met = 'linearizable' | 'eventual';
+
 /** What a read answers. */
 export interface Reading {
   /** None, one, or all siblings where the bucket answers them; the winner by time first. */
   readonly values: readonly NodeBuffer[];
   /** For the write that follows. */
   readonly context: Context;
+  /** Absent for a node that is alone, and for a ring of a release without leaders. */
+  readonly met?: Met;
 }
 
 /** What is known of a write that was applied. */
@@ -17,6 +25,8 @@ export interface Applied {
   readonly dot: string;
   /** The homes known to hold it, durably; empty where there are no others. */
   readonly homes: readonly string[];
+  /** Absent for a node that is alone, and for a ring of a release without leaders. */
+  readonly met?: Met;
 }
 
 /** What became of a write, as far as can be seen. `not-seen` is never "not applied". */

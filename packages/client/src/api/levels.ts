@@ -1,4 +1,4 @@
-/** How many homes a call asks for: `docs/concepts/quorum.md` says what each promises. */
+/** How many homes a call asks for: `docs/concepts/consistency.md` says what each promises. */
 import { TorcError } from './errors.ts';
 
 /** The names, as every door knows them. */

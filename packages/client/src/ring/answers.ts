@@ -4,7 +4,7 @@ import { ErrorReply, MapReply, type Reply } from '@torc/wire/resp/reply';
 import { bufferOf } from '../api/bytes.ts';
 import type { Call } from '../api/call.ts';
 import { Context } from '../api/context.ts';
-import type { Applied, Reading, Resolution } from '../api/driver.ts';
+import type { Applied, Met, Reading, Resolution } from '../api/driver.ts';
 import { TorcError, UnknownOutcome, type TorcErrorCode } from '../api/errors.ts';
 
 const CODES: Readonly<Record<string, TorcErrorCode>> = {
@@ -37,11 +37,13 @@ export function answerOf<T>(reply: Reply, { id, isWrite }: Pick<Call, 'id' | 'is
   return read(reply);
 }
 
-/** Of `TORC.GET`: a context, then the values. */
+/** Of `TORC.GET`: the guarantee if it was asked for, a context, then the values. */
 export function readingOf(reply: Reply): Reading {
-  const [context, ...values] = listOf(reply);
+  const list = listOf(reply);
+  const met = metOf(list[0]);
+  const [context, ...values] = met === undefined ? list : list.slice(1);
   if (context === undefined) throw new CodecError('a reading without a context');
-  return { context: contextOf(textOf(context)), values: values.map(valueOf) };
+  return { context: contextOf(textOf(context)), values: values.map(valueOf), ...met };
 }
 
 /** Of `GET`, on a node that is alone: it tells no context. */
@@ -53,7 +55,11 @@ export function plainReadingOf(reply: Reply): Reading {
 export function appliedOf(reply: Reply): Applied {
   const fields = fieldsOf(reply);
   const homes = fields.get('homes');
-  return { dot: textOf(fields.get('dot')), homes: homes === undefined ? [] : listOf(homes).map(textOf) };
+  return {
+    dot: textOf(fields.get('dot')),
+    homes: homes === undefined ? [] : listOf(homes).map(textOf),
+    ...metOf(fields.get('met')),
+  };
 }
 
 /** Of `DEL` of one key. */
@@ -77,6 +83,11 @@ export function pageOf(reply: Reply): { readonly cursor: string; readonly keys: 
   const text = textOf(cursor);
   if (keys === undefined || others.length > 0 || !/^\d{1,20}$/.test(text)) throw new CodecError('no page of a scan');
   return { cursor: text, keys: listOf(keys).map(valueOf) };
+}
+
+function metOf(reply: Reply | undefined): { readonly met: Met } | undefined {
+  const met = isText(reply) ? textOf(reply) : '';
+  return met === 'linearizable' || met === 'eventual' ? { met } : undefined;
 }
 
 function contextOf(hex: string): Context {

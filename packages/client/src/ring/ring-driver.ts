@@ -1,5 +1,5 @@
 /**
- * A store over a ring somewhere else, by RESP: each key goes to its first home, and what may be tried again is.
+ * A store over a ring somewhere else, by RESP: each key goes to its leader, and what may be tried again is.
  *
  * 1. A read is tried again wherever it failed for want of a node. A write is tried again when its bytes never left, when a node
  *    said that nothing was written, and, under one id, when its context says what it supersedes: then it cannot be put above
@@ -44,6 +44,8 @@ interface Request {
   readonly args: readonly Argument[];
   /** Whether it may be sent again after it may have arrived. */
   readonly mayRepeat: boolean;
+  /** The command takes `MET`. */
+  readonly wantsMet?: true;
   readonly connectionLevel?: Level | undefined;
 }
 
@@ -52,6 +54,8 @@ export class RingDriver implements StoreDriver {
   readonly #doors: Doors;
   readonly #budget: RetryBudget;
   readonly #options: RingDriverOptions;
+  /** False once a node has refused `MET`, as releases without leaders do. */
+  #knowsMet = true;
 
   constructor(machine: Machine, doors: Doors, budget: RetryBudget, options: RingDriverOptions) {
     this.#machine = machine;
@@ -66,7 +70,7 @@ export class RingDriver implements StoreDriver {
       requireAlone(level === undefined, 'levels');
       return this.#asked(call, { key, args: ['GET', key], mayRepeat: true }, plainReadingOf);
     }
-    return this.#asked(call, { key, args: getRequest(key, level), mayRepeat: true }, readingOf);
+    return this.#asked(call, { key, args: getRequest(key, level), mayRepeat: true, wantsMet: true }, readingOf);
   }
 
   async write(key: Uint8Array, value: Uint8Array, how: WriteHow, call: Call): Promise<Applied> {
@@ -81,7 +85,7 @@ export class RingDriver implements StoreDriver {
     if (id !== undefined) call.id = idText(id);
     const args = putRequest(key, value, { ...how, id }, level);
     const mayRepeat = id !== undefined && (context !== undefined || this.#options.retryBlindWrites);
-    return this.#asked(call, { key, args, mayRepeat }, appliedOf);
+    return this.#asked(call, { key, args, mayRepeat, wantsMet: true }, appliedOf);
   }
 
   async remove(key: Uint8Array, call: Call): Promise<boolean> {
@@ -150,10 +154,16 @@ export class RingDriver implements StoreDriver {
     return door;
   }
 
-  async #attempt(door: Door, { args, mayRepeat, connectionLevel }: Request, call: Call): Promise<Attempt> {
+  async #attempt(door: Door, request: Request, call: Call): Promise<Attempt> {
+    const { args, mayRepeat, connectionLevel } = request;
+    const asksMet = request.wantsMet === true && this.#knowsMet;
     try {
-      const reply = await door.ask(args, call, connectionLevel);
+      const reply = await door.ask(asksMet ? [...args, 'MET'] : args, call, connectionLevel);
       if (!(reply instanceof ErrorReply)) return { reply };
+      if (asksMet && reply.text === 'ERR syntax error') {
+        this.#knowsMet = false;
+        return await this.#attempt(door, request, call);
+      }
       const error = errorOf(reply, call.isWrite, call.id);
       const mayTryAgain = error.code === 'unavailable' || (error.code === 'timed-out' && !call.isWrite);
       return { error, mayTryAgain, isLost: false };

@@ -43,6 +43,12 @@ async function failureOf(machine: FakeMachine, work: Promise<unknown>): Promise<
   return error;
 }
 
+it('a ring that does not know MET is asked without it from then on', async () => {
+  const { machine, store } = await begin((args) => (args.includes('MET') ? '-ERR syntax error\r\n' : ABSENT));
+  for (let n = 0; n < 2; n += 1) assert.equal((await machine.drive(store.read('foo'))).met, undefined);
+  assert.deepEqual(commands(machine), ['b:2 TORC.GET foo MET', 'b:2 TORC.GET foo', 'b:2 TORC.GET foo']);
+});
+
 describe('where it goes', () => {
   it('nothing leaves for a bucket that a node does not have', async () => {
     const script: Script = ([name]) => (name === 'SELECT' ? '-ERR DB index is out of range\r\n' : APPLIED);
@@ -81,13 +87,13 @@ describe('where it goes', () => {
     ]);
     for (const value of [first, second]) value.fill('x');
     await machine.drive(done);
-    assert.deepEqual(commands(machine), ['b:2 TORC.PUT foo 1', 'b:2 TORC.PUT foo 2']);
+    assert.deepEqual(commands(machine), ['b:2 TORC.PUT foo 1 MET', 'b:2 TORC.PUT foo 2 MET']);
   });
 
   it('each key goes to its first home, several in one write', async () => {
     const { machine, store } = await begin(() => ABSENT);
     await machine.drive(Promise.all([store.get('foo'), store.get('bar'), store.get('{foo}x')]));
-    assert.deepEqual(commands(machine), ['b:2 TORC.GET foo', 'b:2 TORC.GET {foo}x', 'a:1 TORC.GET bar']);
+    assert.deepEqual(commands(machine), ['b:2 TORC.GET foo MET', 'b:2 TORC.GET {foo}x MET', 'a:1 TORC.GET bar MET']);
     // The seed and one more.
     assert.equal(machine.dials, 2);
   });
@@ -97,7 +103,7 @@ describe('where it goes', () => {
     machine.down.add(B);
     assert.equal(await machine.drive(store.get('foo')), undefined);
     await machine.drive(store.get('foo'));
-    assert.deepEqual(commands(machine), ['c:3 TORC.GET foo', 'c:3 TORC.GET foo']);
+    assert.deepEqual(commands(machine), ['c:3 TORC.GET foo MET', 'c:3 TORC.GET foo MET']);
   });
 
   it('levels go with the call, and for deletes with the connection, once', async () => {
@@ -112,7 +118,7 @@ describe('where it goes', () => {
     await machine.drive(store.delete('bar', { level: 'all' }));
     await machine.drive(store.delete('bar'));
     assert.deepEqual(commands(machine), [
-      'a:1 TORC.PUT bar v LEVEL 2',
+      'a:1 TORC.PUT bar v LEVEL 2 MET',
       'a:1 TORC.LEVEL READ all WRITE all',
       'a:1 DEL bar',
       'a:1 DEL bar',
@@ -124,7 +130,7 @@ describe('where it goes', () => {
   it('a bucket is selected before anything else', async () => {
     const { machine, store } = await begin(([name]) => (name === 'SELECT' ? '+OK\r\n' : ABSENT), { bucket: 4 });
     await machine.drive(store.get('foo'));
-    assert.deepEqual(commands(machine), ['b:2 SELECT 4', 'b:2 TORC.GET foo']);
+    assert.deepEqual(commands(machine), ['b:2 SELECT 4', 'b:2 TORC.GET foo MET']);
   });
 
   it('a scan follows its cursor, and its prefix is taken literally', async () => {
@@ -147,7 +153,7 @@ describe('what is tried again', () => {
   it('a read whose connection broke', async () => {
     const { machine, store } = await begin((_, address) => (address === B ? 'BREAK' : ABSENT));
     assert.equal(await machine.drive(store.get('foo')), undefined);
-    assert.deepEqual(commands(machine), ['b:2 TORC.GET foo', 'c:3 TORC.GET foo']);
+    assert.deepEqual(commands(machine), ['b:2 TORC.GET foo MET', 'c:3 TORC.GET foo MET']);
   });
 
   it('a blind write that may have arrived is unknown, with its id, and is not sent again', async () => {
@@ -155,7 +161,7 @@ describe('what is tried again', () => {
     const error = await failureOf(machine, store.put('foo', 'v'));
     assert.ok(error instanceof UnknownOutcome);
     assert.equal(error.id, '01'.repeat(12));
-    assert.deepEqual(commands(machine), [`b:2 TORC.PUT foo v ID ${error.id}`]);
+    assert.deepEqual(commands(machine), [`b:2 TORC.PUT foo v ID ${error.id} MET`]);
   });
 
   it('a write with a context is sent again under its id', async () => {
@@ -163,8 +169,8 @@ describe('what is tried again', () => {
     const applied = await machine.drive(store.put('foo', 'v', { context: Context.EMPTY, id: 'mine' }));
     assert.deepEqual(applied, { dot: 'n1:77', homes: ['n1', 'n2'] });
     assert.deepEqual(commands(machine), [
-      'b:2 TORC.PUT foo v CONTEXT 01 ID mine',
-      'c:3 TORC.PUT foo v CONTEXT 01 ID mine',
+      'b:2 TORC.PUT foo v CONTEXT 01 ID mine MET',
+      'c:3 TORC.PUT foo v CONTEXT 01 ID mine MET',
     ]);
   });
 

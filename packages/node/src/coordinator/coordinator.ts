@@ -52,6 +52,11 @@ export class Coordinator {
     this.#replica.fetch?.(this.#foreseen.keys, count);
   }
 
+  /** Whether the command runs beside the leader, on copies and hints. */
+  get mayBeStale(): boolean {
+    return this.#replica.mayBeStale;
+  }
+
   /** The bytes that were told of may change. */
   forget(): void {
     this.#foreseen.clear();

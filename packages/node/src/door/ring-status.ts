@@ -41,6 +41,10 @@ export interface LeaderStatus {
   readonly behind: Readonly<Record<string, number>>;
   /** How often it began to lead a partition since it started. */
   readonly terms: number;
+  /** Writes that it keeps until a leader has committed them. */
+  readonly hints: number;
+  /** Commands since its start that wanted a leader and were served without one. */
+  readonly sloppyCommands: number;
 }
 
 export interface RingStatus {
@@ -86,10 +90,21 @@ export function ringStatus(member: Member): RingStatus {
   };
 }
 
-export function leaderStatus({ ring }: Pick<Member, 'ring'>, { overview, terms }: LeaderRing): LeaderStatus {
+export function leaderStatus(
+  { ring }: Pick<Member, 'ring'>,
+  { hintCount, overview, router, terms }: LeaderRing,
+): LeaderStatus {
   const { behind, follows, leaderless, leads } = overview;
   const named = [...behind].map(([actor, partitions]) => [ring.member(actor)?.id ?? String(actor), partitions]);
-  return { leads, follows, leaderless, behind: Object.fromEntries(named) as Record<string, number>, terms };
+  return {
+    leads,
+    follows,
+    leaderless,
+    behind: Object.fromEntries(named) as Record<string, number>,
+    terms,
+    hints: hintCount,
+    sloppyCommands: router.sloppyCommands,
+  };
 }
 
 /** How each member is. Goes through the placements once, however many members there are: it is asked for at every scrape. */

@@ -93,7 +93,7 @@ export const EVENTS = {
   },
   'leaders-differ': {
     level: 'error',
-    text: 'a member has leaders for partitions and this node has none, or the other way round: they say nothing to each other. Stop all nodes of the ring, then start them all alike',
+    text: 'a member runs a release without leaders, and this node waits for it. Stop all nodes of the ring, then start them all with this release',
     fields: {
       peer: 'its name',
       untold: 'how often it came since the last such line, which comes every ten seconds at most',
@@ -145,6 +145,16 @@ export const EVENTS = {
     level: 'info',
     text: 'every partition of which this node has a copy has a leader',
     fields: { tookMs: 'since the log was told that some had none' },
+  },
+  'sloppy-began': {
+    level: 'warn',
+    text: 'this node serves plain commands without a majority: reads may be old, and writes are kept as hints',
+    fields: {},
+  },
+  'sloppy-ended': {
+    level: 'info',
+    text: 'this node has not served a command without a majority for five seconds',
+    fields: { tookMs: 'since it began to', hints: 'writes that it still keeps for a leader' },
   },
   'client-cut': {
     level: 'warn',

@@ -103,6 +103,20 @@ export const RING_METRICS: readonly Metric[] = [
     read: led(({ terms }) => [[{}, terms]]),
   },
   {
+    name: 'torc_leader_hints',
+    type: 'gauge',
+    help: 'Writes that this node keeps as hints until a leader has committed them. It grows while no majority can be reached.',
+    onRing: true,
+    read: led(({ hints }) => [[{}, hints]]),
+  },
+  {
+    name: 'torc_leader_sloppy_commands_total',
+    type: 'counter',
+    help: 'Commands that found no leader and were served from copies and hints. They are not linearizable.',
+    onRing: true,
+    read: led(({ sloppyCommands }) => [[{}, sloppyCommands]]),
+  },
+  {
     name: 'torc_ring_requests_total',
     type: 'counter',
     help: 'Requests on single keys by clients of this node, by outcome: answered and applied are good, unknown may or may not have been written, anything else is why it was rejected. A delete is a read and a write. With leaders, what one leader does of a command is one request.',

@@ -139,11 +139,24 @@ describe('the watch of a node', () => {
     ]);
   });
 
+  test('serving without a majority is logged once when it begins, and once when it ends', async () => {
+    const ring = Object.assign(new FakeRing(), { isUp: true, isOpen: true, isJoined: true });
+    watch(ring);
+    for (const count of [0, 3, 3, 9, 9, 9, 9, 9, 9, 9, 9]) {
+      ring.leaders.sloppyCommands = count;
+      await scheduler.runFor(1000);
+    }
+    assert.deepEqual(
+      lines.take().map(({ event }) => event),
+      ['joined', 'sloppy-began', 'sloppy-ended'],
+    );
+  });
+
   test('partitions without a leader are told of when that lasts, not at a start nor at each failover', async () => {
     const ring = Object.assign(new FakeRing(), { isUp: true, isOpen: true, isJoined: true });
     watch(ring);
     for (const leaderless of [8, 8, 0, 4, 0, 2, 2, 2, 1, 1, 0]) {
-      Object.assign(ring, { leaders: { leaderless } });
+      ring.leaders.leaderless = leaderless;
       await scheduler.runFor(1000);
     }
     assert.deepEqual(lines.take(), [
@@ -162,7 +175,7 @@ class FakeRing implements WatchedRing {
   isJoined = false;
   fillingSeats = 0;
   standing: WatchedRing['standing'] = 'new';
-  leaders: { readonly leaderless: number } | undefined;
+  leaders = { leaderless: 0, hints: 0, sloppyCommands: 0 };
 
   figures(): RingFigures {
     const member = { host: '', rack: '', dc: '', weight: 1, state: 'active', seats: 8, firstSeats: 4, fillingSeats: 0 };
@@ -171,7 +184,7 @@ class FakeRing implements WatchedRing {
         { ...member, node: 'n1', actor: 1, isUp: true, fillingSeats: this.fillingSeats },
         { ...member, node: 'n2', actor: 2, isUp: this.isUp },
       ],
-      links: [{ actor: 2, kind: 'urgent', isOpen: this.isOpen, queuedBytes: 0, waiting: 0 }],
+      links: [{ actor: 2, isOpen: this.isOpen, queuedBytes: 0, waiting: 0 }],
       standing: this.standing,
       leaders: this.leaders,
     } as unknown as RingFigures;

@@ -21,11 +21,11 @@ export class LedCalls {
   }
 
   read(key: Uint8Array, call: Call): Promise<Reading> {
-    return this.#asked(call, getRequest(key, undefined), readingOf);
+    return this.#asked(call, [...getRequest(key, undefined), 'MET'], readingOf);
   }
 
   write(key: Uint8Array, value: Uint8Array, how: WriteHow, call: Call): Promise<Applied> {
-    return this.#asked(call, putRequest(key, value, how, undefined), appliedOf);
+    return this.#asked(call, [...putRequest(key, value, how, undefined), 'MET'], appliedOf);
   }
 
   remove(key: Uint8Array, call: Call): Promise<boolean> {

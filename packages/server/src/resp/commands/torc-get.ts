@@ -1,10 +1,8 @@
-/** TORC.GET key [LEVEL level]: the values of a key, and the context for a write that supersedes them. */
+/** TORC.GET key [LEVEL level] [MET]: the values of a key, and the context for a write that supersedes them. */
 import { encodeClock } from '@torc/base/record/clock-codec';
-import type { Sibling, TorcRecord } from '@torc/base/record/record';
-import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '../command.ts';
 import { hexText } from '../hex.ts';
-import { askedLevel } from '../ring/level-of.ts';
+import { askedLevel, askedMet } from '../ring/level-of.ts';
 import { recordHere } from '../ring/record-here.ts';
 import { ringOnly } from '../ring/ring-only.ts';
 
@@ -18,21 +16,21 @@ export const torcGet: Command = {
   group: 'string',
   categories: ['string'],
   since: '0.1.0',
-  summary: 'Answers a context for TORC.PUT, then every value that the bucket answers: none, one, or siblings.',
+  summary:
+    'Answers a context for TORC.PUT, then every value that the bucket answers: none, one, or siblings. With MET, `linearizable` or `eventual` comes first.',
   complexity: 'O(1)',
-  syntax: 'key [LEVEL level]',
+  syntax: 'key [LEVEL level] [MET]',
   run(session): void {
     const { db, host, reply } = session;
     if (host === undefined) return ringOnly(session);
-    const level = askedLevel(session, 2);
+    const met = askedMet(session, 2);
+    const level = askedLevel(session, 2, session.args.count - (met === undefined ? 0 : 1));
     if (typeof level === 'object') return reply.error(level.problem);
     const record = recordHere(session);
-    answer(reply, record, host.ring.live(db, record));
+    const live = host.ring.live(db, record);
+    reply.array((met === undefined ? 1 : 2) + live.length);
+    if (met !== undefined) reply.text(met);
+    reply.text(hexText(encodeClock(record?.clock ?? [])));
+    for (const { value } of live) reply.bulk(value, 0, value.length);
   },
 };
-
-function answer(reply: ReplyBuffer, record: TorcRecord | undefined, live: readonly Sibling[]): void {
-  reply.array(1 + live.length);
-  reply.text(hexText(encodeClock(record?.clock ?? [])));
-  for (const { value } of live) reply.bulk(value, 0, value.length);
-}

@@ -1,4 +1,4 @@
-/** TORC.PUT key value [CONTEXT hex] [ID id] [LEVEL level] [EX s | PX ms | EXAT s | PXAT ms]. */
+/** TORC.PUT key value [CONTEXT hex] [ID id] [LEVEL level] [EX s | PX ms | EXAT s | PXAT ms] [MET]. */
 import { CodecError } from '@torc/base/errors';
 import { decodeClock } from '@torc/base/record/clock-codec';
 import { MAX_ID_BYTES } from '@torc/base/record/codec';
@@ -8,7 +8,7 @@ import type { DoorWrite, Level, RingDoor } from '@torc/node/door/ring-door';
 import { NOT_AN_INTEGER, SYNTAX_ERROR, type Command } from '../command.ts';
 import { expiryOption, expiryTime } from '../expiry.ts';
 import { hexBytes } from '../hex.ts';
-import { levelOf } from '../ring/level-of.ts';
+import { askedMet, levelOf } from '../ring/level-of.ts';
 import { ringOnly } from '../ring/ring-only.ts';
 import type { Session } from '../session.ts';
 
@@ -22,14 +22,16 @@ export const torcPut: Command = {
   group: 'string',
   categories: ['string'],
   since: '0.1.0',
-  summary: 'Writes a value that supersedes what its context covers; answers its dot and the homes known to hold it.',
+  summary:
+    'Writes a value that supersedes what its context covers; answers its dot and the homes known to hold it; with MET also whether it is `linearizable` or `eventual`.',
   complexity: 'O(1)',
   syntax:
-    'key value [CONTEXT hex] [ID id] [LEVEL level] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time]',
+    'key value [CONTEXT hex] [ID id] [LEVEL level] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time] [MET]',
   run(session): void {
     const { args, coordinator, db, host, next, node, reply } = session;
     if (host === undefined) return ringOnly(session);
-    const options = readOptions(session);
+    const met = askedMet(session, 3);
+    const options = readOptions(session, args.count - (met === undefined ? 0 : 1));
     if ('problem' in options) return reply.error(options.problem);
     const { context, expiresAtMs, id } = options;
     next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, expiresAtMs).named(id);
@@ -37,29 +39,32 @@ export const torcPut: Command = {
     session.waitForWrite();
     const { actor } = node.identity;
     const dot = { actor, stamp: coordinator.lastStamp };
-    answer(reply, host.ring, dot, [actor]);
-    session.heldBy = (later, actors) => answer(later, host.ring, dot, actors);
+    answer(reply, host.ring, dot, [actor], met);
+    session.heldBy = (later, actors) => answer(later, host.ring, dot, actors, met);
   },
 };
 
-function answer(reply: ReplyBuffer, ring: RingDoor, dot: Dot, homes: readonly number[]): void {
-  reply.map(2);
+function answer(reply: ReplyBuffer, ring: RingDoor, dot: Dot, homes: readonly number[], met: string | undefined): void {
+  reply.map(met === undefined ? 2 : 3);
   reply.text('dot');
   reply.text(`${ring.nameOf(nodeOfDot(dot))}:${dot.stamp}`);
   reply.text('homes');
   reply.array(homes.length);
   for (const actor of homes) reply.text(ring.nameOf(actor));
+  if (met === undefined) return;
+  reply.text('met');
+  reply.text(met);
 }
 
 type Options = Omit<DoorWrite, 'value'> & { readonly level?: Level };
 type Option = Partial<Options> | { readonly problem: string };
 
 /** Each option once, in any order; or what is wrong with them. */
-function readOptions(session: Session): Options | { readonly problem: string } {
+function readOptions(session: Session, count: number): Options | { readonly problem: string } {
   let options: Options = { expiresAtMs: 0 };
   const seen = new Set<string>();
-  for (let arg = 3; arg < session.args.count; arg += 2) {
-    const option = arg + 1 === session.args.count ? { problem: SYNTAX_ERROR } : readOption(session, arg);
+  for (let arg = 3; arg < count; arg += 2) {
+    const option = arg + 1 === count ? { problem: SYNTAX_ERROR } : readOption(session, arg);
     if ('problem' in option) return option;
     const [name = ''] = Object.keys(option);
     if (seen.has(name)) return { problem: SYNTAX_ERROR };

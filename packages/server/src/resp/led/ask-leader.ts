@@ -13,6 +13,7 @@ import { CROSS_SLOT } from './led-place.ts';
 import { ledReply } from './led-reply.ts';
 import { COMPARING, lookThere } from './look-there.ts';
 import { askExec } from './exec.ts';
+import { readMany } from './read-many.ts';
 import { tookUsOf } from './runner.ts';
 import { isError } from './reply-parts.ts';
 import { joined, partsOf, type Part } from './spread.ts';
@@ -82,6 +83,12 @@ export function askLeader(session: Session, host: RingHost, command: Command, se
 
 function askSeveral(session: Session, host: RingHost, asker: Asker, parts: readonly Part[], settle: Settle): void {
   const { command } = asker;
+  if (command.name === 'mget') {
+    void readMany(session, host, parts).then(([values, last]) =>
+      settle(asker.render(values, last), tookUs(last), asker),
+    );
+    return;
+  }
   const { args, db, reply } = session;
   const errands = parts.map(({ partition, picks }) => ({
     partition,

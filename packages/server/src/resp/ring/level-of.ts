@@ -4,10 +4,20 @@ import { SYNTAX_ERROR } from '../command.ts';
 import type { Session } from '../session.ts';
 
 /** What stands behind `LEVEL` at an argument, the level of reads of the session without it, or what is wrong. */
-export function askedLevel(session: Session, arg: number): Level | { readonly problem: string } {
-  const { count } = session.args;
+export function askedLevel(
+  session: Session,
+  arg: number,
+  count: number = session.args.count,
+): Level | { readonly problem: string } {
   if (count === arg) return session.readLevel;
   return count === arg + 2 && session.isWord(arg, 'level') ? levelOf(session, arg + 1) : { problem: SYNTAX_ERROR };
+}
+
+/** The guarantee that this run of the command meets, if `MET` stands behind the pairs of options that begin at `arg`. */
+export function askedMet(session: Session, arg: number): 'linearizable' | 'eventual' | undefined {
+  const { count } = session.args;
+  if ((count - arg) % 2 === 0 || !session.isWord(count - 1, 'met')) return undefined;
+  return session.coordinator.mayBeStale ? 'eventual' : 'linearizable';
 }
 
 /** An argument as a level, or what is wrong with it. */

@@ -16,3 +16,11 @@ test('many long keys make one short line', () => {
   const failed = Array.from({ length: 20 }, () => ({ ...refused, key: Buffer.from(`\r\n${'k'.repeat(1000)}`) }));
   assert.match(partlyDone(20, failed), /^UNAVAILABLE [^\r\n]{1,1000} and 12 more$/);
 });
+
+test('the reason of one key does not say that nothing was written', () => {
+  const full = { ...refused, code: 'DISKFULL', text: 'the disk is full: nothing was written; deletes work' };
+  assert.equal(
+    partlyDone(2, [full]),
+    "DISKFULL the disk is full; deletes work; 1 of 2 keys are done, not 'a' (DISKFULL)",
+  );
+});
