@@ -9,6 +9,7 @@ import { Incoming } from './incoming.ts';
 import { LEADER_LIMITS } from './limits.ts';
 import { type StreamMark, stopped } from './marks.ts';
 import { Outbox } from './outbox.ts';
+import { Patience } from './patience.ts';
 import type { Placement, Replica } from './replica.ts';
 
 export interface LeaderOptions {
@@ -55,6 +56,8 @@ export interface ContextParts {
 /** So many streams begin between two beginnings at most. */
 const STREAMS_EACH = 2 ** 24;
 
+const MOST_DOUBLINGS = 3;
+
 export class Context {
   readonly node: number;
   /** Above that of every earlier start of this node, on whichever disk. */
@@ -72,6 +75,7 @@ export class Context {
   /** Of all partitions, also of those without a replica here. */
   readonly placements: Map<number, Placement> = new Map();
   readonly outbox: Outbox;
+  readonly patience: Patience = new Patience();
   readonly horizon: Horizon = new Horizon();
   /** The frames of this node: one row of numbers for all partitions and followers. */
   readonly row: StreamMark;
@@ -104,6 +108,12 @@ export class Context {
   holdersOf(partition: number): number[] {
     const replicas = this.placements.get(partition)?.replicas ?? [];
     return replicas.filter(({ node }) => node !== this.node).map(({ node }) => node);
+  }
+
+  /** How long a step of an election may take. It doubles with each that failed: the other nodes may be the slow ones. */
+  electionMs({ promises }: Replica): number {
+    const doublings = Math.min(Math.max(promises - 1, 0), MOST_DOUBLINGS);
+    return Math.max(2 * this.options.leaseMs * 2 ** doublings, this.patience.extraMs);
   }
 
   /** The copy stays as it is until the next leader changes it. */

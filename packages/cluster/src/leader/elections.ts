@@ -33,10 +33,12 @@ export class Elections {
     for (const refusal of ballot.refusals) this.#refused(from, refusal);
   }
 
-  tick(): void {
+  /** `stalledMs`: so long this node stood still. Answers may be waiting to be read. */
+  tick(stalledMs: number): void {
     for (const replica of this.#context.replicas.values()) {
       const { role } = replica;
-      if (role.state === 'leads' || role.state === 'follows' || this.#context.nowMs < role.dueMs) continue;
+      if (role.state === 'leads' || role.state === 'follows') continue;
+      if (this.#context.nowMs - stalledMs < role.dueMs) continue;
       const { leaseMs } = this.#context.options;
       const dueMs = this.#context.nowMs + leaseMs * (2 + replica.rank(this.#context.node));
       replica.role = { state: 'alone', dueMs };
@@ -72,7 +74,7 @@ export class Elections {
     if (!this.#isEligible(replica)) return;
     const term = this.#nextTerm(replica);
     this.#following.promise(replica, term);
-    const dueMs = this.#context.nowMs + leaseMs * (2 + replica.rank(this.#context.node));
+    const dueMs = this.#context.nowMs + this.#context.electionMs(replica) + leaseMs * replica.rank(this.#context.node);
     replica.role = { state: 'claims', term, votes: new Map(), dueMs };
     this.#send(replica, term, false, released);
   }
@@ -162,7 +164,7 @@ export class Elections {
     if (role.state === 'leads' || role.state === 'follows') return;
     if (asked === undefined || compareTerms(asked, term) !== 0) return;
     // Each in the order of preference waits a little longer, so that two rarely claim at once.
-    const turnMs = (options.leaseMs / 4) * (1 + replica.rank(this.#context.node));
+    const turnMs = (options.leaseMs / 4) * (1 + replica.rank(this.#context.node)) + this.#context.patience.extraMs / 2;
     if (reason === 'lease') role.dueMs = Math.min(role.dueMs, nowMs + waitMs + 1);
     else if (reason === 'term' || (reason === 'placement' && role.state === 'claims'))
       role.dueMs = Math.min(role.dueMs, nowMs + turnMs);

@@ -89,9 +89,12 @@ export class Following {
   /** Another term is promised: from now on the copy stays as it is. */
   promise(replica: Replica, term: Term): void {
     this.#leading.stepDown(replica);
+    if (compareTerms(term, replica.promised) > 0) replica.promises += 1;
     replica.promised = term;
     replica.heard(term);
-    this.#context.stopFollowing(replica, 2 * this.#context.options.leaseMs);
+    // Late answers to an earlier question must not make this node disturb the election.
+    replica.poll = undefined;
+    this.#context.stopFollowing(replica, this.#context.electionMs(replica));
   }
 
   inventoryOf(replica: Replica): Inventory {
@@ -133,7 +136,7 @@ export class Following {
     const replica = replicas.get(partition);
     if (replica !== undefined && this.#follows(replica, incoming)) {
       // A successor may be claiming already, and is not to be disturbed.
-      this.#context.stopFollowing(replica, this.#context.options.leaseMs);
+      this.#context.stopFollowing(replica, this.#context.options.leaseMs + this.#context.patience.extraMs);
       replica.lease = undefined;
     }
     incoming.apart.delete(partition);
@@ -270,6 +273,7 @@ export class Following {
     if (compareTerms(term, replica.promised) > 0) replica.promised = term;
     replica.heard(term);
     replica.role = { state: 'follows', incoming, term, copying };
+    replica.promises = 0;
     replica.lease = incoming;
     replica.poll = undefined;
     incoming.apart.delete(replica.partition);

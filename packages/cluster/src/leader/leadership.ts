@@ -160,8 +160,9 @@ export class Leadership {
 
   tick(nowMs: number): void {
     this.#context.nowMs = nowMs;
-    this.#leading.tick();
-    this.#elections.tick();
+    const stalledMs = this.#context.patience.tick(nowMs);
+    this.#leading.tick(stalledMs);
+    this.#elections.tick(stalledMs);
     this.hints.tick();
   }
 
@@ -224,9 +225,12 @@ export class Leadership {
     return led?.serves === true && !led.isHolding && !led.isDraining && !led.isLeaving;
   }
 
-  /** As `canRun`, and a majority has answered within a lease. */
+  /** As `canRun`, and a majority has answered lately. */
   isFollowed(partition: number): boolean {
-    return this.canRun(partition) && this.#leading.leaseLeftMs(this.#mustLead(partition)) > 0;
+    if (!this.canRun(partition)) return false;
+    const { nowMs, options, patience } = this.#context;
+    const confirmedMs = this.#mustLead(partition).group?.confirmedMs() ?? Number.NEGATIVE_INFINITY;
+    return nowMs - confirmedMs < options.leaseMs + patience.extraMs;
   }
 
   /**

@@ -197,6 +197,7 @@ export class Leading {
     if (this.#hasNumber) this.#number(row.number);
     for (const group of this.#commits.advance(this.#synced)) {
       group.advancedMs = this.#context.nowMs;
+      this.#context.patience.observe(group.advancedMs - group.confirmedMs());
       for (const led of group.busy) this.#settle(led);
     }
     for (const led of this.#waiting) if (led.waits.length > 0) this.#settle(led);
@@ -246,7 +247,7 @@ export class Leading {
     const { role, partition } = replica;
     if (role.state !== 'leads') return;
     const { led } = role;
-    const { flaws, options, outbox } = this.#context;
+    const { flaws, outbox } = this.#context;
     if (led.touched > led.first && !isCommitted(led, led.touched)) this.#hasAbandoned = true;
     this.#commits.remove(led);
     this.#led.delete(led);
@@ -256,7 +257,7 @@ export class Leading {
       if (!stream.leave(partition) || flaws.leftUnnamed) continue;
       stream.addLeft(partition, stream.to === successor ? led.term : undefined);
     }
-    this.#context.stopFollowing(replica, 2 * options.leaseMs);
+    this.#context.stopFollowing(replica, this.#context.electionMs(replica));
     outbox.notify({ type: 'left', partition });
   }
 
@@ -275,17 +276,20 @@ export class Leading {
     this.#settle(led);
   }
 
-  tick(): void {
-    const { nowMs, options, row } = this.#context;
+  /** `stalledMs`: so long this node stood still. Acknowledgements may be waiting to be read. */
+  tick(stalledMs: number): void {
+    const { nowMs, options, patience, row } = this.#context;
+    const stuckMs = options.stuckMs + patience.extraMs + stalledMs;
+    const holdMs = options.leaseMs + patience.extraMs;
     for (const led of this.#led) {
       led.replica.trim(options);
       if (nowMs > led.handOverEndMs) led.successor = undefined;
       // Not every host asks for a notice: what was written and is not committed waits, too.
       const isWaiting = led.waits.length > 0 || (led.serves && !isCommitted(led, led.touched));
       const waitedMs = isWaiting ? nowMs - Math.max(led.waitingSinceMs, led.group?.advancedMs ?? 0) : 0;
-      const isLate = !led.serves && nowMs - led.progressMs > options.stuckMs;
-      if (isLate || waitedMs > options.stuckMs) this.stepDown(led.replica);
-      else if (led.successor === undefined) led.isHolding = waitedMs > options.leaseMs;
+      const isLate = !led.serves && nowMs - led.progressMs > stuckMs;
+      if (isLate || waitedMs > stuckMs) this.stepDown(led.replica);
+      else if (led.successor === undefined) led.isHolding = waitedMs > holdMs;
       else this.#settle(led);
     }
     // Followers learn of the last commit of a leader that has nothing more to say.
@@ -299,6 +303,7 @@ export class Leading {
     const { partition, successor, term, waits } = led;
     if (!led.serves && isCommitted(led, led.gathered)) {
       led.serves = true;
+      led.replica.promises = 0;
       this.#oldCopies.settle(led, this.#outgoing.values());
       outbox.notify({ type: 'serves', partition, term });
     }

@@ -70,6 +70,8 @@ export class Replica {
   poll: { readonly term: Term; readonly votes: Set<number> } | undefined;
   /** It should not lead, and has let the other replicas try first. */
   hasYielded = false;
+  /** Terms that it promised since it last served, or followed a leader. */
+  promises = 0;
   /** The highest term that was heard of. */
   highest: Term = NO_TERM;
   /** The stream whose leader may still count on this node's vote. */

@@ -162,6 +162,7 @@ export class Commands {
       if (weak !== undefined) continue;
       const isSilent = this.#silence.isSilent(at, sentMs);
       if (isSilent) silent.add(command.partition);
+      if (at === node && !routes.hasMajority(command.partition)) this.#takeBack(asked);
       if (at === undefined || at === node) continue;
       const isReplaced = isSilent && (routes.leaderOf(command.partition) ?? at) !== at;
       if (isReplaced || !routes.isReachable(at)) this.#takeBack(asked);

@@ -9,14 +9,16 @@ import { until } from '../support/until.ts';
 
 const LIMIT_MS = 60_000;
 
-/** The reply as text; of an error, its code. */
 async function ask(client: RawClient, line: string): Promise<string> {
   const reply = await client.command(...line.split(' '));
-  return reply instanceof ErrorReply ? `-${reply.message.split(' ')[0]}` : [reply].flat().map(String).join();
+  return reply instanceof ErrorReply ? `-${reply.message}` : [reply].flat().map(String).join();
 }
 
 async function expect(client: RawClient, ...steps: readonly (readonly [line: string, reply: string])[]): Promise<void> {
-  for (const [line, reply] of steps) assert.equal(await ask(client, line), reply, line);
+  for (const [line, reply] of steps) {
+    const text = await ask(client, line);
+    assert.equal(text.split(' ')[0], reply, `${line}: ${text}`);
+  }
 }
 
 async function eventually(client: RawClient, line: string, reply: string): Promise<void> {
