@@ -8,6 +8,7 @@ import { EXAMPLES, expectedOutput } from '../resp/command-examples.ts';
 import { torcOnly } from '../support/launch.ts';
 import { RawClient } from '../support/raw-client.ts';
 import { redisCli, redisCliMissing } from '../support/redis-cli.ts';
+import { textOf } from '../support/reply-reader.ts';
 import { TorcRing } from '../support/torc-ring.ts';
 import { until } from '../support/until.ts';
 
@@ -72,6 +73,35 @@ describe('commands on a ring of three with leaders', { skip: torcOnly || redisCl
       assert.deepEqual(problems, []);
     });
   }
+
+  test('replies and changes too large for a message are errors, at a leader and through a follower', async () => {
+    const mib = 1024 * 1024;
+    for (const port of ring.ports) {
+      using client = await RawClient.connect(port);
+      assert.equal(await client.command('SETRANGE', 'large', String(mib - 1), 'x'), mib);
+      assert.match(
+        textOf(await client.command('MGET', ...Array.from({ length: 25 }, () => 'large'))),
+        /ERR a reply has at most/,
+      );
+      const pairs = Array.from({ length: 23 }, (_, n) => [`{large}${n}`, Buffer.alloc(mib)]).flat();
+      assert.match(textOf(await client.command('MSET', ...pairs)), /ERR .*at most/);
+      assert.equal(await client.command('EXISTS', 'large', '{large}0'), 1);
+    }
+  });
+
+  test('a scan sees the writes that its node took at level one', async () => {
+    for (const port of ring.ports) {
+      using client = await RawClient.connect(port);
+      await client.command('TORC.LEVEL', 'read', 'one', 'write', 'one');
+      for (let n = 0; n < 10; n += 1) {
+        const key = `hinted-${port}-${n}`;
+        assert.deepEqual(
+          (await Promise.all([client.command('SET', key, 'v'), client.command('KEYS', key)])).map(String),
+          ['OK', key],
+        );
+      }
+    }
+  });
 
   test('followers answer reads behind READONLY and at level one, and soon have what was written', async () => {
     for (const port of ring.ports) {

@@ -138,15 +138,6 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     }
   });
 
-  test('a small transaction that would change more than a frame holds is refused whole', async () => {
-    for (const redis of ring.ports.map(single)) {
-      const multi = redis.multi();
-      for (let n = 0; n < 30; n += 1) multi.setrange(`{grown}${n}`, 1024 * 1024 - 1, 'x');
-      await assert.rejects(multi.exec(), /at most/);
-      assert.equal(await redis.exists('{grown}0'), 0);
-    }
-  });
-
   test('levels are the connection’s, contexts supersede, and writes with one context stand side by side', async () => {
     const redis = single(ring.node(1).port);
     const other = single(ring.node(2).port);

@@ -148,7 +148,9 @@ export class RingScan {
     const replicas = ring.homeAt(bucket, position)?.placement.seats ?? [];
     const mayFallBack = (level === 'quorum' || level === 'local_quorum') && leaders.withoutMajority !== 'refuse';
     const isOne = level === 'one' || level === 'local_one' || level === 1;
-    const fromCopy = isOne || (mayFallBack && !hasMajority(this.#parts, replicas));
+    // Only the leader merges the hints of this node.
+    const isHinted = leaders.hasHints(partition) && leaders.routeTo(partition) !== undefined;
+    const fromCopy = hasMajority(this.#parts, replicas) ? isOne && !isHinted : isOne || mayFallBack;
     if (!fromCopy) return { actor: leaders.routeTo(partition) ?? NOBODY, fromCopy };
     const others = reachableReplicas(this.#parts, replicas).filter((actor) => actor !== ring.actor);
     const copies = leaders.hasCopy(partition) ? [ring.actor, ...others] : others;
@@ -176,11 +178,18 @@ export class RingScan {
       ring.topology.members.filter((member) => member.actor !== ring.actor && peers.isDown(member.actor)).length;
     if (actor === NOBODY || (actor !== ring.actor && peers.isDown(actor))) return 'unreachable';
     const before = downCount();
-    const asked = actor === ring.actor ? listKeys(this.#parts, ask, deadlineMs) : peers.ask(actor, ask, deadlineMs);
+    const asked = this.#send(actor, ask, deadlineMs);
     while (downCount() <= before) {
       const answer = await Promise.race([asked, sleep(clock, WATCH_MS)]);
       if (answer !== undefined) return answer;
     }
     return 'lost';
+  }
+
+  async #send(actor: number, ask: KeysAsk, deadlineMs: number): Promise<Answer | NoReply> {
+    const { leaders, peers, ring } = this.#parts;
+    // Hints of this node reach a leader before its commands do, so the page shows them.
+    if (!ask.fromCopy && leaders.hintCount > 0) await confirmLeaders(this.#parts, ask, deadlineMs);
+    return actor === ring.actor ? listKeys(this.#parts, ask, deadlineMs) : peers.ask(actor, ask, deadlineMs);
   }
 }

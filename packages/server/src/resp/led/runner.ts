@@ -28,6 +28,10 @@ import { writeVersions } from './watch.ts';
 
 const TIME_BYTES = 4;
 
+/** A reply has to fit into one message between nodes. Published in `docs/operating/limits.md`. */
+const MOST_BYTES = 22 * 1024 * 1024;
+const TOO_LONG = `a reply has at most ${MOST_BYTES} bytes: ask for less at once`;
+
 /** A reply array that grew beyond this is let go. */
 const KEEP_BYTES: number = 256 * 1024;
 
@@ -76,6 +80,11 @@ export class LedRunner implements CommandRunner {
     if (command !== undefined) {
       const load = this.#perform(command, body);
       if (load !== undefined) return load;
+    }
+    if (reply.end > MOST_BYTES) {
+      reply.end = 0;
+      // Only a transaction can both write and answer so much.
+      reply.error(command?.name === 'exec' ? `UNKNOWN the transaction ran, but ${TOO_LONG}` : `ERR ${TOO_LONG}`);
     }
     const tookUs = Math.max(0, Math.round((clock.monotonicMs() - beganMs) * 1000));
     const bytes = withTime(reply, tookUs);
