@@ -26,8 +26,11 @@ const NOTHING = new Uint8Array(0);
  * What a follower may have unacknowledged before the next piece, or the next join, waits. Commands share the connection
  * with them, and a queue that overflows ends the stream and begins every copy anew.
  */
-const PIECES_BYTES: number = 2 * 1024 * 1024;
-const JOINS_BYTES: number = 16 * 1024 * 1024;
+const PIECES_BYTES: number = 1024 * 1024;
+const JOINS_BYTES: number = 4 * 1024 * 1024;
+
+/** Pages that are read from the disk for one follower at a time. More would be read and not fit the window. */
+const MOST_LOADING = 4;
 
 export class Joining {
   readonly #unacknowledged = new WeakMap<Outgoing, { readonly number: number; readonly sizeBytes: number }[]>();
@@ -54,6 +57,7 @@ export class Joining {
     const sent = (this.#unacknowledged.get(stream) ?? []).filter(({ number }) => number > stream.acked);
     this.#unacknowledged.set(stream, sent);
     let sentBytes = sent.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    let loading = 0;
     for (const partition of unfinished) {
       const before = stream.sizeBytes;
       // The others follow with the next turns.
@@ -61,11 +65,14 @@ export class Joining {
       const role = this.#context.replicas.get(partition)?.role;
       const stage = stream.stageOf(partition);
       if (role?.state !== 'leads' || stage === undefined) continue;
-      if (sentBytes > (stage.at === 'copied' && !stage.isLast ? PIECES_BYTES : JOINS_BYTES)) {
+      const isPiece = stage.at === 'copied' && !stage.isLast;
+      if (isPiece ? sentBytes > PIECES_BYTES || loading >= MOST_LOADING : sentBytes > JOINS_BYTES) {
         role.led.progressMs = Math.max(role.led.progressMs, stream.ackedSentMs);
         continue;
       }
       this.#step(stream, role.led, stage);
+      const isHeldUp = isPiece && stream.acked >= stage.number && stream.stageOf(partition) === stage;
+      if (isHeldUp && !this.#context.isDamaged(partition)) loading += 1;
       const sizeBytes = stream.sizeBytes - before;
       if (sizeBytes <= 0) continue;
       sent.push({ number: this.#context.row.number, sizeBytes });
