@@ -42,6 +42,7 @@ interface Work extends Plan {
 }
 
 const GROW_PARTS = 10;
+const HEARTBEAT_MS = 30_000;
 const coldFraction = 10;
 const hotMultiple = 4;
 const leastBudgetBytes = 1024 * 1024;
@@ -70,10 +71,16 @@ async function measureSet(
     process: new StoreProcess(),
     folder: join(plan.dataRoot, `${valueBytes}-${set}-${name}`),
   }));
+  const beganMs = performance.now();
+  // With millions of keys one measurement takes minutes.
+  const heartbeat = setInterval(() => {
+    plan.say(`${set}, ${valueBytes} B: still running after ${Math.round((performance.now() - beganMs) / 1000)} s`);
+  }, HEARTBEAT_MS);
   try {
     for (const one of running) await prepare(work, one, set, rows);
     return await measureRounds(work, running, rows);
   } finally {
+    clearInterval(heartbeat);
     await Promise.all(running.map(({ process }) => process.stop()));
   }
 }

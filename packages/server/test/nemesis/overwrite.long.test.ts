@@ -23,6 +23,8 @@ const MAX_ROUNDS = 25;
 const LIMIT_MS = 60_000;
 /** Below the deadline of a command, so that the stalled node still sends its open writes again. */
 const STALL_MS = 1500;
+/** The clock of the node that is asked runs ahead, so that stamps alone would put its writes above later ones. */
+const AHEAD = 'if (process.argv.includes("n1")) { const now = Date.now; Date.now = () => now() + 5000; }';
 
 const random = new SimRandom('overwrite');
 let slots = 0;
@@ -52,21 +54,22 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   },
 };
 
-async function castOf(ring: TorcRing): Promise<Cast> {
-  using client = await RawClient.connect(ring.node(1).port);
+/** Undefined while no node but the one that is asked leads enough slots. */
+async function castOf(ring: TorcRing): Promise<Cast | undefined> {
+  const asked = ring.node(1);
+  using client = await RawClient.connect(asked.port);
   const ranges = (await client.command('CLUSTER', 'SLOTS')) as [number, number, [Buffer, number]][];
-  const led = new Map(ring.nodes.map((node): [TorcProcess, SlotHistory[]] => [node, []]));
-  return await until('a node leads enough slots', LIMIT_MS, async () => {
+  const led = new Map(ring.nodes.slice(1).map((node): [TorcProcess, SlotHistory[]] => [node, []]));
+  for (let n = 0; n < 2 * NODES * KEYS; n += 1) {
     const history = new SlotHistory(`overwrite${++slots}`);
     const slot = Number(await client.command('CLUSTER', 'KEYSLOT', history.keys[0]));
     const port = ranges.find(([from, to]) => from <= slot && slot <= to)?.[2][1];
     for (const [leader, histories] of led) {
       if (leader.port !== port || histories.push(history) < KEYS) continue;
-      const [asked, other] = ring.nodes.filter((node) => node !== leader) as [TorcProcess, TorcProcess];
-      return { leader, asked, other, histories };
+      return { leader, asked, other: ring.node(leader === ring.node(2) ? 3 : 2), histories };
     }
-    return undefined;
-  });
+  }
+  return undefined;
 }
 
 /** One key with its two writers. */
@@ -118,7 +121,7 @@ class Contest {
 
 /** Returns the number of keys that were hit. */
 async function round(ring: TorcRing, fault: Fault): Promise<number> {
-  const cast = await castOf(ring);
+  const cast = await until('a node leads enough slots', LIMIT_MS, () => castOf(ring));
   const contests = cast.histories.map((history) => new Contest(history, cast.asked.port));
   let overwritten: Promise<unknown> | undefined;
   try {
@@ -148,7 +151,10 @@ async function round(ring: TorcRing, fault: Fault): Promise<number> {
 
 describe('a write above an attempt that is still open stays', { skip: torcOnly }, () => {
   let ring: TorcRing;
-  before(async () => (ring = await TorcRing.start(NODES)));
+  before(async () => {
+    process.env['NODE_OPTIONS'] = `--import=data:text/javascript,${encodeURIComponent(AHEAD)}`;
+    ring = await TorcRing.start(NODES);
+  });
   after(() => ring[Symbol.asyncDispose]());
 
   for (const [name, fault] of Object.entries(FAULTS)) {

@@ -1,0 +1,25 @@
+/** The scripts that take minutes report their progress. The estimate of the end is tested in `tools/progress.test.ts`. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { test } from 'node:test';
+import { root } from '../../../../tools/root.ts';
+
+const BEGUN = /: begun, and a line every \d+ s says how far it is|to go, until \d\d:\d\d/;
+
+for (const line of [
+  'crash.ts',
+  'bugs.ts',
+  'bench/main.ts engine --rows fill --keys 1000 --stores torc --rounds 1 --values 100',
+]) {
+  test(`tools/${line} announces its progress`, async () => {
+    const args = ['--conditions=torc-src', ...`tools/${line}`.split(' ')];
+    const child = spawn(process.execPath, args, { cwd: root, stdio: ['ignore', 'ignore', 'pipe'], timeout: 120_000 });
+    let said = '';
+    for await (const chunk of child.stderr) {
+      said += String(chunk);
+      // The bench is short, and has a folder to remove.
+      if (BEGUN.test(said) && !line.startsWith('bench')) child.kill();
+    }
+    assert.match(said, BEGUN);
+  });
+}
