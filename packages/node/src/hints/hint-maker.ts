@@ -6,11 +6,14 @@
  * 2. An interval of that actor is extended only over hints that the new record has seen, or that lose to it anyway.
  * 3. A write that may have reached a leader supersedes nothing, and stands at the stamp that it was sent with. So it
  *    stays below every write that replaced it meanwhile.
+ * 4. A hint leaves out siblings that a leader wrote. A copy may hold one that is never committed, and whose command
+ *    runs again at the next leader: the hint would bring it back as a second sibling.
  */
 import { Refusal } from '@torc/base/errors';
-import type { Clock as RecordClock } from '@torc/base/record/clock';
+import { covers, type Clock as RecordClock } from '@torc/base/record/clock';
 import { encodedBytes } from '@torc/base/record/codec';
 import { hintActorOf } from '@torc/base/record/dot';
+import { PRUNE_ABOVE_ENTRIES } from '@torc/base/record/prune';
 import type { TorcRecord } from '@torc/base/record/record';
 import { highestKnown, writeRecord } from '@torc/base/record/write';
 import type { EngineKey } from '@torc/storage/key';
@@ -69,7 +72,13 @@ export class HintMaker {
     const options = { lineageFloor: this.#floorOf(write, dot.stamp), ...(context === undefined ? {} : { context }) };
     const record = writeRecord(base, next.version(0), dot, options);
     requireFewSiblings(record, encodedBytes(record), limits.siblings);
-    return record;
+    if (context === undefined || base === undefined || !this.keepsSiblings(key) || !mayBeUndone(base, context))
+      return record;
+    const newest = base.clock.findLast(({ actor }) => actor === dot.actor)?.upto ?? 0;
+    return writeRecord(undefined, next.version(0), dot, {
+      context,
+      lineageFloor: Math.max(options.lineageFloor, newest),
+    });
   }
 
   /** The stamp that the newest interval has to reach to be extended. */
@@ -84,4 +93,12 @@ export class HintMaker {
     this.#lastStamps.set(text, stamp);
     return last;
   }
+}
+
+/** Leaving siblings out may cost an interval. With a long clock a false sibling is the smaller harm, as in pruning. */
+function mayBeUndone({ clock, siblings }: TorcRecord, context: RecordClock): boolean {
+  return (
+    clock.length < PRUNE_ABOVE_ENTRIES &&
+    siblings.some(({ dot }) => dot.actor < hintActorOf(0) && !covers(context, dot))
+  );
 }

@@ -9,8 +9,8 @@ export interface Intent extends SimRequest {
   readonly client: string;
   /** The checker that judges the key. Registers and counters are used at strong levels only. */
   readonly use: 'register' | 'counter' | 'mixed';
-  /** The values that came with the context of a write. */
-  readonly saw?: readonly string[] | undefined;
+  /** The answer that the context of a write came with. */
+  readonly saw?: Answer | undefined;
 }
 
 export interface Span {
@@ -89,7 +89,7 @@ export function isStrong({ answer }: Call): boolean {
 }
 
 export function describeCall({ client, node, kind, value, level, saw, answer, invoked, replied }: Call): string {
-  const asked = [client, 'at', node, kind, value, saw && `over (${saw.join()})`, level];
+  const asked = [client, 'at', node, kind, value, saw && `over (${saw.values.join()})`, level];
   const answered = [answer.outcome, answer.isWeak && 'without a leader', answer.code, answer.values.join()];
   const time = `${invoked.atMs.toFixed(1)} to ${replied.atMs.toFixed(1)} ms`;
   return `[${[...asked, '->', ...answered].filter(Boolean).join(' ')}, ${time}]`;

@@ -135,13 +135,14 @@ export class ClusterClient {
 
   #write(read: Drawn, fresh: string, at: SimMember): Drawn {
     const random = this.#random;
-    const { values: saw = [], context = [] } = this.#read.get(nameOf(read)) ?? {};
+    const saw = this.#read.get(nameOf(read));
     const write: Drawn = { ...read, kind: 'write', value: random.chance(0.15) ? undefined : fresh };
     if (read.use === 'counter') return { ...read, kind: 'increment' };
-    if (read.use === 'mixed') return read.db === SIBLINGS_DB || random.chance(0.2) ? { ...write, saw, context } : write;
+    if (read.use === 'mixed')
+      return read.db === SIBLINGS_DB || random.chance(0.2) ? { ...write, saw, context: saw?.context ?? [] } : write;
     if (read.key.includes('expiring') && random.chance(0.3))
       return { ...write, value: fresh, expiresAtMs: at.clock.wallMs() + random.below(1000) };
-    if (random.chance(0.3)) return { ...read, kind: 'compare-and-set', expected: saw[0], value: fresh };
+    if (random.chance(0.3)) return { ...read, kind: 'compare-and-set', expected: saw?.values[0], value: fresh };
     return random.chance(0.4) ? { ...write, kind: 'swap' } : write;
   }
 

@@ -6,6 +6,9 @@
  * 2. A read reflects every write that it is bound to: it returns that write, or one that may have superseded it, and
  *    nothing that this write has superseded.
  * 3. A write takes effect once: a value that a leader has returned and then no longer returned never comes back.
+ *
+ * A read without a leader may return a version that is never committed. If its command runs again at the next leader,
+ * the value exists as two versions. Such a read may return both, and its context may supersede the wrong one.
  */
 import { SIBLINGS_DB } from './buckets.ts';
 import { describeCall, isStrong, LAST_READER, precedes, type Call } from './calls.ts';
@@ -20,8 +23,9 @@ export function judgeMixed(calls: readonly Call[], lostAtMs: number): readonly s
     const { values } = read.answer;
     const begun = writes.filter((write) => !precedes(read, write));
     const shown = begun.filter((write) => shows(read, write.value));
-    if (shown.length < values.length) return [`${describeCall(read)} returns a value twice, or one that nobody wrote`];
-    const missed = kept.find((write) => isBound(read, write) && !reflects(shown, write, begun));
+    if (shown.length < (isStrong(read) ? values.length : new Set(values).size))
+      return [`${describeCall(read)} returns a value twice, or one that nobody wrote`];
+    const missed = kept.find((write) => isBound(read, write) && !reflects(read, shown, write, begun));
     if (missed !== undefined) return [`${describeCall(read)} misses ${describeCall(missed)}`];
     return isStrong(read) ? values.flatMap((value) => cameBack(value, read, strongReads)) : [];
   });
@@ -32,7 +36,7 @@ function shows(read: Call, value: string | undefined): boolean {
 }
 
 function saw(write: Call, { value }: Call): boolean {
-  return value !== undefined && write.saw?.includes(value) === true;
+  return value !== undefined && write.saw?.values.includes(value) === true;
 }
 
 /** A committed write binds reads at a leader. A hint binds reads at the node that took it. After healing, all writes bind. */
@@ -50,8 +54,9 @@ function sharesReplica(read: Call, { dc, level, value }: Call): boolean {
   return level === 'each_quorum' || (level === 'local_quorum' && dc === read.dc);
 }
 
-function reflects(shown: readonly Call[], write: Call, begun: readonly Call[]): boolean {
-  if (shown.some((other) => saw(write, other))) return false;
+function reflects(read: Call, shown: readonly Call[], write: Call, begun: readonly Call[]): boolean {
+  const isCommitted = isStrong(read) && write.saw?.isWeak !== true;
+  if (shown.some((other) => saw(write, other) && (isCommitted || other.answer.isWeak === true))) return false;
   if (shown.includes(write)) return true;
   // Every write to a `siblings` bucket has a context, so only a writer who saw a value can remove it.
   if (write.db === SIBLINGS_DB) return write.value === undefined || begun.some((other) => saw(other, write));

@@ -38,10 +38,10 @@ export class SimDoor {
   }
 
   ask(request: SimRequest, deadlineMs: number): Promise<Answer> {
-    const { kind, level, twin } = request;
+    const { db, key, twin, kind, isPlain, value, expected, context, expiresAtMs, level } = request;
     const command: LedCommand = {
       partition: this.partitionOf(request),
-      body: asciiBytes(JSON.stringify(request)),
+      body: asciiBytes(JSON.stringify({ db, key, twin, kind, isPlain, value, expected, context, expiresAtMs })),
       writes: kind !== 'read',
       level,
     };

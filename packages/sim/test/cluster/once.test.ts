@@ -7,7 +7,7 @@ import { LedWork } from '@torc/node/replica/led-work';
 import { CallLog, type Call, type Intent } from '../../src/cluster/calls.ts';
 import { judgeMixed } from '../../src/cluster/mixed-keys.ts';
 import { judgeCounter, judgeRegister } from '../../src/cluster/strong-keys.ts';
-import { LATEST, nodesOf, Story } from './story.ts';
+import { LATEST, nodesOf, SIBLINGS, Story, valuesOf } from './story.ts';
 
 const READ: Intent = { client: 'c', kind: 'read', db: LATEST, key: 'k', level: 'strict', isPlain: false, use: 'mixed' };
 
@@ -101,4 +101,18 @@ test('a node that stops does not reject a write that it has forwarded', async ()
     assert.match((await story.world.settle(call)).answer.outcome, /unknown|silent/);
   });
   assert.deepEqual(calls.at(-1)?.answer.values, ['v']);
+});
+
+test('a hint does not bring back a sibling that was never committed', async () => {
+  await play(async ({ story, leader, follower }) => {
+    const more = { db: SIBLINGS, context: [] };
+    const cut = story.cutOff(leader);
+    assert.equal((await story.write(leader, 's', 'undone', 'strict', more)).outcome, 'unknown');
+    assert.deepEqual(story.held(leader, 's', SIBLINGS), ['undone']);
+    await story.write(leader, 's', 'hinted', 'one', more);
+    assert.deepEqual(valuesOf(await story.read(follower, 's', 'strict', more)), []);
+    cut.heal();
+    await story.until(() => story.node(leader).leaders.hintCount === 0);
+    assert.deepEqual(valuesOf(await story.read(follower, 's', 'strict', more)), ['hinted']);
+  });
 });
