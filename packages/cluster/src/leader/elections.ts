@@ -6,9 +6,12 @@
  * 3. No vote while another leader may still count on this one: not before its lease has run out, or the leader has given it back.
  * 4. A promise is durable before the vote leaves.
  * 5. A replica that has lost its copy has no vote, except as one of two: then the other has all that was committed.
+ * 6. An idle leader has no leases, and a node that returns must not depose it. Asked for a vote, the leader sends a frame,
+ *    and its followers wait for that frame before they say yes.
  */
 import type { Context } from './context.ts';
 import type { Following } from './following.ts';
+import type { Incoming } from './incoming.ts';
 import type { Leading } from './leading.ts';
 import { positionOf } from './marks.ts';
 import { type Ballot, type Claim, type Reason, type Refusal, STOPPING, type Vote } from './messages.ts';
@@ -20,6 +23,8 @@ export class Elections {
   readonly #context: Context;
   readonly #leading: Leading;
   readonly #following: Following;
+  /** Leaders that another replica has doubted: the lease that they had then, and until when they may renew it. */
+  readonly #doubted = new WeakMap<Incoming, { readonly leaseEndMs: number; readonly untilMs: number }>();
 
   constructor(context: Context, leading: Leading, following: Following) {
     this.#context = context;
@@ -93,7 +98,8 @@ export class Elections {
     const { partition, term, asks } = claim;
     const replica = replicas.get(partition);
     if (!asks) replica?.heard(term);
-    const reason = this.#objection(from, claim, replica);
+    const loyalMs = asks && replica?.placement.number === term.placement ? this.#awaitLeader(replica, from) : 0;
+    const reason = loyalMs > 0 ? 'lease' : this.#objection(from, claim, replica);
     if (replica !== undefined && reason === undefined) {
       if (!asks) this.#following.promise(replica, term);
       outbox.vote(from, this.#voteFor(replica, claim));
@@ -105,7 +111,7 @@ export class Elections {
       reason: reason ?? 'cannot',
       promised: replica?.promised ?? term,
       placement: replica?.placement.number ?? 0,
-      waitMs: replica === undefined ? 0 : this.#leaseLeftMs(replica, from),
+      waitMs: replica === undefined ? 0 : Math.max(loyalMs, this.#leaseLeftMs(replica, from)),
     };
     outbox.refuse(from, refusal);
     if (replica === undefined || reason !== 'ahead') return;
@@ -113,6 +119,24 @@ export class Elections {
     if (replica.role.state === 'alone') replica.role.dueMs = this.#context.nowMs;
     // Its leader may be gone without a word, and the claimant cannot take over.
     else if (replica.role.state === 'follows') this.ask(replica);
+  }
+
+  /** Rule 6: how much longer the present leader has to show that it leads. */
+  #awaitLeader({ poll, role }: Replica, claimant: number): number {
+    const { flaws, nowMs, options, patience } = this.#context;
+    if (flaws.leaseIgnored) return 0;
+    if (role.state === 'leads') {
+      // If no majority acknowledges the frame, the leader steps down.
+      if (role.led.waits.length === 0) this.#leading.wait(role.led, this.#leading.confirm(role.led), () => {});
+      return options.leaseMs;
+    }
+    if (role.state !== 'follows' || role.incoming.from === claimant || poll !== undefined) return 0;
+    const { leaseEndMs } = role.incoming;
+    if (nowMs < leaseEndMs) return leaseEndMs - nowMs;
+    let doubt = this.#doubted.get(role.incoming);
+    if (doubt?.leaseEndMs !== leaseEndMs) doubt = { leaseEndMs, untilMs: nowMs + options.leaseMs + patience.extraMs };
+    this.#doubted.set(role.incoming, doubt);
+    return Math.max(doubt.untilMs - nowMs, 0);
   }
 
   /** Why this node does not vote for a claim. */

@@ -86,10 +86,10 @@ export class HandOvers {
   }
 
   #goOn(led: Led, { number, untilMs }: Attempt): void {
-    const { node, nowMs } = this.#context;
+    const { node, nowMs, patience } = this.#context;
     const successors = this.#successors(led);
     const successor = successors.find(({ acked }) => acked >= number);
-    if (successor === undefined && successors.length > 0 && nowMs < untilMs) return;
+    if (successor === undefined && successors.length > 0 && nowMs < untilMs + patience.extraMs) return;
     this.#attempts.delete(led);
     led.isLeaving = false;
     // Only a successor that failed to answer is a reason to pause.

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Leading } from '@torc/cluster/leader/leading';
 import { nodesOf, Story } from '../cluster/story.ts';
-import { assertRead, isLevel, KEYS, leadsOf, restart, start, startRing, underLoad } from './ring.ts';
+import { assertRead, isLevel, KEYS, leadsOf, restart, start, startRing, underLoad, writeAll } from './ring.ts';
 
 /** An election after a crash takes a lease, 100 ms, at least. */
 const LEASE_MS = 100;
@@ -69,17 +69,17 @@ test('a preferred replica gets its partitions back after ten seconds, and no req
 });
 
 test('partitions return 64 at a time', async (t) => {
-  const story = await Story.start({ seed: 'many', members: nodesOf('a', 3), copies: 3, partitionBits: 8 });
-  await story.until(() => isLevel(story) && leadsOf(story).every((leads) => leads >= 85));
-  await stopMs(story, 'a2');
-  await stopMs(story, 'a3');
-  await start(story, 'a2', 'a3');
-  await story.until(() => isLevel(story) && leadsOf(story)[0] === 256);
+  const story = await Story.start({ seed: 'many', members: nodesOf('a', 2), copies: 2, partitionBits: 8 });
+  await story.until(() => leadsOf(story).join() === '128,128');
+  // No majority has room, so the full node leads everything.
+  const full = t.mock.getter(story.node('a1').node.engine, 'isFull', () => true);
+  await story.until(() => leadsOf(story)[0] === 256);
+  full.mock.restore();
   const { mock } = t.mock.method(Leading.prototype, 'handOver');
   await story.until(() => mock.callCount() > 0);
   await story.world.pass(50);
   assert.equal(mock.callCount(), 64);
-  await story.until(() => leadsOf(story).every((leads) => leads >= 85), 2000);
+  await story.until(() => leadsOf(story).join() === '128,128');
 });
 
 for (const moment of ['handOver', 'stepDown'] as const) {
@@ -102,5 +102,20 @@ for (const moment of ['handOver', 'stepDown'] as const) {
       await story.world.pass(50);
     });
     assert.ok(longestMs < 1000, `${longestMs} ms`);
+  });
+}
+
+for (const isBehind of [false, true]) {
+  test(`a replica that is ${isBehind ? 'behind' : 'level'} and asks for votes deposes no idle leader`, async (t) => {
+    const story = await startRing('idle', { partitionBits: 0 });
+    const [leader = '', , away = ''] = story.replicas('key-0');
+    story.sim(away).crash('process');
+    if (isBehind) await writeAll(story, leader, 'b');
+    const term = story.node(leader).leaders.termOf(0);
+    // Its questions arrive, and the leader's stream to it is late.
+    t.mock.method(story.node(leader).leaders, 'reached', () => {});
+    await start(story, away);
+    await story.world.pass(3000);
+    assert.deepEqual(story.node(leader).leaders.termOf(0), term);
   });
 }
