@@ -116,3 +116,26 @@ test('a hint does not bring back a sibling that was never committed', async () =
     assert.deepEqual(valuesOf(await story.read(follower, 's', 'strict', more)), ['hinted']);
   });
 });
+
+test('a restart finds an uncommitted write in a log that has refused batches before, and undoes it', async () => {
+  await play(async ({ story, leader, follower, ask }) => {
+    const sim = story.sim(leader);
+    sim.disk.capacityBytes = 0;
+    for (let n = 0; (story.probe.counts.get('batch-refused-by-full-disk') ?? 0) < 5; n += 1) {
+      assert.ok(n < 200, 'the disk refuses batches');
+      await story.write(follower, 'filler', 'x'.repeat(2000), 'strict');
+      await story.world.pass(200);
+    }
+    sim.disk.capacityBytes = Number.POSITIVE_INFINITY;
+    await story.until(() => story.leader('k') === leader);
+    await ask(leader);
+    const cut = story.cutOff(leader);
+    await ask(leader, { kind: 'write', value: 'undone' });
+    assert.deepEqual(story.held(leader, 'k'), ['undone']);
+    sim.crash('process');
+    await ask(follower);
+    cut.heal();
+    await story.world.settle(sim.start());
+    await story.until(() => story.held(leader, 'k').length === 0, 5000);
+  });
+});

@@ -22,6 +22,8 @@ export interface LogSizes {
 
 /** How far the log reaches. */
 export interface LogEnd {
+  /** The number that the open batch gets in the segment. Refused batches get none, so it may be below `openBatch`. */
+  readonly nextFrame: number;
   /** The newest segment. */
   readonly number: number;
   /** Where its last frame ends. */

@@ -40,7 +40,7 @@ export class SegmentWriter {
   readonly #cover: number;
   #file: LogFile;
   /** The number of the next frame: dense, so it does not rise when a batch is refused. */
-  #nextFrame: number;
+  nextFrame: number;
   /** The offset that is known to be durable. */
   #syncedBytes: number;
   #writtenBytes = 0;
@@ -54,7 +54,7 @@ export class SegmentWriter {
     this.#ports = ports;
     this.#sizes = sizes;
     this.#file = file;
-    this.#nextFrame = nextFrame;
+    this.nextFrame = nextFrame;
     this.#syncedBytes = file.endBytes;
     this.#hooks = hooks;
     this.#cover = coverOf(ports.probe);
@@ -113,7 +113,7 @@ export class SegmentWriter {
       if (!mayTryAgain(error, this.#ports)) throw error;
       this.#append(batch.bytes, fields);
     }
-    this.#nextFrame += 1;
+    this.nextFrame += 1;
   }
 
   /** Removes what a failed `write` left. */
@@ -156,7 +156,7 @@ export class SegmentWriter {
   #begin(): LogRoll {
     const old = this.#file;
     this.#owesRoll = false;
-    this.#roll = new LogRoll(this.#ports, old, this.#nextFrame, {
+    this.#roll = new LogRoll(this.#ports, old, this.nextFrame, {
       oldSynced: () => {
         this.#syncedBytes = old.endBytes;
         this.#hooks.ended();
@@ -205,7 +205,7 @@ export class SegmentWriter {
       const bytes = new Uint8Array(FRAME_HEADER_BYTES + END_MARK_BYTES);
       this.#append(bytes, fields);
       const { number: segment, endBytes } = this.#file;
-      end = { segment, endBytes, nextBatch: this.#nextFrame, checksum: readU32(bytes, 0) };
+      end = { segment, endBytes, nextBatch: this.nextFrame, checksum: readU32(bytes, 0) };
       this.#file.trim();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
@@ -221,7 +221,7 @@ export class SegmentWriter {
   }
 
   #append(bytes: Uint8Array, fields: Omit<Parameters<typeof sealFrame>[2], 'batch'>): void {
-    const end = sealFrame(bytes, 0, { ...fields, batch: this.#nextFrame }, this.#file.seed, this.#cover);
+    const end = sealFrame(bytes, 0, { ...fields, batch: this.nextFrame }, this.#file.seed, this.#cover);
     bytes.fill(0, end, end + END_MARK_BYTES);
     this.#file.append(bytes, 0, end);
     this.#writtenBytes += end;

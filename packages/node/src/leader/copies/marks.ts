@@ -95,12 +95,12 @@ export class Marks {
 
   /** A command of this node is about to write. */
   writes(): void {
-    this.#unmarked.own = Math.min(this.#unmarked.own, this.#engine.openBatch);
+    this.#unmarked.own = Math.min(this.#unmarked.own, this.#openBatch);
   }
 
   /** Changes that came from elsewhere are about to be put in place. */
   puts(partition: number, at: Position): void {
-    this.#unmarked.others = Math.min(this.#unmarked.others, this.#engine.openBatch);
+    this.#unmarked.others = Math.min(this.#unmarked.others, this.#openBatch);
     this.#put = { partition, at };
   }
 
@@ -167,9 +167,14 @@ export class Marks {
     this.#engine.commitNow();
     // Without room for them the disk has older marks, which need more.
     if (this.#engine.durableBatch < batch) return this.#needed;
-    this.#needed = batch;
+    this.#needed = this.#openBatch - 1;
     for (const held of this.#held.values()) this.#needed = Math.min(this.#needed, tailOf(held));
     return this.#needed;
+  }
+
+  /** By the numbers in the log's segments: those are the ones that a start finds. */
+  get #openBatch(): number {
+    return this.#engine.log.end.nextFrame;
   }
 
   #whoseIs({ from }: StreamMark): 'own' | 'others' {
@@ -177,7 +182,7 @@ export class Marks {
   }
 
   #openSince(whose: 'own' | 'others'): number {
-    return Math.min(this.#unmarked[whose], this.#engine.openBatch);
+    return Math.min(this.#unmarked[whose], this.#openBatch);
   }
 
   #writeStream(stream: Stream, number: number): void {
