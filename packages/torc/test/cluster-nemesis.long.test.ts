@@ -1,4 +1,7 @@
-/** The library's cluster under cuts, kills and stops: calls at `strict` are linearizable. TORC_SEED=N repeats the faults. */
+/**
+ * The library's cluster under cuts, kills and stops: calls at `strict` are linearizable, and so are the reads at
+ * `quorum` that say so. TORC_SEED=N repeats the faults.
+ */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
@@ -17,7 +20,11 @@ const REJECTED: ReadonlySet<string> = new Set(['unavailable', 'timed-out', 'clos
 
 function callerAt({ name, store }: ClusterNode, level: Level): Caller {
   const run = async ([command, key = '', value = '']: Words): Promise<Result> => {
-    if (command === 'GET') return (await store.get(key, { level }))?.toString() ?? null;
+    if (command === 'GET') {
+      const { values, met } = await store.read(key, { level });
+      if (level === 'quorum' && met === 'eventual') throw new TorcError('unavailable', 'served without a leader');
+      return values[0]?.toString() ?? null;
+    }
     if (command === 'DEL') return Number(await store.delete(key, { level }));
     await store.put(key, value, { level });
     return 'OK';
@@ -55,7 +62,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
 };
 
 for (const nodes of [3, 5]) {
-  test(`${nodes} nodes that are cut, killed and stopped answer in one order at strict`, async (t) => {
+  test(`${nodes} nodes that are cut, killed and stopped answer in one order`, async (t) => {
     t.diagnostic(`TORC_SEED=${seed}`);
     const random = new SimRandom(`${seed} ${nodes}`);
     const ring = await cluster({ nodes });
@@ -63,6 +70,9 @@ for (const nodes of [3, 5]) {
     t.after(() => load.finish().then(() => ring.close()));
     for (let n = 0; n < 15; n += 1) {
       load.add(callerAt(ring.node(1 + (n % nodes)), 'strict'), plainMix, random.fork(`client ${n}`), 10);
+    }
+    for (const node of ring.nodes) {
+      load.add(callerAt(node, 'quorum'), ([key]) => [[['GET', key]]], random.fork(`reader ${node.name}`), 10);
     }
     for (const [name, fault] of [...Object.entries(FAULTS), ...Object.entries(FAULTS)]) {
       const victim = ring.node(1 + random.below(nodes));

@@ -16,9 +16,8 @@ function isCounter(lane: number): boolean {
 export const plainMix: Mix = ([a], value) =>
   [`GET ${a}`, `GET ${a}`, `SET ${a} ${value}`, `SET ${a} ${value}`, `DEL ${a}`].map(transaction);
 
-/** Only a leader runs these, so they are linearizable at `quorum`, too. There GETRANGE rests on the leader's leases. */
+/** Only a leader runs these, so they are linearizable at `quorum`, too. */
 export const leaderMix: Mix = ([a, b], value, lane) => {
-  const reads = [`GETRANGE ${a} 0 -1`, `GETRANGE ${b} 0 -1`, `GET ${a}; GET ${b}`];
   const writes = isCounter(lane)
     ? [`INCR ${a}`, `INCR ${b}`, `INCR ${a}; INCR ${b}`]
     : [
@@ -29,10 +28,11 @@ export const leaderMix: Mix = ([a, b], value, lane) => {
         `GETDEL ${a}; APPEND ${b} ${value}`,
         `SET ${a} ${value}; SET ${b} ${value}`,
       ];
-  return [...reads, ...writes].map(transaction);
+  return [`GET ${a}; GET ${b}`, ...writes].map(transaction);
 };
 
 export const strictMix: Mix = (keys, value, lane) => [
   ...leaderMix(keys, value, lane),
+  transaction(`GET ${keys[1]}`),
   ...(isCounter(lane) ? [transaction(`GET ${keys[0]}`)] : plainMix(keys, value, lane)),
 ];

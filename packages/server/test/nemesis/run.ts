@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SimRandom } from '@torc/sim/random';
+import { scrape, valueOf } from '../support/metrics.ts';
 import { RawClient } from '../support/raw-client.ts';
 import { ErrorReply, textOf, type Reply } from '../support/reply-reader.ts';
 import { TorcRing } from '../support/torc-ring.ts';
@@ -33,7 +34,14 @@ export interface NemesisOptions {
 
 /** Starts, torments, heals, judges and ends the ring. After a violation the data of the nodes stay. */
 export async function runNemesis(options: NemesisOptions): Promise<NemesisReport> {
-  const ring = await TorcRing.start(options.nodes, undefined, '--bucket', `db${SIBLINGS_DB}:siblings`);
+  const ring = await TorcRing.start(
+    options.nodes,
+    undefined,
+    '--bucket',
+    `db${SIBLINGS_DB}:siblings`,
+    '--metrics-port',
+    '0',
+  );
   let keepsData = false;
   try {
     const report = await torment(ring, options);
@@ -89,11 +97,11 @@ async function torment(ring: TorcRing, options: NemesisOptions): Promise<Nemesis
 /** Until every node sees all others, and the leaders have all its hints. */
 async function healed(ring: TorcRing): Promise<void> {
   await Promise.all(
-    ring.ports.map((port) =>
+    ring.nodes.map((node) =>
       until('everything heals', HEAL_MS, async () => {
-        using client = await RawClient.connect(port);
+        using client = await RawClient.connect(node.port);
         const info = textOf(await client.command('CLUSTER', 'INFO'));
-        if (/^torc_hints:[1-9]/m.test(textOf(await client.command('INFO', 'torc')))) return undefined;
+        if (valueOf(await scrape(node), 'torc_leader_hints') !== 0) return undefined;
         return info.includes(`torc_nodes_up:${ring.ports.length}\r\n`) ? true : undefined;
       }),
     ),

@@ -18,7 +18,7 @@ export const STRINGS: Model<Transaction> = {
 };
 
 export function isReadOnly(commands: Transaction): boolean {
-  return commands.every(([name]) => name === 'GET' || name === 'GETRANGE');
+  return commands.every(([name]) => name === 'GET');
 }
 
 function run(values: Map<string, string>, [name, key = '', value = '', option]: Words): Result {
@@ -30,9 +30,6 @@ function run(values: Map<string, string>, [name, key = '', value = '', option]: 
   switch (name ?? '') {
     case 'GET':
       return old;
-    // Only ever asked from 0 to -1.
-    case 'GETRANGE':
-      return old ?? '';
     case 'SET':
       if (option === 'NX' && old !== null) return null;
       store(value);
