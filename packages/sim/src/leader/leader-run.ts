@@ -193,12 +193,9 @@ export class LeaderRun {
 
   #break(a: number, b: number): void {
     if (a === b || !this.#links.break(a, b)) return;
-    for (const [node, other] of [
-      [a, b],
-      [b, a],
-    ] as const) {
+    for (const node of [a, b]) {
       const { leadership } = this.#nodes[node] as LeaderNode;
-      leadership.disconnected(other, (this.#nodes[node] as LeaderNode).ownMs(this.#nowMs));
+      leadership.disconnected(node === a ? b : a, (this.#nodes[node] as LeaderNode).ownMs(this.#nowMs));
       this.#flush(this.#nodes[node] as LeaderNode);
     }
   }
@@ -311,6 +308,10 @@ export class LeaderRun {
     this.#when(node, () => node.sync(this.#nowMs));
   }
 
+  #isLed(partition: number): boolean {
+    return this.#nodes.some((node) => node.leadership.canRun(partition));
+  }
+
   #runs(node: LeaderNode): boolean {
     return node.pausedUntilMs <= this.#nowMs;
   }
@@ -342,10 +343,8 @@ export class LeaderRun {
       if (this.#lost.node === follower) this.#lost.partitions.delete(partition);
       const isAdded = replicas.some((replica) => replica.node === follower && !replica.counts);
       if (isAdded && this.#served[partition] === number) {
-        this.#replace(
-          partition,
-          replicas.map((replica) => ({ ...replica, counts: true })),
-        );
+        const counted = replicas.map((replica) => ({ ...replica, counts: true }));
+        this.#replace(partition, counted);
       }
     }
     if (notice.type === 'placement' && this.#random.chance(0.5)) {
@@ -359,7 +358,11 @@ export class LeaderRun {
     this.#cut = { node: -1, untilMs: 0 };
     for (const node of this.#nodes) node.pausedUntilMs = 0;
     for (const node of this.#nodes) this.#learn(node, false);
-    yield* this.#quietRounds(200);
+    yield* this.#quietRounds(100);
+    // Elections that failed have backed off to seconds.
+    for (let n = 0; n < 20 && !this.#placements.every((_, at) => this.#isLed(at)); n += 1)
+      yield* this.#quietRounds(100);
+    yield* this.#quietRounds(100);
     const asked = new Map<number, string>();
     for (const partition of this.#placements.keys()) {
       const leader = this.#nodes.find((node) => node.leadership.canRun(partition));
@@ -388,7 +391,7 @@ export class LeaderRun {
     for (const node of this.#nodes) this.#when(node, () => node.leadership.tick(node.ownMs(this.#nowMs)));
     for (const partition of this.#placements.keys()) {
       // A command would wait here, and its node would ask for another leader.
-      if (!this.#nodes.some((node) => node.leadership.canRun(partition))) this.#suspect(partition);
+      if (!this.#isLed(partition)) this.#suspect(partition);
     }
     for (const node of this.#nodes) this.#gossip.say(node);
     for (let message = 0; message < 60; message += 1) this.#deliver();
