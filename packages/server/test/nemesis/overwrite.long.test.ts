@@ -15,14 +15,15 @@ import { NemesisClient } from './client.ts';
 import { judgeHistories } from './ordered-load.ts';
 import { SlotHistory } from './slot-history.ts';
 
-/** Five, so that many partitions keep a majority without the leader and the node that was asked. */
+/** Five, so that the node that is asked need not be a replica. */
 const NODES = 5;
 const KEYS = 32;
-const MIN_ROUNDS = 2;
 const MAX_ROUNDS = 25;
 const LIMIT_MS = 60_000;
 /** Below the deadline of a command, so that the stalled node still sends its open writes again. */
 const STALL_MS = 1500;
+/** Followers stand still so long before a fault: too short for an election, long enough for every writer to send. */
+const HOLD_MS = 120;
 /** The clock of the node that is asked runs ahead, so that stamps alone would put its writes above later ones. */
 const AHEAD = 'if (process.argv.includes("n1")) { const now = Date.now; Date.now = () => now() + 5000; }';
 
@@ -33,7 +34,7 @@ interface Cast {
   readonly leader: TorcProcess;
   readonly asked: TorcProcess;
   readonly other: TorcProcess;
-  /** Of new slots that `leader` leads. */
+  /** Of new slots that `leader` leads, and that `asked` has no replica of. */
   readonly histories: readonly SlotHistory[];
 }
 
@@ -58,14 +59,16 @@ const FAULTS: Readonly<Record<string, Fault>> = {
 async function castOf(ring: TorcRing): Promise<Cast | undefined> {
   const asked = ring.node(1);
   using client = await RawClient.connect(asked.port);
-  const ranges = (await client.command('CLUSTER', 'SLOTS')) as [number, number, [Buffer, number]][];
+  const ranges = (await client.command('CLUSTER', 'SLOTS')) as [number, number, ...[Buffer, number][]][];
   const led = new Map(ring.nodes.slice(1).map((node): [TorcProcess, SlotHistory[]] => [node, []]));
-  for (let n = 0; n < 2 * NODES * KEYS; n += 1) {
+  for (let n = 0; n < 4 * NODES * KEYS; n += 1) {
     const history = new SlotHistory(`overwrite${++slots}`);
     const slot = Number(await client.command('CLUSTER', 'KEYSLOT', history.keys[0]));
-    const port = ranges.find(([from, to]) => from <= slot && slot <= to)?.[2][1];
+    const [, , ...replicas] = ranges.find(([from, to]) => from <= slot && slot <= to) ?? [];
+    const ports = replicas.map(([, port]) => port);
+    if (ports.includes(asked.port)) continue;
     for (const [leader, histories] of led) {
-      if (leader.port !== port || histories.push(history) < KEYS) continue;
+      if (leader.port !== ports[0] || histories.push(history) < KEYS) continue;
       return { leader, asked, other: ring.node(leader === ring.node(2) ? 3 : 2), histories };
     }
   }
@@ -113,7 +116,6 @@ class Contest {
         this.acknowledged += 1;
         this.#openValue = undefined;
       }
-      // Out of step with the other writers, so that the fault finds attempts at every stage.
       await sleep(random.below(6));
     }
   }
@@ -131,7 +133,12 @@ async function round(ring: TorcRing, fault: Fault): Promise<number> {
       () => contests.every(({ acknowledged }) => acknowledged >= 5) || undefined,
     );
   } finally {
+    // The next write of each key reaches the followers' sockets, and cannot be committed or answered.
+    const followers = ring.nodes.filter((node) => node !== cast.leader && node !== cast.asked);
+    for (const { pid } of followers) process.kill(pid, 'SIGSTOP');
+    await sleep(HOLD_MS);
     await fault(cast, () => {
+      for (const { pid } of followers) process.kill(pid, 'SIGCONT');
       overwritten = Promise.all(contests.map((contest) => contest.overwrite(cast.other.port)));
       return Promise.race([overwritten, sleep(STALL_MS)]);
     });
@@ -160,8 +167,8 @@ describe('a write above an attempt that is still open stays', { skip: torcOnly }
   for (const [name, fault] of Object.entries(FAULTS)) {
     test(name, async (t) => {
       let hits = 0;
-      for (let rounds = 0; rounds < MIN_ROUNDS || hits === 0; rounds += 1) {
-        assert.ok(rounds < MAX_ROUNDS, 'no fault met an attempt that was open and had taken effect');
+      for (let rounds = 0; hits < KEYS / 4; rounds += 1) {
+        assert.ok(rounds < MAX_ROUNDS, 'too few faults met an attempt that was open and had taken effect');
         hits += await round(ring, fault);
       }
       t.diagnostic(`${hits} open attempts were read and overwritten`);
