@@ -195,6 +195,8 @@ export class Commands {
   #go(asked: Asked): boolean {
     const { clock, counts, node, routes } = this.#parts;
     const { body, level, partition, writes } = asked.command;
+    // A local level waits until this node can serve it: a leader's majority may have no replica in this data centre.
+    if (asked.mayBeWeak && asked.demand.weak?.isSloppy === false) return false;
     const to = routes.to(partition);
     if (to === undefined) return false;
     if (!this.#parts.hints().areDelivered(partition, asked.afterHint)) {

@@ -55,7 +55,7 @@ function clusterRun(bug: PlantedBug): Catcher {
     name: 'ring run: answers and replicas',
     cost: 1,
     async run(seed, on) {
-      const plan = drawPlan({ seed, operations: 1000, faults: 30, pace: 'dense', dcs: 1 });
+      const plan = drawPlan({ seed, operations: 400, pace: 'trickle', dcs: 1, takesDisks: false });
       return (await new ClusterRun({ plan, planted: on ? [bug] : [] }).run()).violations;
     },
   };

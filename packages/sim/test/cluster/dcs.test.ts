@@ -125,3 +125,15 @@ test('a local level where the partition has no replica is impossible, and no oth
   const wrote = await story.write('b1', 'key', 'v', 'quorum');
   assert.ok(wrote.outcome === 'applied');
 });
+
+test('a node that has just started does not leave a local level to a leader elsewhere', async () => {
+  const members = DCS.flatMap((dc) => nodesOf(dc, 1));
+  const story = await Story.start({ seed: 'start', members, copies: 3 });
+  await story.until(() => unhealed(story.world, []).length === 0);
+  const at = story.replicas('key').at(-1) as string;
+  story.sim(at).crash('process');
+  await story.world.settle(story.sim(at).start());
+  const { outcome, isWeak } = await story.write(at, 'key', 'v', 'local_quorum');
+  assert.deepEqual([outcome, isWeak], ['applied', true]);
+  assert.deepEqual(valuesOf(await story.read(at, 'key', 'local_quorum')), ['v']);
+});

@@ -5,7 +5,7 @@ import { planOf } from '../../src/cluster/plan.ts';
 import { runScenario } from '../../src/cluster/scenario-run.ts';
 import { dcLoss } from '../../src/cluster/scenarios/dc-loss.ts';
 
-test('a data centre lost and back: the others go on at local_quorum, each_quorum stops, and nothing is missing', async () => {
+test('a data centre lost and back: the others go on at local_quorum, each_quorum writes stop, and nothing is missing', async () => {
   // A fourth of the load: `npm run sim -- --scenario dc-loss` has all of it.
   const workload = { ...dcLoss.plan.workload, pace: { pauseMs: 3400, burst: 0, everyMs: 0 } };
   const clients = workload.clients.map((client) => ({ ...client, operations: client.operations / 4 }));
@@ -14,8 +14,10 @@ test('a data centre lost and back: the others go on at local_quorum, each_quorum
   assert.deepEqual(violations, []);
   assert.ok(!rows.some(({ phase, dc }) => phase === 'during' && dc === 'd1'), 'its own clients found nobody');
   // The same rows under a wrong expectation: it is really looked at.
-  const during = rows.filter(({ phase, level }) => phase === 'during' && level === 'each_quorum');
-  assert.ok(during.length === 4 && during.every(({ asked, applied }) => asked > 5 && applied === 0));
+  const during = rows.filter(
+    ({ phase, level, kind }) => kind === 'write' && phase === 'during' && level === 'each_quorum',
+  );
+  assert.ok(during.length === 2 && during.every(({ asked, applied }) => asked > 5 && applied === 0));
 });
 
 test('an expectation that is not met is told', async () => {

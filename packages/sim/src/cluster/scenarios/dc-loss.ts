@@ -42,7 +42,13 @@ const DURING: readonly Expectation[] = DCS.flatMap((dc): readonly Expectation[] 
   }
   return (['read', 'write'] as const).flatMap((kind): readonly Expectation[] => [
     { phase: 'during', dc, kind, level: 'local_quorum', leastApplied: 0.99 },
-    { phase: 'during', dc, kind, level: 'each_quorum', mostApplied: 0 },
+    {
+      phase: 'during',
+      dc,
+      kind,
+      level: 'each_quorum',
+      ...(kind === 'read' ? { leastApplied: 0.95 } : { mostApplied: 0 }),
+    },
   ]);
 });
 
@@ -50,7 +56,7 @@ export const dcLoss: Scenario = {
   name: 'dc-loss',
   about:
     'Three data centres with three replicas each. d1 loses power for two minutes. The others go on at local_quorum and refuse ' +
-    'each_quorum; when d1 is back, everything goes on, and nothing that was acknowledged anywhere is missing.',
+    'writes at each_quorum; when d1 is back, everything goes on, and nothing that was acknowledged anywhere is missing.',
   plan: {
     format: 1,
     seed: 1,
