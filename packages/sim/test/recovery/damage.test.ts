@@ -29,7 +29,7 @@ async function mended(story: Story, ...ids: readonly string[]): Promise<void> {
     story
       .node(id)
       .leaders.recovery.reports()
-      .every(({ state }) => state === 'whole') === true;
+      .every(({ state }) => state === 'whole');
   await story.until(() => story.probe.counts.has('damage-given-up') && ids.every(isMended));
 }
 
@@ -136,7 +136,7 @@ test('damaged marks are written anew by a running node', async () => {
   story.cutOff('a2');
   await story.world.settle(story.sim('a2').stop());
   await start(story, 'a2');
-  await story.until(() => story.node('a2').leaders.hasCopy(0) === true);
+  await story.until(() => story.node('a2').leaders.hasCopy(0));
   assert.deepEqual(story.node('a2').leaders.recovery.reports()[0]?.position.term, before?.[0]?.position.term);
   assertHeld(story, 'a2', 'a');
 });

@@ -79,7 +79,7 @@ test('an old copy that began alone is found out before it votes', async () => {
   story.sim('a3').restoreDisk(copy);
   const cut = story.cutOff('a3');
   await start(story, 'a1', 'a3');
-  await story.until(() => story.node('a3').leaders.hasCopy(0) === true);
+  await story.until(() => story.node('a3').leaders.hasCopy(0));
   cut.heal();
   await story.until(() => story.node('a3').standing.isCleared);
   assert.equal(story.node('a3').leaders.hasCopy(0), false);

@@ -90,7 +90,7 @@ export async function damage(story: Story, id: string, range: KeyRange): Promise
   await story.world.settle(node.flush().then(() => node.engine.compact()));
   const { cache, memtables, records, shelf } = node.engine.parts;
   for (const { table } of shelf.current.runs.flatMap(({ tables }) => tables)) {
-    for (const block of [...tableBlocks(table, new SimCompressor())]) {
+    for (const block of tableBlocks(table, new SimCompressor())) {
       if (block.type === BLOCK_DATA && overlap(block.range, range))
         story.sim(id).disk.flipBit(table.path, block.offset + 9, 3);
     }

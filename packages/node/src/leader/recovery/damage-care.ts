@@ -82,15 +82,15 @@ export class DamageCare {
   }
 
   /** Called from within a read, so nothing is written here. */
-  #onDamage(error: DamageError): void {
+  #onDamage(damage: DamageError): void {
     const { engine, ports } = this.#parts.node;
-    const block = `${error.path} ${error.offset}`;
+    const block = `${damage.path} ${damage.offset}`;
     if (this.#unmarked.has(block)) return;
     try {
-      const range = engine.parts.compactor.rangeOfDamage(error);
+      const range = engine.parts.compactor.rangeOfDamage(damage);
       if (range === undefined) return;
       this.#unmarked.set(block, range);
-      const marked = markDamage(engine, error).finally(() => this.#unmarked.delete(block));
+      const marked = markDamage(engine, damage).finally(() => this.#unmarked.delete(block));
       void runAside(ports.clock, marked);
       for (const partition of this.#partitionsIn(range) ?? []) {
         this.#damaged.add(partition);

@@ -1,0 +1,132 @@
+/** Real nodes that stop, stall, lose their directory and meet damage. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import type { Status } from '../../src/resp/status.ts';
+import { torcOnly } from '../support/launch.ts';
+import { RawClient } from '../support/raw-client.ts';
+import { TorcRing } from '../support/torc-ring.ts';
+import { until } from '../support/until.ts';
+
+const MIB = 1024 * 1024;
+const LIMIT_MS = 180_000;
+const KEYS = Array.from({ length: 120 }, (_, n) => `key-${n}`);
+const VALUE = randomBytes(MIB / 16).toString('hex');
+
+function textOf(reply: unknown): string {
+  return String(reply);
+}
+
+describe('a ring of three', { skip: torcOnly }, () => {
+  let ring: TorcRing;
+
+  async function statusOf(number: number): Promise<Status> {
+    using client = await RawClient.connect(ring.node(number).port);
+    return JSON.parse(textOf(await client.command('TORC.STATUS'))) as Status;
+  }
+
+  async function level(): Promise<void> {
+    await until('all replicas are level', LIMIT_MS, async () => {
+      const statuses = await Promise.all([1, 2, 3].map(statusOf));
+      const isLevel = statuses.every(
+        ({ engine, ring: seen }) =>
+          engine.damagedRanges === 0 &&
+          seen?.standing === 'sound' &&
+          seen.leaders?.leaderless === 0 &&
+          Object.keys(seen.leaders.behind).length === 0 &&
+          seen.members.every(({ fillingSeats }) => fillingSeats === 0),
+      );
+      return isLevel ? true : undefined;
+    });
+  }
+
+  /** From the node's own copy, where that is whole. */
+  async function assertHeld(number: number): Promise<void> {
+    using client = await RawClient.connect(ring.node(number).port);
+    await client.command('READONLY');
+    for (const key of KEYS) {
+      const reply = textOf(await client.command('GET', key));
+      assert.ok(reply === VALUE, `${key}: ${reply.slice(0, 200)}`);
+    }
+  }
+
+  before(async () => {
+    ring = await TorcRing.start(3, () => '', '--salvage', '--memtable', String(4 * MIB));
+    await level();
+  });
+  after(() => ring[Symbol.asyncDispose]());
+
+  test('a node gets SIGTERM while clients of another count: no request fails', async () => {
+    const count = async (key: string): Promise<void> => {
+      using client = await RawClient.connect(ring.node(1).port);
+      for (let n = 1; ring.node(2).isRunning; n += 1)
+        assert.equal(textOf(await client.command('INCR', key)), String(n));
+    };
+    const [code] = await Promise.all([ring.node(2).stop(), ...KEYS.slice(0, 12).map(count)]);
+    assert.equal(code, 0);
+    await ring.node(2).restart();
+    await level();
+  });
+
+  test('a follower stalls while the others write, and catches up', async () => {
+    using client = await RawClient.connect(ring.node(1).port);
+    await client.command('TORC.LEVEL', 'write', 'strict');
+    process.kill(ring.node(3).pid, 'SIGSTOP');
+    try {
+      for (const key of KEYS) {
+        await until(key, LIMIT_MS, async () =>
+          textOf(await client.command('SET', key, VALUE)) === 'OK' ? true : undefined,
+        );
+      }
+    } finally {
+      process.kill(ring.node(3).pid, 'SIGCONT');
+    }
+    await until('a write reaches all', LIMIT_MS, async () => {
+      await client.command('TORC.LEVEL', 'write', 'all');
+      const replies = await Promise.all(KEYS.map((key) => client.command('SET', `{${key}}last`, '')));
+      return replies.every((reply) => textOf(reply) === 'OK') ? true : undefined;
+    });
+    await assertHeld(3);
+  });
+
+  test('a node that lost its directory is rebuilt', async () => {
+    await ring.node(3).kill();
+    rmSync(ring.node(3).folder, { recursive: true });
+    await ring.node(3).restart();
+    await level();
+    await assertHeld(3);
+  });
+
+  test('a node whose log was salvaged is rebuilt under new placement numbers', async () => {
+    const { folder } = ring.node(3);
+    const epoch = (await statusOf(1)).ring?.epoch ?? 0;
+    await ring.node(3).stop();
+    for (const name of readdirSync(folder).filter((one) => /^log-\d+$/.test(one))) {
+      const bytes = readFileSync(join(folder, name));
+      if (bytes.length > 108) writeFileSync(join(folder, name), bytes.fill(0xaa, 100, 108));
+    }
+    await ring.node(3).restart();
+    await level();
+    const { ring: seen } = await statusOf(3);
+    assert.ok(seen !== undefined && seen.epoch > epoch && (seen.exchanges['complete'] ?? 0) >= seen.partitions);
+    await assertHeld(3);
+  });
+
+  test('a node with a damaged table answers every key, and is rebuilt', async () => {
+    const { folder } = ring.node(2);
+    await ring.node(2).stop();
+    for (const name of readdirSync(folder).filter((one) => one.startsWith('table-'))) {
+      const bytes = readFileSync(join(folder, name));
+      const at = bytes.length >> 1;
+      if (at > MIB / 4) writeFileSync(join(folder, name), bytes.fill(0, at, at + 8));
+    }
+    await ring.node(2).restart();
+    await level();
+    await assertHeld(2);
+    await until('a partition was copied', LIMIT_MS, async () => (await statusOf(2)).ring?.exchanges['complete']);
+    await level();
+    await assertHeld(2);
+  });
+});
