@@ -70,7 +70,8 @@ describe('three data centres', { skip: torcOnly || redisCliMissing }, () => {
     });
     await at(4, 'each_quorum', 'each_quorum', async (ask) => {
       assert.match(await ask('set', 'each:0', 'lost?'), /^UNAVAILABLE .*nothing was written/);
-      assert.match(await ask('get', 'each:0'), /^UNAVAILABLE /);
+      // The leader has the newest value, whichever data centres are up.
+      assert.equal(await ask('get', 'each:0'), 'v');
     });
     await at(1, 'quorum', 'quorum', async (ask) => assert.equal(await ask('get', 'each:0'), 'v'));
   });
@@ -78,6 +79,7 @@ describe('three data centres', { skip: torcOnly || redisCliMissing }, () => {
   test('when it is back it has what was written meanwhile, and all three acknowledge again', async () => {
     await Promise.all(WEST.map((number) => ring.node(number).restart()));
     for (const number of [1, 2, 3, 4, 5, 6]) await ring.sees(number, 6);
+    await ring.balanced();
     // A majority of all was asked for: so what most acknowledged is there at once, whoever is asked.
     await at(5, 'quorum', 'quorum', (ask) => expectAll(ask, 'most', 'two of three'));
     await at(6, 'each_quorum', 'each_quorum', async (ask) => {
@@ -85,7 +87,7 @@ describe('three data centres', { skip: torcOnly || redisCliMissing }, () => {
       await setAll(ask, 'each', 'again');
     });
     await at(3, 'local_one', 'one', (ask) => expectAll(ask, 'each', 'again'));
-    // Reads at each_quorum have repaired these; now the copy here alone has them.
+    // It has joined the leaders, so the copy here alone has them.
     await at(5, 'local_one', 'one', (ask) => expectAll(ask, 'local', 'east'));
   });
 });

@@ -2,6 +2,8 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import { PEER_PORT_OFFSET } from '../../src/member/peer-list.ts';
+import type { Status } from '../../src/resp/status.ts';
+import { RawClient } from './raw-client.ts';
 import { cliLine } from './redis-cli.ts';
 import { TorcProcess } from './torc-process.ts';
 import { until } from './until.ts';
@@ -19,7 +21,7 @@ export class TorcRing implements AsyncDisposable {
   }
 
   /**
-   * Starts so many nodes, n1 and on, side by side, and waits until each has met all others. `attributes`: what stands behind the
+   * Starts so many nodes, n1 and on, side by side, and waits until each has met all others and leads its share. `attributes`: what stands behind the
    * ports of a node in the list, `/dc=…` and so on. `more` are flags for all.
    */
   static async start(
@@ -45,6 +47,7 @@ export class TorcRing implements AsyncDisposable {
     const nodes = await Promise.all(names.map((name, i) => TorcProcess.start(...flags(name, i))));
     const ring = new TorcRing(nodes, list);
     await Promise.all(nodes.map((node) => joined(node)));
+    await ring.balanced();
     return ring;
   }
 
@@ -65,6 +68,22 @@ export class TorcRing implements AsyncDisposable {
       const info = await cliLine(this.node(number).port, 'cluster', 'info');
       return info.includes(`torc_nodes_up:${up}\r\n`) ? true : undefined;
     });
+  }
+
+  /** Waits until every node knows that the preferred replicas lead: from then on no leader moves by itself. */
+  async balanced(): Promise<void> {
+    for (const port of this.ports) {
+      using client = await RawClient.connect(port);
+      await until('the preferred replicas lead', joinLimitMs, async () => {
+        const { ring } = JSON.parse(String(await client.command('TORC.STATUS'))) as Status;
+        const isBalanced = ring?.classes.every(({ leaders, seats }) =>
+          seats.every((replicas, at) => !replicas.includes(ring.actor) || leaders?.[at] === replicas[0]),
+        );
+        return (
+          (isBalanced && ring?.leaders?.leaderless === 0 && Object.keys(ring.leaders.behind).length === 0) || undefined
+        );
+      });
+    }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
