@@ -8,6 +8,9 @@ import type { RingHost } from './ring/ring-host.ts';
 import { walkKeys } from './ring/walk-keys.ts';
 import type { Session } from './session.ts';
 
+/** Most buckets of a ring are empty, and cost only round trips. */
+const BUCKETS_AT_ONCE = 4;
+
 /** Deletes all keys of these buckets. Resolves with an error of syntax when the arguments make no sense. */
 export async function flush(session: Session, dbs: readonly number[]): Promise<string | undefined> {
   const { info, node } = session;
@@ -24,18 +27,23 @@ export async function flush(session: Session, dbs: readonly number[]): Promise<s
 /** The same on a ring: each key is deleted where it lives, by a tombstone. An error: some are deleted, and some not. */
 export async function flushThere(session: Session, host: RingHost, dbs: readonly number[]): Promise<Render> {
   if (!isSound(session)) return answerError(SYNTAX_ERROR);
-  for (const db of dbs) {
-    let problem: string | undefined;
-    const take = async (keys: readonly Uint8Array[]): Promise<boolean> => {
-      problem = await removeLed(session, host, db, keys);
-      return problem !== undefined;
-    };
-    const failed = await walkKeys(session, host.ring, { db, take });
-    if (failed !== undefined) problem ??= `${REJECTION_CODES[failed.code]} ${failed.text}`;
+  for (let at = 0; at < dbs.length; at += BUCKETS_AT_ONCE) {
+    const problems = await Promise.all(dbs.slice(at, at + BUCKETS_AT_ONCE).map((db) => flushBucket(session, host, db)));
+    const problem = problems.find((one) => one !== undefined);
     if (problem === undefined) continue;
     return answerError(`${reasonOf(problem)}; some keys may be deleted and some not: flush again`);
   }
   return (reply) => reply.ok();
+}
+
+async function flushBucket(session: Session, host: RingHost, db: number): Promise<string | undefined> {
+  let problem: string | undefined;
+  const take = async (keys: readonly Uint8Array[]): Promise<boolean> => {
+    problem = await removeLed(session, host, db, keys);
+    return problem !== undefined;
+  };
+  const failed = await walkKeys(session, host.ring, { db, take });
+  return failed === undefined ? problem : `${REJECTION_CODES[failed.code]} ${failed.text}`;
 }
 
 function isSound(session: Session): boolean {

@@ -28,7 +28,8 @@ const NO_ERROR = /^(?!.*\(error\)).+/s;
 
 /** What redis-cli prints for these lines on an empty ring. */
 async function answersTo(port: number, input: string): Promise<string> {
-  const { stdout } = await redisCli(port, ['--no-raw'], `FLUSHALL\n${input}`);
+  const flush = /^(SELECT|MOVE|COPY) /m.test(input) ? 'FLUSHALL' : 'FLUSHDB';
+  const { stdout } = await redisCli(port, ['--no-raw'], `${flush}\n${input}`);
   return stdout.toString('utf8').replaceAll('\r', '').replace(TIME_TAKEN, '').replace(/^OK\n/, '').trim();
 }
 

@@ -89,14 +89,22 @@ async function walkPage({ clock, cursors, node }: ScanParts, ask: KeysAsk, deadl
     const keys = page.finish();
     return { kind: 'listed-keys', keys, next: Math.min(next, page.next) % END };
   };
-  let [records, position] = [0, -1];
+  const last = ranges.at(-1)?.to ?? 0;
+  let [records, position, emptyBelow] = [0, -1, 0];
   const isFull = (): boolean => page.length >= limit || page.next < END || records >= PAGE_RECORDS;
   const isLive = liveness(node, bucket);
   const snapshot = node.engine.snapshots.take();
   try {
     for (const { from, to } of ranges) {
-      const walk = new RecordWalk(node.engine, snapshot, positionRange(bucket, from, to));
+      // A walk goes one key beyond its range, and so shows which of the next ranges are empty.
+      if (to < emptyBelow) continue;
+      emptyBelow = Infinity;
+      const walk = new RecordWalk(node.engine, snapshot, positionRange(bucket, from, last));
       for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
+        if (walk.key.position > to) {
+          emptyBelow = walk.key.position;
+          break;
+        }
         if (records > 0 && walk.key.position !== position && isFull()) return listed(firstCursor(walk.key.position));
         position = walk.key.position;
         const cursor = cursors.of(walk.key);
