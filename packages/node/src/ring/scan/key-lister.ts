@@ -15,7 +15,7 @@ import { positionRange } from '../../replica/ranges.ts';
 import { RecordWalk } from '../../replica/record-walk.ts';
 import { refused, type Answer, type Ask } from '../peer-request.ts';
 import type { RingView } from '../ring-view.ts';
-import { END, firstCursor, lastPositionOf, type Cursors } from './cursor.ts';
+import { END, firstCursor, lastPositionOf, PLACES, type Cursors } from './cursor.ts';
 import { KeyPage } from './key-page.ts';
 
 /** These limits are published in `docs/operating/limits.md`. */
@@ -50,8 +50,11 @@ export async function listKeys(parts: ScanParts, ask: KeysAsk, deadlineMs: numbe
   const before = terms();
   try {
     const answer = await parts.node.whileOpen(walkPage(parts, ask, deadlineMs));
-    if (ask.fromCopy) return answer;
-    return (await confirmLeaders(parts, ask, deadlineMs)) && terms() === before ? answer : NOT_HERE;
+    if (ask.fromCopy || answer.kind !== 'listed-keys') return answer;
+    const last = leaders.partitionAt(ask.bucket, Math.floor(((answer.next || END) - 1) / PLACES)) ?? Infinity;
+    const walked = partitions.filter((partition) => partition <= last);
+    const confirmed = await Promise.all(walked.map((partition) => confirmLeader(leaders, partition, deadlineMs)));
+    return confirmed.every(Boolean) && terms() === before ? answer : NOT_HERE;
   } catch (error) {
     if (error instanceof DamageError) return refused('damaged', error.message);
     if (error instanceof DiskError) return refused('stopped', error.message);

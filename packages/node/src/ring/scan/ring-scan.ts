@@ -58,6 +58,8 @@ interface Page {
   readonly keys: readonly Uint8Array[];
   /** Every key below this cursor is listed. */
   readonly next: number;
+  /** A node stopped before the last partition of the round. */
+  readonly isCut?: boolean;
   /** A failure that another attempt would not mend. */
   readonly failure?: Rejected | undefined;
 }
@@ -89,7 +91,13 @@ export class RingScan {
       keys.push(...page.keys);
       cursor = page.next;
       const bytes = keys.reduce((sum, key) => sum + key.length, 0);
-      if (cursor === END || keys.length >= count || bytes >= PAGE_BYTES / 2) break;
+      if (
+        cursor === END ||
+        (page.isCut === true && keys.length >= count / 2) ||
+        keys.length >= count ||
+        bytes >= PAGE_BYTES / 2
+      )
+        break;
     }
     return { outcome: 'scanned', cursor: cursor % END, keys };
   }
@@ -138,7 +146,7 @@ export class RingScan {
       .flatMap((page) => page.keys.map((key) => new EngineKey().aim(bucket, key, 0, key.length)))
       .filter((key) => cursors.of(key) < next)
       .sort((a, b) => a.position - b.position);
-    return { keys: keys.map(({ bytes }) => bytes), next, failure: pages[0]?.failure };
+    return { keys: keys.map(({ bytes }) => bytes), next, isCut: next < firstCursor(from), failure: pages[0]?.failure };
   }
 
   /** The leader; or, where the level allows a copy, this node first and another replica with each attempt. */
