@@ -148,7 +148,7 @@ export class MemberServer {
     return new MemberServer(setting, member, door, ring, watching);
   }
 
-  /** Settles when there is a connection to every member; never, when it is closed before. */
+  /** Settles when it serves together with every member; never, when it is closed before. */
   async joined(): Promise<void> {
     const { clock } = this.#setting.ports;
     while (!this.#ring.isJoined) {

@@ -49,7 +49,7 @@ export async function explainOnRing(
     impossible === undefined
       ? ledReadLines(member, home, level, leader, held)
       : [`read: at ${levelText(level)}: ${impossible.text}`];
-  return [...lines, leaderLine, ...seats, ...read];
+  return [...lines, ...seats, ...read, leaderLine];
 }
 
 /** What a read finds, which the leader answers, and which homes hold the same. */

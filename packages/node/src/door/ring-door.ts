@@ -10,7 +10,7 @@ import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { Member } from '../ring/member.ts';
 import type { Rejected } from '../ring/outcome.ts';
 import type { LinkFigures } from '../ring/peer-link.ts';
-import { canServe, hasMet } from '../ring/readiness.ts';
+import { canServe, hasMet, isBalanced } from '../ring/readiness.ts';
 import type { RequestCounts } from '../ring/request-counts.ts';
 import { firstCursor } from '../ring/scan/cursor.ts';
 import type { ScannedKeys } from '../ring/scan/ring-scan.ts';
@@ -28,6 +28,9 @@ import { slotRanges, type SlotRange } from './slot-ranges.ts';
 
 export { firstCursor, levelText, LevelError, parseLevel };
 export type { Level, Rejected, SlotRange };
+
+/** The longest that a new member waits for leaders to move to the preferred replicas before it counts as joined. */
+const BALANCE_MS = 15_000;
 
 export interface RingDoorOptions {
   /** For what a client gives no level. */
@@ -65,6 +68,7 @@ export class RingDoor {
   readonly #member: Member;
   readonly #clock: Clock;
   #hasServed = false;
+  #metMs: number | undefined;
 
   constructor(member: Member, clock: Clock, options: RingDoorOptions = DEFAULT_RING_DOOR) {
     this.#member = member;
@@ -144,13 +148,12 @@ export class RingDoor {
 
   /** Whether this member serves, together with every other one. */
   get isJoined(): boolean {
-    return (
-      this.isReady &&
-      hasMet(
-        this.#member,
-        this.members.map(({ id }) => id),
-      )
-    );
+    const names = this.members.map(({ id }) => id);
+    if (!this.isReady || !hasMet(this.#member, names)) return false;
+    this.#metMs ??= this.monotonicMs();
+    // The leaders of a new ring move at once, and its first clients would keep an outdated table of slots.
+    const isNew = this.#member.node.identity.boot === 1 && this.monotonicMs() - this.#metMs < BALANCE_MS;
+    return !isNew || isBalanced(this.#member);
   }
 
   /** Everything that people may want to see of the ring. */

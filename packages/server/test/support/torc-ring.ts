@@ -47,7 +47,6 @@ export class TorcRing implements AsyncDisposable {
     const nodes = await Promise.all(names.map((name, i) => TorcProcess.start(...flags(name, i))));
     const ring = new TorcRing(nodes, list);
     await Promise.all(nodes.map((node) => joined(node)));
-    await ring.balanced();
     return ring;
   }
 

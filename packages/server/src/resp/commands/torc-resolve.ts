@@ -32,10 +32,9 @@ export const torcResolve: Command = {
     if (typeof level === 'object') return reply.error(level.problem);
     const id = idBytes(session.copy(2));
     const found = recordHere(session)?.siblings.find((one) => one.id !== undefined && isSame(one.id, id));
-    if (found === undefined) return answer(reply, host.ring, { outcome: 'not-seen', homes: [] });
-    const { dot } = found;
-    answer(reply, host.ring, { outcome: 'applied', dot, homes: [node.identity.actor] });
-    session.heldBy = (later, homes) => answer(later, host.ring, { outcome: 'applied', dot, homes });
+    const result = { outcome: found === undefined ? 'not-seen' : 'applied', dot: found?.dot };
+    answer(reply, host.ring, { ...result, homes: [node.identity.actor] });
+    session.heldBy = (later, homes) => answer(later, host.ring, { ...result, homes });
   },
 };
 

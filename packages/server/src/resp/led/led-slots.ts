@@ -14,7 +14,7 @@ export function slotsOf({ leaders, ring }: RingHost, db: number): readonly SlotR
       const partition = leaders.partitionAt(db, slot * POSITIONS_PER_SLOT);
       const isNew = slot === from || partition !== last;
       last = partition;
-      if (isNew && partition !== undefined) take(found, slot, to, led(ring, homes, leaders.leaderOf(partition)));
+      if (isNew && partition !== undefined) take(found, slot, to, led(homes, leaders.leaderOf(partition)));
     }
   }
   return found;
@@ -46,9 +46,7 @@ function take(found: SlotRange[], from: number, to: number, homes: readonly numb
   if (!isSame) found.push({ from, to, homes });
 }
 
-/** The leader, then the others in an order of their own, so that a ring that one node leads is one range. */
-function led(ring: RingHost['ring'], homes: readonly number[], leader: number | undefined): readonly number[] {
-  if (leader === undefined) return homes;
-  const others = homes.filter((actor) => actor !== leader);
-  return [leader, ...others.toSorted((a, b) => Number(ring.isDown(a)) - Number(ring.isDown(b)) || a - b)];
+/** The leader, then the others in their order. */
+function led(homes: readonly number[], leader: number | undefined): readonly number[] {
+  return leader === undefined ? homes : [leader, ...homes.filter((actor) => actor !== leader)];
 }
