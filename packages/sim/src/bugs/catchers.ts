@@ -16,6 +16,7 @@ import { CutRun } from '../runs/cut-run.ts';
 import { FlipRun } from '../runs/flip-run.ts';
 import { NodeRun } from '../runs/node-run.ts';
 import { FLUSHING_WEIGHTS, HARSH_TABLE_WEIGHTS, HARSH_WEIGHTS, type Weights } from '../runs/script.ts';
+import { runUndoneCommand } from './undone-command.ts';
 
 export interface Catcher {
   readonly name: string;
@@ -119,6 +120,14 @@ function leaderRun(bug: PlantedBug, ring: Partial<LeaderRunOptions> = {}): Catch
   };
 }
 
+/** For a bug that also disturbs elections, which is not the harm that it is planted for. */
+function staleOnly(catcher: Catcher): Catcher {
+  return {
+    ...catcher,
+    run: async (seed, on) => (await catcher.run(seed, on)).filter((what) => what.includes('not linearizable')),
+  };
+}
+
 /** The same from data of before there were leaders. Soon everything is written over, so runs are short. */
 function oldRun(bug: PlantedBug): Catcher {
   return leaderRun(bug, { isOld: true, steps: 400 });
@@ -168,7 +177,7 @@ const CATCHERS: Readonly<Record<PlantedBug, (bug: PlantedBug) => Catcher>> = {
   'leader-position-rises': leaderRun,
   'leader-lower-terms-taken': leaderRun,
   'leader-worse-copy-leads': leaderRun,
-  'leader-lease-ignored': (bug) => leaderRun(bug, { nodes: 3, copies: 3, pace: 0.08 }),
+  'leader-lease-ignored': (bug) => staleOnly(leaderRun(bug, { nodes: 3, copies: 3, pace: 0.08 })),
   'leader-answers-early': leaderRun,
   'leader-counts-before-join': leaderRun,
   'leader-apart-unnamed': leaderRun,
@@ -179,7 +188,11 @@ const CATCHERS: Readonly<Record<PlantedBug, (bug: PlantedBug) => Catcher>> = {
   'leader-reads-unconfirmed': leaderRun,
   'leader-lost-disk-votes': leaderRun,
   'leader-commands-forgotten': leaderRun,
-  'leader-undone-replies-kept': leaderRun,
+  'leader-undone-replies-kept': (bug) => ({
+    name: 'an undone command: linearizable',
+    cost: 300,
+    run: (_, on) => Promise.resolve(runUndoneCommand(on ? [bug] : [])),
+  }),
   'leader-hints-taken-early': leaderRun,
   'leader-hints-let-go-early': leaderRun,
   'leader-log-not-kept': engineLeaderRun,
@@ -231,7 +244,7 @@ async function catchOne(
     if (verdict === undefined) continue;
     const [without] = await catcher.run(seed, false);
     if (without !== undefined)
-      return { bug, catcher: catcher.name, runs: 0, seed, verdict: `also without it: ${without}` };
+      return { bug, catcher: catcher.name, runs: 0, seed, verdict: `also without it, seed ${seed}: ${without}` };
     return { bug, catcher: catcher.name, runs, seed, verdict };
   }
   return { bug, catcher: catcher.name, runs: 0, seed: -1, verdict: `not seen in ${most} runs` };

@@ -21,6 +21,8 @@ export interface Answer extends SimReply {
 }
 
 const UNKNOWN: Answer = { outcome: 'unknown', values: [] };
+/** The node stepped down in some partition. That ends all commands that wait for the same batches. */
+const ABANDONED: Answer = { ...UNKNOWN, code: 'abandoned' };
 
 export class SimDoor {
   readonly #leaders: LeaderDoor;
@@ -57,7 +59,7 @@ export class SimDoor {
   }
 
   onAbandoned(above: number): void {
-    for (const parked of this.#parked) if (parked.batch > above && this.#parked.delete(parked)) parked.send(UNKNOWN);
+    for (const parked of this.#parked) if (parked.batch > above && this.#parked.delete(parked)) parked.send(ABANDONED);
   }
 
   #runsHere({ partition, body }: LedCommand, send: (answer: Answer) => void): boolean {
