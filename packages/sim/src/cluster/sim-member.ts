@@ -117,7 +117,7 @@ export class SimMember {
       scheduler.at(clock.monotonicMs() + timeoutMs + PATIENCE_MS, () => resolve(undefined));
       clock.setTimer(0, () => {
         if (this.#member === undefined) return;
-        work(clock.monotonicMs() + timeoutMs).then(resolve, (error: Error) => {
+        work(clock.monotonicMs() + timeoutMs).then(resolve, (error: unknown) => {
           if (!(error instanceof Crash)) reject(error);
         });
       });
