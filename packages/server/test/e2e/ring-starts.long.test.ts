@@ -104,17 +104,19 @@ describe('members of a ring', { skip: torcOnly || redisCliMissing }, () => {
     assert.equal(await cliLine(ring.node(3).port, 'get', 'k7'), '1');
   });
 
-  test('a write that too few homes acknowledge is UNKNOWN under its id, and may be repeated under it', async () => {
+  test('a strict write that too few replicas acknowledge is UNKNOWN under its id, and may be repeated under it', async () => {
     const others = [ring.node(2), ring.node(3)];
     using client = await RawClient.connect(ring.node(1).port);
     const put = async (): Promise<string> => textOf(await client.command('torc.put', 'k', 'v', 'id', 'order-7'));
-    assert.equal(await cliLine(ring.node(1).port, 'set', 'k', 'before'), 'OK');
+    await ring.balanced();
+    await client.command('torc.level', 'write', 'strict');
+    assert.equal(await client.command('set', 'k', 'before'), 'OK');
     try {
       for (const { pid } of others) process.kill(pid, 'SIGSTOP');
       // At once: nobody has been held down yet, so the write is begun.
       assert.match(await put(), /^UNKNOWN id=order-7 /, 'the third outcome');
       await ring.sees(1, 1);
-      assert.match(await cliLine(ring.node(1).port, 'set', 'k', 'x'), /^UNAVAILABLE .*nothing was written/);
+      assert.match(textOf(await client.command('set', 'k', 'x')), /^UNAVAILABLE /);
     } finally {
       for (const { pid } of others) process.kill(pid, 'SIGCONT');
     }
