@@ -14,9 +14,9 @@ export class ByteWriter {
   bytes: Uint8Array;
   end = 0;
 
-  /** With room for all that comes nothing is copied twice. */
-  constructor(roomBytes = 256) {
-    this.bytes = new Uint8Array(roomBytes);
+  /** With room for all that comes nothing is copied twice. `room`: so many bytes, or an array to write over. */
+  constructor(room: number | Uint8Array = 256) {
+    this.bytes = typeof room === 'number' ? new Uint8Array(room) : room;
   }
 
   /** The bytes written so far, without a copy if they are many. */

@@ -5,7 +5,7 @@
  * 2. It goes back at least to the last commit that the copy knows: what is newer may have to be undone.
  * 3. Changes that came with a join stand at the join's position. That is later than they were made, so more is sent, never less.
  * 4. Changes are copied into chunks. An object for each would keep the collector busy, and a range of a frame would keep
- *    the whole frame. Bytes of a chunk are never written over, so ranges that were handed out stay true.
+ *    the whole frame. A chunk is used again only if no range of it was handed out.
  */
 import { assert } from '@torc/base/assert';
 import type { Changes } from './changes.ts';
@@ -22,6 +22,7 @@ const HEAD_BYTES = 12;
 
 /** Chunks grow with the backlog, since most partitions of most rings change little. */
 const CHUNK_BYTES = { least: 256, most: 32 * 1024 };
+const MOST_SPARE = 3;
 
 /** Entries of one term, in `[start, end)`. */
 class Chunk {
@@ -34,10 +35,11 @@ class Chunk {
   number = 0;
   /** Of its changes alone. */
   sizeBytes = 0;
+  isLent = false;
 
-  constructor(term: Term, roomBytes: number) {
+  constructor(term: Term, bytes: Uint8Array) {
     this.term = term;
-    this.bytes = new Uint8Array(roomBytes);
+    this.bytes = bytes;
     this.words = new DataView(this.bytes.buffer);
   }
 
@@ -51,6 +53,7 @@ class Chunk {
   }
 
   *entries(): Generator<BacklogEntry> {
+    this.isLent = true;
     for (let from = this.start; from < this.end; ) {
       const at = { term: this.term, number: this.words.getFloat64(from, true) };
       const end = from + HEAD_BYTES + this.words.getUint32(from + 8, true);
@@ -62,6 +65,8 @@ class Chunk {
 
 export class Backlog {
   readonly #chunks: Chunk[] = [];
+  /** The arrays of chunks that the last `trim` let go of. */
+  readonly #spare: Uint8Array[] = [];
   #since: Position;
   #sizeBytes = 0;
 
@@ -84,7 +89,8 @@ export class Backlog {
     assert(last === undefined || comparePositions(last, at) <= 0, 'a backlog grows at its end');
     if (last === undefined || last.end + bytes > last.bytes.length || compareTerms(last.term, at.term) !== 0) {
       const roomBytes = Math.min(Math.max(this.#sizeBytes, CHUNK_BYTES.least), CHUNK_BYTES.most);
-      last = new Chunk(at.term, Math.max(bytes, roomBytes));
+      const spare = bytes <= CHUNK_BYTES.most ? this.#spare.pop() : undefined;
+      last = new Chunk(at.term, spare ?? new Uint8Array(Math.max(bytes, roomBytes)));
       this.#chunks.push(last);
     }
     last.add(at.number, changes);
@@ -138,7 +144,10 @@ export class Backlog {
       first.sizeBytes -= bytes;
       this.#sizeBytes -= bytes;
       this.#since = at;
-      if (first.start === first.end) this.#chunks.shift();
+      if (first.start < first.end) continue;
+      this.#chunks.shift();
+      const isUsual = !first.isLent && first.bytes.length === CHUNK_BYTES.most;
+      if (isUsual && this.#spare.length < MOST_SPARE) this.#spare.push(first.bytes);
     }
   }
 }

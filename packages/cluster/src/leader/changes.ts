@@ -27,6 +27,8 @@ export interface Copies {
   readonly batch: number;
   /** Puts changes in place. `at` is what a start needs to find them again in the log. */
   put(partition: number, changes: Changes, at: Position): void;
+  /** These changes are likely to be put in place next, in this order: their memory can be fetched side by side. */
+  foresee?(entries: readonly { readonly changes: Changes }[]): void;
   keysOf(changes: readonly Changes[]): Keys;
   /** What these keys have here now, absent ones too; undefined: something is being loaded, and is there at a later call. */
   valuesOf(partition: number, keys: readonly Keys[]): Changes | undefined;

@@ -49,8 +49,10 @@ const TYPES = ['frame', 'ack', 'ballot', 'hints'] as const satisfies readonly Me
 const MESSAGE_BYTES = 64;
 const ITEM_BYTES = 16;
 
-export function encodeLeader(message: Message): Uint8Array {
-  const writer = new ItemWriter(roomFor(message));
+/** A message that fits `scratch` is written there, and is valid until that is used again. */
+export function encodeLeader(message: Message, scratch?: Uint8Array): Uint8Array {
+  const roomBytes = roomFor(message);
+  const writer = new ItemWriter(scratch !== undefined && roomBytes <= scratch.length ? scratch : roomBytes);
   writer.u8(VERSION);
   writer.u8(TYPES.indexOf(message.type));
   writer.head();

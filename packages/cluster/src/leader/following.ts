@@ -41,6 +41,7 @@ export class Following {
     const { copies } = this.#context;
     for (const partition of frame.left) this.#left(incoming, partition);
     for (const partition of frame.settled) this.#settled(incoming, partition, frame.number);
+    copies.foresee?.(frame.entries);
     for (const entry of frame.entries) this.#change(incoming, entry, frame);
     for (const question of frame.questions) this.#answer(incoming, question);
     for (const piece of frame.pieces) this.#piece(incoming, piece, frame);

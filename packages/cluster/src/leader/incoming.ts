@@ -74,8 +74,9 @@ export class Incoming {
       offers: [],
       condition,
     };
+    if (told.inventories.length === 0 && told.offers.length === 0) return [ack];
     const parts = [...split(told, mostBytes)];
-    return parts.length === 0 ? [ack] : parts.map((part) => ({ ...ack, ...part }));
+    return parts.map((part) => ({ ...ack, ...part }));
   }
 }
 

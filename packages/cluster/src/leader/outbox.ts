@@ -87,6 +87,7 @@ export class Outbox {
 
   /** The call into the protocol ends; what it wrote is in this batch. */
   seal(batch: number): void {
+    if (this.#now.size + this.#later.size + this.#hints.size === 0) return;
     const most = this.#messageBytes;
     for (const [to, ballot] of this.#now)
       for (const part of split(ballot, most)) this.#sent.push({ to, message: { type: 'ballot', ...part } });

@@ -126,6 +126,10 @@ export class EngineCopies implements Copies {
     if (!this.#records.put(changes)) this.spoiled.push(partition);
   }
 
+  foresee(entries: readonly { readonly changes: Changes }[]): void {
+    this.#records.ahead.foresee(entries);
+  }
+
   keysOf(changes: readonly Changes[]): Keys {
     return this.#records.keysOf(changes);
   }

@@ -42,6 +42,9 @@ const AGAIN_MS = 100;
 /** A lost disk counts its starts anew, but under a higher epoch. Streams are named by both, so the newer name is higher. */
 const BOOTS_PER_EPOCH = 2 ** 20;
 
+/** Messages are written here one after the other: sending copies them at once. */
+const SCRATCH = new Uint8Array(512 * 1024);
+
 export interface LeaderRingParts {
   readonly clock: Clock;
   readonly probe: Probe;
@@ -341,7 +344,7 @@ export class LeaderRing implements LeaderDoor {
     const { peers } = this.#parts;
     // A later, smaller frame of a stream that ended just now might fit the queue, behind a hole.
     if (message.type === 'frame' && this.#streams.has(to)) return;
-    const lead = { kind: 'lead', stamp: this.#node.stamps.last, body: encodeLeader(message) } as const;
+    const lead = { kind: 'lead', stamp: this.#node.stamps.last, body: encodeLeader(message, SCRATCH) } as const;
     if (message.type === 'ack') peers.tellBack(to, lead);
     // A stream has no hole: where a frame does not fit the queue, a new one begins.
     else if (!peers.tell(to, lead) && message.type === 'frame' && peers.isConnected(to)) {

@@ -39,7 +39,7 @@ const MOST_SERVED = 4096;
 const MOST_WAITING = 16_384;
 
 /** Messages of usual length are written here one after the other: sending copies them at once. */
-const OUT = new Uint8Array(4096);
+const OUT = new Uint8Array(512 * 1024);
 
 export interface PeersPorts {
   readonly clock: Clock;

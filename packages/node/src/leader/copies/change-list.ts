@@ -16,7 +16,7 @@ const HEADER = new Uint8Array(ENTRY_HEADER_BYTES);
 
 /** At one entry after the other. */
 export class ChangeReader {
-  readonly bytes: Uint8Array;
+  bytes: Uint8Array;
   /** The engine's key, prefix and all. */
   keyStart = 0;
   keyEnd = 0;
@@ -26,6 +26,12 @@ export class ChangeReader {
 
   constructor(bytes: Uint8Array) {
     this.bytes = bytes;
+  }
+
+  /** Goes before the first entry of another list. */
+  begin(bytes: Uint8Array): void {
+    this.bytes = bytes;
+    this.end = 0;
   }
 
   get isAbsent(): boolean {

@@ -12,7 +12,7 @@ export class CommandWrites {
   #fromBytes = 0;
   #isUnderWay = false;
   /** What a batch has that was written in the middle of the command. */
-  #earlier: Uint8Array[] = [];
+  readonly #earlier: Uint8Array[] = [];
 
   constructor(engine: Engine) {
     this.#engine = engine;
@@ -21,7 +21,7 @@ export class CommandWrites {
 
   begin(): void {
     this.#isUnderWay = true;
-    this.#earlier = [];
+    if (this.#earlier.length > 0) this.#earlier.length = 0;
     this.#goOn();
   }
 
@@ -55,26 +55,18 @@ export class CommandWrites {
 
 /** Without the engine's own numbers and the records of system buckets. Nearly always that is all of it. */
 function ofClients(entries: Uint8Array): Changes | undefined {
-  const kept: [start: number, end: number][] = [];
-  let keptBytes = 0;
+  let kept = 0;
   for (let at = 0; at < entries.length; ) {
     const head = readU32(entries, at);
     const keyAt = at + ENTRY_HEADER_BYTES;
     const end = keyAt + (head & 0xffffff) + readU32(entries, at + 4);
     const bucket = ((entries[keyAt] as number) << 8) | (entries[keyAt + 1] as number);
     if (((head >>> 24) & 0x0f) === ENTRY_WHOLE && bucket < FIRST_SYSTEM_BUCKET) {
-      kept.push([at, end]);
-      keptBytes += end - at;
+      if (kept < at) entries.copyWithin(kept, at, end);
+      kept += end - at;
     }
     at = end;
   }
-  if (keptBytes === entries.length) return entries;
-  if (keptBytes === 0) return undefined;
-  const changes = new Uint8Array(keptBytes);
-  let to = 0;
-  for (const [start, end] of kept) {
-    changes.set(entries.subarray(start, end), to);
-    to += end - start;
-  }
-  return changes;
+  if (kept === entries.length) return entries;
+  return kept === 0 ? undefined : entries.subarray(0, kept);
 }

@@ -7,25 +7,26 @@ import type { Changes, Keys, Page } from '@torc/cluster/leader/changes';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey } from '@torc/storage/key';
 import type { KeyRange } from '@torc/storage/manifest/edit';
-import { FETCH_KEYS } from '@torc/storage/memtable/memtable';
 import { RecordView } from '@torc/storage/read/record-view';
 import { isAbsent, type RecordPutter } from '../../replica/record-putter.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { ChangeReader, ChangeWriter, keysIn, keyText } from './change-list.ts';
 import type { CommandWrites } from './command-writes.ts';
+import { KeysAhead } from './keys-ahead.ts';
 import type { Loads } from './loads.ts';
 import { PageWalk } from './page-walk.ts';
 import { eachRecordNow } from './record-scan.ts';
 
 export class PartitionRecords {
+  readonly ahead: KeysAhead;
   readonly #engine: Engine;
   readonly #putter: RecordPutter;
   readonly #loads: Loads;
   readonly #key = new EngineKey();
-  readonly #keys = Array.from({ length: FETCH_KEYS }, () => new EngineKey());
   readonly #view = new RecordView();
 
   constructor(engine: Engine, putter: RecordPutter, loads: Loads) {
+    this.ahead = new KeysAhead(engine);
     this.#engine = engine;
     this.#putter = putter;
     this.#loads = loads;
@@ -43,28 +44,14 @@ export class PartitionRecords {
   }
 
   #put(changes: Changes): void {
-    const ahead = new ChangeReader(changes);
-    const reader = new ChangeReader(changes);
-    for (let count = 0; reader.next(); count += 1) {
+    for (const reader = new ChangeReader(changes); reader.next(); ) {
       const { bytes, keyStart, keyEnd, end } = reader;
-      const next = count % FETCH_KEYS;
-      if (next === 0) this.#fetch(ahead);
-      const key = this.#keys[next] as EngineKey;
+      const key = this.ahead.at(reader);
       if (reader.isRange) {
         this.#clear({ from: bytes.subarray(keyStart, keyEnd), to: bytes.subarray(keyEnd, end) }, changes);
       } else if (reader.isAbsent) this.#putter.putAbsent(key);
       else this.#putter.put(key, bytes, keyEnd, end);
     }
-  }
-
-  /** Aims at the next keys, and has the memory of all of them fetched side by side. */
-  #fetch(ahead: ChangeReader): void {
-    let count = 0;
-    while (count < FETCH_KEYS && ahead.next()) {
-      (this.#keys[count] as EngineKey).aimAt(ahead.bytes, ahead.keyStart, ahead.keyEnd);
-      count += 1;
-    }
-    this.#engine.fetch(this.#keys, count);
   }
 
   /** Makes absent what is here in a range and not in the list. */
