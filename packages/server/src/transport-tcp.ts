@@ -5,6 +5,7 @@
 import type { Clock } from '@torc/base/ports/clock';
 import type { PeerIdentity, TransportLimits } from '@torc/base/ports/transport';
 import { createServer, type Server, type Socket } from 'node:net';
+import { readInPlace } from './read-in-place.ts';
 import { FrameTransport, type RefusalListener } from './transport/frame-transport.ts';
 import type { LinkNetwork } from './transport/link.ts';
 import { TcpLink, type HostPort } from './transport/tcp-link.ts';
@@ -29,7 +30,8 @@ export class PeerPort {
 
   /** Port 0 picks a free one. */
   constructor({ host, port }: HostPort) {
-    this.#server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+    this.#server = createServer({ allowHalfOpen: true, noDelay: true, pauseOnConnect: true }, (given) => {
+      const socket = readInPlace(given);
       socket.on('error', () => socket.destroy());
       if (this.#taker === undefined) socket.destroy();
       else this.#taker(socket);

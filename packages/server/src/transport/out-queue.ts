@@ -5,7 +5,7 @@
 import { HEADER_BYTES, writeFrame, type FrameKind } from '@torc/wire/frame/frame';
 
 /** A frame that is longer gets a chunk of its own. */
-const CHUNK_BYTES = 32 * 1024;
+const CHUNK_BYTES = 128 * 1024;
 /** What goes out with one write at most, or one frame. */
 const WRITE_BYTES = 256 * 1024;
 /** Chunks kept for the next turn. */

@@ -1,6 +1,7 @@
 /** A link over a socket of the system. */
 import type { Clock } from '@torc/base/ports/clock';
 import { connect, type Socket } from 'node:net';
+import { sharedReads } from '../read-in-place.ts';
 import type { ByteLink, LinkEnd, LinkEvents } from './link.ts';
 
 /** How long the other side may take to let go once this one has finished. */
@@ -43,7 +44,7 @@ export class TcpLink implements ByteLink {
   write(chunks: readonly Uint8Array[], done: () => void): void {
     const socket = this.#socket;
     if (socket === undefined || socket.destroyed) return;
-    socket.cork();
+    if (chunks.length > 1) socket.cork();
     for (let i = 0; i < chunks.length - 1; i += 1) socket.write(chunks[i] as Uint8Array);
     socket.write(chunks.at(-1) as Uint8Array, (error) => {
       // An error is followed by the end of the link.
@@ -68,7 +69,8 @@ export class TcpLink implements ByteLink {
 
   #begin(): void {
     if (this.#target === undefined || this.#events === undefined) return;
-    this.#socket = connect({ ...this.#target, allowHalfOpen: true });
+    const socket: Socket = connect({ ...this.#target, allowHalfOpen: true, onread: sharedReads(() => socket) });
+    this.#socket = socket;
     this.#socket.once('connect', () => this.#events?.connected());
     this.#attach(this.#socket);
   }
@@ -82,8 +84,8 @@ export class TcpLink implements ByteLink {
       events?.ended(how);
     };
     socket.setNoDelay(true);
-    socket.on('data', (chunk: Buffer) => {
-      this.#events?.data(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
+    socket.on('data', (chunk: Uint8Array, length: number = chunk.length) => {
+      this.#events?.data(new Uint8Array(chunk.buffer, chunk.byteOffset, length));
     });
     socket.on('error', (error: NodeJS.ErrnoException) => {
       if (error.syscall !== 'connect') return;

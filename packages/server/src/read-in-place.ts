@@ -1,5 +1,5 @@
 /**
- * Has a client's bytes read into one array that all connections share. Left to itself the runtime takes 64 KiB of memory for each read, cuts
+ * Has the bytes of clients and peers read into one array that all connections share. Left to itself the runtime takes 64 KiB of memory for each read, cuts
  * them to what came, and leaves the rest to the collector: a seventh of what a server that only answers takes for a read.
  *
  * The runtime offers that for connections that a program opens (`onread`), not for those that a server is given. So the
@@ -32,17 +32,18 @@ export function readInPlace(given: Socket): Socket {
   }
   holder._handle = null;
   given.destroy();
-  const options: Adoption = {
-    handle,
-    allowHalfOpen: true,
-    onread: {
-      buffer: shared,
-      callback(bytes) {
-        socket.emit('data', shared, bytes);
-        return true;
-      },
-    },
-  };
+  const options: Adoption = { handle, allowHalfOpen: true, onread: sharedReads(() => socket) };
   const socket: Socket = new Socket(options);
   return socket;
+}
+
+/** The same `data` events for a connection that this process opens. */
+export function sharedReads(socket: () => Socket): OnReadOpts {
+  return {
+    buffer: shared,
+    callback(bytes) {
+      socket().emit('data', shared, bytes);
+      return true;
+    },
+  };
 }
