@@ -50,7 +50,7 @@ export interface Share {
 export async function sharesOf({ findsLeaders, ports }: LoadTarget, load: ClusterLoad): Promise<readonly Share[]> {
   const all = Array.from({ length: load.keys }, (_, key) => key);
   const led = findsLeaders === true ? await keysByLeader(ports, all.map(nameOf)) : ports.map(() => all);
-  const byKey = led.flatMap((keys, at) => new Array<Share>(keys.length).fill({ port: ports[at] as number, keys }));
+  const byKey = led.flatMap((keys, at) => keys.map((): Share => ({ port: ports[at] as number, keys })));
   const step = byKey.length / load.connections;
   return Array.from({ length: load.connections }, (_, n) => byKey[Math.floor(n * step)] as Share);
 }

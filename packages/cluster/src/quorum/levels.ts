@@ -99,11 +99,3 @@ export function isLevel(level: Level): boolean {
 export function isLocal(level: Level): boolean {
   return level === 'local_one' || level === 'local_quorum';
 }
-
-/**
- * Whether what a stand-in holds counts at this level while a home is down. Whoever asks for a place (a data centre), for all,
- * for strictness or for a number of replicas means homes.
- */
-export function countsStandIns(level: Level): boolean {
-  return level === 'one' || level === 'two' || level === 'three' || level === 'quorum';
-}

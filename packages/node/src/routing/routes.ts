@@ -62,7 +62,7 @@ export class Routes {
     if (this.#demandsOf !== partitions) this.#demands.clear();
     this.#demandsOf = partitions;
     let demands = this.#demands.get(level);
-    if (demands === undefined) this.#demands.set(level, (demands = new Map()));
+    if (demands === undefined) this.#demands.set(level, (demands = new Map<number, Demand | Impossible>()));
     let demand = demands.get(partition);
     if (demand === undefined) {
       const replicas = partitions.countedOf(partition).map((node) => ({ node, dc: ring.dcOf(node) }));

@@ -57,7 +57,8 @@ describe('a ring that ran without leaders', { skip: torcOnly }, () => {
   test('a node among nodes of that release waits, and says so to clients and in its log', async (context) => {
     await using node = await start(3);
     using client = await RawClient.connect(node.port);
-    const clusterId = (JSON.parse(String(await client.command('TORC.STATUS'))) as Status).ring?.clusterId ?? '';
+    const clusterId =
+      (JSON.parse(String((await client.command('TORC.STATUS')) as Buffer)) as Status).ring?.clusterId ?? '';
     for (const number of [1, 2]) {
       // The handshake of that release names no features.
       const hello = helloFrame({ clusterId, node: `n${number}`, boot: 2, formatNumber: 1, features: [] });

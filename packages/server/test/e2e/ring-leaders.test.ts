@@ -100,7 +100,7 @@ describe('a ring whose partitions have leaders', { skip: torcOnly }, () => {
             keys.map(() => rounds),
           );
           assert.deepEqual(
-            String(await client.command('KEYS', 'rolling-*'))
+            String((await client.command('KEYS', 'rolling-*')) as Buffer[])
               .split(',')
               .sort(),
             keys,
