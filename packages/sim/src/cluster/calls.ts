@@ -19,7 +19,7 @@ export interface Span {
 }
 
 export interface Call extends Intent, Span {
-  /** The node that was asked, its data centre, and whether it is a replica of the key. */
+  /** The node that was asked, its data centre, and whether it had a whole copy of the key's partition. */
   readonly node: string;
   readonly dc: string;
   readonly isAtReplica: boolean;
@@ -43,8 +43,9 @@ export class CallLog {
 
   async ask(at: SimMember, intent: Intent, timeoutMs?: number): Promise<Call> {
     const invoked = this.now();
-    const isAtReplica = this.#world.replicasOf(intent).includes(at);
+    const hadCopy = at.hasCopy(intent);
     const answer = await at.ask(intent, timeoutMs);
+    const isAtReplica = hadCopy && at.hasCopy(intent);
     const call = { ...intent, node: at.id, dc: at.dc, isAtReplica, invoked, replied: this.now(), answer };
     this.calls.push(call);
     this.#world.trace.note(() => `${nameOf(call)} ${describeCall(call)}`);

@@ -27,7 +27,7 @@ export function unhealed(world: ClusterWorld, keys: readonly BucketKey[]): reado
 export function isWhole(member: Member | undefined): boolean {
   if (member?.standing.state !== 'sound' || member.ring.isFillingAnywhere) return false;
   const reports = member.leaders.recovery.reports();
-  return reports.length > 0 && reports.every(({ state }) => state === 'whole');
+  return reports.length > 0 && reports.every(({ state, hasDamage }) => state === 'whole' && !hasDamage);
 }
 
 /** Tombstones and values with an expiry are left out, since each replica drops them when it compacts. */

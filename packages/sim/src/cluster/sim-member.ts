@@ -103,6 +103,10 @@ export class SimMember {
     return this.#lives;
   }
 
+  hasCopy(request: SimRequest): boolean {
+    return this.#member?.leaders.hasCopy((this.#door as SimDoor).partitionOf(request)) === true;
+  }
+
   /** A client's request. */
   async ask(request: SimRequest, timeoutMs: number = TIMEOUT_MS): Promise<Answer> {
     const door = this.#door as SimDoor;

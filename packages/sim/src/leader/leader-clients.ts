@@ -137,7 +137,8 @@ export class LeaderClients {
     });
     if (weak.length === 0) return undefined;
     const { partition, key, stamp, node } = this.#parts.random.pick(weak);
-    if ((this.#parts.nodes[node] as LeaderNode).newest(partition, key) >= stamp) return undefined;
+    const asked = this.#parts.nodes[node] as LeaderNode;
+    if (!asked.leadership.hasCopy(partition) || asked.newest(partition, key) >= stamp) return undefined;
     return `a reader at n${node} misses what was written there to ${partition}/${key}`;
   }
 
