@@ -43,12 +43,12 @@ export class NativeCompressor implements Compressor {
     this.isNative = this.#lz4 !== undefined;
   }
 
-  compress(codec: Codec, input: Uint8Array): Uint8Array {
+  compress(codec: Codec, input: Uint8Array, room?: Uint8Array): Uint8Array {
     switch (codec) {
       case 0:
         return new Uint8Array(input);
       case 1:
-        if (this.#lz4 === undefined || input.length <= PLAIN_BYTES) return compressLz4Block(input);
+        if (this.#lz4 === undefined || input.length <= PLAIN_BYTES) return compressLz4Block(input, room);
         return new Uint8Array(this.#lz4.compressSync(asBuffer(input)).subarray(PREFIX_BYTES));
       case 2:
         return new Uint8Array(deflateRawSync(input));

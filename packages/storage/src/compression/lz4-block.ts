@@ -13,7 +13,7 @@
  *
  * What may go wrong: damage that keeps every length valid decodes to other bytes. The block's checksum is for that.
  */
-import { wordsOf } from '@torc/base/bytes';
+import { copyBytes, wordsOf } from '@torc/base/bytes';
 import { CompressorError } from '@torc/base/errors';
 
 const MIN_MATCH = 4;
@@ -33,14 +33,16 @@ let nextPosition = 1;
 
 /** Literals are copied by words: the last one may reach so far behind them. */
 const WORD_BYTES = 4;
+const STEP_BYTES = 8;
 
 /** Room that a block is compressed into before the result is cut out; a larger block gets its own. */
 const ROOM = new Uint8Array(64 * 1024);
 
-export function compressLz4Block(input: Uint8Array): Uint8Array {
+/** Into the front of `room` if it is given and large enough, else into a fresh array. */
+export function compressLz4Block(input: Uint8Array, room: Uint8Array = ROOM): Uint8Array {
   const { length } = input;
   const most = length + Math.ceil(length / 255) + 16 + WORD_BYTES;
-  const output = most <= ROOM.length ? ROOM : new Uint8Array(most);
+  const output = most <= room.length ? room : new Uint8Array(most);
   const from = wordsOf(input);
   const into = wordsOf(output);
   const first = firstPosition(length);
@@ -54,22 +56,26 @@ export function compressLz4Block(input: Uint8Array): Uint8Array {
     const candidate = (TABLE[slot] as number) - first;
     TABLE[slot] = first + at;
     if (candidate < 0 || at - candidate > MAX_OFFSET || from.getInt32(candidate, true) !== word) {
-      // The longer nothing was found, the larger the steps: noise is passed quickly. With half as fast a growth blocks are smaller by one in 160.
-      at += 1 + ((at - anchor) >> 5);
+      // The longer nothing was found, the larger the steps: noise is passed quickly.
+      at += 1 + ((at - anchor) >> 4);
       continue;
     }
     const end = matchEnd(from, candidate + MIN_MATCH, at + MIN_MATCH, length - LAST_LITERALS);
+    const offset = at - candidate;
+    // The steps may have passed the beginning of the match.
+    while (at > anchor && at > offset && input[at - 1] === input[at - 1 - offset]) at -= 1;
     const match = end - at - MIN_MATCH;
     to = putToken(output, to, at - anchor, match);
     for (let i = anchor; i < at; i += WORD_BYTES) into.setInt32(to + i - anchor, from.getInt32(i, true), true);
     // The offset stands between the literals and the rest of the match length.
-    to = putOffset(output, to + at - anchor, at - candidate, match);
+    to = putOffset(output, to + at - anchor, offset, match);
     at = end;
     anchor = end;
   }
   to = putToken(output, to, length - anchor, 0);
   for (let i = anchor; i < length; i += 1) output[to + i - anchor] = input[i] as number;
-  return output.slice(0, to + length - anchor);
+  const end = to + length - anchor;
+  return output === room && room !== ROOM ? output.subarray(0, end) : output.slice(0, end);
 }
 
 /** Takes so many positions. */
@@ -87,7 +93,10 @@ function firstPosition(length: number): number {
 function matchEnd(bytes: DataView, from: number, at: number, most: number): number {
   let end = at;
   const back = at - from;
-  while (end + WORD_BYTES <= most && bytes.getInt32(end, true) === bytes.getInt32(end - back, true)) end += WORD_BYTES;
+  for (; end + WORD_BYTES <= most; end += WORD_BYTES) {
+    const differs = bytes.getInt32(end, true) ^ bytes.getInt32(end - back, true);
+    if (differs !== 0) return end + ((31 - Math.clz32(differs & -differs)) >> 3);
+  }
   while (end < most && bytes.getUint8(end) === bytes.getUint8(end - back)) end += 1;
   return end;
 }
@@ -98,6 +107,8 @@ export function decompressLz4Block(input: Uint8Array, sizeBytes: number, room?: 
     room !== undefined && room.length >= sizeBytes ? room.subarray(0, sizeBytes) : new Uint8Array(sizeBytes);
   const source = wordsOf(input);
   const target = wordsOf(output);
+  const roomyInput = input.length - STEP_BYTES;
+  const roomyOutput = sizeBytes - STEP_BYTES;
   let from = 0;
   let to = 0;
   for (;;) {
@@ -110,7 +121,8 @@ export function decompressLz4Block(input: Uint8Array, sizeBytes: number, room?: 
       from = end;
     }
     if (literals > input.length - from || literals > sizeBytes - to) throw new CompressorError('LZ4 literals overrun');
-    copyRange(source, from, target, to, literals);
+    if (from + literals <= roomyInput && to + literals <= roomyOutput) copyBeyond(source, from, target, to, literals);
+    else copyBytes(input, from, from + literals, output, to);
     from += literals;
     to += literals;
     if (from === input.length) break;
@@ -126,7 +138,7 @@ export function decompressLz4Block(input: Uint8Array, sizeBytes: number, room?: 
     if (offset === 0 || offset > to) throw new CompressorError(`LZ4 offset ${offset} leads before the start`);
     if (match > sizeBytes - to) throw new CompressorError('LZ4 match overruns');
     // A match that reaches into itself repeats: from four bytes on, word after word.
-    if (offset >= WORD_BYTES) copyRange(target, to - offset, target, to, match);
+    if (offset >= WORD_BYTES && to + match <= roomyOutput) copyBeyond(target, to - offset, target, to, match);
     else for (let i = to; i < to + match; i += 1) output[i] = output[i - offset] as number;
     to += match;
   }
@@ -134,13 +146,14 @@ export function decompressLz4Block(input: Uint8Array, sizeBytes: number, room?: 
   return output;
 }
 
-/** Reads and writes no byte outside of the ranges. */
-function copyRange(from: DataView, start: number, into: DataView, at: number, length: number): void {
+/** Copies in whole steps, so up to `STEP_BYTES` more than `length`: most ranges take one step and no branch. */
+function copyBeyond(from: DataView, start: number, into: DataView, at: number, length: number): void {
   let done = 0;
-  for (; done + WORD_BYTES <= length; done += WORD_BYTES) {
+  do {
     into.setInt32(at + done, from.getInt32(start + done, true), true);
-  }
-  for (; done < length; done += 1) into.setUint8(at + done, from.getUint8(start + done));
+    into.setInt32(at + done + 4, from.getInt32(start + done + 4, true), true);
+    done += STEP_BYTES;
+  } while (done < length);
 }
 
 /** The token, and the rest of a literal length that has no room in it. */

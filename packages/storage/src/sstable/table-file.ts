@@ -21,6 +21,9 @@ const SYNC_BYTES = 4 * 1024 * 1024;
 
 const NO_BYTES = new Uint8Array(0);
 
+/** Blocks are compressed into this, one after the other, and copied out at once. */
+const ROOM = new Uint8Array(64 * 1024);
+
 export class TableFile {
   readonly #file: DiskFile;
   readonly #seed: number;
@@ -50,7 +53,7 @@ export class TableFile {
     let stored = payload;
     let used: Codec = 0;
     if (codec !== 0) {
-      const packed = compressor.compress(codec, payload);
+      const packed = compressor.compress(codec, payload, ROOM);
       if (packed.length <= payload.length - payload.length / 8) {
         stored = packed;
         used = codec;
