@@ -84,6 +84,11 @@ export class Hints {
     this.#onKept.delete(nameText(name));
   }
 
+  /** The partitions of which hints are held. */
+  get partitions(): Iterable<number> {
+    return this.#queues.keys();
+  }
+
   has(partition: number): boolean {
     return this.#queues.size > 0 && this.#queues.has(partition);
   }

@@ -156,6 +156,11 @@ export class RingDoor {
     return !isNew || isBalanced(this.#member);
   }
 
+  /** Whether this node has taken writes that scans miss until a majority is back. */
+  get hasStrandedHints(): boolean {
+    return this.#member.leaders.router.hasStrandedHints;
+  }
+
   /** Everything that people may want to see of the ring. */
   status(): RingStatus {
     return ringStatus(this.#member);

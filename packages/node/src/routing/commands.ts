@@ -29,8 +29,8 @@ const TOO_LARGE: LedOutcome = rejected(
   'batch-too-large',
   `on a ring one command has at most ${LEADER_LIMITS.changesBytes} bytes; nothing was written`,
 );
-const NO_MAJORITY: LedOutcome = rejected('unavailable', "no majority of the key's replicas can be reached");
-const NO_LEADER: LedOutcome = rejected('unavailable', 'no leader of the key could be reached before the deadline');
+const NO_MAJORITY = "no majority of the key's replicas can be reached";
+const NO_LEADER = 'no leader of the key could be reached before the deadline';
 
 export interface CommandsParts {
   readonly clock: Clock;
@@ -60,7 +60,10 @@ export class Commands {
   readonly #weak = new Set<WeakCommand>();
   readonly #silence = new Silence();
   readonly #onExpired = (asked: Asked): void =>
-    this.#end(asked, asked.mayHaveWritten ? unknownOutcome('no answer came before the deadline') : NO_LEADER);
+    this.#end(
+      asked,
+      asked.mayHaveWritten ? unknownOutcome('no answer came before the deadline') : unavailable(asked, NO_LEADER),
+    );
   /** Partitions whose commands wait for hints to be delivered. */
   readonly #behindHints = new Set<number>();
   #count = 0;
@@ -229,7 +232,7 @@ export class Commands {
     if (!isCutOff && !hasWaited && asked.demand.weak?.isFallback !== false) return false;
     if (clock.monotonicMs() >= asked.strayUntilMs && this.#weaken(asked)) return true;
     if (!isCutOff || asked.mayBeWeak || asked.mayHaveWritten) return false;
-    this.#end(asked, NO_MAJORITY);
+    this.#end(asked, unavailable(asked, NO_MAJORITY));
     return true;
   }
 
@@ -287,6 +290,10 @@ export class Commands {
     if (body.length > 0) this.#parts.counts.endedSo(writes ? 'write' : 'read', endOf(writes, outcome));
     return outcome;
   }
+}
+
+function unavailable({ command }: Asked, why: string): LedOutcome {
+  return rejected('unavailable', command.writes ? `${why}; nothing was written` : why);
 }
 
 function endOf(writes: boolean, outcome: LedOutcome): EndedHow {

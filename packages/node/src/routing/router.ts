@@ -112,6 +112,12 @@ export class Router {
     return this.#commands.open;
   }
 
+  /** Whether this node holds hints that no leader can take now. */
+  get hasStrandedHints(): boolean {
+    const partitions = [...(this.#parts.leadership()?.hints.partitions ?? [])];
+    return partitions.some((partition) => !this.routes.hasMajority(partition));
+  }
+
   run(command: LedCommand, deadlineMs: number, onEnd: (outcome: LedOutcome) => void): void {
     const refusal = this.routes.refusal(command.partition);
     if (refusal !== undefined) return onEnd(refusal);

@@ -11,6 +11,9 @@ import type { Session } from './session.ts';
 /** Most buckets of a ring are empty, and cost only round trips. */
 const BUCKETS_AT_ONCE = 4;
 
+const STRANDED =
+  'UNAVAILABLE a flush would miss the writes that this node took without a majority: flush when a majority is back; nothing was deleted';
+
 /** Deletes all keys of these buckets. Resolves with an error of syntax when the arguments make no sense. */
 export async function flush(session: Session, dbs: readonly number[]): Promise<string | undefined> {
   const { info, node } = session;
@@ -27,6 +30,7 @@ export async function flush(session: Session, dbs: readonly number[]): Promise<s
 /** The same on a ring: each key is deleted where it lives, by a tombstone. An error: some are deleted, and some not. */
 export async function flushThere(session: Session, host: RingHost, dbs: readonly number[]): Promise<Render> {
   if (!isSound(session)) return answerError(SYNTAX_ERROR);
+  if (host.ring.hasStrandedHints) return answerError(STRANDED);
   for (let at = 0; at < dbs.length; at += BUCKETS_AT_ONCE) {
     const problems = await Promise.all(dbs.slice(at, at + BUCKETS_AT_ONCE).map((db) => flushBucket(session, host, db)));
     const problem = problems.find((one) => one !== undefined);

@@ -67,6 +67,7 @@ test('the last node serves plain commands, and they outlive its crash', { skip: 
     ['MSET changed 4 {t}a 5 {t}b 6', 'OK'],
     ['SETEX timed 1000 seven', 'OK'],
     ['STRLEN timed', '5'],
+    ['FLUSHDB', '-UNAVAILABLE'],
     ['INCR n', '-UNAVAILABLE'],
     ['SET refused 1 NX', '-UNAVAILABLE'],
     ['TORC.PUT refused 1 LEVEL strict', '-UNAVAILABLE'],

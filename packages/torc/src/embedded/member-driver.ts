@@ -1,4 +1,5 @@
 /** A store over a member of a ring in this process: each call goes to the leader of its key. */
+import { randomBytes } from 'node:crypto';
 import { reasonOf } from '@torc/base/errors';
 import type { Call } from '@torc/client/api/call';
 import type { Applied, Reading, Resolution, StoreDriver, WriteHow } from '@torc/client/api/driver';
@@ -38,11 +39,12 @@ export class MemberDriver implements StoreDriver {
   }
 
   write(key: Uint8Array, value: Uint8Array, how: WriteHow, call: Call): Promise<Applied> {
-    const { id } = how;
-    if (id !== undefined) call.id = idText(id);
+    // With an id `resolve` can find out about a write whose outcome is unknown.
+    const id = how.id ?? Buffer.from(randomBytes(8).toString('hex'));
+    call.id = idText(id);
     return this.#at(call, (member, led) => {
       this.#requireShort(member, key);
-      return led.write(key, value, how, call);
+      return led.write(key, value, { ...how, id }, call);
     });
   }
 
