@@ -58,7 +58,7 @@ describe('a ring that ran without leaders', { skip: torcOnly }, () => {
     await using node = await start(3);
     using client = await RawClient.connect(node.port);
     const clusterId =
-      (JSON.parse(String((await client.command('TORC.STATUS')) as Buffer)) as Status).ring?.clusterId ?? '';
+      (JSON.parse(((await client.command('TORC.STATUS')) as Buffer).toString()) as Status).ring?.clusterId ?? '';
     for (const number of [1, 2]) {
       // The handshake of that release names no features.
       const hello = helloFrame({ clusterId, node: `n${number}`, boot: 2, formatNumber: 1, features: [] });

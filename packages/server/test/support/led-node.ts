@@ -8,13 +8,13 @@ import type { DoorPlace } from '../../src/resp/ring/ring-host.ts';
 import { RespDoor } from '../../src/resp/resp-door.ts';
 import { doorOptions, type ServeOptions } from '../../src/serve.ts';
 import { MemoryNetwork } from '../../src/transport-memory.ts';
-import { LocalLeaders } from './local-leaders.ts';
+import { meddled, type MeddledLeaders } from './meddled-leaders.ts';
+import { until } from './until.ts';
 
 /** What the nodes of a ring have in common. */
 export class Beside {
   readonly network: MemoryNetwork = new MemoryNetwork();
   readonly places = new Map<string, DoorPlace>();
-  readonly leaders: LocalLeaders[] = [];
   readonly members: readonly ListedMember[];
 
   constructor(count: number) {
@@ -26,12 +26,12 @@ export class Beside {
 
 export class LedNode implements AsyncDisposable {
   readonly port: number;
-  readonly leaders: LocalLeaders;
+  readonly leaders: MeddledLeaders;
   /** Resolves when a client asked for the end. */
   readonly asked: Promise<void>;
   readonly #close: () => Promise<void>;
 
-  private constructor(port: number, leaders: LocalLeaders, asked: Promise<void>, close: () => Promise<void>) {
+  private constructor(port: number, leaders: MeddledLeaders, asked: Promise<void>, close: () => Promise<void>) {
     this.port = port;
     this.leaders = leaders;
     this.asked = asked;
@@ -59,7 +59,7 @@ export class LedNode implements AsyncDisposable {
     const ports = { ...setting.ports, transport };
     const nodeOptions = { ...setting.options, buckets: topology.buckets };
     const member = await composeMember(ports, setting.listener, nodeOptions, { actor, topology, boot });
-    const leaders = new LocalLeaders(member.node, actor, () => door.runner, beside.leaders);
+    const leaders = meddled(member.leaders, actor);
     const ringHost = {
       ring: new RingDoor(member, clock),
       placeOf: (node: string) => places.get(node),
@@ -68,19 +68,11 @@ export class LedNode implements AsyncDisposable {
     };
     const serving = { ...options, host: '127.0.0.1', port: 0, maxConnections: 1000, version: '0.1.0' };
     const door = new RespDoor(member.node, clock, { ...doorOptions(serving, setting), ringHost });
-    setting.door = {
-      durable(batch): void {
-        leaders.durable(batch);
-        door.durable(batch);
-      },
-      refused(batch): void {
-        leaders.refused(batch);
-        door.refused(batch);
-      },
-      stopped: () => door.stopped(),
-    };
+    setting.door = door;
+    member.leaders.begin(door.runner);
     const port = await door.listen();
     places.set(name, { host: '127.0.0.1', respPort: port, peerPort: 0 });
+    await until('every partition has a leader', 60_000, () => ringHost.ring.isJoined || undefined);
     return new LedNode(port, leaders, setting.asked, async () => {
       door.finish();
       await door.idle();

@@ -74,7 +74,7 @@ export class TorcRing implements AsyncDisposable {
     for (const port of this.ports) {
       using client = await RawClient.connect(port);
       await until('the preferred replicas lead', joinLimitMs, async () => {
-        const { ring } = JSON.parse(String((await client.command('TORC.STATUS')) as Buffer)) as Status;
+        const { ring } = JSON.parse(((await client.command('TORC.STATUS')) as Buffer).toString()) as Status;
         const isBalanced = ring?.classes.every(({ leaders, seats }) =>
           seats.every((replicas, at) => !replicas.includes(ring.actor) || leaders?.[at] === replicas[0]),
         );

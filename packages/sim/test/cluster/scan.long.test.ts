@@ -36,9 +36,11 @@ function ring(seed: string, partitionBits = 3): Promise<Story> {
 }
 
 async function writeAll(story: Story, names: readonly string[], more: Partial<SimRequest> = {}): Promise<void> {
-  for (let at = 0; at < names.length; at += 100) {
-    const writes = names.slice(at, at + 100).map((name) => story.writing('a1', name, 'value', 'strict', more));
-    for (const { outcome } of await story.world.settle(Promise.all(writes))) assert.equal(outcome, 'applied');
+  // Few at a time: a simulated node has memory for a few dozen writes.
+  for (let at = 0; at < names.length; at += 20) {
+    const writes = names.slice(at, at + 20).map((name) => story.writing('a1', name, 'value', 'strict', more));
+    for (const { outcome, code } of await story.world.settle(Promise.all(writes)))
+      assert.equal(outcome, 'applied', code);
   }
 }
 

@@ -24,7 +24,7 @@ describe('Torc’s own commands at leaders', () => {
       'TORC.SIBLINGS k',
     );
     assert.equal(resolved, `*[$"outcome" $"applied" $"dot" $"${dot}" $"homes" *[$"n1"]]`);
-    assert.equal(strange, '*[$"outcome" $"not-seen" $"dot" $null $"homes" *[]]');
+    assert.equal(strange, '*[$"outcome" $"not-seen" $"dot" $null $"homes" *[$"n1"]]');
     assert.equal(siblings, `*[*[$"${dot}" $"one" :"0" $"first"]]`);
     await talk.ask(`TORC.PUT k two CONTEXT ${context} EX 100`);
     assert.deepEqual(await talk.ask('GET k', 'TTL k', 'TORC.GET none'), ['$"two"', ':"100"', '*[$"01"]']);

@@ -1,6 +1,7 @@
 /** Commands over several partitions: each leader gets its part, and the client one reply. */
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
+import { positionOf } from '@torc/base/position';
 import { LedTalk } from '../../support/led-talk.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `k${i}`);
@@ -34,7 +35,7 @@ describe('several keys over several partitions', () => {
   });
 
   test('an error names the keys that are not written, and a read has one answer or none', async () => {
-    const bad = talk.node.leaders.partitionAt(0, 0);
+    const bad = talk.node.leaders.partitionAt(0, positionOf(Buffer.from('k0'), 0, 2));
     talk.node.leaders.meddling = ({ partition }, ended, carry) => {
       if (partition === bad) ended({ outcome: 'unknown', text: 'no leader answered' });
       else carry();

@@ -1,0 +1,13 @@
+/** All changes of a command travel in one frame, so a small command must not make more than a frame holds. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LedTalk } from '../../support/led-talk.ts';
+
+test('the commands of a transaction that change more than a frame holds are refused', async () => {
+  await using talk = await LedTalk.begin();
+  const commands = Array.from({ length: 23 }, (_, n) => `SETRANGE {t}${n} 1048575 x`);
+  const reply = (await talk.ask('MULTI', ...commands, 'EXEC')).at(-1) ?? '';
+  assert.equal(reply.match(/:"1048576"/g)?.length, 21);
+  assert.equal(reply.match(/changes at most \d+ bytes/g)?.length, 2);
+  assert.deepEqual(await talk.ask('EXISTS {t}20', 'EXISTS {t}21'), [':"1"', ':"0"']);
+});

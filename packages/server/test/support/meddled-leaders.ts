@@ -1,0 +1,27 @@
+/** A node's own leaders, with a test in between: it sees every command of the door, and may end one as it likes. */
+import type { LeaderDoor, LedCommand, LedOutcome } from '@torc/node/leader/led-command';
+
+/** Takes the place of `carry`, which runs the command as it should be. */
+export type Meddling = (command: LedCommand, ended: (outcome: LedOutcome) => void, carry: () => void) => void;
+
+export interface MeddledLeaders extends LeaderDoor {
+  meddling: Meddling;
+  leads(partition: number): boolean;
+}
+
+export function meddled(real: LeaderDoor, actor: number): MeddledLeaders {
+  const leaders: MeddledLeaders = {
+    meddling: (_command, _ended, carry) => carry(),
+    leads: (partition) => real.leaderOf(partition) === actor,
+    run: (command, deadlineMs, ended) => leaders.meddling(command, ended, () => real.run(command, deadlineMs, ended)),
+    partitionAt: (db, position) => real.partitionAt(db, position),
+    leaderOf: (partition) => real.leaderOf(partition),
+    hasHints: (partition) => real.hasHints(partition),
+    // Every command goes by way of `run`.
+    begins: () => false,
+    hasCopy: () => false,
+    ran: () => true,
+    waits: () => {},
+  };
+  return leaders;
+}
