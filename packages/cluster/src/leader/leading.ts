@@ -209,6 +209,11 @@ export class Leading {
     this.#isDirty = false;
   }
 
+  /** The frame that gathers is never called committed, however empty: a write may still go into it. */
+  get #lastSent(): number {
+    return this.#context.row.number - (this.#isNumbered ? 1 : 0);
+  }
+
   /** It rises with what is written anyway, and once more when nothing is. */
   #raiseHorizon(): void {
     const { horizon, probe, row } = this.#context;
@@ -278,7 +283,7 @@ export class Leading {
 
   /** `stalledMs`: so long this node stood still. Acknowledgements may be waiting to be read. */
   tick(stalledMs: number): void {
-    const { nowMs, options, patience, row } = this.#context;
+    const { nowMs, options, patience } = this.#context;
     const stuckMs = options.stuckMs + patience.extraMs + stalledMs;
     const holdMs = options.leaseMs + patience.extraMs;
     for (const led of this.#led) {
@@ -293,7 +298,7 @@ export class Leading {
       else this.#settle(led);
     }
     // Followers learn of the last commit of a leader that has nothing more to say.
-    const committed = this.#commits.upTo(row.number);
+    const committed = this.#commits.upTo(this.#lastSent);
     for (const stream of this.#outgoing.values()) if (stream.saidCommitted < committed) stream.isWanted = true;
   }
 

@@ -18,3 +18,16 @@ test('a write that nobody asked about ends the leading of a node whose followers
   assert.equal(leader.leadership.canRun(0), false);
   assert.equal(leader.leadership.takeAbandoned(), true);
 });
+
+test('a frame that still gathers is not committed by a tick that finds nothing in it', () => {
+  const story = new Transcript();
+  story.pass(150);
+  const leader = story.nodes[0] ?? assert.fail();
+  const { leadership, store } = leader;
+  // A strict read opens the frame, and a write follows in it.
+  leadership.whenRead(0, 0, 1, true, 150);
+  leadership.tick(150);
+  const number = leadership.wrote(0, store.write(0, 'a', ['1', leader.stamp()]));
+  leadership.flush(150);
+  assert.ok(leadership.committed < number, 'no follower has the write');
+});
