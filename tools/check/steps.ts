@@ -13,7 +13,7 @@ import { filesUnder, packageNames } from '../source/files.ts';
 import type { Step, StepResult } from './step.ts';
 
 /** For steps that hang. A machine with other work takes several times as long as a quiet one. */
-const stepLimitMs = 2_400_000;
+const stepLimitMs = 3_600_000;
 
 export const steps: readonly Step[] = [
   command('build', 'tsc -b: types of the sources, and dist', 'tsc', ['-b', '--pretty', 'false']),

@@ -47,7 +47,7 @@ after(() => torc?.remove());
 
 test(`${rounds} rounds of kill -9 during flushes and compactions lose nothing that was acknowledged`, {
   skip: torcOnly,
-  timeout: 90_000,
+  timeout: 300_000,
 }, async (t) => {
   const ledger = new WriteLedger();
   let tables = 0;

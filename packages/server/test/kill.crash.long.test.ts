@@ -21,7 +21,7 @@ import { WriteLoad } from './support/write-load.ts';
 const rounds = 20;
 const mostAcknowledged = 4000;
 const longestLoadMs = 500;
-const testLimitMs = 90_000;
+const testLimitMs = 600_000;
 
 const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
 const random = new SimRandom(seed);

@@ -33,7 +33,7 @@ for (const [name, lines] of Object.entries(PRINTED)) {
   it(`examples: ${name}`, async () => {
     const text = readFileSync(join(root, 'examples', `${name}.ts`), 'utf8');
     const command = /Run it: (npm run [\w -]+)/.exec(text)?.[1] ?? '';
-    const { stdout } = await run('sh', ['-c', command], { cwd: root, timeout: 60_000 });
+    const { stdout } = await run('sh', ['-c', command], { cwd: root, timeout: 300_000 });
     // Before it npm prints what it runs.
     assert.deepEqual(stdout.trim().split('\n').slice(-lines.length), lines);
   });

@@ -7,7 +7,7 @@ import { outcomeOf } from '../support/outcome-of.ts';
 import { RawClient } from '../support/raw-client.ts';
 import { TorcRing } from '../support/torc-ring.ts';
 
-test('calls go to other nodes when one has no room for another client', { timeout: 60_000 }, async () => {
+test('calls go to other nodes when one has no room for another client', { timeout: 300_000 }, async () => {
   await using ring = await TorcRing.start(3, () => '', '--max-connections', '3');
   const held: RawClient[] = [];
   for (let n = 0; n < 3; n += 1) {

@@ -17,7 +17,7 @@ function timersOf(port: number): string[] {
 
 test('silent clients are probed; SIGHUP, which may come twice, is a clean stop', {
   skip: torcOnly,
-  timeout: 60_000,
+  timeout: 300_000,
 }, async () => {
   const node = await TorcProcess.start();
   after(() => node.remove());

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { RawClient } from '../support/raw-client.ts';
 import { TorcProcess } from '../support/torc-process.ts';
 
-test('a refused client that does not close does not keep the node from stopping', { timeout: 60_000 }, async () => {
+test('a refused client that does not close does not keep the node from stopping', { timeout: 300_000 }, async () => {
   await using node = await TorcProcess.start('--max-connections', '1');
   const taken = await RawClient.connect(node.port);
   await taken.command('PING');

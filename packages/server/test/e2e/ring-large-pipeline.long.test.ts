@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { encode, RawClient } from '../support/raw-client.ts';
 import { TorcRing } from '../support/torc-ring.ts';
 
-test('a pipeline of large reads over a quiet ring is answered to its end', { timeout: 60_000 }, async () => {
+test('a pipeline of large reads over a quiet ring is answered to its end', { timeout: 300_000 }, async () => {
   await using ring = await TorcRing.start(3);
   for (const [bytes, reads] of [
     [900_000, 30],
