@@ -23,6 +23,7 @@ export class Counter {
       const beganMs = performance.now();
       const reply = await this.#ask(socket, 1);
       this.longestMs = Math.max(this.longestMs, performance.now() - beganMs);
+      if (reply.startsWith('-')) process.stderr.write(`${this.key}: ${reply.slice(1)}\n`);
       if (reply.startsWith(':')) this.acknowledged += 1;
       else if (reply.startsWith('-UNKNOWN')) this.unknown += 1;
       else this.refused += 1;

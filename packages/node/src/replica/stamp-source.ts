@@ -140,10 +140,11 @@ export class StampSource {
     return this.#last;
   }
 
-  /** Moves on to the present, and answers a stamp that none known here is above. It orders a write, and is no dot. */
+  /** Moves on to the present, and answers a stamp above the last `highest + 1`. It orders a write, and is no dot. */
   advance(): number {
     this.#last = this.#following(0);
-    return Math.max(this.#last, this.#heard + 1);
+    if (this.#heard >= this.#last) this.#heard += 1;
+    return this.highest + 1;
   }
 
   /**

@@ -221,6 +221,14 @@ export class Peers {
     link.connection = connection;
   }
 
+  /** A peer that connects is up. Waiting out the backoff would leave it without votes and frames for seconds. */
+  #dialBack(actor: number | undefined): void {
+    const link = actor === undefined ? undefined : this.#links.get(actor);
+    if (link === undefined || link.connection !== undefined) return;
+    link.retry?.cancel();
+    link.retry = this.#ports.clock.setTimer(FIRST_BACKOFF_MS, () => this.#connect(link));
+  }
+
   #connectLater(link: Link): void {
     if (this.#isClosed || this.#links.get(link.actor) !== link) return;
     // Half to one and a half: nodes that lost each other do not come back in step.
@@ -263,7 +271,7 @@ export class Peers {
       return actor;
     };
     return {
-      opened: () => {},
+      opened: () => this.#dialBack(actorOf()),
       received: (bytes, start, end) => {
         const from = actorOf();
         const message = from === undefined ? undefined : heardMessage(bytes, start, end, this.#parts.stamps);
