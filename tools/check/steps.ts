@@ -26,8 +26,8 @@ export const steps: readonly Step[] = [
   { ...tests('long:pure', 'those that take long', [], () => pureTests(true)), isLong: true },
   script('corpus', 'every simulated run that ever failed, again', 'tools/corpus.ts'),
   { ...script('crash', 'crash enumeration and bit flips', 'tools/crash.ts'), isLong: true },
-  freshSeeds('sim', 10),
-  { ...freshSeeds('long:sim', 60), isLong: true },
+  seeds('sim', 1, 10),
+  { ...seeds('long:sim', 11, 60), isLong: true },
   { ...script('bugs', 'planted bugs are caught', 'tools/bugs.ts', ['--known']), isLong: true },
   command('types', 'types of tests, tools and examples', 'tsc', ['-p', 'tsconfig.test.json', '--pretty', 'false']),
   script('tidy', 'house rules and layers', 'tools/tidy/main.ts'),
@@ -51,9 +51,10 @@ function script(name: string, about: string, file: string, args: readonly string
   return command(name, about, 'node', ['--conditions=torc-src', file, ...args]);
 }
 
-function freshSeeds(name: string, count: number): Step {
-  const args = ['--fresh', '--seeds', String(count), '--jobs', '2'];
-  return script(name, `${count} fresh seeds of whole clusters under faults`, 'tools/sim.ts', args);
+/** Always the same ones, so that the gate judges a change. `test:deep` and `sim:soak` search with fresh ones. */
+function seeds(name: string, first: number, count: number): Step {
+  const args = ['--seed', String(first), '--seeds', String(count), '--jobs', '2'];
+  return script(name, `${count} seeds of whole clusters under faults`, 'tools/sim.ts', args);
 }
 
 async function execute(file: string, args: readonly string[]): Promise<StepResult> {
