@@ -206,6 +206,7 @@ export class LeaderRing implements LeaderDoor {
   refused(): void {
     if (this.#isBehindDisk || this.#isClosed) return;
     this.#isBehindDisk = true;
+    this.#node.replica.led.isHalted = true;
     this.#parts.clock.setTimer(AGAIN_MS, () => this.#beginAgain());
   }
 

@@ -16,6 +16,8 @@ export class LedWork {
   /** The stamp with which the command was sent here, and at which its writes stand; 0: none. */
   sentStamp = 0;
   isOn = false;
+  /** The disk refused a batch while the command ran: no frame would have its further writes. */
+  isHalted = false;
   #expired: EngineKey[] | undefined;
   #writtenBytes = 0;
   #announcedBytes = 0;
@@ -23,6 +25,7 @@ export class LedWork {
   begin(sentStamp: number): void {
     this.sentStamp = sentStamp;
     this.isOn = true;
+    this.isHalted = false;
     this.#writtenBytes = 0;
     this.#announcedBytes = 0;
   }
@@ -51,6 +54,7 @@ export class LedWork {
 
   /** All changes of a command travel in one frame. Throws a `Refusal`. */
   requireRoom(bytes: number): void {
+    if (this.isOn && this.isHalted) throw new Refusal('disk-full', 'the disk is full: nothing was written');
     if (!this.isOn || this.#writtenBytes + bytes <= MOST_BYTES) return;
     this.#announcedBytes = 0;
     const text = `on a ring one command or transaction changes at most ${MOST_BYTES} bytes; nothing was written`;

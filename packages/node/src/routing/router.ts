@@ -147,8 +147,9 @@ export class Router {
       if (isConfirmed || expired.length > 0) return false;
       if (leadership?.canRun(partition) !== true || !leadership.isSure(partition, node.ports.clock.monotonicMs()))
         return false;
-    } else if (leadership !== undefined) {
-      frames.wrote(copies.batch, leadership.wrote(partition, changes));
+    } else {
+      // Without a frame the reply waits until the protocol begins anew, and is unknown then.
+      frames.wrote(copies.batch, leadership?.wrote(partition, changes) ?? Number.POSITIVE_INFINITY);
       this.#parts.wake();
     }
     this.counts.ranHere(changes !== undefined);

@@ -1,0 +1,18 @@
+/** A command may sync the log before it writes, to raise the ceiling of stamps. The disk may refuse that batch. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { asciiBytes } from '@torc/base/bytes';
+import { nodesOf, Story } from '../cluster/story.ts';
+
+test('a command writes nothing behind a refused batch, since no frame would have it', async () => {
+  const story = await Story.start({ seed: 1, members: nodesOf('a', 3), copies: 3 });
+  await story.world.pass(2000);
+  await story.write('a1', 'k', 'v', 'all');
+  const leader = story.leader('k') as string;
+  const { leaders, node } = story.node(leader);
+  assert.ok(leaders.begins(0));
+  leaders.refused();
+  assert.throws(() => node.withLoaded(() => node.coordinator.remove(0, asciiBytes('k'), 0, 1)), { code: 'disk-full' });
+  assert.equal(leaders.ran(0, false), false, 'the command goes to the next leader');
+  assert.deepEqual(story.held(leader, 'k'), ['v']);
+});
