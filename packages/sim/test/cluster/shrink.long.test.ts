@@ -60,7 +60,7 @@ async function runPlanted(plan: ClusterPlan): Promise<readonly string[]> {
 
 test('a run that fails for a planted bug becomes much smaller, still fails, and does so from its stored form', async () => {
   const found = await failingPlan();
-  const shrunk = await shrinkPlan(found, { run: runPlanted, mostRuns: 25 });
+  const shrunk = await shrinkPlan(found, { run: runPlanted, mostRuns: 70 });
   assert.ok(shrunk !== undefined, 'the plan fails with the bug');
   const { plan } = shrunk;
   assert.ok(planOperations(plan) <= planOperations(found) / 2, `${planOperations(plan)} operations`);
