@@ -5,7 +5,7 @@
  *
  * Run it: npm run example shopping-cart
  */
-import { cluster, type Resolver, type Store } from 'torc';
+import { cluster, type Level, type Resolver, type Store } from 'torc';
 
 /** How many of each item were ever put in, and taken out. Merged by the larger of both numbers. */
 interface Cart {
@@ -38,17 +38,17 @@ function merge(carts: readonly Cart[]): Cart {
 /** The same rule, for whoever only wants to see the cart. */
 const merged: Resolver = (values) => Buffer.from(JSON.stringify(merge(values.map(parse))));
 
-async function change(store: Store, cart: string, edit: (cart: Cart) => Cart): Promise<void> {
+async function change(store: Store, cart: string, level: Level, edit: (cart: Cart) => Cart): Promise<void> {
   // The context of what was merged goes with the write: it supersedes both siblings, and nothing that it has not seen.
-  await store.update(cart, (values) => JSON.stringify(edit(merge(values.map(parse)))), { level: 'one' });
+  await store.update(cart, (values) => JSON.stringify(edit(merge(values.map(parse)))), { level });
 }
 
-function add(store: Store, cart: string, item: string): Promise<void> {
-  return change(store, cart, ({ put, taken }) => ({ put: { ...put, [item]: (put[item] ?? 0) + 1 }, taken }));
+function add(store: Store, cart: string, item: string, level: Level): Promise<void> {
+  return change(store, cart, level, ({ put, taken }) => ({ put: { ...put, [item]: (put[item] ?? 0) + 1 }, taken }));
 }
 
-function take(store: Store, cart: string, item: string): Promise<void> {
-  return change(store, cart, ({ put, taken }) => ({ put, taken: { ...taken, [item]: (taken[item] ?? 0) + 1 } }));
+function take(store: Store, cart: string, item: string, level: Level): Promise<void> {
+  return change(store, cart, level, ({ put, taken }) => ({ put, taken: { ...taken, [item]: (taken[item] ?? 0) + 1 } }));
 }
 
 async function show(store: Store, cart: string): Promise<string> {
@@ -67,22 +67,25 @@ try {
   const [left, , right] = ring.nodes;
   if (left === undefined || right === undefined) throw new Error('three nodes were asked for');
   const [here, there] = [left.bucket('carts'), right.bucket('carts')];
-  await add(here, 'cart:7', 'book');
-  await add(here, 'cart:7', 'pen');
+  // At `all`, so that both sides of the cut begin with the same cart.
+  await add(here, 'cart:7', 'book', 'all');
+  await add(here, 'cart:7', 'pen', 'all');
   console.log('before the cut:', await show(there, 'cart:7'));
 
   ring.cut([left], ring.nodes.slice(1));
-  // Each side goes on with the copies that it reaches.
-  await Promise.all([add(here, 'cart:7', 'lamp'), take(there, 'cart:7', 'pen')]);
-  await add(there, 'cart:7', 'book');
+  // At `one` each side reads its own replica, and keeps its writes as hints until the leader has them.
+  await Promise.all([add(here, 'cart:7', 'lamp', 'one'), take(there, 'cart:7', 'pen', 'one')]);
+  await add(there, 'cart:7', 'book', 'one');
 
   ring.mend();
   await ring.settled();
-  const { values } = await there.read('cart:7', { level: 'all' });
+  // A node delivers its own hints before it asks the leader: the second read sees the writes of both sides.
+  await here.read('cart:7', { level: 'strict' });
+  const { values } = await there.read('cart:7', { level: 'strict' });
   console.log('siblings after it:', values.length);
   console.log('merged:', await show(here, 'cart:7'));
-  await add(here, 'cart:7', 'tea');
-  console.log('siblings after the next write:', (await there.read('cart:7', { level: 'all' })).values.length);
+  await add(here, 'cart:7', 'tea', 'strict');
+  console.log('siblings after the next write:', (await there.read('cart:7', { level: 'strict' })).values.length);
   console.log('at last:', await show(there, 'cart:7'));
 } finally {
   await ring.close();
