@@ -4,7 +4,7 @@ import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/
 import { MACHINE } from '@torc/client/socket';
 import { AskError } from '@torc/server/ask-door';
 import { isLoopback } from '@torc/server/loopback';
-import type { Status } from '@torc/server/resp/status';
+import type { Status } from '@torc/server/resp/info/status';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 

@@ -1,7 +1,7 @@
 /** `torc scan`: the keys of a node or ring, as they come. */
 import { once } from 'node:events';
 import process from 'node:process';
-import { Glob } from '@torc/server/resp/glob';
+import { Glob } from '@torc/server/resp/values/glob';
 import { Command, Option } from 'commander';
 import { addDataOptions, levelOption, keyOf, type KeyFlags } from '../keys/data-flags.ts';
 import { jsonBytes, printable } from '../keys/shown-bytes.ts';

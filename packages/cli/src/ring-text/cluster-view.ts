@@ -1,5 +1,5 @@
 /** All members of a ring, each asked for itself, and what is not well by that. */
-import type { Status } from '@torc/server/resp/status';
+import type { Status } from '@torc/server/resp/info/status';
 import { AskError } from '@torc/server/ask-door';
 import { askStatus, type AskedStatus } from '../ask-node.ts';
 import { clockProblem, setBackProblem } from './clock-text.ts';

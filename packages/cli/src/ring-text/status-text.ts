@@ -1,5 +1,5 @@
 /** `torc status` for people: a table of the members, and below it what is not well. */
-import type { Status } from '@torc/server/resp/status';
+import type { Status } from '@torc/server/resp/info/status';
 import { AskError } from '@torc/server/ask-door';
 import { countText, renderTable, sizeText } from '../table.ts';
 import { paint } from '../terminal.ts';

@@ -7,7 +7,7 @@
  */
 import { MembershipError } from '@torc/node/membership/enrol';
 import { askDoor, AskError, type Door } from '../ask-door.ts';
-import type { Status } from '../resp/status.ts';
+import type { Status } from '../resp/info/status.ts';
 import type { ListedMember } from './peer-list.ts';
 
 const WAIT_MS = 1000;

@@ -1,5 +1,5 @@
 /** Metrics of the RESP door: connections, commands by their names, errors by their codes. */
-import type { CommandCounts } from '../resp/command-stats.ts';
+import type { CommandCounts } from '../resp/info/command-stats.ts';
 import type { DoorInfo } from '../resp/door-info.ts';
 import { withZeros, type Labels, type Metric } from './metric.ts';
 

@@ -3,7 +3,7 @@
  * Errors are answered here, in Redis's words and order.
  */
 import type { Command } from './command.ts';
-import type { CommandTable } from './command-table.ts';
+import type { CommandTable } from './table/command-table.ts';
 import { unknownCommand, unknownSubcommand } from './refusals.ts';
 import type { Session } from './session.ts';
 import { endTransaction, queued } from './transaction.ts';

@@ -1,9 +1,9 @@
 /** What the commands that describe and steer the server may ask of the door. */
-import type { ClientPause } from './client-pause.ts';
-import type { ClientFacts } from './clients.ts';
-import type { CommandStats } from './command-stats.ts';
-import type { Saves } from './saves.ts';
-import type { ScanCursors } from './scan-cursors.ts';
+import type { ClientPause } from './clients/client-pause.ts';
+import type { ClientFacts } from './clients/clients.ts';
+import type { CommandStats } from './info/command-stats.ts';
+import type { Saves } from './commands/server/saves.ts';
+import type { ScanCursors } from './commands/keys/scan-cursors.ts';
 
 export interface Traffic {
   inputBytes: number;

@@ -1,7 +1,7 @@
 /** What CONFIG GET tells: Redis's names for what means something here. A few can be set while the node runs. */
 import { MOST_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
 import type { DoorInfo } from './door-info.ts';
-import { MOST_SLOW_ENTRIES } from './slow-log.ts';
+import { MOST_SLOW_ENTRIES } from './info/slow-log.ts';
 
 export interface Setting {
   readonly name: string;

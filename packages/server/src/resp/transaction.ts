@@ -8,7 +8,7 @@
 import type { EngineKey } from '@torc/storage/key';
 import type { Command } from './command.ts';
 import { copyArgs, type CommandArgs } from './command-args.ts';
-import { commandKeys } from './command-keys.ts';
+import { commandKeys } from './table/command-keys.ts';
 import type { Session } from './session.ts';
 
 /** What one connection may queue, and watch. Published in `docs/operating/limits.md`. */

@@ -3,7 +3,7 @@
  * then something is wrong. So a new row is tried without anything being written for it.
  */
 import type { Command } from '../../src/resp/command.ts';
-import { parseSyntax, type SyntaxArgument } from '../../src/resp/command-syntax.ts';
+import { parseSyntax, type SyntaxArgument } from '../../src/resp/table/command-syntax.ts';
 import type { Seeded } from './random.ts';
 
 export const KEYS = ['a', 'b', 'c', '{t}1', '{t}2', '', 'k\0\r\n\xff', 'n', '__proto__'];

@@ -1,7 +1,7 @@
 /** One connection to Torc and one to Redis that are always sent the same: commands in, pairs of replies out. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { keyArguments } from '../../src/resp/command-keys.ts';
+import { keyArguments } from '../../src/resp/table/command-keys.ts';
 import { COMMANDS } from '../../src/resp/commands/table.ts';
 import { encode } from '../support/raw-client.ts';
 import { TreeReader, type ReplyTree } from './reply-tree.ts';

@@ -13,7 +13,7 @@ import { Scheduler } from '@torc/sim/scheduler';
 import { storageJobs } from '@torc/storage/jobs';
 import type { EngineOptions } from '@torc/storage/options';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
-import type { ClientCut } from '../../src/resp/client-cut.ts';
+import type { ClientCut } from '../../src/resp/clients/client-cut.ts';
 import { RespDoor } from '../../src/resp/resp-door.ts';
 import { DoorClient } from './door-client.ts';
 import { DoorLedger, type Known } from './door-ledger.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Redis } from 'ioredis';
-import { keyArguments } from '../../src/resp/command-keys.ts';
+import { keyArguments } from '../../src/resp/table/command-keys.ts';
 import { COMMANDS } from '../../src/resp/commands/table.ts';
 import { EXAMPLES, expectedOutput } from '../resp/command-examples.ts';
 import { torcOnly } from '../support/launch.ts';

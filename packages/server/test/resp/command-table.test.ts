@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import * as fc from 'fast-check';
-import { CommandTable } from '../../src/resp/command-table.ts';
-import { parseSyntax, type SyntaxArgument } from '../../src/resp/command-syntax.ts';
-import { flagsOf } from '../../src/resp/command-description.ts';
+import { CommandTable } from '../../src/resp/table/command-table.ts';
+import { parseSyntax, type SyntaxArgument } from '../../src/resp/table/command-syntax.ts';
+import { flagsOf } from '../../src/resp/table/command-description.ts';
 import type { Command } from '../../src/resp/command.ts';
 import { COMMANDS } from '../../src/resp/commands/table.ts';
 
@@ -27,13 +27,13 @@ function typesOf(args: readonly SyntaxArgument[]): string[] {
 }
 
 describe('every row', () => {
-  test('has a file of its name, and every file a row', () => {
-    const files = readdirSync(new URL('../../src/resp/commands/', import.meta.url), { recursive: true });
-    const names = files.map(String).filter((file) => file.endsWith('.ts') && file !== 'table.ts');
-    assert.deepEqual(
-      EVERY_ROW.map(({ name }) => `${name.replace('|', '/').replace(/[._]/, '-')}.ts`).sort(),
-      names.map((name) => name.replaceAll('\\', '/')).sort(),
-    );
+  test('that a file exports stands in the table', async () => {
+    const folder = new URL('../../src/resp/commands/', import.meta.url);
+    const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'));
+    const modules: object[] = await Promise.all(files.map((file) => import(new URL(file, folder).href)));
+    const exported: Partial<Command>[] = modules.flatMap((module) => Object.values(module).flat());
+    const names = exported.filter(({ run }) => run !== undefined).map(({ name = '' }) => name.split('|')[0]);
+    assert.deepEqual(new Set(names), new Set(COMMANDS.rows.map(({ name }) => name)));
   });
 
   for (const row of COMMANDS.rows) {

@@ -1,5 +1,5 @@
 /** The page `docs/concepts/commands.md`, from the command table. */
-import { withoutTypes } from '../../src/resp/command-help.ts';
+import { withoutTypes } from '../../src/resp/table/command-help.ts';
 import type { Command, CommandGroup } from '../../src/resp/command.ts';
 import { COMMANDS } from '../../src/resp/commands/table.ts';
 import { ONLY_TORC, RULES } from '../differential/rules.ts';

@@ -1,7 +1,7 @@
 /** The bound on what all connections together hold: who is cut for whom. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { HeldMemory, HeldShare, SMALL_HELD_BYTES, type Holder } from '../../src/resp/held-memory.ts';
+import { HeldMemory, HeldShare, SMALL_HELD_BYTES, type Holder } from '../../src/resp/connection/held-memory.ts';
 
 const MOST = 10 * SMALL_HELD_BYTES;
 const LARGE = 3 * SMALL_HELD_BYTES;

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import * as fc from 'fast-check';
-import { HeldReplies } from '../../src/resp/held-replies.ts';
+import { HeldReplies } from '../../src/resp/connection/held-replies.ts';
 
 type Step =
   | { readonly do: 'reply'; readonly on: 'nothing' | 'durable' | 'flight' | 'open'; readonly size: number }

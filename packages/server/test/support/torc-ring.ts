@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server } from 'node:net';
 import { PEER_PORT_OFFSET } from '../../src/member/peer-list.ts';
-import type { Status } from '../../src/resp/status.ts';
+import type { Status } from '../../src/resp/info/status.ts';
 import { RawClient } from './raw-client.ts';
 import { cliLine } from './redis-cli.ts';
 import { TorcProcess } from './torc-process.ts';

@@ -2,7 +2,7 @@
 import type { LedOutcome } from '@torc/node/leader/led-command';
 import type { CommandArgs } from '../command-args.ts';
 import type { Command } from '../command.ts';
-import type { Caller } from '../command-stats.ts';
+import type { Caller } from '../info/command-stats.ts';
 import { answerError, thrown } from '../ring/outcomes.ts';
 import { holding, type Render } from '../ring/parked-replies.ts';
 import type { RingHost } from '../ring/ring-host.ts';

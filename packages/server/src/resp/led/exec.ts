@@ -8,7 +8,7 @@
  */
 import { asciiBytes } from '@torc/base/bytes';
 import type { LeaderDoor, LedOutcome } from '@torc/node/leader/led-command';
-import { runQueued } from '../commands/exec.ts';
+import { runQueued } from '../commands/transactions/exec.ts';
 import { databaseAt } from '../database-at.ts';
 import { answerError, thrown } from '../ring/outcomes.ts';
 import { holding, type Render } from '../ring/parked-replies.ts';

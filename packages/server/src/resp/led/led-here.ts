@@ -3,7 +3,7 @@
  * of which it has a copy, where the client takes what may be a little old.
  */
 import { positionOf } from '@torc/base/position';
-import { hasSeveralKeys } from '../command-keys.ts';
+import { hasSeveralKeys } from '../table/command-keys.ts';
 import type { Command } from '../command.ts';
 import type { Session } from '../session.ts';
 import { isLed } from './led-place.ts';

@@ -6,7 +6,7 @@ import { assert } from '@torc/base/assert';
 import { positionOf } from '@torc/base/position';
 import type { LeaderDoor } from '@torc/node/leader/led-command';
 import { copyArgs } from '../command-args.ts';
-import { keyArguments } from '../command-keys.ts';
+import { keyArguments } from '../table/command-keys.ts';
 import type { Command } from '../command.ts';
 import type { Render } from '../ring/parked-replies.ts';
 import { runOn, type KeyReads } from '../ring/read-there.ts';

@@ -4,8 +4,8 @@
  */
 import { EngineKey } from '@torc/storage/key';
 import type { CommandArgs } from '../command-args.ts';
-import { keyAt } from '../command-keys.ts';
-import { TOO_MANY_WATCHED } from '../commands/watch.ts';
+import { keyAt } from '../table/command-keys.ts';
+import { TOO_MANY_WATCHED } from '../commands/transactions/watch.ts';
 import type { Render } from '../ring/parked-replies.ts';
 import type { Session } from '../session.ts';
 import { look, Transaction } from '../transaction.ts';

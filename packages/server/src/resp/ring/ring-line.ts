@@ -4,12 +4,12 @@
  */
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '../command.ts';
-import { ringKeys } from '../command-keys.ts';
+import { ringKeys } from '../table/command-keys.ts';
 import type { DoorInfo } from '../door-info.ts';
 import { askLeader } from '../led/ask-leader.ts';
 import { LedHere } from '../led/led-here.ts';
 import { isLed } from '../led/led-place.ts';
-import { skipsReply } from '../reply-mode.ts';
+import { skipsReply } from '../connection/reply-mode.ts';
 import type { Session } from '../session.ts';
 import { thrown } from './outcomes.ts';
 import { holding, ParkedReplies, type Render } from './parked-replies.ts';

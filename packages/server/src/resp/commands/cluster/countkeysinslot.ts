@@ -1,5 +1,5 @@
 /** CLUSTER COUNTKEYSINSLOT slot. */
-import { keysOfSlot, keysOfSlotThere } from '../../slot-keys.ts';
+import { keysOfSlot, keysOfSlotThere } from './slot-keys.ts';
 import type { Command } from '../../command.ts';
 
 export const clusterCountkeysinslot: Command = {

@@ -1,5 +1,5 @@
 /** CLUSTER GETKEYSINSLOT slot count. */
-import { keysOfSlot, keysOfSlotThere } from '../../slot-keys.ts';
+import { keysOfSlot, keysOfSlotThere } from './slot-keys.ts';
 import type { Command } from '../../command.ts';
 
 export const clusterGetkeysinslot: Command = {

@@ -1,6 +1,6 @@
 /** CLUSTER HELP. */
-import { cluster } from '../cluster.ts';
-import { answerHelp } from '../../command-help.ts';
+import { cluster } from './cluster.ts';
+import { answerHelp } from '../../table/command-help.ts';
 import type { Command } from '../../command.ts';
 
 export const clusterHelp: Command = {

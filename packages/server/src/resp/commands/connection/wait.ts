@@ -1,0 +1,35 @@
+/** WAIT numreplicas timeout: how many other homes hold the last write of this connection. */
+import { type Command, NOT_AN_INTEGER } from '../../command.ts';
+import type { Session } from '../../session.ts';
+
+export const wait: Command = {
+  name: 'wait',
+  writes: false,
+  arity: 3,
+  flags: ['noscript'],
+  keys: [0, 0, 0],
+  group: 'generic',
+  categories: ['connection'],
+  tips: ['request_policy:all_shards', 'response_policy:agg_min'],
+  since: '3.0.0',
+  summary: 'Answers how many homes beside the first are known to hold what this client wrote last.',
+  complexity: 'O(1)',
+  syntax: 'numreplicas:integer timeout:integer',
+  comesAfterAll: true,
+  /** A write on a ring is answered when its level is met: nothing is left to wait for. Alone there is nobody to wait for. */
+  run(session): void {
+    const { reply } = session;
+    const timeoutMs = session.int64(2);
+    if (session.int64(1) === undefined) return reply.error(NOT_AN_INTEGER);
+    if (timeoutMs === undefined) return reply.error('ERR timeout is not an integer or out of range');
+    if (timeoutMs < 0) return reply.error('ERR timeout is negative');
+    if (session.host === undefined) session.waitForAll();
+    reply.integer(Math.max(0, homesOf(session) - 1));
+  },
+};
+
+function homesOf({ host, lastHomes, lastLedDb }: Session): number {
+  if (lastLedDb === undefined) return lastHomes;
+  const copies = host?.ring.slots(lastLedDb)[0]?.homes.length ?? 0;
+  return Math.floor(copies / 2) + 1;
+}

@@ -1,0 +1,27 @@
+/** FLUSHDB [ASYNC | SYNC]: a delete of every key of the bucket; both words mean the same. */
+import { flush, flushThere } from './flush-command.ts';
+import { type Command, SYNTAX_ERROR } from '../../command.ts';
+
+export const flushdb: Command = {
+  name: 'flushdb',
+  writes: true,
+  arity: -1,
+  flags: [],
+  keys: [0, 0, 0],
+  group: 'server',
+  categories: ['keyspace', 'dangerous'],
+  tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
+  since: '1.0.0',
+  summary: 'Deletes every key of the bucket.',
+  complexity: 'O(N)',
+  syntax: '[ASYNC | SYNC]',
+  begin: (session) => flush(session, [session.db]),
+  run(session): void {
+    const { reply } = session;
+    if (session.brought === SYNTAX_ERROR) return reply.error(SYNTAX_ERROR);
+    session.waitForAll();
+    reply.ok();
+  },
+  comesAfterAll: true,
+  onRing: (session, _ring, host) => flushThere(session, host, [session.db]),
+};

@@ -1,0 +1,131 @@
+/** SCAN cursor [MATCH pattern] [COUNT n] [TYPE name]: a page of keys, and where the next one begins. */
+import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { type Command, SYNTAX_ERROR, NOT_AN_INTEGER } from '../../command.ts';
+import { Glob } from '../../values/glob.ts';
+import { clampToSafe } from '../../values/int64.ts';
+import { keyScope } from '../../led/key-scope.ts';
+import { answerError, failure } from '../../ring/outcomes.ts';
+import type { Session } from '../../session.ts';
+
+interface Page {
+  readonly cursor: number;
+  readonly keys: readonly Uint8Array[];
+}
+
+interface Asked {
+  readonly cursor: number;
+  count: number;
+  glob: Glob | undefined;
+  isStrings: boolean;
+}
+
+const LAST_POSITION = 0xffff_ffff;
+
+const DEFAULT_COUNT = 10;
+
+/** COUNT is a hint: no page looks at more records. */
+const MOST_COUNT = 10_000;
+
+/** A page ends behind so many bytes of keys. */
+const MOST_BYTES: number = 1024 * 1024;
+
+export const scan: Command = {
+  name: 'scan',
+  writes: false,
+  arity: -2,
+  flags: ['readonly'],
+  keys: [0, 0, 0],
+  group: 'generic',
+  categories: ['keyspace'],
+  tips: ['nondeterministic_output', 'request_policy:special'],
+  since: '2.8.0',
+  summary: 'Answers a page of the keys of the bucket and the cursor of the next.',
+  complexity: 'O(1)',
+  syntax: 'cursor:integer [MATCH pattern:pattern] [COUNT count:integer] [TYPE type]',
+  begin(session): Promise<Page | string> {
+    const asked = parse(session);
+    return typeof asked === 'string' ? Promise.resolve(asked) : page(session, asked);
+  },
+  run(session): void {
+    answer(session.reply, session.brought as Page | string);
+  },
+  comesAfterAll: true,
+  async onRing(session, ring, host) {
+    const asked = parse(session);
+    if (typeof asked === 'string') return answerError(asked);
+    const { count, cursor } = asked;
+    // Beyond 2^53 no cursor was given: they are behind the end.
+    if (!Number.isSafeInteger(cursor)) return (reply) => answer(reply, { cursor: 0, keys: [] });
+    const isInScope = keyScope(host, session.db);
+    const scanned = await ring.scan(session.db, cursor, count, session.readLevel, isInScope);
+    if (scanned.outcome === 'rejected') return failure(scanned);
+    const keys = scanned.keys.filter((key) => isWanted(asked, key, 0, key.length));
+    return (reply) => answer(reply, { cursor: scanned.cursor, keys });
+  },
+};
+
+function answer(reply: ReplyBuffer, page: Page | string): void {
+  if (typeof page === 'string') return reply.error(page);
+  reply.array(2);
+  reply.text(String(page.cursor));
+  reply.array(page.keys.length);
+  for (const key of page.keys) reply.bulk(key, 0, key.length);
+}
+
+function isWanted({ glob, isStrings }: Asked, bytes: Uint8Array, start: number, end: number): boolean {
+  return isStrings && (glob === undefined || glob.matches(bytes, start, end));
+}
+
+async function page({ db, node, info }: Session, asked: Asked): Promise<Page> {
+  const keys: Uint8Array[] = [];
+  const start = info.scanCursors.start(db, asked.cursor);
+  if (start === undefined) return { cursor: 0, keys };
+  const range = { from: start.position, to: LAST_POSITION, behind: start.behind, most: asked.count };
+  let foundBytes = 0;
+  const end = await node.keys(db, range, ({ bytes, start: from, end: to }) => {
+    if (!isWanted(asked, bytes, from, to)) return false;
+    keys.push(bytes.slice(from, to));
+    foundBytes += to - from;
+    return foundBytes >= MOST_BYTES;
+  });
+  if (end === undefined) return { cursor: 0, keys };
+  const { scanCursors } = info;
+  const cursor = 'place' in end ? scanCursors.atPlace(db, end.place) : scanCursors.atPosition(end.nextPosition);
+  return { cursor, keys };
+}
+
+/** What is asked for, or what is wrong with it. */
+function parse(session: Session): Asked | string {
+  const { args } = session;
+  const cursor = cursorAt(session);
+  if (cursor === undefined) return 'ERR invalid cursor';
+  const asked: Asked = {
+    cursor,
+    count: DEFAULT_COUNT,
+    glob: undefined,
+    isStrings: true,
+  };
+  for (let at = 2; at < args.count; at += 2) {
+    if (at + 1 >= args.count) return SYNTAX_ERROR;
+    if (session.isWord(at, 'count')) {
+      const count = session.int64(at + 1);
+      if (count === undefined) return NOT_AN_INTEGER;
+      if (count < 1) return SYNTAX_ERROR;
+      asked.count = Math.min(MOST_COUNT, clampToSafe(count));
+    } else if (session.isWord(at, 'match')) {
+      const glob = new Glob(args.bytes.slice(args.starts[at + 1], args.ends[at + 1]));
+      asked.glob = glob.isAll ? undefined : glob;
+    } else if (session.isWord(at, 'type')) {
+      asked.isStrings = session.isWord(at + 1, 'string');
+    } else return SYNTAX_ERROR;
+  }
+  return asked;
+}
+
+/** Any number of 64 bits is a cursor: one that was never given, too. Beyond 2^53 none was given; they are behind the end. */
+function cursorAt(session: Session): number | undefined {
+  const text = session.text(1);
+  if (!/^[+-]?\d{1,20}$/.test(text)) return undefined;
+  const cursor = BigInt(text.replace('+', ''));
+  return cursor >= 1n << 64n || cursor <= -(1n << 64n) ? undefined : Number(BigInt.asUintN(64, cursor));
+}

@@ -1,0 +1,20 @@
+/** CONFIG HELP. */
+import { config } from '../config.ts';
+import { answerHelp } from '../../../table/command-help.ts';
+import type { Command } from '../../../command.ts';
+
+export const configHelp: Command = {
+  name: 'config|help',
+  writes: false,
+  arity: 2,
+  flags: ['loading', 'stale'],
+  keys: [0, 0, 0],
+  group: 'server',
+  since: '5.0.0',
+  summary: 'Lists the subcommands.',
+  complexity: 'O(1)',
+  syntax: '',
+  run(session): void {
+    answerHelp(session, config);
+  },
+};

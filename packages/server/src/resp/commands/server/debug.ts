@@ -1,0 +1,50 @@
+/** DEBUG SLEEP seconds | ERROR text | PROTOCOL kind: for tests; off unless the node was started with it. */
+import type { Command } from '../../command.ts';
+import { badSubcommand } from '../../refusals.ts';
+
+const NOT_ALLOWED =
+  'ERR DEBUG command not allowed. If the enable-debug-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.';
+
+const HELP = [
+  'DEBUG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:',
+  'ERROR <string>',
+  '    Answer with an error of that text.',
+  'SLEEP <seconds>',
+  '    Let this connection wait, and no other.',
+  'HELP',
+  '    Print this help.',
+];
+
+/** Longer is not for tests. */
+const MOST_SLEEP_MS = 3_600_000;
+
+export const debug: Command = {
+  name: 'debug',
+  writes: false,
+  arity: -2,
+  flags: ['admin', 'noscript', 'loading', 'stale'],
+  keys: [0, 0, 0],
+  group: 'server',
+  since: '1.0.0',
+  summary: 'Does things for tests, where the node was started with --enable-debug-command.',
+  complexity: 'Depends on subcommand',
+  syntax: '<SLEEP seconds:double | ERROR text | HELP>',
+  comesAfterAll: true,
+  begin(session): Promise<void> | undefined {
+    if (!session.info.debugAllowed || session.args.count !== 3 || !session.isWord(1, 'sleep')) return undefined;
+    const sleepMs = Math.min(MOST_SLEEP_MS, Number(session.text(2)) * 1000);
+    return sleepMs > 0 ? new Promise((resolve) => void setTimeout(resolve, sleepMs).unref()) : undefined;
+  },
+  run(session): void {
+    const { args, info, reply } = session;
+    if (!info.debugAllowed) return reply.error(NOT_ALLOWED);
+    if (session.isWord(1, 'sleep') && args.count === 3) return reply.ok();
+    if (session.isWord(1, 'error') && args.count === 3) return reply.error(session.text(2));
+    if (session.isWord(1, 'help') && args.count === 2) {
+      reply.array(HELP.length);
+      for (const line of HELP) reply.status(line);
+      return;
+    }
+    reply.error(badSubcommand(session, 'DEBUG'));
+  },
+};

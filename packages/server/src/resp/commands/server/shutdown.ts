@@ -1,0 +1,31 @@
+/** SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]: ends the process in order. */
+import { type Command, SYNTAX_ERROR } from '../../command.ts';
+
+export const shutdown: Command = {
+  name: 'shutdown',
+  writes: false,
+  arity: -1,
+  flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi', 'allow_busy'],
+  keys: [0, 0, 0],
+  group: 'server',
+  since: '1.0.0',
+  summary: 'Ends the process, when everything acknowledged is durable, as always.',
+  complexity: 'O(N)',
+  syntax: '[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]',
+  comesAfterAll: true,
+  run(session): void {
+    const { args, info, reply } = session;
+    const words = ['nosave', 'save', 'now', 'force', 'abort'].map((word) => {
+      for (let at = 1; at < args.count; at += 1) if (session.isWord(at, word)) return true;
+      return false;
+    });
+    const [nosave, save, , , abort] = words;
+    const known = words.filter(Boolean).length;
+    if (known !== args.count - 1 || (nosave === true && save === true) || (abort === true && known > 1)) {
+      return reply.error(SYNTAX_ERROR);
+    }
+    if (abort === true) return reply.error('ERR No shutdown in progress.');
+    session.closing = true;
+    info.shutdown();
+  },
+};

@@ -1,0 +1,53 @@
+/** TORC.EXPLAIN key [LEVEL level]: how a read of the key goes; on a ring also where it lives, and what each home holds. */
+import { DamageError } from '@torc/base/errors';
+import type { TorcNode } from '@torc/node/node';
+import { EngineKey } from '@torc/storage/key';
+import { SYNTAX_ERROR, type Command } from '../../command.ts';
+import { askedLevel } from '../../ring/level-of.ts';
+import { answerError } from '../../ring/outcomes.ts';
+
+export const torcExplain: Command = {
+  name: 'torc.explain',
+  writes: false,
+  arity: -2,
+  flags: ['readonly'],
+  keys: [1, 1, 1],
+  keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 0, step: 1 }],
+  group: 'generic',
+  categories: ['keyspace'],
+  since: '0.1.0',
+  summary: 'Tells, line by line, where a read looks for a key, what it finds there, and what that costs.',
+  complexity: 'O(1)',
+  syntax: 'key [LEVEL level]',
+  run(session): void {
+    const { args, node, reply } = session;
+    if (args.count !== 2) return reply.error(SYNTAX_ERROR);
+    const lines = node.explain(session.db, args.bytes, args.starts[1] as number, args.ends[1] as number);
+    reply.array(lines.length);
+    for (const line of lines) reply.text(line);
+  },
+  async onRing(session, ring) {
+    const level = askedLevel(session, 2);
+    if (typeof level === 'object') return answerError(level.problem);
+    const { db, node } = session;
+    const key = session.copy(1);
+    const here = await explainHere(node, db, key);
+    const lines = await ring.explain(db, key, level);
+    return (reply) => {
+      reply.array(lines.length + here.length);
+      for (const line of lines) reply.text(line);
+      for (const line of here) reply.text(`here: ${line}`);
+    };
+  },
+};
+
+/** How this node reads its own copy, if it has one; the key itself is told already. */
+async function explainHere(node: TorcNode, db: number, key: Uint8Array): Promise<string[]> {
+  try {
+    await node.load([new EngineKey().aim(db, key, 0, key.length)]);
+  } catch (error) {
+    // It is told where it is met.
+    if (!(error instanceof DamageError)) throw error;
+  }
+  return node.withLoaded(() => node.explain(db, key, 0, key.length)).slice(1);
+}

@@ -1,0 +1,25 @@
+/** TORC.JOIN member: a node that wants to belong to this cluster asks for the list of its members. */
+import { answerAsker } from '../../../member/forming-door.ts';
+import { answerOfMember } from '../../../member/join-answer.ts';
+import type { Command } from '../../command.ts';
+import { ringOnly } from '../../ring/ring-only.ts';
+
+const MOST_CHARS = 1024;
+
+export const torcJoin: Command = {
+  name: 'torc.join',
+  writes: false,
+  arity: 2,
+  flags: ['stale'],
+  keys: [0, 0, 0],
+  group: 'server',
+  since: '0.1.0',
+  summary: 'Answers the list of members, as JSON, to a node that stands in it; torc start --join asks this.',
+  complexity: 'O(M) with M members',
+  syntax: 'member',
+  run(session): void {
+    const { host, reply } = session;
+    if (host === undefined) return ringOnly(session);
+    answerAsker({ answer: (asker) => answerOfMember(host.listed, asker) }, session.text(1, MOST_CHARS), reply);
+  },
+};

@@ -1,0 +1,45 @@
+/** TORC.LEVEL [READ level] [WRITE level]: how many homes the later commands of this connection ask for. */
+import { levelText, type Level } from '@torc/node/door/ring-door';
+import { SYNTAX_ERROR, type Command } from '../../command.ts';
+import { levelOf } from '../../ring/level-of.ts';
+import { ringOnly } from '../../ring/ring-only.ts';
+import type { Session } from '../../session.ts';
+
+export const torcLevel: Command = {
+  name: 'torc.level',
+  writes: false,
+  arity: -1,
+  flags: ['fast'],
+  keys: [0, 0, 0],
+  group: 'connection',
+  categories: ['connection'],
+  since: '0.1.0',
+  comesAfterAll: true,
+  summary: 'Sets the levels of this connection, and answers them.',
+  complexity: 'O(1)',
+  syntax: '[READ level] [WRITE level]',
+  run(session): void {
+    if (session.host === undefined) return ringOnly(session);
+    const { reply } = session;
+    const problem = setLevels(session);
+    if (problem !== undefined) return reply.error(problem);
+    const { readLevel, writeLevel } = session;
+    reply.map(2);
+    for (const text of ['read', levelText(readLevel), 'write', levelText(writeLevel)]) reply.text(text);
+  },
+};
+
+/** Sets both or none; answers what is wrong. */
+function setLevels(session: Session): string | undefined {
+  const wanted: { read?: Level; write?: Level } = {};
+  for (let arg = 1; arg < session.args.count; arg += 2) {
+    const use = session.isWord(arg, 'read') ? 'read' : session.isWord(arg, 'write') ? 'write' : undefined;
+    if (use === undefined || arg + 1 === session.args.count) return SYNTAX_ERROR;
+    const level = levelOf(session, arg + 1);
+    if (typeof level === 'object') return level.problem;
+    wanted[use] = level;
+  }
+  session.readLevel = wanted.read ?? session.readLevel;
+  session.writeLevel = wanted.write ?? session.writeLevel;
+  return undefined;
+}

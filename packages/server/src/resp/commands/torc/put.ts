@@ -1,0 +1,106 @@
+/** TORC.PUT key value [CONTEXT hex] [ID id] [LEVEL level] [EX s | PX ms | EXAT s | PXAT ms] [MET]. */
+import { CodecError } from '@torc/base/errors';
+import { decodeClock } from '@torc/base/record/clock-codec';
+import { MAX_ID_BYTES } from '@torc/base/record/codec';
+import { type Dot, nodeOfDot } from '@torc/base/record/dot';
+import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import type { DoorWrite, Level, RingDoor } from '@torc/node/door/ring-door';
+import { NOT_AN_INTEGER, SYNTAX_ERROR, type Command } from '../../command.ts';
+import { expiryOption, expiryTime } from '../../values/expiry.ts';
+import { hexBytes } from '../../values/hex.ts';
+import { askedMet, levelOf } from '../../ring/level-of.ts';
+import { ringOnly } from '../../ring/ring-only.ts';
+import type { Session } from '../../session.ts';
+
+export const torcPut: Command = {
+  name: 'torc.put',
+  writes: true,
+  arity: -3,
+  flags: ['denyoom'],
+  keys: [1, 1, 1],
+  keySpecs: [{ flags: ['RW', 'update'], first: 1, last: 0, step: 1 }],
+  group: 'string',
+  categories: ['string'],
+  since: '0.1.0',
+  summary:
+    'Writes a value that supersedes what its context covers; answers its dot and the homes known to hold it; with MET also whether it is `linearizable` or `eventual`.',
+  complexity: 'O(1)',
+  syntax:
+    'key value [CONTEXT hex] [ID id] [LEVEL level] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time] [MET]',
+  run(session): void {
+    const { args, coordinator, db, host, next, node, reply } = session;
+    if (host === undefined) return ringOnly(session);
+    const met = askedMet(session, 3);
+    const options = readOptions(session, args.count - (met === undefined ? 0 : 1));
+    if ('problem' in options) return reply.error(options.problem);
+    const { context, expiresAtMs, id } = options;
+    next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, expiresAtMs).named(id);
+    coordinator.write(db, args.bytes, args.starts[1] as number, args.ends[1] as number, next, context);
+    session.waitForWrite();
+    const { actor } = node.identity;
+    const dot = { actor, stamp: coordinator.lastStamp };
+    answer(reply, host.ring, dot, [actor], met);
+    session.heldBy = (later, actors) => answer(later, host.ring, dot, actors, met);
+  },
+};
+
+function answer(reply: ReplyBuffer, ring: RingDoor, dot: Dot, homes: readonly number[], met: string | undefined): void {
+  reply.map(met === undefined ? 2 : 3);
+  reply.text('dot');
+  reply.text(`${ring.nameOf(nodeOfDot(dot))}:${dot.stamp}`);
+  reply.text('homes');
+  reply.array(homes.length);
+  for (const actor of homes) reply.text(ring.nameOf(actor));
+  if (met === undefined) return;
+  reply.text('met');
+  reply.text(met);
+}
+
+type Options = Omit<DoorWrite, 'value'> & { readonly level?: Level };
+type Option = Partial<Options> | { readonly problem: string };
+
+/** Each option once, in any order; or what is wrong with them. */
+function readOptions(session: Session, count: number): Options | { readonly problem: string } {
+  let options: Options = { expiresAtMs: 0 };
+  const seen = new Set<string>();
+  for (let arg = 3; arg < count; arg += 2) {
+    const option = arg + 1 === count ? { problem: SYNTAX_ERROR } : readOption(session, arg);
+    if ('problem' in option) return option;
+    const [name = ''] = Object.keys(option);
+    if (seen.has(name)) return { problem: SYNTAX_ERROR };
+    seen.add(name);
+    options = { ...options, ...option };
+  }
+  return options;
+}
+
+function readOption(session: Session, arg: number): Option {
+  if (session.isWord(arg, 'context')) return readContext(session, arg + 1);
+  if (session.isWord(arg, 'id')) {
+    const id = session.copy(arg + 1);
+    if (id.length === 0 || id.length > MAX_ID_BYTES) return { problem: `ERR an id has 1 to ${MAX_ID_BYTES} bytes` };
+    return { id };
+  }
+  if (session.isWord(arg, 'level')) {
+    const level = levelOf(session, arg + 1);
+    return typeof level === 'object' ? level : { level };
+  }
+  const expiry = expiryOption(session, arg);
+  if (expiry === undefined) return { problem: SYNTAX_ERROR };
+  const amount = session.int64(arg + 1);
+  if (amount === undefined) return { problem: NOT_AN_INTEGER };
+  const expiresAtMs = expiryTime(expiry, amount, session.node.wallMs());
+  return expiresAtMs === undefined ? { problem: "ERR invalid expire time in 'torc.put' command" } : { expiresAtMs };
+}
+
+function readContext(session: Session, arg: number): Option {
+  const bytes = hexBytes(Buffer.from(session.copy(arg)).toString('latin1'));
+  if (bytes !== undefined) {
+    try {
+      return { context: decodeClock(bytes) };
+    } catch (error) {
+      if (!(error instanceof CodecError)) throw error;
+    }
+  }
+  return { problem: 'ERR a context is what TORC.GET answered, unchanged' };
+}

@@ -1,0 +1,45 @@
+/** TORC.SIBLINGS key [LEVEL level]: every version that the homes hold, those that lost included. */
+import { nodeOfDot } from '@torc/base/record/dot';
+import type { Sibling } from '@torc/base/record/record';
+import type { RingDoor } from '@torc/node/door/ring-door';
+import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import type { Command } from '../../command.ts';
+import { askedLevel } from '../../ring/level-of.ts';
+import { idText } from '../../ring/outcomes.ts';
+import { recordHere } from '../../ring/record-here.ts';
+import { ringOnly } from '../../ring/ring-only.ts';
+
+export const torcSiblings: Command = {
+  name: 'torc.siblings',
+  writes: false,
+  arity: -2,
+  flags: ['readonly'],
+  keys: [1, 1, 1],
+  keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 0, step: 1 }],
+  group: 'string',
+  categories: ['string'],
+  since: '0.1.0',
+  summary:
+    'Answers all versions of a key, winner first: dot, value or nothing for a deletion, expiry in ms, operation id.',
+  complexity: 'O(1)',
+  syntax: 'key [LEVEL level]',
+  run(session): void {
+    const { host, reply } = session;
+    if (host === undefined) return ringOnly(session);
+    const level = askedLevel(session, 2);
+    if (typeof level === 'object') return reply.error(level.problem);
+    answer(reply, host.ring, recordHere(session)?.siblings ?? []);
+  },
+};
+
+function answer(reply: ReplyBuffer, ring: RingDoor, siblings: readonly Sibling[]): void {
+  reply.array(siblings.length);
+  for (const { dot, value, tombstone, expiresAtMs, id } of siblings) {
+    reply.array(4);
+    reply.text(`${ring.nameOf(nodeOfDot(dot))}:${dot.stamp}`);
+    if (tombstone === true) reply.null();
+    else reply.bulk(value, 0, value.length);
+    reply.integer(expiresAtMs ?? 0);
+    reply.text(id === undefined ? '' : idText(id));
+  }
+}

@@ -1,0 +1,91 @@
+/**
+ * Finds the row of a command by the bytes of its name, without making a string.
+ */
+import type { Command } from '../command.ts';
+
+const BUCKETS = 512;
+
+export class CommandTable {
+  readonly rows: readonly Command[];
+  /** What was found last: in a pipeline the next command is often the same. */
+  #last: Command | undefined;
+  readonly #buckets: Command[][] = Array.from({ length: BUCKETS }, () => []);
+
+  constructor(rows: readonly Command[]) {
+    this.rows = rows.map(uniform).sort((a, b) => (a.name < b.name ? -1 : 1));
+    for (const row of this.rows) {
+      let hash = 0;
+      for (let i = 0; i < row.name.length; i += 1) hash = step(hash, row.name.charCodeAt(i));
+      (this.#buckets[hash & (BUCKETS - 1)] as Command[]).push(row);
+    }
+  }
+
+  find(bytes: Uint8Array, start: number, end: number): Command | undefined {
+    if (this.#last !== undefined && isName(this.#last.name, bytes, start, end)) return this.#last;
+    let hash = 0;
+    for (let i = start; i < end; i += 1) hash = step(hash, lower(bytes[i] as number));
+    const rows = this.#buckets[hash & (BUCKETS - 1)] as Command[];
+    for (let r = 0; r < rows.length; r += 1) {
+      const row = rows[r] as Command;
+      if (!isName(row.name, bytes, start, end)) continue;
+      this.#last = row;
+      return row;
+    }
+    return undefined;
+  }
+
+  /** By its full name: subcommands as `container|name`. */
+  full(name: string): Command | undefined {
+    const [container, subcommand] = name.toLowerCase().split('|', 2);
+    const row = this.named(container ?? '');
+    if (subcommand === undefined) return row;
+    return row?.subcommands?.find((found) => found.name === `${row.name}|${subcommand}`);
+  }
+
+  named(name: string): Command | undefined {
+    return this.rows.find((row) => row.name === name.toLowerCase());
+  }
+}
+
+/**
+ * The same row with all of its fields, in one order: objects of one shape. The path of every request looks at several of them,
+ * and a field that stands elsewhere in every row costs a search each time.
+ */
+function uniform(row: Command): Command {
+  return {
+    name: row.name,
+    writes: row.writes,
+    arity: row.arity,
+    flags: row.flags,
+    keys: row.keys,
+    keySpecs: row.keySpecs,
+    group: row.group,
+    categories: row.categories,
+    tips: row.tips,
+    since: row.since,
+    summary: row.summary,
+    complexity: row.complexity,
+    syntax: row.syntax,
+    subcommands: row.subcommands?.map(uniform),
+    places: row.places,
+    begin: row.begin,
+    failed: row.failed,
+    run: row.run,
+    onRing: row.onRing,
+    comesAfterAll: row.comesAfterAll,
+  };
+}
+
+function step(hash: number, byte: number): number {
+  return (Math.imul(hash, 31) + byte) | 0;
+}
+
+function lower(byte: number): number {
+  return byte >= 0x41 && byte <= 0x5a ? byte + 0x20 : byte;
+}
+
+function isName(name: string, bytes: Uint8Array, start: number, end: number): boolean {
+  if (name.length !== end - start) return false;
+  for (let i = 0; i < name.length; i += 1) if (name.charCodeAt(i) !== lower(bytes[start + i] as number)) return false;
+  return true;
+}

@@ -1,0 +1,120 @@
+/**
+ * BITFIELD and BITFIELD_RO: whole numbers of 1 to 64 bits (63 without a sign) at any bit of a string. All in bigints: exact, and
+ * nobody's hot path.
+ */
+import { bitAt, bitOffset } from './bits.ts';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command.ts';
+import type { Session } from '../session.ts';
+
+export type Overflow = 'wrap' | 'sat' | 'fail';
+
+export interface FieldStep {
+  readonly kind: 'get' | 'set' | 'incrby';
+  readonly signed: boolean;
+  readonly width: number;
+  readonly offset: number;
+  readonly value: bigint;
+  readonly overflow: Overflow;
+}
+
+const BAD_TYPE = 'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.';
+const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
+
+/** The steps that the arguments from 2 on name, or what is wrong with them. */
+export function parseSteps(session: Session, readsOnly: boolean): FieldStep[] | string {
+  const { count } = session.args;
+  const steps: FieldStep[] = [];
+  let overflow: Overflow = 'wrap';
+  for (let at = 2; at < count; ) {
+    const left = count - at - 1;
+    if (session.isWord(at, 'overflow') && left >= 1) {
+      const found = (['wrap', 'sat', 'fail'] as const).find((word) => session.isWord(at + 1, word));
+      if (found === undefined) return 'ERR Invalid OVERFLOW type specified';
+      overflow = found;
+      at += 2;
+      continue;
+    }
+    const step = parseStep(session, at, left, overflow);
+    if (typeof step === 'string') return step;
+    if (readsOnly && step.kind !== 'get') return 'ERR BITFIELD_RO only supports the GET subcommand';
+    steps.push(step);
+    at += step.kind === 'get' ? 3 : 4;
+  }
+  return steps;
+}
+
+function parseStep(session: Session, at: number, left: number, overflow: Overflow): FieldStep | string {
+  let kind: FieldStep['kind'];
+  if (session.isWord(at, 'get') && left >= 2) kind = 'get';
+  else if (session.isWord(at, 'set') && left >= 3) kind = 'set';
+  else if (session.isWord(at, 'incrby') && left >= 3) kind = 'incrby';
+  else return SYNTAX_ERROR;
+  const type = /^([iu])([1-9][0-9]?)$/.exec(session.text(at + 1));
+  const signed = type?.[1] === 'i';
+  const width = Number(type?.[2] ?? 0);
+  if (width < 1 || width > (signed ? 64 : 63)) return BAD_TYPE;
+  const offset = bitOffset(session, at + 2, width);
+  if (offset === undefined) return BAD_OFFSET;
+  const value = kind === 'get' ? 0 : session.int64(at + 3);
+  if (value === undefined) return NOT_AN_INTEGER;
+  return { kind, signed, width, offset, value: BigInt(value), overflow };
+}
+
+/** How many bytes a string needs for what the steps write; 0 when they write nothing. */
+export function bytesWritten(steps: readonly FieldStep[]): number {
+  let bytes = 0;
+  for (const { kind, offset, width } of steps) {
+    if (kind !== 'get') bytes = Math.max(bytes, Math.floor((offset + width - 1) / 8) + 1);
+  }
+  return bytes;
+}
+
+export interface FieldAnswers {
+  /** The answer of each step; `undefined` for one that failed by overflow. */
+  readonly answers: readonly (bigint | undefined)[];
+  /** Whether any of them put another number there. */
+  readonly isChanged: boolean;
+}
+
+/** Does the steps in order on `bytes`. */
+export function runSteps(bytes: Uint8Array, steps: readonly FieldStep[]): FieldAnswers {
+  let isChanged = false;
+  const answers = steps.map((step) => {
+    const before = readField(bytes, step);
+    if (step.kind === 'get') return before;
+    // As Redis takes it: what is set without a sign is a number of 64 bits without one.
+    const given = step.signed ? step.value : BigInt.asUintN(64, step.value);
+    const wanted = step.kind === 'set' ? given : before + step.value;
+    const fitted = fit(wanted, step);
+    if (fitted === undefined) return undefined;
+    writeField(bytes, step, fitted);
+    if (readField(bytes, step) !== before) isChanged = true;
+    return step.kind === 'set' ? before : fitted;
+  });
+  return { answers, isChanged };
+}
+
+function readField(bytes: Uint8Array, { signed, width, offset }: FieldStep): bigint {
+  let value = 0n;
+  for (let i = 0; i < width; i += 1) value = (value << 1n) | BigInt(bitAt(bytes, 0, bytes.length, offset + i));
+  return signed ? BigInt.asIntN(width, value) : value;
+}
+
+function writeField(bytes: Uint8Array, { width, offset }: FieldStep, value: bigint): void {
+  for (let i = 0; i < width; i += 1) {
+    const bit = Number((value >> BigInt(width - 1 - i)) & 1n);
+    const at = Math.floor((offset + i) / 8);
+    const mask = 0x80 >>> ((offset + i) % 8);
+    bytes[at] = bit === 1 ? (bytes[at] as number) | mask : (bytes[at] as number) & ~mask;
+  }
+}
+
+/** What is stored of a number that may have no room; `undefined` for nothing. */
+function fit(value: bigint, { signed, width, overflow }: FieldStep): bigint | undefined {
+  const most = signed ? (1n << BigInt(width - 1)) - 1n : (1n << BigInt(width)) - 1n;
+  const least = signed ? -(1n << BigInt(width - 1)) : 0n;
+  if (value >= least && value <= most) return value;
+  if (overflow === 'fail') return undefined;
+  if (overflow === 'sat') return value > most ? most : least;
+  return signed ? BigInt.asIntN(width, value) : BigInt.asUintN(width, value);
+}

@@ -1,0 +1,52 @@
+/** Times to live on the wire: relative or absolute, seconds or milliseconds, never past what a number holds. */
+import { INT64_MIN, type Int64 } from './int64.ts';
+import { readKey } from '../key-access.ts';
+import type { Session } from '../session.ts';
+
+export type ExpiryOption = 'ex' | 'px' | 'exat' | 'pxat';
+
+export function expiryOption(session: Session, arg: number): ExpiryOption | undefined {
+  if (session.isWord(arg, 'ex')) return 'ex';
+  if (session.isWord(arg, 'px')) return 'px';
+  if (session.isWord(arg, 'exat')) return 'exat';
+  return session.isWord(arg, 'pxat') ? 'pxat' : undefined;
+}
+
+/**
+ * ms since 1970, of an amount of either sign; `undefined` when that has no room in 64 bits, as in Redis, or is beyond 2^53 ms.
+ * What is before 1970 has passed, however long ago: then -1 is as good as any.
+ */
+export function momentOf(option: ExpiryOption, amount: Int64, wallMs: number): number | undefined {
+  const inSeconds = option === 'ex' || option === 'exat';
+  const isRelative = option === 'ex' || option === 'px';
+  if (typeof amount === 'number') {
+    const moment = (inSeconds ? amount * 1000 : amount) + (isRelative ? wallMs : 0);
+    if (Number.isSafeInteger(moment)) return Math.max(moment, -1);
+  }
+  const amountMs = BigInt(amount) * (inSeconds ? 1000n : 1n);
+  if (amountMs < INT64_MIN) return undefined;
+  const moment = amountMs + BigInt(isRelative ? wallMs : 0);
+  if (moment > BigInt(Number.MAX_SAFE_INTEGER)) return undefined;
+  return moment < 0n ? -1 : Number(moment);
+}
+
+/** As `momentOf`, where only a positive amount makes sense. */
+export function expiryTime(option: ExpiryOption, amount: Int64, wallMs: number): number | undefined {
+  return amount <= 0 ? undefined : momentOf(option, amount, wallMs);
+}
+
+export function badExpiry(command: string): string {
+  return `ERR invalid expire time in '${command}' command`;
+}
+
+/** What is left of argument 1's life: ms, -1 for ever, -2 when it is not there. */
+export function remainingMs(session: Session): number {
+  const expiresAtMs = expiresAt(session);
+  return expiresAtMs < 0 ? expiresAtMs : Math.max(0, expiresAtMs - session.node.wallMs());
+}
+
+/** When argument 1 expires: ms since 1970, -1 for never, -2 when it is not there. */
+export function expiresAt(session: Session): number {
+  if (!readKey(session, 1)) return -2;
+  return session.view.expiresAtMs === 0 ? -1 : session.view.expiresAtMs;
+}
