@@ -2,8 +2,8 @@
 import { readClock, type ClockReading } from '@torc/base/clock-reading';
 import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/connection/pipeline';
 import { MACHINE } from '@torc/client/socket';
-import { AskError } from '@torc/server/ask-door';
-import { isLoopback } from '@torc/server/loopback';
+import { AskError } from '@torc/server/net/ask-server';
+import { isLoopback } from '@torc/server/net/loopback';
 import type { Status } from '@torc/server/resp/info/status';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';

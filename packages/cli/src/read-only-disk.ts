@@ -7,8 +7,8 @@ import { join, resolve } from 'node:path';
 import { assert } from '@torc/base/assert';
 import { DiskError } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
-import { asDiskError, FsFile } from '@torc/server/disk-fs-file';
-import { WriteRefused } from '@torc/server/member/directory-check';
+import { asDiskError, FsFile } from '@torc/server/ports/disk-fs-file';
+import { WriteRefused } from '@torc/server/join/directory-check';
 
 export class ReadOnlyDisk implements Disk {
   readonly #root: string;

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { DiskError } from '@torc/base/errors';
-import { liveHolder } from '@torc/server/lock-holder';
+import { liveHolder } from '@torc/server/directory/lock-holder';
 import { ReadOnlyDisk } from '../src/read-only-disk.ts';
 import { makeDirectory, torc } from './data-directory.ts';
 

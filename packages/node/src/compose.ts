@@ -16,11 +16,11 @@ import {
   STATE_STAMP_CEILING,
   STATE_WALL_MS,
 } from '@torc/storage/state-names';
-import { Coordinator } from './coordinator/coordinator.ts';
+import { Coordinator } from './api/coordinator.ts';
 import { TorcNode, type NodeListener, type NodeParts } from './node.ts';
-import { ExpiryClock } from './replica/expiry-clock.ts';
-import { Replica } from './replica/replica.ts';
-import { StampSource, type CeilingStore } from './replica/stamp-source.ts';
+import { ExpiryClock } from './time/expiry-clock.ts';
+import { RecordStore } from './replica/record-store.ts';
+import { StampSource, type CeilingStore } from './time/stamp-source.ts';
 
 export type NodePorts = EnginePorts;
 
@@ -83,7 +83,7 @@ export async function composeParts(
   // Above every stamp that an earlier start may have given: what was written then may have been forgotten.
   const lineageFloor = keepFloor ? 0 : stamps.last + 1;
   const { limits, buckets } = options;
-  const replica = new Replica({ engine, stamps, clock, limits, dropsSiblings }, { actor, lineageFloor });
+  const replica = new RecordStore({ engine, stamps, clock, limits, dropsSiblings }, { actor, lineageFloor });
   // One seat and no other home: whatever is durable here is all there is, so the horizon follows the stamps. With other
   // homes nothing is forgotten until they agree on a horizon.
   if (standing.isAlone)

@@ -4,22 +4,22 @@
  */
 import { FEATURES } from '@torc/base/ports/transport';
 import type { Bucket } from '@torc/node/bucket';
-import { RingDoor } from '@torc/node/door/ring-door';
+import { RingApi } from '@torc/node/api/ring-api';
 import { enrol, MembershipError } from '@torc/node/membership/enrol';
-import { composeMember, type Member } from '@torc/node/ring/member';
+import { composeMember, type Member } from '@torc/node/membership/member';
 import type { RecoveryReport } from '@torc/storage/recovery';
-import { requireUnused } from './directory-lock.ts';
-import { requireFreePort } from './free-port.ts';
+import { requireUnused } from './directory/directory-lock.ts';
+import { requireFreePort } from './net/free-port.ts';
 import { NodeLog } from './log/node-log.ts';
 import { PeerRefusals } from './log/peer-refusals.ts';
-import { requireLoopback } from './loopback.ts';
-import { expectedMembers, PeerListError, type ListedMember } from './member/peer-list.ts';
-import { requireNoTwin } from './member/twin.ts';
-import { NodeSetting } from './node-setting.ts';
+import { requireLoopback } from './net/loopback.ts';
+import { expectedMembers, PeerListError, type ListedMember } from './join/peer-list.ts';
+import { requireNoTwin } from './join/twin.ts';
+import { NodeRuntime } from './runtime.ts';
 import type { RingHost, RingManners } from './resp/ring/ring-host.ts';
 import { RespDoor } from './resp/resp-door.ts';
-import { doorOptions, type ServeOptions } from './serve.ts';
-import { PeerPort, tcpTransport } from './transport-tcp.ts';
+import { doorOptions, type ServeOptions } from './server.ts';
+import { PeerPort, tcpTransport } from './ports/transport-tcp.ts';
 import { Watching } from './watching.ts';
 
 export interface MemberOptions extends Omit<ServeOptions, 'host' | 'port'>, RingManners {
@@ -49,14 +49,14 @@ export class MemberServer {
   readonly failed: Promise<Error>;
   /** Resolves when a client asked for the end with SHUTDOWN: `close` is to be called then. */
   readonly asked: Promise<void>;
-  readonly #setting: NodeSetting;
+  readonly #setting: NodeRuntime;
   readonly #member: Member;
   readonly #door: RespDoor;
-  readonly #ring: RingDoor;
+  readonly #ring: RingApi;
   readonly #watching: Watching;
   #closing: Promise<void> | undefined;
 
-  private constructor(setting: NodeSetting, member: Member, door: RespDoor, ring: RingDoor, watching: Watching) {
+  private constructor(setting: NodeRuntime, member: Member, door: RespDoor, ring: RingApi, watching: Watching) {
     this.host = door.info.host;
     this.port = door.info.port;
     this.node = ring.nameOf(ring.actor);
@@ -84,7 +84,7 @@ export class MemberServer {
       await port.bound;
       await requireFreePort(own.host, own.respPort);
       // Lines of several members are often read together.
-      const setting = await NodeSetting.take(options, new NodeLog(logger?.child({ node })));
+      const setting = await NodeRuntime.take(options, new NodeLog(logger?.child({ node })));
       setting.starting(options.version);
       return await MemberServer.#open(options, own, setting, port).catch(async (error: unknown) => {
         await setting.close();
@@ -99,7 +99,7 @@ export class MemberServer {
   static async #open(
     options: MemberOptions,
     own: ListedMember,
-    setting: NodeSetting,
+    setting: NodeRuntime,
     port: PeerPort,
   ): Promise<MemberServer> {
     const { members, node, mayFound, buckets, metricsPort } = options;
@@ -131,7 +131,7 @@ export class MemberServer {
     const membership = { actor, topology, boot, withoutMajority: options.withoutMajority };
     const member = await composeMember(ports, setting.listener, nodeOptions, membership);
     setting.report(member.node.recovery);
-    const ring = new RingDoor(member, clock);
+    const ring = new RingApi(member, clock);
     const { leaders } = member;
     const { keyScope = 'ring', multiOverSlots = 'each' } = options;
     const placeOf: RingHost['placeOf'] = (name) => places.get(name);

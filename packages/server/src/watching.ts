@@ -2,13 +2,13 @@
  * What watches over a running server: the lines that the log gets of changes, and the door for metrics where one is wanted. It
  * begins when clients are let in and ends before they are let go.
  */
-import type { RingDoor } from '@torc/node/door/ring-door';
+import type { RingApi } from '@torc/node/api/ring-api';
 import type { TorcNode } from '@torc/node/node';
-import { askTime } from './ask-door.ts';
-import { PeerClocks } from './member/peer-clocks.ts';
-import type { MetricsDoor } from './metrics/metrics-door.ts';
-import type { NodeSetting } from './node-setting.ts';
-import { NodeWatch } from './node-watch.ts';
+import { askTime } from './net/ask-server.ts';
+import { PeerClocks } from './join/peer-clocks.ts';
+import type { MetricsServer } from './metrics/metrics-server.ts';
+import type { NodeRuntime } from './runtime.ts';
+import { NodeWatch } from './log/node-watch.ts';
 import type { RespDoor } from './resp/resp-door.ts';
 import type { RingHost } from './resp/ring/ring-host.ts';
 
@@ -16,10 +16,10 @@ import type { RingHost } from './resp/ring/ring-host.ts';
 const CLOCK_WAIT_MS = 3000;
 
 export interface Watched {
-  readonly setting: NodeSetting;
+  readonly setting: NodeRuntime;
   readonly node: TorcNode;
   readonly door: RespDoor;
-  readonly ring?: RingDoor;
+  readonly ring?: RingApi;
   /** Where the other members are. */
   readonly ringHost?: RingHost;
   readonly host: string;
@@ -32,10 +32,10 @@ export class Watching {
   readonly metricsPort: number | undefined;
   readonly #watched: Watched;
   readonly #watch: NodeWatch;
-  readonly #metrics: MetricsDoor | undefined;
+  readonly #metrics: MetricsServer | undefined;
   readonly #clocks: PeerClocks;
 
-  private constructor(watched: Watched, watch: NodeWatch, metrics: MetricsDoor | undefined, clocks: PeerClocks) {
+  private constructor(watched: Watched, watch: NodeWatch, metrics: MetricsServer | undefined, clocks: PeerClocks) {
     this.#clocks = clocks;
     this.metricsPort = metrics?.port;
     this.#watched = watched;
@@ -47,7 +47,7 @@ export class Watching {
   static async begin(watched: Watched): Promise<Watching> {
     const { door, setting, host, node, ring } = watched;
     const port = await door.listen();
-    let metrics: MetricsDoor | undefined;
+    let metrics: MetricsServer | undefined;
     try {
       metrics = await openMetrics(watched);
     } catch (error) {
@@ -94,10 +94,10 @@ async function openMetrics({
   ring,
   host,
   metricsPort,
-}: Watched): Promise<MetricsDoor | undefined> {
+}: Watched): Promise<MetricsServer | undefined> {
   if (metricsPort === undefined) return undefined;
   // Loaded where it is wanted: what it stands on takes some 20 MB.
-  const { MetricsDoor: Door } = await import('./metrics/metrics-door.ts');
+  const { MetricsServer: Door } = await import('./metrics/metrics-server.ts');
   const { clock } = setting.ports;
   const observed = { node, info: door.info, lags: clock.lags, jobs: setting.jobs.stats, ...(ring && { ring }) };
   return Door.open(host, metricsPort, observed);

@@ -10,14 +10,14 @@ import { DISK_CASES } from '@torc/base/conformance/disk';
 import { EXECUTOR_CASES } from '@torc/base/conformance/executor';
 import { RANDOM_CASES } from '@torc/base/conformance/random';
 import type { Case } from '@torc/base/conformance/suite';
-import { SystemClock } from '../src/clock-system.ts';
-import { NativeCompressor } from '../src/compressor-native.ts';
-import { FencedDisk } from '../src/disk-fence.ts';
-import { FsDisk } from '../src/disk-fs.ts';
-import { MemoryDisk } from '../src/disk-memory.ts';
-import { InlineExecutor } from '../src/executor-inline.ts';
-import { WorkerExecutor } from '../src/executor-worker.ts';
-import { SystemRandom } from '../src/random-system.ts';
+import { SystemClock } from '../src/ports/clock-system.ts';
+import { NativeCompressor } from '../src/ports/compressor-native.ts';
+import { FencedDisk } from '../src/ports/disk-fence.ts';
+import { FsDisk } from '../src/ports/disk-fs.ts';
+import { MemoryDisk } from '../src/ports/disk-memory.ts';
+import { InlineExecutor } from '../src/ports/executor-inline.ts';
+import { WorkerExecutor } from '../src/ports/executor-worker.ts';
+import { SystemRandom } from '../src/ports/random-system.ts';
 import { createJobs } from './fixtures/executor-conformance-jobs.ts';
 
 function suite<Bench>(name: string, cases: readonly Case<Bench>[], make: () => Promise<Bench>): void {

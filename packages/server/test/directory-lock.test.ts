@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { DiskError } from '@torc/base/errors';
-import { DirectoryLock } from '../src/directory-lock.ts';
+import { DirectoryLock } from '../src/directory/directory-lock.ts';
 
 const HOLDER = fileURLToPath(new URL('./fixtures/lock-holder.ts', import.meta.url));
 

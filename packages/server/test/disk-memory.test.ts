@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { DiskError } from '@torc/base/errors';
-import { FencedDisk } from '../src/disk-fence.ts';
-import { MemoryDisk } from '../src/disk-memory.ts';
+import { FencedDisk } from '../src/ports/disk-fence.ts';
+import { MemoryDisk } from '../src/ports/disk-memory.ts';
 
 const PAGE = 16 * 1024;
 

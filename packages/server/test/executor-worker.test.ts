@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { DamageError, DiskError, ExecutorError } from '@torc/base/errors';
-import { moduleBeside, WorkerExecutor } from '../src/executor-worker.ts';
+import { moduleBeside, WorkerExecutor } from '../src/ports/executor-worker.ts';
 
 const module = new URL('./fixtures/executor-jobs.ts', import.meta.url).href;
 const NOTHING = new Uint8Array(0);

@@ -1,8 +1,8 @@
 /** A holder that cannot be looked up lives as long as its lock changes: by looks, without a clock. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type HolderState, holderText, thisProcess } from '../src/lock-holder.ts';
-import { LOOKS_BEFORE_READING, LOOKS_BEFORE_TAKING, sightHolder, type Sighting } from '../src/lock-watch.ts';
+import { type HolderState, holderText, thisProcess } from '../src/directory/lock-holder.ts';
+import { LOOKS_BEFORE_READING, LOOKS_BEFORE_TAKING, sightHolder, type Sighting } from '../src/directory/lock-watch.ts';
 
 const HOLDER = thisProcess('n');
 

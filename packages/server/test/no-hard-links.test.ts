@@ -5,7 +5,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { TorcServer } from '../src/serve.ts';
+import { TorcServer } from '../src/server.ts';
 import { RawClient } from './support/raw-client.ts';
 
 test('where no hard link can be made a node starts, keeps what it is given, and starts again', async (context) => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { test } from 'node:test';
-import { readInPlace } from '../src/read-in-place.ts';
+import { readInPlace } from '../src/net/read-in-place.ts';
 
 test('two connections share the array, pause and go on, and tell of their end', async () => {
   const server = createServer({ allowHalfOpen: true, pauseOnConnect: true });

@@ -8,9 +8,9 @@ import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvariantError } from '@torc/base/assert';
 import { DiskError } from '@torc/base/errors';
-import { SystemClock } from '../src/clock-system.ts';
-import { FsDisk } from '../src/disk-fs.ts';
-import { asDiskError, asLinkError } from '../src/disk-fs-file.ts';
+import { SystemClock } from '../src/ports/clock-system.ts';
+import { FsDisk } from '../src/ports/disk-fs.ts';
+import { asDiskError, asLinkError } from '../src/ports/disk-fs-file.ts';
 
 function rootFor(context: TestContext): string {
   const root = mkdtempSync(join(tmpdir(), 'torc-hazard-'));

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
-import { keepHeapSmall } from '../src/small-heap.ts';
+import { keepHeapSmall } from '../src/process/small-heap.ts';
 
 const MIB = 1024 * 1024;
 

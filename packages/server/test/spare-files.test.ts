@@ -1,9 +1,9 @@
 /** A full table of open files: what the node opens finds a file that was kept back. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { asDiskError } from '../src/disk-fs-file.ts';
-import { FileLimitError, FileRoom } from '../src/file-room.ts';
-import { keepSpareFiles, SPARE_FILES, withSpareFiles } from '../src/spare-files.ts';
+import { asDiskError } from '../src/ports/disk-fs-file.ts';
+import { FileLimitError, FileRoom } from '../src/process/file-room.ts';
+import { keepSpareFiles, SPARE_FILES, withSpareFiles } from '../src/process/spare-files.ts';
 
 function outOf(code: 'EMFILE' | 'ENFILE'): Error {
   return Object.assign(new Error(code), { code, errno: -24, syscall: 'open' });

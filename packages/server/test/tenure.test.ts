@@ -4,9 +4,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { FsDisk } from '../src/disk-fs.ts';
-import { holderText, thisProcess } from '../src/lock-holder.ts';
-import { LostDirectoryError, Tenure } from '../src/tenure.ts';
+import { FsDisk } from '../src/ports/disk-fs.ts';
+import { holderText, thisProcess } from '../src/directory/lock-holder.ts';
+import { LostDirectoryError, Tenure } from '../src/directory/tenure.ts';
 
 interface World {
   readonly directory: string;

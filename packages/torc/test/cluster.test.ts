@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { queryObjects } from 'node:v8';
 import { LEVEL_NAMES } from '@torc/client/api/levels';
-import { levelText, parseLevel } from '@torc/node/door/ring-door';
+import { levelText, parseLevel } from '@torc/node/api/ring-api';
 import { cluster, TorcError, UnknownOutcome, type Cluster, type ClusterOptions } from 'torc';
 
 function has(code: TorcError['code']): (error: unknown) => boolean {

@@ -1,10 +1,10 @@
 /** `torc fsck`: checks everything in a data directory, and writes nothing. */
 import process from 'node:process';
 import type { DamageError } from '@torc/base/errors';
-import { NativeCompressor } from '@torc/server/compressor-native';
-import { userOf } from '@torc/server/directory-lock';
-import { nameOf, type Holder } from '@torc/server/lock-holder';
-import { damagedMemberFiles, memberFileCure } from '@torc/server/member/member-files';
+import { NativeCompressor } from '@torc/server/ports/compressor-native';
+import { userOf } from '@torc/server/directory/directory-lock';
+import { nameOf, type Holder } from '@torc/server/directory/lock-holder';
+import { damagedMemberFiles, memberFileCure } from '@torc/server/join/member-files';
 import type { Finding } from '@torc/storage/inspect/findings';
 import { fsckDirectory, type FsckReport } from '@torc/storage/inspect/fsck';
 import { Command } from 'commander';

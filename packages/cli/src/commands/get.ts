@@ -1,7 +1,7 @@
 /** `torc get`: the value of a key; or all versions of it. */
 import process from 'node:process';
 import { Command } from 'commander';
-import { AskError } from '@torc/server/ask-door';
+import { AskError } from '@torc/server/net/ask-server';
 import { addKeyOptions, keyOf, type KeyFlags } from '../keys/data-flags.ts';
 import { jsonBytes, quoted } from '../keys/shown-bytes.ts';
 import { shownReading } from '../keys/shown-reading.ts';

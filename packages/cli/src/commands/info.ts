@@ -2,7 +2,7 @@
 import process from 'node:process';
 import { ErrorReply } from '@torc/wire/resp/reply';
 import { Command } from 'commander';
-import { AskError } from '@torc/server/ask-door';
+import { AskError } from '@torc/server/net/ask-server';
 import { ask } from '../ask-node.ts';
 import { addDataOptions, type DataFlags } from '../keys/data-flags.ts';
 import { FAILED, tellErrors } from '../keys/with-store.ts';

@@ -1,10 +1,10 @@
 /** `torc inspect`: what a data directory, or one file of it, holds. Nothing is written. */
 import process from 'node:process';
 import { DiskError } from '@torc/base/errors';
-import { NativeCompressor } from '@torc/server/compressor-native';
-import { userOf } from '@torc/server/directory-lock';
-import { nameOf, type Holder } from '@torc/server/lock-holder';
-import { SystemRandom } from '@torc/server/random-system';
+import { NativeCompressor } from '@torc/server/ports/compressor-native';
+import { userOf } from '@torc/server/directory/directory-lock';
+import { nameOf, type Holder } from '@torc/server/directory/lock-holder';
+import { SystemRandom } from '@torc/server/ports/random-system';
 import { logName, manifestName } from '@torc/storage/commit-log/names';
 import { inspectDirectory } from '@torc/storage/inspect/directory-report';
 import { newestManifest } from '@torc/storage/inspect/files';

@@ -2,8 +2,8 @@
 import process from 'node:process';
 import { Command, Option } from 'commander';
 import { SLOT_COUNT } from '@torc/base/position';
-import { AskError } from '@torc/server/ask-door';
-import { acceptLoss, findStuck, type StuckPartition } from '@torc/server/member/recover';
+import { AskError } from '@torc/server/net/ask-server';
+import { acceptLoss, findStuck, type StuckPartition } from '@torc/server/join/recover';
 import { askStatus } from '../ask-node.ts';
 import { setExitCode } from '../exit.ts';
 import { printJson } from '../print-json.ts';

@@ -1,7 +1,7 @@
 /** `torc ring`: who holds which seats, as a picture, a table, or JSON. */
 import process from 'node:process';
 import { Command, Option } from 'commander';
-import { AskError } from '@torc/server/ask-door';
+import { AskError } from '@torc/server/net/ask-server';
 import { askStatus } from '../ask-node.ts';
 import { setExitCode } from '../exit.ts';
 import { printJson } from '../print-json.ts';

@@ -1,13 +1,13 @@
 /** Starts what `torc start` was asked for, serves until it is told to stop, and says in one line what went wrong. */
 import process from 'node:process';
-import { inlineMore } from '@torc/server/compiler-budget';
+import { inlineMore } from '@torc/server/process/compiler-budget';
 import { NodeLog } from '@torc/server/log/node-log';
-import { formCluster } from '@torc/server/member/form-cluster';
-import { PEER_PORT_OFFSET, type ListedMember } from '@torc/server/member/peer-list';
-import { TorcServer, type ServeOptions } from '@torc/server/serve';
+import { formCluster } from '@torc/server/join/form-cluster';
+import { PEER_PORT_OFFSET, type ListedMember } from '@torc/server/join/peer-list';
+import { TorcServer, type ServeOptions } from '@torc/server/server';
 import { MemberServer, type MemberOptions } from '@torc/server/serve-member';
-import { keepHeapSmall, keepMemberHeapSmall } from '@torc/server/small-heap';
-import { LostDirectoryError } from '@torc/server/tenure';
+import { keepHeapSmall, keepMemberHeapSmall } from '@torc/server/process/small-heap';
+import { LostDirectoryError } from '@torc/server/directory/tenure';
 import { setExitCode } from '../exit.ts';
 import type { Forming } from '../settings/forming.ts';
 import { startProblem } from './start-problem.ts';

@@ -3,12 +3,12 @@ import { existsSync, lstatSync, readdirSync, readlinkSync, statSync } from 'node
 import { join } from 'node:path';
 import process from 'node:process';
 import { DamageError, DiskError } from '@torc/base/errors';
-import { FileLimitError } from '@torc/server/file-room';
-import { codeOf } from '@torc/server/lock-holder';
-import { UnsafeBindError } from '@torc/server/loopback';
-import { JoinRefusal } from '@torc/server/member/join-answer';
-import { memberFileCure } from '@torc/server/member/member-files';
-import { PeerListError } from '@torc/server/member/peer-list';
+import { FileLimitError } from '@torc/server/process/file-room';
+import { codeOf } from '@torc/server/directory/lock-holder';
+import { UnsafeBindError } from '@torc/server/net/loopback';
+import { JoinRefusal } from '@torc/server/join/join-answer';
+import { memberFileCure } from '@torc/server/join/member-files';
+import { PeerListError } from '@torc/server/join/peer-list';
 import { MetricsPortError } from '@torc/server/metrics/metrics-port-error';
 import { MembershipError } from '@torc/server/serve-member';
 

@@ -1,7 +1,7 @@
 /** `torc status`: how each member of a ring is, asked through one of them. */
 import process from 'node:process';
 import { Command, Option } from 'commander';
-import { AskError } from '@torc/server/ask-door';
+import { AskError } from '@torc/server/net/ask-server';
 import { askStatus } from '../ask-node.ts';
 import { setExitCode } from '../exit.ts';
 import { printJson } from '../print-json.ts';

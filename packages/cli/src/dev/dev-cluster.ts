@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { liveHolder } from '@torc/server/lock-holder';
-import { PEER_PORT_OFFSET } from '@torc/server/member/peer-list';
+import { liveHolder } from '@torc/server/directory/lock-holder';
+import { PEER_PORT_OFFSET } from '@torc/server/join/peer-list';
 import { DEFAULT_PORT } from '@torc/server/serve-defaults';
 import { setExitCode } from '../exit.ts';
 

@@ -5,7 +5,7 @@ import type { Store } from '@torc/client/api/store';
 import { connectWith, type ConnectOptions } from '@torc/client/connect';
 import { MACHINE } from '@torc/client/socket';
 import { InvalidArgumentError } from 'commander';
-import { AskError } from '@torc/server/ask-door';
+import { AskError } from '@torc/server/net/ask-server';
 import { addressOf, nobodyAt, type Asked } from '../ask-node.ts';
 import { NOT_ASKED } from '../commands/node-flags.ts';
 import { setExitCode } from '../exit.ts';

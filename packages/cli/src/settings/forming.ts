@@ -1,6 +1,6 @@
 /** What `torc start` is told of a cluster whose members find each other: one founds, the others join it. */
-import { AskError, parseDoor } from '@torc/server/ask-door';
-import type { FormOptions } from '@torc/server/member/form-cluster';
+import { AskError, parseDoor } from '@torc/server/net/ask-server';
+import type { FormOptions } from '@torc/server/join/form-cluster';
 import { InvalidArgumentError } from 'commander';
 import { SettingsError } from './settings-error.ts';
 

@@ -4,7 +4,7 @@
  * the same function.
  */
 import type { LogFormat, LOG_LEVELS } from '@torc/server/log/logger';
-import type { ServeOptions } from '@torc/server/serve';
+import type { ServeOptions } from '@torc/server/server';
 import type { MemberOptions } from '@torc/server/serve-member';
 import type { EngineOptions } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';

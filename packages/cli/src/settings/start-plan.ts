@@ -1,8 +1,8 @@
 /** What `torc start` does with its settings once they are known one by one: whether they go together, and which server they make. */
 import { nodeLogger } from '@torc/server/log/logger';
-import type { ServeOptions } from '@torc/server/serve';
+import type { ServeOptions } from '@torc/server/server';
 import type { MemberOptions } from '@torc/server/serve-member';
-import { isLoopback } from '@torc/server/loopback';
+import { isLoopback } from '@torc/server/net/loopback';
 import { sizeText } from '../commands/flag-values.ts';
 import { formingOf, type Forming } from './forming.ts';
 import { SettingsError } from './settings-error.ts';

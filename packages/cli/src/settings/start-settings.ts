@@ -4,8 +4,8 @@
  */
 import { existsSync } from 'node:fs';
 import { LOG_FORMATS, LOG_LEVELS } from '@torc/server/log/logger';
-import { parseBucketList } from '@torc/server/member/bucket-list';
-import { MOST_MEMBERS, parsePeerList, PeerListError } from '@torc/server/member/peer-list';
+import { parseBucketList } from '@torc/server/join/bucket-list';
+import { MOST_MEMBERS, parsePeerList, PeerListError } from '@torc/server/join/peer-list';
 import { KEY_SCOPES, MULTI_OVER_SLOTS, WITHOUT_MAJORITY } from '@torc/server/resp/ring/ring-host';
 import {
   DEFAULT_MAX_CONNECTIONS,

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { after, test } from 'node:test';
-import { asDiskError } from '@torc/server/disk-fs-file';
+import { asDiskError } from '@torc/server/ports/disk-fs-file';
 import { startProblem } from '../../src/commands/start-problem.ts';
 import { Place } from '../running-torc.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { Status } from '@torc/server/resp/info/status';
-import { AskError } from '@torc/server/ask-door';
+import { AskError } from '@torc/server/net/ask-server';
 import type { AskedStatus } from '../../src/ask-node.ts';
 import { problemsOf, withLeaders, type ClusterView, type Ring } from '../../src/ring-text/cluster-view.ts';
 import { ringPicture } from '../../src/ring-text/ring-picture.ts';

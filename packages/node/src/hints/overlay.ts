@@ -6,7 +6,7 @@ import type { Clock as RecordClock } from '@torc/base/record/clock';
 import { isLive } from '@torc/base/record/fate';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { EngineKey } from '@torc/storage/key';
-import type { Records } from '../coordinator/coordinator.ts';
+import type { Records } from '../api/coordinator.ts';
 import type { NodeParts } from '../node.ts';
 import type { NextVersion, ReadView } from '../replica/views.ts';
 import { type Gathered, listOf } from './gathered.ts';

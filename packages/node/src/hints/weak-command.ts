@@ -12,7 +12,7 @@ import type { Hints } from '@torc/cluster/leader/hints';
 import type { CommandName } from '@torc/cluster/leader/messages';
 import { isMet, type WeakDemand } from '@torc/cluster/quorum/demand';
 import type { EngineKey } from '@torc/storage/key';
-import { Coordinator } from '../coordinator/coordinator.ts';
+import { Coordinator } from '../api/coordinator.ts';
 import {
   type Carried,
   type CommandRunner,
@@ -21,7 +21,7 @@ import {
   unknownOutcome,
 } from '../leader/led-command.ts';
 import type { NodeParts } from '../node.ts';
-import { rejected } from '../ring/outcome.ts';
+import { rejected } from '../api/outcome.ts';
 import { Gathered, listOf } from './gathered.ts';
 import type { HintMaker } from './hint-maker.ts';
 import type { Nearby } from './nearby.ts';

@@ -18,17 +18,17 @@ import { NO_OVERVIEW, type Overview } from '@torc/cluster/leader/overview';
 import type { Term } from '@torc/cluster/leader/term';
 import type { Level } from '@torc/cluster/quorum/levels';
 import type { NodeParts } from '../node.ts';
-import type { Deadlines } from '../ring/deadlines.ts';
-import { rejected, type Rejected } from '../ring/outcome.ts';
-import type { Peers } from '../ring/peers.ts';
-import type { RequestCounts } from '../ring/request-counts.ts';
-import type { RingView } from '../ring/ring-view.ts';
-import type { SeatRequests } from '../ring/seat-requests.ts';
-import type { Standing } from '../ring/standing/standing.ts';
+import type { Deadlines } from '../time/deadlines.ts';
+import { rejected, type Rejected } from '../api/outcome.ts';
+import type { Peers } from '../peers/peers.ts';
+import type { RequestCounts } from '../routing/request-counts.ts';
+import type { RingView } from '../membership/ring-view.ts';
+import type { PlacementRequests } from '../membership/placement-requests.ts';
+import type { RecoveryStatus } from '../replica/starts/recovery-status.ts';
 import { Router } from '../routing/router.ts';
 import { EngineCopies } from './engine-copies.ts';
 import { FrameBatches } from './frame-batches.ts';
-import type { CommandRunner, LeaderDoor, LedCommand, LedOutcome, WithoutMajority } from './led-command.ts';
+import type { CommandRunner, LeaderApi, LedCommand, LedOutcome, WithoutMajority } from './led-command.ts';
 import { Placing } from './placing.ts';
 import { Recovery } from './recovery/recovery.ts';
 import { WaitingStreams } from './recovery/waiting-streams.ts';
@@ -51,8 +51,8 @@ export interface LeaderRingParts {
   readonly ring: RingView;
   readonly peers: Peers;
   readonly deadlines: Deadlines;
-  readonly standing: Standing;
-  readonly requests: SeatRequests;
+  readonly standing: RecoveryStatus;
+  readonly requests: PlacementRequests;
   /** Names this start. */
   readonly life: number;
   readonly withoutMajority: WithoutMajority;
@@ -62,7 +62,7 @@ export interface LeaderRingParts {
   abandoned(above: number): void;
 }
 
-export class LeaderRing implements LeaderDoor {
+export class LeaderRing implements LeaderApi {
   readonly #parts: LeaderRingParts;
   readonly #node: NodeParts;
   #leadership: Leadership;

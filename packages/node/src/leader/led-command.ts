@@ -3,8 +3,8 @@
  */
 import type { Level } from '@torc/cluster/quorum/levels';
 import type { EngineKey } from '@torc/storage/key';
-import type { Coordinator } from '../coordinator/coordinator.ts';
-import type { Rejected } from '../ring/outcome.ts';
+import type { Coordinator } from '../api/coordinator.ts';
+import type { Rejected } from '../api/outcome.ts';
 import type { Recovery } from './recovery/recovery.ts';
 
 /** Whether plain commands at `quorum` are served by copies and hints while no majority can be reached. */
@@ -59,7 +59,7 @@ export interface CommandRunner {
 }
 
 /** What a door asks of a node whose partitions have leaders. */
-export interface LeaderDoor {
+export interface LeaderApi {
   /** For `torc recover`. */
   readonly recovery?: Pick<Recovery, 'reports' | 'recover'>;
   /** Undefined: there is no such bucket. */

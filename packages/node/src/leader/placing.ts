@@ -12,8 +12,8 @@ import { NO_TERM } from '@torc/cluster/leader/term';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { runAside } from '@torc/storage/background/run-aside';
 import type { Engine } from '@torc/storage/engine';
-import type { RingView } from '../ring/ring-view.ts';
-import type { Standing } from '../ring/standing/standing.ts';
+import type { RingView } from '../membership/ring-view.ts';
+import type { RecoveryStatus } from '../replica/starts/recovery-status.ts';
 import { type OldRecords, readOldRecords } from './copies/old-records.ts';
 import type { EngineCopies } from './engine-copies.ts';
 import { Partitions } from './partitions.ts';
@@ -21,7 +21,7 @@ import { Partitions } from './partitions.ts';
 export interface PlacingParts {
   readonly clock: Clock;
   readonly ring: RingView;
-  readonly standing: Standing;
+  readonly standing: RecoveryStatus;
   readonly engine: Engine;
 }
 

@@ -18,7 +18,7 @@ import { IDENTITY_FILE, readIdentity, writeIdentity, type DirectoryIdentity } fr
 import { readSmallFile } from './small-file.ts';
 import { readTopology, TOPOLOGY_FILE, writeTopology } from './topology-file.ts';
 
-/** Written when a member starts, which has an identity by then (`../ring/disk/cluster-files.ts`). */
+/** Written when a member starts, which has an identity by then (`./cluster-files.ts`). */
 const STARTS_FILE = 'cluster/starts';
 
 /** A directory that may not be used as asked. The message says why, and what to do. */

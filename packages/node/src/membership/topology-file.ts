@@ -1,6 +1,6 @@
 /**
  * The file `cluster/topology` of a data directory: the newest topology that this node knows, in the bytes of its own format. What
- * founds a cluster writes the first one; a running member writes newer ones (`../ring/disk/cluster-files.ts`).
+ * founds a cluster writes the first one; a running member writes newer ones (`./cluster-files.ts`).
  */
 import { CodecError, DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';

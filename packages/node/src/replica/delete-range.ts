@@ -8,7 +8,7 @@ import { EngineKey } from '@torc/storage/key';
 import type { KeyRange } from '@torc/storage/manifest/edit';
 import { RecordView } from '@torc/storage/read/record-view';
 import { RecordWalk } from './record-walk.ts';
-import type { Replica } from './replica.ts';
+import type { RecordStore } from './record-store.ts';
 import { NextVersion, ReadView } from './views.ts';
 
 const PAGE_KEYS = 256;
@@ -19,7 +19,7 @@ const PAGE_KEYS = 256;
  */
 export async function deleteRange(
   engine: Engine,
-  replica: Replica,
+  replica: RecordStore,
   range: KeyRange,
   wallMs: () => number,
   requireGoing: () => void,
@@ -45,7 +45,7 @@ export async function deleteRange(
   }
 }
 
-async function deletePage(engine: Engine, replica: Replica, keys: readonly EngineKey[]): Promise<number> {
+async function deletePage(engine: Engine, replica: RecordStore, keys: readonly EngineKey[]): Promise<number> {
   const view = new ReadView();
   const next = new NextVersion();
   await engine.load(keys, new RecordView());

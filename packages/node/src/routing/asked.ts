@@ -3,7 +3,7 @@ import type { CommandName } from '@torc/cluster/leader/messages';
 import type { Demand } from '@torc/cluster/quorum/demand';
 import type { WeakCommand } from '../hints/weak-command.ts';
 import type { LedCommand, LedOutcome } from '../leader/led-command.ts';
-import { Deadline } from '../ring/deadlines.ts';
+import { Deadline } from '../time/deadlines.ts';
 
 type Head = Pick<Asked, 'command' | 'name' | 'demand' | 'askedMs' | 'deadlineMs' | 'afterHint' | 'onEnd'>;
 

@@ -1,7 +1,7 @@
 /** Commands and their ends between this node and others: gathered during a turn, and sent in few messages at its end. */
 import type { Clock } from '@torc/base/ports/clock';
-import type { StampSource } from '../replica/stamp-source.ts';
-import type { Peers } from '../ring/peers.ts';
+import type { StampSource } from '../time/stamp-source.ts';
+import type { Peers } from '../peers/peers.ts';
 import { encodeCommands, encodeResults, HEAD_BYTES, type SentCommand, type SentEnd } from './command-codec.ts';
 import { PeerClocks } from './peer-clocks.ts';
 

@@ -14,12 +14,12 @@ import type { FrameBatches } from '../leader/frame-batches.ts';
 import type { CommandRunner, LedCommand, LedOutcome, WithoutMajority } from '../leader/led-command.ts';
 import type { Partitions } from '../leader/partitions.ts';
 import type { NodeParts } from '../node.ts';
-import type { Deadlines } from '../ring/deadlines.ts';
-import { SKEW_MS } from '../ring/heard-message.ts';
-import type { Peers } from '../ring/peers.ts';
-import { RequestCounts } from '../ring/request-counts.ts';
-import type { RingView } from '../ring/ring-view.ts';
-import type { Standing } from '../ring/standing/standing.ts';
+import type { Deadlines } from '../time/deadlines.ts';
+import { SKEW_MS } from '../peers/heard-message.ts';
+import type { Peers } from '../peers/peers.ts';
+import { RequestCounts } from './request-counts.ts';
+import type { RingView } from '../membership/ring-view.ts';
+import type { RecoveryStatus } from '../replica/starts/recovery-status.ts';
 import type { Asked } from './asked.ts';
 import { Carrying, endWithout, type Errand } from './carrying.ts';
 import { type CommandsMessage, decodeCommandMessage, type SentCommand } from './command-codec.ts';
@@ -32,7 +32,7 @@ export interface RouterParts {
   readonly ring: RingView;
   readonly peers: Peers;
   readonly deadlines: Deadlines;
-  readonly standing: Standing;
+  readonly standing: RecoveryStatus;
   readonly copies: EngineCopies;
   readonly frames: FrameBatches;
   /** Names this start. The number of starts would not do: it begins anew with a lost disk. */
@@ -126,7 +126,7 @@ export class Router {
   }
 
   /**
-   * As `LeaderDoor.begins`. A command that runs so has no name, and cannot be sent again or become a hint: so only while
+   * As `LeaderApi.begins`. A command that runs so has no name, and cannot be sent again or become a hint: so only while
    * followers answer.
    */
   begins(partition: number): boolean {

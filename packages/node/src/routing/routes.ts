@@ -3,9 +3,9 @@ import type { Leadership } from '@torc/cluster/leader/leadership';
 import { type Demand, demandOf, type Impossible } from '@torc/cluster/quorum/demand';
 import type { Level } from '@torc/cluster/quorum/levels';
 import type { Partitions } from '../leader/partitions.ts';
-import { rejected, type Rejected } from '../ring/outcome.ts';
-import type { Peers } from '../ring/peers.ts';
-import type { RingView } from '../ring/ring-view.ts';
+import { rejected, type Rejected } from '../api/outcome.ts';
+import type { Peers } from '../peers/peers.ts';
+import type { RingView } from '../membership/ring-view.ts';
 
 /** So long a command waits for a leader before it does without, and a node for a majority before none waits. */
 export const LEADER_PATIENCE_MS = 1000;

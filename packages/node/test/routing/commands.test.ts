@@ -6,8 +6,8 @@ import { demandOf } from '@torc/cluster/quorum/demand';
 import type { SentCommand } from '../../src/routing/command-codec.ts';
 import { Commands } from '../../src/routing/commands.ts';
 import type { LedOutcome } from '../../src/leader/led-command.ts';
-import { Deadlines } from '../../src/ring/deadlines.ts';
-import { RequestCounts } from '../../src/ring/request-counts.ts';
+import { Deadlines } from '../../src/time/deadlines.ts';
+import { RequestCounts } from '../../src/routing/request-counts.ts';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
 

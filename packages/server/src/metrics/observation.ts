@@ -1,8 +1,8 @@
 /** What all metrics of one scrape read: the figures of one moment, taken once. */
 import type { DurationHistogram } from '@torc/base/duration-histogram';
-import type { RingDoor, RingFigures } from '@torc/node/door/ring-door';
+import type { RingApi, RingFigures } from '@torc/node/api/ring-api';
 import type { NodeFigures, TorcNode } from '@torc/node/node';
-import type { JobStats } from '../job-counts.ts';
+import type { JobStats } from './job-counts.ts';
 import type { DoorInfo } from '../resp/door-info.ts';
 
 /** Where the figures stand. */
@@ -14,7 +14,7 @@ export interface Observed {
   /** What ran off the turn. */
   readonly jobs: JobStats;
   /** Of a member of a ring. */
-  readonly ring?: RingDoor;
+  readonly ring?: RingApi;
 }
 
 export interface Observation extends Pick<Observed, 'info' | 'lags' | 'jobs'>, NodeFigures {
@@ -38,6 +38,6 @@ export function observe({ node, info, lags, jobs, ring }: Observed): Observation
  * Whether clients may be sent here. A member is ready when it can serve, and stays so when another
  * one dies: it answers what can be answered, and if it called itself unready too, a balancer would take away all that is left.
  */
-export function isReady(ring: Pick<RingDoor, 'isReady'> | undefined): boolean {
+export function isReady(ring: Pick<RingApi, 'isReady'> | undefined): boolean {
   return ring === undefined || ring.isReady;
 }

@@ -1,5 +1,5 @@
 /** Metrics of a member of a ring: the others as it sees them, its seats, what became of requests, how full its queues are. */
-import type { EndedHow, RequestKind } from '@torc/node/ring/request-counts';
+import type { EndedHow, RequestKind } from '@torc/node/routing/request-counts';
 import { withZeros, type Labels, type Metric, type Sample } from './metric.ts';
 import type { Observation } from './observation.ts';
 

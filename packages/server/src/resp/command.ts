@@ -2,7 +2,7 @@
  * A row of the command table: all that is told of a command, and what it does. COMMAND, its DOCS, the statistics and the
  * page `docs/concepts/commands.md` come from these rows and from nothing else.
  */
-import type { RingDoor } from '@torc/node/door/ring-door';
+import type { RingApi } from '@torc/node/api/ring-api';
 import type { EngineKey } from '@torc/storage/key';
 import type { Render } from './ring/parked-replies.ts';
 import type { RingHost } from './ring/ring-host.ts';
@@ -55,7 +55,7 @@ export interface KeySpec {
   readonly notes?: string;
 }
 
-export type OnRing = (session: Session, ring: RingDoor, host: RingHost) => Promise<Render>;
+export type OnRing = (session: Session, ring: RingApi, host: RingHost) => Promise<Render>;
 
 export interface Command {
   /** Lower case; `container|name` for a subcommand. */

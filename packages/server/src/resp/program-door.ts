@@ -5,9 +5,9 @@
 import { assert } from '@torc/base/assert';
 import { asciiBytes } from '@torc/base/bytes';
 import type { Clock } from '@torc/base/ports/clock';
-import { RingDoor, type Level } from '@torc/node/door/ring-door';
+import { RingApi, type Level } from '@torc/node/api/ring-api';
 import type { LeaderRing } from '@torc/node/leader/leader-ring';
-import type { Member } from '@torc/node/ring/member';
+import type { Member } from '@torc/node/membership/member';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { Reply } from '@torc/wire/resp/reply';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
@@ -33,7 +33,7 @@ export class ProgramDoor {
   readonly #ringHost: RingHost;
 
   constructor(member: Member, leaders: LeaderRing, clock: Clock, random: () => number) {
-    this.#ringHost = { ring: new RingDoor(member, clock), placeOf: () => undefined, listed: [], leaders };
+    this.#ringHost = { ring: new RingApi(member, clock), placeOf: () => undefined, listed: [], leaders };
     this.#door = new RespDoor(member.node, clock, {
       host: '',
       port: 0,

@@ -3,9 +3,9 @@
  */
 import { cutCopy } from '@torc/base/slab';
 import type { TorcNode } from '@torc/node/node';
-import type { Coordinator } from '@torc/node/coordinator/coordinator';
+import type { Coordinator } from '@torc/node/api/coordinator';
 import { NextVersion, ReadView } from '@torc/node/replica/views';
-import type { Level } from '@torc/node/door/ring-door';
+import type { Level } from '@torc/node/api/ring-api';
 import { printableText } from '@torc/base/bytes';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Command } from './command.ts';

@@ -1,7 +1,7 @@
 /** A link over a socket of the system. */
 import type { Clock } from '@torc/base/ports/clock';
 import { connect, type Socket } from 'node:net';
-import { sharedReads } from '../read-in-place.ts';
+import { sharedReads } from '../net/read-in-place.ts';
 import type { ByteLink, LinkEnd, LinkEvents } from './link.ts';
 
 /** How long the other side may take to let go once this one has finished. */

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { TURN_WORK_MS } from '@torc/node/turn-work';
+import { TURN_WORK_MS } from '@torc/node/time/turn-work';
 import { DoorWorld } from './door-world.ts';
 import { PlainClient, wire } from './plain-client.ts';
 

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { TorcServer } from '../../src/serve.ts';
+import { TorcServer } from '../../src/server.ts';
 import { infoOf } from '../support/info.ts';
 import { againstRedis } from '../support/launch.ts';
 import { encode, RawClient } from '../support/raw-client.ts';

@@ -1,7 +1,7 @@
 /** Jobs that fail again and again make one line, and one when they work again; a flush that takes long makes one, too. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { JobWatch } from '../../src/job-watch.ts';
+import { JobWatch } from '../../src/log/job-watch.ts';
 import { LogLines } from '../support/log-lines.ts';
 
 test('a row of failures is told when it begins and when it ends', () => {

@@ -1,10 +1,10 @@
 /** What the log is told of changes on a node: once when something begins, once when it ends, with how long it lasted. */
 import assert from 'node:assert/strict';
 import { beforeEach, describe, test } from 'node:test';
-import type { RingFigures } from '@torc/node/door/ring-door';
+import type { RingFigures } from '@torc/node/api/ring-api';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
-import { NodeWatch, type WatchedNode, type WatchedRing } from '../../src/node-watch.ts';
+import { NodeWatch, type WatchedNode, type WatchedRing } from '../../src/log/node-watch.ts';
 import { LogLines } from '../support/log-lines.ts';
 
 type EngineFigures = ReturnType<WatchedNode['figures']>['engine'];

@@ -1,13 +1,13 @@
 /** A node of a ring whose partitions have leaders, alone there if nothing else is said: all commands go the way that they go in a ring. */
-import { RingDoor } from '@torc/node/door/ring-door';
+import { RingApi } from '@torc/node/api/ring-api';
 import { enrol } from '@torc/node/membership/enrol';
-import { composeMember } from '@torc/node/ring/member';
-import { NodeSetting } from '../../src/node-setting.ts';
-import { expectedMembers, parsePeerList, type ListedMember } from '../../src/member/peer-list.ts';
+import { composeMember } from '@torc/node/membership/member';
+import { NodeRuntime } from '../../src/runtime.ts';
+import { expectedMembers, parsePeerList, type ListedMember } from '../../src/join/peer-list.ts';
 import type { DoorPlace } from '../../src/resp/ring/ring-host.ts';
 import { RespDoor } from '../../src/resp/resp-door.ts';
-import { doorOptions, type ServeOptions } from '../../src/serve.ts';
-import { MemoryNetwork } from '../../src/transport-memory.ts';
+import { doorOptions, type ServeOptions } from '../../src/server.ts';
+import { MemoryNetwork } from '../../src/ports/transport-memory.ts';
 import { meddled, type MeddledLeaders } from './meddled-leaders.ts';
 import { until } from './until.ts';
 
@@ -46,7 +46,7 @@ export class LedNode implements AsyncDisposable {
   ): Promise<LedNode> {
     const name = `n${number}`;
     const { members, network, places } = beside;
-    const setting = await NodeSetting.silent(options);
+    const setting = await NodeRuntime.silent(options);
     const { clock, disk } = setting.ports;
     const { identity, topology } = enrol(disk, expectedMembers(members, name, true));
     const { clusterId, actor, boot } = identity;
@@ -61,7 +61,7 @@ export class LedNode implements AsyncDisposable {
     const member = await composeMember(ports, setting.listener, nodeOptions, { actor, topology, boot });
     const leaders = meddled(member.leaders, actor);
     const ringHost = {
-      ring: new RingDoor(member, clock),
+      ring: new RingApi(member, clock),
       placeOf: (node: string) => places.get(node),
       listed: members,
       leaders,

@@ -1,15 +1,15 @@
 /** A node's own leaders, with a test in between: it sees every command of the door, and may end one as it likes. */
-import type { LeaderDoor, LedCommand, LedOutcome } from '@torc/node/leader/led-command';
+import type { LeaderApi, LedCommand, LedOutcome } from '@torc/node/leader/led-command';
 
 /** Takes the place of `carry`, which runs the command as it should be. */
 export type Meddling = (command: LedCommand, ended: (outcome: LedOutcome) => void, carry: () => void) => void;
 
-export interface MeddledLeaders extends LeaderDoor {
+export interface MeddledLeaders extends LeaderApi {
   meddling: Meddling;
   leads(partition: number): boolean;
 }
 
-export function meddled(real: LeaderDoor, actor: number): MeddledLeaders {
+export function meddled(real: LeaderApi, actor: number): MeddledLeaders {
   const leaders: MeddledLeaders = {
     meddling: (_command, _ended, carry) => carry(),
     leads: (partition) => real.leaderOf(partition) === actor,

@@ -1,7 +1,7 @@
 /** A ring of Torc processes on free ports of this machine: one that can be killed and started again in the middle. */
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server } from 'node:net';
-import { PEER_PORT_OFFSET } from '../../src/member/peer-list.ts';
+import { PEER_PORT_OFFSET } from '../../src/join/peer-list.ts';
 import type { Status } from '../../src/resp/info/status.ts';
 import { RawClient } from './raw-client.ts';
 import { cliLine } from './redis-cli.ts';

@@ -6,9 +6,9 @@ import type { TransportBench } from '@torc/base/conformance/transport-bench';
 import type { PeerIdentity, Transport, TransportLimits } from '@torc/base/ports/transport';
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SystemClock } from '../../src/clock-system.ts';
-import { MemoryNetwork } from '../../src/transport-memory.ts';
-import { PeerPort, tcpTransport } from '../../src/transport-tcp.ts';
+import { SystemClock } from '../../src/ports/clock-system.ts';
+import { MemoryNetwork } from '../../src/ports/transport-memory.ts';
+import { PeerPort, tcpTransport } from '../../src/ports/transport-tcp.ts';
 import { HoldingRelay } from './holding-relay.ts';
 
 export const SMALL: TransportLimits = {

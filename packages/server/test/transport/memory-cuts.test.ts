@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { Connection, ConnectionHandler } from '@torc/base/ports/transport';
-import { SystemClock } from '../../src/clock-system.ts';
-import { MemoryNetwork } from '../../src/transport-memory.ts';
+import { SystemClock } from '../../src/ports/clock-system.ts';
+import { MemoryNetwork } from '../../src/ports/transport-memory.ts';
 import { identityOf, SMALL, until } from './bench.ts';
 
 interface Ends {

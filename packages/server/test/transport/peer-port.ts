@@ -1,8 +1,8 @@
 /** A node's peer port as a test needs it: who was taken, what they said, and an end to it all. */
 import type { Connection, ConnectionHandler, PeerIdentity } from '@torc/base/ports/transport';
-import { SystemClock } from '../../src/clock-system.ts';
+import { SystemClock } from '../../src/ports/clock-system.ts';
 import type { FrameTransport } from '../../src/transport/frame-transport.ts';
-import { PeerPort, tcpTransport, type AddressBook } from '../../src/transport-tcp.ts';
+import { PeerPort, tcpTransport, type AddressBook } from '../../src/ports/transport-tcp.ts';
 import { SMALL } from './bench.ts';
 
 export interface TestPort extends AsyncDisposable {

@@ -5,7 +5,7 @@ import { decodeBye } from '@torc/wire/frame/bye';
 import { BYE, HEADER_BYTES, HELLO, MESSAGE } from '@torc/wire/frame/frame';
 import { FRAME, FrameReader } from '@torc/wire/frame/frame-reader';
 import { decodeHello } from '@torc/wire/frame/hello';
-import { PeerPort } from '../../src/transport-tcp.ts';
+import { PeerPort } from '../../src/ports/transport-tcp.ts';
 import { until } from '../support/until.ts';
 import { identityOf, SMALL } from './bench.ts';
 import { openPort } from './peer-port.ts';

@@ -5,7 +5,7 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
 import type { Level } from '@torc/cluster/quorum/levels';
-import type { LeaderDoor, LedCommand, LedOutcome } from '@torc/node/leader/led-command';
+import type { LeaderApi, LedCommand, LedOutcome } from '@torc/node/leader/led-command';
 import type { BucketKey } from './buckets.ts';
 import { textOf, type SimCommand, type SimReply, type SimRunner } from './sim-runner.ts';
 
@@ -25,12 +25,12 @@ const UNKNOWN: Answer = { outcome: 'unknown', values: [] };
 const ABANDONED: Answer = { ...UNKNOWN, code: 'abandoned' };
 
 export class SimDoor {
-  readonly #leaders: LeaderDoor;
+  readonly #leaders: LeaderApi;
   readonly #runner: SimRunner;
   /** Answers to commands that ran at once, until their batches are committed. */
   readonly #parked = new Set<{ batch: number; answer: Answer; send(answer: Answer): void }>();
 
-  constructor(leaders: LeaderDoor, runner: SimRunner) {
+  constructor(leaders: LeaderApi, runner: SimRunner) {
     this.#leaders = leaders;
     this.#runner = runner;
   }

@@ -6,7 +6,7 @@ import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import { FEATURES } from '@torc/base/ports/transport';
 import type { NodeOptions } from '@torc/node/options';
 import type { NodeListener } from '@torc/node/node';
-import { composeMember, type Member } from '@torc/node/ring/member';
+import { composeMember, type Member } from '@torc/node/membership/member';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { SimClock } from '../clock.ts';
 import { Crash } from '../crash.ts';

@@ -3,7 +3,7 @@ import { asciiBytes } from '@torc/base/bytes';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Clock as RecordClock } from '@torc/base/record/clock';
 import type { TorcRecord } from '@torc/base/record/record';
-import type { Coordinator } from '@torc/node/coordinator/coordinator';
+import type { Coordinator } from '@torc/node/api/coordinator';
 import type { Carried, CommandRunner } from '@torc/node/leader/led-command';
 import type { TorcNode } from '@torc/node/node';
 import { NextVersion, ReadView } from '@torc/node/replica/views';

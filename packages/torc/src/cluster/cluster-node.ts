@@ -9,11 +9,11 @@ import { TorcError } from '@torc/client/api/errors';
 import { Store, type StoreOptions } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
 import { enrol, type Expected } from '@torc/node/membership/enrol';
-import { composeMember } from '@torc/node/ring/member';
-import { hasMet } from '@torc/node/ring/readiness';
-import { InProcessSetting } from '@torc/server/in-process-setting';
+import { composeMember } from '@torc/node/membership/member';
+import { hasMet } from '@torc/node/api/readiness';
+import { InProcessRuntime } from '@torc/server/in-process-runtime';
 import { ProgramDoor } from '@torc/server/resp/program-door';
-import type { MemoryNetwork } from '@torc/server/transport-memory';
+import type { MemoryNetwork } from '@torc/server/ports/transport-memory';
 import { bucketNamed } from '../embedded/buckets.ts';
 import { MemberDriver, type Incarnation } from '../embedded/member-driver.ts';
 import { OpenCalls } from '../embedded/open-calls.ts';
@@ -35,7 +35,7 @@ export interface ClusterNodeParts {
 }
 
 interface Running extends Incarnation {
-  readonly setting: InProcessSetting;
+  readonly setting: InProcessRuntime;
   readonly release: () => void;
 }
 
@@ -91,7 +91,7 @@ export class ClusterNode {
     if (this.#running !== undefined) return;
     const { name, network, expected, buckets, takeDisk } = this.#parts;
     const { disk, release } = await takeDisk();
-    const setting = new InProcessSetting(disk, { buckets });
+    const setting = new InProcessRuntime(disk, { buckets });
     const { clock } = setting.ports;
     const calls = new OpenCalls();
     try {

@@ -10,11 +10,11 @@ import type { Store } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
 import type { Expected } from '@torc/node/membership/enrol';
 import { firstTopology } from '@torc/node/membership/first-topology';
-import { SystemClock } from '@torc/server/clock-system';
-import { DirectoryLock } from '@torc/server/directory-lock';
-import { FsDisk } from '@torc/server/disk-fs';
-import { MemoryDisk } from '@torc/server/disk-memory';
-import { MemoryNetwork } from '@torc/server/transport-memory';
+import { SystemClock } from '@torc/server/ports/clock-system';
+import { DirectoryLock } from '@torc/server/directory/directory-lock';
+import { FsDisk } from '@torc/server/ports/disk-fs';
+import { MemoryDisk } from '@torc/server/ports/disk-memory';
+import { MemoryNetwork } from '@torc/server/ports/transport-memory';
 import { bucketsOf, type BucketOptions } from '../embedded/buckets.ts';
 import { ClusterNode, type ClusterNodeParts } from './cluster-node.ts';
 

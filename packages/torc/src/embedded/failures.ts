@@ -2,7 +2,7 @@
 import { DamageError, DiskError, Refusal, reasonOf } from '@torc/base/errors';
 import { TorcError, UnknownOutcome, type TorcErrorCode } from '@torc/client/api/errors';
 import type { Call } from '@torc/client/api/call';
-import type { Rejected } from '@torc/node/ring/outcome';
+import type { Rejected } from '@torc/node/api/outcome';
 
 const CODES: Readonly<Record<Rejected['code'], TorcErrorCode>> = {
   'key-too-long': 'invalid',

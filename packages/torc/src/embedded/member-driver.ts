@@ -6,8 +6,8 @@ import type { Applied, Reading, Resolution, StoreDriver, WriteHow } from '@torc/
 import { TorcError, UnknownOutcome } from '@torc/client/api/errors';
 import { idText } from '@torc/client/api/ids';
 import type { Bucket } from '@torc/node/bucket';
-import type { Level } from '@torc/node/door/ring-door';
-import type { Member } from '@torc/node/ring/member';
+import type { Level } from '@torc/node/api/ring-api';
+import type { Member } from '@torc/node/membership/member';
 import type { ProgramDoor } from '@torc/server/resp/program-door';
 import { failed, thrown } from './failures.ts';
 import { LedCalls } from './led-calls.ts';

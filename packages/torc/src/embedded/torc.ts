@@ -5,8 +5,8 @@ import { DiskError, DamageError, Refusal } from '@torc/base/errors';
 import { composeAlone, type AloneNode } from '@torc/node/alone/compose-alone';
 import type { Bucket } from '@torc/node/bucket';
 import { MembershipError, requireNoMember } from '@torc/node/membership/enrol';
-import { requireNoList } from '@torc/server/member/members-file';
-import { NodeSetting } from '@torc/server/node-setting';
+import { requireNoList } from '@torc/server/join/members-file';
+import { NodeRuntime } from '@torc/server/runtime';
 import { AloneDriver, type AloneOwner } from './alone-driver.ts';
 import { bucketNamed, bucketsOf, type BucketOptions } from './buckets.ts';
 
@@ -29,7 +29,7 @@ export interface OpenOptions {
 const DEFAULT_TIMEOUT_MS = 5000;
 
 interface Opened {
-  readonly setting: NodeSetting;
+  readonly setting: NodeRuntime;
   readonly alone: AloneNode;
   readonly buckets: readonly Bucket[];
   readonly options: StoreOptions;
@@ -58,7 +58,7 @@ export class Torc extends Store {
     const buckets = bucketsOf(options.buckets ?? []);
     const bucket = bucketNamed(buckets, options.bucket ?? 'default');
     try {
-      const setting = await NodeSetting.silent({ dataDirectory: directory, ...settingOf(options) });
+      const setting = await NodeRuntime.silent({ dataDirectory: directory, ...settingOf(options) });
       try {
         requireNoMember(setting.ports.disk);
         requireNoList(setting.ports.disk);

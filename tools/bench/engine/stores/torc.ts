@@ -8,12 +8,12 @@ import { SILENT_PROBE } from '@torc/base/ports/probe';
 import { compose } from '@torc/node/compose';
 import type { NodeListener, ScanPlace, TorcNode } from '@torc/node/node';
 import { NextVersion, ReadView } from '@torc/node/replica/views';
-import { SystemClock } from '@torc/server/clock-system';
-import { NativeCompressor } from '@torc/server/compressor-native';
-import { DirectoryLock } from '@torc/server/directory-lock';
-import { FsDisk } from '@torc/server/disk-fs';
-import { WorkerExecutor } from '@torc/server/executor-worker';
-import { SystemRandom } from '@torc/server/random-system';
+import { SystemClock } from '@torc/server/ports/clock-system';
+import { NativeCompressor } from '@torc/server/ports/compressor-native';
+import { DirectoryLock } from '@torc/server/directory/directory-lock';
+import { FsDisk } from '@torc/server/ports/disk-fs';
+import { WorkerExecutor } from '@torc/server/ports/executor-worker';
+import { SystemRandom } from '@torc/server/ports/random-system';
 import { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { SCOUT_COMMANDS } from '@torc/wire/resp/key-scout';
@@ -37,7 +37,7 @@ export async function openTorc(options: OpenOptions): Promise<BenchStore> {
   const clock = new SystemClock();
   const durability = new Durability();
   // As a server has it: flush and compaction run in one worker.
-  const jobs = { module: import.meta.resolve('@torc/server/engine-jobs'), settings: { root: options.folder } };
+  const jobs = { module: import.meta.resolve('@torc/server/ports/engine-jobs'), settings: { root: options.folder } };
   const executor = new WorkerExecutor({ ...jobs, threads: 1 });
   const files = { disk, compressor: new NativeCompressor(), executor };
   const ports = { clock, random: new SystemRandom(), probe: SILENT_PROBE, ...files };

@@ -9,7 +9,7 @@ import { EngineKey } from '@torc/storage/key';
 import type { KeyRange } from '@torc/storage/manifest/edit';
 import { RecordView } from '@torc/storage/read/record-view';
 import { isAbsent, type RecordPutter } from '../../replica/record-putter.ts';
-import type { Replica } from '../../replica/replica.ts';
+import type { RecordStore } from '../../replica/record-store.ts';
 import { ChangeReader, ChangeWriter, keysIn, keyText } from './change-list.ts';
 import type { CommandWrites } from './command-writes.ts';
 import { KeysAhead } from './keys-ahead.ts';
@@ -107,7 +107,7 @@ export class PartitionRecords {
   }
 
   /** By record rules, with what is here. `writes` says what came of it. */
-  merge(changes: Changes, replica: Replica, writes: CommandWrites): Changes | 'had' | 'loading' {
+  merge(changes: Changes, replica: RecordStore, writes: CommandWrites): Changes | 'had' | 'loading' {
     const reader = new ChangeReader(changes);
     if (!reader.next()) return 'had';
     const { bytes, keyStart, keyEnd, end } = reader;
@@ -137,7 +137,7 @@ export class PartitionRecords {
    * By record rules, with what is here, one record of a page after the other; waits for the disk. `changed` is given what came of each. False: there was no room
    * for the rest.
    */
-  gather(page: Changes, replica: Replica, writes: CommandWrites, changed: (changes: Changes) => void): boolean {
+  gather(page: Changes, replica: RecordStore, writes: CommandWrites, changed: (changes: Changes) => void): boolean {
     for (const reader = new ChangeReader(page); reader.next(); ) {
       if (reader.isRange || reader.isAbsent) continue;
       const { bytes, keyStart, keyEnd, end } = reader;
@@ -157,7 +157,7 @@ export class PartitionRecords {
     return true;
   }
 
-  #merge(key: EngineKey, bytes: Uint8Array, start: number, end: number, replica: Replica): void {
+  #merge(key: EngineKey, bytes: Uint8Array, start: number, end: number, replica: RecordStore): void {
     const isNone = this.#engine.read(key, this.#view) && isAbsent(this.#view.bytes, this.#view.start);
     if (isNone) this.#putter.put(key, bytes, start, end);
     else replica.mergeBytes(key, bytes.subarray(start, end));

@@ -8,8 +8,8 @@ import type { ReplicaCare } from '@torc/cluster/leader/replica-care';
 import { runAside } from '@torc/storage/background/run-aside';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { ChangeSeats, SeatName } from '@torc/wire/peer/messages';
-import type { RingView } from '../../ring/ring-view.ts';
-import type { SeatRequests } from '../../ring/seat-requests.ts';
+import type { RingView } from '../../membership/ring-view.ts';
+import type { PlacementRequests } from '../../membership/placement-requests.ts';
 import type { Partitions } from '../partitions.ts';
 
 /** Each change is a new topology on every disk, so changes are gathered for this long. */
@@ -19,7 +19,7 @@ export interface RebuildFlagsParts {
   readonly clock: Clock;
   readonly probe: Probe;
   readonly ring: RingView;
-  readonly requests: SeatRequests;
+  readonly requests: PlacementRequests;
 }
 
 export class RebuildFlags {

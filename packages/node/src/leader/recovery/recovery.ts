@@ -4,7 +4,7 @@ import { DISK_FULL, type Message, STOPPING } from '@torc/cluster/leader/messages
 import type { Leadership } from '@torc/cluster/leader/leadership';
 import type { RecoveryStep, ReplicaReport } from '@torc/cluster/leader/recovery-plan';
 import type { NodeParts } from '../../node.ts';
-import type { Standing } from '../../ring/standing/standing.ts';
+import type { RecoveryStatus } from '../../replica/starts/recovery-status.ts';
 import type { EngineCopies } from '../engine-copies.ts';
 import type { Placing } from '../placing.ts';
 import { DamageCare } from './damage-care.ts';
@@ -15,7 +15,7 @@ const HAND_OVER_MS = 1500;
 const LOOK_MS = 5;
 
 export interface RecoveryParts extends RebuildFlagsParts {
-  readonly standing: Standing;
+  readonly standing: RecoveryStatus;
   readonly node: NodeParts;
   readonly copies: EngineCopies;
   readonly placing: Placing;

@@ -2,16 +2,16 @@
  * Streams of frames that may not begin yet: the peer has not accepted this node's disk, or its queue was full just now.
  */
 import type { Leadership } from '@torc/cluster/leader/leadership';
-import type { Peers } from '../../ring/peers.ts';
-import type { Standing } from '../../ring/standing/standing.ts';
+import type { Peers } from '../../peers/peers.ts';
+import type { RecoveryStatus } from '../../replica/starts/recovery-status.ts';
 
 export class WaitingStreams {
   readonly #peers: Peers;
-  readonly #standing: Standing;
+  readonly #standing: RecoveryStatus;
   /** By node: not before then. */
   readonly #dueMs = new Map<number, number>();
 
-  constructor({ peers, standing }: { readonly peers: Peers; readonly standing: Standing }) {
+  constructor({ peers, standing }: { readonly peers: Peers; readonly standing: RecoveryStatus }) {
     this.#peers = peers;
     this.#standing = standing;
   }

@@ -1,5 +1,5 @@
 /** What TORC.STATUS tells: one node, and the ring as it sees it. `torc status` and `torc ring` are made of it. */
-import type { RingStatus } from '@torc/node/door/ring-status';
+import type { RingStatus } from '@torc/node/api/ring-status';
 import type { TorcNode } from '@torc/node/node';
 import type { DoorInfo } from '../door-info.ts';
 import type { DoorPlace, RingHost } from '../ring/ring-host.ts';

@@ -7,7 +7,7 @@
  * 3. Commands about the connection or the whole ring run here, when the leaders have answered.
  */
 import { asciiBytes } from '@torc/base/bytes';
-import type { LeaderDoor, LedOutcome } from '@torc/node/leader/led-command';
+import type { LeaderApi, LedOutcome } from '@torc/node/leader/led-command';
 import { runQueued } from '../commands/transactions/exec.ts';
 import { databaseAt } from '../database-at.ts';
 import { answerError, thrown } from '../ring/outcomes.ts';
@@ -35,7 +35,7 @@ interface Step extends QueuedCommand {
   readonly places: number[];
 }
 
-export function askExec(session: Session, host: RingHost, leaders: LeaderDoor, settle: (render: Render) => void): void {
+export function askExec(session: Session, host: RingHost, leaders: LeaderApi, settle: (render: Render) => void): void {
   const { transaction } = session;
   if (transaction === undefined) return;
   endTransaction(session);
@@ -67,7 +67,7 @@ class Exec {
     }
   }
 
-  ask(leaders: LeaderDoor): void {
+  ask(leaders: LeaderApi): void {
     const { queue, watched } = this.#transaction;
     const steps = [...this.#steps.values()];
     const place = new CommonPlace(leaders);
@@ -91,7 +91,7 @@ class Exec {
   }
 
   /** Each command by itself, if all of them may be. */
-  #askEach(leaders: LeaderDoor, steps: readonly Step[], problem: string): void {
+  #askEach(leaders: LeaderApi, steps: readonly Step[], problem: string): void {
     const refused = answerError(problem === CROSS_SLOT ? OVER_SLOTS : problem);
     const isAllowed = this.#host.multiOverSlots !== 'refuse' && this.#transaction.watched.length === 0;
     if (!isAllowed || !steps.every(({ command, args }) => isPlain(command, args))) return this.#settle(refused);

@@ -1,6 +1,6 @@
 /** Where the leaders of keys are to be found, and whether one of them has all that are to change together. */
 import { positionOf, slotOf } from '@torc/base/position';
-import type { LeaderDoor } from '@torc/node/leader/led-command';
+import type { LeaderApi } from '@torc/node/leader/led-command';
 import { keyArguments } from '../table/command-keys.ts';
 import type { Command } from '../command.ts';
 import type { Session } from '../session.ts';
@@ -25,10 +25,10 @@ export class CommonPlace {
   partition: number | undefined;
   /** Why there is none. */
   problem: string | undefined;
-  readonly #leaders: LeaderDoor;
+  readonly #leaders: LeaderApi;
   #slot = 0;
 
-  constructor(leaders: LeaderDoor) {
+  constructor(leaders: LeaderApi) {
     this.#leaders = leaders;
   }
 

@@ -1,5 +1,5 @@
 /** Which node leads which slots: clients take the first home of a slot for its master, and send it what they ask. */
-import type { SlotRange } from '@torc/node/door/ring-door';
+import type { SlotRange } from '@torc/node/api/ring-api';
 import type { RingHost } from '../ring/ring-host.ts';
 
 export const POSITIONS_PER_SLOT: number = 2 ** 18;

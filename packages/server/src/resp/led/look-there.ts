@@ -4,7 +4,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { positionOf } from '@torc/base/position';
-import type { LeaderDoor } from '@torc/node/leader/led-command';
+import type { LeaderApi } from '@torc/node/leader/led-command';
 import { copyArgs } from '../command-args.ts';
 import { keyArguments } from '../table/command-keys.ts';
 import type { Command } from '../command.ts';
@@ -28,7 +28,7 @@ export const COMPARING: ReadonlySet<string> = new Set(['lcs']);
 export function lookThere(
   session: Session,
   host: RingHost,
-  leaders: LeaderDoor,
+  leaders: LeaderApi,
   command: Command,
   settle: (render: Render) => void,
 ): void {

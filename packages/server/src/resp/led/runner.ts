@@ -7,7 +7,7 @@
 import { copyBytes, readU32, writeU32 } from '@torc/base/bytes';
 import { CodecError, DamageError, DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
-import type { Coordinator } from '@torc/node/coordinator/coordinator';
+import type { Coordinator } from '@torc/node/api/coordinator';
 import type { Carried, CommandRunner } from '@torc/node/leader/led-command';
 import type { TorcNode } from '@torc/node/node';
 import type { EngineKey } from '@torc/storage/key';

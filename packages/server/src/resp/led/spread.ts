@@ -5,7 +5,7 @@
 import { assert } from '@torc/base/assert';
 import { asciiBytes, copyBytes } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
-import type { LeaderDoor } from '@torc/node/leader/led-command';
+import type { LeaderApi } from '@torc/node/leader/led-command';
 import type { CommandArgs } from '../command-args.ts';
 import { keyArguments } from '../table/command-keys.ts';
 import { requirePairSizes } from '../commands/strings/mset.ts';
@@ -36,7 +36,7 @@ const JOINING: ReadonlyMap<string, Joining> = new Map([
 ]);
 
 /** The parts of the session's command, or why it cannot be done. Throws a `Refusal` where nothing is to be done because of one key. */
-export function partsOf(session: Session, command: Command, leaders: LeaderDoor): readonly Part[] | string {
+export function partsOf(session: Session, command: Command, leaders: LeaderApi): readonly Part[] | string {
   const { args, db } = session;
   const place = new CommonPlace(leaders);
   place.takeKeys(session, command);

@@ -2,7 +2,7 @@
  * Where keys live, in the words of Redis Cluster: what CLUSTER SLOTS, SHARDS, NODES and INFO answer on a ring. The leader of a slot
  * is its master; while there is none, the first replica that is up is.
  */
-import type { SlotRange } from '@torc/node/door/ring-door';
+import type { SlotRange } from '@torc/node/api/ring-api';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { servedSlots, slotsOf } from '../led/led-slots.ts';
 import type { Render } from './parked-replies.ts';

@@ -1,7 +1,7 @@
 /** What became of a request in the ring, as a RESP reply. */
 import { printableText } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
-import type { Rejected } from '@torc/node/door/ring-door';
+import type { Rejected } from '@torc/node/api/ring-api';
 import { hexText } from '../values/hex.ts';
 import { REFUSAL_CODES, failureText } from '../refusals.ts';
 import type { Render } from './parked-replies.ts';

@@ -1,8 +1,8 @@
 /** The ring as commands of a door see it: requests, and where the members' own doors are. */
 import { createHash } from 'node:crypto';
-import type { RingDoor } from '@torc/node/door/ring-door';
-import { type LeaderDoor, WITHOUT_MAJORITY, type WithoutMajority } from '@torc/node/leader/led-command';
-import type { ListedMember } from '../../member/peer-list.ts';
+import type { RingApi } from '@torc/node/api/ring-api';
+import { type LeaderApi, WITHOUT_MAJORITY, type WithoutMajority } from '@torc/node/leader/led-command';
+import type { ListedMember } from '../../join/peer-list.ts';
 
 /** A member as clients find it. */
 export interface DoorPlace {
@@ -27,16 +27,16 @@ export interface RingManners {
 }
 
 export interface RingHost extends RingManners {
-  readonly ring: RingDoor;
+  readonly ring: RingApi;
   /** By the node's name; `undefined`: nobody told where that member is. */
   placeOf(node: string): DoorPlace | undefined;
   /** All members, as they were listed. */
   readonly listed: readonly ListedMember[];
   /** Leaders run every command that has keys. */
-  readonly leaders: LeaderDoor;
+  readonly leaders: LeaderApi;
 }
 
 /** 40 hexadecimal digits, as Redis Cluster names a node: always the same for a node of a cluster. */
-export function redisNodeId({ clusterId }: RingDoor, node: string): string {
+export function redisNodeId({ clusterId }: RingApi, node: string): string {
   return createHash('sha1').update(`${clusterId}/${node}`).digest('hex');
 }

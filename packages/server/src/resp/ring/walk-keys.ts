@@ -2,7 +2,7 @@
  * Every key of a bucket of the ring, page by page at the session's read level. It ends early when the connection does, or the door:
  * a large ring takes long.
  */
-import { firstCursor, type Rejected, type RingDoor } from '@torc/node/door/ring-door';
+import { firstCursor, type Rejected, type RingApi } from '@torc/node/api/ring-api';
 import type { IsWanted } from '../led/key-scope.ts';
 import type { Session } from '../session.ts';
 
@@ -32,7 +32,7 @@ export interface Walk {
 /** Why it did not come to its end, if it did not. */
 export async function walkKeys(
   session: Session,
-  ring: RingDoor,
+  ring: RingApi,
   { db, from = 0, isWanted, take }: Walk,
 ): Promise<Rejected | undefined> {
   const level = session.readLevel;

@@ -1,6 +1,6 @@
 /** The keys of one slot, for CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT: they stand together, since the slot is on top. */
 import { positionOf, SLOT_COUNT } from '@torc/base/position';
-import type { RingDoor } from '@torc/node/door/ring-door';
+import type { RingApi } from '@torc/node/api/ring-api';
 import { NOT_AN_INTEGER } from '../../command.ts';
 import { clampToSafe, type Int64 } from '../../values/int64.ts';
 import { answerError, failure } from '../../ring/outcomes.ts';
@@ -41,7 +41,7 @@ export async function keysOfSlot(
 /** The same on a ring: `done` makes the reply of the keys. */
 export async function keysOfSlotThere(
   session: Session,
-  ring: RingDoor,
+  ring: RingApi,
   most: Int64 | undefined,
   wrong: string,
   done: (keys: readonly Uint8Array[]) => Render,

@@ -1,6 +1,6 @@
 /** TORC.JOIN member: a node that wants to belong to this cluster asks for the list of its members. */
-import { answerAsker } from '../../../member/forming-door.ts';
-import { answerOfMember } from '../../../member/join-answer.ts';
+import { answerAsker } from '../../../join/forming-server.ts';
+import { answerOfMember } from '../../../join/join-answer.ts';
 import type { Command } from '../../command.ts';
 import { ringOnly } from '../../ring/ring-only.ts';
 

@@ -1,5 +1,5 @@
 /** TORC.LEVEL [READ level] [WRITE level]: how many homes the later commands of this connection ask for. */
-import { levelText, type Level } from '@torc/node/door/ring-door';
+import { levelText, type Level } from '@torc/node/api/ring-api';
 import { SYNTAX_ERROR, type Command } from '../../command.ts';
 import { levelOf } from '../../ring/level-of.ts';
 import { ringOnly } from '../../ring/ring-only.ts';

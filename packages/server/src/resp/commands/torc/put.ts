@@ -4,7 +4,7 @@ import { decodeClock } from '@torc/base/record/clock-codec';
 import { MAX_ID_BYTES } from '@torc/base/record/codec';
 import { type Dot, nodeOfDot } from '@torc/base/record/dot';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { DoorWrite, Level, RingDoor } from '@torc/node/door/ring-door';
+import type { DoorWrite, Level, RingApi } from '@torc/node/api/ring-api';
 import { NOT_AN_INTEGER, SYNTAX_ERROR, type Command } from '../../command.ts';
 import { expiryOption, expiryTime } from '../../values/expiry.ts';
 import { hexBytes } from '../../values/hex.ts';
@@ -44,7 +44,7 @@ export const torcPut: Command = {
   },
 };
 
-function answer(reply: ReplyBuffer, ring: RingDoor, dot: Dot, homes: readonly number[], met: string | undefined): void {
+function answer(reply: ReplyBuffer, ring: RingApi, dot: Dot, homes: readonly number[], met: string | undefined): void {
   reply.map(met === undefined ? 2 : 3);
   reply.text('dot');
   reply.text(`${ring.nameOf(nodeOfDot(dot))}:${dot.stamp}`);

@@ -1,7 +1,7 @@
 /** TORC.RESOLVE key id [LEVEL level]: what became of a write that was answered UNKNOWN, or that had this id of the client's. */
 import { equalBytes } from '@torc/base/bytes';
 import { type Dot, nodeOfDot } from '@torc/base/record/dot';
-import type { RingDoor } from '@torc/node/door/ring-door';
+import type { RingApi } from '@torc/node/api/ring-api';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '../../command.ts';
 import { hexBytes } from '../../values/hex.ts';
@@ -44,7 +44,7 @@ interface Found {
   readonly homes: readonly number[];
 }
 
-function answer(reply: ReplyBuffer, ring: RingDoor, { dot, homes, outcome }: Found): void {
+function answer(reply: ReplyBuffer, ring: RingApi, { dot, homes, outcome }: Found): void {
   reply.map(3);
   reply.text('outcome');
   reply.text(outcome);

@@ -1,7 +1,7 @@
 /** TORC.SIBLINGS key [LEVEL level]: every version that the homes hold, those that lost included. */
 import { nodeOfDot } from '@torc/base/record/dot';
 import type { Sibling } from '@torc/base/record/record';
-import type { RingDoor } from '@torc/node/door/ring-door';
+import type { RingApi } from '@torc/node/api/ring-api';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '../../command.ts';
 import { askedLevel } from '../../ring/level-of.ts';
@@ -32,7 +32,7 @@ export const torcSiblings: Command = {
   },
 };
 
-function answer(reply: ReplyBuffer, ring: RingDoor, siblings: readonly Sibling[]): void {
+function answer(reply: ReplyBuffer, ring: RingApi, siblings: readonly Sibling[]): void {
   reply.array(siblings.length);
   for (const { dot, value, tombstone, expiresAtMs, id } of siblings) {
     reply.array(4);

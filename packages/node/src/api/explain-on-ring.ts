@@ -1,0 +1,127 @@
+/**
+ * Why a key of a ring is answered as it is: where it lives, who leads it, what each of its homes holds, asked one by one, and what a read at a
+ * level meets.
+ */
+import { CodecError } from '@torc/base/errors';
+import { positionOf, slotOf } from '@torc/base/position';
+import { decodeRecord } from '@torc/base/record/codec';
+import type { Dot } from '@torc/base/record/dot';
+import type { TorcRecord } from '@torc/base/record/record';
+import { demandOf, isMet } from '@torc/cluster/quorum/demand';
+import { levelText, NAMED_LEVELS, type Level } from '@torc/cluster/quorum/levels';
+import type { Seat } from '@torc/cluster/topology/topology';
+import { fetchRecord } from '../peers/fetch-record.ts';
+import type { Member } from '../membership/member.ts';
+import type { Home } from '../membership/ring-view.ts';
+import { confirmLeader } from '../scan/key-lister.ts';
+
+/** One line each, `name: what`, as `explainKey` gives them. */
+export async function explainOnRing(
+  member: Member,
+  bucket: number,
+  key: Uint8Array,
+  level: Level,
+  deadlineMs: number,
+): Promise<string[]> {
+  const { ring } = member;
+  const home = ring.homeOf(bucket, key);
+  if (home === undefined) return [`key: there is no bucket ${bucket}`];
+  const position = positionOf(key, 0, key.length);
+  const { partition, placement } = home;
+  const lines = [
+    `key: bucket ${bucket} (${home.bucket.name}), slot ${slotOf(position)}, position 0x${position.toString(16).padStart(8, '0')}`,
+    `rule: ${home.bucket.conflict}`,
+    `partition: ${partition} of class ${home.bucket.placementClass}, placement ${placement.number}, epoch ${ring.epoch}`,
+  ];
+  const held = await Promise.all(placement.seats.map((seat) => heldAt(member, home, seat, key, deadlineMs)));
+  const seats = placement.seats.map((seat, at) => seatLine(member, seat, at, held[at] as string));
+  const { leaders } = member;
+  const led = leaders.partitionAt(bucket, position) ?? 0;
+  // A node without a replica learns the leader by asking.
+  if (!leaders.hasCopy(led)) await confirmLeader(leaders, led, deadlineMs);
+  const leader = leaders.leaderOf(led) ?? leaders.routeTo(led);
+  const term = leaders.termOf(led);
+  const termText = term === undefined ? '' : `, term ${term.placement}.${term.count}`;
+  const leaderLine =
+    leader === undefined ? 'leader: this node knows of none' : `leader: ${nameOf(member, leader)}${termText}`;
+  const impossible = leaders.impossible(led, level);
+  const read =
+    impossible === undefined
+      ? ledReadLines(member, home, level, leader, held)
+      : [`read: at ${levelText(level)}: ${impossible.text}`];
+  return [...lines, ...seats, ...read, leaderLine];
+}
+
+/** What a read finds, which the leader answers, and which homes hold the same. */
+function ledReadLines(
+  member: Member,
+  { placement }: Home,
+  level: Level,
+  leader: number | undefined,
+  held: readonly string[],
+): string[] {
+  const answered = held[placement.seats.findIndex(({ actor }) => actor === leader)];
+  if (answered === undefined) return [`read: at ${levelText(level)}: no leader is known`];
+  const homes = placement.seats.filter((_, at) => held[at] === answered).map(({ actor }) => actor);
+  const { ring } = member;
+  const replicas = placement.seats
+    .filter(({ counted }) => counted)
+    .map(({ actor }) => ({ node: actor, dc: ring.dcOf(actor) }));
+  const met = NAMED_LEVELS.filter((named) => {
+    const demand = demandOf(named, replicas, ring.dcOf(ring.actor));
+    if ('impossible' in demand) return false;
+    if (demand.weak !== undefined) return isMet(demand.weak, homes);
+    return homes.length >= demand.disks && demand.beyond.every((quorum) => isMet(quorum, homes));
+  });
+  const names = homes.map((actor) => nameOf(member, actor));
+  return [`read: at ${levelText(level)}: ${answered}`, `homes: ${names.join(', ')}`, `met: ${met.join(', ')}`];
+}
+
+function seatLine({ ring, peers }: Member, seat: Seat, at: number, held: string): string {
+  const { actor, filling } = seat;
+  const found = ring.member(actor);
+  const isHere = actor === ring.actor;
+  const state = !isHere && peers.isDown(actor) ? 'down' : filling ? 'filling' : 'votes';
+  const place = `${found?.id ?? actor}${isHere ? ' (this node)' : ''}, dc ${found?.dc ?? ''}, rack ${found?.rack ?? ''}`;
+  return `seat ${at + 1}: ${place}, ${state}: ${held}`;
+}
+
+/** What one home holds, or why it does not say. */
+async function heldAt(
+  member: Member,
+  home: Home,
+  { actor }: Seat,
+  key: Uint8Array,
+  deadlineMs: number,
+): Promise<string> {
+  const { ring, peers, node } = member;
+  const { db: bucket } = home.bucket;
+  try {
+    const reply = await (actor === ring.actor
+      ? fetchRecord(node, bucket, key)
+      : peers.ask(actor, { kind: 'fetch', bucket, key }, deadlineMs));
+    if (typeof reply === 'string') return `did not answer (${reply})`;
+    if (reply.kind === 'refused') return `cannot be read (${reply.text})`;
+    if (reply.kind !== 'fetched') return 'no record';
+    return recordText(member, reply.record === undefined ? undefined : decodeRecord(reply.record));
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    return `cannot be read (${error.message})`;
+  }
+}
+
+function recordText(member: Member, record: TorcRecord | undefined): string {
+  if (record === undefined) return 'no record';
+  const versions = record.siblings.map(({ dot, tombstone, value }) => {
+    return `${dotText(member, dot)} ${tombstone === true ? 'deleted' : `${value.length} bytes`}`;
+  });
+  return versions.join('; ');
+}
+
+function dotText({ ring }: Member, { actor, stamp }: Dot): string {
+  return `${ring.member(actor)?.id ?? actor}:${stamp}`;
+}
+
+function nameOf({ ring }: Member, actor: number): string {
+  return ring.member(actor)?.id ?? String(actor);
+}

@@ -1,0 +1,39 @@
+/** When a member that has started can serve. */
+import type { Seat } from '@torc/cluster/topology/topology';
+import type { Member } from '../membership/member.ts';
+import { hasMajority } from '../peers/reachable.ts';
+
+/** Whether its peers accept its disk, and commands can go to a leader in every partition that can have one. */
+export function canServe(member: Member): boolean {
+  const { leaders, peers, standing } = member;
+  if (standing.state !== 'sound') return false;
+  // Without a majority a node serves from copies and hints, unless its peers run a release without leaders.
+  return everyPartition(member, (partition, replicas) =>
+    hasMajority(member, replicas) ? leaders.routeTo(partition) !== undefined : peers.unlike.size === 0,
+  );
+}
+
+/** Whether the commands of every partition go to its preferred replica. */
+export function isBalanced(member: Member): boolean {
+  return everyPartition(member, (partition, [first]) => member.leaders.routeTo(partition) === first?.actor);
+}
+
+/** Whether it can serve, is connected to these members, and has brought them level wherever it leads. */
+export function hasMet(member: Member, names: readonly string[]): boolean {
+  const { leaders, peers, ring } = member;
+  const others = ring.topology.members.filter(({ actor, id }) => actor !== ring.actor && names.includes(id));
+  const { behind } = leaders.overview;
+  return others.every(({ actor }) => peers.isConnected(actor) && !behind.has(actor)) && canServe(member);
+}
+
+function everyPartition(
+  { leaders, ring }: Member,
+  holds: (partition: number, replicas: readonly Seat[]) => boolean,
+): boolean {
+  const { buckets, classes } = ring.topology;
+  return classes.every(({ name, placements }) => {
+    const bucket = buckets.find(({ placementClass }) => placementClass === name);
+    const first = bucket === undefined ? undefined : leaders.partitionAt(bucket.db, 0);
+    return first === undefined || placements.every(({ seats }, at) => holds(first + at, seats));
+  });
+}

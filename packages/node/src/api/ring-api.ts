@@ -1,0 +1,191 @@
+/**
+ * The ring as servers see it: scans, members, and where keys live. Commands with keys go through `LeaderApi`.
+ */
+import type { Clock } from '@torc/base/ports/clock';
+import type { Clock as RecordClock } from '@torc/base/record/clock';
+import { liveSiblings } from '@torc/base/record/fate';
+import type { Sibling, TorcRecord } from '@torc/base/record/record';
+import { levelText, LevelError, parseLevel, type Level } from '@torc/cluster/quorum/levels';
+import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
+import type { Member } from '../membership/member.ts';
+import type { Rejected } from './outcome.ts';
+import type { LinkFigures } from '../peers/peer-link.ts';
+import { canServe, hasMet, isBalanced } from './readiness.ts';
+import type { RequestCounts } from '../routing/request-counts.ts';
+import { firstCursor } from '../scan/cursor.ts';
+import type { ScannedKeys } from '../scan/ring-scan.ts';
+import type { RecoveryState } from '../replica/starts/recovery-status.ts';
+import { explainOnRing } from './explain-on-ring.ts';
+import {
+  leaderStatus,
+  memberStatuses,
+  ringStatus,
+  type LeaderStatus,
+  type MemberStatus,
+  type RingStatus,
+} from './ring-status.ts';
+import { slotRanges, type SlotRange } from './slot-ranges.ts';
+
+export { firstCursor, levelText, LevelError, parseLevel };
+export type { Level, Rejected, SlotRange };
+
+/** The longest that a new member waits for leaders to move to the preferred replicas before it counts as joined. */
+const BALANCE_MS = 15_000;
+
+export interface RingApiOptions {
+  /** For what a client gives no level. */
+  readonly readLevel: Level;
+  readonly writeLevel: Level;
+  /** How long a request may take. */
+  readonly deadlineMs: number;
+}
+
+export const DEFAULT_RING_API: RingApiOptions = { readLevel: 'quorum', writeLevel: 'quorum', deadlineMs: 3000 };
+
+/** What a door writes. */
+export interface DoorWrite {
+  readonly value: Uint8Array;
+  /** ms since 1970; 0 means never. */
+  readonly expiresAtMs: number;
+  readonly context?: RecordClock;
+  readonly id?: Uint8Array;
+}
+
+export interface RingFigures {
+  readonly members: readonly MemberStatus[];
+  /** What this member thinks of itself. */
+  readonly standing: RecoveryState;
+  readonly epoch: number;
+  /** Exchanges since the start, by how they ended. */
+  readonly exchanges: ReadonlyMap<string, number>;
+  readonly requests: RequestCounts;
+  readonly links: readonly LinkFigures[];
+  readonly leaders: LeaderStatus;
+}
+
+export class RingApi {
+  readonly options: RingApiOptions;
+  readonly #member: Member;
+  readonly #clock: Clock;
+  #hasServed = false;
+  #metMs: number | undefined;
+
+  constructor(member: Member, clock: Clock, options: RingApiOptions = DEFAULT_RING_API) {
+    this.#member = member;
+    this.#clock = clock;
+    this.options = options;
+  }
+
+  /** A page of the bucket's keys, from a cursor on: `docs/concepts/scan.md`. `isWanted`: only keys at such positions. */
+  scan(
+    bucket: number,
+    cursor: number,
+    count: number,
+    level: Level,
+    isWanted?: (position: number) => boolean,
+  ): Promise<ScannedKeys | Rejected> {
+    return this.#member.scans.page({ bucket, cursor, count, level, isWanted, deadlineMs: this.#deadlineMs() });
+  }
+
+  /** Where a key lives, what each of its homes holds, and what a read at this level meets: lines for a person. */
+  explain(bucket: number, key: Uint8Array, level: Level): Promise<string[]> {
+    return explainOnRing(this.#member, bucket, key, level, this.#deadlineMs());
+  }
+
+  /** Database numbers. */
+  get buckets(): readonly number[] {
+    return this.#member.ring.topology.buckets.map(({ db }) => db);
+  }
+
+  /** What the bucket answers of a record now, winner first; empty: absent. */
+  live(bucket: number, record: TorcRecord | undefined): readonly Sibling[] {
+    const rule = this.#member.ring.topology.buckets.find(({ db }) => db === bucket)?.conflict ?? 'latest';
+    return record === undefined ? [] : liveSiblings(record, rule, this.wallMs());
+  }
+
+  monotonicMs(): number {
+    return this.#clock.monotonicMs();
+  }
+
+  wallMs(): number {
+    return this.#member.node.wallMs();
+  }
+
+  get clusterId(): string {
+    return this.#member.ring.topology.clusterId;
+  }
+
+  get epoch(): number {
+    return this.#member.ring.epoch;
+  }
+
+  get members(): readonly TopologyMember[] {
+    return this.#member.ring.topology.members;
+  }
+
+  get actor(): number {
+    return this.#member.ring.actor;
+  }
+
+  nameOf(actor: number): string {
+    return this.#member.ring.member(actor)?.id ?? '';
+  }
+
+  isDown(actor: number): boolean {
+    return actor !== this.actor && this.#member.peers.isDown(actor);
+  }
+
+  /** What this member thinks of itself. */
+  get standing(): RecoveryState {
+    return this.#member.standing.state;
+  }
+
+  /** Whether clients may be sent here. An election does not end that: commands wait for it. */
+  get isReady(): boolean {
+    this.#hasServed ||= canServe(this.#member);
+    return this.#hasServed && this.standing === 'sound';
+  }
+
+  /** Whether this member serves, together with every other one. */
+  get isJoined(): boolean {
+    const names = this.members.map(({ id }) => id);
+    if (!this.isReady || !hasMet(this.#member, names)) return false;
+    this.#metMs ??= this.monotonicMs();
+    // The leaders of a new ring move at once, and its first clients would keep an outdated table of slots.
+    const isNew = this.#member.node.identity.boot === 1 && this.monotonicMs() - this.#metMs < BALANCE_MS;
+    return !isNew || isBalanced(this.#member);
+  }
+
+  /** Whether this node has taken writes that scans miss until a majority is back. */
+  get hasStrandedHints(): boolean {
+    return this.#member.leaders.router.hasStrandedHints;
+  }
+
+  /** Everything that people may want to see of the ring. */
+  status(): RingStatus {
+    return ringStatus(this.#member);
+  }
+
+  /** What is counted and measured of the ring here: for metrics and logs, which ask often. */
+  figures(): RingFigures {
+    const { leaders, peers, ring, standing } = this.#member;
+    return {
+      members: memberStatuses(this.#member),
+      standing: standing.state,
+      epoch: ring.epoch,
+      exchanges: leaders.joins,
+      requests: leaders.counts,
+      links: peers.links(),
+      leaders: leaderStatus(this.#member, leaders),
+    };
+  }
+
+  /** Who holds which Redis Cluster slots of a bucket: homes that are not held down first. */
+  slots(bucket: number): readonly SlotRange[] {
+    return slotRanges(this.#member.ring.topology, bucket, (actor) => this.isDown(actor));
+  }
+
+  #deadlineMs(): number {
+    return this.#clock.monotonicMs() + this.options.deadlineMs;
+  }
+}

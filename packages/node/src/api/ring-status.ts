@@ -1,0 +1,136 @@
+/**
+ * The cluster as one member sees it, as plain data for people and tools: who belongs to it, who is up, who holds which seats and
+ * how many of them are filling, and what this member's exchanges came to.
+ */
+import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
+import type { LeaderRing } from '../leader/leader-ring.ts';
+import type { Member } from '../membership/member.ts';
+
+export interface MemberStatus {
+  readonly node: string;
+  readonly actor: number;
+  readonly host: string;
+  readonly rack: string;
+  readonly dc: string;
+  readonly weight: number;
+  readonly state: TopologyMember['state'];
+  readonly isUp: boolean;
+  /** Seats it holds, over all classes; of how many partitions it is the first home; how many of its seats are filling. */
+  readonly seats: number;
+  readonly firstSeats: number;
+  readonly fillingSeats: number;
+}
+
+export interface ClassStatus {
+  readonly name: string;
+  /** How many copies there should be. */
+  readonly copies: number;
+  /** By partition: the actors of its seats in preference order; negative: that seat is filling. */
+  readonly seats: readonly (readonly number[])[];
+  /** By partition: the actor of its leader, as far as this member knows; 0: of none. Absent in the answers of release ec3adf9. */
+  readonly leaders?: readonly number[];
+}
+
+/** What a member leads and follows. */
+export interface LeaderStatus {
+  readonly leads: number;
+  readonly follows: number;
+  /** Partitions of which it has a copy, and knows no leader. */
+  readonly leaderless: number;
+  /** By name: in how many partitions that it leads a follower is not level with it. */
+  readonly behind: Readonly<Record<string, number>>;
+  /** How often it began to lead a partition since it started. */
+  readonly terms: number;
+  /** Writes that it keeps until a leader has committed them. */
+  readonly hints: number;
+  /** Commands since its start that wanted a leader and were served without one. */
+  readonly sloppyCommands: number;
+}
+
+export interface RingStatus {
+  readonly clusterId: string;
+  readonly epoch: number;
+  readonly node: string;
+  readonly actor: number;
+  /** What this member thinks of itself: `new`, `sound` or `suspect`. */
+  readonly standing: string;
+  readonly partitions: number;
+  readonly members: readonly MemberStatus[];
+  readonly classes: readonly ClassStatus[];
+  /** Exchanges of this member since it started, by how they ended. */
+  readonly exchanges: Readonly<Record<string, number>>;
+  /** Absent in the answers of release ec3adf9. */
+  readonly leaders?: LeaderStatus;
+}
+
+export function ringStatus(member: Member): RingStatus {
+  const { leaders, ring, standing } = member;
+  const { buckets, clusterId, epoch, classes, partitionBits } = ring.topology;
+  const leadersOf = (placementClass: string, partitions: number): readonly number[] | undefined => {
+    const db = buckets.find((bucket) => bucket.placementClass === placementClass)?.db;
+    if (db === undefined) return undefined;
+    const first = leaders.partitionAt(db, 0) ?? 0;
+    return Array.from({ length: partitions }, (_, partition) => leaders.leaderOf(first + partition) ?? 0);
+  };
+  return {
+    clusterId,
+    epoch,
+    node: ring.member(ring.actor)?.id ?? '',
+    actor: ring.actor,
+    standing: standing.state,
+    partitions: 2 ** partitionBits,
+    members: memberStatuses(member),
+    classes: classes.map(({ name, copies, placements: placed }) => {
+      const led = leadersOf(name, placed.length);
+      const seats = placed.map((one) => one.seats.map(({ actor, filling }) => (filling ? -actor : actor)));
+      return { name, copies, seats, ...(led === undefined ? {} : { leaders: led }) };
+    }),
+    exchanges: Object.fromEntries(leaders.joins),
+    leaders: leaderStatus(member, leaders),
+  };
+}
+
+export function leaderStatus(
+  { ring }: Pick<Member, 'ring'>,
+  { hintCount, overview, router, terms }: LeaderRing,
+): LeaderStatus {
+  const { behind, follows, leaderless, leads } = overview;
+  const named = [...behind].map(([actor, partitions]) => [ring.member(actor)?.id ?? String(actor), partitions]);
+  return {
+    leads,
+    follows,
+    leaderless,
+    behind: Object.fromEntries(named) as Record<string, number>,
+    terms,
+    hints: hintCount,
+    sloppyCommands: router.sloppyCommands,
+  };
+}
+
+/** How each member is. Goes through the placements once, however many members there are: it is asked for at every scrape. */
+export function memberStatuses({ ring, peers }: Pick<Member, 'ring' | 'peers'>): MemberStatus[] {
+  const { members, classes } = ring.topology;
+  const held = new Map(members.map(({ actor }) => [actor, { seats: 0, firstSeats: 0, fillingSeats: 0 }]));
+  for (const { placements } of classes) {
+    for (const { seats } of placements) {
+      for (const [i, { actor, filling }] of seats.entries()) {
+        const counts = held.get(actor);
+        if (counts === undefined) continue;
+        counts.seats += 1;
+        if (i === 0) counts.firstSeats += 1;
+        if (filling) counts.fillingSeats += 1;
+      }
+    }
+  }
+  return members.map(({ id, actor, host, rack, dc, weight, state }) => ({
+    node: id,
+    actor,
+    host,
+    rack,
+    dc,
+    weight,
+    state,
+    isUp: actor === ring.actor || !peers.isDown(actor),
+    ...(held.get(actor) ?? { seats: 0, firstSeats: 0, fillingSeats: 0 }),
+  }));
+}

@@ -1,0 +1,84 @@
+/**
+ * What a member keeps beside its engine, in `cluster/` of its directory: the newest topology that it acts by, the starts
+ * of its own and those of its peers that it heard of, and a mark that is there while its disk may lack something.
+ *
+ * The mark is made before whatever may lose something, and goes when all seats are filling: so no crash on the way forgets it.
+ */
+import { CodecError, DamageError } from '@torc/base/errors';
+import type { Disk } from '@torc/base/ports/disk';
+import { decodeTopology, encodeTopology } from '@torc/cluster/topology/codec';
+import type { Topology } from '@torc/cluster/topology/topology';
+import { HeardStarts } from '../replica/starts/heard-starts.ts';
+import { OwnStarts } from '../replica/starts/own-starts.ts';
+import { AtomicFile } from './atomic-file.ts';
+
+const DIRECTORY = 'cluster';
+/** What the marker holds while it is there. */
+export const MARK: Uint8Array = Uint8Array.of(1);
+
+export interface ClusterFiles {
+  /** The newest document that is known: the stored one, or the one that was given. */
+  readonly topology: Topology;
+  readonly topologyFile: AtomicFile;
+  readonly heard: HeardStarts;
+  readonly starts: OwnStarts;
+  readonly marker: AtomicFile;
+  /** Whether the mark stood before this start, or the directory has never been a member's. */
+  readonly isMarked: boolean;
+}
+
+/**
+ * Reads them, and makes what is missing. `salvage`: the engine may be about to give something up, and files that are
+ * damaged are put aside. Throws a `DamageError` otherwise.
+ */
+export async function openClusterFiles(
+  disk: Disk,
+  given: Topology,
+  { actor, salvage }: { readonly actor: number; readonly salvage: boolean },
+): Promise<ClusterFiles> {
+  const topologyFile = new AtomicFile(disk, DIRECTORY, 'topology');
+  const heardFile = new AtomicFile(disk, DIRECTORY, 'heard');
+  const startsFile = new AtomicFile(disk, DIRECTORY, 'starts');
+  const marker = new AtomicFile(disk, DIRECTORY, 'lacking');
+  const stored = readable(salvage, () => storedTopology(topologyFile));
+  const heard = readable(salvage, () => new HeardStarts(heardFile));
+  const starts = readable(salvage, () => new OwnStarts(startsFile, actor));
+  const wasMarked = marker.read() !== undefined;
+  const isMarked = wasMarked || stored === undefined || heard === undefined || starts === undefined;
+  if (!wasMarked && (isMarked || salvage)) await marker.save(MARK);
+  if (heard === undefined) heardFile.remove();
+  if (starts === undefined) startsFile.remove();
+  // Rings without leaders kept their Merkle trees here.
+  new AtomicFile(disk, DIRECTORY, 'trees').remove();
+  const topology = stored !== undefined && stored.epoch >= given.epoch ? stored : given;
+  if (topology !== stored) await topologyFile.save(encodeTopology(topology));
+  return {
+    topology,
+    topologyFile,
+    marker,
+    isMarked,
+    heard: heard ?? new HeardStarts(heardFile),
+    starts: starts ?? new OwnStarts(startsFile, actor),
+  };
+}
+
+function storedTopology(file: AtomicFile): Topology | undefined {
+  const bytes = file.read();
+  if (bytes === undefined) return undefined;
+  try {
+    return decodeTopology(bytes);
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    throw new DamageError('cluster/topology', 0, error.message);
+  }
+}
+
+/** `undefined`: it is damaged, and given up. */
+function readable<T>(salvage: boolean, read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof DamageError) || !salvage) throw error;
+    return undefined;
+  }
+}

@@ -1,0 +1,37 @@
+/** How a node has the states of its own seats changed: it asks the authority, which may be itself, and adopts what that says. */
+import type { Clock } from '@torc/base/ports/clock';
+import type { ChangeSeats, SeatName } from '@torc/wire/peer/messages';
+import { PlacementAuthority } from './authority.ts';
+import type { Peers } from '../peers/peers.ts';
+import type { RingView } from './ring-view.ts';
+
+const WITHIN_MS = 5000;
+
+export interface SeatRequestsParts {
+  readonly clock: Clock;
+  readonly ring: RingView;
+  readonly peers: Peers;
+  readonly authority: PlacementAuthority;
+}
+
+export class PlacementRequests {
+  readonly #parts: SeatRequestsParts;
+
+  constructor(parts: SeatRequestsParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether the authority has answered, and its topology is in use here. Which seats it changed stands in that. */
+  async make(change: ChangeSeats['change'], seats: readonly SeatName[]): Promise<boolean> {
+    const { clock, ring, peers, authority } = this.#parts;
+    const actor = PlacementAuthority.of(ring.topology);
+    if (actor === undefined) return false;
+    const deadlineMs = clock.monotonicMs() + WITHIN_MS;
+    const answer =
+      actor === ring.actor
+        ? await authority.serve(ring.actor, { change, seats }, deadlineMs)
+        : await peers.ask(actor, { kind: 'change-seats', change, seats }, deadlineMs);
+    if (typeof answer === 'string' || answer.kind !== 'seats-changed') return false;
+    return ring.adoptBytes(answer.document);
+  }
+}

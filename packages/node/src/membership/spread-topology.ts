@@ -1,0 +1,27 @@
+/**
+ * How a newer topology gets from node to node: a beat names the epoch; who is behind asks, and is sent the document.
+ */
+import type { Clock } from '@torc/base/ports/clock';
+import { runAside } from '@torc/storage/background/run-aside';
+import type { PeerMessage } from '@torc/wire/peer/messages';
+import type { StampSource } from '../time/stamp-source.ts';
+import type { Peers } from '../peers/peers.ts';
+import type { RingView } from './ring-view.ts';
+
+/** Does what a message that is neither a request nor a reply asks for. */
+export function spreadTopology(
+  clock: Clock,
+  ring: RingView,
+  peers: Peers,
+  stamps: StampSource,
+  from: number,
+  message: PeerMessage,
+): void {
+  if (message.kind === 'beat' && message.epoch > ring.epoch) {
+    peers.tell(from, { kind: 'want-topology', stamp: stamps.last, epoch: ring.epoch });
+  } else if (message.kind === 'want-topology' && message.epoch < ring.epoch) {
+    peers.tell(from, { kind: 'topology', stamp: stamps.last, document: ring.bytes });
+  } else if (message.kind === 'topology') {
+    void runAside(clock, ring.adoptBytes(message.document));
+  }
+}

@@ -1,0 +1,41 @@
+/** Who answers what a peer says. */
+import type { StampSource } from '../time/stamp-source.ts';
+import type { PlacementAuthority } from '../membership/authority.ts';
+import { fetchRecord } from './fetch-record.ts';
+import type { PeerListener, Peers } from './peers.ts';
+import { listKeys, type ScanParts } from '../scan/key-lister.ts';
+import { spreadTopology } from '../membership/spread-topology.ts';
+import type { StartCheck } from '../replica/starts/start-check.ts';
+
+export interface Listening extends ScanParts {
+  readonly stamps: StampSource;
+  readonly peers: Peers;
+  readonly authority: PlacementAuthority;
+  readonly startCheck: StartCheck;
+}
+
+/** `parts` is asked with each message: the peers, which hear it, are there before most of them. */
+export function peerListener(parts: () => Listening): PeerListener {
+  return {
+    serve: (from, request, deadlineMs) => {
+      const { authority, startCheck, node } = parts();
+      if (request.kind === 'list-keys') return listKeys(parts(), request, deadlineMs);
+      if (request.kind === 'greet') return startCheck.serve(from, request);
+      if (request.kind === 'change-seats') return authority.serve(from, request, deadlineMs);
+      return fetchRecord(node, request.bucket, request.key);
+    },
+    told: (from, message) => {
+      const { clock, leaders, peers, ring, stamps } = parts();
+      if (message.kind === 'lead') return leaders.received(from, message.body);
+      if (message.kind === 'run') return leaders.told(from, message.body);
+      spreadTopology(clock, ring, peers, stamps, from, message);
+      return true;
+    },
+    reached: (peer) => {
+      parts().startCheck.reached(peer);
+      parts().leaders.reached(peer);
+    },
+    lost: (peer) => parts().leaders.lost(peer),
+    left: (peer) => parts().leaders.left(peer),
+  };
+}

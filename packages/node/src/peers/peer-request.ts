@@ -1,0 +1,48 @@
+/** Requests between nodes before they are sent, and while their replies are waited for. */
+import type { PeerMessage, PeerRefusalCode, Reply, Request } from '@torc/wire/peer/messages';
+import { Deadline, type Deadlines } from '../time/deadlines.ts';
+
+/** Why there is no reply. `unreachable`: nothing was sent. The others: it may have been carried out. */
+export type NoReply = 'unreachable' | 'lost' | 'timed-out';
+
+export type PeerRequest = Extract<PeerMessage, Request>;
+export type PeerReply = Exclude<Extract<PeerMessage, Reply>, PeerRequest>;
+type WithoutHead<T> = T extends Request ? Omit<T, 'id' | 'stamp' | 'remainingMs'> : never;
+type WithoutReplyHead<T> = T extends PeerReply ? Omit<T, 'id' | 'stamp'> : never;
+/** A request before it is sent: without its number, stamp and deadline. */
+export type Ask = WithoutHead<PeerRequest>;
+/** A reply before it is sent. */
+export type Answer = WithoutReplyHead<PeerReply>;
+
+export function refused(code: PeerRefusalCode, text: string): Extract<Answer, { kind: 'refused' }> {
+  return { kind: 'refused', code, text };
+}
+
+/** What hears the reply to a request, or why there is none: once. */
+export type Heard = (reply: PeerReply | NoReply) => void;
+
+/** A request that was sent, among those of its connection. */
+export class Waiting extends Deadline {
+  readonly #among: Map<number, Waiting>;
+  readonly #id: number;
+  readonly #deadlines: Deadlines;
+  readonly #heard: Heard;
+
+  constructor(among: Map<number, Waiting>, id: number, deadlines: Deadlines, heard: Heard) {
+    super();
+    this.#among = among;
+    this.#id = id;
+    this.#deadlines = deadlines;
+    this.#heard = heard;
+  }
+
+  resolve(reply: PeerReply | NoReply): void {
+    if (!this.#among.delete(this.#id)) return;
+    this.#deadlines.cancel(this);
+    this.#heard(reply);
+  }
+
+  override expired(): void {
+    this.resolve('timed-out');
+  }
+}

@@ -1,0 +1,352 @@
+/**
+ * The other nodes: a connection to each, requests and their replies, beats, and who is held to be down.
+ *
+ * Requests go out on the connection that this node opened; replies come back on it. What a peer asks comes in on the
+ * connection that the peer opened. Nothing is retried here: a request whose connection is lost may have been carried out.
+ */
+import type { Clock, Timer } from '@torc/base/ports/clock';
+import type { Random } from '@torc/base/ports/random';
+import type { Connection, ConnectionHandler, Transport } from '@torc/base/ports/transport';
+import { CodecError } from '@torc/base/errors';
+import type { Detector } from '@torc/cluster/failure/detector';
+import { runAside } from '@torc/storage/background/run-aside';
+import { encodeMessageInto, messageBytes } from '@torc/wire/peer/codec';
+import type { PeerMessage } from '@torc/wire/peer/messages';
+import type { StampSource } from '../time/stamp-source.ts';
+import type { Deadlines } from '../time/deadlines.ts';
+import { heardMessage } from './heard-message.ts';
+import { closedLink, figuresOf, type Link, type LinkFigures, type PeerLoad } from './peer-link.ts';
+import {
+  Waiting,
+  type Answer,
+  type Ask,
+  type Heard,
+  type NoReply,
+  type PeerReply,
+  type PeerRequest,
+} from './peer-request.ts';
+import type { RingView } from '../membership/ring-view.ts';
+import { Speaking } from './speaking.ts';
+
+/** Four of them make the silence after which a node is held down. */
+const BEAT_MS = 250;
+
+const FIRST_BACKOFF_MS = 50;
+const MOST_BACKOFF_MS = 2000;
+
+/** Requests of one peer that are carried out at a time, and requests to one peer that wait for their replies. */
+const MOST_SERVED = 4096;
+const MOST_WAITING = 16_384;
+
+/** Messages of usual length are written here one after the other: sending copies them at once. */
+const OUT = new Uint8Array(512 * 1024);
+
+export interface PeersPorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly transport: Transport;
+}
+
+export interface PeersParts extends PeerListener {
+  readonly ring: RingView;
+  readonly stamps: StampSource;
+  readonly detector: Detector;
+  readonly deadlines: Deadlines;
+  readonly boot: number;
+}
+
+/** Who hears of peers. */
+export interface PeerListener {
+  /** Carries out what a peer asks. Rejects only when the node is going down. */
+  serve(from: number, request: PeerRequest, deadlineMs: number): Promise<Answer>;
+  /** What is neither a request nor a reply. False: it was none, and its connection is closed. */
+  told(from: number, message: PeerMessage): boolean;
+  /** This node reaches a peer, now or again. */
+  reached(actor: number): void;
+  /** The connection for requests is gone. */
+  lost(actor: number): void;
+  /** The connection is gone on which the peer sent what is answered with `tellBack`. */
+  left(actor: number): void;
+}
+
+export class Peers {
+  readonly #ports: PeersPorts;
+  readonly #parts: PeersParts;
+  readonly #links = new Map<number, Link>();
+  readonly speaking: Speaking;
+  /** Members that run a release without leaders: nothing is said to them. */
+  readonly unlike: Set<number> = new Set();
+  /** By actor, how many of its requests are under way here. */
+  readonly #served = new Map<number, PeerLoad>();
+  #beat: Timer | undefined;
+  #lastId = 0;
+  #isClosed = false;
+
+  constructor(ports: PeersPorts, parts: PeersParts) {
+    this.#ports = ports;
+    this.#parts = parts;
+    this.speaking = new Speaking((actor) => parts.left(actor));
+    parts.ring.onChange(() => this.#meetMembers());
+  }
+
+  /** Takes connections, and opens one to each member. */
+  begin(): void {
+    this.#ports.transport.listen((connection) => this.#incoming(connection));
+    this.#meetMembers();
+    this.#beatSoon();
+  }
+
+  isDown(actor: number): boolean {
+    return this.#parts.detector.isDown(actor, this.#ports.clock.monotonicMs());
+  }
+
+  /** Whether there is an open connection to it. */
+  isConnected(actor: number): boolean {
+    return this.#links.get(actor)?.isOpen === true;
+  }
+
+  /** Of the connection to every other member. */
+  links(): readonly LinkFigures[] {
+    return [...this.#links.values()].map(figuresOf);
+  }
+
+  /** Asks a peer. Settles with its reply, or why there is none; never rejects. */
+  ask(actor: number, ask: Ask, deadlineMs: number): Promise<PeerReply | NoReply> {
+    return new Promise((resolve) => this.request(actor, ask, deadlineMs, resolve));
+  }
+
+  /** As `ask`, with a callback, which may be called before this returns. */
+  request(actor: number, ask: Ask, deadlineMs: number, heard: Heard): void {
+    const link = this.#links.get(actor);
+    const remainingMs = Math.floor(deadlineMs - this.#ports.clock.monotonicMs());
+    if (remainingMs <= 0) return heard('timed-out');
+    if (link?.connection === undefined || !link.isOpen) return heard('unreachable');
+    if (link.waiting.size >= MOST_WAITING) return heard('unreachable');
+    const id = this.#nextId();
+    const request = { ...ask, id, remainingMs, stamp: this.#parts.stamps.last } as PeerRequest;
+    const waiting = new Waiting(link.waiting, id, this.#parts.deadlines, heard);
+    link.waiting.set(id, waiting);
+    this.#parts.deadlines.set(waiting, deadlineMs);
+    if (!this.#send(link.connection, request)) waiting.resolve('unreachable');
+  }
+
+  /** Tells a peer something that has no reply; it may not arrive. False: it will not. */
+  tell(actor: number, message: PeerMessage): boolean {
+    const link = this.#links.get(actor);
+    return this.#sendNow(link?.isOpen === true ? link.connection : undefined, message);
+  }
+
+  /** As `tell`, on the connection that the peer opened and spoke on last: in order with what came there. */
+  tellBack(actor: number, message: PeerMessage): boolean {
+    return this.#sendNow(this.speaking.of(actor), message);
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#beat?.cancel();
+    // What was asked may have been carried out: who waits must not say that nothing was sent.
+    for (const link of this.#links.values()) this.#drop(link, 'lost');
+    this.#links.clear();
+  }
+
+  #nextId(): number {
+    this.#lastId = this.#lastId === 0xffffffff ? 1 : this.#lastId + 1;
+    return this.#lastId;
+  }
+
+  #sendNow(connection: Connection | undefined, message: PeerMessage): boolean {
+    const isSent = connection !== undefined && this.#send(connection, message);
+    connection?.push?.();
+    return isSent;
+  }
+
+  #send(connection: Connection, message: PeerMessage): boolean {
+    const length = messageBytes(message);
+    const bytes = length <= OUT.length ? OUT : new Uint8Array(length);
+    try {
+      encodeMessageInto(message, bytes, 0);
+    } catch (error) {
+      // A record that grew beyond every limit: it cannot be sent, and whoever wanted it is told so.
+      if (!(error instanceof CodecError)) throw error;
+      return false;
+    }
+    return connection.send(bytes, 0, length) !== 'refused';
+  }
+
+  /** A link to each member; none to those that have gone. */
+  #meetMembers(): void {
+    if (this.#isClosed) return;
+    const { ring } = this.#parts;
+    const members = new Map(ring.topology.members.map(({ actor, id }) => [actor, id]));
+    members.delete(ring.actor);
+    for (const [actor, link] of this.#links) {
+      if (members.has(actor)) continue;
+      this.#links.delete(actor);
+      this.#drop(link, 'lost');
+    }
+    for (const [actor, address] of members) {
+      if (this.#links.has(actor)) continue;
+      const link = closedLink(actor, address, FIRST_BACKOFF_MS);
+      this.#links.set(actor, link);
+      this.#connect(link);
+    }
+  }
+
+  #connect(link: Link): void {
+    const { transport, clock } = this.#ports;
+    const connection = transport.connect(link.address, 'urgent', {
+      opened: () => {
+        link.isOpen = true;
+        this.unlike.delete(link.actor);
+        this.#heard(link.actor);
+        this.#sendBeat(link);
+        this.#parts.reached(link.actor);
+      },
+      received: (bytes, start, end) => this.#received(link, bytes, start, end),
+      drained: () => {},
+      closed: (reason) => {
+        if (link.connection !== connection) return;
+        if (reason === 'leaders-differ') this.unlike.add(link.actor);
+        else this.unlike.delete(link.actor);
+        if (reason === 'refused') this.#parts.detector.refused(link.actor, clock.monotonicMs());
+        this.#drop(link, 'lost');
+        this.#connectLater(link);
+        this.#parts.lost(link.actor);
+      },
+    });
+    link.connection = connection;
+  }
+
+  /** A peer that connects is up. Waiting out the backoff would leave it without votes and frames for seconds. */
+  #dialBack(actor: number | undefined): void {
+    const link = actor === undefined ? undefined : this.#links.get(actor);
+    if (link === undefined || link.connection !== undefined) return;
+    link.retry?.cancel();
+    link.retry = this.#ports.clock.setTimer(FIRST_BACKOFF_MS, () => this.#connect(link));
+  }
+
+  #connectLater(link: Link): void {
+    if (this.#isClosed || this.#links.get(link.actor) !== link) return;
+    // Half to one and a half: nodes that lost each other do not come back in step.
+    const delayMs = link.backoffMs * (0.5 + this.#ports.random.fraction());
+    link.backoffMs = Math.min(link.backoffMs * 2, MOST_BACKOFF_MS);
+    link.retry = this.#ports.clock.setTimer(delayMs, () => this.#connect(link));
+  }
+
+  #drop(link: Link, why: NoReply): void {
+    const { connection } = link;
+    link.connection = undefined;
+    link.isOpen = false;
+    link.retry?.cancel();
+    connection?.close();
+    for (const waiting of link.waiting.values()) waiting.resolve(why);
+  }
+
+  #received(link: Link, bytes: Uint8Array, start: number, end: number): void {
+    const message = heardMessage(bytes, start, end, this.#parts.stamps);
+    if (message === undefined) {
+      link.connection?.close();
+      return;
+    }
+    this.#heard(link.actor);
+    // Not when it opens: a peer that takes connections and ends them would be dialled without a pause.
+    link.backoffMs = FIRST_BACKOFF_MS;
+    if ('id' in message && !('remainingMs' in message)) link.waiting.get(message.id)?.resolve(message);
+    else if (!this.#parts.told(link.actor, message)) link.connection?.close();
+  }
+
+  #incoming(connection: Connection): ConnectionHandler {
+    const { ring } = this.#parts;
+    let epoch = -1;
+    let actor: number | undefined;
+    const actorOf = (): number | undefined => {
+      if (epoch !== ring.epoch) {
+        epoch = ring.epoch;
+        actor = ring.topology.members.find(({ id }) => id === connection.peer?.node)?.actor;
+      }
+      return actor;
+    };
+    return {
+      opened: () => this.#dialBack(actorOf()),
+      received: (bytes, start, end) => {
+        const from = actorOf();
+        const message = from === undefined ? undefined : heardMessage(bytes, start, end, this.#parts.stamps);
+        if (from === undefined || message === undefined) {
+          connection.close();
+          return;
+        }
+        this.#heard(from);
+        if (message.kind === 'beat') this.#send(connection, this.#ownBeat());
+        if (message.kind === 'lead' || message.kind === 'run') this.speaking.spoke(from, connection);
+        if ('remainingMs' in message) this.#serve(from, connection, message);
+        else if (!this.#parts.told(from, message)) connection.close();
+      },
+      drained: () => {},
+      closed: () => this.speaking.ended(connection),
+    };
+  }
+
+  #serve(from: number, connection: Connection, request: PeerRequest): void {
+    const load = this.#loadOf(from);
+    if (load.underWay >= MOST_SERVED) {
+      const text = 'too many requests of this peer are under way';
+      return this.#answer(connection, request, { kind: 'refused', code: 'too-busy', text });
+    }
+    const { clock } = this.#ports;
+    const deadlineMs = clock.monotonicMs() + request.remainingMs;
+    load.underWay += 1;
+    const answer = (said: Answer): void => {
+      load.underWay -= 1;
+      this.#answer(connection, request, said);
+    };
+    void runAside(clock, this.#parts.serve(from, request, deadlineMs).then(answer));
+  }
+
+  #loadOf(actor: number): PeerLoad {
+    let load = this.#served.get(actor);
+    if (load === undefined) {
+      load = { underWay: 0 };
+      this.#served.set(actor, load);
+    }
+    return load;
+  }
+
+  #answer(connection: Connection, request: PeerRequest, answer: Answer): void {
+    if (this.#isClosed) return;
+    const { stamps } = this.#parts;
+    // Who greets may have forgotten stamps that it gave, further ahead than anybody adopts as time.
+    const head = { id: request.id, stamp: answer.kind === 'greeted' ? stamps.highest : stamps.last };
+    if (this.#send(connection, { ...answer, ...head })) return;
+    // A refusal says that nothing was done. Where something may have been, silence is all that is true.
+    if (request.kind === 'change-seats') return connection.close();
+    this.#send(connection, { kind: 'refused', code: 'too-busy', text: 'the answer does not fit', ...head });
+  }
+
+  #heard(actor: number): void {
+    this.#parts.detector.heard(actor, this.#ports.clock.monotonicMs());
+  }
+
+  #beatSoon(): void {
+    this.#parts.detector.runs(this.#ports.clock.monotonicMs());
+    this.#beat = this.#ports.clock.setTimer(BEAT_MS, () => {
+      for (const link of this.#links.values()) this.#sendBeat(link);
+      this.#beatSoon();
+    });
+  }
+
+  #sendBeat(link: Link): void {
+    if (link.connection === undefined || !link.isOpen) return;
+    this.#send(link.connection, this.#ownBeat());
+  }
+
+  #ownBeat(): PeerMessage {
+    const { stamps, ring, boot } = this.#parts;
+    const { clock } = this.#ports;
+    const lagMs = Math.min(Math.floor(clock.lagMs()), 0xffffffff);
+    return { kind: 'beat', stamp: stamps.last, epoch: ring.epoch, boot, lagMs, nowMs: Math.floor(clock.monotonicMs()) };
+  }
+}

@@ -1,0 +1,174 @@
+/**
+ * A start among its peers: it greets each of them, and hears from them whether its disk went back in time. If so, it has the
+ * authority make all its seats filling, and acts for nothing before (`standing.ts`).
+ *
+ * Afterwards its disk knows of the starts that it had forgotten, so that the next one is not suspected again.
+ */
+import { DiskError } from '@torc/base/errors';
+import type { Clock } from '@torc/base/ports/clock';
+import { runAside } from '@torc/storage/background/run-aside';
+import type { Greet, StartName } from '@torc/wire/peer/messages';
+import type { AtomicFile } from '../../membership/atomic-file.ts';
+import { MARK } from '../../membership/cluster-files.ts';
+import type { Answer } from '../../peers/peer-request.ts';
+import type { Peers } from '../../peers/peers.ts';
+import type { RingView } from '../../membership/ring-view.ts';
+import type { PlacementRequests } from '../../membership/placement-requests.ts';
+import type { HeardStarts } from './heard-starts.ts';
+import type { OwnStarts } from './own-starts.ts';
+import { sameStart } from './start-list.ts';
+import type { RecoveryStatus } from './recovery-status.ts';
+
+/** How often it is looked who was not greeted yet. */
+const LOOK_MS = 250;
+const GREET_WITHIN_MS = 2000;
+
+export interface StartCheckParts {
+  readonly clock: Clock;
+  readonly ring: RingView;
+  readonly peers: Peers;
+  readonly standing: RecoveryStatus;
+  readonly heard: HeardStarts;
+  readonly starts: OwnStarts;
+  readonly requests: PlacementRequests;
+  /** There while this disk may lack something and its seats may not be filling yet. */
+  readonly marker: AtomicFile;
+  /** This start. */
+  readonly start: StartName;
+  /**
+   * Dots that this node gave may be unknown to its disk: none is given again, and no interval of its own is extended, by later starts
+   * neither. `false`: that could not be made durable, and has to be tried again.
+   */
+  forgotDots(): boolean;
+  /** Marks this node's copies as empty, durably. `false`: as above. */
+  forgetCopies(): boolean;
+}
+
+export class StartCheck {
+  readonly #parts: StartCheckParts;
+  readonly #greeted = new Set<number>();
+  /** How often each was reached. */
+  readonly #reached = new Map<number, number>();
+  readonly #greeting = new Set<number>();
+  /** Starts of this node that its disk does not know of. */
+  #forgotten: StartName[] = [];
+  /** The newest topology that was told of. */
+  #epoch = 0;
+  /** The placement numbers were raised for the present doubt. */
+  #isRaised = false;
+  #isClearing = false;
+  #isClosed = false;
+
+  constructor(parts: StartCheckParts) {
+    this.#parts = parts;
+  }
+
+  begin(): void {
+    this.#lookLater();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  /** A peer is reached, for the first time or again: it may have another disk by now, which knows nothing of this start. */
+  reached(actor: number): void {
+    this.#reached.set(actor, (this.#reached.get(actor) ?? 0) + 1);
+    this.#greeted.delete(actor);
+    this.#greetOnce(actor);
+  }
+
+  #greetOnce(actor: number): void {
+    if (this.#isClosed || this.#greeted.has(actor) || this.#greeting.has(actor)) return;
+    this.#greeting.add(actor);
+    void runAside(
+      this.#parts.clock,
+      this.#greet(actor).finally(() => this.#greeting.delete(actor)),
+    );
+  }
+
+  /** What this node has against the start of a peer. */
+  async serve(from: number, { boot, life, after }: Greet): Promise<Answer> {
+    const { heard, ring } = this.#parts;
+    try {
+      const knows = await heard.hear(from, { boot, life }, after);
+      return { kind: 'greeted', epoch: ring.epoch, ...(knows === undefined ? {} : { knows }) };
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      return { kind: 'refused', code: 'disk-full', text: 'a start cannot be noted' };
+    }
+  }
+
+  async #greet(actor: number): Promise<void> {
+    const { peers, clock, start, standing, starts, marker } = this.#parts;
+    const reached = this.#reached.get(actor);
+    let after: StartName | undefined;
+    for (;;) {
+      const greet = { kind: 'greet', ...start, ...(after === undefined ? {} : { after }) } as const;
+      const reply = await peers.ask(actor, greet, clock.monotonicMs() + GREET_WITHIN_MS);
+      if (this.#isClosed || typeof reply === 'string') return;
+      // It has nothing against this start, and no room to note it: it is asked again, and nobody waits for that.
+      if (reply.kind === 'refused' && reply.code === 'disk-full') standing.met(actor);
+      if (reply.kind !== 'greeted') return;
+      this.#epoch = Math.max(this.#epoch, reply.epoch);
+      const { knows } = reply;
+      if (knows === undefined) {
+        await starts.met();
+        if (this.#reached.get(actor) === reached) this.#greeted.add(actor);
+        standing.met(actor);
+        return;
+      }
+      if (!starts.knows(knows) && standing.isCleared) {
+        // The copies were given up in this very start; only this peer's stamps are news.
+        if (!this.#parts.forgotDots()) return;
+        await starts.add(knows);
+      } else if (!starts.knows(knows)) {
+        // It is told again and again while the authority is down, which may be for days.
+        if (!this.#forgotten.some((start) => sameStart(start, knows))) this.#forgotten.push(knows);
+        standing.suspect('forgot');
+        // The next start may meet nobody who knows better.
+        if (marker.read() === undefined) await marker.save(MARK);
+        return;
+      }
+      after = knows;
+    }
+  }
+
+  #lookLater(): void {
+    const { clock, ring, peers, standing } = this.#parts;
+    clock.setTimer(LOOK_MS, () => {
+      if (this.#isClosed) return;
+      standing.look();
+      for (const { actor } of ring.topology.members) {
+        if (actor !== ring.actor && peers.isConnected(actor)) this.#greetOnce(actor);
+      }
+      if (standing.isSuspect && !this.#isClearing) {
+        this.#isClearing = true;
+        void runAside(
+          clock,
+          this.#clear().finally(() => {
+            this.#isClearing = false;
+          }),
+        );
+      }
+      this.#lookLater();
+    });
+  }
+
+  /** Has the placement numbers raised and gives up the copies. The marker goes last, so a crash repeats all of it. */
+  async #clear(): Promise<void> {
+    const { ring, requests, standing, starts, marker } = this.#parts;
+    // What changes the topology knows the newest one that was heard of.
+    if (ring.epoch < this.#epoch) return;
+    const forgotten = this.#forgotten;
+    this.#isRaised ||= await requests.make('filling', []);
+    if (!this.#isRaised || this.#isClosed || !this.#parts.forgotDots() || !this.#parts.forgetCopies()) return;
+    for (const start of forgotten) await starts.add(start);
+    // A peer that has told of another one meanwhile is not forgotten: it is greeted again.
+    this.#forgotten = [];
+    this.#greeted.clear();
+    marker.remove();
+    this.#isRaised = false;
+    standing.cleared();
+  }
+}

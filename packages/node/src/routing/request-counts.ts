@@ -1,0 +1,67 @@
+/**
+ * What this node did for requests on single keys since its start. Each key of a batch is one, and a delete is a read and, where
+ * there was something, a write. An attempt that was made again elsewhere was carried twice, and ended once.
+ */
+import type { RejectionCode } from '../api/outcome.ts';
+
+export type RequestKind = 'read' | 'write';
+
+/** `here`: coordinated for a client of this node. `forwarded`: handed to a home. `for-peer`: coordinated for another node's. */
+export type CarriedWhere = 'here' | 'forwarded' | 'for-peer';
+
+/** `applied`, `answered`, `unknown`, or why it was rejected; `other`: in more ways than are told apart. */
+export type EndedHow = 'applied' | 'answered' | 'unknown' | 'other' | RejectionCode | RetiredEnd;
+
+/** No request ends so, but the series of these labels were released. */
+type RetiredEnd = 'needs-register' | 'elsewhere';
+
+/** Codes come from other nodes, too, and a newer one may have others. */
+const MOST_ENDS = 32;
+
+export class RequestCounts {
+  readonly #ends = { read: new Map<EndedHow, number>(), write: new Map<EndedHow, number>() };
+  readonly #carries = {
+    read: { here: 0, forwarded: 0, 'for-peer': 0 },
+    write: { here: 0, forwarded: 0, 'for-peer': 0 },
+  };
+
+  /** Of `ranHere`, what is not counted among the others yet. */
+  #reads = 0;
+  #writes = 0;
+
+  get ends(): Readonly<Record<RequestKind, ReadonlyMap<EndedHow, number>>> {
+    this.#addUp();
+    return this.#ends;
+  }
+
+  get carries(): Readonly<Record<RequestKind, Readonly<Record<CarriedWhere, number>>>> {
+    this.#addUp();
+    return this.#carries;
+  }
+
+  /** A command of a client ran on this node's own records, as most do: this costs one addition. */
+  ranHere(wrote: boolean): void {
+    if (wrote) this.#writes += 1;
+    else this.#reads += 1;
+  }
+
+  carried(kind: RequestKind, where: CarriedWhere): void {
+    this.#carries[kind][where] += 1;
+  }
+
+  endedSo(kind: RequestKind, code: EndedHow, times: number = 1): void {
+    const ends = this.#ends[kind];
+    const how = ends.has(code) || ends.size < MOST_ENDS ? code : 'other';
+    ends.set(how, (ends.get(how) ?? 0) + times);
+  }
+
+  #addUp(): void {
+    const [reads, writes] = [this.#reads, this.#writes];
+    this.#reads = 0;
+    this.#writes = 0;
+    this.#carries.read.here += reads;
+    this.#carries.write.here += writes;
+    if (reads > 0) this.endedSo('read', 'answered', reads);
+    if (writes > 0) this.endedSo('write', 'applied', writes);
+  }
+}

@@ -1,0 +1,134 @@
+/**
+ * Lists the live keys of ranges of positions from a snapshot of this node, for a scan here or on another node.
+ *
+ * A leader answers only after a majority has acknowledged a frame sent after the snapshot, in the term of the snapshot.
+ * The page then has every committed key, and nothing that a later leader could undo.
+ */
+import { DamageError, DiskError } from '@torc/base/errors';
+import type { Clock } from '@torc/base/ports/clock';
+import { liveSiblings } from '@torc/base/record/fate';
+import { winnerIsLive } from '@torc/base/record/single';
+import { PEER_LIMITS } from '@torc/wire/peer/limits';
+import type { LeaderRing } from '../leader/leader-ring.ts';
+import type { TorcNode } from '../node.ts';
+import { positionRange } from '../replica/ranges.ts';
+import { RecordWalk } from '../replica/record-walk.ts';
+import { refused, type Answer, type Ask } from '../peers/peer-request.ts';
+import type { RingView } from '../membership/ring-view.ts';
+import { END, firstCursor, lastPositionOf, PLACES, type Cursors } from './cursor.ts';
+import { KeyPage } from './key-page.ts';
+
+/** These limits are published in `docs/operating/limits.md`. */
+export const PAGE_BYTES: number = 1024 * 1024;
+/** A page inside a large tag may have so many keys whatever was asked for, because it walks the whole tag. */
+const TAG_KEYS = 1024;
+/** A page ends after so many records, live or not. */
+const PAGE_RECORDS = 16_384;
+
+/** Other work has its turn after so many records. */
+const PAUSE_EVERY = 512;
+
+const NOT_HERE = refused('not-home', 'this node does not answer for the partition now');
+
+export type KeysAsk = Extract<Ask, { kind: 'list-keys' }>;
+
+export interface ScanParts {
+  readonly clock: Clock;
+  readonly ring: RingView;
+  readonly node: TorcNode;
+  readonly leaders: LeaderRing;
+  readonly cursors: Cursors;
+}
+
+export async function listKeys(parts: ScanParts, ask: KeysAsk, deadlineMs: number): Promise<Answer> {
+  const { leaders, ring } = parts;
+  const partitions = partitionsOf(parts, ask);
+  const isHere = (partition: number): boolean =>
+    ask.fromCopy ? leaders.hasCopy(partition) : leaders.routeTo(partition) === ring.actor;
+  if (partitions.length === 0 || !partitions.every(isHere)) return NOT_HERE;
+  const terms = (): string => JSON.stringify(partitions.map((partition) => leaders.termOf(partition)));
+  const before = terms();
+  try {
+    const answer = await parts.node.whileOpen(walkPage(parts, ask, deadlineMs));
+    if (ask.fromCopy || answer.kind !== 'listed-keys') return answer;
+    const last = leaders.partitionAt(ask.bucket, Math.floor(((answer.next || END) - 1) / PLACES)) ?? Infinity;
+    const walked = partitions.filter((partition) => partition <= last);
+    const confirmed = await Promise.all(walked.map((partition) => confirmLeader(leaders, partition, deadlineMs)));
+    return confirmed.every(Boolean) && terms() === before ? answer : NOT_HERE;
+  } catch (error) {
+    if (error instanceof DamageError) return refused('damaged', error.message);
+    if (error instanceof DiskError) return refused('stopped', error.message);
+    throw error;
+  }
+}
+
+/** Sends an empty strict read. Like any command it finds the leader, and has a silent one replaced. */
+export function confirmLeader(leaders: LeaderRing, partition: number, deadlineMs: number): Promise<boolean> {
+  const read = { partition, body: new Uint8Array(0), writes: false, level: 'strict' } as const;
+  return new Promise((resolve) => leaders.run(read, deadlineMs, ({ outcome }) => resolve(outcome === 'answered')));
+}
+
+export async function confirmLeaders(parts: ScanParts, ask: KeysAsk, deadlineMs: number): Promise<boolean> {
+  const confirmed = partitionsOf(parts, ask).map((partition) => confirmLeader(parts.leaders, partition, deadlineMs));
+  return (await Promise.all(confirmed)).every(Boolean);
+}
+
+function partitionsOf({ leaders, ring }: ScanParts, { bucket, ranges }: KeysAsk): number[] {
+  const partitions: number[] = [];
+  for (const { from, to } of ranges) {
+    for (let at = from; at <= to; at = lastPositionOf(at, ring.topology.partitionBits) + 1) {
+      const partition = leaders.partitionAt(bucket, at);
+      if (partition !== undefined) partitions.push(partition);
+    }
+  }
+  return partitions;
+}
+
+async function walkPage({ clock, cursors, node }: ScanParts, ask: KeysAsk, deadlineMs: number): Promise<Answer> {
+  const { bucket, limit, place, ranges } = ask;
+  const first = firstCursor(ranges[0]?.from ?? 0) + place;
+  const page = new KeyPage(Math.max(limit, TAG_KEYS), PAGE_BYTES);
+  const listed = (next: number): Answer => {
+    const keys = page.finish();
+    return { kind: 'listed-keys', keys, next: Math.min(next, page.next) % END };
+  };
+  const last = ranges.at(-1)?.to ?? 0;
+  let [records, position, emptyBelow] = [0, -1, 0];
+  const isFull = (): boolean => page.length >= limit || page.next < END || records >= PAGE_RECORDS;
+  const isLive = liveness(node, bucket);
+  const snapshot = node.engine.snapshots.take();
+  try {
+    for (const { from, to } of ranges) {
+      // A walk goes one key beyond its range, and so shows which of the next ranges are empty.
+      if (to < emptyBelow) continue;
+      emptyBelow = Infinity;
+      const walk = new RecordWalk(node.engine, snapshot, positionRange(bucket, from, last));
+      for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
+        if (walk.key.position > to) {
+          emptyBelow = walk.key.position;
+          break;
+        }
+        if (records > 0 && walk.key.position !== position && isFull()) return listed(firstCursor(walk.key.position));
+        position = walk.key.position;
+        const cursor = cursors.of(walk.key);
+        if (cursor >= first && cursor < page.next && isLive(walk)) page.add(cursor, walk.place().key);
+        records += 1;
+        if (records % PAUSE_EVERY !== 0) continue;
+        if (page.length > 2 * PEER_LIMITS.pageEntries) return refused('too-busy', 'too many keys share a cursor');
+        await node.pause();
+        if (clock.monotonicMs() >= deadlineMs) return refused('expired', 'the deadline has passed');
+      }
+    }
+    return listed(END);
+  } finally {
+    snapshot.close();
+  }
+}
+
+function liveness(node: TorcNode, bucket: number): (walk: RecordWalk) => boolean {
+  const wallMs = node.wallMs();
+  const hasSiblings = node.buckets.some(({ db, conflict }) => db === bucket && conflict === 'siblings');
+  return hasSiblings
+    ? (walk) => liveSiblings(walk.record(), 'siblings', wallMs).length > 0
+    : (walk) => winnerIsLive(walk.recordBytes, walk.recordStart, wallMs);
+}

@@ -1,0 +1,203 @@
+/**
+ * A scan across the ring (`docs/concepts/scan.md`). A round asks the leaders of the next partitions at once, each for
+ * all of its own, and keeps the keys below the first cursor at which one of them stopped. The cursor is the whole state
+ * of a scan, so any node can be asked for any page.
+ */
+import type { Level } from '@torc/cluster/quorum/levels';
+import { EngineKey } from '@torc/storage/key';
+import { PEER_LIMITS } from '@torc/wire/peer/limits';
+import type { PositionRange } from '@torc/wire/peer/messages';
+import { noBucket, rejected, type Rejected } from '../api/outcome.ts';
+import type { Answer, NoReply } from '../peers/peer-request.ts';
+import type { Peers } from '../peers/peers.ts';
+import { hasMajority, reachableReplicas } from '../peers/reachable.ts';
+import { sleep } from '../time/sleep.ts';
+import { END, firstCursor, lastPositionOf, PLACES } from './cursor.ts';
+import { confirmLeaders, listKeys, PAGE_BYTES, type KeysAsk, type ScanParts } from './key-lister.ts';
+
+/**
+ * Partitions in each round of a call: a full ring wastes no pages of other leaders, and an empty one takes few rounds.
+ * These limits are published in `docs/operating/limits.md`.
+ */
+const ROUND_PARTITIONS = [1, 16, 256, 1024, 1024, 1024, 1024];
+const LEAST_KEYS = 32;
+
+/** How often a request that has no answer checks that its node is still up. */
+const WATCH_MS = 250;
+const RETRY_MS = 10;
+
+/** In place of an actor: no node is known that could answer. */
+const NOBODY = 0;
+
+export interface ScanOperation {
+  readonly bucket: number;
+  /** 0, or the cursor of the previous page. */
+  readonly cursor: number;
+  /** About how many keys are wanted. */
+  readonly count: number;
+  readonly level: Level;
+  /** Only keys at such positions; the answer has to be the same for a whole partition. */
+  readonly isWanted?: ((position: number) => boolean) | undefined;
+  readonly deadlineMs: number;
+}
+
+export interface ScannedKeys {
+  readonly outcome: 'scanned';
+  /** For the next page: below 2^53. 0: the scan is complete. */
+  readonly cursor: number;
+  /** In order of positions. May be empty before the scan is complete. */
+  readonly keys: readonly Uint8Array[];
+}
+
+interface Source {
+  readonly actor: number;
+  readonly fromCopy: boolean;
+}
+
+interface Page {
+  readonly keys: readonly Uint8Array[];
+  /** Every key below this cursor is listed. */
+  readonly next: number;
+  /** A node stopped before the last partition of the round. */
+  readonly isCut?: boolean;
+  /** A failure that another attempt would not mend. */
+  readonly failure?: Rejected | undefined;
+}
+
+export class RingScan {
+  readonly #parts: ScanParts & { readonly peers: Peers };
+
+  constructor(parts: ScanParts & { readonly peers: Peers }) {
+    this.#parts = parts;
+  }
+
+  async page(operation: ScanOperation): Promise<ScannedKeys | Rejected> {
+    let { cursor } = operation;
+    if (!Number.isSafeInteger(cursor) || cursor < 0) return rejected('bad-cursor', 'no scan gave this cursor');
+    const { leaders } = this.#parts;
+    const partition = leaders.partitionAt(operation.bucket, Math.floor(cursor / PLACES));
+    if (partition === undefined) return noBucket(operation.bucket);
+    const impossible = leaders.impossible(partition, operation.level);
+    if (impossible !== undefined) return impossible;
+    const count = Math.min(Math.max(Math.floor(operation.count), 1), PEER_LIMITS.pageEntries);
+    const keys: Uint8Array[] = [];
+    for (const partitions of ROUND_PARTITIONS) {
+      const page = await this.#advance({ ...operation, cursor, count: count - keys.length }, partitions);
+      if ('outcome' in page) {
+        if (cursor === operation.cursor) return page;
+        // The caller gets the keys so far, and the failure with its next page.
+        break;
+      }
+      keys.push(...page.keys);
+      cursor = page.next;
+      const bytes = keys.reduce((sum, key) => sum + key.length, 0);
+      if (
+        cursor === END ||
+        (page.isCut === true && keys.length >= count / 2) ||
+        keys.length >= count ||
+        bytes >= PAGE_BYTES / 2
+      )
+        break;
+    }
+    return { outcome: 'scanned', cursor: cursor % END, keys };
+  }
+
+  /** Repeats a round until it gets beyond the cursor. */
+  async #advance(operation: ScanOperation, partitions: number): Promise<Page | Rejected> {
+    const { clock, peers } = this.#parts;
+    if (clock.monotonicMs() >= operation.deadlineMs) return rejected('timed-out', 'the deadline has passed');
+    for (let attempt = 0; clock.monotonicMs() < operation.deadlineMs; attempt += 1) {
+      if (peers.isClosed) return rejected('stopped', 'the node is stopping');
+      // A partition without a leader must not hold up the ones before it.
+      const page = await this.#round(operation, attempt < 2 ? partitions : 1, attempt);
+      if (page.next > operation.cursor) return page;
+      if (page.failure !== undefined) return page.failure;
+      if (attempt > 0) await sleep(clock, RETRY_MS);
+    }
+    return rejected('unavailable', 'no leader of a partition answered before the deadline');
+  }
+
+  async #round(operation: ScanOperation, partitions: number, attempt: number): Promise<Page> {
+    const { bucket, count, cursor, deadlineMs, isWanted } = operation;
+    const { cursors, ring } = this.#parts;
+    const shares = new Map<string, Source & { readonly ranges: PositionRange[] }>();
+    let from = Math.floor(cursor / PLACES);
+    for (let left = partitions; left > 0 && firstCursor(from) < END; left -= 1) {
+      const to = lastPositionOf(from, ring.topology.partitionBits);
+      if (isWanted?.(from) !== false) {
+        const source = this.#sourceOf(operation, from, attempt);
+        const name = `${source.actor} ${source.fromCopy}`;
+        const share = shares.get(name) ?? { ...source, ranges: [] };
+        shares.set(name, share);
+        const adjoining = share.ranges.at(-1)?.to === from - 1 ? share.ranges.pop() : undefined;
+        share.ranges.push({ from: adjoining?.from ?? from, to });
+      }
+      from = to + 1;
+    }
+    const limit = Math.max(LEAST_KEYS, Math.ceil(count / shares.size));
+    const pages = await Promise.all(
+      [...shares.values()].map(({ actor, fromCopy, ranges }) => {
+        const place = Math.max(0, cursor - firstCursor(ranges[0]?.from ?? 0));
+        return this.#list(actor, { kind: 'list-keys', bucket, fromCopy, place, limit, ranges }, deadlineMs);
+      }),
+    );
+    const next = Math.min(firstCursor(from), ...pages.map((page) => page.next));
+    const keys = pages
+      .flatMap((page) => page.keys.map((key) => new EngineKey().aim(bucket, key, 0, key.length)))
+      .filter((key) => cursors.of(key) < next)
+      .sort((a, b) => a.position - b.position);
+    return { keys: keys.map(({ bytes }) => bytes), next, isCut: next < firstCursor(from), failure: pages[0]?.failure };
+  }
+
+  /** The leader; or, where the level allows a copy, this node first and another replica with each attempt. */
+  #sourceOf({ bucket, level }: ScanOperation, position: number, attempt: number): Source {
+    const { leaders, ring } = this.#parts;
+    const partition = leaders.partitionAt(bucket, position) ?? 0;
+    const replicas = ring.homeAt(bucket, position)?.placement.seats ?? [];
+    const mayFallBack = (level === 'quorum' || level === 'local_quorum') && leaders.withoutMajority !== 'refuse';
+    const isOne = level === 'one' || level === 'local_one' || level === 1;
+    // Only the leader merges the hints of this node.
+    const isHinted = leaders.hasHints(partition) && leaders.routeTo(partition) !== undefined;
+    const fromCopy = hasMajority(this.#parts, replicas) ? isOne && !isHinted : isOne || mayFallBack;
+    if (!fromCopy) return { actor: leaders.routeTo(partition) ?? NOBODY, fromCopy };
+    const others = reachableReplicas(this.#parts, replicas).filter((actor) => actor !== ring.actor);
+    const copies = leaders.hasCopy(partition) ? [ring.actor, ...others] : others;
+    return { actor: copies[attempt % copies.length] ?? NOBODY, fromCopy };
+  }
+
+  /** A node that does not answer gives an empty page that ends where it began. */
+  async #list(actor: number, ask: KeysAsk, deadlineMs: number): Promise<Page> {
+    const answer = await this.#ask(actor, ask, deadlineMs);
+    const none = { keys: [], next: firstCursor(ask.ranges[0]?.from ?? 0) + ask.place };
+    if (typeof answer !== 'string') {
+      if (answer.kind === 'listed-keys') return { keys: answer.keys, next: answer.next || END };
+      const isDamaged = answer.kind === 'refused' && answer.code === 'damaged';
+      if (isDamaged) return { ...none, failure: rejected('damaged', answer.text) };
+    }
+    const soonMs = Math.min(deadlineMs, this.#parts.clock.monotonicMs() + WATCH_MS);
+    if (!ask.fromCopy) await confirmLeaders(this.#parts, ask, soonMs);
+    return none;
+  }
+
+  /** A large tag takes long to walk, so a node has until the deadline, unless it or its majority goes silent. */
+  async #ask(actor: number, ask: KeysAsk, deadlineMs: number): Promise<Answer | NoReply> {
+    const { clock, peers, ring } = this.#parts;
+    const downCount = (): number =>
+      ring.topology.members.filter((member) => member.actor !== ring.actor && peers.isDown(member.actor)).length;
+    if (actor === NOBODY || (actor !== ring.actor && peers.isDown(actor))) return 'unreachable';
+    const before = downCount();
+    const asked = this.#send(actor, ask, deadlineMs);
+    while (downCount() <= before) {
+      const answer = await Promise.race([asked, sleep(clock, WATCH_MS)]);
+      if (answer !== undefined) return answer;
+    }
+    return 'lost';
+  }
+
+  async #send(actor: number, ask: KeysAsk, deadlineMs: number): Promise<Answer | NoReply> {
+    const { leaders, peers, ring } = this.#parts;
+    // Hints of this node reach a leader before its commands do, so the page shows them.
+    if (!ask.fromCopy && leaders.hintCount > 0) await confirmLeaders(this.#parts, ask, deadlineMs);
+    return actor === ring.actor ? listKeys(this.#parts, ask, deadlineMs) : peers.ask(actor, ask, deadlineMs);
+  }
+}

@@ -1,0 +1,51 @@
+/** Cursors of scans: numbers below 2^53 that name a spot, in order, and nothing else. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { partitionOf } from '@torc/base/position';
+import { EngineKey } from '@torc/storage/key';
+import { Cursors, END, firstCursor, lastPositionOf, PLACES } from '../../src/scan/cursor.ts';
+
+const position = fc.oneof(fc.integer({ min: 0, max: 0xffffffff }), fc.constantFrom(0, 1, 0xfffffffe, 0xffffffff));
+
+test('the cursor of a key is a safe integer among those of its position', () => {
+  fc.assert(
+    fc.property(position, fc.uint8Array(), (at, bytes) => {
+      const key = new EngineKey().aim(0, bytes, 0, bytes.length);
+      key.position = at;
+      const cursor = new Cursors('cluster').of(key);
+      assert.ok(Number.isSafeInteger(cursor) && cursor >= firstCursor(at) && cursor < firstCursor(at + 1));
+    }),
+  );
+  assert.equal(firstCursor(2 ** 32), END);
+});
+
+test('the last position of a partition is in it, and the one behind it is not', () => {
+  fc.assert(
+    fc.property(position, fc.integer({ min: 0, max: 14 }), (at, bits) => {
+      const last = lastPositionOf(at, bits);
+      assert.ok(last >= at);
+      assert.equal(partitionOf(last, bits), partitionOf(at, bits));
+      if (last < 0xffffffff) assert.equal(partitionOf(last + 1, bits), partitionOf(at, bits) + 1);
+      else assert.equal(partitionOf(at, bits), 2 ** bits - 1);
+    }),
+  );
+});
+
+test('a key has one place on every node of a cluster, and another one elsewhere; places are shared evenly', () => {
+  const [one, same, other] = [new Cursors('cluster'), new Cursors('cluster'), new Cursors('another')];
+  const key = new Uint8Array(9);
+  const counts = new Uint32Array(16);
+  let moved = 0;
+  for (let n = 0; n < 16_000; n += 1) {
+    new DataView(key.buffer).setUint32(2, n);
+    const aimed = new EngineKey().aim(0, key, 0, key.length);
+    const at = one.of(aimed) % PLACES;
+    assert.equal(same.of(aimed) % PLACES, at);
+    if (other.of(aimed) % PLACES !== at) moved += 1;
+    const sixteenth = Math.floor(at / (PLACES / 16));
+    counts[sixteenth] = (counts[sixteenth] as number) + 1;
+  }
+  assert.ok(moved > 15_900);
+  for (const count of counts) assert.ok(count > 850 && count < 1150, [...counts].join(' '));
+});

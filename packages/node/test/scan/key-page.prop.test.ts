@@ -1,0 +1,40 @@
+/** Pages of a large tag: together they show every key once, and each is collected in bounded memory. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { END } from '../../src/scan/cursor.ts';
+import { KeyPage } from '../../src/scan/key-page.ts';
+
+/** Few cursors, so that some are shared. */
+const cursors = fc.array(fc.oneof(fc.nat(30), fc.nat()), { maxLength: 200, size: 'max' });
+
+test('a page has exactly the keys below its end, and exceeds its size only for keys of one cursor', () => {
+  fc.assert(
+    fc.property(cursors, fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 400 }), (all, keys, bytes) => {
+      const entries = all.map((cursor, n) => ({ cursor, key: Buffer.from(`key ${n}`) }));
+      for (let from = 0; from < END; ) {
+        const page = new KeyPage(keys, bytes);
+        for (const { cursor, key } of entries) if (cursor >= from && cursor < page.next) page.add(cursor, key);
+        const shown = page.finish();
+        const wanted = entries.filter(({ cursor }) => cursor >= from && cursor < page.next);
+        assert.deepEqual(
+          shown,
+          wanted.map(({ key }) => key),
+        );
+        const isOneCursor = new Set(wanted.map(({ cursor }) => cursor)).size === 1;
+        assert.ok(isOneCursor || (shown.length <= keys && Buffer.concat(shown).length <= bytes));
+        assert.ok(page.next > from);
+        from = page.next;
+      }
+    }),
+  );
+});
+
+test('at most two pages of a large tag are held', () => {
+  const page = new KeyPage(10, 1 << 20);
+  for (let cursor = 5000; cursor > 0; cursor -= 1) {
+    page.add(cursor, Buffer.from(`${cursor}`));
+    assert.ok(page.length <= 20);
+  }
+  assert.equal(page.finish().length, 10);
+});

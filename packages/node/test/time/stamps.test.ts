@@ -1,0 +1,202 @@
+/** Stamps and lineage floors across restarts: no dot is given twice, and no forgotten write is covered. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { covers } from '@torc/base/record/clock';
+import { SILENT_PROBE } from '@torc/base/ports/probe';
+import { SimClock } from '@torc/sim/clock';
+import { SimCompressor } from '@torc/sim/compressor';
+import { SimDisk } from '@torc/sim/disk/disk';
+import { LOSS_MODES } from '@torc/sim/disk/loss';
+import { SimExecutor } from '@torc/sim/executor';
+import { SimRandom } from '@torc/sim/random';
+import { Scheduler } from '@torc/sim/scheduler';
+import { Engine } from '@torc/storage/engine';
+import { storageJobs } from '@torc/storage/jobs';
+import { STATE_STAMP_CEILING } from '@torc/storage/state-names';
+import { StampSource } from '../../src/time/stamp-source.ts';
+import { NodeWorld, OPTIONS } from '../support/node-world.ts';
+
+const HOUR_MS = 3_600_000;
+
+test('stamps rise strictly across restarts, losses and a wall clock that jumps either way', async () => {
+  for (let seed = 1; seed <= 10; seed += 1) {
+    const world = new NodeWorld(seed);
+    const random = new SimRandom(seed);
+    await world.open();
+    let last = 0;
+    for (let life = 0; life < 15; life += 1) {
+      for (let n = random.below(8); n > 0; n -= 1) {
+        if (random.chance(0.2)) world.clock.jumpWall(random.pick([-HOUR_MS, -1, 1, HOUR_MS]));
+        if (random.chance(0.3)) await world.pass(random.pick([1, 100, 30_000]));
+        world.node.coordinator.prepare();
+        const stamp = world.write(`k${random.below(3)}`, 'v');
+        assert.ok(stamp > last, `seed ${seed}: ${stamp} after ${last}`);
+        last = stamp;
+      }
+      await world.restart(random.pick(LOSS_MODES), random.pick([-HOUR_MS, 0, 0, HOUR_MS]));
+    }
+  }
+});
+
+test('the ceiling is durable before any stamp at or below it is given', async () => {
+  const world = new NodeWorld();
+  await world.open();
+  for (let n = 0; n < 40; n += 1) {
+    const stamp = world.write('a', String(n));
+    assert.ok((await durableCeiling(world)) >= stamp, `write ${n}`);
+    await world.pass(n % 5 === 0 ? 11_000 : 700);
+  }
+});
+
+test('while writes go on the ceiling rises with their own syncs: no turn waits for one of its own', async () => {
+  const world = new NodeWorld();
+  await world.open();
+  world.node.coordinator.prepare();
+  world.write('a', 'first');
+  await world.turn();
+  const ceiling = await durableCeiling(world);
+  const log = world.node.engine.log;
+  const before = log.batches;
+  for (let n = 0; n < 60; n += 1) {
+    await world.pass(500);
+    world.node.coordinator.prepare();
+    const stamp = world.write('a', String(n));
+    await world.turn();
+    assert.ok((await durableCeiling(world)) >= stamp);
+  }
+  assert.equal(log.batches - before, 60);
+  assert.ok((await durableCeiling(world)) > ceiling);
+});
+
+test('after a pause longer than the ceiling is ahead it is raised before a command, not between its writes', async () => {
+  const world = new NodeWorld();
+  await world.open();
+  // The first command raises it, the second finds it far enough ahead.
+  world.node.coordinator.prepare();
+  world.node.coordinator.prepare();
+  world.write('a', 'first');
+  await world.pass(11_000);
+  world.node.coordinator.prepare();
+  const { log } = world.node.engine;
+  const before = log.batches;
+  world.write('a', 'second');
+  assert.equal(log.batches, before);
+});
+
+test('a ceiling that was not durable when the power went is not believed', async () => {
+  const world = new NodeWorld();
+  await world.open();
+  world.node.coordinator.prepare();
+  world.write('a', 'first');
+  await world.pass(6000);
+  const durable = await durableCeiling(world);
+  // The higher one is in the open batch.
+  world.node.coordinator.prepare();
+  assert.equal(await durableCeiling(world), durable);
+  assert.ok(world.write('a', 'below it') <= durable);
+  assert.equal(await durableCeiling(world), durable);
+  // Above the durable one, and below the one that is not: it must be made durable first.
+  const above = world.write('a', 'above it', { context: [{ actor: 9, since: durable + 1, upto: durable + 1 }] });
+  assert.ok((await durableCeiling(world)) >= above);
+});
+
+/** What a disk that lost everything unsynced would tell the next start. */
+async function durableCeiling(world: NodeWorld): Promise<number> {
+  const scheduler = new Scheduler();
+  const clock = new SimClock(scheduler);
+  const random = new SimRandom(1);
+  const disk = new SimDisk({ clock, random }, { image: world.disk.snapshot('dropped') });
+  const files = { clock, disk, probe: SILENT_PROBE, compressor: new SimCompressor() };
+  const ports = { ...files, random, executor: new SimExecutor({ clock, random, jobs: storageJobs(files) }) };
+  const listener = { durable(): void {}, refused(): void {}, stopped(): void {} };
+  return (await scheduler.settle(Engine.open(ports, OPTIONS.engine, listener))).state(STATE_STAMP_CEILING);
+}
+
+test('a stamp is above every stamp in its context and in the local record, however far ahead those are', async () => {
+  const world = new NodeWorld();
+  await world.open();
+  const first = world.write('a', '1');
+  const ahead = first + 1e9;
+  const second = world.write('a', '2', { context: [{ actor: 9, since: ahead, upto: ahead }] });
+  assert.ok(second > ahead);
+  assert.ok(world.write('a', '3') > second);
+  assert.ok(world.write('b', '4') > second, 'what was given once is never given again, under any key');
+});
+
+test('sequential writes of one start extend one interval', async () => {
+  const world = new NodeWorld();
+  await world.open();
+  const stamps = ['1', '2', '3'].map((value) => world.write('a', value));
+  assert.deepEqual(world.record('a')?.clock, [{ actor: 1, since: stamps[0], upto: stamps[2] }]);
+});
+
+test('the lineage floor rises at every start: a key written in two starts has two intervals, and the gap is not covered', async () => {
+  const world = new NodeWorld();
+  await world.open();
+  const first = world.write('a', 'kept');
+  await world.turn();
+  // Given, seen by somebody, and lost: the next start must not claim to have seen it.
+  const lost = world.write('a', 'lost');
+  await world.restart('dropped');
+  assert.equal(world.value('a'), 'kept');
+  const third = world.write('a', 'after');
+  assert.deepEqual(world.record('a')?.clock, [
+    { actor: 1, since: first, upto: first },
+    { actor: 1, since: third, upto: third },
+  ]);
+  assert.ok(!covers(world.record('a')?.clock ?? [], { actor: 1, stamp: lost }));
+  assert.deepEqual(
+    world.record('a')?.siblings.map(({ dot }) => dot.stamp),
+    [third],
+  );
+});
+
+test('a refused batch raises the floor too: what a peer was sent of it is never covered', async () => {
+  const world = new NodeWorld();
+  await world.open();
+  const first = world.write('a', 'kept');
+  await world.turn();
+  world.disk.capacityBytes = world.disk.usedBytes() + 50;
+  const refused = world.write('a', 'refused');
+  await world.turn();
+  assert.equal(world.value('a'), 'kept');
+  world.disk.capacityBytes = Number.POSITIVE_INFINITY;
+  await world.pass(1100);
+  const third = world.write('a', 'after');
+  const clock = world.record('a')?.clock ?? [];
+  assert.ok(covers(clock, { actor: 1, stamp: first }) && covers(clock, { actor: 1, stamp: third }));
+  assert.ok(!covers(clock, { actor: 1, stamp: refused }));
+});
+
+test('the actor stays and the boot number rises with every start', async () => {
+  const world = new NodeWorld();
+  const identities = [(await world.open()).identity];
+  for (const mode of LOSS_MODES) identities.push((await world.restart(mode)).identity);
+  assert.deepEqual(
+    identities,
+    identities.map((_, at) => ({ actor: 1, boot: at + 1 })),
+  );
+});
+
+test('what a peer told is given to the disk again when that was full', () => {
+  const clock = new SimClock(new Scheduler(), { wallStartMs: 1_800_000_000_000 });
+  const told: number[] = [];
+  let isDurable = false;
+  const store = {
+    now: () => true,
+    later: () => {},
+    heard: 0,
+    hears: (stamp: number, settled: (isDurable: boolean) => void) => {
+      told.push(stamp);
+      settled(isDurable);
+    },
+  };
+  const stamps = new StampSource(clock, 0, store, false);
+  const ahead = stamps.last + HOUR_MS * 4096;
+  stamps.adopt(ahead, 0);
+  isDurable = true;
+  stamps.adopt(ahead + 1, 0);
+  stamps.adopt(ahead + 2, 0);
+  assert.equal(told.length, 2, 'not a third time: what the disk has is somewhat more than was heard');
+  assert.ok((told[1] as number) > ahead + 2);
+});

@@ -1,0 +1,62 @@
+/** What the doors of a node may do in one turn: by the clock, looked at now and then, for all of them together. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SILENT_PROBE } from '@torc/base/ports/probe';
+import { SimClock } from '@torc/sim/clock';
+import { SimProbe } from '@torc/sim/probe';
+import { SimRandom } from '@torc/sim/random';
+import { Scheduler } from '@torc/sim/scheduler';
+import { TURN_WORK_MS, TurnWork } from '../../src/time/turn-work.ts';
+
+const SMALL_BYTES = 100;
+const LOOK_EVERY = 8;
+
+/** Runs commands of so many milliseconds until the turn is over; answers how many ran. */
+function work(clock: SimClock, turn: TurnWork, commandMs: number, bytes: number = SMALL_BYTES): number {
+  for (let ran = 0; ran < 10_000; ran += 1) {
+    if (!turn.mayGoOn(ran === 0 ? 0 : bytes)) return ran;
+    clock.block(commandMs);
+  }
+  return Number.POSITIVE_INFINITY;
+}
+
+test('a turn is over once it has had its time, to a few small commands, and the next has as much', async () => {
+  const scheduler = new Scheduler();
+  const clock = new SimClock(scheduler);
+  const turn = new TurnWork(clock, SILENT_PROBE);
+  for (let n = 0; n < 3; n += 1) {
+    const ran = work(clock, turn, 0.01);
+    assert.ok(ran * 0.01 >= TURN_WORK_MS - 0.01 && ran * 0.01 <= TURN_WORK_MS + LOOK_EVERY * 0.01, String(ran));
+    assert.ok(turn.isOver);
+    assert.equal(work(clock, turn, 0.01), 0, 'it stays over');
+    await scheduler.runFor(100);
+    assert.ok(!turn.isOver);
+  }
+});
+
+test('large commands are looked at one by one', () => {
+  const clock = new SimClock(new Scheduler());
+  assert.equal(work(clock, new TurnWork(clock, SILENT_PROBE), 1, 1024 * 1024), TURN_WORK_MS);
+});
+
+test('the first command of a turn runs, however cruel the world is', async () => {
+  const scheduler = new Scheduler();
+  const clock = new SimClock(scheduler);
+  const probe = new SimProbe({ random: new SimRandom(1), cruelty: 1 });
+  const turn = new TurnWork(clock, probe);
+  for (let n = 1; n <= 3; n += 1) {
+    assert.equal(work(clock, turn, 0), 1);
+    assert.equal(probe.counts.get('turn-had-its-time'), n);
+    await scheduler.runFor(1);
+  }
+});
+
+test('time that passes between turns is nobody’s', async () => {
+  const scheduler = new Scheduler();
+  const clock = new SimClock(scheduler);
+  const turn = new TurnWork(clock, SILENT_PROBE);
+  for (let n = 0; n < 100; n += 1) {
+    assert.ok(turn.mayGoOn(SMALL_BYTES));
+    await scheduler.runFor(TURN_WORK_MS);
+  }
+});

@@ -1,0 +1,212 @@
+/**
+ * One process per directory: a file `LOCK` that names its holder, and a counter in it that the holder raises.
+ *
+ * 1. A start is refused while the holder lives, also in another container or on another machine (`lock-watch.ts`).
+ * 2. `LOCK` changes hands under a guard (`lock-guard.ts`): of several that find none, or a dead holder's, exactly one gets it.
+ * 3. A holder that was paused for long may have been taken for dead. So it looks again, before it changes a file or calls anything
+ *    durable, when its last sign of life is too old (`require`).
+ * 4. `release` removes the file only while it still names this holder.
+ *
+ * What may go wrong: a holder that is paused between such a look and the write behind it. Its bytes then go to files that the
+ * new holder has replaced, and is acknowledged to nobody once it looks again.
+ */
+import { randomBytes } from 'node:crypto';
+import { close, openSync, read, unlinkSync, write, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { DiskError } from '@torc/base/errors';
+import { Reserve } from '@torc/storage/reserve';
+import { asDiskError } from '../ports/disk-fs-file.ts';
+import { FsDisk, makeDurably } from '../ports/disk-fs.ts';
+import { guarded, guardText, readText, removeGuard } from './lock-guard.ts';
+import {
+  codeOf,
+  type Holder,
+  holderText,
+  LOCK_NAME,
+  nameOf,
+  parseHolder,
+  stateOf,
+  thisProcess,
+} from './lock-holder.ts';
+import { BEAT_MS, sightHolder, type Sighting, type Watched } from './lock-watch.ts';
+import { keepSpareFiles, withSpareFiles } from '../process/spare-files.ts';
+import { Tenure } from './tenure.ts';
+
+const [readFrom, writeTo, closeLater] = [promisify(read), promisify(write), promisify(close)];
+
+/** Times that a start begins anew because the lock changed while it looked. */
+const MOST_TRIES = 8;
+
+export class DirectoryLock {
+  /** The question that the disk asks before it changes anything. */
+  readonly tenure: Tenure;
+  readonly #path: string;
+  readonly #timer: NodeJS.Timeout;
+  #holder: Holder;
+  #isRenewing = false;
+
+  private constructor(directory: string, holder: Holder) {
+    this.#path = join(directory, LOCK_NAME);
+    this.#holder = holder;
+    this.tenure = new Tenure(directory, holder.nonce);
+    this.#timer = setInterval(() => void this.renew(), BEAT_MS).unref();
+  }
+
+  /**
+   * Takes the lock of a directory, which is durably made if it is missing. Held by a live process: `DiskError` `busy`, which names
+   * both. After a holder that cannot be looked up from here it takes ten seconds, and `waits` is called before.
+   */
+  static async acquire(directory: string, waits?: (holder: Holder) => void): Promise<DirectoryLock> {
+    makeDurably(directory);
+    const holder = thisProcess(randomBytes(8).toString('hex'));
+    try {
+      for (let tries = 0; tries < MOST_TRIES; tries += 1) {
+        const { text } = await requireDead(directory, LOCK_NAME, waits);
+        if (withRoom(directory, () => take(directory, holder, text))) return new DirectoryLock(directory, holder);
+        const guard = await requireDead(directory, `${LOCK_NAME}.takeover`, waits);
+        if (guard.text !== undefined) removeGuard(directory, guard.text, holder.nonce);
+      }
+    } catch (error: unknown) {
+      throw asDiskError(error, directory);
+    }
+    throw new DiskError('busy', directory, 'other processes start on it at the same moment: start one of them');
+  }
+
+  /** Signs of life that were given. */
+  get beat(): number {
+    return this.#holder.beat ?? 0;
+  }
+
+  /** Gives a sign of life. A sign that fails is tried again a second later: until then `require` looks for itself. */
+  async renew(): Promise<void> {
+    if (this.#isRenewing) return;
+    this.#isRenewing = true;
+    const began = this.tenure.now();
+    try {
+      const next = { ...this.#holder, beat: (this.#holder.beat ?? 0) + 1 };
+      if (await writeOver(this.#path, next)) {
+        this.#holder = next;
+        this.tenure.renewed(began);
+      } else this.tenure.confirm();
+    } catch (error: unknown) {
+      // The lock is lost, which `tenure` has told, or the file system is in trouble, which the log of writes finds out as well.
+      if (!(error instanceof DiskError) && codeOf(error) === '') throw error;
+    } finally {
+      this.#isRenewing = false;
+    }
+  }
+
+  release(): void {
+    clearInterval(this.#timer);
+    this.tenure.end();
+    if (parseHolder(readText(this.#path) ?? '')?.nonce === this.#holder.nonce) removeIfThere(this.#path);
+  }
+}
+
+/** Throws `busy` when a process that can be seen from here uses the directory. Touches nothing. */
+export function requireUnused(directory: string): void {
+  try {
+    const holder = parseHolder(readText(join(directory, LOCK_NAME)) ?? '');
+    if (holder !== undefined && stateOf(holder, directory) === 'alive') throw busy(directory, LOCK_NAME, holder);
+  } catch (error: unknown) {
+    throw asDiskError(error, directory);
+  }
+}
+
+/** The user of a directory, without taking its lock, for people; `undefined`: nobody. Takes seconds where that cannot be looked up. */
+export async function userOf(directory: string): Promise<Holder | undefined> {
+  try {
+    return (await sightHolder(watched(directory, LOCK_NAME), false)).alive;
+  } catch (error: unknown) {
+    // A lock that may not be read says nothing.
+    if (codeOf(error) === '') throw error;
+    return undefined;
+  }
+}
+
+/** Throws `busy` when the lock, or the guard, has a live owner. */
+async function requireDead(
+  directory: string,
+  name: string,
+  waits: ((holder: Holder) => void) | undefined,
+): Promise<Sighting> {
+  const sighting = await sightHolder({ ...watched(directory, name), ...(waits && { waits }) }, true);
+  if (sighting.alive !== undefined) throw busy(directory, name, sighting.alive);
+  return sighting;
+}
+
+function watched(directory: string, name: string): Watched {
+  return {
+    read: () => (name === LOCK_NAME ? readText(join(directory, LOCK_NAME)) : guardText(directory)),
+    stateOf: (holder) => stateOf(holder, directory),
+  };
+}
+
+function busy(directory: string, name: string, holder: Holder): DiskError {
+  const how = name === LOCK_NAME ? 'is in use by' : 'is being taken over by';
+  return new DiskError(
+    'busy',
+    directory,
+    `${how} ${nameOf(holder)}; stop that one first, or choose another --data. If that is no node of Torc, remove ${join(directory, name)}`,
+  );
+}
+
+/** Replaces the lock that has this text, a dead holder's, or makes the first. `false`: somebody else is at it, or was. */
+function take(directory: string, holder: Holder, found: string | undefined): boolean {
+  const path = join(directory, LOCK_NAME);
+  let isTaken = false;
+  guarded(directory, holder, () => {
+    if (readText(path) !== found) return;
+    if (found !== undefined) removeIfThere(path);
+    isTaken = created(path, holderText(holder));
+  });
+  return isTaken;
+}
+
+/** `false`: the name is taken, by an earlier release, which knows no guard. */
+function created(path: string, text: string): boolean {
+  try {
+    writeFileSync(path, text, { flag: 'wx' });
+    return true;
+  } catch (error: unknown) {
+    if (codeOf(error) === 'EEXIST') return false;
+    removeIfThere(path);
+    throw error;
+  }
+}
+
+/** On a full disk the reserve makes room: it is there so that a node can start and delete. */
+function withRoom<T>(directory: string, work: () => T): T {
+  try {
+    return work();
+  } catch (error: unknown) {
+    const full = asDiskError(error, directory);
+    if (full.code !== 'full' || !new Reserve(new FsDisk(directory), 0).release()) throw full;
+    return work();
+  }
+}
+
+/** `false`: the file names another holder. Opened anew each time: over a network that shows what others wrote, and closing shows them this. */
+async function writeOver(path: string, holder: Holder): Promise<boolean> {
+  const bytes = Buffer.from(holderText(holder));
+  const descriptor = withSpareFiles(() => openSync(path, 'r+'));
+  try {
+    const found = Buffer.alloc(bytes.length);
+    const { bytesRead } = await readFrom(descriptor, found, 0, found.length, 0);
+    if (parseHolder(found.toString('utf8', 0, bytesRead))?.nonce !== holder.nonce) return false;
+    await writeTo(descriptor, bytes, 0, bytes.length, 0);
+    return true;
+  } finally {
+    await closeLater(descriptor);
+    keepSpareFiles();
+  }
+}
+
+function removeIfThere(path: string): void {
+  try {
+    unlinkSync(path);
+  } catch (error: unknown) {
+    if (codeOf(error) !== 'ENOENT') throw error;
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * What stands around a node that shares its process with others: ports of its own, so that it can be stopped, and killed as a
+ * process is. Small: many of these live in one test.
+ */
+import { SILENT_PROBE } from '@torc/base/ports/probe';
+import type { Disk } from '@torc/base/ports/disk';
+import type { NodePorts } from '@torc/node/compose';
+import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
+import { storageJobs } from '@torc/storage/jobs';
+import type { EngineOptions } from '@torc/storage/options';
+import { SystemClock } from './ports/clock-system.ts';
+import { NativeCompressor } from './ports/compressor-native.ts';
+import { FencedDisk } from './ports/disk-fence.ts';
+import { InlineExecutor } from './ports/executor-inline.ts';
+import { SystemRandom } from './ports/random-system.ts';
+
+const MIB = 1024 * 1024;
+
+/** A few MiB each, and nothing written that no one reads again. */
+const SMALL_ENGINE: Partial<EngineOptions> = {
+  segmentBytes: 4 * MIB,
+  aheadBytes: 0,
+  reserveBytes: 0,
+  memoryBytes: 32 * MIB,
+  memtableBytes: 4 * MIB,
+  logBytes: 32 * MIB,
+  tableBytes: 8 * MIB,
+  scrubBytesPerSecond: 0,
+};
+
+export class InProcessRuntime {
+  readonly ports: NodePorts & { readonly clock: SystemClock; readonly executor: InlineExecutor };
+  readonly options: NodeOptions;
+  readonly #fence: FencedDisk;
+
+  constructor(disk: Disk, options: Pick<NodeOptions, 'buckets'>) {
+    this.#fence = new FencedDisk(disk);
+    const clock = new SystemClock();
+    const compressor = new NativeCompressor();
+    const shared = { clock, compressor, disk: this.#fence, probe: SILENT_PROBE };
+    this.ports = { ...shared, random: new SystemRandom(), executor: new InlineExecutor(storageJobs(shared)) };
+    this.options = {
+      ...DEFAULT_NODE_OPTIONS,
+      ...options,
+      engine: { ...DEFAULT_NODE_OPTIONS.engine, ...SMALL_ENGINE },
+    };
+  }
+
+  /** The node is closed by then. */
+  async close(): Promise<void> {
+    await this.ports.executor.close();
+    this.ports.clock.close();
+  }
+
+  /** Nothing of the node has any effect from now on. Settles when its disk may be another's. */
+  async kill(): Promise<void> {
+    this.ports.clock.close();
+    await this.#fence.fall();
+  }
+}

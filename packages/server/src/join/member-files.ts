@@ -1,0 +1,53 @@
+/**
+ * The files that say what a directory is in its ring, as a check of the directory reads them: what a start would refuse. They are
+ * small and stand beside the data, so a copy may lack one of them, or its end.
+ */
+import { DamageError } from '@torc/base/errors';
+import type { Disk } from '@torc/base/ports/disk';
+import { IDENTITY_FILE, readIdentity } from '@torc/node/membership/identity-file';
+import { readSmallFile } from '@torc/node/membership/small-file';
+import { readTopology } from '@torc/node/membership/topology-file';
+import { decodeStarts } from '@torc/node/replica/starts/start-list';
+import { PEER_LIMITS } from '@torc/wire/peer/limits';
+import { MEMBERS_FILE, readMembers } from './members-file.ts';
+
+const STARTS_FILE = 'cluster/starts';
+const HEARD_FILE = 'cluster/heard';
+
+const READS: readonly ((disk: Disk) => unknown)[] = [
+  readIdentity,
+  readMembers,
+  readTopology,
+  (disk) => readStarts(disk, STARTS_FILE),
+  (disk) => readStarts(disk, HEARD_FILE),
+];
+
+/** A start with `--salvage` puts these aside, and has the node filled before it votes. */
+const GIVEN_UP = [STARTS_FILE, HEARD_FILE];
+
+/** None in the directory of a node that is alone. */
+export function damagedMemberFiles(disk: Disk): readonly DamageError[] {
+  return READS.flatMap((read) => {
+    try {
+      read(disk);
+      return [];
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+      return [error];
+    }
+  });
+}
+
+/** The cure of a damaged file; `undefined` where `path` is none of these. */
+export function memberFileCure(path: string): string | undefined {
+  if (path !== IDENTITY_FILE && !path.startsWith('cluster/')) return undefined;
+  const copy = 'If this directory is a copy, copy it again';
+  if (path === MEMBERS_FILE) return `${copy}; else start the node with --node and --peers`;
+  if (GIVEN_UP.includes(path)) return `${copy}; else --salvage does without the file, and the other members fill in`;
+  return `${copy}; else move it away, and start the member on an empty one, with the flags of its first start (--bootstrap, or --join): the others fill it`;
+}
+
+function readStarts(disk: Disk, path: string): void {
+  const bytes = readSmallFile(disk, path, PEER_LIMITS.documentBytes);
+  if (bytes !== undefined) decodeStarts(bytes, path);
+}

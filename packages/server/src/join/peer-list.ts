@@ -1,0 +1,130 @@
+/**
+ * The list of a cluster's members as it is given to each of them: `n1=127.0.0.1:17379,n2=127.0.0.1:17380/rack=r2`. Names, where
+ * their peer ports are, and behind slashes what differs from the defaults. Written in another order it is the same list.
+ */
+import { createHash } from 'node:crypto';
+import { DEFAULT_BUCKETS, type Bucket } from '@torc/node/bucket';
+import type { Expected } from '@torc/node/membership/enrol';
+import { isLoopback } from '../net/loopback.ts';
+import type { DoorPlace } from '../resp/ring/ring-host.ts';
+import { bucketText } from './bucket-text.ts';
+
+/** A peer port is so far above the RESP port, unless the list says where that is. */
+export const PEER_PORT_OFFSET = 10_000;
+
+export const MOST_MEMBERS = 64;
+export const NAME: RegExp = /^[A-Za-z0-9][\w.-]{0,63}$/;
+const ENTRY = /^([^=/]+)=(\[[^\]]+\]|[^:/]+):(\d{1,5})((?:\/[a-z]+=[^/]+)*)$/;
+
+export interface ListedMember extends DoorPlace {
+  readonly node: string;
+  readonly dc: string;
+  readonly rack: string;
+  readonly hostLabel: string;
+  readonly weight: number;
+}
+
+/** A list that makes no sense. The message says what would. */
+export class PeerListError extends Error {
+  override readonly name = 'PeerListError';
+}
+
+/** Sorted by name. Throws a `PeerListError`. */
+export function parsePeerList(text: string): readonly ListedMember[] {
+  return checkedList(text.split(',').map(parseMember));
+}
+
+/** The members by name, when they can be together. Throws a `PeerListError`. */
+export function checkedList(list: readonly ListedMember[]): readonly ListedMember[] {
+  const members = [...list].sort((a, b) => (a.node < b.node ? -1 : 1));
+  if (members.length > MOST_MEMBERS) throw new PeerListError(`${members.length} members; at most ${MOST_MEMBERS}`);
+  const taken = new Map<string, string>();
+  for (const { node, host, peerPort, respPort } of members) {
+    for (const what of [`the name ${node}`, `port ${peerPort} of ${host}`, `port ${respPort} of ${host}`]) {
+      const other = taken.get(what);
+      if (other !== undefined) throw new PeerListError(`${other} and ${node} both have ${what}`);
+      taken.set(what, node);
+    }
+  }
+  return members;
+}
+
+/**
+ * As `enrol` wants it. Everything in the list is part of the cluster's id, and so are buckets that are not the default ones: two lists that
+ * differ make no common cluster.
+ */
+export function expectedMembers(
+  list: readonly ListedMember[],
+  node: string,
+  mayFound: boolean,
+  buckets: readonly Bucket[] = DEFAULT_BUCKETS,
+): Expected {
+  const others = bucketText(buckets);
+  const text = [...list.map(memberText), ...(others === '' ? [] : [others])].join('\n');
+  return {
+    buckets,
+    node,
+    mayFound,
+    clusterId: `torc-${createHash('sha256').update(text).digest('hex').slice(0, 16)}`,
+    members: list.map(({ node: id, dc, rack, hostLabel, weight }) => ({ id, host: hostLabel, rack, dc, weight })),
+  };
+}
+
+/** One form of a member, with everything that was left out: what `parseMember` reads. */
+export function memberText({ node, host, peerPort, respPort, dc, rack, hostLabel, weight }: ListedMember): string {
+  return `${node}=${host}:${peerPort}/resp=${respPort}/dc=${dc}/rack=${rack}/host=${hostLabel}/weight=${weight}`;
+}
+
+/** One entry of a list. Throws a `PeerListError`. */
+export function parseMember(text: string): ListedMember {
+  const [, node = '', host = '', port = '', rest = ''] = ENTRY.exec(text.trim()) ?? [];
+  if (!NAME.test(node)) {
+    throw new PeerListError(`"${text}" is no member: write name=host:port, as in n1=127.0.0.1:17379`);
+  }
+  if (!isLoopback(host)) {
+    throw new PeerListError(`${node} is at ${host}: Torc has no users yet, so its nodes are on this machine only`);
+  }
+  const attributes = new Map(
+    rest
+      .split('/')
+      .slice(1)
+      .map((pair) => pair.split('=') as [string, string]),
+  );
+  const take = (name: string, otherwise: string): string => {
+    const value = attributes.get(name);
+    attributes.delete(name);
+    if (value === undefined) return otherwise;
+    if (!NAME.test(value)) throw new PeerListError(`"${value}" cannot be the ${name} of ${node}`);
+    return value;
+  };
+  const peerPort = parsePort(port, node);
+  const member = {
+    node,
+    host,
+    peerPort,
+    respPort: parsePort(take('resp', String(peerPort - PEER_PORT_OFFSET)), node),
+    dc: take('dc', 'dc1'),
+    rack: take('rack', 'rack1'),
+    hostLabel: take('host', node),
+    weight: parseWeight(take('weight', '1'), node),
+  };
+  const [unknown] = attributes.keys();
+  if (unknown !== undefined) {
+    throw new PeerListError(`${node} has "${unknown}"; there are resp, dc, rack, host and weight`);
+  }
+  return member;
+}
+
+function parsePort(text: string, node: string): number {
+  const port = Number(text);
+  if (Number.isInteger(port) && port >= 1 && port <= 65_535) return port;
+  throw new PeerListError(
+    `${node} has the port ${text}; ports are from 1 to 65535, and the RESP port is the peer port less ${PEER_PORT_OFFSET} unless /resp= says it`,
+  );
+}
+
+function parseWeight(text: string, node: string): number {
+  const weight = Number(text);
+  if (/^\d{1,5}$/.test(text) && weight >= 1 && weight <= 65_535) return weight;
+  throw new PeerListError(`${node} has the weight ${text}; weights are whole numbers from 1 to 65535`);
+}

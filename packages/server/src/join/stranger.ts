@@ -1,0 +1,37 @@
+/**
+ * Who knocks on the peer port of a node that founds a cluster. Nobody can have been told of this place yet, unless there is a cluster
+ * already in which this node was a member: its disk is new, the cluster is not, and a second one must not be founded beside it.
+ */
+import type { PeerIdentity } from '@torc/base/ports/transport';
+import { CodecError } from '@torc/base/errors';
+import { HELLO } from '@torc/wire/frame/frame';
+import { FRAME, FrameReader, MORE } from '@torc/wire/frame/frame-reader';
+import { decodeHello } from '@torc/wire/frame/hello';
+import type { PeerPort } from '../ports/transport-tcp.ts';
+
+const SILENCE_MS = 3000;
+
+export function onStranger(port: PeerPort, found: (who: PeerIdentity) => void): void {
+  port.onSocket((socket) => {
+    const reader = new FrameReader();
+    socket.setTimeout(SILENCE_MS, () => socket.destroy());
+    socket.on('data', (chunk: Buffer) => {
+      reader.feed(chunk);
+      const progress = reader.next();
+      if (progress === MORE) return;
+      // What is no handshake of this version tells nothing.
+      const who = progress === FRAME && reader.kind === HELLO ? identityIn(reader) : undefined;
+      socket.destroy();
+      if (who !== undefined) found(who);
+    });
+  });
+}
+
+function identityIn({ bytes, start, end }: FrameReader): PeerIdentity | undefined {
+  try {
+    return decodeHello(bytes, start, end).identity;
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    return undefined;
+  }
+}

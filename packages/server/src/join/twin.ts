@@ -1,0 +1,47 @@
+/**
+ * Whether a member runs already, somewhere else: out of a copy of its directory, or with a list that was changed for one of two. Both would
+ * give dots as one actor, and each would take the writes of the other for its own that it has seen. At one place the port decides; for
+ * another, the other members are asked where they look for this node, and whoever answers there is asked who it is.
+ *
+ * Not noticed: two that start at the same moment, and a place that nobody who is up knows of.
+ */
+import { MembershipError } from '@torc/node/membership/enrol';
+import { askServer, AskError, type Door } from '../net/ask-server.ts';
+import type { Status } from '../resp/info/status.ts';
+import type { ListedMember } from './peer-list.ts';
+
+const WAIT_MS = 1000;
+
+/** Throws a `MembershipError` that names the other one. */
+export async function requireNoTwin(
+  clusterId: string,
+  own: ListedMember,
+  members: readonly ListedMember[],
+): Promise<void> {
+  const others = members.filter(({ node }) => node !== own.node);
+  const told = await Promise.all(others.map(({ host, respPort }) => statusAt({ host, port: respPort })));
+  const doors = new Map<string, Door>();
+  for (const status of told) {
+    const place = status?.ring?.clusterId === clusterId ? status.places?.[own.node] : undefined;
+    if (place === undefined || (place.host === own.host && place.respPort === own.respPort)) continue;
+    doors.set(`${place.host}:${place.respPort}`, { host: place.host, port: place.respPort });
+  }
+  for (const [where, door] of doors) {
+    const status = await statusAt(door);
+    if (status?.ring?.clusterId !== clusterId || status.ring.node !== own.node) continue;
+    throw new MembershipError(
+      `${own.node} runs already, at ${where}, as process ${status.processId}: stop that one first. Two of one name would lose writes`,
+    );
+  }
+}
+
+/** `undefined`: nobody is there who tells. */
+async function statusAt(door: Door): Promise<Status | undefined> {
+  try {
+    const answer = await askServer(door, ['TORC.STATUS'], { waitMs: WAIT_MS });
+    return answer.startsWith('{') ? (JSON.parse(answer) as Status) : undefined;
+  } catch (error) {
+    if (error instanceof AskError || error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,178 @@
+/**
+ * Tells the log what changes on a node that nobody has to tell it: members that are lost and come back, a full disk, damage,
+ * writers that are slowed. It looks at the figures that INFO and metrics show, a few times a second, so that nothing in the node
+ * has to know of logs. What lasts shorter than that between two looks is not told.
+ */
+import { CLOCKS_DIFFER_MS } from '@torc/base/clock-reading';
+import type { Clock, Timer } from '@torc/base/ports/clock';
+import type { RingApi, RingFigures } from '@torc/node/api/ring-api';
+import type { NodeFigures } from '@torc/node/node';
+import type { NodeLog } from './node-log.ts';
+import { Spell } from './spell.ts';
+
+/** A full disk lasts a second at least, and so does the silence after which a member is held down. */
+const LOOK_MS = 250;
+/** It has room again when it had some for so long. */
+const ROOM_MS = 5000;
+/** From here on it is worth a line that writers are slowed; it is over when they were free for so long. */
+const SLOWED_RATIO = 0.25;
+const FREE_MS = 10_000;
+/** A member that has not met the others by then is told of. */
+const JOIN_MS = 10_000;
+/** Clocks agree when they did for so long: a member that answers late for once tells nothing. */
+const AGREE_MS = 30_000;
+/** A start, and a leader that dies, leave partitions without a leader for a moment. */
+const LEADERLESS_MS = 3000;
+/** Serving without a majority is over when no command needed it for so long. */
+const SLOPPY_MS = 5000;
+
+export interface WatchedNode {
+  figures(): Pick<NodeFigures, 'engine'>;
+  clockAheadMs(): number;
+}
+
+export type WatchedRing = Pick<RingApi, 'figures' | 'isJoined' | 'actor' | 'standing'>;
+
+export class NodeWatch {
+  readonly #clock: Clock;
+  readonly #log: NodeLog;
+  readonly #node: WatchedNode;
+  readonly #ring: WatchedRing | undefined;
+  readonly #beganMs: number;
+  #timer: Timer | undefined;
+  #isJoined = false;
+  #isMissed = false;
+  #standing: RingFigures['standing'] | undefined;
+  readonly #filling = new Spell();
+  readonly #leaderless = new Spell();
+  /** Since when partitions have had no leader; `undefined`: all have. */
+  #leaderlessFromMs: number | undefined;
+  /** Members that were reached, and whether they are down. */
+  readonly #met = new Map<number, Spell>();
+  readonly #full = new Spell(ROOM_MS);
+  readonly #slowed = new Spell(FREE_MS);
+  readonly #sloppy = new Spell(SLOPPY_MS);
+  #sloppyCommands = 0;
+  #damagedRanges = 0;
+  readonly #setBack = new Spell();
+  /** By member. */
+  readonly #apart = new Map<string, Spell>();
+  readonly #clocksAhead: ReadonlyMap<string, number>;
+
+  /** `clocksAhead`: by how many ms those of other members are. */
+  constructor(
+    clock: Clock,
+    log: NodeLog,
+    node: WatchedNode,
+    ring: WatchedRing | undefined,
+    clocksAhead: ReadonlyMap<string, number> = new Map(),
+  ) {
+    this.#clocksAhead = clocksAhead;
+    this.#clock = clock;
+    this.#log = log;
+    this.#node = node;
+    this.#ring = ring;
+    this.#beganMs = clock.monotonicMs();
+  }
+
+  begin(): void {
+    this.look();
+    this.#timer = this.#clock.setTimer(LOOK_MS, () => this.begin());
+  }
+
+  /** At once, when something is known to have happened. */
+  look(): void {
+    this.#lookAtEngine(this.#node.figures().engine);
+    this.#lookAtClocks(this.#node.clockAheadMs());
+    if (this.#ring !== undefined) this.#lookAtRing(this.#ring);
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  #lookAtEngine({ diskFull, damagedRanges, pressure, frozenMemtables, runs }: NodeFigures['engine']): void {
+    const nowMs = this.#clock.monotonicMs();
+    const full = this.#full.look(diskFull, nowMs);
+    if (full === 'began') this.#log.tell('disk-full', {});
+    else if (full !== undefined) this.#log.tell('disk-has-room', { fullMs: full });
+    if (damagedRanges > this.#damagedRanges) this.#log.tell('damage-found', { ranges: damagedRanges });
+    this.#damagedRanges = damagedRanges;
+    const slowed = this.#slowed.look(this.#slowed.lasts ? pressure > 0 : pressure >= SLOWED_RATIO, nowMs);
+    if (slowed === 'began') {
+      this.#log.tell('writes-slowed', { pressure: Number(pressure.toFixed(2)), frozenMemtables, runs });
+    } else if (slowed !== undefined) this.#log.tell('writes-free', { slowedMs: slowed });
+  }
+
+  #lookAtClocks(aheadMs: number): void {
+    const nowMs = this.#clock.monotonicMs();
+    const back = this.#setBack.look(aheadMs >= CLOCKS_DIFFER_MS, nowMs);
+    if (back === 'began') this.#log.tell('clock-set-back', { aheadMs });
+    else if (back !== undefined) this.#log.tell('clock-caught-up', { aheadForMs: back });
+    for (const [peer, peerAheadMs] of this.#clocksAhead) {
+      const spell = this.#apart.get(peer) ?? new Spell(AGREE_MS);
+      this.#apart.set(peer, spell);
+      const apart = spell.look(Math.abs(peerAheadMs) >= CLOCKS_DIFFER_MS, nowMs);
+      if (apart === 'began') this.#log.tell('clock-differs', { peer, aheadMs: peerAheadMs });
+      else if (apart !== undefined) this.#log.tell('clock-agrees', { peer, differedMs: apart });
+    }
+  }
+
+  #lookAtRing(ring: WatchedRing): void {
+    const { leaders, members, links, standing } = ring.figures();
+    const open = new Set(links.filter(({ isOpen }) => isOpen).map(({ actor }) => actor));
+    for (const actor of open) if (!this.#met.has(actor)) this.#met.set(actor, new Spell());
+    for (const { actor, node, isUp } of members) if (actor !== ring.actor) this.#lookAtPeer(actor, node, isUp);
+    if (this.#standing !== undefined && standing !== this.#standing) {
+      this.#log.tell('standing-changed', { from: this.#standing, to: standing });
+    }
+    this.#standing = standing;
+    this.#lookAtLeaders(leaders.leaderless);
+    this.#lookAtSloppy(leaders);
+    this.#lookAtSeats(members.find(({ actor }) => actor === ring.actor)?.fillingSeats ?? 0);
+    this.#lookAtJoining(ring, () =>
+      members.filter(({ actor }) => actor !== ring.actor && !open.has(actor)).map(({ node }) => node),
+    );
+  }
+
+  #lookAtSloppy({ hints, sloppyCommands }: RingFigures['leaders']): void {
+    const spell = this.#sloppy.look(sloppyCommands > this.#sloppyCommands, this.#clock.monotonicMs());
+    this.#sloppyCommands = sloppyCommands;
+    if (spell === 'began') this.#log.tell('sloppy-began', {});
+    else if (spell !== undefined) this.#log.tell('sloppy-ended', { tookMs: spell, hints });
+  }
+
+  #lookAtSeats(filling: number): void {
+    const spell = this.#filling.look(filling > 0, this.#clock.monotonicMs());
+    if (spell === 'began') this.#log.tell('seats-filling', { seats: filling });
+    else if (spell !== undefined) this.#log.tell('seats-filled', { tookMs: spell });
+  }
+
+  #lookAtLeaders(partitions: number): void {
+    const nowMs = this.#clock.monotonicMs();
+    this.#leaderlessFromMs = partitions === 0 ? undefined : (this.#leaderlessFromMs ?? nowMs);
+    const isLasting = this.#leaderlessFromMs !== undefined && nowMs - this.#leaderlessFromMs >= LEADERLESS_MS;
+    const spell = this.#leaderless.look(isLasting, nowMs);
+    if (spell === 'began') this.#log.tell('no-leader', { partitions });
+    else if (spell !== undefined) this.#log.tell('leaders-found', { tookMs: spell });
+  }
+
+  /** Who was never there is missed, not lost. */
+  #lookAtPeer(actor: number, peer: string, isUp: boolean): void {
+    const down = this.#met.get(actor)?.look(!isUp, this.#clock.monotonicMs());
+    if (down === 'began') this.#log.tell('peer-lost', { peer });
+    else if (down !== undefined) this.#log.tell('peer-back', { peer, downMs: down });
+  }
+
+  #lookAtJoining(ring: WatchedRing, missing: () => readonly string[]): void {
+    if (this.#isJoined) return;
+    const tookMs = Math.round(this.#clock.monotonicMs() - this.#beganMs);
+    if (ring.isJoined) {
+      this.#isJoined = true;
+      this.#log.tell('joined', { members: ring.figures().members.length, tookMs });
+    } else if (!this.#isMissed && tookMs >= JOIN_MS) {
+      this.#isMissed = true;
+      this.#log.tell('not-joined', { missing: missing().join(), standing: ring.standing, waitedMs: tookMs });
+    }
+  }
+}

@@ -1,0 +1,235 @@
+/**
+ * The real disk: the `Disk` port over a directory of the file system. `…Now` calls are the blocking ones of node:fs,
+ * `…Later` calls run on libuv's pool, four threads by default, in any order.
+ *
+ * 1. Only `DiskError` leaves here, with the port's path and not the machine's; what has no errno is a bug and passes.
+ * 2. A file system's short reads in the middle of a file are continued: a short read means the end.
+ * 3. A file's descriptor is closed only when no call on it is under way: its number would be another file's at once.
+ *
+ * What may go wrong: `fdatasync` is believed. A drive that lies about its cache loses what it acknowledged. Where directories cannot be synced,
+ * as in folders shared with a virtual machine, a power loss of the host may take back the name of a file.
+ */
+import {
+  closeSync,
+  constants,
+  existsSync,
+  fsync,
+  fsyncSync,
+  linkSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  renameSync,
+  statfsSync,
+  unlinkSync,
+} from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { assert } from '@torc/base/assert';
+import type { Disk, DiskFile } from '@torc/base/ports/disk';
+import { asDiskError, asLinkError, FsFile } from './disk-fs-file.ts';
+import { codeOf } from '../directory/lock-holder.ts';
+import { keepSpareFiles, withSpareFiles } from '../process/spare-files.ts';
+
+const MODE = 0o644;
+
+export class FsDisk implements Disk {
+  readonly #root: string;
+  readonly #open: Set<FsFile> = new Set();
+  readonly #mayChange: () => void;
+
+  /**
+   * Makes the root directory if it is missing, durably. `mayChange` is asked before anything is changed, and before a sync is called
+   * done: it throws a `DiskError` when the directory is another process's.
+   */
+  constructor(root: string, mayChange: () => void = () => {}) {
+    this.#root = resolve(root);
+    this.#mayChange = mayChange;
+    makeDurably(this.#root);
+    keepSpareFiles();
+  }
+
+  open(path: string): DiskFile {
+    return this.#file(path, constants.O_RDWR);
+  }
+
+  create(path: string): DiskFile {
+    this.#mayChange();
+    return this.#file(path, constants.O_RDWR | constants.O_CREAT | constants.O_EXCL);
+  }
+
+  /** How many are open. */
+  get openFiles(): number {
+    return this.#open.size;
+  }
+
+  /** Closes every file that its user left open, as a start does that fails half-way. */
+  closeFiles(): void {
+    for (const file of this.#open) file.close();
+  }
+
+  freeBytes(): number {
+    try {
+      const { blocks, bavail, bsize } = statfsSync(this.#root);
+      // Some file systems do not say.
+      return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
+    } catch (error: unknown) {
+      throw asDiskError(error, '');
+    }
+  }
+
+  list(directory: string): string[] {
+    const absolute = this.#absolute(directory);
+    try {
+      return withSpareFiles(() => readdirSync(absolute)).sort();
+    } catch (error: unknown) {
+      throw asDiskError(error, directory);
+    }
+  }
+
+  rename(from: string, to: string): void {
+    this.#mayChange();
+    const [absoluteFrom, absoluteTo] = [this.#absolute(from), this.#absolute(to)];
+    try {
+      renameSync(absoluteFrom, absoluteTo);
+    } catch (error: unknown) {
+      throw asDiskError(error, from);
+    }
+  }
+
+  link(from: string, to: string): void {
+    this.#mayChange();
+    const [absoluteFrom, absoluteTo] = [this.#absolute(from), this.#absolute(to)];
+    try {
+      linkSync(absoluteFrom, absoluteTo);
+    } catch (error: unknown) {
+      const refused = asLinkError(error, from);
+      // The call names neither of its two paths as the one that is wrong.
+      const isTo = refused.code === 'exists' || (refused.code === 'missing' && existsSync(absoluteFrom));
+      throw isTo ? asLinkError(error, to) : refused;
+    }
+  }
+
+  remove(path: string): void {
+    this.#mayChange();
+    const absolute = this.#absolute(path);
+    try {
+      unlinkSync(absolute);
+    } catch (error: unknown) {
+      throw asDiskError(error, path);
+    }
+  }
+
+  makeDirectory(path: string): void {
+    this.#mayChange();
+    const absolute = this.#absolute(path);
+    try {
+      mkdirSync(absolute, { recursive: true });
+    } catch (error: unknown) {
+      throw asDiskError(error, path);
+    }
+  }
+
+  syncDirectory(path: string): void {
+    const absolute = this.#absolute(path);
+    try {
+      syncDirectory(absolute);
+    } catch (error: unknown) {
+      throw asDiskError(error, path);
+    }
+  }
+
+  syncDirectoryLater(path: string): Promise<void> {
+    return syncDirectoryOnPool(this.#absolute(path)).catch((error: unknown) => {
+      throw asDiskError(error, path);
+    });
+  }
+
+  #file(path: string, flags: number): DiskFile {
+    const absolute = this.#absolute(path);
+    try {
+      const descriptor = withSpareFiles(() => openUntimed(absolute, flags));
+      const file = new FsFile(path, descriptor, () => this.#open.delete(file), this.#mayChange);
+      this.#open.add(file);
+      return file;
+    } catch (error: unknown) {
+      throw asDiskError(error, path);
+    }
+  }
+
+  #absolute(path: string): string {
+    if (path === '') return this.#root;
+    for (const name of path.split('/')) {
+      assert(name !== '' && name !== '.' && name !== '..' && !name.includes('\0'), `not a path of a disk: ${path}`);
+    }
+    return join(this.#root, path);
+  }
+}
+
+/** Makes a directory with its parents and syncs the entries that were new. */
+export function makeDurably(path: string): void {
+  const absolute = resolve(path);
+  if (existsSync(absolute)) return;
+  const parent = dirname(absolute);
+  makeDurably(parent);
+  try {
+    makeOne(absolute);
+    syncDirectory(parent);
+  } catch (error: unknown) {
+    throw asDiskError(error, absolute);
+  }
+}
+
+/** Not with `recursive`: the runtime then gives other causes than the system, and never ends where nothing can be made, as below /proc. */
+function makeOne(absolute: string): void {
+  try {
+    mkdirSync(absolute);
+  } catch (error: unknown) {
+    // Another process may have made it in between. A link that leads nowhere is in the way, and does not exist.
+    if (!existsSync(absolute)) throw error;
+  }
+}
+
+/**
+ * The first read of a file that was just written notes when that was, and the note needs the file system's journal: a read in the
+ * turn was seen to wait 120 ms behind another thread's sync. So it is not kept. Only a file's owner may ask for that.
+ */
+function openUntimed(absolute: string, flags: number): number {
+  const { O_NOATIME } = constants as { readonly O_NOATIME?: number };
+  if (O_NOATIME === undefined) return openSync(absolute, flags, MODE);
+  try {
+    return openSync(absolute, flags | O_NOATIME, MODE);
+  } catch (error: unknown) {
+    if (!(error instanceof Error && 'code' in error && error.code === 'EPERM')) throw error;
+    return openSync(absolute, flags, MODE);
+  }
+}
+
+function syncDirectory(absolute: string): void {
+  const descriptor = withSpareFiles(() => openSync(absolute, constants.O_RDONLY | constants.O_DIRECTORY));
+  try {
+    fsyncSync(descriptor);
+  } catch (error: unknown) {
+    if (!hasNoDirectorySync(error)) throw error;
+  } finally {
+    closeSync(descriptor);
+    keepSpareFiles();
+  }
+}
+
+/** Folders that a virtual machine shares with its host, and their like: their names are the host's affair, and there is nothing to sync. */
+function hasNoDirectorySync(error: unknown): boolean {
+  return codeOf(error) === 'EINVAL' || codeOf(error) === 'ENOTSUP';
+}
+
+/** Only the sync goes to the pool: opening a directory waits for nothing. */
+async function syncDirectoryOnPool(absolute: string): Promise<void> {
+  const descriptor = withSpareFiles(() => openSync(absolute, constants.O_RDONLY | constants.O_DIRECTORY));
+  try {
+    await new Promise<void>((resolve, reject) => {
+      fsync(descriptor, (error) => (error === null || hasNoDirectorySync(error) ? resolve() : reject(error)));
+    });
+  } finally {
+    closeSync(descriptor);
+    keepSpareFiles();
+  }
+}

@@ -1,0 +1,122 @@
+/**
+ * Connections between nodes of one process: the same frames, queues and handshake as over sockets, over queues in memory.
+ * For clusters that live inside a program, and for tests, which may hold the network or break it.
+ */
+import { assert } from '@torc/base/assert';
+import type { Clock } from '@torc/base/ports/clock';
+import type { PeerIdentity, TransportLimits } from '@torc/base/ports/transport';
+import { FrameTransport } from '../transport/frame-transport.ts';
+import type { ByteLink } from '../transport/link.ts';
+import { MemoryLink, type Deliveries, type Route } from '../transport/memory-link.ts';
+
+export interface MemoryTransportParts {
+  readonly clock: Clock;
+  readonly identity: PeerIdentity;
+  /** By which the others know this node: no two have the same at a time. */
+  readonly address: string;
+  readonly limits?: TransportLimits;
+}
+
+interface Taker {
+  readonly clock: Clock;
+  take(link: ByteLink): void;
+}
+
+export class MemoryNetwork implements Deliveries {
+  readonly #takers = new Map<string, Taker>();
+  readonly #links = new Set<MemoryLink>();
+  #isHeld = false;
+  /** Pairs of nodes between which nothing gets through. */
+  readonly #cuts = new Set<string>();
+  #held: { readonly route: Route; readonly what: () => void }[] = [];
+
+  /** The transport of one node. */
+  open({ address, ...parts }: MemoryTransportParts): FrameTransport {
+    assert(!this.#takers.has(address), `somebody is at ${address} already`);
+    const { clock } = parts;
+    return new FrameTransport({
+      ...parts,
+      address,
+      network: {
+        take: (taker) => void this.#takers.set(address, { clock, take: taker }),
+        close: () => void this.#takers.delete(address),
+        dial: (other) => ({ link: this.#dial(clock, { from: address, to: other }), node: undefined }),
+      },
+    });
+  }
+
+  /** From now on nothing gets through, and nobody is told, until `release`. */
+  hold(): void {
+    this.#isHeld = true;
+  }
+
+  release(): void {
+    this.#isHeld = false;
+    this.#deliverHeld();
+  }
+
+  /** From now on nothing gets through between these two, and nobody is told, until `mend`. What is sent arrives after that. */
+  cut(one: string, other: string): void {
+    this.#cuts.add(pairOf(one, other));
+  }
+
+  mend(one: string, other: string): void {
+    this.#cuts.delete(pairOf(one, other));
+    this.#deliverHeld();
+  }
+
+  /** The node at this address is gone without a word, as a process that was killed: its peers see their connections break. */
+  vanish(address: string): void {
+    this.#takers.delete(address);
+    this.#held = this.#held.filter(({ route }) => route.from !== address);
+    for (const link of this.#links) {
+      if (link.route.from === address) link.perish();
+      else if (link.route.to === address) link.breakOff();
+    }
+  }
+
+  /** Whether nobody is at this address. */
+  isGone(address: string): boolean {
+    return !this.#takers.has(address);
+  }
+
+  /** Breaks every connection there is. */
+  reset(): void {
+    for (const link of this.#links) link.breakOff();
+  }
+
+  /** Carries out what reaches the other side, now or when nothing holds it back any more. */
+  deliver(route: Route, what: () => void): void {
+    if (this.#isHeldBack(route)) this.#held.push({ route, what });
+    else what();
+  }
+
+  joined(link: MemoryLink): void {
+    this.#links.add(link);
+  }
+
+  left(link: MemoryLink): void {
+    this.#links.delete(link);
+  }
+
+  #isHeldBack({ from, to }: Route): boolean {
+    return this.#isHeld || this.#cuts.has(pairOf(from, to));
+  }
+
+  #deliverHeld(): void {
+    for (const { route, what } of this.#held.splice(0)) this.deliver(route, what);
+  }
+
+  #dial(clock: Clock, route: Route): MemoryLink {
+    return MemoryLink.dialed(this, clock, route, (near) => {
+      const taker = this.#takers.get(route.to);
+      if (taker === undefined) return undefined;
+      const far = MemoryLink.taken(this, taker.clock, near);
+      return { far, take: () => taker.take(far) };
+    });
+  }
+}
+
+function pairOf(one: string, other: string): string {
+  return one < other ? `${one}\n${other}` : `${other}\n${one}`;
+}

@@ -1,0 +1,69 @@
+/**
+ * How many clients may be connected, by the system's limit on open files: each takes one, and so does each table. The files that the node needs for
+ * itself comes first: a client that is turned away comes again, a log that cannot open its next segment stands still.
+ */
+import { readdirSync, readFileSync } from 'node:fs';
+import { codeOf } from '../directory/lock-holder.ts';
+import { withSpareFiles } from './spare-files.ts';
+
+/** For logs, flushes, compactions, metrics, and clients that are being turned away. */
+const KEPT_BACK = 48;
+/** Connections that each other member of a ring may have here, both ways. */
+const FILES_PER_PEER = 8;
+
+export class FileLimitError extends Error {
+  override readonly name = 'FileLimitError';
+}
+
+export interface FileRoomParts {
+  /** Files of the data directory that are open now. */
+  readonly engineFiles: () => number;
+  readonly peers: number;
+  /** The limit; what the system says without. */
+  readonly limit?: number;
+}
+
+export class FileRoom {
+  /** Infinity where the system does not say. */
+  readonly limit: number;
+  readonly #engineFiles: () => number;
+  readonly #others: number;
+
+  /** To be made before clients come: what is open then is no client's. */
+  constructor({ engineFiles, peers, limit = openFileLimit() }: FileRoomParts) {
+    this.limit = limit;
+    this.#engineFiles = engineFiles;
+    this.#others = openFiles() - engineFiles() + KEPT_BACK + peers * FILES_PER_PEER;
+  }
+
+  /** Clients that may be connected now. It falls while tables become more. */
+  readonly clients = (): number => Math.max(0, this.limit - this.#others - this.#engineFiles());
+
+  /** Throws a `FileLimitError` when there is room for no client at all. */
+  requireSome(): void {
+    if (this.clients() > 0) return;
+    const least = this.#others + this.#engineFiles() + 1;
+    throw new FileLimitError(
+      `this process may have ${this.limit} files open, and needs ${least} to serve one client: raise the limit (ulimit -n, LimitNOFILE= of systemd, --ulimit nofile= of a container)`,
+    );
+  }
+}
+
+/** The runtime has raised the soft limit to the hard one by then. */
+function openFileLimit(): number {
+  const soft = /^Max open files\s+(\d+)/m.exec(readOr('', () => readFileSync('/proc/self/limits', 'utf8')))?.[1];
+  return soft === undefined ? Number.POSITIVE_INFINITY : Number(soft);
+}
+
+function openFiles(): number {
+  return readOr(0, () => readdirSync('/proc/self/fd').length);
+}
+
+function readOr<T>(otherwise: T, read: () => T): T {
+  try {
+    return withSpareFiles(read);
+  } catch (error: unknown) {
+    if (codeOf(error) === '') throw error;
+    return otherwise;
+  }
+}

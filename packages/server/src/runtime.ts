@@ -1,0 +1,182 @@
+/**
+ * What every server sets up around a node, alone or in a ring: real ports, options, who is told of batches, what is logged.
+ */
+import { resolve } from 'node:path';
+import { pid } from 'node:process';
+import { SILENT_PROBE } from '@torc/base/ports/probe';
+import type { NodePorts } from '@torc/node/compose';
+import type { NodeListener } from '@torc/node/node';
+import { DEFAULT_NODE_OPTIONS, MAX_VALUE_BYTES, type NodeOptions } from '@torc/node/options';
+import type { EngineOptions } from '@torc/storage/options';
+import type { RecoveryReport } from '@torc/storage/recovery';
+import { SystemClock } from './ports/clock-system.ts';
+import { NativeCompressor } from './ports/compressor-native.ts';
+import { DirectoryLock } from './directory/directory-lock.ts';
+import { FsDisk } from './ports/disk-fs.ts';
+import type { EngineJobSettings } from './ports/engine-jobs.ts';
+import { moduleBeside, WorkerExecutor } from './ports/executor-worker.ts';
+import { FileRoom } from './process/file-room.ts';
+import { JobWatch } from './log/job-watch.ts';
+import { type Holder, nameOf } from './directory/lock-holder.ts';
+import { NodeLog } from './log/node-log.ts';
+import type { NodeWatch } from './log/node-watch.ts';
+import { SystemRandom } from './ports/random-system.ts';
+import { LostDirectoryError } from './directory/tenure.ts';
+
+export interface NodeRuntimeOptions {
+  readonly dataDirectory: string;
+  /** The largest value taken, in bytes; at most `LARGEST_VALUE_BYTES`. */
+  readonly maxValueBytes?: number;
+  /** Go on past damage, giving up what does not check out. */
+  readonly salvage?: boolean;
+  /** The engine's settings that are not to have their defaults. */
+  readonly engine?: Partial<EngineOptions>;
+}
+
+/** Who waits for batches: a door, or a program that embeds the node. */
+export interface BatchDoor {
+  durable(batch: number): void;
+  refused(batch: number): void;
+  /** The disk failed: nothing more becomes durable. */
+  stopped(error: Error): void;
+  abandoned?(above: number): void;
+}
+
+export class NodeRuntime {
+  readonly options: NodeOptions;
+  readonly ports: NodePorts & { readonly clock: SystemClock; readonly executor: WorkerExecutor };
+  readonly listener: NodeListener;
+  /** Resolves with the error when the disk fails in a way after which nothing can be promised. */
+  readonly failed: Promise<Error>;
+  /** Resolves when a client asked for the end: when `ask` was called. */
+  readonly asked: Promise<void>;
+  readonly ask: () => void;
+  /** Told of batches once it is there: while the node recovers nobody waits for an answer. */
+  door: BatchDoor | undefined;
+  /** Looks when something is known to have happened, once the node serves. */
+  watch: NodeWatch | undefined;
+  /** `false` once another process has the directory: nothing may be said of the data any more. */
+  readonly holdsDirectory: () => boolean;
+  readonly log: NodeLog;
+  readonly jobs: JobWatch;
+  readonly #directory: string;
+  readonly #lock: DirectoryLock;
+  readonly #disk: FsDisk;
+  readonly #beganMs = performance.now();
+  /** When the stop began. */
+  #stopMs: number | undefined;
+
+  /** Takes the directory, durably made if it is missing. */
+  static async take(options: NodeRuntimeOptions, log: NodeLog): Promise<NodeRuntime> {
+    const waits = (holder: Holder): void => log.tell('waits-for-holder', { holder: nameOf(holder) });
+    return new NodeRuntime(options, log, await DirectoryLock.acquire(options.dataDirectory, waits));
+  }
+
+  private constructor(options: NodeRuntimeOptions, log: NodeLog, lock: DirectoryLock) {
+    const { tenure } = lock;
+    this.#disk = new FsDisk(options.dataDirectory, tenure.require);
+    this.#lock = lock;
+    this.holdsDirectory = tenure.holds;
+    this.#directory = resolve(options.dataDirectory);
+    this.log = log;
+    this.jobs = new JobWatch(log);
+    this.options = nodeOptions(options);
+    const settings: EngineJobSettings = { root: options.dataDirectory, lockNonce: tenure.nonce };
+    const jobs = { module: moduleBeside(import.meta.url, 'ports/engine-jobs'), settings };
+    this.ports = {
+      clock: new SystemClock(),
+      random: new SystemRandom(),
+      disk: this.#disk,
+      probe: SILENT_PROBE,
+      compressor: new NativeCompressor(),
+      executor: new WorkerExecutor({ ...jobs, threads: 1, ended: this.jobs.ended }),
+    };
+    let fail: (error: Error) => void = () => {};
+    this.failed = new Promise((resolve) => {
+      fail = resolve;
+    });
+    let ask: () => void = () => {};
+    this.asked = new Promise((resolve) => {
+      ask = resolve;
+    });
+    this.ask = () => {
+      log.tell('shutdown-asked', {});
+      ask();
+    };
+    this.listener = {
+      durable: (batch) => this.door?.durable(batch),
+      refused: (batch) => {
+        this.watch?.look();
+        this.door?.refused(batch);
+      },
+      abandoned: (above) => this.door?.abandoned?.(above),
+      stopped: (error) => {
+        // Told already, by the lock.
+        if (error instanceof LostDirectoryError) return;
+        log.tell('disk-failed', { error: error.message });
+        this.door?.stopped(error);
+        fail(error);
+      },
+    };
+    tenure.tellsLoss((error) => {
+      log.tell('directory-lost', { error: error.message });
+      this.door?.stopped(error);
+      fail(error);
+    });
+  }
+
+  /** For a program that embeds the node: what happens is told to its callers. */
+  static silent(options: NodeRuntimeOptions): Promise<NodeRuntime> {
+    return NodeRuntime.take(options, new NodeLog());
+  }
+
+  /** How many clients there is room for beside what the node has open itself. Throws a `FileLimitError` when there is none. */
+  roomForClients(wanted: number, peers: number): () => number {
+    const room = new FileRoom({ engineFiles: () => this.#disk.openFiles, peers });
+    room.requireSome();
+    const allowed = room.clients();
+    if (allowed < wanted) this.log.tell('fewer-clients', { allowed, wanted, openFiles: room.limit });
+    return room.clients;
+  }
+
+  starting(version: string): void {
+    this.log.tell('starting', { version, processId: pid, directory: this.#directory });
+  }
+
+  report({ gaps, fresh, tables, keys, batches, cutBytes }: RecoveryReport): void {
+    for (const gap of gaps) this.log.tell('range-given-up', { lastBatch: undefined, ...gap });
+    if (fresh) this.log.tell('created', {});
+    else this.log.tell('recovered', { tables, keys, batches, cutBytes, tookMs: this.ageMs });
+  }
+
+  /** Whole milliseconds since it was made. */
+  get ageMs(): number {
+    return Math.round(performance.now() - this.#beganMs);
+  }
+
+  /** The node is about to be closed: what its jobs end with from now on is no failure. */
+  stopping(connections: number): void {
+    this.#stopMs = performance.now();
+    this.jobs.close();
+    this.log.tell('stopping', { connections });
+  }
+
+  /** Lets go of the directory. The node is closed by then. */
+  async close(): Promise<void> {
+    await this.ports.executor.close();
+    this.ports.clock.close();
+    this.#disk.closeFiles();
+    this.#lock.release();
+    if (this.#stopMs === undefined) return;
+    this.log.tell('stopped', { tookMs: Math.round(performance.now() - this.#stopMs) });
+  }
+}
+
+function nodeOptions({ salvage = false, maxValueBytes, engine = {} }: NodeRuntimeOptions): NodeOptions {
+  const { limits } = DEFAULT_NODE_OPTIONS;
+  return {
+    ...DEFAULT_NODE_OPTIONS,
+    engine: { ...DEFAULT_NODE_OPTIONS.engine, ...engine, salvage },
+    limits: { ...limits, valueBytes: Math.min(maxValueBytes ?? limits.valueBytes, MAX_VALUE_BYTES) },
+  };
+}

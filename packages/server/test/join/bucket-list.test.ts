@@ -1,0 +1,36 @@
+/** What `--bucket` takes, and that it is part of the id of a cluster. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { DEFAULT_BUCKETS } from '@torc/node/bucket';
+import { parseBucketList } from '../../src/join/bucket-list.ts';
+import { expectedMembers, parsePeerList, PeerListError } from '../../src/join/peer-list.ts';
+
+test('a rule for a bucket, and a name where one is given; the others are as ever', () => {
+  const buckets = parseBucketList('db1:siblings, carts@3:siblings');
+  assert.equal(buckets.length, DEFAULT_BUCKETS.length);
+  assert.deepEqual(buckets[1], { name: 'db1', db: 1, conflict: 'siblings' });
+  assert.deepEqual(buckets[3], { name: 'carts', db: 3, conflict: 'siblings' });
+  assert.deepEqual(buckets[2], DEFAULT_BUCKETS[2]);
+});
+
+test('what is no bucket is refused', () => {
+  for (const text of [
+    '',
+    'carts:siblings',
+    'db1',
+    'db1:newest',
+    'carts@16:siblings',
+    'a@1:latest,b@1:latest',
+    'db2@1:latest',
+  ]) {
+    assert.throws(() => parseBucketList(text), PeerListError, text);
+  }
+});
+
+test('nodes that are told other buckets found another cluster; the default ones, spelled out, change nothing', () => {
+  const list = parsePeerList('n1=127.0.0.1:17379');
+  const idOf = (buckets?: string): string =>
+    expectedMembers(list, 'n1', true, buckets === undefined ? undefined : parseBucketList(buckets)).clusterId;
+  assert.notEqual(idOf('db1:siblings'), idOf());
+  assert.equal(idOf('db1:latest'), idOf());
+});

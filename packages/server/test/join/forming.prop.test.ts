@@ -1,0 +1,166 @@
+/**
+ * Founding and joining under everything that goes wrong: answers that are lost, nodes that die at any step and come back, names that
+ * two have. There is never a second list, and when all is well again everybody has the one.
+ */
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import fc from 'fast-check';
+import { memberText } from '../../src/join/peer-list.ts';
+import { FormingWorld, type FormingNodeModel, type NodePlan } from './forming-world.ts';
+
+type Step = readonly ['start' | 'kill' | 'act' | 'lose', number] | readonly ['pass', number];
+
+const number = fc.nat(5);
+const step: fc.Arbitrary<Step> = fc.oneof(
+  { weight: 8, arbitrary: fc.tuple(fc.constant('act' as const), number) },
+  { weight: 3, arbitrary: fc.tuple(fc.constant('lose' as const), number) },
+  { weight: 3, arbitrary: fc.tuple(fc.constant('start' as const), number) },
+  { weight: 2, arbitrary: fc.tuple(fc.constant('kill' as const), number) },
+  { weight: 2, arbitrary: fc.tuple(fc.constant('pass' as const), fc.nat(5000)) },
+);
+const steps = fc.array(step, { maxLength: 120 });
+
+function run(world: FormingWorld, plan: readonly Step[], check: () => void): void {
+  for (const [what, value] of plan) {
+    if (what === 'start') world.start(value);
+    else if (what === 'kill') world.kill(value);
+    else if (what === 'pass') world.nowMs += value;
+    else world.act(value, what === 'lose');
+    check();
+  }
+}
+
+/** All are started and ask for a while, and nothing is lost any more. */
+function settle(world: FormingWorld, which: (number: number) => boolean = () => true): void {
+  for (let round = 0; round < 60; round += 1) {
+    for (let node = 0; node < world.nodes.length; node += 1) {
+      if (which(node) && world.nodes[node]?.refusal === undefined) world.start(node);
+      world.act(node);
+    }
+    world.nowMs += 250;
+  }
+}
+
+function listOf({ stored }: FormingNodeModel): string | undefined {
+  return stored?.map(memberText).join();
+}
+
+function lists(world: FormingWorld): string[] {
+  return [...new Set(world.nodes.map(listOf).filter((list) => list !== undefined))];
+}
+
+/** Of five: one founds, two were started with its door, and one each with the door of another that joins. */
+const FIVE: readonly NodePlan[] = [
+  { name: 'n1', expect: 5 },
+  { name: 'n2', join: 0 },
+  { name: 'n3', join: 1 },
+  { name: 'n4', join: 2 },
+  { name: 'n5', join: 0 },
+];
+
+/** The cluster is complete before the third node is up, whose door is all that the fourth was given. */
+const ENDS_WITHOUT_THE_THIRD: Step[] = [
+  ['start', 4],
+  ['start', 0],
+  ['start', 1],
+  ['act', 1],
+  ['act', 4],
+];
+
+describe('a cluster that is founded and joined', () => {
+  test('has one list at every moment, and all have it when all are up', () => {
+    fc.assert(
+      fc.property(steps, (plan) => {
+        const world = new FormingWorld(FIVE);
+        run(world, plan, () => assert.ok(lists(world).length <= 1));
+        settle(world);
+        assert.equal(lists(world).length, 1);
+        assert.ok(world.nodes.every(({ stored }) => stored?.length === 5));
+      }),
+      { numRuns: 500 },
+    );
+  });
+
+  test('is told of by any member, when the founder and the door that a node was started with are gone', () => {
+    const world = new FormingWorld(FIVE);
+    for (let node = 0; node < 5; node += 1) world.start(node);
+    // Everybody has asked the founder, and one of them has the list, when the founder and another die.
+    for (let round = 0; world.nodes[0]?.stored === undefined; round += 1) {
+      assert.ok(round < 10);
+      for (const node of [1, 2, 3, 4, 0]) world.act(node);
+    }
+    world.act(4);
+    assert.ok(world.nodes[4]?.stored !== undefined && world.nodes[3]?.stored === undefined);
+    for (const gone of [0, 2]) world.kill(gone);
+    settle(world, (node) => node !== 0 && node !== 2);
+    assert.deepEqual(
+      world.nodes.map(({ stored }) => stored?.length),
+      [5, 5, undefined, 5, 5],
+    );
+  });
+
+  test('takes as many as it was to have, and refuses the others for good', () => {
+    fc.assert(
+      fc.property(steps, (plan) => {
+        const world = new FormingWorld(FIVE.map((node) => (node.expect === undefined ? node : { ...node, expect: 3 })));
+        run(world, plan, () => assert.ok(lists(world).length <= 1));
+        settle(world);
+        const others = world.nodes.filter(({ stored }) => stored === undefined);
+        assert.equal(others.length, 2);
+        for (const { refusal, plan: own } of others) {
+          // Who knows only the door of one that was refused, and has ended, hears nothing.
+          const isToldNothing = refusal === undefined && world.nodes[own.join ?? 0]?.refusal !== undefined;
+          if (!isToldNothing) assert.match(refusal?.message ?? '', /complete with n1, .*--expect/);
+        }
+      }),
+      { numRuns: 300, examples: [[ENDS_WITHOUT_THE_THIRD]] },
+    );
+  });
+
+  test('never has two of one name: the later one ends, unless the first has died', () => {
+    const plans = [
+      { name: 'n1', expect: 3 },
+      { name: 'n2', join: 0 },
+      { name: 'n2', join: 0 },
+      { name: 'n3', join: 0 },
+    ];
+    const world = new FormingWorld(plans);
+    settle(world, (node) => node < 3);
+    assert.match(
+      world.nodes[2]?.refusal?.message ?? '',
+      /n2 is here already, at 127\.0\.0\.1:7001: choose another --node/,
+    );
+    world.kill(1);
+    settle(world, (node) => node === 0);
+    world.nodes[2]?.start();
+    settle(world, (node) => node !== 1);
+    assert.deepEqual(
+      world.nodes.map(({ stored }) => stored?.map(({ respPort }) => respPort)),
+      [[7000, 7002, 7003], undefined, [7000, 7002, 7003], [7000, 7002, 7003]],
+    );
+    // The first comes back: the name is that of a member somewhere else.
+    settle(world, (node) => node === 1);
+    assert.match(world.nodes[1]?.refusal?.message ?? '', /n2 is a member as n2=127\.0\.0\.1:17002/);
+  });
+
+  test('does not merge with another that is founded beside it', () => {
+    const plans = [
+      { name: 'a1', expect: 3 },
+      { name: 'b1', expect: 3 },
+      { name: 'n1', join: 0 },
+      { name: 'n2', join: 1 },
+      { name: 'n3', join: 2 },
+      { name: 'n4', join: 3 },
+    ];
+    fc.assert(
+      fc.property(steps, (plan) => {
+        const world = new FormingWorld(plans);
+        run(world, plan, () => assert.ok(lists(world).length <= 2));
+        settle(world);
+        const names = world.nodes.map(({ stored }) => stored?.map(({ node }) => node).join());
+        assert.deepEqual(names, ['a1,n1,n3', 'b1,n2,n4', 'a1,n1,n3', 'b1,n2,n4', 'a1,n1,n3', 'b1,n2,n4']);
+      }),
+      { numRuns: 300 },
+    );
+  });
+});

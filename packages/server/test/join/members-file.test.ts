@@ -1,0 +1,41 @@
+/** The file of members: what the document says, and that nothing else passes for it. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { DamageError } from '@torc/base/errors';
+import { readSmallFile, replaceSmallFile } from '@torc/node/membership/small-file';
+import { MemoryDisk } from '../../src/ports/disk-memory.ts';
+import { MEMBERS_FILE, readMembers, requireNoList, writeMembers } from '../../src/join/members-file.ts';
+import { parsePeerList } from '../../src/join/peer-list.ts';
+
+const stored = { node: 'n2', members: parsePeerList('n2=127.0.0.1:17380,n1=127.0.0.1:17379') };
+
+test('the documented list is what the code writes, and reads', () => {
+  const disk = new MemoryDisk();
+  assert.equal(readMembers(disk), undefined);
+  writeMembers(disk, stored);
+  const text = Buffer.from(readSmallFile(disk, MEMBERS_FILE, 4096) ?? []).toString('latin1');
+  const page = readFileSync(new URL('../../../../docs/formats/members.md', import.meta.url), 'utf8');
+  assert.ok(page.includes(`\`\`\`\n${text}\`\`\``), text);
+  assert.deepEqual(readMembers(disk), stored);
+  assert.throws(() => requireNoList(disk), /that of n2, one of 2 members/);
+});
+
+test('a flipped bit, a missing end and a node that is no member are damage', () => {
+  const disk = new MemoryDisk();
+  writeMembers(disk, stored);
+  const sound = readSmallFile(disk, MEMBERS_FILE, 4096) as Uint8Array;
+  const refused = (bytes: Uint8Array, what: string): void => {
+    replaceSmallFile(disk, MEMBERS_FILE, bytes);
+    assert.throws(() => readMembers(disk), DamageError, what);
+  };
+  for (let bit = 0; bit < sound.length * 8; bit += 1) {
+    const flipped = sound.slice();
+    flipped[bit >>> 3] = (flipped[bit >>> 3] as number) ^ (1 << (bit & 7));
+    refused(flipped, `bit ${bit}`);
+  }
+  refused(sound.slice(0, -1), 'cut');
+  refused(Uint8Array.of(...sound, 0x0a), 'longer');
+  writeMembers(disk, { ...stored, node: 'n3' });
+  assert.throws(() => readMembers(disk), DamageError);
+});
