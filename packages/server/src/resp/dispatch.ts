@@ -51,6 +51,6 @@ export function arityFits(command: Command, count: number): boolean {
   return command.arity >= 0 ? count === command.arity : count >= -command.arity;
 }
 
-export function wrongArity({ name }: Command): string {
+export function wrongArity({ name }: Pick<Command, 'name'>): string {
   return `ERR wrong number of arguments for '${name}' command`;
 }

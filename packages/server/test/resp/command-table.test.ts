@@ -32,7 +32,7 @@ describe('every row', () => {
     const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'));
     const modules: object[] = await Promise.all(files.map((file) => import(new URL(file, folder).href)));
     const exported: Partial<Command>[] = modules.flatMap((module) => Object.values(module).flat());
-    const names = exported.filter(({ run }) => run !== undefined).map(({ name = '' }) => name.split('|')[0]);
+    const names = exported.filter(({ arity }) => arity !== undefined).map(({ name = '' }) => name.split('|')[0]);
     assert.deepEqual(new Set(names), new Set(COMMANDS.rows.map(({ name }) => name)));
   });
 

@@ -12,7 +12,7 @@ export class CommandTable {
   readonly #buckets: Command[][] = Array.from({ length: BUCKETS }, () => []);
 
   constructor(rows: readonly Command[]) {
-    this.rows = rows.map(uniform).sort((a, b) => (a.name < b.name ? -1 : 1));
+    this.rows = rows.toSorted((a, b) => (a.name < b.name ? -1 : 1));
     for (const row of this.rows) {
       let hash = 0;
       for (let i = 0; i < row.name.length; i += 1) hash = step(hash, row.name.charCodeAt(i));
@@ -45,35 +45,6 @@ export class CommandTable {
   named(name: string): Command | undefined {
     return this.rows.find((row) => row.name === name.toLowerCase());
   }
-}
-
-/**
- * The same row with all of its fields, in one order: objects of one shape. The path of every request looks at several of them,
- * and a field that stands elsewhere in every row costs a search each time.
- */
-function uniform(row: Command): Command {
-  return {
-    name: row.name,
-    writes: row.writes,
-    arity: row.arity,
-    flags: row.flags,
-    keys: row.keys,
-    keySpecs: row.keySpecs,
-    group: row.group,
-    categories: row.categories,
-    tips: row.tips,
-    since: row.since,
-    summary: row.summary,
-    complexity: row.complexity,
-    syntax: row.syntax,
-    subcommands: row.subcommands?.map(uniform),
-    places: row.places,
-    begin: row.begin,
-    failed: row.failed,
-    run: row.run,
-    onRing: row.onRing,
-    comesAfterAll: row.comesAfterAll,
-  };
 }
 
 function step(hash: number, byte: number): number {

@@ -1,16 +1,15 @@
-/** BITFIELD key [GET type offset | [OVERFLOW how] SET type offset value | INCRBY type offset by …]. */
+/** BITFIELD and BITFIELD_RO: whole numbers of any width inside a value. */
 import { copyBytes } from '@torc/base/bytes';
 import { parseSteps, bytesWritten, runSteps, type FieldAnswers } from '../../values/bit-field.ts';
-import type { Command } from '../../command.ts';
 import { copyValue, updateKey, requireSizes, KEEP, WRITE } from '../../key-access.ts';
 import type { Session } from '../../session.ts';
+import type { Row } from '../../table/row.ts';
 
-export const bitfield: Command = {
+const bitfield: Row = {
   name: 'bitfield',
   writes: true,
   arity: -2,
   flags: ['denyoom'],
-  keys: [1, 1, 1],
   keySpecs: [
     {
       flags: ['RW', 'access', 'update', 'variable_flags'],
@@ -20,11 +19,8 @@ export const bitfield: Command = {
       notes: 'This command allows both access and modification of the key',
     },
   ],
-  group: 'bitmap',
-  categories: ['bitmap'],
   since: '3.2.0',
   summary: 'Reads, sets and counts whole numbers of any width in a value.',
-  complexity: 'O(1)',
   syntax:
     'key [<GET encoding offset:integer | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset:integer value:integer | INCRBY encoding offset:integer increment:integer>> ...]',
   run(session): void {
@@ -52,10 +48,27 @@ export const bitfield: Command = {
   },
 };
 
-export function answerSteps({ reply }: Session, answers: readonly (bigint | undefined)[]): void {
+function answerSteps({ reply }: Session, answers: readonly (bigint | undefined)[]): void {
   reply.array(answers.length);
   for (const answer of answers) {
     if (answer === undefined) reply.null();
     else reply.int64(answer);
   }
 }
+
+const bitfieldRo: Row = {
+  name: 'bitfield_ro',
+  arity: -2,
+  flags: ['readonly', 'fast'],
+  keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 0, step: 1 }],
+  since: '6.0.0',
+  summary: 'Reads whole numbers of any width in a value.',
+  syntax: 'key [{GET encoding offset:integer} ...]',
+  run(session): void {
+    const steps = parseSteps(session, true);
+    if (typeof steps === 'string') return session.reply.error(steps);
+    answerSteps(session, runSteps(copyValue(session, 1) ?? new Uint8Array(0), steps).answers);
+  },
+};
+
+export const BITFIELD_ROWS: readonly Row[] = [bitfield, bitfieldRo];

@@ -1,23 +1,21 @@
 /** BITOP AND|OR|XOR|NOT destination key [key …]. */
-import { type Command, SYNTAX_ERROR } from '../../command.ts';
+import { SYNTAX_ERROR } from '../../command.ts';
 import { copyValue, writeKey, removeKey, requireSizes } from '../../key-access.ts';
+import type { Row } from '../../table/row.ts';
 
 const OPERATIONS = ['and', 'or', 'xor', 'not'] as const;
 
 const NOTHING = new Uint8Array(0);
 
-export const bitop: Command = {
+export const bitop: Row = {
   name: 'bitop',
   writes: true,
   arity: -4,
   flags: ['denyoom'],
-  keys: [2, -1, 1],
   keySpecs: [
     { flags: ['OW', 'update'], first: 2, last: 0, step: 1 },
     { flags: ['RO', 'access'], first: 3, last: -1, step: 1 },
   ],
-  group: 'bitmap',
-  categories: ['bitmap'],
   since: '2.6.0',
   summary: 'Combines values bit by bit into another key and answers its length.',
   complexity: 'O(N)',

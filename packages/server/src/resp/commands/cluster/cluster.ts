@@ -1,31 +1,149 @@
-/** CLUSTER: what its subcommands, in the folder of that name, do. */
-import { clusterCountkeysinslot } from './countkeysinslot.ts';
-import { clusterGetkeysinslot } from './getkeysinslot.ts';
-import { clusterHelp } from './help.ts';
-import { clusterInfo } from './info.ts';
-import { clusterKeyslot } from './keyslot.ts';
-import { clusterMyid } from './myid.ts';
-import { clusterNodes } from './nodes.ts';
-import { clusterShards } from './shards.ts';
-import { clusterSlots } from './slots.ts';
-import type { Command } from '../../command.ts';
-import { wrongArity } from '../../dispatch.ts';
+/** CLUSTER: where keys live, in the words of Redis Cluster. A lone node has all slots. */
+import { positionOf, slotOf } from '@torc/base/position';
+import { infoText, nodesText, shardsReply, slotsReply } from '../../ring/cluster-view.ts';
+import { redisNodeId } from '../../ring/ring-host.ts';
+import type { Row, Container } from '../../table/row.ts';
+import { clusterCountkeysinslot, clusterGetkeysinslot } from './slot-keys.ts';
 
-export const cluster: Command = {
+/** CLUSTER INFO: of a ring; a node that is alone is none, and says so as Redis does. */
+const clusterInfo: Row = {
+  name: 'cluster|info',
+  arity: 2,
+  flags: ['stale'],
+  tips: ['nondeterministic_output'],
+  since: '3.0.0',
+  summary: 'Answers figures of the cluster.',
+  run(session): void {
+    // Tools take a node for a member of a cluster by this, and look for the others. Clients ask CLUSTER SLOTS.
+    session.reply.error('ERR This instance has cluster support disabled');
+  },
+  onRing(session, _ring, host) {
+    const lines = infoText(host, session.db);
+    return Promise.resolve((reply) => reply.verbatim(lines));
+  },
+};
+
+const clusterKeyslot: Row = {
+  name: 'cluster|keyslot',
+  arity: 3,
+  flags: ['stale'],
+  since: '3.0.0',
+  summary: 'Answers the slot of a key.',
+  complexity: 'O(N)',
+  syntax: 'key',
+  run(session): void {
+    const { args, reply } = session;
+    reply.integer(slotOf(positionOf(args.bytes, args.starts[2] as number, args.ends[2] as number)));
+  },
+};
+
+const clusterMyid: Row = {
+  name: 'cluster|myid',
+  arity: 2,
+  flags: ['stale'],
+  since: '3.0.0',
+  summary: 'Answers the name of this node; alone, another one after each start.',
+  run(session): void {
+    session.reply.text(session.info.runId);
+  },
+  onRing(_session, ring) {
+    const id = redisNodeId(ring, ring.nameOf(ring.actor));
+    return Promise.resolve((reply) => reply.text(id));
+  },
+};
+
+const clusterNodes: Row = {
+  name: 'cluster|nodes',
+  arity: 2,
+  flags: ['stale'],
+  tips: ['nondeterministic_output'],
+  since: '3.0.0',
+  summary: 'Answers the nodes, a line each.',
+  complexity: 'O(N)',
+  run(session): void {
+    const { host, port, runId } = session.info;
+    session.reply.verbatim(`${runId} ${host}:${port}@${port} myself,master - 0 0 1 connected 0-16383\n`);
+  },
+  onRing(session, _ring, host) {
+    const lines = nodesText(host, session.db);
+    return Promise.resolve((reply) => reply.verbatim(lines));
+  },
+};
+
+const clusterShards: Row = {
+  name: 'cluster|shards',
+  arity: 2,
+  flags: ['stale'],
+  tips: ['nondeterministic_output'],
+  since: '7.0.0',
+  summary: 'Answers which nodes have which slots.',
+  complexity: 'O(N)',
+  run(session): void {
+    const { info, reply } = session;
+    reply.array(1);
+    reply.map(2);
+    reply.text('slots');
+    reply.array(2);
+    reply.integer(0);
+    reply.integer(16383);
+    reply.text('nodes');
+    reply.array(1);
+    const fields: readonly (readonly [string, string | number])[] = [
+      ['id', info.runId],
+      ['port', info.port],
+      ['ip', info.host],
+      ['endpoint', info.host],
+      ['role', 'master'],
+      ['replication-offset', 0],
+      ['health', 'online'],
+    ];
+    reply.map(fields.length);
+    for (const [name, value] of fields) {
+      reply.text(name);
+      if (typeof value === 'number') reply.integer(value);
+      else reply.text(value);
+    }
+  },
+  onRing(session, _ring, host) {
+    return Promise.resolve(shardsReply(host, session.db));
+  },
+};
+
+const clusterSlots: Row = {
+  name: 'cluster|slots',
+  arity: 2,
+  flags: ['stale'],
+  tips: ['nondeterministic_output'],
+  since: '3.0.0',
+  summary: 'Answers which node has which slots.',
+  complexity: 'O(N)',
+  run(session): void {
+    const { info, reply } = session;
+    reply.array(1);
+    reply.array(3);
+    reply.integer(0);
+    reply.integer(16383);
+    reply.array(4);
+    reply.text(info.host);
+    reply.integer(info.port);
+    reply.text(info.runId);
+    reply.map(0);
+  },
+  onRing(session, _ring, host) {
+    return Promise.resolve(slotsReply(host, session.db, session.libraryName));
+  },
+};
+
+export const cluster: Container = {
   name: 'cluster',
-  writes: false,
   arity: -2,
-  flags: [],
-  keys: [0, 0, 0],
-  group: 'cluster',
   since: '3.0.0',
   summary: 'Tells where keys live, in the words of Redis Cluster.',
-  complexity: 'Depends on subcommand',
-  syntax: '',
+  helpSince: '5.0.0',
   subcommands: [
     clusterCountkeysinslot,
     clusterGetkeysinslot,
-    clusterHelp,
+
     clusterInfo,
     clusterKeyslot,
     clusterMyid,
@@ -33,7 +151,4 @@ export const cluster: Command = {
     clusterShards,
     clusterSlots,
   ],
-  run(session): void {
-    session.reply.error(wrongArity(cluster));
-  },
 };

@@ -1,20 +1,40 @@
-/** READONLY: from now on this node answers reads of keys of which it has a copy, and does not ask their leader. */
-import type { Command } from '../../command.ts';
+/** READONLY, READWRITE and ASKING: how a cluster client wants its connection to be routed. */
+import type { Row } from '../../table/row.ts';
 
-export const readonly: Command = {
+/** READONLY: from now on this node answers reads of keys of which it has a copy, and does not ask their leader. */
+const readonly: Row = {
   name: 'readonly',
-  writes: false,
   arity: 1,
   flags: ['loading', 'stale', 'fast'],
-  keys: [0, 0, 0],
-  group: 'cluster',
   categories: ['connection'],
   since: '3.0.0',
   summary: 'Lets followers answer reads on a ring: what they answer may be a little old.',
-  complexity: 'O(1)',
-  syntax: '',
   run(session): void {
     session.readsCopies = true;
     session.reply.ok();
   },
 };
+
+const readwrite: Row = {
+  ...readonly,
+  name: 'readwrite',
+  since: '3.0.0',
+  summary: 'Takes back READONLY.',
+  run(session): void {
+    session.readsCopies = false;
+    session.reply.ok();
+  },
+};
+
+/** ASKING: clients send it before a command that a node told them to ask of another one. */
+const asking: Row = {
+  name: 'asking',
+  arity: 1,
+  flags: ['fast'],
+  categories: ['connection'],
+  since: '3.0.0',
+  summary: 'Changes nothing: no node sends a client elsewhere for a slot that moves.',
+  run: ({ reply }) => reply.ok(),
+};
+
+export const READONLY_ROWS: readonly Row[] = [readonly, readwrite, asking];

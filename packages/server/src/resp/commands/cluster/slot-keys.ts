@@ -7,6 +7,53 @@ import { answerError, failure } from '../../ring/outcomes.ts';
 import type { Render } from '../../ring/parked-replies.ts';
 import { walkKeys } from '../../ring/walk-keys.ts';
 import type { Session } from '../../session.ts';
+import type { Row } from '../../table/row.ts';
+
+export const clusterCountkeysinslot: Row = {
+  name: 'cluster|countkeysinslot',
+  arity: 3,
+  flags: ['stale'],
+  since: '3.0.0',
+  summary: 'Answers how many keys a slot has.',
+  syntax: 'slot:integer',
+  begin: (session) => keysOfSlot(session, Number.MAX_SAFE_INTEGER, 'ERR Invalid slot'),
+  run(session): void {
+    const { reply } = session;
+    const found = session.brought as readonly Uint8Array[] | string;
+    if (typeof found === 'string') return reply.error(found);
+    reply.integer(found.length);
+  },
+  comesAfterAll: true,
+  onRing: (session, ring) =>
+    keysOfSlotThere(session, ring, Number.MAX_SAFE_INTEGER, 'ERR Invalid slot', ({ length }) => (reply) => {
+      reply.integer(length);
+    }),
+};
+
+export const clusterGetkeysinslot: Row = {
+  name: 'cluster|getkeysinslot',
+  arity: 4,
+  flags: ['stale'],
+  tips: ['nondeterministic_output'],
+  since: '3.0.0',
+  summary: 'Answers keys of a slot.',
+  complexity: 'O(log(N))',
+  syntax: 'slot:integer count:integer',
+  begin: (session) => keysOfSlot(session, session.int64(3), 'ERR Invalid slot or number of keys'),
+  run(session): void {
+    const { reply } = session;
+    const found = session.brought as readonly Uint8Array[] | string;
+    if (typeof found === 'string') return reply.error(found);
+    reply.array(found.length);
+    for (const key of found) reply.bulk(key, 0, key.length);
+  },
+  comesAfterAll: true,
+  onRing: (session, ring) =>
+    keysOfSlotThere(session, ring, session.int64(3), 'ERR Invalid slot or number of keys', (keys) => (reply) => {
+      reply.array(keys.length);
+      for (const key of keys) reply.bulk(key, 0, key.length);
+    }),
+};
 
 const POSITIONS_PER_SLOT: number = 2 ** 18;
 
@@ -18,7 +65,7 @@ const MOST_BYTES: number = 64 * 1024 * 1024;
  * Copies of the keys of the slot that argument 2 names, at most `most`; what is wrong with the question, as a
  * string: `wrong`, when it is a number out of range.
  */
-export async function keysOfSlot(
+async function keysOfSlot(
   session: Session,
   most: Int64 | undefined,
   wrong: string,
@@ -39,7 +86,7 @@ export async function keysOfSlot(
 }
 
 /** The same on a ring: `done` makes the reply of the keys. */
-export async function keysOfSlotThere(
+async function keysOfSlotThere(
   session: Session,
   ring: RingApi,
   most: Int64 | undefined,

@@ -1,22 +1,17 @@
-/** HELLO [2|3 [AUTH user password] [SETNAME name]]: picks the protocol version. */
+/** HELLO and AUTH: the handshake. The one user is `default`, and has no password. */
 import { REDIS_VERSION } from '../../info/info-sections.ts';
-import { isDefaultUser, WRONG_PASSWORD } from './auth.ts';
 import { isClientName, MOST_NAME_BYTES, BAD_NAME } from '../../clients/client-name.ts';
-import type { Command } from '../../command.ts';
+import { SYNTAX_ERROR } from '../../command.ts';
 import type { Session } from '../../session.ts';
+import type { Row } from '../../table/row.ts';
 
-export const hello: Command = {
+const hello: Row = {
   name: 'hello',
-  writes: false,
   arity: -1,
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
-  keys: [0, 0, 0],
-  group: 'connection',
-  categories: ['connection'],
   since: '6.0.0',
   comesAfterAll: true,
   summary: 'Picks RESP2 or RESP3 and describes the server.',
-  complexity: 'O(1)',
   syntax: '[protover:integer [AUTH username password] [SETNAME clientname]]',
   run(session): void {
     const { args, reply } = session;
@@ -64,3 +59,33 @@ function describe({ reply, id, host }: Session): void {
   reply.text('modules');
   reply.array(0);
 }
+
+const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';
+
+const auth: Row = {
+  name: 'auth',
+  arity: -2,
+  flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
+  since: '1.0.0',
+  summary: 'Names the user of the connection: there are no passwords.',
+  complexity: 'O(N)',
+  syntax: '[username] password',
+  run(session): void {
+    const { args, reply } = session;
+    if (args.count > 3) return reply.error(SYNTAX_ERROR);
+    if (args.count === 2) {
+      return reply.error(
+        'ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?',
+      );
+    }
+    if (isDefaultUser(session, 1)) reply.ok();
+    else reply.error(WRONG_PASSWORD);
+  },
+};
+
+/** Names of users are told apart by case. */
+function isDefaultUser(session: Session, arg: number): boolean {
+  return session.text(arg) === 'default';
+}
+
+export const HELLO_ROWS: readonly Row[] = [hello, auth];

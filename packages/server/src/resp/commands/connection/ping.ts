@@ -1,19 +1,14 @@
-/** PING [message]: is anybody there. */
-import type { Command } from '../../command.ts';
+/** PING and ECHO: whether the server answers. */
 import { wrongArity } from '../../dispatch.ts';
+import type { Row } from '../../table/row.ts';
 
-export const ping: Command = {
+const ping: Row = {
   name: 'ping',
-  writes: false,
   arity: -1,
   flags: ['fast'],
-  keys: [0, 0, 0],
-  group: 'connection',
-  categories: ['connection'],
   tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
   since: '1.0.0',
   summary: 'Answers PONG, or the message.',
-  complexity: 'O(1)',
   syntax: '[message]',
   run(session): void {
     const { args, reply } = session;
@@ -22,3 +17,18 @@ export const ping: Command = {
     else reply.error(wrongArity(ping));
   },
 };
+
+const echo: Row = {
+  name: 'echo',
+  arity: 2,
+  flags: ['loading', 'stale', 'fast'],
+  since: '1.0.0',
+  summary: 'Answers the message.',
+  syntax: 'message',
+  run(session): void {
+    const { args, reply } = session;
+    reply.bulk(args.bytes, args.starts[1] as number, args.ends[1] as number);
+  },
+};
+
+export const PING_ROWS: readonly Row[] = [ping, echo];

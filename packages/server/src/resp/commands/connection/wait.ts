@@ -1,19 +1,17 @@
 /** WAIT numreplicas timeout: how many other homes hold the last write of this connection. */
-import { type Command, NOT_AN_INTEGER } from '../../command.ts';
+import { NOT_AN_INTEGER } from '../../command.ts';
 import type { Session } from '../../session.ts';
+import type { Row } from '../../table/row.ts';
 
-export const wait: Command = {
+export const wait: Row = {
   name: 'wait',
-  writes: false,
   arity: 3,
   flags: ['noscript'],
-  keys: [0, 0, 0],
   group: 'generic',
   categories: ['connection'],
   tips: ['request_policy:all_shards', 'response_policy:agg_min'],
   since: '3.0.0',
   summary: 'Answers how many homes beside the first are known to hold what this client wrote last.',
-  complexity: 'O(1)',
   syntax: 'numreplicas:integer timeout:integer',
   comesAfterAll: true,
   /** A write on a ring is answered when its level is met: nothing is left to wait for. Alone there is nobody to wait for. */

@@ -1,23 +1,19 @@
 /** DBSIZE. */
-import type { Command } from '../../command.ts';
 import { keyScope } from '../../led/key-scope.ts';
 import { failure } from '../../ring/outcomes.ts';
 import { walkKeys } from '../../ring/walk-keys.ts';
+import type { Row } from '../../table/row.ts';
 
-export const dbsize: Command = {
+export const dbsize: Row = {
   name: 'dbsize',
-  writes: false,
   arity: 1,
   flags: ['readonly', 'fast'],
-  keys: [0, 0, 0],
   group: 'server',
   categories: ['keyspace'],
   tips: ['request_policy:all_shards', 'response_policy:agg_sum'],
   since: '1.0.0',
   summary:
     'Answers how many keys the bucket has. Alone, expired ones count until they are forgotten; on a ring every key is walked.',
-  complexity: 'O(1)',
-  syntax: '',
   run(session): void {
     session.waitForAll();
     session.reply.integer(session.node.engine.valueCount(session.db));

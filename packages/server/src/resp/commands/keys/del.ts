@@ -1,16 +1,12 @@
-/** DEL key [key …]. */
-import type { Command } from '../../command.ts';
+/** DEL and UNLINK, which are the same here: no delete frees memory in the turn. */
 import { removeKey } from '../../key-access.ts';
+import type { Row } from '../../table/row.ts';
 
-export const del: Command = {
+const del: Row = {
   name: 'del',
   writes: true,
   arity: -2,
-  flags: [],
-  keys: [1, -1, 1],
   keySpecs: [{ flags: ['RM', 'delete'], first: 1, last: -1, step: 1 }],
-  group: 'generic',
-  categories: ['keyspace'],
   tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
   since: '1.0.0',
   summary: 'Deletes keys and answers how many there were.',
@@ -22,3 +18,14 @@ export const del: Command = {
     session.reply.integer(removed);
   },
 };
+
+const unlink: Row = {
+  ...del,
+  name: 'unlink',
+  flags: ['fast'],
+  since: '4.0.0',
+  summary: 'Deletes keys, as DEL does.',
+  complexity: 'O(1)',
+};
+
+export const DEL_ROWS: readonly Row[] = [del, unlink];

@@ -1,16 +1,12 @@
-/** EXISTS key [key …]. */
-import type { Command } from '../../command.ts';
+/** EXISTS, TOUCH and TYPE: whether keys are there. */
 import { readKey } from '../../key-access.ts';
+import type { Row } from '../../table/row.ts';
 
-export const exists: Command = {
+const exists: Row = {
   name: 'exists',
-  writes: false,
   arity: -2,
   flags: ['readonly', 'fast'],
-  keys: [1, -1, 1],
   keySpecs: [{ flags: ['RO'], first: 1, last: -1, step: 1 }],
-  group: 'generic',
-  categories: ['keyspace'],
   tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
   since: '1.0.0',
   summary: 'Answers how many of the keys are there; a key named twice counts twice.',
@@ -22,3 +18,25 @@ export const exists: Command = {
     session.reply.integer(found);
   },
 };
+
+const touch: Row = {
+  ...exists,
+  name: 'touch',
+  since: '3.2.1',
+  summary: 'Answers how many of the keys are there: nothing is noted of a read.',
+};
+
+const type: Row = {
+  name: 'type',
+  arity: 2,
+  flags: ['readonly', 'fast'],
+  keySpecs: [{ flags: ['RO'], first: 1, last: 0, step: 1 }],
+  since: '1.0.0',
+  summary: 'Answers `string`, or `none` when there is no value.',
+  syntax: 'key',
+  run(session): void {
+    session.reply.status(readKey(session, 1) ? 'string' : 'none');
+  },
+};
+
+export const EXISTS_ROWS: readonly Row[] = [exists, touch, type];

@@ -1,11 +1,11 @@
 /** KEYS pattern: every key that matches; SCAN is the better way. */
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { Command } from '../../command.ts';
 import { Glob } from '../../values/glob.ts';
 import { keyScope } from '../../led/key-scope.ts';
 import { failure } from '../../ring/outcomes.ts';
 import { walkKeys } from '../../ring/walk-keys.ts';
 import type { Session } from '../../session.ts';
+import type { Row } from '../../table/row.ts';
 
 /** An answer that would be longer is refused: it is held in memory as a whole. */
 const MOST_KEYS = 1_000_000;
@@ -13,13 +13,10 @@ const MOST_BYTES: number = 16 * 1024 * 1024;
 
 const LAST_POSITION = 0xffff_ffff;
 
-export const keys: Command = {
+export const keys: Row = {
   name: 'keys',
-  writes: false,
   arity: 2,
   flags: ['readonly'],
-  keys: [0, 0, 0],
-  group: 'generic',
   categories: ['keyspace', 'dangerous'],
   tips: ['request_policy:all_shards', 'nondeterministic_output_order'],
   since: '1.0.0',

@@ -1,30 +1,24 @@
 /** RANDOMKEY: a key near a random position. */
 import type { EngineKey } from '@torc/storage/key';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { Command } from '../../command.ts';
 import { keyScope } from '../../led/key-scope.ts';
 import { failure } from '../../ring/outcomes.ts';
 import { walkKeys } from '../../ring/walk-keys.ts';
 import type { Session } from '../../session.ts';
+import type { Row } from '../../table/row.ts';
 
 const LAST_POSITION = 0xffff_ffff;
 
 /** From the random position so many keys are passed over, or fewer: keys that share a tag share a position. */
 const MOST_PASSED = 16;
 
-export const randomkey: Command = {
+export const randomkey: Row = {
   name: 'randomkey',
-  writes: false,
   arity: 1,
   flags: ['readonly'],
-  keys: [0, 0, 0],
-  group: 'generic',
-  categories: ['keyspace'],
   tips: ['request_policy:all_shards', 'nondeterministic_output'],
   since: '1.0.0',
   summary: 'Answers some key of the bucket.',
-  complexity: 'O(1)',
-  syntax: '',
   begin: someKey,
   run(session): void {
     answer(session.reply, session.brought as Uint8Array | undefined);

@@ -1,11 +1,12 @@
 /** SCAN cursor [MATCH pattern] [COUNT n] [TYPE name]: a page of keys, and where the next one begins. */
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { type Command, SYNTAX_ERROR, NOT_AN_INTEGER } from '../../command.ts';
+import { SYNTAX_ERROR, NOT_AN_INTEGER } from '../../command.ts';
 import { Glob } from '../../values/glob.ts';
 import { clampToSafe } from '../../values/int64.ts';
 import { keyScope } from '../../led/key-scope.ts';
 import { answerError, failure } from '../../ring/outcomes.ts';
 import type { Session } from '../../session.ts';
+import type { Row } from '../../table/row.ts';
 
 interface Page {
   readonly cursor: number;
@@ -29,18 +30,13 @@ const MOST_COUNT = 10_000;
 /** A page ends behind so many bytes of keys. */
 const MOST_BYTES: number = 1024 * 1024;
 
-export const scan: Command = {
+export const scan: Row = {
   name: 'scan',
-  writes: false,
   arity: -2,
   flags: ['readonly'],
-  keys: [0, 0, 0],
-  group: 'generic',
-  categories: ['keyspace'],
   tips: ['nondeterministic_output', 'request_policy:special'],
   since: '2.8.0',
   summary: 'Answers a page of the keys of the bucket and the cursor of the next.',
-  complexity: 'O(1)',
   syntax: 'cursor:integer [MATCH pattern:pattern] [COUNT count:integer] [TYPE type]',
   begin(session): Promise<Page | string> {
     const asked = parse(session);

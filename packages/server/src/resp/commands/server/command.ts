@@ -1,34 +1,161 @@
-/** COMMAND: what its subcommands, in the folder of that name, do. */
-import { commandCount } from './command/count.ts';
-import { commandDocs } from './command/docs.ts';
-import { commandGetkeys } from './command/getkeys.ts';
-import { commandGetkeysandflags } from './command/getkeysandflags.ts';
-import { commandHelp } from './command/help.ts';
-import { commandInfo } from './command/info.ts';
-import { commandList } from './command/list.ts';
-import { describeCommand } from '../../table/command-description.ts';
-import type { Command } from '../../command.ts';
+/** COMMAND: describes the rows of the command table. */
+import { printableText, asciiBytes } from '@torc/base/bytes';
 import { COMMANDS } from '../table.ts';
+import { type Command, SYNTAX_ERROR } from '../../command.ts';
+import { documentCommand, describeCommand, categoriesOf } from '../../table/command-description.ts';
+import type { Session } from '../../session.ts';
+import { Glob } from '../../values/glob.ts';
+import { arityFits } from '../../dispatch.ts';
+import type { Row, Container } from '../../table/row.ts';
 
-export const command: Command = {
+const commandCount: Row = {
+  name: 'command|count',
+  arity: 2,
+  flags: ['loading', 'stale'],
+  since: '2.8.13',
+  summary: 'Answers how many commands there are.',
+  run(session): void {
+    session.reply.integer(COMMANDS.rows.length);
+  },
+};
+
+/** COMMAND DOCS [name …]: names that do not exist are left out. */
+const commandDocs: Row = {
+  name: 'command|docs',
+  arity: -2,
+  flags: ['loading', 'stale'],
+  tips: ['nondeterministic_output_order'],
+  since: '7.0.0',
+  summary: 'Documents commands for people and their tools.',
+  complexity: 'O(N)',
+  syntax: '[command-name ...]',
+  run(session): void {
+    const { reply } = session;
+    const rows = askedRows(session).filter((row) => row !== undefined);
+    reply.map(rows.length);
+    for (const row of rows) {
+      reply.text(row.name);
+      documentCommand(reply, row);
+    }
+  },
+};
+
+const commandGetkeys: Row = {
+  name: 'command|getkeys',
+  arity: -4,
+  flags: ['loading', 'stale'],
+  since: '2.8.13',
+  summary: 'Answers which arguments of a command are keys.',
+  complexity: 'O(N)',
+  run(session): void {
+    const { args, reply } = session;
+    const found = askedKeys(session);
+    if (typeof found === 'string') return reply.error(found);
+    reply.array(found.length);
+    for (const { arg } of found) reply.bulk(args.bytes, args.starts[arg] as number, args.ends[arg] as number);
+  },
+};
+
+const commandGetkeysandflags: Row = {
+  ...commandGetkeys,
+  name: 'command|getkeysandflags',
+  since: '7.0.0',
+  summary: 'Answers which arguments of a command are keys, and what it does with them.',
+  run(session): void {
+    const { args, reply } = session;
+    const found = askedKeys(session);
+    if (typeof found === 'string') return reply.error(found);
+    reply.array(found.length);
+    for (const { arg, flags } of found) {
+      reply.array(2);
+      reply.bulk(args.bytes, args.starts[arg] as number, args.ends[arg] as number);
+      reply.set(flags.length);
+      for (const flag of flags) reply.status(flag);
+    }
+  },
+};
+
+const commandInfo: Row = {
+  name: 'command|info',
+  arity: -2,
+  flags: ['loading', 'stale'],
+  tips: ['nondeterministic_output_order'],
+  since: '2.8.13',
+  summary: 'Describes commands for client libraries.',
+  complexity: 'O(N)',
+  syntax: '[command-name ...]',
+  run(session): void {
+    const { reply } = session;
+    const asked = askedRows(session);
+    reply.array(asked.length);
+    for (const row of asked) {
+      if (row === undefined) reply.null();
+      else describeCommand(reply, row);
+    }
+  },
+};
+
+function askedRows({ args }: Session): readonly (Command | undefined)[] {
+  if (args.count === 2) return COMMANDS.rows;
+  const rows: (Command | undefined)[] = [];
+  for (let at = 2; at < args.count; at += 1) {
+    rows.push(COMMANDS.full(printableText(args.bytes, args.starts[at], args.ends[at])));
+  }
+  return rows;
+}
+
+const commandList: Row = {
+  name: 'command|list',
+  arity: -2,
+  flags: ['loading', 'stale'],
+  tips: ['nondeterministic_output_order'],
+  since: '7.0.0',
+  summary: 'Answers the names of the commands.',
+  complexity: 'O(N)',
+  syntax: '[FILTERBY <MODULE module-name | ACLCAT category | PATTERN pattern:pattern>]',
+  run(session): void {
+    const { args, reply } = session;
+    const filter = args.count === 2 ? (): boolean => true : parse(session);
+    if (filter === undefined) return reply.error(SYNTAX_ERROR);
+    const names = everyRow()
+      .filter((row) => filter(row))
+      .map(({ name }) => name);
+    reply.array(names.length);
+    for (const name of names) reply.text(name);
+  },
+};
+
+function everyRow(): Command[] {
+  return COMMANDS.rows.flatMap((row) => [row, ...(row.subcommands ?? [])]);
+}
+
+function parse(session: Session): ((row: Command) => boolean) | undefined {
+  const { args } = session;
+  if (args.count !== 5 || !session.isWord(2, 'filterby')) return undefined;
+  const text = session.text(4).toLowerCase();
+  if (session.isWord(3, 'module')) return () => false;
+  if (session.isWord(3, 'aclcat')) return (row) => categoriesOf(row).includes(text);
+  if (!session.isWord(3, 'pattern')) return undefined;
+  const glob = new Glob(asciiBytes(text));
+  return ({ name }) => glob.matches(asciiBytes(name), 0, name.length);
+}
+
+export const command: Container = {
   name: 'command',
-  writes: false,
   arity: -1,
   flags: ['loading', 'stale'],
-  keys: [0, 0, 0],
-  group: 'server',
   categories: ['connection'],
   tips: ['nondeterministic_output_order'],
   since: '2.8.13',
   summary: 'Describes the commands.',
   complexity: 'O(N)',
-  syntax: '',
+  helpSince: '5.0.0',
   subcommands: [
     commandCount,
     commandDocs,
     commandGetkeys,
     commandGetkeysandflags,
-    commandHelp,
+
     commandInfo,
     commandList,
   ],
@@ -37,3 +164,31 @@ export const command: Command = {
     for (const row of COMMANDS.rows) describeCommand(session.reply, row);
   },
 };
+
+interface AskedKey {
+  readonly arg: number;
+  readonly flags: readonly string[];
+}
+
+/** What is wrong with the question, as a string. */
+function askedKeys(session: Session): AskedKey[] | string {
+  const { args } = session;
+  const count = args.count - 2;
+  const name = (arg: number): string => printableText(args.bytes, args.starts[arg], args.ends[arg]);
+  const base = COMMANDS.named(name(2));
+  const isContainer = base?.subcommands !== undefined && count >= 2;
+  const command = isContainer ? COMMANDS.full(`${name(2)}|${name(3)}`) : base;
+  if (command === undefined) return 'ERR Invalid command specified';
+  if ((command.keySpecs ?? []).length === 0) return 'ERR The command has no key arguments';
+  if (!arityFits(command, count)) return 'ERR Invalid number of arguments specified for command';
+  return keysOf(command, count);
+}
+
+function keysOf(command: Command, count: number): AskedKey[] {
+  const found: AskedKey[] = [];
+  for (const { flags, first, last, step } of command.keySpecs ?? []) {
+    const end = last < 0 ? count + last : first + last;
+    for (let arg = first; arg <= end && arg < count; arg += step) found.push({ arg: arg + 2, flags });
+  }
+  return found;
+}

@@ -1,6 +1,6 @@
 /** DEBUG SLEEP seconds | ERROR text | PROTOCOL kind: for tests; off unless the node was started with it. */
-import type { Command } from '../../command.ts';
 import { badSubcommand } from '../../refusals.ts';
+import type { Row } from '../../table/row.ts';
 
 const NOT_ALLOWED =
   'ERR DEBUG command not allowed. If the enable-debug-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.';
@@ -18,13 +18,10 @@ const HELP = [
 /** Longer is not for tests. */
 const MOST_SLEEP_MS = 3_600_000;
 
-export const debug: Command = {
+export const debug: Row = {
   name: 'debug',
-  writes: false,
   arity: -2,
   flags: ['admin', 'noscript', 'loading', 'stale'],
-  keys: [0, 0, 0],
-  group: 'server',
   since: '1.0.0',
   summary: 'Does things for tests, where the node was started with --enable-debug-command.',
   complexity: 'Depends on subcommand',

@@ -1,19 +1,15 @@
 /** INFO [section …]: what the server says of itself, under the names that Redis gives. */
 import { infoSections } from '../../info/info-sections.ts';
-import type { Command } from '../../command.ts';
+import type { Row } from '../../table/row.ts';
 
-export const info: Command = {
+export const info: Row = {
   name: 'info',
-  writes: false,
   arity: -1,
   flags: ['loading', 'stale'],
-  keys: [0, 0, 0],
-  group: 'server',
   categories: ['dangerous'],
   tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
   since: '1.0.0',
   summary: 'Answers figures of the server, by section.',
-  complexity: 'O(1)',
   syntax: '[section ...]',
   run(session): void {
     const asked: string[] = [];

@@ -1,26 +1,135 @@
-/** LATENCY: what its subcommands, in the folder of that name, do. */
-import { latencyDoctor } from './latency/doctor.ts';
-import { latencyHelp } from './latency/help.ts';
-import { latencyHistogram } from './latency/histogram.ts';
-import { latencyHistory } from './latency/history.ts';
-import { latencyLatest } from './latency/latest.ts';
-import { latencyReset } from './latency/reset.ts';
-import type { Command } from '../../command.ts';
-import { wrongArity } from '../../dispatch.ts';
+/** LATENCY: spikes and histograms of delays. */
+import type { Session } from '../../session.ts';
+import type { Row, Container } from '../../table/row.ts';
 
-export const latency: Command = {
-  name: 'latency',
-  writes: false,
+const latencyDoctor: Row = {
+  name: 'latency|doctor',
+  arity: 2,
+  flags: ['admin', 'noscript', 'loading', 'stale'],
+  tips: ['nondeterministic_output', 'request_policy:all_nodes', 'response_policy:special'],
+  since: '2.8.13',
+  summary: 'Says what the latency monitor has seen.',
+  run(session): void {
+    const { series, thresholdMs } = session.info.stats.latency;
+    if (thresholdMs === 0) {
+      return session.reply.verbatim(
+        'The latency monitor is off: CONFIG SET latency-monitor-threshold <milliseconds> turns it on.\n',
+      );
+    }
+    const lines = [...series].map(
+      ([event, { samples, worstMs }]) => `${event}: ${samples.length} spikes kept, the worst ${worstMs} ms.\n`,
+    );
+    session.reply.verbatim(lines.length === 0 ? `No spike of ${thresholdMs} ms or more was seen.\n` : lines.join(''));
+  },
+};
+
+const latencyHistogram: Row = {
+  name: 'latency|histogram',
   arity: -2,
-  flags: [],
-  keys: [0, 0, 0],
-  group: 'server',
+  flags: ['admin', 'noscript', 'loading', 'stale'],
+  tips: ['nondeterministic_output', 'request_policy:all_nodes', 'response_policy:special'],
+  since: '7.0.0',
+  summary: 'Answers how long the calls of commands took.',
+  complexity: 'O(N)',
+  syntax: '[command ...]',
+  run(session): void {
+    const { args, info, reply } = session;
+    const asked = new Set<string>();
+    for (let at = 2; at < args.count; at += 1) asked.add(session.text(at).toLowerCase());
+    const rows = [...info.stats.counts].filter(
+      ([{ name }, { calls }]) =>
+        calls > 0 && (asked.size === 0 || asked.has(name) || asked.has(name.split('|', 1)[0] ?? '')),
+    );
+    reply.map(rows.length);
+    for (const [{ name }, { calls, histogram }] of rows) {
+      reply.text(name);
+      reply.map(2);
+      reply.text('calls');
+      reply.integer(calls);
+      reply.text('histogram_usec');
+      answerBuckets(session, histogram);
+    }
+  },
+};
+
+/** Calls that took at most so many microseconds, from the first bucket that has one to where all are counted. */
+function answerBuckets({ reply }: Session, histogram: Float64Array): void {
+  const steps: [number, number][] = [];
+  let sum = 0;
+  histogram.forEach((calls, i) => {
+    sum += calls;
+    if (calls > 0) steps.push([2 ** i, sum]);
+  });
+  reply.map(steps.length);
+  for (const [tookUs, calls] of steps) {
+    reply.integer(tookUs);
+    reply.integer(calls);
+  }
+}
+
+const latencyHistory: Row = {
+  name: 'latency|history',
+  arity: 3,
+  flags: ['admin', 'noscript', 'loading', 'stale'],
+  tips: ['nondeterministic_output', 'request_policy:all_nodes', 'response_policy:special'],
+  since: '2.8.13',
+  summary: 'Answers the spikes of an event.',
+  syntax: 'event',
+  run(session): void {
+    const { info, reply } = session;
+    const samples = info.stats.latency.series.get(session.text(2))?.samples ?? [];
+    reply.array(samples.length);
+    for (const { wallSeconds, latencyMs } of samples) {
+      reply.array(2);
+      reply.integer(wallSeconds);
+      reply.integer(latencyMs);
+    }
+  },
+};
+
+const latencyLatest: Row = {
+  name: 'latency|latest',
+  arity: 2,
+  flags: ['admin', 'noscript', 'loading', 'stale'],
+  tips: ['nondeterministic_output', 'request_policy:all_nodes', 'response_policy:special'],
+  since: '2.8.13',
+  summary: 'Answers the last and the worst spike of each event.',
+  run(session): void {
+    const { info, reply } = session;
+    const { series } = info.stats.latency;
+    reply.array(series.size);
+    for (const [event, { samples, worstMs }] of series) {
+      const last = samples.at(-1);
+      reply.array(4);
+      reply.text(event);
+      reply.integer(last?.wallSeconds ?? 0);
+      reply.integer(last?.latencyMs ?? 0);
+      reply.integer(worstMs);
+    }
+  },
+};
+
+const latencyReset: Row = {
+  name: 'latency|reset',
+  arity: -2,
+  flags: ['admin', 'noscript', 'loading', 'stale'],
+  tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
+  since: '2.8.13',
+  summary: 'Forgets the spikes of events, or of all.',
+  syntax: '[event ...]',
+  run(session): void {
+    const { args, info, reply } = session;
+    const events: string[] = [];
+    for (let at = 2; at < args.count; at += 1) events.push(session.text(at));
+    reply.integer(info.stats.latency.reset(events));
+  },
+};
+
+export const latency: Container = {
+  name: 'latency',
+  arity: -2,
   since: '2.8.13',
   summary: 'Tells of delays.',
-  complexity: 'Depends on subcommand',
-  syntax: '',
-  subcommands: [latencyDoctor, latencyHelp, latencyHistogram, latencyHistory, latencyLatest, latencyReset],
-  run(session): void {
-    session.reply.error(wrongArity(latency));
-  },
+  helpSince: '2.8.13',
+  subcommands: [latencyDoctor, latencyHistogram, latencyHistory, latencyLatest, latencyReset],
 };

@@ -1,19 +1,16 @@
-/** SAVE: a checkpoint, in the data directory. */
-import type { Command } from '../../command.ts';
+/** SAVE, BGSAVE and LASTSAVE: a checkpoint in the data directory. */
+import { SYNTAX_ERROR } from '../../command.ts';
+import type { Row } from '../../table/row.ts';
 
-export const RUNNING = 'ERR Background save already in progress';
+const RUNNING = 'ERR Background save already in progress';
 
-export const save: Command = {
+const save: Row = {
   name: 'save',
-  writes: false,
   arity: 1,
   flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
-  keys: [0, 0, 0],
-  group: 'server',
   since: '1.0.0',
   summary: 'Writes a consistent copy of everything acknowledged, and answers when it is there.',
   complexity: 'O(N)',
-  syntax: '',
   comesAfterAll: true,
   begin: ({ info }) => (info.saves.isRunning ? Promise.resolve(RUNNING) : info.saves.save()),
   run(session): void {
@@ -21,3 +18,36 @@ export const save: Command = {
     else session.reply.ok();
   },
 };
+
+const bgsave: Row = {
+  name: 'bgsave',
+  arity: -1,
+  flags: ['admin', 'noscript', 'no_async_loading'],
+  since: '1.0.0',
+  summary: 'Begins to write a consistent copy of everything acknowledged.',
+  syntax: '[SCHEDULE]',
+  comesAfterAll: true,
+  run(session): void {
+    const { args, info, reply } = session;
+    if (args.count > 2 || (args.count === 2 && !session.isWord(1, 'schedule'))) return reply.error(SYNTAX_ERROR);
+    if (info.saves.isRunning) return reply.error(RUNNING);
+    // How it went is told by INFO: rdb_last_bgsave_status.
+    info.saves.save().catch(() => undefined);
+    reply.status('Background saving started');
+  },
+};
+
+const lastsave: Row = {
+  name: 'lastsave',
+  arity: 1,
+  flags: ['loading', 'stale', 'fast'],
+  categories: ['admin', 'dangerous'],
+  tips: ['nondeterministic_output'],
+  since: '1.0.0',
+  summary: 'Answers when SAVE or BGSAVE last succeeded, or the process began: seconds of Unix time.',
+  run(session): void {
+    session.reply.integer(Math.floor(session.info.saves.lastMs / 1000));
+  },
+};
+
+export const SAVE_ROWS: readonly Row[] = [save, bgsave, lastsave];

@@ -1,13 +1,11 @@
 /** SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]: ends the process in order. */
-import { type Command, SYNTAX_ERROR } from '../../command.ts';
+import { SYNTAX_ERROR } from '../../command.ts';
+import type { Row } from '../../table/row.ts';
 
-export const shutdown: Command = {
+export const shutdown: Row = {
   name: 'shutdown',
-  writes: false,
   arity: -1,
   flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi', 'allow_busy'],
-  keys: [0, 0, 0],
-  group: 'server',
   since: '1.0.0',
   summary: 'Ends the process, when everything acknowledged is durable, as always.',
   complexity: 'O(N)',

@@ -1,18 +1,13 @@
 /** TIME: the time that expiry is judged by. */
-import type { Command } from '../../command.ts';
+import type { Row } from '../../table/row.ts';
 
-export const time: Command = {
+export const time: Row = {
   name: 'time',
-  writes: false,
   arity: 1,
   flags: ['loading', 'stale', 'fast'],
-  keys: [0, 0, 0],
-  group: 'server',
   tips: ['nondeterministic_output'],
   since: '2.6.0',
   summary: 'Answers the time: seconds of Unix time and microseconds.',
-  complexity: 'O(1)',
-  syntax: '',
   run(session): void {
     const { node, reply } = session;
     const wallMs = node.wallMs();

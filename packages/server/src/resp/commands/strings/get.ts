@@ -1,19 +1,17 @@
-/** GET key. */
-import type { Command } from '../../command.ts';
-import { readKey } from '../../key-access.ts';
+/** GET and its kin: commands that answer one whole value, or its length. */
+import { SYNTAX_ERROR } from '../../command.ts';
+import { readKey, updateKey, KEEP, WRITE, copyValue } from '../../key-access.ts';
+import type { Session } from '../../session.ts';
+import type { Row } from '../../table/row.ts';
+import { StringOptions } from './string-options.ts';
 
-export const get: Command = {
+const get: Row = {
   name: 'get',
-  writes: false,
   arity: 2,
   flags: ['readonly', 'fast'],
-  keys: [1, 1, 1],
   keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 0, step: 1 }],
-  group: 'string',
-  categories: ['string'],
   since: '1.0.0',
   summary: 'Answers the value of a key.',
-  complexity: 'O(1)',
   syntax: 'key',
   run(session): void {
     const { reply, view } = session;
@@ -21,3 +19,88 @@ export const get: Command = {
     else reply.null();
   },
 };
+
+const getdel: Row = {
+  name: 'getdel',
+  writes: true,
+  arity: 2,
+  flags: ['fast'],
+  keySpecs: [{ flags: ['RW', 'access', 'delete'], first: 1, last: 0, step: 1 }],
+  since: '6.2.0',
+  summary: 'Deletes a key and answers what it was.',
+  syntax: 'key',
+  run(session): void {
+    const { reply } = session;
+    let old: Uint8Array | undefined;
+    updateKey(session, 1, (current, next) => {
+      if (!current.live) return KEEP;
+      old = current.bytes.slice(current.valueStart, current.valueEnd);
+      next.deletion();
+      return WRITE;
+    });
+    if (old === undefined) reply.null();
+    else reply.bulk(old, 0, old.length);
+  },
+};
+
+/** Used within one call at a time, by all sessions. */
+const options = new StringOptions();
+
+const getex: Row = {
+  name: 'getex',
+  writes: true,
+  arity: -2,
+  flags: ['fast'],
+  keySpecs: [
+    {
+      flags: ['RW', 'access', 'update'],
+      first: 1,
+      last: 0,
+      step: 1,
+      notes: 'RW and UPDATE because it changes the TTL',
+    },
+  ],
+  since: '6.2.0',
+  summary: 'Answers a value and sets, or ends, its expiry.',
+  syntax:
+    'key [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time | PERSIST]',
+  run(session): void {
+    const { reply } = session;
+    if (!options.parse(session, 2, false)) return reply.error(SYNTAX_ERROR);
+    if (!readKey(session, 1)) return reply.null();
+    const expiresAtMs = options.expiresAtMs(session, 'getex');
+    if (typeof expiresAtMs === 'string') return reply.error(expiresAtMs);
+    const changes = options.unit !== undefined || options.persists;
+    const old = copyValue(session, 1) as Uint8Array;
+    if (changes) renew(session, old, expiresAtMs);
+    reply.bulk(old, 0, old.length);
+  },
+};
+
+/** The same value with another expiry; gone at once when that has passed. */
+function renew(session: Session, value: Uint8Array, expiresAtMs: number): void {
+  const isOver = expiresAtMs !== 0 && expiresAtMs <= session.node.wallMs();
+  updateKey(session, 1, (current, next) => {
+    // The same expiry again counts as a change, as with EXPIRE.
+    if (!current.live || (expiresAtMs === 0 && current.expiresAtMs === 0)) return KEEP;
+    if (isOver) next.deletion();
+    else next.value(value, 0, value.length, expiresAtMs);
+    return WRITE;
+  });
+}
+
+const strlen: Row = {
+  name: 'strlen',
+  arity: 2,
+  flags: ['readonly', 'fast'],
+  keySpecs: [{ flags: ['RO'], first: 1, last: 0, step: 1 }],
+  since: '2.2.0',
+  summary: 'Answers the length of a value in bytes: 0 when there is none.',
+  syntax: 'key',
+  run(session): void {
+    const { reply, view } = session;
+    reply.integer(readKey(session, 1) ? view.valueEnd - view.valueStart : 0);
+  },
+};
+
+export const GET_ROWS: readonly Row[] = [get, getdel, getex, strlen];

@@ -1,5 +1,5 @@
 /** LCS key1 key2 [LEN] [IDX] [MINMATCHLEN n] [WITHMATCHLEN]. */
-import { type Command, SYNTAX_ERROR, NOT_AN_INTEGER } from '../../command.ts';
+import { SYNTAX_ERROR, NOT_AN_INTEGER } from '../../command.ts';
 import {
   commonSubsequence,
   lcsCells,
@@ -9,6 +9,7 @@ import {
 import { clampToSafe } from '../../values/int64.ts';
 import { copyValue } from '../../key-access.ts';
 import type { Session } from '../../session.ts';
+import type { Row } from '../../table/row.ts';
 
 interface Asked {
   length: boolean;
@@ -17,15 +18,11 @@ interface Asked {
   least: number;
 }
 
-export const lcs: Command = {
+export const lcs: Row = {
   name: 'lcs',
-  writes: false,
   arity: -3,
   flags: ['readonly'],
-  keys: [1, 2, 1],
   keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 1, step: 1 }],
-  group: 'string',
-  categories: ['string'],
   since: '7.0.0',
   summary: 'Answers a longest common subsequence of two values, its length, or where it lies.',
   complexity: 'O(N*M)',

@@ -1,8 +1,8 @@
 /** MGET key [key …]. */
 import { MOST_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
-import type { Command } from '../../command.ts';
 import { readKey } from '../../key-access.ts';
 import type { Session } from '../../session.ts';
+import type { Row } from '../../table/row.ts';
 
 /** Of an element beside its value: a length and line ends. */
 const ELEMENT_BYTES = 24;
@@ -10,15 +10,11 @@ const ELEMENT_BYTES = 24;
 /** From the first value of this size on it is worth to look how long the reply becomes, before anything of it is copied. */
 const LARGE_BYTES = 64 * 1024;
 
-export const mget: Command = {
+export const mget: Row = {
   name: 'mget',
-  writes: false,
   arity: -2,
   flags: ['readonly', 'fast'],
-  keys: [1, -1, 1],
   keySpecs: [{ flags: ['RO', 'access'], first: 1, last: -1, step: 1 }],
-  group: 'string',
-  categories: ['string'],
   tips: ['request_policy:multi_shard'],
   since: '1.0.0',
   summary: 'Answers the values of several keys; alone, all as they are at one moment.',

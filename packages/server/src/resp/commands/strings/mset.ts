@@ -1,18 +1,15 @@
-/** MSET key value [key value …]: all of them or none; on a ring an error says which are not written. */
-import type { Command } from '../../command.ts';
+/** MSET and MSETNX: all keys are written or none; across slots of a ring, an error names those that are not. */
 import { wrongArity } from '../../dispatch.ts';
-import { writeArg, requireSizes } from '../../key-access.ts';
+import { writeArg, requireSizes, readKey } from '../../key-access.ts';
 import type { Session } from '../../session.ts';
+import type { Row } from '../../table/row.ts';
 
-export const mset: Command = {
+const mset: Row = {
   name: 'mset',
   writes: true,
   arity: -3,
   flags: ['denyoom'],
-  keys: [1, -1, 2],
   keySpecs: [{ flags: ['OW', 'update'], first: 1, last: -1, step: 2 }],
-  group: 'string',
-  categories: ['string'],
   tips: ['request_policy:multi_shard', 'response_policy:all_succeeded'],
   since: '1.0.1',
   summary: 'Sets several keys: alone, all or none; on a ring each by itself.',
@@ -26,7 +23,7 @@ export const mset: Command = {
 };
 
 /** Writes every pair of arguments. What could refuse one of them is looked at before the first is written. */
-export function writePairs(session: Session): void {
+function writePairs(session: Session): void {
   const { args } = session;
   requirePairSizes(session);
   session.coordinator.together(() => {
@@ -41,3 +38,21 @@ export function requirePairSizes(session: Session): void {
     requireSizes(session, at, (args.ends[at + 1] as number) - (args.starts[at + 1] as number));
   }
 }
+
+const msetnx: Row = {
+  ...mset,
+  name: 'msetnx',
+  keySpecs: [{ flags: ['OW', 'insert'], first: 1, last: -1, step: 2 }],
+  tips: ['request_policy:multi_shard', 'response_policy:agg_min'],
+  since: '1.0.1',
+  summary: 'Sets several keys, if none of them is there.',
+  run(session): void {
+    const { args, reply } = session;
+    if (args.count % 2 === 0) return reply.error(wrongArity(msetnx));
+    for (let at = 1; at < args.count; at += 2) if (readKey(session, at)) return reply.integer(0);
+    writePairs(session);
+    reply.integer(1);
+  },
+};
+
+export const MSET_ROWS: readonly Row[] = [mset, msetnx];

@@ -1,18 +1,19 @@
-/** SET key value with all of its options. */
-import { type Command, SYNTAX_ERROR } from '../../command.ts';
+/** SET and its older forms: commands that replace one whole value. */
+import { SYNTAX_ERROR, NOT_AN_INTEGER } from '../../command.ts';
 import { writeArg, updateKey, KEEP, WRITE } from '../../key-access.ts';
 import type { Session } from '../../session.ts';
+import { expiryTime, badExpiry, type ExpiryOption } from '../../values/expiry.ts';
+import type { Row } from '../../table/row.ts';
 import { StringOptions } from './string-options.ts';
 
 /** Used within one call at a time, by all sessions. */
 const options = new StringOptions();
 
-export const set: Command = {
+const set: Row = {
   name: 'set',
   writes: true,
   arity: -3,
   flags: ['denyoom'],
-  keys: [1, 1, 1],
   keySpecs: [
     {
       flags: ['RW', 'access', 'update', 'variable_flags'],
@@ -22,12 +23,9 @@ export const set: Command = {
       notes: 'RW and ACCESS due to the optional `GET` argument',
     },
   ],
-  group: 'string',
-  categories: ['string'],
   since: '1.0.0',
   summary:
     'Sets a key: if asked only when it is (XX) or is not (NX) there, answering what it was (GET), and when it expires.',
-  complexity: 'O(1)',
   syntax:
     'key value [NX | XX] [GET] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time | KEEPTTL]',
   run(session): void {
@@ -62,3 +60,77 @@ function perform(session: Session, expiresAtMs: number): void {
   else if (wrote && !answersOld) reply.ok();
   else reply.null();
 }
+
+const setnx: Row = {
+  name: 'setnx',
+  writes: true,
+  arity: 3,
+  flags: ['denyoom', 'fast'],
+  keySpecs: [{ flags: ['OW', 'insert'], first: 1, last: 0, step: 1 }],
+  since: '1.0.0',
+  summary: 'Sets a key if it is not there.',
+  syntax: 'key value',
+  run(session): void {
+    const { args, reply } = session;
+    const wrote = updateKey(session, 1, (current, next) => {
+      if (current.live) return KEEP;
+      next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, 0);
+      return WRITE;
+    });
+    reply.integer(wrote ? 1 : 0);
+  },
+};
+
+const setex: Row = {
+  name: 'setex',
+  writes: true,
+  arity: 4,
+  flags: ['denyoom'],
+  keySpecs: [{ flags: ['OW', 'update'], first: 1, last: 0, step: 1 }],
+  since: '2.0.0',
+  summary: 'Sets a key that expires in so many seconds.',
+  syntax: 'key seconds:integer value',
+  run: (session) => setExpiring(session, 'ex', 'setex'),
+};
+
+const psetex: Row = {
+  ...setex,
+  name: 'psetex',
+  since: '2.6.0',
+  summary: 'Sets a key that expires in so many milliseconds.',
+  syntax: 'key milliseconds:integer value',
+  run: (session) => setExpiring(session, 'px', 'psetex'),
+};
+
+function setExpiring(session: Session, unit: ExpiryOption, name: string): void {
+  const amount = session.int64(2);
+  if (amount === undefined) return session.reply.error(NOT_AN_INTEGER);
+  const expiresAtMs = expiryTime(unit, amount, session.node.wallMs());
+  if (expiresAtMs === undefined) return session.reply.error(badExpiry(name));
+  writeArg(session, 1, 3, expiresAtMs);
+  session.reply.ok();
+}
+
+const getset: Row = {
+  name: 'getset',
+  writes: true,
+  arity: 3,
+  flags: ['denyoom', 'fast'],
+  keySpecs: [{ flags: ['RW', 'access', 'update'], first: 1, last: 0, step: 1 }],
+  since: '1.0.0',
+  summary: 'Sets a key and answers what it was. Its expiry ends.',
+  syntax: 'key value',
+  run(session): void {
+    const { args, reply } = session;
+    let old: Uint8Array | undefined;
+    updateKey(session, 1, (current, next) => {
+      old = current.live ? current.bytes.slice(current.valueStart, current.valueEnd) : undefined;
+      next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, 0);
+      return WRITE;
+    });
+    if (old === undefined) reply.null();
+    else reply.bulk(old, 0, old.length);
+  },
+};
+
+export const SET_ROWS: readonly Row[] = [set, setnx, setex, psetex, getset];

@@ -2,22 +2,19 @@
 import { DamageError } from '@torc/base/errors';
 import type { TorcNode } from '@torc/node/node';
 import { EngineKey } from '@torc/storage/key';
-import { SYNTAX_ERROR, type Command } from '../../command.ts';
+import { SYNTAX_ERROR } from '../../command.ts';
 import { askedLevel } from '../../ring/level-of.ts';
 import { answerError } from '../../ring/outcomes.ts';
+import type { Row } from '../../table/row.ts';
 
-export const torcExplain: Command = {
+export const torcExplain: Row = {
   name: 'torc.explain',
-  writes: false,
   arity: -2,
   flags: ['readonly'],
-  keys: [1, 1, 1],
   keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 0, step: 1 }],
   group: 'generic',
-  categories: ['keyspace'],
   since: '0.1.0',
   summary: 'Tells, line by line, where a read looks for a key, what it finds there, and what that costs.',
-  complexity: 'O(1)',
   syntax: 'key [LEVEL level]',
   run(session): void {
     const { args, node, reply } = session;

@@ -1,24 +1,20 @@
 /** TORC.GET key [LEVEL level] [MET]: the values of a key, and the context for a write that supersedes them. */
 import { encodeClock } from '@torc/base/record/clock-codec';
-import type { Command } from '../../command.ts';
 import { hexText } from '../../values/hex.ts';
 import { askedLevel, askedMet } from '../../ring/level-of.ts';
 import { recordHere } from '../../ring/record-here.ts';
 import { ringOnly } from '../../ring/ring-only.ts';
+import type { Row } from '../../table/row.ts';
 
-export const torcGet: Command = {
+export const torcGet: Row = {
   name: 'torc.get',
-  writes: false,
   arity: -2,
   flags: ['readonly'],
-  keys: [1, 1, 1],
   keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 0, step: 1 }],
   group: 'string',
-  categories: ['string'],
   since: '0.1.0',
   summary:
     'Answers a context for TORC.PUT, then every value that the bucket answers: none, one, or siblings. With MET, `linearizable` or `eventual` comes first.',
-  complexity: 'O(1)',
   syntax: 'key [LEVEL level] [MET]',
   run(session): void {
     const { db, host, reply } = session;

@@ -1,18 +1,15 @@
 /** TORC.JOIN member: a node that wants to belong to this cluster asks for the list of its members. */
 import { answerAsker } from '../../../join/forming-server.ts';
 import { answerOfMember } from '../../../join/join-answer.ts';
-import type { Command } from '../../command.ts';
 import { ringOnly } from '../../ring/ring-only.ts';
+import type { Row } from '../../table/row.ts';
 
 const MOST_CHARS = 1024;
 
-export const torcJoin: Command = {
+export const torcJoin: Row = {
   name: 'torc.join',
-  writes: false,
   arity: 2,
   flags: ['stale'],
-  keys: [0, 0, 0],
-  group: 'server',
   since: '0.1.0',
   summary: 'Answers the list of members, as JSON, to a node that stands in it; torc start --join asks this.',
   complexity: 'O(M) with M members',

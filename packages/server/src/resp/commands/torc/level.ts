@@ -1,22 +1,19 @@
 /** TORC.LEVEL [READ level] [WRITE level]: how many homes the later commands of this connection ask for. */
 import { levelText, type Level } from '@torc/node/api/ring-api';
-import { SYNTAX_ERROR, type Command } from '../../command.ts';
+import { SYNTAX_ERROR } from '../../command.ts';
 import { levelOf } from '../../ring/level-of.ts';
 import { ringOnly } from '../../ring/ring-only.ts';
 import type { Session } from '../../session.ts';
+import type { Row } from '../../table/row.ts';
 
-export const torcLevel: Command = {
+export const torcLevel: Row = {
   name: 'torc.level',
-  writes: false,
   arity: -1,
   flags: ['fast'],
-  keys: [0, 0, 0],
   group: 'connection',
-  categories: ['connection'],
   since: '0.1.0',
   comesAfterAll: true,
   summary: 'Sets the levels of this connection, and answers them.',
-  complexity: 'O(1)',
   syntax: '[READ level] [WRITE level]',
   run(session): void {
     if (session.host === undefined) return ringOnly(session);

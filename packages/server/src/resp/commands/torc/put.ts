@@ -5,26 +5,24 @@ import { MAX_ID_BYTES } from '@torc/base/record/codec';
 import { type Dot, nodeOfDot } from '@torc/base/record/dot';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { DoorWrite, Level, RingApi } from '@torc/node/api/ring-api';
-import { NOT_AN_INTEGER, SYNTAX_ERROR, type Command } from '../../command.ts';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../command.ts';
 import { expiryOption, expiryTime } from '../../values/expiry.ts';
 import { hexBytes } from '../../values/hex.ts';
 import { askedMet, levelOf } from '../../ring/level-of.ts';
 import { ringOnly } from '../../ring/ring-only.ts';
 import type { Session } from '../../session.ts';
+import type { Row } from '../../table/row.ts';
 
-export const torcPut: Command = {
+export const torcPut: Row = {
   name: 'torc.put',
   writes: true,
   arity: -3,
   flags: ['denyoom'],
-  keys: [1, 1, 1],
   keySpecs: [{ flags: ['RW', 'update'], first: 1, last: 0, step: 1 }],
   group: 'string',
-  categories: ['string'],
   since: '0.1.0',
   summary:
     'Writes a value that supersedes what its context covers; answers its dot and the homes known to hold it; with MET also whether it is `linearizable` or `eventual`.',
-  complexity: 'O(1)',
   syntax:
     'key value [CONTEXT hex] [ID id] [LEVEL level] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time] [MET]',
   run(session): void {

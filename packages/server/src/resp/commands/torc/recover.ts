@@ -1,18 +1,15 @@
 /** TORC.RECOVER: one member's side of `torc recover`. */
 import { stepNamed } from '@torc/node/leader/recovery/stuck-partitions';
-import type { Command } from '../../command.ts';
 import { ringOnly } from '../../ring/ring-only.ts';
+import type { Row } from '../../table/row.ts';
 
 /** Enough for all partitions that a ring can have. */
 const MOST_CHARS = 100_000;
 
-export const torcRecover: Command = {
+export const torcRecover: Row = {
   name: 'torc.recover',
-  writes: false,
   arity: -1,
   flags: ['admin', 'stale'],
-  keys: [0, 0, 0],
-  group: 'server',
   since: '0.1.0',
   summary:
     'For torc recover only: reports the replicas of this node as JSON, or accepts the loss of data in some of them.',

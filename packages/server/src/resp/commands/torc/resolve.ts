@@ -3,27 +3,23 @@ import { equalBytes } from '@torc/base/bytes';
 import { type Dot, nodeOfDot } from '@torc/base/record/dot';
 import type { RingApi } from '@torc/node/api/ring-api';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { Command } from '../../command.ts';
 import { hexBytes } from '../../values/hex.ts';
 import { askedLevel } from '../../ring/level-of.ts';
 import { recordHere } from '../../ring/record-here.ts';
 import { ringOnly } from '../../ring/ring-only.ts';
+import type { Row } from '../../table/row.ts';
 
 const HEX = /^0x([\da-f]+)$/i;
 
-export const torcResolve: Command = {
+export const torcResolve: Row = {
   name: 'torc.resolve',
-  writes: false,
   arity: -3,
   flags: ['readonly'],
-  keys: [1, 1, 1],
   keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 0, step: 1 }],
   group: 'string',
-  categories: ['string'],
   since: '0.1.0',
   summary:
     'Answers whether a write is there: applied with its dot and homes, or not-seen, which is not the same as not applied.',
-  complexity: 'O(1)',
   syntax: 'key id [LEVEL level]',
   run(session): void {
     const { host, node, reply } = session;

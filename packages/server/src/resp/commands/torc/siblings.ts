@@ -3,25 +3,21 @@ import { nodeOfDot } from '@torc/base/record/dot';
 import type { Sibling } from '@torc/base/record/record';
 import type { RingApi } from '@torc/node/api/ring-api';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { Command } from '../../command.ts';
 import { askedLevel } from '../../ring/level-of.ts';
 import { idText } from '../../ring/outcomes.ts';
 import { recordHere } from '../../ring/record-here.ts';
 import { ringOnly } from '../../ring/ring-only.ts';
+import type { Row } from '../../table/row.ts';
 
-export const torcSiblings: Command = {
+export const torcSiblings: Row = {
   name: 'torc.siblings',
-  writes: false,
   arity: -2,
   flags: ['readonly'],
-  keys: [1, 1, 1],
   keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 0, step: 1 }],
   group: 'string',
-  categories: ['string'],
   since: '0.1.0',
   summary:
     'Answers all versions of a key, winner first: dot, value or nothing for a deletion, expiry in ms, operation id.',
-  complexity: 'O(1)',
   syntax: 'key [LEVEL level]',
   run(session): void {
     const { host, reply } = session;

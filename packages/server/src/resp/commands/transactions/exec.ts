@@ -1,23 +1,17 @@
 /** EXEC: what was queued since MULTI, in one turn. */
 import { Refusal } from '@torc/base/errors';
 import { failureText, refusalReply } from '../../refusals.ts';
-import type { QueuedCommand } from '../../transaction.ts';
-import type { Command } from '../../command.ts';
+import { type QueuedCommand, endTransaction } from '../../transaction.ts';
 import type { Session } from '../../session.ts';
-import { endTransaction } from '../../transaction.ts';
+import type { Row } from '../../table/row.ts';
 
-export const exec: Command = {
+export const exec: Row = {
   name: 'exec',
-  writes: false,
   arity: 1,
   flags: ['noscript', 'loading', 'stale', 'skip_slowlog'],
-  keys: [0, 0, 0],
-  group: 'transactions',
-  categories: ['transaction'],
   since: '1.2.0',
   summary: 'Runs what was queued since MULTI: all at once, or nothing when a watched key has changed.',
   complexity: 'Depends on commands in the transaction',
-  syntax: '',
   comesAfterAll: true,
   places: (session) => session.transaction?.places(session) ?? [],
   failed: endTransaction,

@@ -1,19 +1,13 @@
-/** MULTI: what follows is queued until EXEC. */
-import type { Command } from '../../command.ts';
-import { Transaction } from '../../transaction.ts';
+/** MULTI and DISCARD: a transaction is opened, or dropped. */
+import { Transaction, endTransaction } from '../../transaction.ts';
+import type { Row } from '../../table/row.ts';
 
-export const multi: Command = {
+const multi: Row = {
   name: 'multi',
-  writes: false,
   arity: 1,
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
-  keys: [0, 0, 0],
-  group: 'transactions',
-  categories: ['transaction'],
   since: '1.2.0',
   summary: 'Begins a transaction.',
-  complexity: 'O(1)',
-  syntax: '',
   run(session): void {
     const { reply } = session;
     if (session.transaction?.isOpen === true) return reply.error('ERR MULTI calls can not be nested');
@@ -22,3 +16,19 @@ export const multi: Command = {
     reply.ok();
   },
 };
+
+const discard: Row = {
+  name: 'discard',
+  arity: 1,
+  flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
+  since: '2.0.0',
+  summary: 'Forgets what was queued since MULTI, and what was watched.',
+  complexity: 'O(N)',
+  run(session): void {
+    if (session.transaction?.isOpen !== true) return session.reply.error('ERR DISCARD without MULTI');
+    endTransaction(session);
+    session.reply.ok();
+  },
+};
+
+export const MULTI_ROWS: readonly Row[] = [multi, discard];

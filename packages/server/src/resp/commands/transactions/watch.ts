@@ -1,22 +1,17 @@
-/** WATCH key [key …]: EXEC does nothing if one of them has changed by then. */
+/** WATCH and UNWATCH: EXEC does nothing if a watched key has changed. */
 import { keyAt } from '../../table/command-keys.ts';
-import type { Command } from '../../command.ts';
-import { Transaction, MOST_QUEUED_BYTES, MOST_WATCHED_KEYS } from '../../transaction.ts';
+import { Transaction, MOST_QUEUED_BYTES, MOST_WATCHED_KEYS, endTransaction } from '../../transaction.ts';
+import type { Row } from '../../table/row.ts';
 
 export const TOO_MANY_WATCHED: string = `ERR a connection watches at most ${MOST_WATCHED_KEYS} keys and ${MOST_QUEUED_BYTES} bytes of them`;
 
-export const watch: Command = {
+const watch: Row = {
   name: 'watch',
-  writes: false,
   arity: -2,
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
-  keys: [1, -1, 1],
   keySpecs: [{ flags: ['RO'], first: 1, last: -1, step: 1 }],
-  group: 'transactions',
-  categories: ['transaction'],
   since: '2.2.0',
   summary: 'Watches keys for changes until EXEC.',
-  complexity: 'O(1)',
   syntax: 'key ...',
   comesAfterAll: true,
   run(session): void {
@@ -32,3 +27,19 @@ export const watch: Command = {
     reply.ok();
   },
 };
+
+const unwatch: Row = {
+  name: 'unwatch',
+  arity: 1,
+  flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
+  since: '2.2.0',
+  summary: 'Forgets the keys that are watched.',
+  run(session): void {
+    const { transaction } = session;
+    if (transaction?.isOpen === false) endTransaction(session);
+    else transaction?.unwatch();
+    session.reply.ok();
+  },
+};
+
+export const WATCH_ROWS: readonly Row[] = [watch, unwatch];

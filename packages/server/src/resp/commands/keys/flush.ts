@@ -7,6 +7,42 @@ import type { Render } from '../../ring/parked-replies.ts';
 import type { RingHost } from '../../ring/ring-host.ts';
 import { walkKeys } from '../../ring/walk-keys.ts';
 import type { Session } from '../../session.ts';
+import type { Row } from '../../table/row.ts';
+
+const flushdb: Row = {
+  name: 'flushdb',
+  writes: true,
+  arity: -1,
+  group: 'server',
+  categories: ['keyspace', 'dangerous'],
+  tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
+  since: '1.0.0',
+  summary: 'Deletes every key of the bucket.',
+  complexity: 'O(N)',
+  syntax: '[ASYNC | SYNC]',
+  begin: (session) => flush(session, [session.db]),
+  run(session): void {
+    const { reply } = session;
+    if (session.brought === SYNTAX_ERROR) return reply.error(SYNTAX_ERROR);
+    session.waitForAll();
+    reply.ok();
+  },
+  comesAfterAll: true,
+  onRing: (session, _ring, host) => flushThere(session, host, [session.db]),
+};
+
+const flushall: Row = {
+  ...flushdb,
+  name: 'flushall',
+  since: '1.0.0',
+  summary: 'Deletes every key of every bucket.',
+  begin: (session) =>
+    flush(
+      session,
+      session.node.buckets.map(({ db }) => db),
+    ),
+  onRing: (session, ring, host) => flushThere(session, host, ring.buckets),
+};
 
 /** Most buckets of a ring are empty, and cost only round trips. */
 const BUCKETS_AT_ONCE = 4;
@@ -15,7 +51,7 @@ const STRANDED =
   'UNAVAILABLE a flush would miss the writes that this node took without a majority: flush when a majority is back; nothing was deleted';
 
 /** Deletes all keys of these buckets. Resolves with an error of syntax when the arguments make no sense. */
-export async function flush(session: Session, dbs: readonly number[]): Promise<string | undefined> {
+async function flush(session: Session, dbs: readonly number[]): Promise<string | undefined> {
   const { info, node } = session;
   if (!isSound(session)) return SYNTAX_ERROR;
   const refusedBefore = info.refusedBatches();
@@ -28,7 +64,7 @@ export async function flush(session: Session, dbs: readonly number[]): Promise<s
 }
 
 /** The same on a ring: each key is deleted where it lives, by a tombstone. An error: some are deleted, and some not. */
-export async function flushThere(session: Session, host: RingHost, dbs: readonly number[]): Promise<Render> {
+async function flushThere(session: Session, host: RingHost, dbs: readonly number[]): Promise<Render> {
   if (!isSound(session)) return answerError(SYNTAX_ERROR);
   if (host.ring.hasStrandedHints) return answerError(STRANDED);
   for (let at = 0; at < dbs.length; at += BUCKETS_AT_ONCE) {
@@ -54,3 +90,5 @@ function isSound(session: Session): boolean {
   const { count } = session.args;
   return count === 1 || (count === 2 && (session.isWord(1, 'async') || session.isWord(1, 'sync')));
 }
+
+export const FLUSH_ROWS: readonly Row[] = [flushdb, flushall];

@@ -1,19 +1,15 @@
 /** CLIENT KILL address, or filters of which all have to fit. */
-import type { ClientFacts } from '../../../clients/clients.ts';
-import { clientType } from '../../../clients/clients.ts';
-import { type Command, SYNTAX_ERROR } from '../../../command.ts';
-import type { Session } from '../../../session.ts';
+import { type ClientFacts, clientType } from '../../clients/clients.ts';
+import { SYNTAX_ERROR } from '../../command.ts';
+import type { Session } from '../../session.ts';
+import type { Row } from '../../table/row.ts';
 
 type Filter = (client: ClientFacts) => boolean;
 
-export const clientKill: Command = {
+export const clientKill: Row = {
   name: 'client|kill',
-  writes: false,
   arity: -3,
   flags: ['admin', 'noscript', 'loading', 'stale'],
-  keys: [0, 0, 0],
-  group: 'connection',
-  categories: ['connection'],
   since: '2.4.0',
   summary: 'Ends connections.',
   complexity: 'O(N)',

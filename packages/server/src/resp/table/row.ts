@@ -1,0 +1,88 @@
+/** A command as its file writes it: without defaults, and without what follows from its other fields or its family. */
+import type { AclCategory, Command, CommandGroup, KeySpec } from '../command.ts';
+import { wrongArity } from '../dispatch.ts';
+import { answerHelp } from './command-help.ts';
+
+type Description = Pick<Command, 'name' | 'arity' | 'since' | 'summary'> &
+  Partial<Omit<Command, 'keys' | 'subcommands'>>;
+
+export type Row = Description & Pick<Command, 'run'>;
+
+/** A command with subcommands, which inherit its group and categories. Its HELP is made from their rows. */
+export interface Container extends Description {
+  readonly subcommands: readonly Row[];
+  /** The version of Redis that brought its HELP. */
+  readonly helpSince: string;
+}
+
+const GROUP_CATEGORIES: Record<CommandGroup, readonly AclCategory[]> = {
+  bitmap: ['bitmap'],
+  cluster: [],
+  connection: ['connection'],
+  generic: ['keyspace'],
+  scripting: ['scripting'],
+  server: [],
+  string: ['string'],
+  transactions: ['transaction'],
+};
+
+/** The commands of these rows; `group` is for those that name none. */
+export function family(group: CommandGroup, rows: readonly (Row | Container)[]): Command[] {
+  return rows.map((row) =>
+    'subcommands' in row ? container(row, row.group ?? group) : command(row, row.group ?? group),
+  );
+}
+
+function container(row: Container, group: CommandGroup): Command {
+  const help: Row = {
+    name: `${row.name}|help`,
+    arity: 2,
+    flags: ['loading', 'stale'],
+    since: row.helpSince,
+    summary: 'Lists the subcommands.',
+    run: (session) => answerHelp(session, whole),
+  };
+  const subcommands = [...row.subcommands, help]
+    .map((subcommand) => command({ categories: row.categories, ...subcommand }, group))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+  const run: Row['run'] = ({ reply }) => reply.error(wrongArity(row));
+  const whole = command({ categories: [], complexity: 'Depends on subcommand', run, ...row }, group, subcommands);
+  return whole;
+}
+
+/**
+ * All fields, in one order, so that all commands are objects of one shape. Every request looks at several fields, and
+ * a field that stands elsewhere in every row costs a search each time.
+ */
+function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]): Command {
+  return {
+    name: row.name,
+    writes: row.writes ?? false,
+    arity: row.arity,
+    flags: row.flags ?? [],
+    keys: keyRange(row.keySpecs ?? []),
+    keySpecs: row.keySpecs,
+    group,
+    categories: row.categories ?? GROUP_CATEGORIES[group],
+    tips: row.tips,
+    since: row.since,
+    summary: row.summary,
+    complexity: row.complexity ?? 'O(1)',
+    syntax: row.syntax ?? '',
+    subcommands,
+    places: row.places,
+    begin: row.begin,
+    failed: row.failed,
+    run: row.run,
+    onRing: row.onRing,
+    comesAfterAll: row.comesAfterAll,
+  };
+}
+
+/** The one range that covers adjacent ranges of keys. */
+function keyRange(specs: readonly KeySpec[]): Command['keys'] {
+  const head = specs[0];
+  const tail = specs.at(-1);
+  if (head === undefined || tail === undefined) return [0, 0, 0];
+  return [head.first, tail.last < 0 ? tail.last : tail.first + tail.last, head.step];
+}
