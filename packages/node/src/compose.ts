@@ -1,6 +1,9 @@
 /**
  * Composes a node out of ports. No I/O of its own: the same function makes the node of a server, of a test and of the
  * simulator.
+ *
+ * Every node has the same records and runs the same commands on them. A membership adds replication. Without one the
+ * node is the only replica of every partition and always leads: a durable batch is committed.
  */
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from './options.ts';
 import { assert } from '@torc/base/assert';
@@ -21,11 +24,13 @@ import { TorcNode, type NodeListener, type NodeParts } from './node.ts';
 import { ExpiryClock } from './time/expiry-clock.ts';
 import { RecordStore } from './replica/record-store.ts';
 import { StampSource, type CeilingStore } from './time/stamp-source.ts';
+import { openClusterFiles } from './membership/cluster-files.ts';
+import { joinRing, type Member, type Membership } from './membership/member.ts';
 
 export type NodePorts = EnginePorts;
 
 /** The first node of a cluster; later ones are given theirs when they join. */
-export const FIRST_ACTOR = 1;
+const FIRST_ACTOR = 1;
 
 /**
  * Opens the node on its disk and makes it ready to serve. Rejects with `DamageError` when acknowledged bytes are damaged
@@ -35,11 +40,45 @@ export async function compose(
   ports: NodePorts,
   listener: NodeListener,
   options: NodeOptions = DEFAULT_NODE_OPTIONS,
+  membership?: Membership,
 ): Promise<TorcNode> {
-  return new TorcNode(await composeParts(ports, listener, options, { actor: FIRST_ACTOR, isAlone: true }));
+  const { actor = FIRST_ACTOR, boot = 1, topology } = membership ?? {};
+  const isAlone = membership === undefined;
+  const files = topology && (await openClusterFiles(ports.disk, topology, { actor, salvage: options.engine.salvage }));
+  let member: Member | undefined;
+  const events = isAlone ? listener : throughLeaders(listener, () => member?.leaders);
+  // The buckets of a ring were settled when it was founded.
+  const buckets = topology?.buckets ?? options.buckets;
+  const parts = await composeParts(ports, events, { ...options, buckets }, { actor, isAlone, boot });
+  const node = new TorcNode(parts, () => member);
+  if (membership !== undefined && files !== undefined) {
+    assert(node.identity.actor === actor, 'this disk belongs to another member');
+    // Until the marks of leaders and followers are read, it is unknown how much of the log they need.
+    parts.engine.keptLog.keepFrom(() => 0);
+    const start = { boot: node.identity.boot, life: ports.random.fork('life').uint32() };
+    await files.starts.add(start);
+    member = joinRing({ node, parts, files, start, listener, random: ports.random }, membership);
+  }
+  return node;
 }
 
-export interface Standing {
+/**
+ * With followers a durable batch is not yet committed. Its frame leaves before this node's disk has it, so a refused
+ * batch may be on other disks, and no client may be told that nothing was written.
+ */
+function throughLeaders(listener: NodeListener, leaders: () => Member['leaders'] | undefined): NodeListener {
+  return {
+    stopped: (error) => listener.stopped(error),
+    durable: (batch) => leaders()?.durable(batch),
+    refused: (batch) => {
+      leaders()?.refused();
+      listener.abandoned?.(batch - 1);
+      listener.refused(batch);
+    },
+  };
+}
+
+interface Role {
   /** Given to it when it first starts on this disk; later it is what it was. */
   readonly actor: number;
   /** No other node holds any of its data. */
@@ -48,12 +87,12 @@ export interface Standing {
   readonly boot?: number;
 }
 
-/** What a node is made of. */
+/** Opens the records of a node. Checks that look at a disk without serving it stop here. */
 export async function composeParts(
   ports: NodePorts,
   listener: NodeListener,
   options: NodeOptions,
-  standing: Standing,
+  role: Role,
 ): Promise<NodeParts> {
   for (const { name, db } of options.buckets) {
     assert(Number.isInteger(db) && db >= 0 && db < FIRST_SYSTEM_BUCKET, `bucket ${name} has a number from 0 to 65279`);
@@ -78,15 +117,15 @@ export async function composeParts(
     ceilingsIn(engine, clock),
     ports.probe.planted('wall-clock-as-stamp'),
   );
-  const actor = engine.state(STATE_ACTOR) || standing.actor;
-  const boot = Math.max(engine.state(STATE_BOOT) + 1, standing.boot ?? 1);
+  const actor = engine.state(STATE_ACTOR) || role.actor;
+  const boot = Math.max(engine.state(STATE_BOOT) + 1, role.boot ?? 1);
   // Above every stamp that an earlier start may have given: what was written then may have been forgotten.
   const lineageFloor = keepFloor ? 0 : stamps.last + 1;
   const { limits, buckets } = options;
   const replica = new RecordStore({ engine, stamps, clock, limits, dropsSiblings }, { actor, lineageFloor });
-  // One seat and no other home: whatever is durable here is all there is, so the horizon follows the stamps. With other
-  // homes nothing is forgotten until they agree on a horizon.
-  if (standing.isAlone)
+  // The only replica has all there is, so its horizon follows the stamps. Several replicas forget nothing until they
+  // agree on a horizon.
+  if (role.isAlone)
     engine.forgets(async () => {
       const wallMs = clock.wallMs();
       return { horizon: (await keepWall(engine, wallMs)) ? stamps.last : 0, wallMs };

@@ -33,15 +33,6 @@ export interface NodeRuntimeOptions {
   readonly engine?: Partial<EngineOptions>;
 }
 
-/** Who waits for batches: a door, or a program that embeds the node. */
-export interface BatchDoor {
-  durable(batch: number): void;
-  refused(batch: number): void;
-  /** The disk failed: nothing more becomes durable. */
-  stopped(error: Error): void;
-  abandoned?(above: number): void;
-}
-
 export class NodeRuntime {
   readonly options: NodeOptions;
   readonly ports: NodePorts & { readonly clock: SystemClock; readonly executor: WorkerExecutor };
@@ -52,7 +43,7 @@ export class NodeRuntime {
   readonly asked: Promise<void>;
   readonly ask: () => void;
   /** Told of batches once it is there: while the node recovers nobody waits for an answer. */
-  door: BatchDoor | undefined;
+  server: NodeListener | undefined;
   /** Looks when something is known to have happened, once the node serves. */
   watch: NodeWatch | undefined;
   /** `false` once another process has the directory: nothing may be said of the data any more. */
@@ -104,23 +95,23 @@ export class NodeRuntime {
       ask();
     };
     this.listener = {
-      durable: (batch) => this.door?.durable(batch),
+      durable: (batch) => this.server?.durable(batch),
       refused: (batch) => {
         this.watch?.look();
-        this.door?.refused(batch);
+        this.server?.refused(batch);
       },
-      abandoned: (above) => this.door?.abandoned?.(above),
+      abandoned: (above) => this.server?.abandoned?.(above),
       stopped: (error) => {
         // Told already, by the lock.
         if (error instanceof LostDirectoryError) return;
         log.tell('disk-failed', { error: error.message });
-        this.door?.stopped(error);
+        this.server?.stopped(error);
         fail(error);
       },
     };
     tenure.tellsLoss((error) => {
       log.tell('directory-lost', { error: error.message });
-      this.door?.stopped(error);
+      this.server?.stopped(error);
       fail(error);
     });
   }

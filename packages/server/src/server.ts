@@ -1,26 +1,30 @@
-/**
- * One server: real ports, a node, a RESP door. What `torc start` runs for a node that is alone.
- */
+/** The server that `torc start` runs: real ports, a node, RESP for clients, metrics, and the watch for the log. */
 import { randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
 import { compose } from '@torc/node/compose';
-import { requireNoMember } from '@torc/node/membership/enrol';
 import type { TorcNode } from '@torc/node/node';
-import type { RecoveryReport } from '@torc/storage/recovery';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { Logger } from 'pino';
+import { RingApi } from '@torc/node/api/ring-api';
+import { sleep } from '@torc/node/time/sleep';
 import { requireUnused } from './directory/directory-lock.ts';
 import { requireFreePort } from './net/free-port.ts';
 import { NodeLog } from './log/node-log.ts';
 import { Seldom } from './log/seldom.ts';
 import { requireLoopback } from './net/loopback.ts';
-import { requireNoList } from './join/members-file.ts';
 import { NodeRuntime, type NodeRuntimeOptions } from './runtime.ts';
 import { RespDoor, type RespDoorOptions } from './resp/resp-door.ts';
 import { savedCopies } from './directory/saved-copies.ts';
-import { Watching } from './watching.ts';
+import { requireLone } from './join/directory-check.ts';
+import { PeerClocks } from './join/peer-clocks.ts';
+import { membershipOf, ownPlace, type Peering } from './join/peering.ts';
+import { NodeWatch } from './log/node-watch.ts';
+import type { MetricsServer } from './metrics/metrics-server.ts';
+import { askTime } from './net/ask-server.ts';
+import { PeerPort } from './ports/transport-tcp.ts';
+import type { RingHost, RingManners } from './resp/ring/ring-host.ts';
 
-export interface ServeOptions extends NodeRuntimeOptions {
+export interface ServeOptions extends NodeRuntimeOptions, RingManners {
   readonly host: string;
   /** 0 picks a free port. */
   readonly port: number;
@@ -31,90 +35,156 @@ export interface ServeOptions extends NodeRuntimeOptions {
   readonly logger?: Logger;
   /** Where metrics are served; 0 picks a free port, and without it there are none. */
   readonly metricsPort?: number;
+  /** Makes it a member of a ring. The list of members then gives its host and port. */
+  readonly peering?: Peering;
 }
+
+/** How often `joined` looks whether there is a connection to every member. */
+const JOIN_POLL_MS = 20;
+
+/** Published in `docs/operating/limits.md`. */
+const CLOCK_WAIT_MS = 3000;
 
 export class TorcServer {
   readonly host: string;
   readonly port: number;
   readonly metricsPort: number | undefined;
-  readonly recovery: RecoveryReport;
+  readonly recovery: TorcNode['recovery'];
   /** Resolves with the error when the disk fails in a way after which nothing can be promised. */
   readonly failed: Promise<Error>;
   /** Resolves when a client asked for the end with SHUTDOWN: `close` is to be called then. */
   readonly asked: Promise<void>;
-  readonly #setting: NodeRuntime;
-  readonly #node: TorcNode;
-  readonly #door: RespDoor;
-  readonly #watching: Watching;
+  readonly #runtime: NodeRuntime;
+  readonly #resp: RespDoor;
+  readonly #metrics: MetricsServer | undefined;
+  readonly #clocks: PeerClocks;
   #closing: Promise<void> | undefined;
 
-  private constructor(setting: NodeRuntime, node: TorcNode, door: RespDoor, watching: Watching) {
-    this.host = door.info.host;
-    this.port = door.info.port;
-    this.metricsPort = watching.metricsPort;
-    this.failed = setting.failed;
-    this.asked = setting.asked;
-    this.recovery = node.recovery;
-    this.#setting = setting;
-    this.#node = node;
-    this.#door = door;
-    this.#watching = watching;
+  private constructor(runtime: NodeRuntime, resp: RespDoor, metrics: MetricsServer | undefined) {
+    const { host, port } = resp.info;
+    this.host = host;
+    this.port = port;
+    this.metricsPort = metrics?.port;
+    this.recovery = resp.node.recovery;
+    this.failed = runtime.failed;
+    this.asked = runtime.asked;
+    this.#runtime = runtime;
+    this.#resp = resp;
+    this.#metrics = metrics;
+    this.#clocks = peerClocks(resp);
+    runtime.watch = new NodeWatch(runtime.ports.clock, runtime.log, resp.node, resp.ringHost?.ring, this.#clocks.ahead);
+    runtime.log.tell('ready', { host, port, metricsPort: metrics?.port, tookMs: runtime.ageMs });
+    runtime.watch.begin();
+    this.#clocks.begin();
+    // From now on writes come: the first memtable that is full must not wait for a thread to start.
+    runtime.ports.executor.warm();
   }
 
   /** Recovers the directory and serves. Everything taken is let go of again when it rejects. */
   static async start(options: ServeOptions): Promise<TorcServer> {
-    const { host, logger, metricsPort, version } = options;
+    const { logger, peering, withoutMajority } = options;
+    const own = peering && ownPlace(peering);
+    const { host = options.host, respPort: port = options.port } = own ?? {};
     requireLoopback(host);
     requireUnused(options.dataDirectory);
-    await requireFreePort(host, options.port);
-    const setting = await NodeRuntime.take(options, new NodeLog(logger));
-    setting.starting(version);
+    const peerPort = own && new PeerPort({ host, port: own.peerPort });
+    const taken: ({ close(): unknown } | undefined)[] = [peerPort];
     try {
-      requireNoMember(setting.ports.disk);
-      requireNoList(setting.ports.disk);
+      // Before anything is opened: of two processes that claim one place in the list, one gets no further.
+      await peerPort?.bound;
+      await requireFreePort(host, port);
+      // Lines of several members are often read together.
+      const log = new NodeLog(own === undefined ? logger : logger?.child({ node: own.node }));
+      const runtime = await NodeRuntime.take(options, log);
+      taken.push(runtime);
+      runtime.starting(options.version);
+      const { ports } = runtime;
+      const membership = peering &&
+        peerPort && { ...(await membershipOf(peering, peerPort, ports, log)), withoutMajority };
+      if (membership === undefined) requireLone(ports.disk);
       // Before there is a node: with room for no client there is to be none.
-      const toDoor = doorOptions(options, setting);
-      const node = await compose(setting.ports, setting.listener, setting.options);
-      setting.report(node.recovery);
-      const door = new RespDoor(node, setting.ports.clock, toDoor);
-      setting.door = door;
-      const watching = await Watching.begin({ setting, node, door, host, metricsPort }).catch(
-        async (error: unknown) => {
-          await node.close();
-          throw error;
-        },
-      );
-      // From now on writes come: the first memtable that is full must not wait for a thread to start.
-      setting.ports.executor.warm();
-      return new TorcServer(setting, node, door, watching);
+      const respOptions = doorOptions({ ...options, host, port }, runtime);
+      const node = await compose(ports, runtime.listener, runtime.options, membership);
+      taken.push(node);
+      runtime.report(node.recovery);
+      const ringHost = ringHostOf(node, runtime, options);
+      const resp = new RespDoor(node, ports.clock, { ...respOptions, ...(ringHost && { ringHost }) });
+      runtime.server = resp;
+      node.member?.leaders.begin(resp.runner);
+      await resp.listen();
+      taken.push(resp);
+      return new TorcServer(runtime, resp, await openMetrics(runtime, resp, options.metricsPort));
     } catch (error) {
-      await setting.close();
+      // The first failure is the one to report, and a second must not keep the directory locked.
+      for (const one of taken.reverse()) await Promise.allSettled([one?.close()]);
       throw error;
     }
   }
 
-  /** Answers what is under way, makes everything durable and lets go of the directory. */
+  /** Settles when it serves together with every member; never, when it is closed before. */
+  async joined(): Promise<void> {
+    while (this.#resp.ringHost?.ring.isJoined === false) await sleep(this.#resp.clock, JOIN_POLL_MS);
+  }
+
+  /** Answers what is under way, makes everything durable and lets go of peers and directory. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
   }
 
   async #close(): Promise<void> {
-    await this.#watching.end();
-    this.#door.finish();
-    this.#node.endWalks();
-    await this.#door.idle();
-    await this.#node.close();
-    await this.#door.close();
-    await this.#setting.close();
+    const resp = this.#resp;
+    this.#runtime.stopping(resp.info.connections());
+    this.#runtime.watch?.close();
+    this.#clocks.close();
+    await this.#metrics?.close();
+    resp.finish();
+    resp.node.endWalks();
+    await resp.idle();
+    await resp.node.close();
+    await resp.close();
+    await this.#runtime.close();
   }
 }
 
-/** What every door is given, alone or in a ring. */
-export function doorOptions(options: ServeOptions, setting: NodeRuntime, peers: number = 0): RespDoorOptions {
+function ringHostOf({ member }: TorcNode, { ports }: NodeRuntime, options: ServeOptions): RingHost | undefined {
+  if (member === undefined) return undefined;
+  const { keyScope = 'ring', multiOverSlots = 'each' } = options;
+  const listed = options.peering?.members ?? [];
+  const places = new Map(listed.map((one) => [one.node, one]));
+  const ring = new RingApi(member, ports.clock);
+  return { ring, placeOf: (name) => places.get(name), listed, leaders: member.leaders, keyScope, multiOverSlots };
+}
+
+function peerClocks({ clock, node, ringHost }: RespDoor): PeerClocks {
+  const own = node.member?.ring.self?.id;
+  return new PeerClocks({
+    clock,
+    wallMs: () => node.wallMs(),
+    peers: (ringHost?.listed ?? []).map((member) => member.node).filter((name) => name !== own),
+    ask: async (peer) => {
+      const place = ringHost?.placeOf(peer);
+      return place === undefined ? undefined : askTime({ host: place.host, port: place.respPort }, CLOCK_WAIT_MS);
+    },
+  });
+}
+
+async function openMetrics(
+  { jobs, ports }: NodeRuntime,
+  { info, node, ringHost }: RespDoor,
+  port: number | undefined,
+): Promise<MetricsServer | undefined> {
+  if (port === undefined) return undefined;
+  // Loaded only where it is wanted: its dependencies take some 20 MB.
+  const metrics = await import('./metrics/metrics-server.ts');
+  const observed = { node, info, lags: ports.clock.lags, jobs: jobs.stats, ...(ringHost && { ring: ringHost.ring }) };
+  return metrics.MetricsServer.open(info.host, port, observed);
+}
+
+export function doorOptions(options: ServeOptions, runtime: NodeRuntime): RespDoorOptions {
   const { host, port, maxConnections, version, dataDirectory, engine, debugCommand } = options;
-  const seldom = new Seldom(() => setting.ports.clock.monotonicMs());
-  const roomForClients = setting.roomForClients(maxConnections, peers);
+  const seldom = new Seldom(() => runtime.ports.clock.monotonicMs());
+  const roomForClients = runtime.roomForClients(maxConnections, (options.peering?.members.length ?? 1) - 1);
   return {
     host,
     port,
@@ -128,9 +198,9 @@ export function doorOptions(options: ServeOptions, setting: NodeRuntime, peers: 
     debugAllowed: debugCommand === true,
     saves: savedCopies(dataDirectory),
     random: () => randomBytes(6).readUIntBE(0, 6) / 2 ** 48,
-    shutdown: setting.ask,
-    mayAnswer: setting.holdsDirectory,
-    memoryBytes: setting.options.engine.memoryBytes,
-    cut: (cut) => seldom.tell((untold) => setting.log.tell('client-cut', { ...cut, untold })),
+    shutdown: runtime.ask,
+    mayAnswer: runtime.holdsDirectory,
+    memoryBytes: runtime.options.engine.memoryBytes,
+    cut: (cut) => seldom.tell((untold) => runtime.log.tell('client-cut', { ...cut, untold })),
   };
 }

@@ -5,64 +5,40 @@ import { NodeLog } from '@torc/server/log/node-log';
 import { formCluster } from '@torc/server/join/form-cluster';
 import { PEER_PORT_OFFSET, type ListedMember } from '@torc/server/join/peer-list';
 import { TorcServer, type ServeOptions } from '@torc/server/server';
-import { MemberServer, type MemberOptions } from '@torc/server/serve-member';
 import { keepHeapSmall, keepMemberHeapSmall } from '@torc/server/process/small-heap';
 import { LostDirectoryError } from '@torc/server/directory/tenure';
+import { ownPlace } from '@torc/server/join/peering';
 import { setExitCode } from '../exit.ts';
 import type { Forming } from '../settings/forming.ts';
 import { startProblem } from './start-problem.ts';
 
-/** What starts and stops alike, alone or in a ring. */
-interface Running {
-  readonly port: number;
-  readonly host: string;
-  readonly metricsPort: number | undefined;
-  readonly failed: Promise<Error>;
-  /** A client asked for the end. */
-  readonly asked: Promise<void>;
-  close(): Promise<void>;
-}
-
-export async function startAlone(options: ServeOptions): Promise<void> {
+/** `forming`: it first waits until all members have found each other, unless the directory knows them. */
+export async function startNode(options: ServeOptions, forming: Forming | undefined): Promise<void> {
+  const { dataDirectory, logger, peering, port } = options;
+  const own = peering && ownPlace(peering);
+  const isAlone = own === undefined && forming === undefined;
   // Before anything makes it grow: it never becomes smaller again.
-  keepHeapSmall();
-  await run(options.dataDirectory, options.port, async () => {
-    const server = await TorcServer.start(options);
-    printMetrics(server);
-    process.stdout.write(`torc ready resp=${server.host}:${server.port}\n`);
-    if (process.stdout.isTTY || process.env['TORC_HINTS'] === '1') printHints(server.port);
-    return server;
-  });
-}
-
-export async function startMember(options: MemberOptions): Promise<void> {
-  const own = options.members.find(({ node }) => node === options.node);
-  const ports = `${own?.respPort ?? 0} or ${own?.peerPort ?? 0}`;
-  keepMemberHeapSmall();
-  await run(options.dataDirectory, ports, () => serveMember(options));
-}
-
-/** Waits until all members have found each other, or starts with what the directory knows of them. */
-export async function startForming(options: ServeOptions, forming: Forming): Promise<void> {
-  const { port } = options;
-  keepMemberHeapSmall();
-  await run(options.dataDirectory, `${port} or ${port + PEER_PORT_OFFSET}`, async (stopped) => {
+  if (isAlone) keepHeapSmall();
+  else keepMemberHeapSmall();
+  const ports = isAlone ? port : `${own?.respPort ?? port} or ${own?.peerPort ?? port + PEER_PORT_OFFSET}`;
+  await run(dataDirectory, ports, async (stopped) => {
+    if (forming === undefined) return serve(options);
     const waits = ({ node, host, respPort }: ListedMember): void => {
       process.stdout.write(`torc forming resp=${host}:${respPort} node=${node}\n`);
     };
-    const formed = await formCluster({ ...options, ...forming, log: new NodeLog(options.logger), waits }, stopped);
+    const formed = await formCluster({ ...options, ...forming, log: new NodeLog(logger), waits }, stopped);
     // The list is on the disk: that this node founds or joins has been settled by it.
-    return formed === undefined ? undefined : serveMember({ ...options, ...formed, mayFound: true });
+    return formed && serve({ ...options, peering: { ...formed, mayFound: true } });
   });
 }
 
-async function serveMember(options: MemberOptions): Promise<Running> {
-  const server = await MemberServer.start(options);
+async function serve(options: ServeOptions): Promise<TorcServer> {
+  const server = await TorcServer.start(options);
+  const node = options.peering?.node;
   printMetrics(server);
-  process.stdout.write(`torc ready resp=${server.host}:${server.port} node=${server.node}\n`);
-  void server.joined().then(() => {
-    process.stdout.write(`torc joined node=${server.node}\n`);
-  });
+  process.stdout.write(`torc ready resp=${server.host}:${server.port}${node === undefined ? '' : ` node=${node}`}\n`);
+  if (node !== undefined) void server.joined().then(() => process.stdout.write(`torc joined node=${node}\n`));
+  else if (process.stdout.isTTY || process.env['TORC_HINTS'] === '1') printHints(server.port);
   return server;
 }
 
@@ -70,14 +46,14 @@ async function serveMember(options: MemberOptions): Promise<Running> {
 async function run(
   directory: string,
   port: number | string,
-  start: (stopped: Promise<undefined>) => Promise<Running | undefined>,
+  start: (stopped: Promise<undefined>) => Promise<TorcServer | undefined>,
 ): Promise<void> {
   // Before anything takes time: a stop that comes during the start is heard.
   const stopped = stopSignal();
   inlineMore();
   // Whoever reads the lines may be gone; that is no reason to stop in the middle of something.
   process.stdout.on('error', () => {});
-  let server: Running | undefined;
+  let server: TorcServer | undefined;
   try {
     server = await start(stopped);
   } catch (error) {
@@ -103,7 +79,7 @@ function letGoOfParent(): void {
 }
 
 /** Before the line that says ready: who waits for that one knows where metrics are. */
-function printMetrics({ host, metricsPort }: Running): void {
+function printMetrics({ host, metricsPort }: TorcServer): void {
   if (metricsPort !== undefined) process.stdout.write(`torc metrics http://${host}:${metricsPort}/metrics\n`);
 }
 

@@ -10,7 +10,7 @@ import { JoinRefusal } from '@torc/server/join/join-answer';
 import { memberFileCure } from '@torc/server/join/member-files';
 import { PeerListError } from '@torc/server/join/peer-list';
 import { MetricsPortError } from '@torc/server/metrics/metrics-port-error';
-import { MembershipError } from '@torc/server/serve-member';
+import { MembershipError } from '@torc/server/join/peering';
 
 const SAY_ALL = [UnsafeBindError, PeerListError, MetricsPortError, FileLimitError];
 

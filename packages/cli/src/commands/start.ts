@@ -14,7 +14,7 @@ import { planStart, type StartPlan } from '../settings/start-plan.ts';
 import { ALL_SETTINGS, START_SETTINGS } from '../settings/start-settings.ts';
 import { teach } from '../teach.ts';
 import { packageVersion } from '../version.ts';
-import { startAlone, startForming, startMember } from './start-node.ts';
+import { startNode } from './start-node.ts';
 
 interface ConfigFlags {
   readonly config?: string;
@@ -59,8 +59,7 @@ export function startCommand(): Command {
 }
 
 function run({ start }: StartPlan): Promise<void> {
-  if (start.as === 'forming') return startForming(start.options, start.forming);
-  return start.as === 'alone' ? startAlone(start.options) : startMember(start.options);
+  return startNode(start.options, start.forming);
 }
 
 function planOf(command: Command, { config }: ConfigFlags): StartPlan {

@@ -12,7 +12,7 @@ import { checkDirectory } from '@torc/server/join/directory-check';
 import { damagedMemberFiles } from '@torc/server/join/member-files';
 import { PeerListError } from '@torc/server/join/peer-list';
 import { SystemRandom } from '@torc/server/ports/random-system';
-import { MembershipError } from '@torc/server/serve-member';
+import { MembershipError } from '@torc/server/join/peering';
 import { requireOpens } from '@torc/storage/inspect/would-open';
 import { DEFAULT_ENGINE_OPTIONS } from '@torc/storage/options';
 import { startProblem } from '../commands/start-problem.ts';
@@ -22,15 +22,15 @@ import type { StartPlan } from './start-plan.ts';
 
 /** One line that says what would start. Throws a `SettingsError` when nothing would. */
 export async function checkedStart({ start }: StartPlan): Promise<string> {
-  const { dataDirectory, engine, salvage = false } = start.options;
+  const { dataDirectory, engine, peering, salvage = false } = start.options;
   // A directory that is not there would be made, and be empty.
   const isNew = !existsSync(dataDirectory);
   requireWritable(resolve(dataDirectory));
   const isInUse = !isNew && (await userOf(dataDirectory)) !== undefined;
   try {
     const disk = isNew ? new MemoryDisk() : new ReadOnlyDisk(dataDirectory);
-    if (start.as !== 'forming') checkDirectory(disk, start.as === 'member' ? start.options : undefined);
-    const [damaged] = start.as === 'alone' || salvage ? [] : damagedMemberFiles(disk);
+    if (start.forming === undefined) checkDirectory(disk, peering);
+    const [damaged] = (peering ?? start.forming) === undefined || salvage ? [] : damagedMemberFiles(disk);
     if (damaged !== undefined) throw damaged;
     if (!isNew && !isInUse) {
       const ports = { disk, compressor: new NativeCompressor(), random: new SystemRandom() };
@@ -41,13 +41,13 @@ export async function checkedStart({ start }: StartPlan): Promise<string> {
     if (!isKnown) throw error;
     throw new SettingsError([startProblem(error, dataDirectory, 0)]);
   }
-  if (start.as === 'forming') {
+  if (start.forming !== undefined) {
     const { how } = start.forming;
     const does = 'join' in how ? `joins the ring behind ${how.join}` : `founds a ring of ${how.expect}`;
     return `it would start: a node that ${does}, or comes back to it, on ${dataDirectory}`;
   }
   const where = `${isNew ? 'a new directory' : 'the directory'} ${dataDirectory}`;
-  if (start.as === 'member') return `it would start: member ${start.options.node} of a ring, on ${where}`;
+  if (peering !== undefined) return `it would start: member ${peering.node} of a ring, on ${where}`;
   return `it would start: a node that is alone, RESP on ${start.options.host}:${start.options.port}, on ${where}`;
 }
 

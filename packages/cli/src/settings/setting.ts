@@ -5,7 +5,7 @@
  */
 import type { LogFormat, LOG_LEVELS } from '@torc/server/log/logger';
 import type { ServeOptions } from '@torc/server/server';
-import type { MemberOptions } from '@torc/server/serve-member';
+import type { Peering } from '@torc/server/join/peering';
 import type { EngineOptions } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
 import { parseShare, parseSize, parseWhole, sizeText } from '../commands/flag-values.ts';
@@ -13,7 +13,7 @@ import { parseShare, parseSize, parseWhole, sizeText } from '../commands/flag-va
 import type { FormingSettings } from './forming.ts';
 
 /** What a setting adds to the options of a server. Those of the engine are put together one by one. */
-export type StartOptions = Partial<Omit<ServeOptions & MemberOptions, 'engine' | 'version' | 'logger'>> & {
+export type StartOptions = Partial<Omit<ServeOptions & Peering, 'engine' | 'version' | 'logger' | 'peering'>> & {
   readonly engine?: Partial<EngineOptions>;
   readonly logLevel?: (typeof LOG_LEVELS)[number];
   readonly logFormat?: LogFormat;

@@ -1,7 +1,6 @@
 /** What `torc start` does with its settings once they are known one by one: whether they go together, and which server they make. */
 import { nodeLogger } from '@torc/server/log/logger';
 import type { ServeOptions } from '@torc/server/server';
-import type { MemberOptions } from '@torc/server/serve-member';
 import { isLoopback } from '@torc/server/net/loopback';
 import { sizeText } from '../commands/flag-values.ts';
 import { formingOf, type Forming } from './forming.ts';
@@ -15,10 +14,7 @@ const MEMTABLES = 3;
 export interface StartPlan {
   /** Where the list of a ring says something else than a setting would, with what it says. */
   readonly settled: readonly Settled[];
-  readonly start:
-    | { readonly as: 'alone'; readonly options: ServeOptions }
-    | { readonly as: 'forming'; readonly options: ServeOptions; readonly forming: Forming }
-    | { readonly as: 'member'; readonly options: MemberOptions };
+  readonly start: { readonly options: ServeOptions; readonly forming?: Forming };
 }
 
 /** Throws a `SettingsError` when they do not go together. */
@@ -28,11 +24,11 @@ export function planStart(settled: readonly Settled[], options: StartOptions, ve
   const { logLevel = 'info', logFormat = 'json', ...given } = options;
   const common = { ...given, version, logger: nodeLogger(logLevel, logFormat) } as ServeOptions;
   const forming = formingOf(options);
-  if (forming !== undefined) return { settled, start: { as: 'forming', options: common, forming } };
-  const { node, members, mayFound = false } = options;
+  if (forming !== undefined) return { settled, start: { options: common, forming } };
+  const { node, members, buckets, mayFound = false } = options;
   if (node === undefined && members === undefined && !mayFound) {
-    if (options.buckets !== undefined) throw new SettingsError(['--bucket goes with --peers: it is for rings']);
-    if (isLoopback(common.host)) return { settled, start: { as: 'alone', options: common } };
+    if (buckets !== undefined) throw new SettingsError(['--bucket goes with --peers: it is for rings']);
+    if (isLoopback(common.host)) return { settled, start: { options: common } };
     throw new SettingsError([
       `--bind ${common.host}: Torc has no users yet, so it serves this machine only; use --bind 127.0.0.1`,
     ]);
@@ -55,7 +51,7 @@ export function planStart(settled: readonly Settled[], options: StartOptions, ve
   ]);
   return {
     settled: settled.map((one) => fromList(one, listed.get(one.setting.name))),
-    start: { as: 'member', options: { ...common, node, members, mayFound } },
+    start: { options: { ...common, peering: { node, members, mayFound, ...(buckets && { buckets }) } } },
   };
 }
 

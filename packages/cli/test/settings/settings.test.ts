@@ -246,7 +246,7 @@ test('what is printed can be given back, and starts the same', () => {
 test('a member has the ports of its list; another one that was asked for is a mistake', () => {
   const ring = { node: 'n1', peers: PEERS };
   const { settled: found, start } = plan({ flags: ring, environment: { TORC_PORT: '5' } });
-  assert.equal(start.as, 'member');
+  assert.ok(start.options.peering !== undefined);
   assert.equal(found.find(({ setting }) => setting.name === 'port')?.text, '7001');
   assert.match(
     problemsOf(() => plan({ flags: { ...ring, port: '5' } })).join(),

@@ -2,7 +2,7 @@
  * A node that is alone, for a program that embeds it: as `compose`, with a store whose answers come when what they rest on is
  * durable. A door holds its replies itself and needs none of this.
  */
-import { composeParts, FIRST_ACTOR, type NodePorts } from '../compose.ts';
+import { composeParts, type NodePorts } from '../compose.ts';
 import { TorcNode, type NodeListener } from '../node.ts';
 import type { NodeOptions } from '../options.ts';
 import { BatchWaits } from '@torc/storage/commit-log/batch-waits';
@@ -31,7 +31,7 @@ export async function composeAlone(ports: NodePorts, listener: NodeListener, opt
       listener.stopped(error);
     },
   };
-  const parts = await composeParts(ports, events, options, { actor: FIRST_ACTOR, isAlone: true });
+  const parts = await composeParts(ports, events, options, { actor: 1, isAlone: true });
   const store = new DurableStore(parts, waits);
   return { node: new TorcNode(parts), store, written: () => waits.wait(parts.engine.openBatch) };
 }

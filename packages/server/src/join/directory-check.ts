@@ -5,20 +5,22 @@
 import { DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { enrol, requireNoMember } from '@torc/node/membership/enrol';
-import { expectedMembers, type ListedMember } from './peer-list.ts';
-
-export interface AskedMember {
-  readonly node: string;
-  readonly members: readonly ListedMember[];
-  readonly mayFound: boolean;
-}
+import { requireNoList } from './members-file.ts';
+import { expectedMembers } from './peer-list.ts';
+import type { Peering } from './peering.ts';
 
 /** How the disk refuses a write: where one is met, the directory was taken. */
 export class WriteRefused extends DiskError {}
 
+/** Refuses a directory that is a member's, or about to become one's. */
+export function requireLone(disk: Disk): void {
+  requireNoMember(disk);
+  requireNoList(disk);
+}
+
 /** `undefined`: a node that is alone. Throws what the start would throw. */
-export function checkDirectory(disk: Disk, member: AskedMember | undefined): void {
-  if (member === undefined) return requireNoMember(disk);
+export function checkDirectory(disk: Disk, member: Peering | undefined): void {
+  if (member === undefined) return requireLone(disk);
   const { node, members, mayFound } = member;
   try {
     enrol(disk, expectedMembers(members, node, mayFound));

@@ -1,7 +1,8 @@
 /** A node of a ring whose partitions have leaders, alone there if nothing else is said: all commands go the way that they go in a ring. */
+import assert from 'node:assert/strict';
 import { RingApi } from '@torc/node/api/ring-api';
 import { enrol } from '@torc/node/membership/enrol';
-import { composeMember } from '@torc/node/membership/member';
+import { compose } from '@torc/node/compose';
 import { NodeRuntime } from '../../src/runtime.ts';
 import { expectedMembers, parsePeerList, type ListedMember } from '../../src/join/peer-list.ts';
 import type { DoorPlace } from '../../src/resp/ring/ring-host.ts';
@@ -49,16 +50,14 @@ export class LedNode implements AsyncDisposable {
     const setting = await NodeRuntime.silent(options);
     const { clock, disk } = setting.ports;
     const { identity, topology } = enrol(disk, expectedMembers(members, name, true));
-    const { clusterId, actor, boot } = identity;
-    const transport = (started: number): ReturnType<MemoryNetwork['open']> =>
-      network.open({
-        clock,
-        address: name,
-        identity: { clusterId, node: name, boot: started, formatNumber: 1, features: [] },
-      });
-    const ports = { ...setting.ports, transport };
-    const nodeOptions = { ...setting.options, buckets: topology.buckets };
-    const member = await composeMember(ports, setting.listener, nodeOptions, { actor, topology, boot });
+    const { actor, boot } = identity;
+    const { member } = await compose(setting.ports, setting.listener, setting.options, {
+      actor,
+      topology,
+      boot,
+      transport: (own) => network.open({ clock, address: name, identity: own }),
+    });
+    assert(member !== undefined);
     const leaders = meddled(member.leaders, actor);
     const ringHost = {
       ring: new RingApi(member, clock),
@@ -68,7 +67,7 @@ export class LedNode implements AsyncDisposable {
     };
     const serving = { ...options, host: '127.0.0.1', port: 0, maxConnections: 1000, version: '0.1.0' };
     const door = new RespDoor(member.node, clock, { ...doorOptions(serving, setting), ringHost });
-    setting.door = door;
+    setting.server = door;
     member.leaders.begin(door.runner);
     const port = await door.listen();
     places.set(name, { host: '127.0.0.1', respPort: port, peerPort: 0 });
@@ -76,7 +75,7 @@ export class LedNode implements AsyncDisposable {
     return new LedNode(port, leaders, setting.asked, async () => {
       door.finish();
       await door.idle();
-      await member.close();
+      await member.node.close();
       await door.close();
       await setting.close();
     });

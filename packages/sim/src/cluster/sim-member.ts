@@ -3,10 +3,10 @@
  */
 import { assert } from '@torc/base/assert';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
-import { FEATURES } from '@torc/base/ports/transport';
 import type { NodeOptions } from '@torc/node/options';
 import type { NodeListener } from '@torc/node/node';
-import { composeMember, type Member } from '@torc/node/membership/member';
+import { compose } from '@torc/node/compose';
+import type { Member, Membership } from '@torc/node/membership/member';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { SimClock } from '../clock.ts';
 import { Crash } from '../crash.ts';
@@ -137,16 +137,13 @@ export class SimMember {
     this.#isHeld = false;
     this.#lives += 1;
     const { host, network, random, probe, options, topology } = this.#options;
-    const identity = { clusterId: topology.clusterId, formatNumber: 1, features: FEATURES };
     const life = this.#lives;
     const disk = this.#disk;
     const clock = this.#clock;
     disk.onCrash(() => this.#died(life));
     disk.faults.set({ shortWrites: 0.1 });
-    const ports = {
-      ...enginePorts({ clock, disk, random: random.fork(`life ${life}`), probe }),
-      transport: (boot: number) => network.open({ host, clock, identity: { ...identity, node: this.id, boot } }),
-    };
+    const ports = enginePorts({ clock, disk, random: random.fork(`life ${life}`), probe });
+    const transport: Membership['transport'] = (identity) => network.open({ host, clock, identity });
     this.#options.note(() => `${this.id} starts, life ${life}`);
     try {
       let door: SimDoor | undefined;
@@ -160,8 +157,9 @@ export class SimMember {
           clock.onTurnEnd(() => disk.crash('its log stopped'));
         },
       };
-      const composed = composeMember(ports, events, options, { actor: this.actor, topology });
-      const member = await disk.alive(composed);
+      const composed = compose(ports, events, options, { actor: this.actor, topology, transport });
+      const { member } = await disk.alive(composed);
+      assert(member !== undefined, 'a node with a membership is a member');
       const runner = new SimRunner(member.node);
       door = new SimDoor(member.leaders, runner);
       member.leaders.begin(runner);
@@ -195,7 +193,7 @@ export class SimMember {
     if (member === undefined) return;
     this.#options.note(() => `${this.id} is asked to stop`);
     this.#member = undefined;
-    await disk.alive(member.close()).catch((error: unknown) => {
+    await disk.alive(member.node.close()).catch((error: unknown) => {
       if (!(error instanceof Crash || error instanceof DiskError || error instanceof Refusal)) throw error;
     });
     if (disk.crashed === undefined) {

@@ -3,22 +3,20 @@
  * holds. After a kill nothing of it has any effect: its clock has ended, its disk is taken away, its connections break.
  */
 import type { Disk } from '@torc/base/ports/disk';
-import { FEATURES } from '@torc/base/ports/transport';
 import type { CallClock } from '@torc/client/api/call';
 import { TorcError } from '@torc/client/api/errors';
 import { Store, type StoreOptions } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
 import { enrol, type Expected } from '@torc/node/membership/enrol';
-import { composeMember } from '@torc/node/membership/member';
+import { compose } from '@torc/node/compose';
 import { hasMet } from '@torc/node/api/readiness';
 import { InProcessRuntime } from '@torc/server/in-process-runtime';
 import { ProgramDoor } from '@torc/server/resp/program-door';
 import type { MemoryNetwork } from '@torc/server/ports/transport-memory';
+import { assert } from '@torc/base/assert';
 import { bucketNamed } from '../embedded/buckets.ts';
 import { MemberDriver, type Incarnation } from '../embedded/member-driver.ts';
 import { OpenCalls } from '../embedded/open-calls.ts';
-
-const FORMAT_NUMBER = 1;
 
 export type NodeState = 'up' | 'stopped' | 'killed';
 
@@ -96,25 +94,13 @@ export class ClusterNode {
     const calls = new OpenCalls();
     try {
       const { identity, topology } = enrol(setting.ports.disk, { ...expected, node: name });
-      const { clusterId, actor, boot } = identity;
-      const transport = (started: number): ReturnType<MemoryNetwork['open']> =>
-        network.open({
-          clock,
-          address: name,
-          identity: {
-            clusterId,
-            node: name,
-            boot: started,
-            formatNumber: FORMAT_NUMBER,
-            features: FEATURES,
-          },
-        });
-      const member = await composeMember(
-        { ...setting.ports, transport },
+      const { member } = await compose(
+        setting.ports,
         { durable: () => {}, refused: () => {}, stopped: (error) => calls.cut(diskFailed(name, error)) },
         setting.options,
-        { actor, topology, boot },
+        { ...identity, topology, transport: (own) => network.open({ clock, address: name, identity: own }) },
       );
+      assert(member !== undefined, 'a node with a membership is a member');
       const random = (): number => setting.ports.random.uint32() / 2 ** 32;
       const door = new ProgramDoor(member, member.leaders, clock, random);
       this.#running = { member, door, setting, release, calls };
@@ -134,7 +120,7 @@ export class ClusterNode {
     this.#state = 'stopped';
     // Each has a deadline, so this ends.
     await calls.settled();
-    await member.close();
+    await member.node.close();
     calls.cut(new TorcError('closed', `node ${this.name} was stopped`));
     await setting.close();
     release();
