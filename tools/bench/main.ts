@@ -12,8 +12,6 @@ import { benchCluster } from './cluster/cluster.ts';
 import { clusterHelp, parseClusterOptions } from './cluster/options.ts';
 import { benchEngine } from './engine/engine.ts';
 import { engineHelp, parseEngineOptions } from './engine/options.ts';
-import { benchExchange } from './exchange/exchange.ts';
-import { exchangeHelp, parseExchangeOptions } from './exchange/options.ts';
 import { benchFailover } from './failover/failover.ts';
 import { failoverHelp, parseFailoverOptions } from './failover/options.ts';
 import { benchOpen } from './open/open.ts';
@@ -33,7 +31,6 @@ const help = `npm run bench -- NAME [options]
   embed     a whole cluster in this process: how long until it serves, and where that time goes
   abuse     how long others wait while clients ask for much and do not read; memory
   failover  how long clients wait when the leader of their keys is killed
-  exchange  what two holders of the same partitions send each other to mend what differs
 
 npm run bench -- NAME --help shows the options of one.
 `;
@@ -55,7 +52,6 @@ const benches: Readonly<Record<string, (args: readonly string[]) => Promise<void
   embed: (args) => run(parseEmbedOptions(args), embedHelp, benchEmbed),
   abuse: (args) => run(parseAbuseOptions(args), abuseHelp, benchAbuse),
   failover: (args) => run(parseFailoverOptions(args), failoverHelp, benchFailover),
-  exchange: (args) => run(parseExchangeOptions(args), exchangeHelp, benchExchange),
 };
 
 async function run<Options>(

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkClock, covers, unionClocks } from '@torc/base/record/clock';
-import { digestRecord } from '@torc/base/record/hash';
 import { mergeRecords } from '@torc/base/record/merge';
 import fc from 'fast-check';
 import { anyClock, anyRecord } from './arbitrary.ts';
@@ -61,23 +60,6 @@ test('a union of clocks is a clock, and covers what either covers and no more', 
           assert.equal(covers(union, dot), covers(a, dot) || covers(b, dot));
         }
       }
-    }),
-    RUNS,
-  );
-});
-
-test('equal siblings have equal digests whatever the clocks; one changed dot or expiry changes it', () => {
-  fc.assert(
-    fc.property(anyRecord, anyClock, (record, clock) => {
-      const digest = digestRecord(record);
-      assert.deepEqual(digestRecord({ ...record, clock: unionClocks(record.clock, clock) }), digest);
-      assert.deepEqual(digestRecord({ ...record, siblings: [...record.siblings].reverse() }), digest);
-      const [first, ...rest] = record.siblings;
-      assert.ok(first);
-      const later = { ...first, dot: { ...first.dot, stamp: first.dot.stamp + 100 } };
-      assert.notDeepEqual(digestRecord({ ...record, siblings: [later, ...rest] }), digest);
-      const expiring = { ...first, expiresAtMs: (first.expiresAtMs ?? 0) + 1 };
-      assert.notDeepEqual(digestRecord({ ...record, siblings: [expiring, ...rest] }), digest);
     }),
     RUNS,
   );

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodecError } from '@torc/base/errors';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
-import { digestRecord, digestRecordAt } from '@torc/base/record/hash';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
 import { isSingleRecord, supersedes } from '@torc/base/record/single';
@@ -61,16 +60,4 @@ test('what supersedes a record is their merge, byte for byte', () => {
     RUNS,
   );
   assert.ok(found > 500, `only ${found} superseded`);
-});
-
-test('the digest of a record is that of its bytes', () => {
-  fc.assert(
-    fc.property(anyRecord, fc.nat(9), (record, shift) => {
-      const encoded = encodeRecord(record);
-      const bytes = new Uint8Array(shift + encoded.length);
-      bytes.set(encoded, shift);
-      assert.deepEqual(digestRecordAt(bytes, shift, bytes.length), digestRecord(record));
-    }),
-    RUNS,
-  );
 });

@@ -1,5 +1,5 @@
 /**
- * Edits of members, voters, classes, buckets and the number of partitions. Each returns the next document, one epoch on and
+ * Edits of members, voters, classes and the number of partitions. Each returns the next document, one epoch on and
  * checked whole; a `TopologyError` says what speaks against it. Seats are edited in `seat-edits.ts`.
  */
 import { MAX_PARTITION_BITS, partitionCount } from '../ring/partitions.ts';
@@ -93,26 +93,6 @@ export function putClass(topology: Topology, { name, copies, copiesByDc }: Place
   const rest = topology.classes.filter((one) => one !== old);
   const placed = { name, copies, copiesByDc: sortedBy(copiesByDc, ({ dc }) => dc), placements };
   return edited(topology, { classes: sortedBy([...rest, placed], (one) => one.name) });
-}
-
-/** A new bucket, or another rule for one that is there. Its class may not change: that would strand its data. */
-export function putBucket(topology: Topology, bucket: Bucket): Topology {
-  const old = topology.buckets.find(({ db }) => db === bucket.db);
-  if (old !== undefined && old.placementClass !== bucket.placementClass)
-    throw new TopologyError(`bucket ${old.name} has its data under class ${old.placementClass}`);
-  const rest = topology.buckets.filter((one) => one !== old);
-  return edited(topology, { buckets: sortedBy([...rest, bucket], ({ db }) => db) });
-}
-
-export function dropBucket(topology: Topology, db: number): Topology {
-  return edited(topology, { buckets: topology.buckets.filter((bucket) => bucket.db !== db) });
-}
-
-/** A higher agreed format: once all members can read it. It never goes back, because files in it may exist. */
-export function raiseFormat(topology: Topology, formatNumber: number): Topology {
-  if (formatNumber <= topology.formatNumber)
-    throw new TopologyError(`format ${formatNumber} is not above ${topology.formatNumber}`);
-  return edited(topology, { formatNumber });
 }
 
 /**

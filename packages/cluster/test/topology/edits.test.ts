@@ -6,15 +6,13 @@ import {
   bootstrap,
   changeMember,
   doublePartitions,
-  dropBucket,
-  putBucket,
   putClass,
-  raiseFormat,
   removeMember,
   setVoters,
+  edited,
 } from '../../src/topology/edits.ts';
 import { checked, faultsOf } from '../../src/topology/faults.ts';
-import { TopologyError, type Topology } from '../../src/topology/topology.ts';
+import { TopologyError, type Topology, type Bucket } from '../../src/topology/topology.ts';
 import { planned } from '../support/changes.ts';
 import { clusterOf, copies, member } from '../support/worlds.ts';
 
@@ -58,9 +56,6 @@ test('every edit is one epoch and leaves the document before it as it was', () =
     changeMember(before, 1, { weight: 7 }),
     setVoters(before, [1]),
     putClass(before, copies(1, 'one')),
-    putBucket(before, { name: 'more', db: 1, conflict: 'siblings', placementClass: 'three' }),
-    dropBucket(before, 0),
-    raiseFormat(before, 2),
     doublePartitions(before),
   ];
   for (const one of after) assert.equal(one.epoch, 2);
@@ -108,24 +103,9 @@ test('edits that break a rule are refused, each with its reason', () => {
     () => putClass(fresh(), { name: 'x', copies: 3, copiesByDc: [{ dc: 'd1', copies: 2 }] }),
     /2 copies by data centre, 3/,
   );
-  refuses(
-    () => putBucket(fresh(), { name: 'x', db: 1, conflict: 'latest', placementClass: 'no' }),
-    /names no class: "no"/,
-  );
-  refuses(
-    () => putBucket(fresh(), { name: 'default', db: 1, conflict: 'latest', placementClass: 'three' }),
-    /two buckets/,
-  );
-  refuses(
-    () => putBucket(fresh(), { name: 'x', db: 0xff00, conflict: 'latest', placementClass: 'three' }),
-    /65280 cannot be/,
-  );
-  const one = putClass(fresh(), copies(1, 'one'));
-  refuses(
-    () => putBucket(one, { name: 'default', db: 0, conflict: 'latest', placementClass: 'one' }),
-    /under class three/,
-  );
-  refuses(() => raiseFormat(fresh(), 1), /not above 1/);
+  refuses(() => withBucket({ name: 'x', db: 1, conflict: 'latest', placementClass: 'no' }), /names no class: "no"/);
+  refuses(() => withBucket({ name: 'default', db: 1, conflict: 'latest', placementClass: 'three' }), /two buckets/);
+  refuses(() => withBucket({ name: 'x', db: 0xff00, conflict: 'latest', placementClass: 'three' }), /65280 cannot be/);
 });
 
 test('a broken document is told in sentences', () => {
@@ -145,3 +125,7 @@ test('a broken document is told in sentences', () => {
     refuses(() => checked({ ...sound, ...change }), why);
   }
 });
+
+function withBucket(bucket: Bucket): Topology {
+  return edited(fresh(), { buckets: [...fresh().buckets, bucket] });
+}
