@@ -79,7 +79,7 @@ export function lintConfig(): Json {
       },
       {
         // The cases of a suite are async so that all are awaited alike, and take apart a bench of plain functions.
-        files: ['packages/*/src/conformance/**'],
+        files: ['packages/*/test/conformance/**'],
         rules: { 'typescript/require-await': 'off', 'typescript/unbound-method': 'off' },
       },
       {

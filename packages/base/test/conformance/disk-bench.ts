@@ -2,8 +2,8 @@
  * What a case of the disk suite gets, and reading and writing as every caller of the port must: short writes are
  * continued, a short read is the end of the file.
  */
-import { DiskError, type DiskErrorCode } from '../errors.ts';
-import type { Disk, DiskFile } from '../ports/disk.ts';
+import { DiskError, type DiskErrorCode } from '@torc/base/errors';
+import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import { type Case, type Closable, expect, expectEqual, expectThrows, oneCase } from './suite.ts';
 
 export interface DiskBench extends Closable {

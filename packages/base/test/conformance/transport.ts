@@ -2,8 +2,8 @@
  * The conformance suite of the `Transport` port: who may talk to whom, and the life of a transport. Messages, bounds and
  * ends have files of their own. The cases pass on a network that breaks connections by itself, too.
  */
-import { InvariantError } from '../assert.ts';
-import { FEATURES } from '../ports/transport.ts';
+import { InvariantError } from '@torc/base/assert';
+import { FEATURES } from '@torc/base/ports/transport';
 import { type Case, expectEqual, expectList, expectThrows, noise } from './suite.ts';
 import { type End, messages, type TransportBench, transportCase } from './transport-bench.ts';
 import { BOUND_CASES } from './transport-bounds.ts';

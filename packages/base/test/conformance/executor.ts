@@ -2,7 +2,7 @@
  * The conformance suite of the `Executor` port. At the far side stand the jobs of `executor-jobs.ts`, with a pause that
  * whoever runs the suite brings.
  */
-import { DamageError, DiskError, ExecutorError } from '../errors.ts';
+import { DamageError, DiskError, ExecutorError } from '@torc/base/errors';
 import { type ExecutorBench, executorCase } from './executor-bench.ts';
 import { DISK_ERROR_CODES } from './executor-jobs.ts';
 import { LONG_JOB_CASES } from './executor-long.ts';

@@ -1,6 +1,6 @@
 /** The part of the transport suite about messages: order, lengths, buffers, and connections that do not wait for another. */
-import { InvariantError } from '../assert.ts';
-import type { ConnectionKind } from '../ports/transport.ts';
+import { InvariantError } from '@torc/base/assert';
+import type { ConnectionKind } from '@torc/base/ports/transport';
 import { type Case, expect, expectBytes, expectEqual, expectThrows, noise } from './suite.ts';
 import { type End, messages, type TransportBench, transportCase } from './transport-bench.ts';
 

@@ -1,8 +1,8 @@
 /**
  * The conformance suite of the `Random` port: ranges, evenness in the rough, and forks that nobody shifts.
  */
-import { InvariantError } from '../assert.ts';
-import type { Random } from '../ports/random.ts';
+import { InvariantError } from '@torc/base/assert';
+import type { Random } from '@torc/base/ports/random';
 import { type Case, type Closable, expect, expectEqual, expectList, expectThrows, oneCase } from './suite.ts';
 
 export interface RandomBench extends Closable {

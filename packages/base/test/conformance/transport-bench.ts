@@ -12,7 +12,7 @@ import type {
   ConnectionKind,
   SendResult,
   Transport,
-} from '../ports/transport.ts';
+} from '@torc/base/ports/transport';
 import { type Case, type Closable, expect, expectBytes, expectEqual, noise, oneCase } from './suite.ts';
 
 export interface IdentityChanges {

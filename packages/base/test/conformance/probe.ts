@@ -1,7 +1,7 @@
 /**
  * The conformance suite of the `Probe` port.
  */
-import { PLANTED_BUGS, type PlantedBug, type Probe } from '../ports/probe.ts';
+import { PLANTED_BUGS, type PlantedBug, type Probe } from '@torc/base/ports/probe';
 import { type Case, type Closable, expect, expectEqual, oneCase } from './suite.ts';
 
 export interface ProbeBench extends Closable {

@@ -4,7 +4,7 @@
  *
  * Every case writes and reads through `disk-bench.ts`, which continues short writes, as every caller must.
  */
-import { InvariantError } from '../assert.ts';
+import { InvariantError } from '@torc/base/assert';
 import { ASYNC_FILE_CASES } from './disk-async.ts';
 import { FILE_CASES } from './disk-file.ts';
 import { type DiskBench, diskCase, readAll, refused, refusedWith, writeAll } from './disk-bench.ts';

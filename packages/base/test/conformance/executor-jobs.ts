@@ -1,8 +1,8 @@
 /**
  * The jobs of the executor's conformance suite, to be registered at the far side by whoever runs it.
  */
-import { DamageError, DiskError, type DiskErrorCode } from '../errors.ts';
-import type { Job } from '../ports/executor.ts';
+import { DamageError, DiskError, type DiskErrorCode } from '@torc/base/errors';
+import type { Job } from '@torc/base/ports/executor';
 
 /** What the far side brings: time is no business of this package. */
 export interface JobBench {

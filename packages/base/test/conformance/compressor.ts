@@ -1,8 +1,8 @@
 /**
  * The conformance suite of the `Compressor` port. Every codec the implementation lists goes through every case.
  */
-import { CompressorError } from '../errors.ts';
-import type { Codec, Compressor } from '../ports/compressor.ts';
+import { CompressorError } from '@torc/base/errors';
+import type { Codec, Compressor } from '@torc/base/ports/compressor';
 import { type Case, type Closable, expect, expectBytes, expectEqual, expectThrows, noise, oneCase } from './suite.ts';
 
 export interface CompressorBench extends Closable {

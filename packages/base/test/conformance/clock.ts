@@ -1,8 +1,8 @@
 /**
  * The conformance suite of the `Clock` port. Real clocks really wait: the waits are few and tiny.
  */
-import { InvariantError } from '../assert.ts';
-import type { Clock } from '../ports/clock.ts';
+import { InvariantError } from '@torc/base/assert';
+import type { Clock } from '@torc/base/ports/clock';
 import { type Case, type Closable, expect, expectEqual, expectList, expectThrows, oneCase } from './suite.ts';
 
 export interface ClockBench extends Closable {

@@ -1,5 +1,5 @@
 /** What a case of the executor suite gets. */
-import type { Executor } from '../ports/executor.ts';
+import type { Executor } from '@torc/base/ports/executor';
 import { type Case, type Closable, oneCase } from './suite.ts';
 
 export interface ExecutorBench extends Closable {

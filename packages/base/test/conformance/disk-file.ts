@@ -1,7 +1,7 @@
 /**
  * The part of the disk suite about one file and calls that block: positions, lengths, buffers.
  */
-import { InvariantError } from '../assert.ts';
+import { InvariantError } from '@torc/base/assert';
 import { type DiskBench, diskCase, readAll, writeAll } from './disk-bench.ts';
 import { type Case, expectBytes, expectEqual, expectThrows, noise } from './suite.ts';
 
