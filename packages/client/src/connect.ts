@@ -1,6 +1,7 @@
 /** The client for a ring that runs somewhere else: where to begin, and what it may be told. */
 import { TorcError } from './api/errors.ts';
-import { checkLevel, type Level } from './api/levels.ts';
+import type { Level } from '@torc/base/level';
+import { checkLevel } from './api/levels.ts';
 import { Store } from './api/store.ts';
 import { DEFAULT_PIPELINE_LIMITS } from './connection/pipeline.ts';
 import type { Machine } from './connection/machine.ts';

@@ -5,8 +5,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { queryObjects } from 'node:v8';
-import { LEVEL_NAMES } from '@torc/client/api/levels';
-import { levelText, parseLevel } from '@torc/node/api/ring-api';
 import { cluster, TorcError, UnknownOutcome, type Cluster, type ClusterOptions } from 'torc';
 
 function has(code: TorcError['code']): (error: unknown) => boolean {
@@ -164,9 +162,4 @@ describe('cluster', () => {
       assert.throws(() => ring.node(1).bucket('none'), has('invalid'));
     });
   });
-});
-
-it('the library and the doors know the same levels', () => {
-  for (const level of [...LEVEL_NAMES, 1, 16]) assert.equal(levelText(parseLevel(String(level))), String(level));
-  assert.throws(() => parseLevel('17'), new RegExp(LEVEL_NAMES.join(', ')));
 });

@@ -1,6 +1,6 @@
 /** `torc bench`: puts load on a node or ring and says how long answers took. */
 import process from 'node:process';
-import type { Level } from '@torc/client/api/levels';
+import type { Level } from '@torc/base/level';
 import type { Store } from '@torc/client/api/store';
 import { Command, Option } from 'commander';
 import { LEAST_VALUE_BYTES } from '../bench/bench-values.ts';

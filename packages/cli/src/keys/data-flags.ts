@@ -1,5 +1,6 @@
 /** What the commands on keys have in common: which node, which database, how many homes, and how keys are given. */
-import { checkLevel, LEVEL_NAMES, type Level } from '@torc/client/api/levels';
+import { NAMED_LEVELS, type Level } from '@torc/base/level';
+import { checkLevel } from '@torc/client/api/levels';
 import { TorcError } from '@torc/client/api/errors';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { NODE_GROUP, nodeOptions, type NodeFlags } from '../commands/node-flags.ts';
@@ -40,7 +41,7 @@ export function addKeyOptions(command: Command): void {
 /** On a ring; a node that is alone knows no levels. */
 export function levelOption(): Option {
   return new Option('--level <level>', 'on a ring: how many homes it asks for, a number or a name; quorum without')
-    .choices(LEVEL_NAMES)
+    .choices(NAMED_LEVELS)
     .argParser(parseLevel);
 }
 

@@ -1,5 +1,5 @@
 /** All versions of a key on a ring, as `TORC.SIBLINGS` tells them: those that a read does not show, too. */
-import type { Level } from '@torc/client/api/levels';
+import type { Level } from '@torc/base/level';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { AskError } from '@torc/server/net/ask-server';
 import { ask, type Asked } from '../ask-node.ts';

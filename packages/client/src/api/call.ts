@@ -4,7 +4,8 @@
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import { TorcError, UnknownOutcome } from './errors.ts';
-import { checkLevel, type Level } from './levels.ts';
+import type { Level } from '@torc/base/level';
+import { checkLevel } from './levels.ts';
 
 export interface CallOptions {
   /** How many homes it asks for; without, what the bucket or the client has. */

@@ -7,7 +7,7 @@ import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import type { Call } from '../api/call.ts';
 import { TorcError } from '../api/errors.ts';
-import type { Level } from '../api/levels.ts';
+import type { Level } from '@torc/base/level';
 import { ConnectionLost, Pipeline, type PipelineLimits } from '../connection/pipeline.ts';
 import type { Machine } from '../connection/machine.ts';
 

@@ -1,7 +1,7 @@
 /** What is asked of the doors of a ring for the calls of the library, as the arguments of commands. */
 import type { WriteHow } from '../api/driver.ts';
 import { idOfText } from '../api/ids.ts';
-import type { Level } from '../api/levels.ts';
+import type { Level } from '@torc/base/level';
 import type { Argument } from './door.ts';
 
 export function getRequest(key: Uint8Array, level: Level | undefined): readonly Argument[] {

@@ -14,7 +14,7 @@ import type { Call } from '../api/call.ts';
 import type { Applied, Reading, Resolution, StoreDriver, WriteHow } from '../api/driver.ts';
 import { TorcError, UnknownOutcome } from '../api/errors.ts';
 import { idText } from '../api/ids.ts';
-import type { Level } from '../api/levels.ts';
+import type { Level } from '@torc/base/level';
 import { ConnectionLost, PipelineFull } from '../connection/pipeline.ts';
 import type { Machine } from '../connection/machine.ts';
 import { appliedOf, errorOf, pageOf, plainReadingOf, readingOf, removedOf, resolutionOf } from './answers.ts';

@@ -2,7 +2,7 @@
  * Reads what `ItemWriter` writes, and nothing else: a field that is there although it is as in the item before is
  * refused, so each item has one form.
  */
-import { ByteReader } from '../bytes/byte-reader.ts';
+import { ByteReader } from '@torc/base/byte-reader';
 import { LEADER_LIMITS as LIMITS } from './limits.ts';
 import { NOWHERE, type Position } from './position.ts';
 import { compareTerms, NO_TERM, type Term } from './term.ts';

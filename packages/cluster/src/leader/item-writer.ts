@@ -6,7 +6,7 @@
  * Each method here has its counterpart in `ItemReader`, which has to be called at the same place.
  */
 import { CodecError } from '@torc/base/errors';
-import { ByteWriter } from '../bytes/byte-writer.ts';
+import { ByteWriter } from '@torc/base/byte-writer';
 import { LEADER_LIMITS as LIMITS } from './limits.ts';
 import { NOWHERE, type Position } from './position.ts';
 import { compareTerms, NO_TERM, type Term } from './term.ts';

@@ -4,7 +4,7 @@
  * A level takes one of two ways. Through the leader a command is linearizable and rests on a majority at least. Beside
  * the leader a plain read merges copies and hints, and a plain write becomes a hint.
  */
-import { levelText, type Level } from './levels.ts';
+import { levelText, type Level } from '@torc/base/level';
 
 /** A replica that counts for majorities. */
 export interface CountedReplica {

@@ -1,7 +1,7 @@
 /** The fields that only the topology's document has, for writing and for reading. */
 import { asciiBytes } from '@torc/base/bytes';
-import { ByteReader } from '../bytes/byte-reader.ts';
-import { ByteWriter } from '../bytes/byte-writer.ts';
+import { ByteReader } from '@torc/base/byte-reader';
+import { ByteWriter } from '@torc/base/byte-writer';
 import { LIMITS } from './limits.ts';
 
 export class DocumentWriter extends ByteWriter {
@@ -22,7 +22,7 @@ export class DocumentWriter extends ByteWriter {
 
 export class DocumentReader extends ByteReader {
   constructor(bytes: Uint8Array, end: number) {
-    super('a topology', bytes, end);
+    super('a topology', bytes, 0, end);
   }
 
   ascii(length: number): string {

@@ -1,11 +1,13 @@
 /** Limits of the topology document, and what its names are made of. They are part of the format. */
+import { MOST_REPLICAS } from '@torc/base/level';
+
 export const LIMITS = {
   members: 4096,
   voters: 5,
   classes: 64,
   /** Seats that a class may ask for. One partition may hold one more while a seat is added before another goes. */
   copies: 15,
-  seats: 16,
+  seats: MOST_REPLICAS as number,
   /** Buckets from 0xff00 on belong to the store (`docs/formats/position.md`). */
   bucketNumber: 0xfeff,
   nameBytes: 64,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { type CountedReplica, type Demand, demandOf, isMet } from '../../src/quorum/demand.ts';
-import { type Level, NAMED_LEVELS } from '../../src/quorum/levels.ts';
+import { type Level, NAMED_LEVELS } from '@torc/base/level';
 
 const placements = fc
   .array(fc.constantFrom('a', 'b', 'c'), { maxLength: 6 })

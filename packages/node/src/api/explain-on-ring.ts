@@ -8,7 +8,7 @@ import { decodeRecord } from '@torc/base/record/codec';
 import type { Dot } from '@torc/base/record/dot';
 import type { TorcRecord } from '@torc/base/record/record';
 import { demandOf, isMet } from '@torc/cluster/quorum/demand';
-import { levelText, NAMED_LEVELS, type Level } from '@torc/cluster/quorum/levels';
+import { levelText, NAMED_LEVELS, type Level } from '@torc/base/level';
 import type { Seat } from '@torc/cluster/topology/topology';
 import { fetchRecord } from '../peers/fetch-record.ts';
 import type { Member } from '../membership/member.ts';

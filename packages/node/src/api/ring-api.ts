@@ -5,7 +5,7 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { Clock as RecordClock } from '@torc/base/record/clock';
 import { liveSiblings } from '@torc/base/record/fate';
 import type { Sibling, TorcRecord } from '@torc/base/record/record';
-import { levelText, LevelError, parseLevel, type Level } from '@torc/cluster/quorum/levels';
+import { levelText, LevelError, parseLevel, type Level } from '@torc/base/level';
 import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { Member } from '../membership/member.ts';
 import type { Rejected } from './outcome.ts';

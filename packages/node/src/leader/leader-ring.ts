@@ -16,7 +16,7 @@ import { Leadership } from '@torc/cluster/leader/leadership';
 import type { Message } from '@torc/cluster/leader/messages';
 import { NO_OVERVIEW, type Overview } from '@torc/cluster/leader/overview';
 import type { Term } from '@torc/cluster/leader/term';
-import type { Level } from '@torc/cluster/quorum/levels';
+import type { Level } from '@torc/base/level';
 import type { NodeParts } from '../node.ts';
 import type { Deadlines } from '../time/deadlines.ts';
 import { rejected, type Rejected } from '../api/outcome.ts';

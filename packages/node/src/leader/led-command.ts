@@ -1,7 +1,7 @@
 /**
  * A client's command on its way to the leader of its keys: the door that was asked gives it, the door of the leader's node carries it out.
  */
-import type { Level } from '@torc/cluster/quorum/levels';
+import type { Level } from '@torc/base/level';
 import type { EngineKey } from '@torc/storage/key';
 import type { Coordinator } from '../api/coordinator.ts';
 import type { Rejected } from '../api/outcome.ts';

@@ -1,11 +1,12 @@
 /**
  * A small file that is replaced whole: a crash leaves the old one or the new one, durably, never a mixture.
  *
- * Written under a temporary name, synced, renamed, the directory synced. Saves take their turn; one that comes while
- * another waits replaces it, and both settle together.
+ * As `small-file.ts`, for a node that serves: no write or sync holds the event loop. Saves take their turn; one that
+ * comes while another waits replaces it, and both settle together.
  */
 import { DiskError } from '@torc/base/errors';
-import type { Disk, DiskFile } from '@torc/base/ports/disk';
+import type { Disk } from '@torc/base/ports/disk';
+import { readSmallFile, removeIfThere } from './small-file.ts';
 
 const TEMPORARY_SUFFIX = '.new';
 
@@ -30,20 +31,7 @@ export class AtomicFile {
 
   /** `undefined`: it was never saved, or was removed. */
   read(): Uint8Array | undefined {
-    let file: DiskFile;
-    try {
-      file = this.#disk.open(this.path);
-    } catch (error) {
-      if (error instanceof DiskError && error.code === 'missing') return undefined;
-      throw error;
-    }
-    try {
-      const bytes = new Uint8Array(file.sizeBytes());
-      const read = bytes.length === 0 ? 0 : file.readNow(bytes, 0, bytes.length, 0);
-      return bytes.subarray(0, read);
-    } finally {
-      file.close();
-    }
+    return readSmallFile(this.#disk, this.path, Infinity);
   }
 
   /** Settles when the bytes, or newer ones, are durable. `DiskError`: the file is as it was, or already the new one. */
@@ -68,12 +56,7 @@ export class AtomicFile {
 
   /** Whether there was one. Durable when it returns. */
   remove(): boolean {
-    try {
-      this.#disk.remove(this.path);
-    } catch (error) {
-      if (error instanceof DiskError && error.code === 'missing') return false;
-      throw error;
-    }
+    if (!removeIfThere(this.#disk, this.path)) return false;
     this.#disk.syncDirectory(this.#directory);
     return true;
   }
@@ -90,11 +73,7 @@ export class AtomicFile {
     const disk = this.#disk;
     const temporary = this.path + TEMPORARY_SUFFIX;
     disk.makeDirectory(this.#directory);
-    try {
-      disk.remove(temporary);
-    } catch (error) {
-      if (!(error instanceof DiskError && error.code === 'missing')) throw error;
-    }
+    removeIfThere(disk, temporary);
     const file = disk.create(temporary);
     try {
       for (let at = 0; at < bytes.length; ) {

@@ -41,10 +41,13 @@ export function replaceSmallFile(disk: Disk, name: string, bytes: Uint8Array): v
   if (directory !== '') disk.syncDirectory('');
 }
 
-function removeIfThere(disk: Disk, name: string): void {
+/** Whether there was one. */
+export function removeIfThere(disk: Disk, name: string): boolean {
   try {
     disk.remove(name);
+    return true;
   } catch (error) {
-    if (!(error instanceof DiskError && error.code === 'missing')) throw error;
+    if (error instanceof DiskError && error.code === 'missing') return false;
+    throw error;
   }
 }

@@ -2,9 +2,9 @@
  * Commands on their way to a leader, and their ends, as bytes: `docs/protocols/led-commands.md`. Bytes that do not
  * decode are a `CodecError`. Byte fields of a decoded message are ranges of its bytes, not copies.
  */
-import { ByteReader } from '@torc/cluster/bytes/byte-reader';
-import { ByteWriter } from '@torc/cluster/bytes/byte-writer';
-import { type Level, levelNumber, levelOfNumber } from '@torc/cluster/quorum/levels';
+import { ByteReader } from '@torc/base/byte-reader';
+import { ByteWriter } from '@torc/base/byte-writer';
+import { type Level, levelNumber, levelOfNumber } from '@torc/base/level';
 
 const VERSION = 1;
 const COMMANDS = 0;

@@ -3,7 +3,7 @@
  * all of its own, and keeps the keys below the first cursor at which one of them stopped. The cursor is the whole state
  * of a scan, so any node can be asked for any page.
  */
-import type { Level } from '@torc/cluster/quorum/levels';
+import type { Level } from '@torc/base/level';
 import { EngineKey } from '@torc/storage/key';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { PositionRange } from '@torc/wire/peer/messages';

@@ -1,5 +1,5 @@
 /** A client of a simulated ring: one request after the other, each at a node of its choice. */
-import type { Level } from '@torc/cluster/quorum/levels';
+import type { Level } from '@torc/base/level';
 import type { SimRandom } from '../random.ts';
 import { LATEST_DB, nameOf, OTHER_DB, SIBLINGS_DB } from './buckets.ts';
 import { describeCall, isStrong, type Call, type CallLog, type Intent } from './calls.ts';

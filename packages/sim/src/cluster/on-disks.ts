@@ -2,7 +2,7 @@
  * Checks that a committed write is on as many disks as its level says at the moment of its answer. The replicas' disks
  * are copied as a power cut would leave them, and each copy is opened after the run.
  */
-import type { Level } from '@torc/cluster/quorum/levels';
+import type { Level } from '@torc/base/level';
 import { composeParts } from '@torc/node/compose';
 import { TorcNode } from '@torc/node/node';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';

@@ -4,7 +4,7 @@
  * of all clients every few seconds, with a fault for each such round.
  * A fourth is drawn by nobody and has to be asked for: hours, with a fault in most of their minutes.
  */
-import type { Level } from '@torc/cluster/quorum/levels';
+import type { Level } from '@torc/base/level';
 import { SimRandom } from '../random.ts';
 import { drawFaults, type Fault } from './fault-plan.ts';
 import type { ClientPlan, ClusterPlan, MemberPlan, PacePlan, ShapePlan, WorkloadPlan } from './plan.ts';

@@ -5,7 +5,7 @@
  * Everything that a plan does not say comes from its seed, each consumer by a stream of its own name: a client that is left
  * out changes nothing of what another one draws.
  */
-import type { Level } from '@torc/cluster/quorum/levels';
+import type { Level } from '@torc/base/level';
 import type { DcCopies } from '@torc/cluster/topology/topology';
 import { FAULT_KINDS, type Fault } from './fault-plan.ts';
 

@@ -4,7 +4,7 @@
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
-import type { Level } from '@torc/cluster/quorum/levels';
+import type { Level } from '@torc/base/level';
 import type { LeaderApi, LedCommand, LedOutcome } from '@torc/node/leader/led-command';
 import type { BucketKey } from './buckets.ts';
 import { textOf, type SimCommand, type SimReply, type SimRunner } from './sim-runner.ts';

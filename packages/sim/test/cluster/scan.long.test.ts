@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
-import type { Level } from '@torc/cluster/quorum/levels';
+import type { Level } from '@torc/base/level';
 import type { SimRequest } from '../../src/cluster/sim-door.ts';
 import { LATEST, nodesOf, Story } from './story.ts';
 

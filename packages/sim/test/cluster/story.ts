@@ -5,7 +5,7 @@ import { positionOf } from '@torc/base/position';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { NewMember } from '@torc/cluster/topology/edits';
 import type { DcCopies } from '@torc/cluster/topology/topology';
-import type { Level } from '@torc/cluster/quorum/levels';
+import type { Level } from '@torc/base/level';
 import type { Member } from '@torc/node/membership/member';
 import { ClusterWorld, topologyOf } from '../../src/cluster/cluster-world.ts';
 import type { Answer, SimRequest } from '../../src/cluster/sim-door.ts';

@@ -2,13 +2,15 @@
  * Version edits as bytes: a frame's payload is a row of items, each a tag byte and its fields. Byte by byte in
  * `docs/formats/manifest.md`.
  *
- * Reading is strict: an unknown tag, a second item where one is allowed, or bytes left over are an `ItemError`. To go
+ * Reading is strict: an unknown tag, a second item where one is allowed, or bytes left over are a `CodecError`. To go
  * on without an item that a later release wrote would be to guess which tables live.
  */
-import { splitState, stateWithEnd } from './clean-end-state.ts';
+import { ByteReader } from '@torc/base/byte-reader';
+import type { ByteWriter } from '@torc/base/byte-writer';
+import { CodecError } from '@torc/base/errors';
 import { META_NUMBERS, type MetaNumbers } from '../sstable/table-meta.ts';
+import { splitState, stateWithEnd } from './clean-end-state.ts';
 import type { KeyRange, PlacedTable, VersionEdit } from './edit.ts';
-import { ItemError, ItemReader, type ItemWriter } from './item-bytes.ts';
 
 export const TAG_HASH_KEYS = 1;
 export const TAG_PUT = 2;
@@ -32,7 +34,7 @@ export interface DecodedEdit {
 }
 
 /** Writes the items of an edit and returns how many there are. */
-export function writeEdit(into: ItemWriter, edit: VersionEdit, hashKeys?: HashKeys): number {
+export function writeEdit(into: ByteWriter, edit: VersionEdit, hashKeys?: HashKeys): number {
   let items = 0;
   const item = (tag: number): void => {
     into.u8(tag);
@@ -49,7 +51,7 @@ export function writeEdit(into: ItemWriter, edit: VersionEdit, hashKeys?: HashKe
   }
   for (const number of edit.removed ?? []) {
     item(TAG_REMOVED);
-    into.number(number);
+    into.varint(number);
   }
   for (const [tag, value] of [
     [TAG_LOG_FLOOR, edit.logFloor],
@@ -57,7 +59,7 @@ export function writeEdit(into: ItemWriter, edit: VersionEdit, hashKeys?: HashKe
   ] as const) {
     if (value === undefined) continue;
     item(tag);
-    into.number(value);
+    into.varint(value);
   }
   for (const [tag, pairs] of [
     [TAG_STATE, stateWithEnd(edit)],
@@ -71,39 +73,45 @@ export function writeEdit(into: ItemWriter, edit: VersionEdit, hashKeys?: HashKe
   return items;
 }
 
-function writePlaced(into: ItemWriter, { rank, meta, holes, damaged }: PlacedTable): void {
-  into.number(rank);
-  for (const name of META_NUMBERS) into.number(meta[name]);
-  into.block(meta.firstKey);
-  into.block(meta.lastKey);
+function writePlaced(into: ByteWriter, { rank, meta, holes, damaged }: PlacedTable): void {
+  into.varint(rank);
+  for (const name of META_NUMBERS) into.varint(meta[name]);
+  writeKey(into, meta.firstKey);
+  writeKey(into, meta.lastKey);
   writeRanges(into, holes);
   writeRanges(into, damaged);
 }
 
 /** The end is written as its length and one, so that 0 can stand for no end. */
-function writeRanges(into: ItemWriter, ranges: readonly KeyRange[]): void {
-  into.number(ranges.length);
+function writeRanges(into: ByteWriter, ranges: readonly KeyRange[]): void {
+  into.varint(ranges.length);
   for (const { from, to } of ranges) {
-    into.block(from);
-    into.number(to === undefined ? 0 : to.length + 1);
+    writeKey(into, from);
+    into.varint(to === undefined ? 0 : to.length + 1);
     if (to !== undefined) into.raw(to);
   }
 }
 
-function writePairs(into: ItemWriter, pairs: ReadonlyMap<number, number>): void {
-  into.number(pairs.size);
+function writeKey(into: ByteWriter, key: Uint8Array): void {
+  into.varint(key.length);
+  into.raw(key);
+}
+
+function writePairs(into: ByteWriter, pairs: ReadonlyMap<number, number>): void {
+  into.varint(pairs.size);
   for (const [name, value] of pairs) {
-    into.number(name);
-    into.signed(value);
+    into.varint(name);
+    into.u8(value < 0 ? 1 : 0);
+    into.varint(Math.abs(value));
   }
 }
 
-/** The edit in `[start, end)`, which holds `items` items, or an `ItemError`. */
+/** The edit in `[start, end)`, which holds `items` items, or a `CodecError`. */
 export function readEdit(bytes: Uint8Array, start: number, end: number, items: number): DecodedEdit {
-  const reader = new ItemReader(bytes, start, end);
+  const reader = new ByteReader('an edit', bytes, start, end);
   const seen = new SeenItems();
   for (let read = 0; read < items; read += 1) readItem(reader, seen);
-  if (!reader.isDone) throw new ItemError('bytes follow the last item');
+  if (!reader.isDone) throw new CodecError('bytes follow the last item');
   return seen.edit();
 }
 
@@ -114,7 +122,7 @@ class SeenItems {
   readonly #once = new Map<number, number | ReadonlyMap<number, number> | HashKeys>();
 
   once(tag: number, value: number | ReadonlyMap<number, number> | HashKeys): void {
-    if (this.#once.has(tag)) throw new ItemError(`a second item with tag ${tag}`);
+    if (this.#once.has(tag)) throw new CodecError(`a second item with tag ${tag}`);
     this.#once.set(tag, value);
   }
 
@@ -138,7 +146,7 @@ class SeenItems {
   }
 }
 
-function readItem(reader: ItemReader, seen: SeenItems): void {
+function readItem(reader: ByteReader, seen: SeenItems): void {
   const tag = reader.u8();
   switch (tag) {
     case TAG_HASH_KEYS:
@@ -147,44 +155,64 @@ function readItem(reader: ItemReader, seen: SeenItems): void {
       seen.put.push(readPlaced(reader));
       return;
     case TAG_REMOVED:
-      seen.removed.push(reader.number());
+      seen.removed.push(reader.varint());
       return;
     case TAG_LOG_FLOOR:
     case TAG_NEXT_TABLE:
-      return seen.once(tag, reader.number());
+      return seen.once(tag, reader.varint());
     case TAG_STATE:
     case TAG_COUNTS:
     case TAG_COUNT_CHANGES:
       return seen.once(tag, readPairs(reader));
     default:
-      throw new ItemError(`an item with tag ${tag}, which a later release may have written`);
+      throw new CodecError(`an item with tag ${tag}, which a later release may have written`);
   }
 }
 
-function readPlaced(reader: ItemReader): PlacedTable {
-  const rank = reader.number();
+function readPlaced(reader: ByteReader): PlacedTable {
+  const rank = reader.varint();
   const numbers: Partial<MetaNumbers> = {};
-  for (const name of META_NUMBERS) numbers[name] = reader.number();
-  const meta = { ...(numbers as MetaNumbers), firstKey: reader.block(), lastKey: reader.block() };
+  for (const name of META_NUMBERS) numbers[name] = reader.varint();
+  const meta = { ...(numbers as MetaNumbers), firstKey: readKey(reader), lastKey: readKey(reader) };
   return { rank, meta, holes: readRanges(reader), damaged: readRanges(reader) };
 }
 
-function readRanges(reader: ItemReader): KeyRange[] {
+function readRanges(reader: ByteReader): KeyRange[] {
   const ranges: KeyRange[] = [];
-  for (let left = reader.count(); left > 0; left -= 1) {
-    const from = reader.block();
-    const end = reader.number();
-    ranges.push(end === 0 ? { from } : { from, to: reader.raw(end - 1) });
+  for (let left = readCount(reader); left > 0; left -= 1) {
+    const from = readKey(reader);
+    const end = reader.varint();
+    ranges.push(end === 0 ? { from } : { from, to: readKey(reader, end - 1) });
   }
   return ranges;
 }
 
-function readPairs(reader: ItemReader): Map<number, number> {
+function readPairs(reader: ByteReader): Map<number, number> {
   const pairs = new Map<number, number>();
-  for (let left = reader.count(); left > 0; left -= 1) {
-    const name = reader.number();
-    if (pairs.has(name)) throw new ItemError(`the number ${name} is given twice`);
-    pairs.set(name, reader.signed());
+  for (let left = readCount(reader); left > 0; left -= 1) {
+    const name = reader.varint();
+    if (pairs.has(name)) throw new CodecError(`the number ${name} is given twice`);
+    pairs.set(name, readSigned(reader));
   }
   return pairs;
+}
+
+/** A copy: a key that is kept must not keep the whole file in memory. */
+function readKey(reader: ByteReader, length = reader.varint()): Uint8Array {
+  return reader.raw(length).slice();
+}
+
+/** How many things follow, each of one byte at least: so a wrong count is found before anything is made for it. */
+function readCount(reader: ByteReader): number {
+  const count = reader.varint();
+  reader.need(count);
+  return count;
+}
+
+/** A sign byte, 1 for below zero, then the magnitude. */
+function readSigned(reader: ByteReader): number {
+  const sign = reader.u8();
+  const magnitude = reader.varint();
+  reader.require(sign === 0 || (sign === 1 && magnitude > 0), 'a sign is wrong');
+  return sign === 1 ? -magnitude : magnitude;
 }

@@ -10,6 +10,7 @@
 import { assert } from '@torc/base/assert';
 import { DiskError } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
+import { ByteWriter } from '@torc/base/byte-writer';
 import {
   encodeFileHeader,
   FILE_HEADER_BYTES,
@@ -24,7 +25,6 @@ import { manifestNumbers, TEMPORARY_SUFFIX } from '../commit-log/names.ts';
 import { snapshotEdit } from './contents.ts';
 import { writeEdit } from './edit-codec.ts';
 import type { ManifestContents, VersionEdit } from './edit.ts';
-import { ItemWriter } from './item-bytes.ts';
 
 /** The snapshot's frame; edits follow from 2. */
 export const SNAPSHOT_FRAME = 1;
@@ -50,9 +50,8 @@ export class ManifestFile {
     this.#ports = ports;
     this.#continueShortWrites = !ports.probe.planted('short-write-not-continued');
     this.#syncDirectory = !ports.probe.planted('directory-not-synced');
-    const writer = new ItemWriter(FILE_HEADER_BYTES + FRAME_HEADER_BYTES);
+    const writer = new ByteWriter(512, FILE_HEADER_BYTES + FRAME_HEADER_BYTES);
     const items = writeEdit(writer, snapshotEdit(contents), contents);
-    writer.reserve(FRAME_ALIGNMENT);
     const header = {
       kind: 'manifest' as const,
       number,
@@ -64,6 +63,7 @@ export class ManifestFile {
     };
     this.#seed = encodeFileHeader(header, writer.bytes);
     const payloadBytes = writer.end - FILE_HEADER_BYTES - FRAME_HEADER_BYTES;
+    writer.grow(FRAME_ALIGNMENT);
     const fields = {
       type: FRAME_ENTRIES,
       batch: SNAPSHOT_FRAME,
@@ -124,10 +124,10 @@ export class ManifestFile {
    * On a `DiskError` part of it may stand in the file: `cutBack`.
    */
   async append(edit: VersionEdit): Promise<void> {
-    const writer = new ItemWriter(FRAME_HEADER_BYTES);
+    const writer = new ByteWriter(512, FRAME_HEADER_BYTES);
     const entries = writeEdit(writer, edit);
-    writer.reserve(FRAME_ALIGNMENT);
     const payloadBytes = writer.end - FRAME_HEADER_BYTES;
+    writer.grow(FRAME_ALIGNMENT);
     const fields = { type: FRAME_ENTRIES, batch: this.#nextFrame, entries, payloadBytes, synced: this.#endBytes };
     const end = sealFrame(writer.bytes, 0, fields, this.#seed);
     await this.#writeLater(writer.bytes.subarray(0, end));

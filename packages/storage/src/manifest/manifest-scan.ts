@@ -5,14 +5,19 @@
  * is damage, never a torn start. Behind them the reading ends at the first frame that does not check out. If a sound frame
  * further on says that the place was durable, that is damage too; otherwise it is a tail that a crash left.
  */
-import { DamageError } from '@torc/base/errors';
+import { DamageError, CodecError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { FILE_HEADER_BYTES, FRAME_CLOSED, FRAME_ENTRIES, FRAME_HEADER_BYTES, frameBytes } from '../commit-log/frame.ts';
-import type { FrameFields } from '../commit-log/frame.ts';
+import {
+  FILE_HEADER_BYTES,
+  FRAME_CLOSED,
+  FRAME_ENTRIES,
+  FRAME_HEADER_BYTES,
+  frameBytes,
+  type FrameFields,
+} from '../commit-log/frame.ts';
 import { LogReader, walkFrames } from '../commit-log/log-reader.ts';
 import { manifestNumbers } from '../commit-log/names.ts';
 import { readEdit, type DecodedEdit } from './edit-codec.ts';
-import { ItemError } from './item-bytes.ts';
 import { SNAPSHOT_FRAME } from './manifest-file.ts';
 
 export interface FramePlace {
@@ -64,12 +69,12 @@ export class ManifestScan {
   decode({ offset, frame }: FramePlace): DecodedEdit {
     const start = offset + FRAME_HEADER_BYTES;
     try {
-      if (frame.type !== FRAME_ENTRIES) throw new ItemError(`a frame of type ${frame.type}`);
+      if (frame.type !== FRAME_ENTRIES) throw new CodecError(`a frame of type ${frame.type}`);
       const decoded = readEdit(this.#reader.bytes, start, start + frame.payloadBytes, frame.entries);
       checkPlace(decoded, frame.batch === SNAPSHOT_FRAME);
       return decoded;
     } catch (error) {
-      if (!(error instanceof ItemError)) throw error;
+      if (!(error instanceof CodecError)) throw error;
       throw new DamageError(this.path, offset, `a sound frame does not parse: ${error.message}`);
     }
   }
@@ -104,11 +109,11 @@ export class ManifestScan {
 /** A snapshot says all there is, the secret with it; an edit never names the secret. */
 function checkPlace({ edit, hashKeys }: DecodedEdit, isSnapshot: boolean): void {
   if (!isSnapshot) {
-    if (hashKeys !== undefined) throw new ItemError('an edit names the secret');
+    if (hashKeys !== undefined) throw new CodecError('an edit names the secret');
     return;
   }
   const { logFloor, state, counts, nextTable, removed, countChanges } = edit;
   const whole = [hashKeys, logFloor, state, counts, nextTable].every((field) => field !== undefined);
-  if (!whole) throw new ItemError('the snapshot is not complete');
-  if (removed !== undefined || countChanges !== undefined) throw new ItemError('the snapshot holds changes');
+  if (!whole) throw new CodecError('the snapshot is not complete');
+  if (removed !== undefined || countChanges !== undefined) throw new CodecError('the snapshot holds changes');
 }

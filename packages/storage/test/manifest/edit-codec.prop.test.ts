@@ -1,15 +1,16 @@
 /** Edits and contents come back as they were written; bytes that are no edit are refused, whatever they claim. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import { ByteWriter } from '@torc/base/byte-writer';
+import { CodecError } from '@torc/base/errors';
 import { applyEdit, emptyContents, snapshotEdit } from '../../src/manifest/contents.ts';
 import { readEdit, writeEdit } from '../../src/manifest/edit-codec.ts';
 import type { VersionEdit } from '../../src/manifest/edit.ts';
-import { ItemError, ItemReader, ItemWriter } from '../../src/manifest/item-bytes.ts';
 import { EDITS, edits, pairs, placedTables } from './bench.ts';
+import fc from 'fast-check';
 
 function encode(edit: VersionEdit): { bytes: Uint8Array; items: number } {
-  const writer = new ItemWriter(0);
+  const writer = new ByteWriter();
   const items = writeEdit(writer, edit);
   return { bytes: writer.bytes.slice(0, writer.end), items };
 }
@@ -31,7 +32,7 @@ test('contents come back out of the edit that is their snapshot, with the secret
     fc.property(secret, secret, tables, pairs, pairs, (hashKey0, hashKey1, put, state, counts) => {
       const empty = emptyContents({ hashKey0, hashKey1 });
       const contents = applyEdit(empty, { put, state, counts, logFloor: 7, nextTable: 600 });
-      const writer = new ItemWriter(96);
+      const writer = new ByteWriter(512, 96);
       const items = writeEdit(writer, snapshotEdit(contents), contents);
       const { edit, hashKeys } = readEdit(writer.bytes, 96, writer.end, items);
       assert.deepEqual(hashKeys, { hashKey0, hashKey1 });
@@ -45,10 +46,10 @@ test('an edit that is cut anywhere, or counts its items wrong, does not parse', 
   for (const edit of EDITS) {
     const { bytes, items } = encode(edit);
     for (let end = 0; end < bytes.length; end += 1) {
-      assert.throws(() => readEdit(bytes, 0, end, items), ItemError, `cut at ${end}`);
+      assert.throws(() => readEdit(bytes, 0, end, items), CodecError, `cut at ${end}`);
     }
     for (const wrong of [0, items - 1, items + 1, 0xffffffff]) {
-      assert.throws(() => readEdit(bytes, 0, bytes.length, wrong), ItemError, `${wrong} items`);
+      assert.throws(() => readEdit(bytes, 0, bytes.length, wrong), CodecError, `${wrong} items`);
     }
   }
 });
@@ -63,7 +64,7 @@ test('any bytes at all are an edit or an item error', () => {
         const again = encode(edit);
         assert.ok(again.bytes.length <= bytes.length);
       } catch (error) {
-        assert.ok(error instanceof ItemError, String(error));
+        assert.ok(error instanceof CodecError, String(error));
       }
     }),
     { numRuns: 3000 },
@@ -93,20 +94,19 @@ test('what may stand once may not stand twice', () => {
 });
 
 test('a count is not believed beyond the bytes that are there', () => {
-  const writer = new ItemWriter(0);
+  const writer = new ByteWriter();
   writer.u8(5);
-  writer.number(Number.MAX_SAFE_INTEGER);
-  assert.throws(() => readEdit(writer.bytes, 0, writer.end, 1), ItemError);
+  writer.varint(Number.MAX_SAFE_INTEGER);
+  assert.throws(() => readEdit(writer.bytes, 0, writer.end, 1), CodecError);
 });
 
 test('a number has one form, and stays a safe integer', () => {
   fc.assert(
     fc.property(fc.maxSafeInteger(), (value) => {
-      const writer = new ItemWriter(0);
-      writer.signed(value);
-      const reader = new ItemReader(writer.bytes, 0, writer.end);
-      assert.equal(reader.signed(), value);
-      assert.ok(reader.isDone);
+      const writer = new ByteWriter();
+      const edit = { countChanges: new Map([[1, value]]) };
+      writeEdit(writer, edit);
+      assert.deepEqual(readEdit(writer.bytes, 0, writer.end, 1), { edit });
     }),
   );
   const refused = [
@@ -115,7 +115,7 @@ test('a number has one form, and stays a safe integer', () => {
     [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01],
   ];
   for (const bytes of refused) {
-    assert.throws(() => new ItemReader(Uint8Array.from(bytes), 0, bytes.length).number(), ItemError, String(bytes));
+    assert.throws(() => readEdit(Uint8Array.of(3, ...bytes), 0, bytes.length + 1, 1), /a number/, String(bytes));
   }
-  assert.throws(() => new ItemReader(Uint8Array.of(1, 0), 0, 2).signed(), ItemError);
+  assert.throws(() => readEdit(Uint8Array.of(7, 1, 1, 1, 0), 0, 5, 1), /a sign is wrong/);
 });

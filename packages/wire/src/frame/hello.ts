@@ -40,7 +40,7 @@ export function encodeHello({ kind, identity }: Hello): Uint8Array {
   writeName(writer, node, FRAME_LIMITS.nameBytes);
   writer.u8(features.length);
   for (const feature of features) writeName(writer, feature, FRAME_LIMITS.featureBytes);
-  return bytes.slice(0, writer.at);
+  return bytes.slice(0, writer.end);
 }
 
 /** The version that a handshake is in; `undefined`: it is none. */

@@ -91,8 +91,8 @@ function encodeInto(message: PeerMessage, into: Uint8Array, at: number, length: 
   writer.u8(form.number);
   writer.u53(message.stamp);
   form.write(message, writer);
-  assert(writer.at === at + length, 'a message is not as long as it was said to be');
-  return writer.at;
+  assert(writer.end === at + length, 'a message is not as long as it was said to be');
+  return writer.end;
 }
 
 /**

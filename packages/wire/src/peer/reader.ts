@@ -4,40 +4,14 @@
  * A length is held against its limit first and against the bytes that are left next; only then is it used. Byte fields
  * are subarrays of what is read, not copies.
  */
-import { printableText, readU16, readU32, readU53 } from '@torc/base/bytes';
-import { CodecError } from '@torc/base/errors';
+import { printableText } from '@torc/base/bytes';
+import { ByteReader } from '@torc/base/byte-reader';
 import { PEER_LIMITS, tooLong, type PeerLimit } from './limits.ts';
 import { isPrintable } from './writer.ts';
 
-export class Reader {
-  readonly #bytes: Uint8Array;
-  readonly #start: number;
-  readonly #end: number;
-  #at: number;
-
+export class Reader extends ByteReader {
   constructor(bytes: Uint8Array, start: number, end: number) {
-    this.#bytes = bytes;
-    this.#start = start;
-    this.#end = end;
-    this.#at = start;
-  }
-
-  u8(): number {
-    return this.#bytes[this.#take(1)] as number;
-  }
-
-  u16(): number {
-    return readU16(this.#bytes, this.#take(2));
-  }
-
-  u32(): number {
-    return readU32(this.#bytes, this.#take(4));
-  }
-
-  u53(): number {
-    const value = readU53(this.#bytes, this.#take(8));
-    if (value > Number.MAX_SAFE_INTEGER) throw this.error('a number is out of range');
-    return value;
+    super('a peer message', bytes, start, end);
   }
 
   /** One byte of bits, none but those of `known`. */
@@ -69,40 +43,14 @@ export class Reader {
     return this.#printable(length, 'codeBytes');
   }
 
-  /** Throws unless so many bytes are left. */
-  need(count: number): void {
-    const left = this.#end - this.#at;
-    if (count > left) throw this.error(`${count} bytes wanted, ${left} left`);
-  }
-
-  /** Throws unless all has been read. */
-  finish(): void {
-    if (this.#at !== this.#end) throw this.error(`${this.#end - this.#at} bytes too many`);
-  }
-
-  error(what: string): CodecError {
-    return new CodecError(`a peer message, before byte ${this.#at - this.#start}: ${what}`);
-  }
-
   #range(length: number, limit: PeerLimit): Uint8Array {
     if (length > PEER_LIMITS[limit]) throw tooLong(length, limit);
-    const at = this.#take(length);
-    return this.#bytes.subarray(at, at + length);
+    return this.raw(length);
   }
 
   #printable(length: number, limit: PeerLimit): string {
-    if (length > PEER_LIMITS[limit]) throw tooLong(length, limit);
-    const at = this.#take(length);
-    for (let i = at; i < at + length; i += 1) {
-      if (!isPrintable(this.#bytes[i] as number)) throw this.error('a text is not printable ASCII');
-    }
-    return printableText(this.#bytes, at, at + length);
-  }
-
-  #take(count: number): number {
-    this.need(count);
-    const at = this.#at;
-    this.#at = at + count;
-    return at;
+    const bytes = this.#range(length, limit);
+    if (!bytes.every(isPrintable)) throw this.error('a text is not printable ASCII');
+    return printableText(bytes, 0, length);
   }
 }

@@ -4,7 +4,7 @@
  * A number out of its range is a bug: an `InvariantError`. A length beyond its limit depends on data: a `CodecError`.
  */
 import { assert } from '@torc/base/assert';
-import { copyBytes, writeU16, writeU32, writeU53 } from '@torc/base/bytes';
+import { ByteWriter } from '@torc/base/byte-writer';
 import { PEER_LIMITS, tooLong, type PeerLimit } from './limits.ts';
 import type { Reply, Request } from './messages.ts';
 
@@ -17,33 +17,25 @@ const FIRST_PRINTABLE = 0x20;
 const LAST_PRINTABLE = 0x7e;
 const QUESTION_MARK = 0x3f;
 
-export class Writer {
-  at: number;
-  readonly #into: Uint8Array;
-
-  constructor(into: Uint8Array, at: number) {
-    this.#into = into;
-    this.at = at;
-  }
-
-  u8(value: number): void {
+export class Writer extends ByteWriter {
+  override u8(value: number): void {
     assert(value === (value & 0xff), 'a number of a message is not a u8');
-    this.#into[this.#past(1)] = value;
+    super.u8(value);
   }
 
-  u16(value: number): void {
+  override u16(value: number): void {
     assert(value === (value & 0xffff), 'a number of a message is not a u16');
-    writeU16(this.#into, this.#past(2), value);
+    super.u16(value);
   }
 
-  u32(value: number): void {
+  override u32(value: number): void {
     assert(value === value >>> 0, 'a number of a message is not a u32');
-    writeU32(this.#into, this.#past(4), value);
+    super.u32(value);
   }
 
-  u53(value: number): void {
+  override u53(value: number): void {
     assert(Number.isSafeInteger(value) && value >= 0, 'a number of a message is not a safe integer');
-    writeU53(this.#into, this.#past(8), value);
+    super.u53(value);
   }
 
   /** Its place in the list in one byte, counted from 1. */
@@ -66,7 +58,7 @@ export class Writer {
   blob(bytes: Uint8Array, limit: PeerLimit): void {
     if (bytes.length > PEER_LIMITS[limit]) throw tooLong(bytes.length, limit);
     this.u32(bytes.length);
-    this.#copy(bytes);
+    this.raw(bytes);
   }
 
   /** Nothing for `undefined`: a flag says whether it is there. */
@@ -78,10 +70,10 @@ export class Writer {
   text(text: string): void {
     const length = textLength(text);
     this.u16(length);
-    const at = this.#past(length);
+    const at = this.grow(length);
     for (let i = 0; i < length; i += 1) {
       const unit = text.charCodeAt(i);
-      this.#into[at + i] = isPrintable(unit) ? unit : QUESTION_MARK;
+      this.bytes[at + i] = isPrintable(unit) ? unit : QUESTION_MARK;
     }
   }
 
@@ -90,23 +82,12 @@ export class Writer {
     const { length } = code;
     assert(length > 0 && length <= PEER_LIMITS.codeBytes, 'a code is empty or too long');
     this.u8(length);
-    const at = this.#past(length);
+    const at = this.grow(length);
     for (let i = 0; i < length; i += 1) {
       const unit = code.charCodeAt(i);
       assert(isPrintable(unit), 'a code is not printable ASCII');
-      this.#into[at + i] = unit;
+      this.bytes[at + i] = unit;
     }
-  }
-
-  #copy(bytes: Uint8Array): void {
-    copyBytes(bytes, 0, bytes.length, this.#into, this.#past(bytes.length));
-  }
-
-  /** Where so many bytes begin that are written next. */
-  #past(count: number): number {
-    const { at } = this;
-    this.at = at + count;
-    return at;
   }
 }
 

@@ -27,14 +27,14 @@ function refusal(bytes: Uint8Array): string {
 
 test('each rule of the format refuses what breaks it', () => {
   assert.match(refusal(changed('beat', 0, 2)), /of version 2; version 1 is known here/);
-  assert.match(refusal(changed('beat', 1, 0)), /before byte 2: unknown kind 0/);
+  assert.match(refusal(changed('beat', 1, 0)), /near byte 2: unknown kind 0/);
   assert.match(refusal(changed('beat', 1, 99)), /unknown kind 99/);
   for (const retired of [1, 2, 3, 4, 6, 7, 11, 12, 13])
     assert.match(refusal(changed('beat', 1, retired)), /unknown kind/);
   assert.match(refusal(changed('fetched', 14, 3)), /unknown flags 2/);
   assert.match(refusal(changed('list-keys', 20, 2)), /unknown flags 2/);
   assert.match(refusal(changed('list-keys', 32, 0xff)), /out of order/);
-  assert.match(refusal(changed('beat', 8, 0x20)), /before byte 10: a number is out of range/);
+  assert.match(refusal(changed('beat', 8, 0x20)), /near byte 10: a number that is not safe/);
   assert.match(refusal(changed('refused', 14, 0)), /unknown refusal code 0/);
   assert.match(refusal(changed('refused', 14, 16)), /unknown refusal code 16/);
   assert.match(refusal(changed('refused', 15, 2)), /unknown flags 2/);

@@ -6,7 +6,7 @@
  */
 import { readU32 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
-import { ByteWriter } from '@torc/cluster/bytes/byte-writer';
+import { ByteWriter } from '@torc/base/byte-writer';
 import { ENTRY_HEADER_BYTES, ENTRY_WHOLE, SAME_VALUES, writeEntryHeader } from '@torc/storage/commit-log/entry';
 
 /** Never in a log. */

@@ -3,8 +3,8 @@
  *
  * Beside each mark stands the first batch of the log that may hold what is not committed: there a start finds it again.
  */
-import { ByteReader } from '@torc/cluster/bytes/byte-reader';
-import type { ByteWriter } from '@torc/cluster/bytes/byte-writer';
+import { ByteReader } from '@torc/base/byte-reader';
+import type { ByteWriter } from '@torc/base/byte-writer';
 import type { CopyState, PartitionMark, StreamMark, StreamName } from '@torc/cluster/leader/marks';
 import type { CommandName, Hint } from '@torc/cluster/leader/messages';
 import type { Position } from '@torc/cluster/leader/position';

@@ -7,7 +7,7 @@
 import { asciiBytes, readU32BigEndian, writeU32, writeU32BigEndian } from '@torc/base/bytes';
 import { encodeRecord } from '@torc/base/record/codec';
 import { winnerIsTombstone, winnerValueAt } from '@torc/base/record/single';
-import { ByteWriter } from '@torc/cluster/bytes/byte-writer';
+import { ByteWriter } from '@torc/base/byte-writer';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey, FIRST_SYSTEM_BUCKET, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { bucketRange } from '../../replica/ranges.ts';

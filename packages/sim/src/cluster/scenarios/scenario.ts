@@ -2,7 +2,7 @@
  * A scenario: a plan with a story. It has phases, and says what must come of requests in each: how many at least, or at most,
  * are to be carried out. All of it is data; `scenario-run.ts` carries it out.
  */
-import type { Level } from '@torc/cluster/quorum/levels';
+import type { Level } from '@torc/base/level';
 import type { ClusterPlan } from '../plan.ts';
 
 export interface Phase {

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   isLevel,
-  isLocal,
   levelNumber,
   levelOfNumber,
   levelText,
@@ -11,10 +10,8 @@ import {
   MOST_REPLICAS,
   NAMED_LEVELS,
   parseLevel,
-  parseReadDemand,
-  readDemandText,
   type Level,
-} from '../../src/quorum/levels.ts';
+} from '../src/level.ts';
 
 const NUMBERS = Array.from({ length: MOST_REPLICAS }, (_, at) => at + 1);
 const ALL: readonly Level[] = [...NAMED_LEVELS, ...NUMBERS];
@@ -71,22 +68,11 @@ test('what is no level is refused, and the message lists those that there are', 
   }
 });
 
-test('a session is asked of a read on top of a level, and is no level', () => {
-  assert.deepEqual(parseReadDemand('session', 'quorum'), { level: 'quorum', session: true });
-  assert.deepEqual(parseReadDemand('2+Session', 'quorum'), { level: 2, session: true });
-  assert.deepEqual(parseReadDemand('local_one', 'quorum'), { level: 'local_one', session: false });
+test('a session is no level', () => {
   assert.throws(() => parseLevel('session'), /session is no count of replicas/);
-  for (const text of ['+session', 'session+one', 'session+session', 'one+', 'one+two'])
-    assert.throws(() => parseReadDemand(text, 'quorum'), LevelError, text);
-  for (const level of ALL) {
-    for (const session of [false, true]) {
-      assert.deepEqual(parseReadDemand(readDemandText({ level, session }), 'one'), { level, session });
-    }
-  }
 });
 
-test('a number that is no count of replicas is no level, and two levels look into one data centre', () => {
+test('a number that is no count of replicas is no level', () => {
   assert.ok(ALL.every(isLevel));
   for (const wrong of [0, -1, 1.5, MOST_REPLICAS + 1, Number.NaN]) assert.ok(!isLevel(wrong), String(wrong));
-  assert.deepEqual(ALL.filter(isLocal), ['local_one', 'local_quorum']);
 });

@@ -1,10 +1,10 @@
 /** Numbers come back from the bytes that were written, each has one form, and no read goes beyond the end. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CodecError } from '@torc/base/errors';
+import { CodecError } from '../src/errors.ts';
 import fc from 'fast-check';
-import { ByteReader } from '../../src/bytes/byte-reader.ts';
-import { ByteWriter } from '../../src/bytes/byte-writer.ts';
+import { ByteReader } from '../src/byte-reader.ts';
+import { ByteWriter } from '../src/byte-writer.ts';
 
 function readVarint(...bytes: readonly number[]): number {
   return new ByteReader('a number', Uint8Array.from(bytes)).varint();
@@ -40,7 +40,7 @@ test('a number with more bytes than it needs, without an end, or too large is re
 });
 
 test('a reader stops at its end, also where its bytes go on', () => {
-  const reader = new ByteReader('a part', new Uint8Array(10), 4);
+  const reader = new ByteReader('a part', new Uint8Array(10), 0, 4);
   assert.throws(() => reader.raw(5), /a part, near byte 0: 5 bytes wanted, 4 left/);
   assert.equal(reader.u32(), 0);
   assert.throws(() => reader.u8(), CodecError);

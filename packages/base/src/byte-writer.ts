@@ -1,8 +1,8 @@
 /**
  * A buffer that grows while the fields of a message or a document are written to it. Little-endian.
  */
-import { assert } from '@torc/base/assert';
-import { writeF64, writeU16, writeU32, writeU53 } from '@torc/base/bytes';
+import { assert } from './assert.ts';
+import { writeF64, writeU16, writeU32, writeU53 } from './bytes.ts';
 import { VARINT_BYTES } from './byte-reader.ts';
 
 /**
@@ -12,11 +12,12 @@ const SHORT_BYTES = 64;
 
 export class ByteWriter {
   bytes: Uint8Array;
-  end = 0;
+  end: number;
 
   /** With room for all that comes nothing is copied twice. `room`: so many bytes, or an array to write over. */
-  constructor(room: number | Uint8Array = 256) {
+  constructor(room: number | Uint8Array = 256, start = 0) {
     this.bytes = typeof room === 'number' ? new Uint8Array(room) : room;
+    this.end = start;
   }
 
   /** The bytes written so far, without a copy if they are many. */
@@ -26,23 +27,23 @@ export class ByteWriter {
 
   u8(value: number): void {
     // First: growing puts another array in the place of this one.
-    const at = this.#grow(1);
+    const at = this.grow(1);
     this.bytes[at] = value;
   }
 
   u16(value: number): void {
-    const at = this.#grow(2);
+    const at = this.grow(2);
     writeU16(this.bytes, at, value);
   }
 
   u32(value: number): void {
-    const at = this.#grow(4);
+    const at = this.grow(4);
     writeU32(this.bytes, at, value);
   }
 
   /** A safe integer, in eight bytes. */
   u53(value: number): void {
-    const at = this.#grow(8);
+    const at = this.grow(8);
     writeU53(this.bytes, at, value);
   }
 
@@ -52,7 +53,7 @@ export class ByteWriter {
    */
   varint(value: number): void {
     assert(value >= 0 && Number.isSafeInteger(value), 'a number of a message is a safe integer');
-    let at = this.#grow(VARINT_BYTES);
+    let at = this.grow(VARINT_BYTES);
     let rest = value;
     for (; rest > 0x7f; rest = Math.floor(rest / 0x80)) {
       this.bytes[at] = (rest % 0x80) + 0x80;
@@ -63,17 +64,17 @@ export class ByteWriter {
   }
 
   f64(value: number): void {
-    const at = this.#grow(8);
+    const at = this.grow(8);
     writeF64(this.bytes, at, value);
   }
 
   raw(from: Uint8Array): void {
-    const at = this.#grow(from.length);
+    const at = this.grow(from.length);
     this.bytes.set(from, at);
   }
 
   /** Where so many bytes more begin. `bytes` may be another array afterwards: it is not to be looked up before. */
-  #grow(moreBytes: number): number {
+  grow(moreBytes: number): number {
     const at = this.end;
     this.end += moreBytes;
     if (this.end > this.bytes.length) {

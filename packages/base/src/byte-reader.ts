@@ -2,8 +2,8 @@
  * A bounded cursor over the bytes of a message or a document. Every read throws a `CodecError` where the bytes end too
  * early, before anything is made for what they claim.
  */
-import { readF64, readU16, readU32, readU53 } from '@torc/base/bytes';
-import { CodecError } from '@torc/base/errors';
+import { readF64, readU16, readU32, readU53 } from './bytes.ts';
+import { CodecError } from './errors.ts';
 
 /** Of the longest safe integer. */
 export const VARINT_BYTES = 8;
@@ -12,13 +12,16 @@ export class ByteReader {
   protected readonly bytes: Uint8Array;
   /** For people: what is read. */
   readonly #what: string;
+  readonly #start: number;
   readonly #end: number;
-  #at = 0;
+  #at: number;
 
-  constructor(what: string, bytes: Uint8Array, end: number = bytes.length) {
+  constructor(what: string, bytes: Uint8Array, start = 0, end: number = bytes.length) {
     this.#what = what;
     this.bytes = bytes;
+    this.#start = start;
     this.#end = end;
+    this.#at = start;
   }
 
   get at(): number {
@@ -80,12 +83,17 @@ export class ByteReader {
     if (length > left) throw this.error(`${length} bytes wanted, ${left} left`);
   }
 
+  /** Throws unless all has been read. */
+  finish(): void {
+    if (!this.isDone) throw this.error(`${this.#end - this.#at} bytes too many`);
+  }
+
   require(condition: boolean, what: string): asserts condition {
     if (!condition) throw this.error(what);
   }
 
   error(what: string): CodecError {
-    return new CodecError(`${this.#what}, near byte ${this.#at}: ${what}`);
+    return new CodecError(`${this.#what}, near byte ${this.#at - this.#start}: ${what}`);
   }
 
   /** Where the next bytes begin, so many of them. */

@@ -1,11 +1,10 @@
 /**
- * The levels of a request: how many replicas have to acknowledge a write, or to answer a read (DESIGN section 6). A closed
- * set of names, and any number: `r=` and `w=` of a client.
+ * The levels of a request: how many replicas have to acknowledge a write, or to answer a read
+ * (`docs/concepts/consistency.md`). A closed set of names, and any number: `r=` and `w=` of a client.
  *
  * `session` is none of them. It is asked of a read on top of a level: the client hands in what it saw, and the answer covers
  * that. How many replicas answer is still up to the level.
  */
-import { LIMITS } from '../topology/limits.ts';
 
 /** Their places are their numbers between nodes: names are added at the end, and never change places. */
 export const NAMED_LEVELS = [
@@ -22,17 +21,10 @@ export const NAMED_LEVELS = [
 
 export type NamedLevel = (typeof NAMED_LEVELS)[number];
 
-/** A number is exactly so many: 1 to `MOST_REPLICAS`. */
+/** A name, or exactly so many replicas. */
 export type Level = NamedLevel | number;
 
-export const MOST_REPLICAS: number = LIMITS.seats;
-
-/** What a client asks of a read. */
-export interface ReadDemand {
-  readonly level: Level;
-  /** The answer covers what the client says it saw. */
-  readonly session: boolean;
-}
+export const MOST_REPLICAS = 16;
 
 /** A text that is no level. Its message lists those that there are. */
 export class LevelError extends Error {
@@ -58,23 +50,9 @@ export function parseLevel(text: string): Level {
   );
 }
 
-/** As `parseLevel`, and `one+session`; `session` alone is asked of `otherwise`. Throws a `LevelError`. */
-export function parseReadDemand(text: string, otherwise: Level): ReadDemand {
-  const word = text.toLowerCase();
-  if (word === SESSION) return { level: otherwise, session: true };
-  const suffix = `+${SESSION}`;
-  if (!word.endsWith(suffix)) return { level: parseLevel(text), session: false };
-  return { level: parseLevel(text.slice(0, -suffix.length)), session: true };
-}
-
 /** What `parseLevel` reads back. */
 export function levelText(level: Level): string {
   return String(level);
-}
-
-/** What `parseReadDemand` reads back. */
-export function readDemandText({ level, session }: ReadDemand): string {
-  return session ? `${levelText(level)}+${SESSION}` : levelText(level);
 }
 
 /** A level as a byte of a message. */
@@ -93,9 +71,4 @@ export function levelOfNumber(byte: number): Level | undefined {
 export function isLevel(level: Level): boolean {
   if (typeof level !== 'number') return NAMED_LEVELS.includes(level);
   return Number.isInteger(level) && level >= 1 && level <= MOST_REPLICAS;
-}
-
-/** Whether it looks into one data centre: that of the node that was asked, whoever coordinates. */
-export function isLocal(level: Level): boolean {
-  return level === 'local_one' || level === 'local_quorum';
 }

@@ -1,7 +1,7 @@
 /** A writer whose buffer grows in the middle of anything loses nothing. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ByteWriter } from '../../src/bytes/byte-writer.ts';
+import { ByteWriter } from '../src/byte-writer.ts';
 
 test('bytes written one by one are all there, wherever the buffer grew', () => {
   const writer = new ByteWriter();
