@@ -6,15 +6,14 @@ import assert from 'node:assert/strict';
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { freeRow } from '../../server/test/support/free-ports.ts';
 
 const main = fileURLToPath(new URL('../src/main.ts', import.meta.url));
 const LIMIT_MS = 120_000;
-const PEER_OFFSET = 10_000;
 
 const started = new Set<ChildProcess>();
 process.on('exit', () => {
@@ -129,30 +128,4 @@ export class RunningTorc {
     this.child.kill('SIGTERM');
     return this.ended;
   }
-}
-
-/** The first of a row of RESP ports that are free, as the peer ports above them are. */
-export async function freeRow(count: number): Promise<number> {
-  // Peers' ports stand below 32768: from there on the system gives ports to connections that go out.
-  const rows = Math.floor((22_700 - 12_000) / count);
-  for (let tries = 0; tries < rows; tries += 1) {
-    const port = 12_000 + ((process.pid + tries) % rows) * count;
-    const wanted = Array.from({ length: count }, (_, i) => [port + i, port + i + PEER_OFFSET]).flat();
-    const free = await Promise.all(wanted.map(isFree));
-    if (free.every(Boolean)) return port;
-  }
-  throw new Error('no free ports');
-}
-
-async function isFree(port: number): Promise<boolean> {
-  const server = createServer();
-  const isBound = await new Promise<boolean>((resolve) => {
-    server.once('error', () => resolve(false));
-    server.listen(port, '127.0.0.1', () => resolve(true));
-  });
-  if (isBound) {
-    server.close();
-    await once(server, 'close');
-  }
-  return isBound;
 }

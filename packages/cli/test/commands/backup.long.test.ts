@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { freeRow, Place } from '../running-torc.ts';
+import { freeRow } from '../../../server/test/support/free-ports.ts';
+import { Place } from '../running-torc.ts';
 
 const page = readFileSync(new URL('../../../../docs/operating/backup.md', import.meta.url), 'utf8');
 const [backUp = '', restore = '', backUpMember = '', restoreMember = '', waitForAll = ''] = [
@@ -60,6 +61,8 @@ describe('the page on backups', { timeout: 600_000 }, () => {
 
     // The other release is the same one here; that it opens what an earlier one wrote is tested where formats are.
     await place.sh('redis-cli -p $TORC_PORT shutdown', port + 2);
+    // The connection ends before the node has handed over and left its directory.
+    await place.sh('while [ -e data/n3/LOCK ]; do sleep 0.1; done');
     await place.start(/^torc ready/m, ...start);
     await run(waitForAll, port);
   });

@@ -10,7 +10,7 @@ import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { logName } from '@torc/storage/commit-log/names';
-import { freeRow } from '../running-torc.ts';
+import { freeRow } from '../../../server/test/support/free-ports.ts';
 
 const checkout = fileURLToPath(new URL('../../../../', import.meta.url));
 const NODES = ['n1', 'n2', 'n3'];
@@ -98,7 +98,8 @@ test('three nodes start, serve as one, stop on SIGTERM, and stop when their pare
   // At once: whoever reads that line takes it at its word.
   assert.equal(await ask(port, 'SET greeting hello'), '+OK\r\n');
   assert.equal(first.output.match(/^torc ready resp=/gm)?.length, 3, first.output);
-  assert.match(first.output, new RegExp(`torc cluster ready nodes=3 resp=127.0.0.1:${port}-${port + 2}\n$`));
+  const last = first.output.match(/^torc .*/gm)?.at(-1);
+  assert.equal(last, `torc cluster ready nodes=3 resp=127.0.0.1:${port}-${port + 2}`);
   assert.equal(await ask(port + 2, 'GET greeting'), '$5\r\nhello\r\n');
   const firstPids = pids();
   first.child.kill('SIGTERM');

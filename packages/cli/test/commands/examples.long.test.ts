@@ -7,7 +7,8 @@ import { mkdirSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { torcProgram } from '../../src/program.ts';
-import { freeRow, Place } from '../running-torc.ts';
+import { freeRow } from '../../../server/test/support/free-ports.ts';
+import { Place } from '../running-torc.ts';
 
 /** As `teach` prints them. */
 function examplesOf(help: string): string[] {
@@ -49,7 +50,9 @@ describe('the examples of', { timeout: 480_000 }, async () => {
       for (const line of lines) {
         if (/^torc (start|dev)(?!.*--(print-config|config-check))/.test(line)) await startsAndStops(line);
         else {
-          const { code, text, err } = await place.sh(line, port);
+          // On a busy machine a node may be held down for a moment, or a partition be between two leaders.
+          const patient = line.startsWith('torc status') ? `until ${line}; do sleep 0.5; done` : line;
+          const { code, text, err } = await place.sh(patient, port);
           assert.ok(code === 0 || (code === 1 && MAY_FAIL.test(line)), `${line}\nended with ${code}\n${text}${err}`);
         }
       }

@@ -90,7 +90,7 @@ for (const kind of NODES) {
       const none = await sh('torc info nix');
       assert.equal(none.code, 1);
       assert.match(none.err, /no section nix; there are server, .*torc/);
-      await sh('torc put why x');
+      await sh(kind === 'a ring' ? 'torc put why x --level all' : 'torc put why x');
       assert.match((await sh('torc explain why')).text, /^key: bucket 0.*\n(.*\n)*.*durable: yes/);
     });
 

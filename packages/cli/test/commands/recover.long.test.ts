@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freeRow, Place, type RunningTorc } from '../running-torc.ts';
+import { freeRow } from '../../../server/test/support/free-ports.ts';
+import { Place, type RunningTorc } from '../running-torc.ts';
 
 test('it names what may be missing, and goes on with what is left only when told to', {
   timeout: 480_000,

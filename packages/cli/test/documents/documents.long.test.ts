@@ -7,7 +7,8 @@ import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { root } from '../../../../tools/root.ts';
-import { freeRow, Place } from '../running-torc.ts';
+import { freeRow } from '../../../server/test/support/free-ports.ts';
+import { Place } from '../running-torc.ts';
 import { Serving } from './serving.ts';
 import { commandsOf, linesOf, printedBlocks, type PrintedBlock, type PrintedCommand } from './printed.ts';
 
@@ -41,7 +42,7 @@ const blocks = printedBlocks();
 describe('documents', { timeout: 900_000 }, () => {
   const place = new Place();
   let ring = 0;
-  /** Each block has a directory of its own for what npm starts: rows of ports are free again when a block ends. */
+  /** Each block has a directory of its own for what npm starts. */
   let started = 0;
 
   before(async () => {

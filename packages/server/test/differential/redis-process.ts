@@ -2,9 +2,9 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { freeRow } from '../support/free-ports.ts';
 
 const READY_MS = 60_000;
 const running = new Set<ChildProcess>();
@@ -37,7 +37,7 @@ export class RedisProcess implements AsyncDisposable {
 
   static async start(...flags: readonly string[]): Promise<RedisProcess> {
     const folder = await mkdtemp(join(tmpdir(), 'redis-test-'));
-    const port = await freePort();
+    const port = await freeRow(1);
     const plain = ['--port', String(port), '--bind', '127.0.0.1', '--dir', folder, '--save', ''];
     const child = spawn('redis-server', [...plain, ...flags], { cwd: folder, stdio: ['ignore', 'pipe', 'pipe'] });
     running.add(child);
@@ -62,17 +62,5 @@ export class RedisProcess implements AsyncDisposable {
       await once(this.#child, 'exit');
     }
     await rm(this.#folder, { recursive: true, force: true });
-  }
-}
-
-/** A cluster's node listens ten thousand ports higher, too: so none of the highest. */
-async function freePort(): Promise<number> {
-  for (;;) {
-    const probe = createServer().listen(0, '127.0.0.1');
-    await once(probe, 'listening');
-    const { port } = probe.address() as AddressInfo;
-    probe.close();
-    await once(probe, 'close');
-    if (port < 55_000) return port;
   }
 }

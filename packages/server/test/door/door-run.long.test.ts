@@ -6,7 +6,7 @@ import { DoorRun } from './door-run.ts';
 
 const RUNS = 160;
 
-/** Fresh each time, so that every run of the suite looks somewhere new; `TORC_SEED` repeats one. */
+/** Fresh unless `TORC_SEED` names one, as the gate does. */
 const FIRST_SEED = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
 
 const BRANCHES = [

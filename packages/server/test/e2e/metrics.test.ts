@@ -117,6 +117,8 @@ describe('a member of a ring', { skip: torcOnly }, () => {
   });
 
   test('shows the others, and where requests went; promtool takes the page', async (t) => {
+    // A command that meets a hand-over is counted at both leaders.
+    await ring.balanced();
     using client = await RawClient.connect(ring.node(1).port);
     for (let i = 0; i < 30; i += 1) assert.equal(await client.command('SET', `k${i}`, 'v'), 'OK');
     const page = await scrape(ring.node(1));
@@ -147,7 +149,11 @@ describe('a member of a ring', { skip: torcOnly }, () => {
       [(await line(first, 'peer-lost'))['node'], (await line(first, 'peer-lost'))['peer']],
       ['n1', 'n2'],
     );
-    assert.equal(valueOf(await scrape(first), 'torc_ring_member_up{member="n2"}'), 0);
+    await until(
+      'n2 is shown as down',
+      waitMs,
+      async () => valueOf(await scrape(first), 'torc_ring_member_up{member="n2"}') === 0 || undefined,
+    );
     assert.equal((await askWatchDoor(first, '/ready')).status, 200);
     await second.restart();
     await joined(second);

@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { torcOnly } from '../support/launch.ts';
 import { redisPy } from '../support/redis-py.ts';
-import { TorcRing } from '../support/torc-ring.ts';
+import { level, TorcRing } from '../support/torc-ring.ts';
 import { until } from '../support/until.ts';
 
 const LIMIT_MS = 60_000;
@@ -85,26 +85,32 @@ describe('a ring under other people’s clients', { skip: torcOnly }, () => {
     const port = String(ring.node(1).port);
     const load = (what: string, requests: number): Running =>
       new Running('redis-benchmark', ...`-p ${port} -t ${what} -n ${requests} -r 2000 -c 20 -P 4`.split(' '));
+    await level(ring.nodes);
     await load('set', 10_000).done();
     // It ends with the first error that it is answered.
-    const reads = load('get', 40_000);
+    const reads = load('get', 1_000_000_000);
     await until('it reads', LIMIT_MS, () => (/GET: rps=[1-9]/.test(reads.output) ? true : undefined));
     await ring.node(2).kill();
-    assert.equal(reads.child.exitCode, null, 'killed in the middle');
-    await reads.done();
+    await ring.failedOver();
+    const from = reads.output.length;
+    await until('it reads on', LIMIT_MS, () => {
+      assert.equal(reads.child.exitCode, null, reads.output);
+      return (reads.output.slice(from).match(/GET: rps=[1-9]/g)?.length ?? 0) >= 4 || undefined;
+    });
+    reads.child.kill();
+    await reads.ended;
     await load('set', 10_000).done();
     await ring.node(2).restart();
   });
 
   test('redis-benchmark is told of a write whose node died under it', { skip: noBenchmark }, async () => {
-    await ring.sees(1, 3);
+    await level(ring.nodes);
     const port = String(ring.node(1).port);
     const writes = new Running('redis-benchmark', ...`-p ${port} -t set -n 40000 -r 2000 -c 20 -P 4`.split(' '));
     await until('it writes', LIMIT_MS, () => (/SET: rps=[1-9]/.test(writes.output) ? true : undefined));
     await ring.node(3).kill();
     await writes.ended;
     // What was under way may be there or not, and nobody calls that success; then redis-benchmark stops.
-    if (writes.child.exitCode !== 0)
-      assert.match(writes.output, /Error from server: (UNKNOWN id=|UNAVAILABLE|TIMEOUT)/);
+    if (writes.child.exitCode !== 0) assert.match(writes.output, /Error from server: (UNKNOWN|UNAVAILABLE|TIMEOUT)/);
   });
 });

@@ -48,6 +48,7 @@ function clientOf(port: number): Redis {
 
 async function startLed(...flags: readonly string[]): Promise<TorcRing> {
   const ring = await TorcRing.start(3, () => '', ...flags);
+  await ring.balanced();
   using client = await RawClient.connect(ring.node(1).port);
   const keys = Array.from({ length: KEYS }, (_, n) => [`k${n}`, '1']).flat();
   assert.equal(await client.command('MSET', ...keys), 'OK');

@@ -64,6 +64,8 @@ describe('three data centres', { skip: torcOnly || redisCliMissing }, () => {
       await at(2, 'local_quorum', 'local_one', (other) => expectAll(other, 'local', 'east'));
       await expectAll(ask, 'each', 'v');
     });
+    // Before that a write at quorum may become a hint, on two nodes of one data centre.
+    await ring.failedOver();
     await at(3, 'quorum', 'quorum', async (ask) => {
       await setAll(ask, 'most', 'two of three');
       await at(2, 'local_one', 'quorum', (other) => expectAll(other, 'most', 'two of three'));

@@ -8,11 +8,12 @@ import { createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { Status } from '../../src/resp/info/status.ts';
+import { freePorts } from '../support/free-ports.ts';
 import { torcOnly } from '../support/launch.ts';
 import { RawClient } from '../support/raw-client.ts';
 import { ErrorReply } from '../support/reply-reader.ts';
 import { TorcProcess } from '../support/torc-process.ts';
-import { freePorts, joined } from '../support/torc-ring.ts';
+import { joined, level } from '../support/torc-ring.ts';
 import { until } from '../support/until.ts';
 import { helloFrame } from '../transport/raw-peer.ts';
 
@@ -27,6 +28,8 @@ const LED_MS = 60_000;
 function found({ port }: TorcProcess): Promise<[string, string | undefined][]> {
   return until('every key has an answer', LED_MS, async () => {
     using client = await RawClient.connect(port);
+    // At quorum a node that has not met its peers yet answers from its own replica.
+    await client.command('TORC.LEVEL', 'READ', 'strict');
     const replies = await Promise.all(KEYS.map(([key]) => client.command('GET', key)));
     if (replies.some((reply) => reply instanceof ErrorReply)) return undefined;
     const texts = replies.map(String);
@@ -75,7 +78,7 @@ describe('a ring that ran without leaders', { skip: torcOnly }, () => {
       const reply = await client.command('GET', 'k0');
       return (reply instanceof ErrorReply && /^UNAVAILABLE .*n1, n2 .*stop all nodes/.test(reply.message)) || undefined;
     });
-    assert.match(node.output, /leaders-differ/);
+    await until('it is in the log', LED_MS, () => node.output.includes('leaders-differ') || undefined);
     assert.doesNotMatch(node.output, /^torc joined/m);
   });
 
@@ -84,6 +87,7 @@ describe('a ring that ran without leaders', { skip: torcOnly }, () => {
     assert.deepEqual(await found(second), KEYS);
     const first = await start(1);
     await joined(first);
+    await level([first, second, third]);
     assert.deepEqual(await found(first), KEYS);
     await second.kill();
     assert.deepEqual(await found(third), KEYS);

@@ -4,10 +4,11 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
+import { freePorts } from '../support/free-ports.ts';
 import { torcOnly } from '../support/launch.ts';
 import { cliLine, redisCliMissing } from '../support/redis-cli.ts';
 import { refusedStart } from '../support/refused-start.ts';
-import { freeDoors, joined } from '../support/torc-ring.ts';
+import { joined, level } from '../support/torc-ring.ts';
 import { TorcProcess } from '../support/torc-process.ts';
 import { until } from '../support/until.ts';
 
@@ -29,11 +30,6 @@ async function says(node: TorcProcess, what: RegExp): Promise<void> {
   });
 }
 
-async function standingOf(port: number): Promise<string> {
-  const { ring } = JSON.parse(await cliLine(port, 'torc.status')) as { ring: { standing: string } };
-  return ring.standing;
-}
-
 describe('a ring whose nodes find each other', { skip: torcOnly || redisCliMissing }, () => {
   const started: TorcProcess[] = [];
   /** n1 to n4, of the first test. */
@@ -47,7 +43,7 @@ describe('a ring whose nodes find each other', { skip: torcOnly || redisCliMissi
   }
 
   test('forms once all are there, whoever dies meanwhile, and is fixed then', async () => {
-    const [one = 0, two = 0, three = 0, late = 0] = await freeDoors(4);
+    const [one = 0, two = 0, three = 0, late = 0] = await freePorts(4);
     // In no order: the one that is asked is not there yet.
     const third = await begin(...joins(three, two, '--node', 'n3', '--rack', 'r3'));
     const second = await begin(...joins(two, one, '--node', 'n2', '--weight', '2'));
@@ -75,7 +71,7 @@ describe('a ring whose nodes find each other', { skip: torcOnly || redisCliMissi
     for (const port of [one, three, late]) assert.equal(await cliLine(port, 'get', 'a'), '1');
 
     const folder = await mkdtemp(join(tmpdir(), 'torc-late-'));
-    const [fifth = 0] = await freeDoors(1);
+    const [fifth = 0] = await freePorts(1);
     assert.match(
       await refusedStart(folder, ...joins(fifth, two, '--node', 'n5')),
       /complete with n1, n2, n3, n4, .*--expect/,
@@ -101,7 +97,8 @@ describe('a ring whose nodes find each other', { skip: torcOnly || redisCliMissi
     await rm(folder, { recursive: true });
     await fourth.restart();
     await joined(fourth);
-    await until('it is filled', LIMIT_MS, async () => ((await standingOf(port)) === 'sound' ? true : undefined));
+    // The next test takes another disk: two replicas that do not count would leave no majority.
+    await level(members);
     assert.equal(await cliLine(port, 'torc.get', 'a', 'level', 'all').then((text) => text.split('\n')[1]), '1');
   });
 
@@ -119,7 +116,7 @@ describe('a ring whose nodes find each other', { skip: torcOnly || redisCliMissi
   });
 
   test('a node that waits stops when it is told to, and leaves a directory of nobody', async () => {
-    const [port = 0, nobody = 0] = await freeDoors(2);
+    const [port = 0, nobody = 0] = await freePorts(2);
     const node = await begin(...joins(port, nobody));
     await says(node, /nobody listens on/);
     assert.equal(await node.stop(), 0);

@@ -6,7 +6,7 @@ import { LEADER_OPTIONS } from '@torc/cluster/leader/context';
 import { torcOnly } from '../support/launch.ts';
 import { RawClient } from '../support/raw-client.ts';
 import { ErrorReply } from '../support/reply-reader.ts';
-import { joined, TorcRing } from '../support/torc-ring.ts';
+import { joined, level, TorcRing } from '../support/torc-ring.ts';
 import { until } from '../support/until.ts';
 
 const ELECTED_MS = 60_000;
@@ -86,6 +86,7 @@ describe('a ring whose partitions have leaders', { skip: torcOnly }, () => {
     let rounds = 0;
     for (const [at, node] of ring.nodes.entries()) {
       using client = await RawClient.connect(ring.node(((at + 1) % 3) + 1).port);
+      await level(ring.nodes);
       let isBack = false;
       const restart = async (): Promise<void> => {
         await node.stop();

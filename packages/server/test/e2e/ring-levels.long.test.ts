@@ -51,7 +51,7 @@ test('the last node serves plain commands, and they outlive its crash', { skip: 
   using client = await RawClient.connect(ring.node(1).port);
   await expect(client, ['TORC.LEVEL WRITE all', 'read,quorum,write,all'], ['MSET kept 1 gone 2 changed 3', 'OK']);
   await ring.node(2).kill();
-  await ring.sees(1, 2);
+  await ring.failedOver();
   await expect(
     client,
     ['SET refused 1', '-UNAVAILABLE'],

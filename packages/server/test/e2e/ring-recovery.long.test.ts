@@ -4,10 +4,9 @@ import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import type { Status } from '../../src/resp/info/status.ts';
 import { torcOnly } from '../support/launch.ts';
 import { RawClient } from '../support/raw-client.ts';
-import { TorcRing } from '../support/torc-ring.ts';
+import { level, statusOf, TorcRing } from '../support/torc-ring.ts';
 import { until } from '../support/until.ts';
 
 const MIB = 1024 * 1024;
@@ -22,26 +21,6 @@ function textOf(reply: unknown): string {
 describe('a ring of three', { skip: torcOnly }, () => {
   let ring: TorcRing;
 
-  async function statusOf(number: number): Promise<Status> {
-    using client = await RawClient.connect(ring.node(number).port);
-    return JSON.parse(textOf(await client.command('TORC.STATUS'))) as Status;
-  }
-
-  async function level(): Promise<void> {
-    await until('all replicas are level', LIMIT_MS, async () => {
-      const statuses = await Promise.all([1, 2, 3].map(statusOf));
-      const isLevel = statuses.every(
-        ({ engine, ring: seen }) =>
-          engine.damagedRanges === 0 &&
-          seen?.standing === 'sound' &&
-          seen.leaders?.leaderless === 0 &&
-          Object.keys(seen.leaders.behind).length === 0 &&
-          seen.members.every(({ fillingSeats }) => fillingSeats === 0),
-      );
-      return isLevel ? true : undefined;
-    });
-  }
-
   /** From the node's own copy, where that is whole. */
   async function assertHeld(number: number): Promise<void> {
     using client = await RawClient.connect(ring.node(number).port);
@@ -54,7 +33,7 @@ describe('a ring of three', { skip: torcOnly }, () => {
 
   before(async () => {
     ring = await TorcRing.start(3, () => '', '--salvage', '--memtable', String(4 * MIB));
-    await level();
+    await level(ring.nodes);
   });
   after(() => ring[Symbol.asyncDispose]());
 
@@ -67,7 +46,7 @@ describe('a ring of three', { skip: torcOnly }, () => {
     const [code] = await Promise.all([ring.node(2).stop(), ...KEYS.slice(0, 12).map(count)]);
     assert.equal(code, 0);
     await ring.node(2).restart();
-    await level();
+    await level(ring.nodes);
   });
 
   test('a follower stalls while the others write, and catches up', async () => {
@@ -95,21 +74,21 @@ describe('a ring of three', { skip: torcOnly }, () => {
     await ring.node(3).kill();
     rmSync(ring.node(3).folder, { recursive: true });
     await ring.node(3).restart();
-    await level();
+    await level(ring.nodes);
     await assertHeld(3);
   });
 
   test('a node whose log was salvaged is rebuilt under new placement numbers', async () => {
     const { folder } = ring.node(3);
-    const epoch = (await statusOf(1)).ring?.epoch ?? 0;
+    const epoch = (await statusOf(ring.node(1))).ring?.epoch ?? 0;
     await ring.node(3).stop();
     for (const name of readdirSync(folder).filter((one) => /^log-\d+$/.test(one))) {
       const bytes = readFileSync(join(folder, name));
       if (bytes.length > 108) writeFileSync(join(folder, name), bytes.fill(0xaa, 100, 108));
     }
     await ring.node(3).restart();
-    await level();
-    const { ring: seen } = await statusOf(3);
+    await level(ring.nodes);
+    const { ring: seen } = await statusOf(ring.node(3));
     assert.ok(seen !== undefined && seen.epoch > epoch && (seen.exchanges['complete'] ?? 0) >= seen.partitions);
     await assertHeld(3);
   });
@@ -123,10 +102,14 @@ describe('a ring of three', { skip: torcOnly }, () => {
       if (at > MIB / 4) writeFileSync(join(folder, name), bytes.fill(0, at, at + 8));
     }
     await ring.node(2).restart();
-    await level();
+    await level(ring.nodes);
     await assertHeld(2);
-    await until('a partition was copied', LIMIT_MS, async () => (await statusOf(2)).ring?.exchanges['complete']);
-    await level();
+    await until(
+      'a partition was copied',
+      LIMIT_MS,
+      async () => (await statusOf(ring.node(2))).ring?.exchanges['complete'],
+    );
+    await level(ring.nodes);
     await assertHeld(2);
   });
 });

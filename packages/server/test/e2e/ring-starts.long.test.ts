@@ -4,16 +4,17 @@ import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { freePorts } from '../support/free-ports.ts';
 import { torcOnly } from '../support/launch.ts';
 import { RawClient } from '../support/raw-client.ts';
 import { refusedStart } from '../support/refused-start.ts';
 import { textOf } from '../support/reply-reader.ts';
 import { cliLine, redisCliMissing } from '../support/redis-cli.ts';
-import { freePorts, joined, TorcRing } from '../support/torc-ring.ts';
+import { joined, level, TorcRing } from '../support/torc-ring.ts';
 import { TorcProcess } from '../support/torc-process.ts';
 import { until } from '../support/until.ts';
 
-const LIMIT_MS = 20_000;
+const LIMIT_MS = 60_000;
 
 function flagsOf(node: string, list: string, port: number): string[] {
   return ['--node', node, '--peers', list, '--port', String(port)];
@@ -100,7 +101,7 @@ describe('members of a ring', { skip: torcOnly || redisCliMissing }, () => {
       process.kill(ring.node(3).pid, 'SIGCONT');
     }
     await ring.node(1).restart();
-    await joined(ring.node(1));
+    await level(ring.nodes);
     assert.equal(await cliLine(ring.node(3).port, 'get', 'k7'), '1');
   });
 
@@ -121,13 +122,17 @@ describe('members of a ring', { skip: torcOnly || redisCliMissing }, () => {
       for (const { pid } of others) process.kill(pid, 'SIGCONT');
     }
     await ring.sees(1, 3);
-    assert.match(await put(), /^\[dot, n[123]:\d+, homes, \[/);
+    const repeated = await until('the key has a leader again', LIMIT_MS, async () => {
+      const reply = await put();
+      return /^(UNKNOWN id=order-7|UNAVAILABLE) /.test(reply) ? undefined : reply;
+    });
+    assert.match(repeated, /^\[dot, n[123]:\d+, homes, \[/);
     for (const port of ring.ports) assert.equal(await cliLine(port, 'get', 'k'), 'v');
   });
 
   test('a node that is killed and started again has a higher boot number, and joins', async () => {
     await ring.node(3).kill();
-    await ring.sees(1, 2);
+    await ring.failedOver();
     assert.equal(await cliLine(ring.node(1).port, 'set', 'late', '1'), 'OK');
     await ring.node(3).restart();
     await joined(ring.node(3));

@@ -7,12 +7,13 @@ import { after, before, describe, test } from 'node:test';
 import { decodeBye } from '@torc/wire/frame/bye';
 import { BYE } from '@torc/wire/frame/frame';
 import { FRAME, FrameReader } from '@torc/wire/frame/frame-reader';
+import { freePorts } from '../support/free-ports.ts';
 import { torcOnly } from '../support/launch.ts';
 import { cliLine, redisCliMissing } from '../support/redis-cli.ts';
 import { RawClient } from '../support/raw-client.ts';
 import { refusedStart } from '../support/refused-start.ts';
 import { textOf } from '../support/reply-reader.ts';
-import { freePorts, joined, TorcRing } from '../support/torc-ring.ts';
+import { joined, level, TorcRing } from '../support/torc-ring.ts';
 import { until } from '../support/until.ts';
 import { helloFrame, RawPeer } from '../transport/raw-peer.ts';
 
@@ -22,8 +23,9 @@ const KEYS = 60;
 interface Status {
   readonly ring: {
     readonly clusterId: string;
-    readonly standing: string;
-    readonly members: readonly { readonly node: string; readonly fillingSeats: number }[];
+    readonly epoch: number;
+    readonly partitions: number;
+    readonly exchanges: Readonly<Record<string, number>>;
   };
 }
 
@@ -74,20 +76,18 @@ describe('strangers to a ring', { skip: torcOnly || redisCliMissing }, () => {
     await node.restart();
     await joined(node);
     await setAll('new');
+    const { epoch } = await status(1);
     await node.stop();
     await rm(node.folder, { recursive: true });
     await cp(copy, node.folder, { recursive: true });
     await node.restart();
-    await until('its seats are filling', LIMIT_MS, async () => {
-      const { members } = await status(1);
-      return members.some(({ node: name, fillingSeats }) => name === 'n3' && fillingSeats > 0) ? true : undefined;
-    });
+    await until('its replicas lose their votes', LIMIT_MS, async () => (await status(1)).epoch > epoch || undefined);
     using client = await RawClient.connect(node.port);
     for (let n = 0; n < KEYS; n += 1) assert.equal(textOf(await client.command('get', `k${n}`)), 'new');
-    await until('they are filled', LIMIT_MS * 3, async () => {
-      const { members, standing } = await status(3);
-      return standing === 'sound' && members.every(({ fillingSeats }) => fillingSeats === 0) ? true : undefined;
-    });
+    await level(ring.nodes);
+    const rebuilt = await status(3);
+    assert.ok(rebuilt.epoch >= epoch + 2, 'one epoch took the votes, and a later one gave them back');
+    assert.ok((rebuilt.exchanges['complete'] ?? 0) >= rebuilt.partitions, 'every partition was copied');
     // What it holds by itself, with nobody else to ask.
     await Promise.all([ring.node(1).kill(), ring.node(2).kill()]);
     await ring.sees(3, 1);

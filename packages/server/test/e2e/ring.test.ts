@@ -6,7 +6,7 @@ import { createClient, createCluster } from 'redis';
 import { converse } from '../support/conversation.ts';
 import { torcOnly } from '../support/launch.ts';
 import { cliLine, redisCliMissing } from '../support/redis-cli.ts';
-import { TorcRing } from '../support/torc-ring.ts';
+import { joined, TorcRing } from '../support/torc-ring.ts';
 import { until } from '../support/until.ts';
 
 const LIMIT_MS = 60_000;
@@ -145,7 +145,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     assert.deepEqual(await other.call('torc.level'), ['read', 'quorum', 'write', 'quorum']);
     const [none] = (await redis.call('torc.get', 'doc')) as string[];
     await redis.call('torc.put', 'doc', 'one', 'context', none as string, 'id', 'first');
-    await other.call('torc.put', 'doc', 'two', 'context', none as string);
+    await other.call('torc.put', 'doc', 'two', 'context', none as string, 'level', 'all');
     const siblings = (await redis.call('torc.siblings', 'doc')) as [string, string, number, string][];
     assert.deepEqual(siblings.map(([, value]) => value).sort(), ['one', 'two']);
     assert.equal(siblings.find(([, value]) => value === 'one')?.[3], 'first');
@@ -315,7 +315,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     await until('some writes', LIMIT_MS, () => (written.size > 200 ? true : undefined));
     await ring.node(2).kill();
     const before = written.size;
-    await ring.sees(1, 2);
+    await ring.failedOver();
     await until('writes go on', LIMIT_MS, () =>
       written.size > before + 100 || written.size === 800 ? true : undefined,
     );
@@ -338,6 +338,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
       'a node that is down is no master',
     );
     await ring.node(2).restart();
+    await joined(ring.node(2));
     await ring.sees(1, 3);
     stop = true;
     await Promise.all(loads);

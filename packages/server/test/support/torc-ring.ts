@@ -1,14 +1,13 @@
 /** A ring of Torc processes on free ports of this machine: one that can be killed and started again in the middle. */
-import { once } from 'node:events';
-import { createServer, type AddressInfo, type Server } from 'node:net';
-import { PEER_PORT_OFFSET } from '../../src/join/peer-list.ts';
 import type { Status } from '../../src/resp/info/status.ts';
+import { freePorts } from './free-ports.ts';
 import { RawClient } from './raw-client.ts';
 import { cliLine } from './redis-cli.ts';
 import { TorcProcess } from './torc-process.ts';
 import { until } from './until.ts';
 
 const joinLimitMs = 60_000;
+const levelLimitMs = 180_000;
 
 export class TorcRing implements AsyncDisposable {
   readonly nodes: readonly TorcProcess[];
@@ -69,20 +68,16 @@ export class TorcRing implements AsyncDisposable {
     });
   }
 
+  /** Waits until the nodes that run have noticed the end of the others, and elected leaders in their place. */
+  async failedOver(): Promise<void> {
+    const running = this.nodes.filter(({ isRunning }) => isRunning);
+    for (const node of running) await this.sees(this.nodes.indexOf(node) + 1, running.length);
+    await untilAll('every partition has a leader', running, ({ ring }) => ring?.leaders?.leaderless === 0);
+  }
+
   /** Waits until every node knows that the preferred replicas lead: from then on no leader moves by itself. */
   async balanced(): Promise<void> {
-    for (const port of this.ports) {
-      using client = await RawClient.connect(port);
-      await until('the preferred replicas lead', joinLimitMs, async () => {
-        const { ring } = JSON.parse(((await client.command('TORC.STATUS')) as Buffer).toString()) as Status;
-        const isBalanced = ring?.classes.every(({ leaders, seats }) =>
-          seats.every((replicas, at) => !replicas.includes(ring.actor) || leaders?.[at] === replicas[0]),
-        );
-        return (
-          (isBalanced && ring?.leaders?.leaderless === 0 && Object.keys(ring.leaders.behind).length === 0) || undefined
-        );
-      });
-    }
+    await untilAll('the preferred replicas lead', this.nodes, (status) => isLevel(status) && isBalanced(status));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -95,44 +90,37 @@ export async function joined(node: TorcProcess): Promise<void> {
   await until('the node has met all others', joinLimitMs, () => (/^torc joined/m.test(node.output) ? true : undefined));
 }
 
-/** Ports that were free a moment ago. */
-export async function freePorts(count: number): Promise<number[]> {
-  const servers: Server[] = await Promise.all(
-    Array.from({ length: count }, async () => {
-      const server = createServer().listen(0, '127.0.0.1');
-      await once(server, 'listening');
-      return server;
-    }),
-  );
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(
-    servers.map((server) => {
-      server.close();
-      return once(server, 'close');
-    }),
-  );
-  return ports;
+/** Waits until every partition has a leader, and every replica is whole, level and counted. */
+export async function level(nodes: readonly TorcProcess[]): Promise<void> {
+  await untilAll('all replicas are level', nodes, isLevel);
 }
 
-/** RESP ports whose peer ports, 10,000 above, were free a moment ago, too. */
-export async function freeDoors(count: number): Promise<number[]> {
-  const doors: number[] = [];
-  while (doors.length < count) {
-    const [port = 0] = await freePorts(1);
-    if (!doors.includes(port) && (await isFree(port + PEER_PORT_OFFSET))) doors.push(port);
-  }
-  return doors;
+export async function statusOf({ port }: TorcProcess): Promise<Status> {
+  using client = await RawClient.connect(port);
+  return JSON.parse(((await client.command('TORC.STATUS')) as Buffer).toString()) as Status;
 }
 
-async function isFree(port: number): Promise<boolean> {
-  if (port > 65_535) return false;
-  const server = createServer();
-  const isBound = await new Promise<boolean>((resolve) => {
-    server.once('error', () => resolve(false));
-    server.listen(port, '127.0.0.1', () => resolve(true));
-  });
-  if (!isBound) return false;
-  server.close();
-  await once(server, 'close');
-  return true;
+async function untilAll(
+  what: string,
+  nodes: readonly TorcProcess[],
+  holds: (status: Status) => boolean,
+): Promise<void> {
+  await until(what, levelLimitMs, async () => (await Promise.all(nodes.map(statusOf))).every(holds) || undefined);
+}
+
+function isLevel({ engine, ring }: Status): boolean {
+  return (
+    engine.damagedRanges === 0 &&
+    ring?.standing === 'sound' &&
+    ring.leaders?.leaderless === 0 &&
+    Object.keys(ring.leaders.behind).length === 0 &&
+    ring.members.every(({ fillingSeats }) => fillingSeats === 0)
+  );
+}
+
+function isBalanced({ ring }: Status): boolean {
+  if (ring === undefined) return false;
+  return ring.classes.every(({ leaders, seats }) =>
+    seats.every((replicas, at) => !replicas.includes(ring.actor) || leaders?.[at] === replicas[0]),
+  );
 }

@@ -1,7 +1,9 @@
 /** Waiting for what another process does: asks again and again, and gives up at a deadline with what it saw last. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
-const pauseMs = 5;
+/** Pauses grow with the wait, so that asking does not slow down the process that is waited for. */
+const leastPauseMs = 5;
+const mostPauseMs = 100;
 
 /** The first answer that `ask` gives other than undefined. */
 export async function until<T>(
@@ -9,12 +11,13 @@ export async function until<T>(
   limitMs: number,
   ask: () => T | undefined | Promise<T | undefined>,
 ): Promise<T> {
-  const deadline = performance.now() + limitMs;
+  const beganMs = performance.now();
   for (;;) {
     const answer = await ask();
     if (answer !== undefined) return answer;
-    if (performance.now() > deadline) throw new Error(`${what}: not within ${limitMs} ms`);
-    await sleep(pauseMs);
+    const waitedMs = performance.now() - beganMs;
+    if (waitedMs > limitMs) throw new Error(`${what}: not within ${limitMs} ms`);
+    await sleep(Math.min(Math.max(waitedMs / 20, leastPauseMs), mostPauseMs));
   }
 }
 
