@@ -21,13 +21,13 @@ const { values } = parseArgs({
 });
 
 if (values.help) {
-  process.stdout.write('npm run test:deep -- [--seed N] [--seeds N] [--only crash|bugs|nodes|dc-loss|seeds]\n');
+  process.stdout.write('npm run test:deep -- [--seed N] [--seeds N] [--only tests|crash|bugs|nodes|dc-loss|seeds]\n');
   process.exit(0);
 }
 
 const SEEDS = wholeNumber('seeds', values.seeds, 300, 1);
 const SEEDS_A_STEP = Math.min(25, SEEDS);
-const STEP_LIMIT_MS = 25 * 60_000;
+const STEP_LIMIT_MS = 60 * 60_000;
 
 const first = wholeNumber('seed', values.seed, freshSeed());
 const folder = mkdtempSync(join(tmpdir(), 'torc-deep-'));
@@ -35,7 +35,10 @@ const folder = mkdtempSync(join(tmpdir(), 'torc-deep-'));
 function step(name: string, about: string, file: string, args: readonly string[]): Step {
   const run = async (): ReturnType<Step['run']> => {
     const argv = ['--conditions=torc-src', join('tools', file), ...args];
-    const { code, output } = await runCommand(join(binFolder, 'node'), argv, { timeoutMs: STEP_LIMIT_MS });
+    const { code, output } = await runCommand(join(binFolder, 'node'), argv, {
+      timeoutMs: STEP_LIMIT_MS,
+      env: { TORC_SEED: String(first) },
+    });
     return { ok: code === 0, output };
   };
   return { name, about, needs: [], run };
@@ -49,6 +52,11 @@ function seedsFrom(at: number): Step {
 }
 
 const all: readonly Step[] = [
+  step('tests', 'the tests of the gate, with this seed', 'check/main.ts', [
+    '--long',
+    '--only',
+    'tests,long:pure,long:shell',
+  ]),
   step('crash', 'crash enumeration', 'crash.ts', ['--scripts', '40', '--seed', String(first)]),
   step('bugs', 'planted bugs, with more runs each', 'bugs.ts', ['--most', '1000']),
   step('nodes', 'one node, and one engine, from many seeds', 'node-runs.ts', [

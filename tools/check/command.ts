@@ -5,6 +5,8 @@
  * takes the servers that a test started down with it.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { setPriority } from 'node:os';
 import { binFolder, root } from '../root.ts';
 import { delimiter, join } from 'node:path';
 
@@ -16,8 +18,12 @@ export interface CommandResult {
 
 export interface CommandOptions {
   readonly timeoutMs: number;
+  /** It runs in virtual time, and leaves the processor to tests whose nodes have real deadlines. */
+  readonly yields?: boolean;
   readonly env?: Readonly<Record<string, string>>;
 }
+
+const NICE = 7;
 
 const running = new Set<ChildProcess>();
 
@@ -26,6 +32,7 @@ export function runCommand(file: string, args: readonly string[], options: Comma
     const chunks: Buffer[] = [];
     const child = spawn(file, args, { cwd: root, detached: true, env: environment(options.env) });
     running.add(child);
+    if (options.yields === true && child.pid !== undefined) lowerPriority(child.pid);
     const timer = setTimeout(() => {
       chunks.push(Buffer.from(`\nstopped after ${options.timeoutMs} ms: a step may not take longer\n`));
       killGroup(child);
@@ -49,6 +56,17 @@ export function runCommand(file: string, args: readonly string[], options: Comma
 /** Ends every command that still runs. For a gate that is interrupted. */
 export function stopAll(): void {
   for (const child of running) killGroup(child);
+}
+
+function lowerPriority(pid: number): void {
+  try {
+    setPriority(pid, NICE);
+    // Linux may share the processor between sessions first, and each command has its own.
+    writeFileSync(`/proc/${pid}/autogroup`, String(NICE));
+  } catch (error) {
+    // Where the system does not offer it, the command keeps its priority.
+    if (!(error instanceof Error && 'code' in error)) throw error;
+  }
 }
 
 function killGroup(child: ChildProcess): void {

@@ -37,6 +37,8 @@ async function main(): Promise<number> {
     );
   // Tests with random programs run so many times as many.
   if (values.long) process.env['TORC_ROUNDS'] ??= '4';
+  // The same seeds every time, so that the gate judges a change. `test:deep` runs the tests with a fresh one.
+  process.env['TORC_SEED'] ??= '1';
   const usual = steps.filter(({ isLong }) => values.long || isLong !== true);
   const chosen = values.only === undefined ? usual : select(steps, values.only.split(','));
   return runGate(chosen, values.verbose);

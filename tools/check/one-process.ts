@@ -11,6 +11,7 @@ import { resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import asyncHooks, { type AsyncHook } from 'node:async_hooks';
 import process from 'node:process';
+import fc from 'fast-check';
 import reporter from './reporter.ts';
 
 const { createHook } = asyncHooks;
@@ -23,6 +24,9 @@ asyncHooks.createHook = (callbacks) => {
 };
 const { run } = await import('node:test');
 asyncHooks.createHook = createHook;
+
+const seed = Number(process.env['TORC_SEED']);
+if (Number.isInteger(seed)) fc.configureGlobal({ seed });
 
 const [lines = '', ...files] = process.argv.slice(2);
 const here = { files: files.map((file) => resolve(file)), isolation: 'none' };

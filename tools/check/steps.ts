@@ -58,13 +58,18 @@ function seeds(name: string, first: number, count: number): Step {
 }
 
 async function execute(file: string, args: readonly string[]): Promise<StepResult> {
-  const { code, output } = await runCommand(join(binFolder, file), args, { timeoutMs: stepLimitMs });
+  const { code, output } = await runCommand(join(binFolder, file), args, { timeoutMs: stepLimitMs, yields: true });
   return { ok: code === 0, output };
 }
 
 function pureTests(isLong: boolean): TestGroup {
   const files = [...testFilesOf((name) => inOneProcess(name)), ...filesUnder('tools', '.test.ts')];
-  return { isolation: 'none', files: files.filter((file) => takesLong(file) === isLong), timeoutMs: stepLimitMs };
+  return {
+    isolation: 'none',
+    files: files.filter((file) => takesLong(file) === isLong),
+    timeoutMs: stepLimitMs,
+    yields: isLong,
+  };
 }
 
 /** The long ones have a process each: there it is a small part. */

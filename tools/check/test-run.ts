@@ -17,6 +17,7 @@ export interface TestGroup {
   readonly isolation: 'none' | 'process';
   readonly files: readonly string[];
   readonly timeoutMs: number;
+  readonly yields?: boolean;
 }
 
 export async function runTests(group: TestGroup): Promise<StepResult> {
@@ -24,7 +25,7 @@ export async function runTests(group: TestGroup): Promise<StepResult> {
   const folder = await mkdtemp(join(tmpdir(), 'torc-tests-'));
   try {
     const lines = join(folder, 'lines');
-    const done = await runCommand(join(binFolder, 'node'), argumentsFor(group, lines), { timeoutMs: group.timeoutMs });
+    const done = await runCommand(join(binFolder, 'node'), argumentsFor(group, lines), group);
     const report = readTestLines(await readFile(lines, 'utf8').catch(() => ''));
     const { tally } = report;
     const output = `${report.failures}${done.output}`;

@@ -10,7 +10,7 @@ import { drawPlan } from '../../src/cluster/plan-draw.ts';
 import { planOf, planOperations } from '../../src/cluster/plan.ts';
 import { runSeed } from '../../src/cluster/seed-run.ts';
 
-/** Fresh each time; `TORC_SEED` repeats one. */
+/** Fresh unless `TORC_SEED` names one, as the gate does. */
 const FIRST_SEED = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
 
 test('a dense seed keeps every promise, and counts as evidence', async (t) => {

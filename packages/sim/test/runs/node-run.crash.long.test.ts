@@ -17,7 +17,7 @@ const STEPS = 18;
 const LEAST_POINTS = 500;
 const HARSH_RUNS = 120;
 
-/** Fresh each time, so that every run of the suite looks somewhere new; `TORC_SEED` repeats one. */
+/** Fresh unless `TORC_SEED` names one, as the gate does. */
 const FIRST_SEED = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
 
 const RARE_BRANCHES = [
