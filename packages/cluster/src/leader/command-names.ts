@@ -1,7 +1,8 @@
 /**
  * Which commands a copy of a partition has seen carried out lately, so that none is carried out twice when a node sends it again after a failover.
  *
- * 1. It has every command that changed something here after the stamp `since`. Names are not written down, so that begins anew when a node starts.
+ * 1. It has every command that changed something here after the stamp `since`. Names are not written down, so that begins anew when a node starts,
+ *    above the stamps of all frames that its disk holds.
  * 2. A command is first sent at a stamp below the one at which it is carried out: every message raises the receiver's stamp. So one that was first sent
  *    after `since`, and is not here, was never carried out.
  * 3. What was never committed is no longer here once a join has replaced it, nor is what it answered.

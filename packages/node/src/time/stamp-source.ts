@@ -14,6 +14,9 @@ const AHEAD_STAMPS: number = 10_000 * STAMPS_PER_MS;
 /** Nearer than this no command begins: one that runs long must not come to its end. */
 const LEAST_AHEAD_STAMPS: number = 1000 * STAMPS_PER_MS;
 
+/** Less far for the stamps of others: each start of a follower moves the time of the whole ring up to its ceiling. */
+const COVERED_AHEAD_STAMPS: number = 100 * STAMPS_PER_MS;
+
 /** What a peer's clock says that is further ahead than that, ten years, is no time, and would use up the stamps that there are. */
 const FURTHEST_MS = 3652 * 86_400_000;
 
@@ -48,7 +51,8 @@ export class StampSource {
   /** From the start a number: in a field that ever held something else, each new stamp is an object. */
   #last = 0;
   #ceiling = 0;
-  #isRaising = false;
+  /** The highest ceiling that is on its way to the disk; 0: none is. */
+  #raisingTo = 0;
   /** The highest stamp that a peer told, adopted or not. */
   #heard = 0;
   /** What is on the disk of it: somewhat more, so that it is seldom written. */
@@ -101,10 +105,28 @@ export class StampSource {
       if (this.#store.now(ceiling)) this.#ceiling = ceiling;
       return;
     }
-    if (this.#isRaising) return;
-    this.#isRaising = true;
+    if (this.#raisingTo === 0) this.#raiseLater(ceiling);
+  }
+
+  /**
+   * As `adopt`, and the next start knows a stamp as high if the open batch is durable. Replicas forget the names of
+   * commands when they start, and must not take a command whose changes they hold for one that was sent since.
+   */
+  cover(stamp: number, skewMs: number): void {
+    this.adopt(stamp, skewMs);
+    if (this.#last <= this.#ceiling || this.#last <= this.#raisingTo) return;
+    try {
+      this.#raiseLater(Math.min(this.#last + COVERED_AHEAD_STAMPS, MAX_STAMP));
+    } catch (error) {
+      // A log that has stopped takes no changes either.
+      if (!(error instanceof Refusal)) throw error;
+    }
+  }
+
+  #raiseLater(ceiling: number): void {
+    this.#raisingTo = ceiling;
     this.#store.later(ceiling, (isDurable) => {
-      this.#isRaising = false;
+      if (this.#raisingTo === ceiling) this.#raisingTo = 0;
       if (isDurable) this.#ceiling = Math.max(this.#ceiling, ceiling);
     });
   }

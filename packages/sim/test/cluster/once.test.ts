@@ -6,6 +6,7 @@ import { HintMaker } from '@torc/node/hints/hint-maker';
 import { LedWork } from '@torc/node/replica/led-work';
 import { CallLog, type Call, type Intent } from '../../src/cluster/calls.ts';
 import { judgeMixed } from '../../src/cluster/mixed-keys.ts';
+import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { judgeCounter, judgeRegister } from '../../src/cluster/strong-keys.ts';
 import { LATEST, nodesOf, SIBLINGS, Story, valuesOf } from './story.ts';
 
@@ -139,3 +140,26 @@ test('a restart finds an uncommitted write in a log that has refused batches bef
     await story.until(() => story.held(leader, 'k').length === 0, 5000);
   });
 });
+
+for (const aheadMs of [30_000, 7_200_000]) {
+  test(`restarted replicas do not run a command again whose node is ${aheadMs} ms ahead`, async () => {
+    const story = await Story.start({ seed: 'ahead', members: nodesOf('a', 4), copies: 3 });
+    const { world } = story;
+    const replicas = story.replicas('k');
+    const asked = world.members.find(({ id }) => !replicas.includes(id)) as SimMember;
+    await story.write(asked.id, 'k', '0', 'all');
+    const followers = replicas.filter((id) => id !== story.leader('k'));
+    asked.clock.jumpWall(aheadMs);
+    const answer = asked.ask({ ...READ, kind: 'increment' }, 30_000);
+    assert.ok(await world.scheduler.runUntil(() => replicas.some((id) => story.held(id, 'k')[0] === '1'), 1000));
+    const cut = story.cutOff(asked.id);
+    await story.until(() => followers.every((id) => story.held(id, 'k')[0] === '1'));
+    await world.pass(50);
+    for (const id of replicas) story.sim(id).crash('dropped');
+    await world.settle(Promise.all(followers.map((id) => story.sim(id).start())));
+    await story.until(() => story.leader('k') !== undefined);
+    cut.heal();
+    const { outcome } = await world.settle(answer);
+    assert.deepEqual([valuesOf(await story.read(asked.id, 'k', 'strict')), outcome], [['1'], 'unknown']);
+  });
+}

@@ -4,6 +4,7 @@ import { DISK_FULL, type Message, STOPPING } from '@torc/cluster/leader/messages
 import type { Leadership } from '@torc/cluster/leader/leadership';
 import type { RecoveryStep, ReplicaReport } from '@torc/cluster/leader/recovery-plan';
 import type { NodeParts } from '../../node.ts';
+import { SKEW_MS } from '../../peers/heard-message.ts';
 import type { RecoveryStatus } from '../../replica/starts/recovery-status.ts';
 import type { EngineCopies } from '../engine-copies.ts';
 import type { Placing } from '../placing.ts';
@@ -68,6 +69,8 @@ export class Recovery {
     if (standing.state === 'sound' && !standing.isAcceptedBy(from)) return message.type !== 'frame';
     if (message.type === 'frame' && node.engine.isOverrun) return false;
     if (message.type === 'ballot') placing.place(leadership, copies);
+    if (message.type === 'frame' && message.entries.length + message.joins.length > 0)
+      node.stamps.cover(message.stamp - 1, SKEW_MS);
     leadership.receive(from, message, clock.monotonicMs());
     if (message.type === 'ack') leadership.care.setCondition(from, message.condition);
     for (let spoiled = copies.spoiled.pop(); spoiled !== undefined; spoiled = copies.spoiled.pop()) {
