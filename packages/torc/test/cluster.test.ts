@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { queryObjects } from 'node:v8';
 import { cluster, TorcError, UnknownOutcome, type Cluster, type ClusterOptions } from 'torc';
+import { until } from '../../server/test/support/until.ts';
 
 function has(code: TorcError['code']): (error: unknown) => boolean {
   return (error) => error instanceof TorcError && error.code === code;
@@ -144,6 +145,27 @@ describe('cluster', () => {
       assert.equal((await store.put('met', 'hinted')).met, 'eventual');
       const { met, values } = await store.read('met');
       assert.deepEqual([met, values.map(String)], ['eventual', ['hinted']]);
+    }));
+
+  it('a session goes on after it has read a write that was never committed', () =>
+    withCluster({ nodes: 3, timeoutMs: 30_000 }, async (ring) => {
+      const session = await until('a leader is cut off with a write', 120_000, async () => {
+        ring.mend();
+        const { dot } = await ring.store.put('k', 'kept', { level: 'all' });
+        const leader = ring.node(Number(dot[1]));
+        ring.cut([leader], ring.nodes);
+        await assert.rejects(leader.store.put('k', 'undone', { level: 'strict', timeoutMs: 200 }));
+        const reader = leader.store.session();
+        // The first leader of a new ring may just have handed over.
+        if (String(await reader.get('k', { level: 'one' })) !== 'undone') return undefined;
+        await leader.kill();
+        await ring.store.get('k', { level: 'strict' });
+        ring.mend();
+        await leader.start();
+        return reader;
+      });
+      await ring.settled();
+      assert.equal(String(await session.get('k', { level: 'strict' })), 'kept');
     }));
 
   it('local levels in three data centres', () =>

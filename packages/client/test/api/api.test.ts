@@ -1,6 +1,7 @@
 /** The pure parts of the library's face: bytes, contexts, resolvers, levels, ids, order in batches, sessions, the budget. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { hintActorOf } from '@torc/base/record/dot';
 import { bytesOf } from '../../src/api/bytes.ts';
 import { Context } from '../../src/api/context.ts';
 import type { Applied, Reading } from '../../src/api/driver.ts';
@@ -112,7 +113,7 @@ it('a table of slots is believed only where it is one', () => {
 });
 
 describe('a session', () => {
-  function over(answers: readonly Reading[]): { session: Session; levels: unknown[] } {
+  function over(answers: readonly (Reading | Promise<Reading>)[]): { session: Session; levels: unknown[] } {
     const levels: unknown[] = [];
     const left = [...answers];
     const session = new Session({
@@ -148,5 +149,34 @@ describe('a session', () => {
     assert.equal((await session.read('k', { level: 'one' })).context, A2);
     await assert.rejects(session.read('k', { level: 'one' }), (error: TorcError) => error.code === 'unavailable');
     assert.deepEqual(levels, ['one', 'one', 'strict', 'one', 'strict']);
+  });
+
+  const committed = (context: Context): Reading => ({ ...reading(context), met: 'linearizable' });
+
+  it('goes on when the leader has undone a version that it saw, and asks no stale replica again', async () => {
+    const { session, levels } = over([reading(A2), reading(A1), committed(A1), committed(A1)]);
+    await session.read('k', { level: 'one' });
+    for (let n = 0; n < 2; n += 1) assert.equal((await session.read('k', { level: 'one' })).context, A1);
+    assert.deepEqual(levels, ['one', 'one', 'strict', 'strict']);
+  });
+
+  it('waits for a hint that it saw, which the leader is still to get', async () => {
+    const hinted = A1.union(Context.of([{ actor: hintActorOf(2), since: 20, upto: 20 }]));
+    const { session } = over([reading(hinted), committed(A1), committed(A1), committed(hinted)]);
+    await session.read('k', { level: 'one' });
+    await assert.rejects(session.read('k'), (error: TorcError) => error.code === 'unavailable');
+    assert.equal((await session.read('k')).context, hinted);
+  });
+
+  it('takes no version for undone that it saw while the leader was being asked', async () => {
+    let answer: (late: Reading) => void = () => {};
+    const late = new Promise<Reading>((resolve) => (answer = resolve));
+    const { session, levels } = over([reading(A1), reading(Context.EMPTY), late, reading(A2)]);
+    await session.read('k');
+    const slow = session.read('k');
+    while (levels.length < 3) await Promise.resolve();
+    await session.read('k');
+    answer(committed(A1));
+    await assert.rejects(slow, (error: TorcError) => error.code === 'unavailable');
   });
 });
