@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
 import type { Level } from '@torc/base/level';
+import type { RingScan } from '@torc/node/scan/ring-scan';
 import type { SimRequest } from '../../src/cluster/sim-door.ts';
 import { LATEST, nodesOf, Story } from './story.ts';
 
@@ -101,4 +102,27 @@ test('a page is rejected when too few replicas can be reached, and of numbers th
   story.world.network.isolate([story.sim('a1').host]);
   await story.world.pass(1500);
   assert.equal(await at(0, { level: 'strict' }), 'unavailable');
+});
+
+test('a scan that meets damage inside a large tag at its only replica says so, and does not go round', async () => {
+  const story = await Story.start({ seed: 'tag', members: nodesOf('a', 1), copies: 1 });
+  await writeAll(
+    story,
+    Array.from({ length: 1200 }, (_, n) => `{tag}${n}`),
+  );
+  const { clock, disk } = story.sim('a1');
+  const pageAt = (cursor: number): ReturnType<RingScan['page']> => {
+    const deadlineMs = clock.monotonicMs() + 2500;
+    return story.world.settle(
+      story.node('a1').scans.page({ bucket: LATEST, cursor, count: 10, level: 'one', deadlineMs }),
+    );
+  };
+  await story.world.pass(3000);
+  const first = await pageAt(0);
+  assert.ok(first.outcome === 'scanned' && first.cursor !== 0 && first.keys.length < 1200);
+  for (const { path, sizeBytes } of disk.inspect()) if (/^table-\d+$/.test(path)) disk.flipBit(path, sizeBytes >> 2, 0);
+  for (let call = 0; call < 3; call += 1) {
+    const page = await pageAt(first.cursor);
+    assert.equal(page.outcome === 'rejected' ? page.code : page.outcome, 'damaged', `call ${call}`);
+  }
 });

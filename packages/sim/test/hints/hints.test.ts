@@ -1,6 +1,7 @@
 /** Hints on whole members: the cases that random runs meet seldom. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Carrying, type Errand } from '@torc/node/routing/carrying';
 import { recordAt } from '../../src/cluster/sim-runner.ts';
 import { LATEST, nodesOf, SIBLINGS, Story, valuesOf } from '../cluster/story.ts';
 
@@ -16,7 +17,8 @@ function delivered(story: Story): Promise<void> {
   return story.until(() => story.world.members.every(({ id }) => story.node(id).leaders.hintCount === 0));
 }
 
-test('a write that reaches its leader after it was answered as a hint replaces no later write', async () => {
+/** The value that stays when a forwarded write arrives after it was answered as a hint, and after a later write. */
+async function afterLateArrival(): Promise<readonly string[]> {
   const { story, leader, followers } = await ring(3);
   const [asked = ''] = followers;
   await story.read(asked, 'k', 'strict');
@@ -25,7 +27,16 @@ test('a write that reaches its leader after it was answered as a hint replaces n
   assert.equal((await story.write(leader, 'k', 'later', 'strict')).outcome, 'applied');
   cut.heal();
   await delivered(story);
-  assert.deepEqual(valuesOf(await story.read(asked, 'k', 'strict')), ['later']);
+  return valuesOf(await story.read(asked, 'k', 'strict'));
+}
+
+test('a write that reaches its leader after it was answered as a hint replaces no later write', async (t) => {
+  assert.deepEqual(await afterLateArrival(), ['later']);
+  const carry = Reflect.get(Carrying.prototype, 'carry');
+  t.mock.method(Carrying.prototype, 'carry', function (this: Carrying, errand: Errand, nowMs: number) {
+    carry.call(this, { ...errand, command: { ...errand.command, withinMs: Number.POSITIVE_INFINITY } }, nowMs);
+  });
+  assert.deepEqual(await afterLateArrival(), ['late'], 'a leader that begins commands at any time loses the write');
 });
 
 test('a delete beside the leader takes a value that its node has never seen', async () => {
