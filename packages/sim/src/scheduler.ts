@@ -28,16 +28,10 @@ export class Scheduler {
   #ending: (() => void)[] = [];
   #nowMs = 0;
   #sequence = 0;
-  #turns = 0;
   #isRunning = false;
 
   nowMs(): number {
     return this.#nowMs;
-  }
-
-  /** How many turns have run. */
-  turns(): number {
-    return this.#turns;
   }
 
   /** Runs `run` once at `dueMs` of virtual time, or next if that has passed. */
@@ -96,50 +90,46 @@ export class Scheduler {
     }
   }
 
+  /** A callback that throws, or a stop, leaves other turn ends in `#ending`: they are the first thing of the next run. */
   async #turnsUntil(stop: () => boolean, endMs: number, maxTurns: number): Promise<boolean> {
+    await Promise.resolve();
     await drainMicrotasks();
+    if (stop()) return true;
     for (let turn = 0; turn < maxTurns; turn++) {
-      if (stop()) return true;
-      if (this.#ending.length + this.#turnEnds.length > 0) {
-        if (await this.#endTurn(stop)) return true;
-        continue;
+      if (this.#ending.length === 0 && this.#turnEnds.length > 0) {
+        this.#ending = this.#turnEnds;
+        this.#turnEnds = [];
       }
-      const next = this.#queue.peek();
-      if (next === undefined || next.dueMs > endMs) return false;
-      this.#nowMs = next.dueMs;
-      if (await this.#runDue(this.#sequence, stop)) return true;
+      const isEnd = this.#ending.length > 0;
+      if (!isEnd && !this.#beginTurn(endMs)) return false;
+      const madeBefore = this.#sequence;
+      for (;;) {
+        const run = isEnd ? this.#ending.shift() : this.#takeDue(madeBefore);
+        if (run === undefined) break;
+        run();
+        await drainMicrotasks();
+        if (stop()) return true;
+      }
     }
     return true;
   }
 
-  /** Runs the events that are due now and were made before the turn began. */
-  async #runDue(madeBefore: number, stop: () => boolean): Promise<boolean> {
-    this.#turns++;
-    for (;;) {
-      const next = this.#queue.peek();
-      if (next === undefined || next.dueMs > this.#nowMs || next.sequence >= madeBefore) return false;
-      this.#queue.pop();
-      const { run } = next;
-      next.run = undefined;
-      run?.();
-      await drainMicrotasks();
-      if (stop()) return true;
-    }
+  /** Moves time to the next event. False: there is none up to `endMs`. */
+  #beginTurn(endMs: number): boolean {
+    const next = this.#queue.peek();
+    if (next === undefined || next.dueMs > endMs) return false;
+    this.#nowMs = next.dueMs;
+    return true;
   }
 
-  /** A callback that throws, or a stop, leaves the others in `#ending`: they are the first thing of the next run. */
-  async #endTurn(stop: () => boolean): Promise<boolean> {
-    if (this.#ending.length === 0) {
-      this.#ending = this.#turnEnds;
-      this.#turnEnds = [];
-    }
-    for (;;) {
-      const callback = this.#ending.shift();
-      if (callback === undefined) return false;
-      callback();
-      await drainMicrotasks();
-      if (stop()) return true;
-    }
+  /** The next event that is due now and was made before the turn began. */
+  #takeDue(madeBefore: number): Event['run'] {
+    const next = this.#queue.peek();
+    if (next === undefined || next.dueMs > this.#nowMs || next.sequence >= madeBefore) return undefined;
+    this.#queue.pop();
+    const { run } = next;
+    next.run = undefined;
+    return run;
   }
 }
 
@@ -154,13 +144,11 @@ let drains = 0;
  * Lets every promise continuation that is ready run, however long their chain is. A fixed number of awaits would not:
  * a longer chain would then depend on how deep the code under test happens to nest.
  *
- * A tick that is asked for from inside a continuation comes when no continuation is left. It costs a third of a turn of the
- * machine's loop, and that is most of what a quiet second of a cluster costs.
+ * To be called from inside a continuation: a tick that is asked for there comes when no continuation is left, and costs
+ * a fraction of a turn of the machine's loop.
  */
 function drainMicrotasks(): Promise<void> {
   drains += 1;
   if (drains % DRAINS_IN_A_ROW === 0) return new Promise((resolve) => setImmediate(resolve));
-  return new Promise((resolve) => {
-    queueMicrotask(() => process.nextTick(resolve));
-  });
+  return new Promise((resolve) => process.nextTick(resolve));
 }

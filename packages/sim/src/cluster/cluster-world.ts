@@ -10,7 +10,6 @@ import { addMember, bootstrap, changeMember, type NewMember } from '@torc/cluste
 import { changeSeats } from '@torc/cluster/topology/seat-edits';
 import type { Bucket, PlacementClass, Topology } from '@torc/cluster/topology/topology';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
-import { runAside } from '@torc/storage/background/run-aside';
 import { SimClock } from '../clock.ts';
 import { Crash } from '../crash.ts';
 import { SimNetwork } from '../network/network.ts';
@@ -54,10 +53,10 @@ export class ClusterWorld {
   readonly trace: Trace;
   readonly network: SimNetwork;
   readonly members: readonly SimMember[];
-  /** Of nobody: clients and the authority go by it. */
+  /** Of nobody: clients go by it. */
   readonly clock: SimClock;
   readonly #options: ClusterWorldOptions;
-  #topology: Topology;
+  readonly #topology: Topology;
 
   constructor(options: ClusterWorldOptions) {
     const { random, topology, print, settings = CALM_NETWORK } = options;
@@ -85,13 +84,6 @@ export class ClusterWorld {
       const known = member?.ring.topology;
       return known !== undefined && known.epoch > newest.epoch ? known : newest;
     }, this.#topology);
-  }
-
-  /** The authority has a newer document. It tells one node that runs; the others learn of it by beats. */
-  agree(topology: Topology): void {
-    this.#topology = topology;
-    const told = this.members.find(({ member }) => member !== undefined)?.member;
-    if (told !== undefined) void runAside(this.clock, told.ring.adopt(topology));
   }
 
   /** Starts every member and lets them meet. */

@@ -99,10 +99,6 @@ export class SimMember {
     return this.#clock;
   }
 
-  get lives(): number {
-    return this.#lives;
-  }
-
   hasCopy(request: SimRequest): boolean {
     return this.#member?.leaders.hasCopy((this.#door as SimDoor).partitionOf(request)) === true;
   }
