@@ -15,9 +15,6 @@ export interface ScanPlace {
   readonly key: Uint8Array;
 }
 
-/** No engine's key is as high: the last bucket, the last position, and a key longer than any. */
-const ABOVE_ALL = new Uint8Array(KEY_PREFIX_BYTES + 64 * 1024 + 1).fill(0xff);
-
 export class RecordWalk {
   /** The key where the walk is. */
   readonly key: EngineKey = new EngineKey();
@@ -45,18 +42,8 @@ export class RecordWalk {
     return this.next();
   }
 
-  /** To the last record. Whether there is one. */
-  beginAtEnd(): Promise<boolean> {
-    const to = this.#range.to ?? ABOVE_ALL;
-    return this.#settle(() => this.cursor.seekBelow(to, 0, to.length));
-  }
-
   next(): Promise<boolean> {
     return this.#settle(() => this.cursor.next());
-  }
-
-  previous(): Promise<boolean> {
-    return this.#settle(() => this.cursor.previous());
   }
 
   /** As `next`, where that takes no disk off the turn; `undefined` where it does: then call `next`. */

@@ -88,22 +88,10 @@ export class MemtableCursor implements Cursor {
     return this.#showForward();
   }
 
-  seekBelow(key: Uint8Array, start: number, end: number): CursorCode {
-    this.#place(key, start, end);
-    this.#index -= 1;
-    return this.#showBackward();
-  }
-
   next(): CursorCode {
     if (!this.#placed) return AT_END;
     this.#index += 1;
     return this.#showForward();
-  }
-
-  previous(): CursorCode {
-    if (!this.#placed) return AT_END;
-    this.#index -= 1;
-    return this.#showBackward();
   }
 
   provide(): void {
@@ -121,10 +109,10 @@ export class MemtableCursor implements Cursor {
     let index = 0;
     while (index < buckets.length && (buckets[index] as number) < bucket) index += 1;
     this.#bucketIndex = index;
-    if (index === buckets.length) return this.#enter(index, 0, 'front');
-    if ((buckets[index] as number) > bucket) return this.#enter(index, 0, 'front');
+    if (index === buckets.length) return this.#enter(index, 0);
+    if ((buckets[index] as number) > bucket) return this.#enter(index, 0);
     // The first byte of a position is the number of its table.
-    this.#enter(index, end - start > 2 ? (key[start + 2] as number) : 0, 'front');
+    this.#enter(index, end - start > 2 ? (key[start + 2] as number) : 0);
     let [low, high] = [this.#from, this.#to];
     while (low < high) {
       const middle = (low + high) >>> 1;
@@ -134,15 +122,15 @@ export class MemtableCursor implements Cursor {
     this.#index = low;
   }
 
-  /** Goes to a part of a bucket: before its first entry, or behind its last. */
-  #enter(bucketIndex: number, part: number, side: 'front' | 'back'): void {
+  /** Goes to a part of a bucket: before its first entry. */
+  #enter(bucketIndex: number, part: number): void {
     this.#bucketIndex = bucketIndex;
     this.#part = part;
     this.#refs = bucketIndex < this.#buckets.length ? this.#order.refs(part) : NO_REFS;
     const bucket = this.#buckets[bucketIndex] ?? 0;
     this.#from = this.#firstOfBucket(bucket);
     this.#to = this.#firstOfBucket(bucket + 1);
-    this.#index = side === 'front' ? this.#from : this.#to - 1;
+    this.#index = this.#from;
   }
 
   #firstOfBucket(bucket: number): number {
@@ -161,30 +149,13 @@ export class MemtableCursor implements Cursor {
   #showForward(): CursorCode {
     for (;;) {
       for (; this.#index < this.#to; this.#index += 1) if (this.#show()) return AT_ENTRY;
-      if (this.#bucketIndex >= this.#buckets.length) return this.#end(this.#bucketIndex, 0);
-      if (this.#part + 1 < MEMTABLE_PARTS) this.#enter(this.#bucketIndex, this.#part + 1, 'front');
-      else this.#enter(this.#bucketIndex + 1, 0, 'front');
-    }
-  }
-
-  #showBackward(): CursorCode {
-    for (;;) {
-      for (; this.#index >= this.#from; this.#index -= 1) if (this.#show()) return AT_ENTRY;
-      if (this.#part > 0 && this.#bucketIndex < this.#buckets.length) {
-        this.#enter(this.#bucketIndex, this.#part - 1, 'back');
-      } else if (this.#bucketIndex > 0) {
-        this.#enter(this.#bucketIndex - 1, MEMTABLE_PARTS - 1, 'back');
-      } else {
-        return this.#end(0, -1);
+      if (this.#bucketIndex >= this.#buckets.length) {
+        this.#placed = false;
+        return AT_END;
       }
+      if (this.#part + 1 < MEMTABLE_PARTS) this.#enter(this.#bucketIndex, this.#part + 1);
+      else this.#enter(this.#bucketIndex + 1, 0);
     }
-  }
-
-  #end(bucketIndex: number, index: number): CursorCode {
-    this.#placed = false;
-    this.#bucketIndex = bucketIndex;
-    this.#index = index;
-    return AT_END;
   }
 
   /** Shows the entry at the index, unless the snapshot sees none of its versions. */

@@ -1,12 +1,12 @@
 /**
- * Cursors: ordered walks over entries, forwards and backwards, without an object per entry.
+ * Cursors: ordered walks over entries, without an object per entry.
  *
  * Contract:
  * - A call answers `AT_ENTRY`, `AT_END` or `NEEDS_DISK`. After `NEEDS_DISK` nothing has moved: load what `wants` names, give
  *   it to `provide`, and make the same call again. The same call with the same arguments gets further each time.
  * - At an entry the fields say where its engine's key (`key.ts`) and its record stand. They are valid until the next call.
- * - Keys are in byte order, each key once. `next` and `previous` may follow each other freely; past either end a cursor
- *   stays `AT_END` until it is sought again, and a cursor that was never sought is `AT_END`.
+ * - Keys are in byte order, each key once. Past the end a cursor stays `AT_END` until it is sought again, and a cursor
+ *   that was never sought is `AT_END`.
  *
  * A cursor over other cursors forwards the fields by getters of its own, though they repeat: getters in a base class, which
  * met every kind of cursor at one place, cost a walk about a tenth more of the processor.
@@ -38,10 +38,7 @@ export interface Cursor {
   readonly wants: BlockWant | undefined;
   /** To the first entry at or above the key. */
   seek(key: Uint8Array, start: number, end: number): CursorCode;
-  /** To the last entry below the key. */
-  seekBelow(key: Uint8Array, start: number, end: number): CursorCode;
   next(): CursorCode;
-  previous(): CursorCode;
   /** The wanted block, checked and decompressed. It stays as it is while the cursor may be at it. */
   provide(block: Uint8Array): void;
 }

@@ -1,26 +1,23 @@
 /**
  * Merge cursor: several cursors as one. A key that several hold becomes one entry, by the record rules (`fold.ts`).
  *
- * The sources that are at an entry stand in `#order`, sorted by key in the direction of the walk, equal keys newest first.
+ * The sources that are at an entry stand in `#order`, sorted by key, equal keys newest first.
  * The front is the entry; behind it stand the others of its key (the group). A step moves the group's sources one by one,
  * the last first, and sifts each into the sorted rest behind it. So one source far behind the others costs one comparison
  * a step, and what is left of an interrupted step is one number: how many of the group have not moved yet.
  *
  * Invariants:
  * 1. `#order[#group ...]` is sorted; all of it is, when no call is unfinished.
- * 2. Walking forwards each source is at its first entry at or above the key, walking backwards at its last at or below it.
- *    A change of direction is therefore a seek of all.
+ * 2. Each source is at its first entry at or above the key.
  * 3. `#ties[i]` says whether `#order[i]` and `#order[i + 1]` have one key (where sorted).
  */
 import { compareBytes } from '@torc/base/bytes';
 import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from './cursor.ts';
 import { RecordFold } from './fold.ts';
-import { KeyBuffer } from './key-buffer.ts';
-import { FINISHED, IN_NEXT, IN_PREVIOUS, IN_SEEK, IN_SEEK_BELOW, Unfinished } from './unfinished.ts';
+import type { KeyBuffer } from './key-buffer.ts';
+import { FINISHED, Unfinished } from './unfinished.ts';
 
 const NO_BYTES = new Uint8Array(0);
-const FORWARD = 1;
-const BACKWARD = -1;
 
 /** A source with its key at hand: a comparison asks no cursor. */
 class Source {
@@ -62,11 +59,8 @@ export class MergeCursor implements Cursor {
   #group = 0;
   /** Sources that a seek under way is done with. */
   #sought: number;
-  #direction: typeof FORWARD | typeof BACKWARD = FORWARD;
   #waiting: Cursor | undefined;
   readonly #unfinished = new Unfinished();
-  /** Where a change of direction begins. */
-  readonly #turn = new KeyBuffer();
   readonly #fold: RecordFold;
 
   /** `sources` newest first. */
@@ -87,37 +81,19 @@ export class MergeCursor implements Cursor {
   }
 
   seek(key: Uint8Array, start: number, end: number): CursorCode {
-    if (this.#unfinished.beginsSeek(IN_SEEK, key, start, end)) this.#beginSeek(FORWARD);
-    return this.#seekAll(this.#unfinished.target);
-  }
-
-  seekBelow(key: Uint8Array, start: number, end: number): CursorCode {
-    if (this.#unfinished.beginsSeek(IN_SEEK_BELOW, key, start, end)) this.#beginSeek(BACKWARD);
+    if (this.#unfinished.beginsSeek(key, start, end)) this.#beginSeek();
     return this.#seekAll(this.#unfinished.target);
   }
 
   next(): CursorCode {
-    if (this.#unfinished.beginsStep(IN_NEXT)) this.#beginStep(FORWARD);
-    return this.#sought < this.#sources.length ? this.#seekAll(this.#turn) : this.#advance();
+    this.#unfinished.beginsStep();
+    return this.#advance();
   }
 
-  previous(): CursorCode {
-    if (this.#unfinished.beginsStep(IN_PREVIOUS)) this.#beginStep(BACKWARD);
-    return this.#sought < this.#sources.length ? this.#seekAll(this.#turn) : this.#advance();
-  }
-
-  #beginSeek(direction: typeof FORWARD | typeof BACKWARD): void {
-    this.#direction = direction;
+  #beginSeek(): void {
     this.#active = 0;
     this.#group = 0;
     this.#sought = 0;
-  }
-
-  #beginStep(direction: typeof FORWARD | typeof BACKWARD): void {
-    if (direction === this.#direction || this.#group === 0) return;
-    if (direction === FORWARD) this.#turn.setAbove(this.keyBytes, this.keyStart, this.keyEnd);
-    else this.#turn.set(this.keyBytes, this.keyStart, this.keyEnd);
-    this.#beginSeek(direction);
   }
 
   /** Sends the sources that were not sought yet to the key, then puts all in order. */
@@ -125,8 +101,7 @@ export class MergeCursor implements Cursor {
     for (; this.#sought < this.#sources.length; this.#sought += 1) {
       const source = this.#sources[this.#sought] as Source;
       const { cursor } = source;
-      const code =
-        this.#direction === FORWARD ? cursor.seek(key.bytes, 0, key.end) : cursor.seekBelow(key.bytes, 0, key.end);
+      const code = cursor.seek(key.bytes, 0, key.end);
       if (code === NEEDS_DISK) return this.#waitFor(cursor);
       source.isAtEntry = code === AT_ENTRY;
     }
@@ -142,11 +117,10 @@ export class MergeCursor implements Cursor {
 
   /** Moves what has not left the entry's key yet. */
   #advance(): CursorCode {
-    const forward = this.#direction === FORWARD;
     while (this.#group > 0) {
       const at = this.#group - 1;
       const source = this.#order[at] as Source;
-      const code = forward ? source.cursor.next() : source.cursor.previous();
+      const code = source.cursor.next();
       if (code === NEEDS_DISK) return this.#waitFor(source.cursor);
       this.#group = at;
       if (code === AT_ENTRY) {
@@ -175,7 +149,7 @@ export class MergeCursor implements Cursor {
     let tieAfter = 0;
     while (place < last) {
       const other = order[place + 1] as Source;
-      const difference = this.#direction * compareKeys(source, other);
+      const difference = compareKeys(source, other);
       const isTie = difference === 0 ? 1 : 0;
       if (difference < 0 || (isTie === 1 && source.age < other.age)) {
         tieAfter = isTie;

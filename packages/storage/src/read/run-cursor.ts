@@ -3,10 +3,10 @@
  * time, so that a run of a thousand tables costs no more than the one in use.
  */
 import { compareBytes } from '@torc/base/bytes';
-import { ArrayCursor } from './array-cursor.ts';
 import { AT_END, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from './cursor.ts';
-import { KeyBuffer } from './key-buffer.ts';
-import { FINISHED, IN_NEXT, IN_PREVIOUS, IN_SEEK, IN_SEEK_BELOW, Unfinished } from './unfinished.ts';
+import type { KeyBuffer } from './key-buffer.ts';
+import { FINISHED, Unfinished } from './unfinished.ts';
+import { MergeCursor } from './merge-cursor.ts';
 
 export interface RunTable {
   /** Both inclusive. */
@@ -15,9 +15,12 @@ export interface RunTable {
   open(): Cursor;
 }
 
+/** Stands for a table's cursor until the first is opened. */
+const NO_TABLE: Cursor = new MergeCursor([]);
+
 export class RunCursor implements Cursor {
   readonly #tables: readonly RunTable[];
-  #cursor: Cursor = new ArrayCursor([]);
+  #cursor: Cursor = NO_TABLE;
   /** The table that `#cursor` is of; -1 before the first. */
   #opened = -1;
   /** The table where the walk is; outside of the list at the ends. */
@@ -26,7 +29,6 @@ export class RunCursor implements Cursor {
   /** A call went over to another table, and is at that table's edge. */
   #crosses = false;
   readonly #unfinished = new Unfinished();
-  readonly #edge = new KeyBuffer();
 
   /** `tables` in key order. A table's cursor may show fewer entries than its bounds say. */
   constructor(tables: readonly RunTable[]) {
@@ -71,46 +73,24 @@ export class RunCursor implements Cursor {
 
   seek(key: Uint8Array, start: number, end: number): CursorCode {
     const { target } = this.#unfinished;
-    if (this.#unfinished.beginsSeek(IN_SEEK, key, start, end)) {
+    if (this.#unfinished.beginsSeek(key, start, end)) {
       this.#crosses = false;
-      this.#at = this.#tablesBelow(true, target);
+      this.#at = this.#tablesBelow(target);
     }
     if (this.#tables[this.#at] === undefined) return this.#finish(AT_END);
     return this.#forward(this.#crosses ? this.#atFirst() : this.#open().seek(target.bytes, 0, target.end));
   }
 
-  seekBelow(key: Uint8Array, start: number, end: number): CursorCode {
-    const { target } = this.#unfinished;
-    if (this.#unfinished.beginsSeek(IN_SEEK_BELOW, key, start, end)) {
-      this.#crosses = false;
-      this.#at = this.#tablesBelow(false, target) - 1;
-    }
-    if (this.#tables[this.#at] === undefined) return this.#finish(AT_END);
-    return this.#backward(this.#crosses ? this.#atLast() : this.#open().seekBelow(target.bytes, 0, target.end));
-  }
-
   next(): CursorCode {
-    if (this.#unfinished.beginsStep(IN_NEXT)) this.#crosses = false;
+    if (this.#unfinished.beginsStep()) this.#crosses = false;
     if (this.#isAtEnd) return this.#finish(AT_END);
     return this.#forward(this.#crosses ? this.#atFirst() : this.#cursor.next());
-  }
-
-  previous(): CursorCode {
-    if (this.#unfinished.beginsStep(IN_PREVIOUS)) this.#crosses = false;
-    if (this.#isAtEnd) return this.#finish(AT_END);
-    return this.#backward(this.#crosses ? this.#atLast() : this.#cursor.previous());
   }
 
   /** From what the table's cursor answered on to the first table above that has an entry. */
   #forward(answer: CursorCode): CursorCode {
     let code = answer;
     while (code === AT_END && this.#cross(this.#at + 1)) code = this.#atFirst();
-    return this.#finish(code);
-  }
-
-  #backward(answer: CursorCode): CursorCode {
-    let code = answer;
-    while (code === AT_END && this.#cross(this.#at - 1)) code = this.#atLast();
     return this.#finish(code);
   }
 
@@ -142,20 +122,13 @@ export class RunCursor implements Cursor {
     return this.#open().seek(firstKey, 0, firstKey.length);
   }
 
-  #atLast(): CursorCode {
-    const { lastKey } = this.#tables[this.#at] as RunTable;
-    this.#edge.setAbove(lastKey, 0, lastKey.length);
-    return this.#open().seekBelow(this.#edge.bytes, 0, this.#edge.end);
-  }
-
-  /** How many tables have their last key (`byLast`), or their first, below the key. */
-  #tablesBelow(byLast: boolean, key: KeyBuffer): number {
+  /** How many tables have their last key below the key. */
+  #tablesBelow(key: KeyBuffer): number {
     let low = 0;
     let high = this.#tables.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      const table = this.#tables[middle] as RunTable;
-      const bound = byLast ? table.lastKey : table.firstKey;
+      const bound = (this.#tables[middle] as RunTable).lastKey;
       if (compareBytes(bound, 0, bound.length, key.bytes, 0, key.end) < 0) low = middle + 1;
       else high = middle;
     }

@@ -29,10 +29,6 @@ export class Snapshots {
     this.#settledBatch = settledBatch;
   }
 
-  get openCount(): number {
-    return this.#open.size;
-  }
-
   /** Close it when it is no longer needed. */
   take(): Snapshot {
     const batch = this.#settledBatch();
@@ -75,7 +71,7 @@ export class Snapshot {
     this.#version.pin();
   }
 
-  /** A cursor over the range, in the order of engine's keys, both ways. `Engine.provide` brings what it wants. */
+  /** A cursor over the range, in the order of engine's keys. `Engine.provide` brings what it wants. */
   cursor(range: KeyRange = EVERYTHING): Cursor {
     assert(!this.#isClosed, 'a snapshot is read while it is open');
     const sources = this.#memtables.map(

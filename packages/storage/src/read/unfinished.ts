@@ -1,19 +1,17 @@
 /**
  * What call a cursor over other cursors is in the middle of, because one of those answered `NEEDS_DISK`.
  *
- * What follows such an answer is the same call, which goes on where it stood, or a seek, which gives it up. The other step
- * would start from a place that is half left already: it is refused as a bug.
+ * After such an answer comes the same call, which goes on where it stood, or a seek, which gives it up. A step in the
+ * middle of a seek would start from a place that is half left already: it is refused as a bug.
  */
 import { assert } from '@torc/base/assert';
 import { KeyBuffer } from './key-buffer.ts';
 
 export const FINISHED = 0;
-export const IN_NEXT = 1;
-export const IN_PREVIOUS = 2;
-export const IN_SEEK = 3;
-export const IN_SEEK_BELOW = 4;
+const IN_NEXT = 1;
+const IN_SEEK = 2;
 
-export type CallCode = typeof FINISHED | typeof IN_NEXT | typeof IN_PREVIOUS | typeof IN_SEEK | typeof IN_SEEK_BELOW;
+export type CallCode = typeof FINISHED | typeof IN_NEXT | typeof IN_SEEK;
 
 export class Unfinished {
   call: CallCode = FINISHED;
@@ -21,17 +19,17 @@ export class Unfinished {
   readonly target: KeyBuffer = new KeyBuffer();
 
   /** Whether a step begins; `false`: it goes on. */
-  beginsStep(call: typeof IN_NEXT | typeof IN_PREVIOUS): boolean {
-    if (this.call === call) return false;
+  beginsStep(): boolean {
+    if (this.call === IN_NEXT) return false;
     assert(this.call === FINISHED, 'after "needs disk" a cursor gets the same call again, or a seek');
-    this.call = call;
+    this.call = IN_NEXT;
     return true;
   }
 
   /** Whether a seek begins, its key copied to `target`; `false`: it goes on. */
-  beginsSeek(call: typeof IN_SEEK | typeof IN_SEEK_BELOW, key: Uint8Array, start: number, end: number): boolean {
-    if (this.call === call && this.target.equals(key, start, end)) return false;
-    this.call = call;
+  beginsSeek(key: Uint8Array, start: number, end: number): boolean {
+    if (this.call === IN_SEEK && this.target.equals(key, start, end)) return false;
+    this.call = IN_SEEK;
     this.target.set(key, start, end);
     return true;
   }

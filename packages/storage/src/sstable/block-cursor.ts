@@ -1,13 +1,13 @@
 /**
- * Walks one data block both ways. Keys are put together in an array of its own; records are pointed to in the block.
+ * Walks one data block. Keys are put together in an array of its own; records are pointed to in the block.
  *
- * A call that answers `false` from an entry has not moved. Backwards means again from the restart point before. Every loop
- * goes forward through the bytes, so none is longer than the block.
+ * A call that answers `false` from an entry has not moved. Every loop goes forward through the bytes, so none is
+ * longer than the block.
  */
 import { compareBytes, copyBytes, readU32 } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import type { BlockOwner } from './block-source.ts';
-import { restartCount, restartsAt, seekRestart } from './data-block.ts';
+import { restartsAt, seekRestart } from './data-block.ts';
 import { DataEntry } from './data-entry.ts';
 import { MAX_KEY_BYTES } from './limits.ts';
 
@@ -26,10 +26,6 @@ export class BlockCursor {
   #offset = 0;
   #copy: Uint8Array = NO_BYTES;
   #entriesEnd = 0;
-  #restarts = 0;
-  /** Where the entry begins, and the last restart point at or before it. */
-  #at = 0;
-  #restart = 0;
 
   constructor(owner: BlockOwner) {
     this.#owner = owner;
@@ -41,18 +37,11 @@ export class BlockCursor {
     this.block = stays ? block : this.#copied(block);
     this.#entriesEnd = restartsAt(this.block);
     if (this.#entriesEnd < 0) throw this.#damaged();
-    this.#restarts = restartCount(this.block);
     if (this.#restartOffset(0) !== 0) throw this.#damaged();
   }
 
   first(): true {
     this.#toRestart(0);
-    return true;
-  }
-
-  last(): true {
-    this.#toRestart(this.#restarts - 1);
-    while (this.next());
     return true;
   }
 
@@ -63,29 +52,10 @@ export class BlockCursor {
     return true;
   }
 
-  /** To the last entry below the key. Afterwards, without one, it is at the first. */
-  seekBelow(key: Uint8Array, start: number, end: number): boolean {
-    this.#toRestart(this.#restartBelow(key, start, end));
-    while (compareBytes(this.keyBytes, 0, this.keyEnd, key, start, end) < 0) if (!this.next()) return true;
-    return this.previous();
-  }
-
   next(): boolean {
     const at = this.entry.recordEnd;
     if (at >= this.#entriesEnd) return false;
     this.#read(at);
-    if (this.#restart + 1 < this.#restarts && this.#restartOffset(this.#restart + 1) === at) this.#restart += 1;
-    return true;
-  }
-
-  previous(): boolean {
-    const target = this.#at;
-    if (target === 0) return false;
-    const restart = this.#restartOffset(this.#restart) < target ? this.#restart : this.#restart - 1;
-    if (restart < 0) throw this.#damaged();
-    this.#toRestart(restart);
-    while (this.entry.recordEnd < target) this.#read(this.entry.recordEnd);
-    if (this.entry.recordEnd !== target) throw this.#damaged();
     return true;
   }
 
@@ -100,7 +70,6 @@ export class BlockCursor {
   }
 
   #toRestart(i: number): void {
-    this.#restart = i;
     this.keyEnd = 0;
     this.#read(this.#restartOffset(i));
   }
@@ -117,7 +86,6 @@ export class BlockCursor {
     }
     copyBytes(this.block, entry.suffixStart, entry.suffixEnd, this.keyBytes, entry.shared);
     this.keyEnd = keyEnd;
-    this.#at = at;
   }
 
   #copied(block: Uint8Array): Uint8Array {

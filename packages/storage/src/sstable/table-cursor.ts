@@ -27,7 +27,6 @@ import type { Table } from './table.ts';
 
 /** More than any one call needs: two indexes and two data blocks. */
 const MAX_HELD = 8;
-const LAST = -1;
 const NO_HOLES: readonly KeyRange[] = [];
 
 export class TableCursor implements Cursor {
@@ -104,25 +103,10 @@ export class TableCursor implements Cursor {
     return this.#following(partition, this.#toBlock, this.#toBlocks);
   }
 
-  seekBelow(key: Uint8Array, start: number, end: number): CursorCode {
-    const partition = this.#table.partitionOf(key, start, end);
-    if (partition === this.#table.partitions) return this.#preceding(partition, 0);
-    if (this.#holes.hasPartition(partition)) return this.#preceding(partition, 0);
-    if (!this.#toKey(partition, key, start, end)) return NEEDS_DISK;
-    if (!this.#isInHole && this.#there.seekBelow(key, start, end)) return this.#arrive();
-    return this.#preceding(partition, this.#toBlock);
-  }
-
   next(): CursorCode {
     if (!this.#isAtEntry) return AT_END;
     if (this.#here.next()) return AT_ENTRY;
     return this.#following(this.#partition, this.#block, this.#blocks);
-  }
-
-  previous(): CursorCode {
-    if (!this.#isAtEntry) return AT_END;
-    if (this.#here.previous()) return AT_ENTRY;
-    return this.#preceding(this.#partition, this.#block);
   }
 
   provide(block: Uint8Array): void {
@@ -157,27 +141,6 @@ export class TableCursor implements Cursor {
     }
   }
 
-  /** To the last entry before a block, outside of holes. */
-  #preceding(from: number, fromBlock: number): CursorCode {
-    let [partition, block] = [from, fromBlock];
-    for (;;) {
-      if (block > 0) {
-        block -= 1;
-      } else {
-        do partition -= 1;
-        while (partition >= 0 && this.#holes.hasPartition(partition));
-        if (partition < 0) return this.#end();
-        block = LAST;
-      }
-      if (!this.#toPlace(partition, block)) return NEEDS_DISK;
-      if (!this.#isInHole) {
-        this.#there.last();
-        return this.#arrive();
-      }
-      block = this.#toBlock;
-    }
-  }
-
   /** Puts into `#there` the block that holds the key if any in the partition does; `false`: it needs the disk. */
   #toKey(partition: number, key: Uint8Array, start: number, end: number): boolean {
     const index = this.#fetchIndex(partition);
@@ -194,7 +157,7 @@ export class TableCursor implements Cursor {
       this.#index = index;
       this.#indexOffset = this.#aim.offset;
     }
-    return this.#load(index, partition, block === LAST ? indexCount(index) - 1 : block);
+    return this.#load(index, partition, block);
   }
 
   #load(index: Uint8Array, partition: number, block: number): boolean {

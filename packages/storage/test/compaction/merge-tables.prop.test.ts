@@ -5,7 +5,7 @@ import { isLive } from '@torc/base/record/fate';
 import fc from 'fast-check';
 import { ENTRY_PART, ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
 import { SplitOutput, TableMerge, type MergeOutput, type TableOutput } from '../../src/compaction/merge-tables.ts';
-import type { ArrayEntry } from '../../src/read/array-cursor.ts';
+import type { ArrayEntry } from '../read/array-cursor.ts';
 import { RecordFold } from '../../src/read/fold.ts';
 import { MergeCursor } from '../../src/read/merge-cursor.ts';
 import type { TableMeta } from '../../src/sstable/table-meta.ts';

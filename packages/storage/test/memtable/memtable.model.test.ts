@@ -146,12 +146,9 @@ class Run {
       let code: CursorCode;
       if (open.at < 0 || open.at >= open.shown.length) {
         [code, open.at] = this.#seek(open.cursor, open.shown);
-      } else if (this.#random.chance(0.6)) {
+      } else {
         open.at += 1;
         code = open.cursor.next();
-      } else {
-        open.at -= 1;
-        code = open.cursor.previous();
       }
       expect(open.cursor, code, open.shown[open.at]);
       if (code === AT_END) open.at = -1;
@@ -160,17 +157,14 @@ class Run {
 
   #walk(batch: number, shown: readonly Held[], seeks: number): void {
     const cursor = new MemtableCursor(this.#table, this.#order, batch);
-    assert.deepEqual([cursor.next(), cursor.previous()], [AT_END, AT_END], 'a cursor that was not sought');
+    assert.equal(cursor.next(), AT_END, 'a cursor that was not sought');
     for (let n = 0; n < seeks; n += 1) {
       const [code, at] = this.#seek(cursor, shown);
       expect(cursor, code, shown[at]);
     }
     expect(cursor, cursor.seek(NO_KEY, 0, 0), shown[0]);
     for (let at = 1; at <= shown.length; at += 1) expect(cursor, cursor.next(), shown[at]);
-    assert.equal(cursor.previous(), AT_END, 'past the end it stays there');
-    expect(cursor, cursor.seekBelow(HIGHEST, 0, HIGHEST.length), shown.at(-1));
-    for (let at = shown.length - 2; at >= -1; at -= 1) expect(cursor, cursor.previous(), shown[at]);
-    assert.equal(cursor.next(), AT_END, 'past the front it stays there');
+    assert.equal(cursor.next(), AT_END, 'past the end it stays there');
   }
 
   #seek(cursor: MemtableCursor, shown: readonly Held[]): [CursorCode, number] {
@@ -179,8 +173,7 @@ class Run {
     const bytes = new Uint8Array(padding + target.length + 1).fill(7);
     bytes.set(target, padding);
     const below = shown.filter(({ key }) => compare(key, target) < 0).length;
-    if (this.#random.chance(0.5)) return [cursor.seek(bytes, padding, padding + target.length), below];
-    return [cursor.seekBelow(bytes, padding, padding + target.length), below - 1];
+    return [cursor.seek(bytes, padding, padding + target.length), below];
   }
 
   /** A key that may be there, one cut short to any length, or any few bytes. */
@@ -215,7 +208,6 @@ class Run {
 }
 
 const NO_KEY = new Uint8Array(0);
-const HIGHEST = new Uint8Array(7).fill(0xff);
 
 function engineKey(bucket: number, raw: Uint8Array): Uint8Array {
   const key = new Uint8Array(6 + raw.length);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import type { KeyRange } from '../../src/manifest/edit.ts';
-import type { ArrayEntry } from '../../src/read/array-cursor.ts';
+import type { ArrayEntry } from './array-cursor.ts';
 import { BoundedCursor } from '../../src/read/bounded-cursor.ts';
 import { ALWAYS, allOf, delaysOf, FlakyCursor, NEVER } from './flaky-cursor.ts';
 import { anyDelays, anyEntries, anyProgram, anyTarget, compareKeys, runProgram } from './programs.ts';

@@ -7,7 +7,7 @@
  * - Keys and records stand in scratch bytes that are scribbled over at every call.
  */
 import assert from 'node:assert/strict';
-import { ArrayCursor, type ArrayEntry } from '../../src/read/array-cursor.ts';
+import { ArrayCursor, type ArrayEntry } from './array-cursor.ts';
 import { AT_ENTRY, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from '../../src/read/cursor.ts';
 
 /** How many times a call answers `NEEDS_DISK` before it goes on. */
@@ -54,17 +54,8 @@ export class FlakyCursor implements Cursor {
     return this.#call(`seek ${own.join()}`, () => this.#inner.seek(own, 0, own.length));
   }
 
-  seekBelow(key: Uint8Array, start: number, end: number): CursorCode {
-    const own = key.slice(start, end);
-    return this.#call(`below ${own.join()}`, () => this.#inner.seekBelow(own, 0, own.length));
-  }
-
   next(): CursorCode {
     return this.#call('next', () => this.#inner.next());
-  }
-
-  previous(): CursorCode {
-    return this.#call('previous', () => this.#inner.previous());
   }
 
   provide(block: Uint8Array): void {
@@ -76,7 +67,7 @@ export class FlakyCursor implements Cursor {
     this.calls += 1;
     this.#scribble();
     const waited = this.wants !== undefined;
-    const isSeek = name !== 'next' && name !== 'previous';
+    const isSeek = name !== 'next';
     assert.ok(!waited || isSeek || name === this.#lastCall, 'the same call or a seek');
     if (!waited || name !== this.#lastCall) this.#left = this.#delays();
     else if (!this.#provided) return NEEDS_DISK;

@@ -87,13 +87,12 @@ test('a damaged part is an error, and the next step goes past it', () => {
   assert.equal(cursor.next(), AT_END);
 });
 
-test('the other step in the middle of a step is refused, a seek is not', () => {
+test('a step in the middle of a seek is refused, a seek is not', () => {
   const entries = KEYS.map((key) => ({ key, kind: ENTRY_WHOLE, record: new Uint8Array(40) }));
   const cursor = new MergeCursor([new FlakyCursor(entries, ALWAYS)]);
   const [first, second] = KEYS as [Uint8Array, Uint8Array];
-  settled(cursor, () => cursor.seek(second, 0, second.length));
-  assert.equal(cursor.next(), NEEDS_DISK);
-  assert.throws(() => cursor.previous(), InvariantError);
+  assert.equal(cursor.seek(second, 0, second.length), NEEDS_DISK);
+  assert.throws(() => cursor.next(), InvariantError);
   assert.equal(
     settled(cursor, () => cursor.seek(first, 0, first.length)),
     AT_ENTRY,

@@ -1,7 +1,7 @@
 /** The cursors as a read stacks them: a range of a merge of runs of tables with holes. */
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { ArrayEntry } from '../../src/read/array-cursor.ts';
+import type { ArrayEntry } from './array-cursor.ts';
 import { BoundedCursor } from '../../src/read/bounded-cursor.ts';
 import { MergeCursor } from '../../src/read/merge-cursor.ts';
 import { RunCursor, type RunTable } from '../../src/read/run-cursor.ts';

@@ -8,7 +8,7 @@ import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import { mergeRecords } from '@torc/base/record/merge';
 import fc from 'fast-check';
 import { ENTRY_PART, ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
-import { ArrayCursor, type ArrayEntry } from '../../src/read/array-cursor.ts';
+import { ArrayCursor, type ArrayEntry } from './array-cursor.ts';
 import { AT_END, AT_ENTRY, NEEDS_DISK, type Cursor, type CursorCode } from '../../src/read/cursor.ts';
 import { blockOf, entryAt, settled } from './flaky-cursor.ts';
 import { historyOf } from './history.ts';
@@ -77,16 +77,16 @@ export function foldModel(sources: readonly (readonly ArrayEntry[])[]): ArrayEnt
 }
 
 export type Step =
-  | { readonly call: 'next' | 'previous' }
+  | { readonly call: 'next' }
   /** `giveUp`: made even if the call before it wants a block. */
-  | { readonly call: 'seek' | 'below'; readonly key: Uint8Array; readonly giveUp: boolean };
+  | { readonly call: 'seek'; readonly key: Uint8Array; readonly giveUp: boolean };
 
 const anyStep: fc.Arbitrary<Step> = fc.oneof(
-  { weight: 3, arbitrary: fc.constantFrom<Step>({ call: 'next' }, { call: 'previous' }) },
+  { weight: 3, arbitrary: fc.constant<Step>({ call: 'next' }) },
   {
     weight: 1,
     arbitrary: fc.record({
-      call: fc.constantFrom('seek' as const, 'below' as const),
+      call: fc.constant('seek' as const),
       key: anyTarget,
       giveUp: fc.boolean(),
     }),
@@ -115,10 +115,10 @@ export function runProgram(cursor: Cursor, expected: readonly ArrayEntry[], prog
 }
 
 function make(cursor: Cursor, step: Step): CursorCode {
-  if (!('key' in step)) return step.call === 'next' ? cursor.next() : cursor.previous();
+  if (!('key' in step)) return cursor.next();
   // The caller's bytes need not stay between two calls.
   const bytes = Uint8Array.of(7, ...step.key, 7);
-  return step.call === 'seek' ? cursor.seek(bytes, 1, bytes.length - 1) : cursor.seekBelow(bytes, 1, bytes.length - 1);
+  return cursor.seek(bytes, 1, bytes.length - 1);
 }
 
 function check(cursor: Cursor, code: CursorCode, model: ArrayCursor): void {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { ArrayEntry } from '../../src/read/array-cursor.ts';
+import type { ArrayEntry } from './array-cursor.ts';
 import { AT_END, AT_ENTRY } from '../../src/read/cursor.ts';
 import { RunCursor, type RunTable } from '../../src/read/run-cursor.ts';
 import { ALWAYS, delaysOf, FlakyCursor, NEVER, type Delays } from './flaky-cursor.ts';
@@ -73,5 +73,5 @@ test('tables are opened when the walk gets there, once each', () => {
 
 test('a cursor that was never sought is at its end', () => {
   const cursor = new RunCursor(tablesOf([], { lengths: [], hidden: [] }, NEVER));
-  assert.deepEqual([cursor.next(), cursor.previous(), cursor.keyEnd, cursor.kind], [AT_END, AT_END, 0, 0]);
+  assert.deepEqual([cursor.next(), cursor.keyEnd, cursor.kind], [AT_END, 0, 0]);
 });

@@ -84,18 +84,16 @@ function lookups(table: Table, entries: readonly Entry[]): string[] {
 }
 
 /** A walk from end to end, up to where it meets damage. */
-function walk(table: Table, source: BlockSource, backwards: boolean, most: number): string[] {
+function walk(table: Table, source: BlockSource, most: number): string[] {
   const cursor = new TableCursor(table, source);
-  const edge = new Uint8Array(7).fill(backwards ? 255 : 0);
+  const edge = new Uint8Array(7);
   const lines: string[] = [];
   const end = damagedOr(() => {
-    let code = drive(cursor, table, () =>
-      backwards ? cursor.seekBelow(edge, 0, edge.length) : cursor.seek(edge, 0, edge.length),
-    );
+    let code = drive(cursor, table, () => cursor.seek(edge, 0, edge.length));
     while (code !== 0) {
       assert.ok(lines.length <= most, 'a walk comes to an end');
       lines.push(hex(cursor.recordBytes.subarray(cursor.recordStart, cursor.recordEnd)));
-      code = drive(cursor, table, () => (backwards ? cursor.previous() : cursor.next()));
+      code = drive(cursor, table, () => cursor.next());
     }
     return 'end';
   });
@@ -130,7 +128,6 @@ test('a flip of any byte is noticed by whoever reads there, and nobody gets a wr
     const { world, entries, fileBytes } = bench(shape, seed);
     const records = entries.map(({ record }) => hex(record));
     const forwards = [...records, 'end'];
-    const back = [...records.toReversed(), 'end'];
     for (let offset = 0; offset < fileBytes; offset += 1) {
       const what = `shape ${seed}, byte ${offset}`;
       world.disk.flipBit(PATH, offset, offset % 8);
@@ -142,8 +139,7 @@ test('a flip of any byte is noticed by whoever reads there, and nobody gets a wr
           else assert.equal(answer, records[i], what);
         }
         const never = new ForgetfulSource(new SimRandom(1), 1);
-        requirePrefix(walk(table, never, false, entries.length), forwards, what);
-        requirePrefix(walk(table, never, true, entries.length), back, what);
+        requirePrefix(walk(table, never, entries.length), forwards, what);
         assert.ok(noticed, what);
         table.close();
       }
@@ -208,10 +204,8 @@ test('malformed blocks with sound checksums are damage or nonsense, never a cras
       const code = damagedOr(() => table.find(lookup.aim(key, 0, key.length, hashOf(key)), source));
       if (code === 'damaged') damaged += 1;
     }
-    for (const backwards of [false, true]) {
-      // An entry takes three bytes at least.
-      if (walk(table, source, backwards, 100_000).at(-1) === 'damaged') damaged += 1;
-    }
+    // An entry takes three bytes at least.
+    if (walk(table, source, 100_000).at(-1) === 'damaged') damaged += 1;
   }
   assert.ok(damaged > 150);
 });
@@ -281,7 +275,7 @@ test('keys outside of the table are absent without a look at the disk', () => {
   assert.deepEqual([found?.filterVerdict, found?.found], ['maybe', true]);
 });
 
-test('a walk passes over blocks that lie in a hole, both ways, and never reads them', () => {
+test('a walk passes over blocks that lie in a hole, and never reads them', () => {
   for (const [seed, shape] of SHAPES.entries()) {
     const { world, entries } = bench(shape, seed + 100);
     const table = openTable(world.disk);
@@ -296,20 +290,18 @@ test('a walk passes over blocks that lie in a hole, both ways, and never reads t
         },
       };
       const outside = entries.filter(({ key }) => !meets(range, key, key)).map(({ record }) => hex(record));
-      for (const backwards of [false, true]) {
-        const holes = [range];
-        const cursor = new BoundedCursor(new TableCursor(table, source, holes), { from: new Uint8Array(0) }, holes);
-        const edge = new Uint8Array(7).fill(backwards ? 255 : 0);
-        const lines: string[] = [];
-        let code = backwards ? cursor.seekBelow(edge, 0, 7) : cursor.seek(edge, 0, 7);
-        for (; code !== AT_END; code = backwards ? cursor.previous() : cursor.next()) {
-          lines.push(hex(cursor.recordBytes.subarray(cursor.recordStart, cursor.recordEnd)));
-        }
-        assert.deepEqual(lines, backwards ? outside.toReversed() : outside, `${seed} ${offset}`);
-        assert.ok(!read.includes(offset));
+      const holes = [range];
+      const cursor = new BoundedCursor(new TableCursor(table, source, holes), { from: new Uint8Array(0) }, holes);
+      const edge = new Uint8Array(7);
+      const lines: string[] = [];
+      let code = cursor.seek(edge, 0, 7);
+      for (; code !== AT_END; code = cursor.next()) {
+        lines.push(hex(cursor.recordBytes.subarray(cursor.recordStart, cursor.recordEnd)));
       }
+      assert.deepEqual(lines, outside, `${seed} ${offset}`);
+      assert.ok(!read.includes(offset));
       // Without the hole they are read.
-      assert.equal(walk(table, source, false, entries.length).at(-1), 'damaged');
+      assert.equal(walk(table, source, entries.length).at(-1), 'damaged');
     }
   }
 });

@@ -27,11 +27,11 @@ test('a cursor that was never sought, or ran off an end, is at the end until it 
   writeTable(world.disk, entries);
   const table = openTable(world.disk);
   const cursor = new TableCursor(table, { peek: (_owner, handle) => load(table, { owner: table, handle }) });
-  assert.deepEqual([cursor.next(), cursor.previous()], [AT_END, AT_END]);
+  assert.equal(cursor.next(), AT_END);
   const { key } = entries.at(-1) as Entry;
   assert.equal(cursor.seek(key, 0, key.length), AT_ENTRY);
-  assert.deepEqual([cursor.next(), cursor.previous(), cursor.next()], [AT_END, AT_END, AT_END]);
-  assert.equal(cursor.seekBelow(key, 0, key.length), AT_ENTRY);
+  assert.deepEqual([cursor.next(), cursor.next()], [AT_END, AT_END]);
+  assert.equal(cursor.seek(key, 0, 0), AT_ENTRY);
   assert.equal(cursor.next(), AT_ENTRY);
 });
 
@@ -40,23 +40,21 @@ test('a walk without any cache loads each block of data and each index once', ()
   const entries = randomEntries(new SimRandom(2), 200);
   const meta = writeTable(world.disk, entries, SMALL_BLOCKS, LIMITS);
   const table = openTable(world.disk);
-  for (const backwards of [false, true]) {
-    const cursor = new TableCursor(table, { peek: () => undefined });
-    const edge = new Uint8Array(7).fill(backwards ? 255 : 0);
-    let loads = 0;
-    let seen = 0;
-    let code = backwards ? cursor.seekBelow(edge, 0, 7) : cursor.seek(edge, 0, 7);
-    while (code !== AT_END) {
-      if (code === NEEDS_DISK) {
-        loads += 1;
-        cursor.provide(load(table, cursor.wants));
-        if (seen === 0) code = backwards ? cursor.seekBelow(edge, 0, 7) : cursor.seek(edge, 0, 7);
-      } else seen += 1;
-      if (seen > 0) code = backwards ? cursor.previous() : cursor.next();
-    }
-    assert.equal(seen, entries.length);
-    assert.equal(loads, meta.blocks + table.partitions);
+  const cursor = new TableCursor(table, { peek: () => undefined });
+  const edge = new Uint8Array(7);
+  let loads = 0;
+  let seen = 0;
+  let code = cursor.seek(edge, 0, 7);
+  while (code !== AT_END) {
+    if (code === NEEDS_DISK) {
+      loads += 1;
+      cursor.provide(load(table, cursor.wants));
+      if (seen === 0) code = cursor.seek(edge, 0, 7);
+    } else seen += 1;
+    if (seen > 0) code = cursor.next();
   }
+  assert.equal(seen, entries.length);
+  assert.equal(loads, meta.blocks + table.partitions);
 });
 
 test('a walk over what is in memory asks for an index a few times, not at every block', () => {

@@ -1,4 +1,4 @@
-/** Tables against sorted arrays: lookups, walks both ways, seeks; with sources that have forgotten at random. */
+/** Tables against sorted arrays: lookups, walks, seeks; with sources that have forgotten at random. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
@@ -90,21 +90,16 @@ class Walk {
   step(): void {
     const kind = this.#random.below(10);
     const key = probeKey(this.#random, this.#entries);
-    if (kind === 0) this.#go(() => this.#cursor.seek(key, 0, key.length), lowerBound(this.#entries, key));
-    else if (kind === 1) this.#go(() => this.#cursor.seekBelow(key, 0, key.length), lowerBound(this.#entries, key) - 1);
-    else if (kind < 6) this.#go(() => this.#cursor.next(), this.at < 0 ? -1 : this.at + 1);
-    else this.#go(() => this.#cursor.previous(), this.at < 0 ? -1 : this.at - 1);
+    if (kind < 2) this.#go(() => this.#cursor.seek(key, 0, key.length), lowerBound(this.#entries, key));
+    else this.#go(() => this.#cursor.next(), this.at < 0 ? -1 : this.at + 1);
   }
 
-  /** From end to end and back. */
+  /** From end to end. */
   all(): void {
     this.#givesUp = false;
     const first = engineKey(new Uint8Array(0), 0).fill(0);
     this.#go(() => this.#cursor.seek(first, 0, first.length), 0);
     for (let i = 1; i <= this.#entries.length; i += 1) this.#go(() => this.#cursor.next(), i);
-    const last = new Uint8Array(7).fill(255);
-    this.#go(() => this.#cursor.seekBelow(last, 0, last.length), this.#entries.length - 1);
-    for (let i = this.#entries.length - 2; i >= -1; i -= 1) this.#go(() => this.#cursor.previous(), i);
   }
 
   #go(call: () => CursorCode, to: number): void {
@@ -115,8 +110,7 @@ class Walk {
       if (this.#random.chance(0.5)) this.#source.blocks.set(this.#cursor.wants?.handle.offset ?? 0, block);
       // Now and then the call is given up: nothing has moved, so the neighbours are what they were.
       if (this.at >= 0 && this.#givesUp && this.#random.chance(0.1)) {
-        if (this.#random.chance(0.5)) this.#go(() => this.#cursor.next(), this.at + 1);
-        else this.#go(() => this.#cursor.previous(), this.at - 1);
+        this.#go(() => this.#cursor.next(), this.at + 1);
         return;
       }
       this.#cursor.provide(block);

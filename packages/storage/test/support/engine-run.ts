@@ -201,8 +201,7 @@ export class EngineRun {
     const open = this.#random.pick(this.#snapshots);
     for (let n = 0; n < 8; n += 1) {
       if (open.at < 0 || open.at >= open.shown.length) await this.#seek(open);
-      else if (this.#random.chance(0.5)) await this.#step(open, 1);
-      else await this.#step(open, -1);
+      else await this.#expect(open, () => open.cursor.next(), open.at + 1);
     }
   }
 
@@ -210,20 +209,13 @@ export class EngineRun {
     const { cursor, shown } = open;
     await this.#expect(open, () => cursor.seek(NO_KEY, 0, 0), 0);
     for (let at = 1; at <= shown.length; at += 1) await this.#expect(open, () => cursor.next(), at);
-    await this.#expect(open, () => cursor.seekBelow(HIGHEST, 0, HIGHEST.length), shown.length - 1);
-    for (let at = shown.length - 2; at >= -1; at -= 1) await this.#expect(open, () => cursor.previous(), at);
   }
 
   async #seek(open: OpenSnapshot): Promise<void> {
     const { bytes } = this.#random.pick(KEYS);
     const target = this.#random.chance(0.3) ? bytes.subarray(0, this.#random.below(bytes.length)) : bytes;
     const below = open.shown.filter(({ key }) => compareKeys(key, target) < 0).length;
-    if (this.#random.chance(0.5)) await this.#expect(open, () => open.cursor.seek(target, 0, target.length), below);
-    else await this.#expect(open, () => open.cursor.seekBelow(target, 0, target.length), below - 1);
-  }
-
-  async #step(open: OpenSnapshot, by: 1 | -1): Promise<void> {
-    await this.#expect(open, () => (by === 1 ? open.cursor.next() : open.cursor.previous()), open.at + by);
+    await this.#expect(open, () => open.cursor.seek(target, 0, target.length), below);
   }
 
   async #expect(open: OpenSnapshot, call: () => CursorCode, at: number): Promise<void> {
@@ -279,7 +271,6 @@ export class EngineRun {
 }
 
 const NO_KEY = new Uint8Array(0);
-const HIGHEST = new Uint8Array(7).fill(0xff);
 
 function hexOf(bytes: Uint8Array): string {
   return [...bytes].map((byte) => byte.toString(16).padStart(2, '0')).join('');

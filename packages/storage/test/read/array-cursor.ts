@@ -1,6 +1,6 @@
 /** A cursor over entries that are in memory anyway, as objects: few of them, or none. Never needs the disk. */
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, AT_ENTRY, type BlockWant, type Cursor, type CursorCode } from './cursor.ts';
+import { AT_END, AT_ENTRY, type BlockWant, type Cursor, type CursorCode } from '../../src/read/cursor.ts';
 
 export interface ArrayEntry {
   readonly key: Uint8Array;
@@ -56,16 +56,8 @@ export class ArrayCursor implements Cursor {
     return this.#goTo(this.#firstFrom(key, start, end));
   }
 
-  seekBelow(key: Uint8Array, start: number, end: number): CursorCode {
-    return this.#goTo(this.#firstFrom(key, start, end) - 1);
-  }
-
   next(): CursorCode {
     return this.#isAtEntry() ? this.#goTo(this.#at + 1) : AT_END;
-  }
-
-  previous(): CursorCode {
-    return this.#isAtEntry() ? this.#goTo(this.#at - 1) : AT_END;
   }
 
   provide(): void {}
