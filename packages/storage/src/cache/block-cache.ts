@@ -5,14 +5,13 @@
  * Invariants:
  * 1. `bytes` never passes the limit when a call has returned. A block counts its buffer and a fixed overhead; buffers that
  *    wait to be used again count too.
- * 2. A block from `get` or `put` stays as it is for the rest of the turn, evicted or not; between `hold` and `release` it
- *    stays as it is however long that takes. Nobody but the cache writes into it.
+ * 2. A block from `get` or `put` stays as it is for the rest of the turn, evicted or not.
+ *    Nobody but the cache writes into it.
  * 3. `get` makes no object.
  */
 import { copyBytes } from '@torc/base/bytes';
 import { BlockMemory, sizeFor } from './block-memory.ts';
 import { BlockSlots } from './block-slots.ts';
-import { ADMIT_ALL, type AdmissionPolicy, type EvictionPolicy } from './cache-policy.ts';
 import { RefTables } from './ref-tables.ts';
 import { SegmentedLru } from './segmented-lru.ts';
 
@@ -33,9 +32,7 @@ const SPARE_TURNS = 256;
 const TWO_32 = 4294967296;
 
 export interface BlockCacheParts {
-  readonly eviction?: EvictionPolicy;
-  readonly admission?: AdmissionPolicy;
-  /** Overwrites buffers before they are used again: a test sees a reader that ought to have held. */
+  /** Overwrites buffers before they are used again: a test sees a reader that stays beyond its turn. */
   readonly poison?: boolean;
 }
 
@@ -43,8 +40,7 @@ export class BlockCache {
   readonly #index = new RefTables();
   readonly #slots = new BlockSlots();
   readonly #memory: BlockMemory;
-  readonly #eviction: EvictionPolicy;
-  readonly #admission: AdmissionPolicy;
+  readonly #eviction = new SegmentedLru();
   #limitBytes = 0;
   /** Of the limit, what blocks may take, and what buffers between two blocks may. */
   #blockLimit = 0;
@@ -59,8 +55,6 @@ export class BlockCache {
   #evictions = 0;
 
   constructor(limitBytes: number, parts: BlockCacheParts = {}) {
-    this.#eviction = parts.eviction ?? new SegmentedLru();
-    this.#admission = parts.admission ?? ADMIT_ALL;
     this.#memory = new BlockMemory(parts.poison ?? false);
     this.resize(limitBytes);
   }
@@ -93,7 +87,6 @@ export class BlockCache {
   /** The block, or undefined. It is nobody's to change. */
   get(tableNumber: number, offset: number): Uint8Array | undefined {
     const hash = blockHash(tableNumber, offset);
-    this.#admission.asked(hash);
     const slot = this.#slotOf(hash, tableNumber, offset);
     if (slot < 0) {
       this.#misses += 1;
@@ -120,8 +113,6 @@ export class BlockCache {
     if (present >= 0) this.#remove(present);
     const charge = BLOCK_OVERHEAD_BYTES + sizeFor(end - start);
     if (charge > this.#limitBytes * MAX_BLOCK_SHARE) return undefined;
-    const needsRoom = this.#blockBytes + charge > this.#blockLimit;
-    if (!this.#admission.admits(hash, needsRoom ? this.#eviction.victim() : -1)) return undefined;
     // Before anybody leaves: a buffer that is taken makes place for one that comes back.
     const block = this.#memory.take(end - start);
     copyBytes(bytes, start, end, block, 0);
@@ -143,7 +134,7 @@ export class BlockCache {
     this.#index.shrink();
   }
 
-  /** The turn is over: blocks from `get` and `put` are no longer read, unless somebody holds. */
+  /** The turn is over: blocks from `get` and `put` are no longer read. */
   turnEnded(): void {
     const leftBytes = this.#memory.turnEnded();
     this.#largestTurnBytes = Math.max(this.#largestTurnBytes, leftBytes);
@@ -153,15 +144,6 @@ export class BlockCache {
     this.#divide(this.#largestTurnBytes);
     this.#largestTurnBytes = 0;
     this.#turns = 0;
-  }
-
-  /** For a reader that stays at a block beyond its turn, before the turn ends. */
-  hold(): void {
-    this.#memory.hold();
-  }
-
-  release(): void {
-    this.#memory.release();
   }
 
   /** Gives spare buffers about so much of the limit, and blocks the rest. */

@@ -2,8 +2,8 @@
  * The buffers of cached blocks, used again. Left to the garbage collector, evicted blocks would pile up to several times the
  * cache before it looks at them: they are old by then, and their bytes lie outside its heap.
  *
- * An evicted block may still be read: in this turn by whoever got it from the cache, and longer by a reader that holds the
- * memory. So a buffer waits until the turn has ended and nobody holds, and only then it is spare. What does not fit into
+ * An evicted block may still be read in this turn.
+ * So a buffer waits until the turn has ended, and only then it is spare. A buffer that does not fit into
  * the limit meanwhile goes to the garbage collector, which is always safe. Without `turnEnded` nothing is ever used again.
  * `turnEnded` says how much left in the turn, so that the owner can choose a limit with which nothing goes that way.
  *
@@ -15,7 +15,7 @@ const STEPS_BITS = 4;
 const SMALLEST_BYTES = 256;
 const LARGEST_BYTES = 1 << 30;
 
-/** What a reader that ought to have held sees, when `poison` is asked for. */
+/** What a reader that stays beyond its turn sees, when `poison` is asked for. */
 const POISON = 0xdb;
 
 export class BlockMemory {
@@ -28,7 +28,6 @@ export class BlockMemory {
   #waitingBytes = 0;
   /** Of those who left in this turn, what the limit had no room for. */
   #unkeptBytes = 0;
-  #holders = 0;
   /** The size of which the last spare was dropped: the next one is of another, so that none is used up for the rest. */
   #droppedAt = 0;
   readonly #poison: boolean;
@@ -70,21 +69,11 @@ export class BlockMemory {
     this.#waitingBytes += sizeBytes;
   }
 
-  /** From now until `release` no block that can be read now is used again. */
-  hold(): void {
-    this.#holders += 1;
-  }
-
-  release(): void {
-    assert(this.#holders > 0, 'block memory is released as often as it was held');
-    this.#holders -= 1;
-  }
-
   /** Answers the bytes that left in the turn, kept here or not. */
   turnEnded(): number {
     const leftBytes = this.#waitingBytes + this.#unkeptBytes;
     this.#unkeptBytes = 0;
-    if (this.#holders > 0 || this.#waiting.length === 0) return leftBytes;
+    if (this.#waiting.length === 0) return leftBytes;
     for (const block of this.#waiting) {
       const sizeBytes = block.buffer.byteLength;
       if (this.#poison) new Uint8Array(block.buffer).fill(POISON);

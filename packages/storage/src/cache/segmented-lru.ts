@@ -5,7 +5,6 @@
  *
  * Both segments are circular lists over slot numbers, in typed arrays: no object per block.
  */
-import type { EvictionPolicy } from './cache-policy.ts';
 
 /** Of the limit. */
 const PROTECTED_SHARE = 0.8;
@@ -15,7 +14,7 @@ const PROBATION = 0;
 const PROTECTED = 1;
 const FIRST_NODE = 2;
 
-export class SegmentedLru implements EvictionPolicy {
+export class SegmentedLru {
   /** Towards colder. */
   #next = new Uint32Array(FIRST_NODE);
   /** Towards hotter. */
@@ -30,15 +29,12 @@ export class SegmentedLru implements EvictionPolicy {
     this.#previous[PROTECTED] = PROTECTED;
   }
 
-  get protectedBytes(): number {
-    return this.#protectedBytes;
-  }
-
   resize(limitBytes: number): void {
     this.#protectedLimit = Math.floor(limitBytes * PROTECTED_SHARE);
     this.#demoteOverflow();
   }
 
+  /** Comes before the first use of a slot at or above the present number of slots. */
   growTo(slots: number): void {
     const nodes = slots + FIRST_NODE;
     const next = new Uint32Array(nodes);
@@ -73,6 +69,7 @@ export class SegmentedLru implements EvictionPolicy {
     this.#unlink(slot + FIRST_NODE);
   }
 
+  /** The slot to evict next, or -1 when none is held. */
   victim(): number {
     const coldest = this.#previous[PROBATION] as number;
     if (coldest !== PROBATION) return coldest - FIRST_NODE;

@@ -18,7 +18,6 @@ const steps = fc.array(
     { weight: 1, arbitrary: fc.record({ kind: fc.constant('drop' as const), table: tables }) },
     { weight: 1, arbitrary: fc.record({ kind: fc.constant('resize' as const), bytes: fc.nat(40_000) }) },
     { weight: 3, arbitrary: fc.record({ kind: fc.constant('turn' as const) }) },
-    { weight: 1, arbitrary: fc.record({ kind: fc.constantFrom('hold' as const, 'release' as const) }) },
   ),
   { maxLength: 150, size: 'max' },
 );
@@ -33,7 +32,6 @@ class Run {
   readonly cache = new BlockCache(20_000, { poison: true });
   readonly model = new Map<string, Uint8Array>();
   seen: Seen[] = [];
-  holds = 0;
   asked = 0;
   serial = 0;
 
@@ -72,14 +70,7 @@ class Run {
   endTurn(): void {
     this.check();
     this.cache.turnEnded();
-    if (this.holds === 0) this.seen = [];
-  }
-
-  hold(change: 1 | -1): void {
-    if (change < 0 && this.holds === 0) return;
-    this.holds += change;
-    if (change > 0) this.cache.hold();
-    else this.cache.release();
+    this.seen = [];
   }
 
   check(): void {
@@ -98,8 +89,7 @@ test('random programs: the newest block or none, within the limit, and what is r
         else if (step.kind === 'get') run.get(step.block.table, step.block.offset);
         else if (step.kind === 'drop') run.drop(step.table);
         else if (step.kind === 'resize') run.cache.resize(step.bytes);
-        else if (step.kind === 'turn') run.endTurn();
-        else run.hold(step.kind === 'hold' ? 1 : -1);
+        else run.endTurn();
         run.check();
       }
       run.cache.resize(0);

@@ -1,17 +1,16 @@
-/** The block cache at its limits: the order of leaving, admission, dropped tables, buffers used again. */
+/** The block cache at its limits: the order of leaving, dropped tables, buffers used again. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BLOCK_OVERHEAD_BYTES, BlockCache } from '../../src/cache/block-cache.ts';
 import { BlockMemory, sizeFor } from '../../src/cache/block-memory.ts';
-import type { AdmissionPolicy } from '../../src/cache/cache-policy.ts';
 
 const BLOCK = new Uint8Array(1024);
 const CHARGE = 1024 + BLOCK_OVERHEAD_BYTES;
 
 /** A cache for about `blocks` blocks of 1 KiB: a sixteenth of the limit is for spare buffers. */
-function cacheFor(blocks: number, admission?: AdmissionPolicy): BlockCache {
+function cacheFor(blocks: number): BlockCache {
   const limit = Math.ceil((blocks * CHARGE * 16) / 15) + 16;
-  return new BlockCache(limit, admission === undefined ? {} : { admission });
+  return new BlockCache(limit);
 }
 
 function present(cache: BlockCache, table: number, blocks: number): number[] {
@@ -58,17 +57,6 @@ test('a block above an eighth of the limit does not come in; one at it does', ()
   assert.equal(none.bytes, 0);
 });
 
-test('the admission policy is asked with the victim, and may refuse', () => {
-  const asked: number[] = [];
-  const cache = cacheFor(10, { asked() {}, admits: (_hash, victim) => asked.push(victim) <= 11 && victim !== 0 });
-  for (let n = 0; n < 10; n += 1) assert.ok(cache.put(1, n, BLOCK) !== undefined);
-  assert.deepEqual(new Set(asked), new Set([-1]));
-  assert.equal(cache.put(1, 10, BLOCK), undefined, 'not worth the block in slot 0');
-  assert.equal(cache.evictions, 0);
-  cache.get(1, 0);
-  assert.ok(cache.put(1, 10, BLOCK) === undefined || cache.get(1, 1) === undefined);
-});
-
 test('a dropped table leaves nothing, and touches no other', () => {
   const cache = cacheFor(200);
   for (let n = 0; n < 100; n += 1) {
@@ -94,7 +82,7 @@ test('a smaller limit evicts at once, the cold first', () => {
   assert.equal(present(cache, 1, 20).length, 20);
 });
 
-test('buffers are used again only after the turn, and only while nobody holds', () => {
+test('buffers are used again only after the turn', () => {
   const cache = cacheFor(64);
   const buffers = new Set<ArrayBufferLike>();
   let n = 0;
@@ -107,14 +95,6 @@ test('buffers are used again only after the turn, and only while nobody holds', 
   turn(64);
   assert.equal(turn(4), 4, 'none waits yet');
   assert.equal(turn(4), 0, 'those of the turn before');
-  cache.hold();
-  assert.equal(turn(4), 0, 'those that were spare before somebody held');
-  assert.equal(turn(4), 4);
-  assert.equal(turn(4), 4);
-  cache.release();
-  turn(0);
-  assert.equal(turn(4), 0);
-  assert.throws(() => cache.release(), /released as often/);
 });
 
 test('spares of sizes that nobody asks for make way', () => {
