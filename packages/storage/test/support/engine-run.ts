@@ -137,7 +137,9 @@ export class EngineRun {
   #version(): NewVersion {
     const random = this.#random;
     if (random.chance(0.25)) return { tombstone: true, value: new Uint8Array(0) };
-    const value = new Uint8Array(random.chance(0.05) ? random.below(3000) : random.below(80)).fill(this.#stamp);
+    // Values of one length are written over in place, which a refused batch has to undo from the log.
+    const length = random.chance(0.5) ? 40 : random.below(random.chance(0.1) ? 3000 : 80);
+    const value = new Uint8Array(length).fill(this.#stamp);
     if (!random.chance(0.3)) return { value };
     return { value, expiresAtMs: this.world.clock.wallMs() + random.pick([1, 100, 5000, 1_000_000]) };
   }
@@ -178,7 +180,8 @@ export class EngineRun {
   #squeeze(): void {
     const { disk } = this.world;
     const isTight = Number.isFinite(disk.capacityBytes);
-    disk.capacityBytes = isTight ? Number.POSITIVE_INFINITY : disk.usedBytes() + this.#random.below(20_000);
+    const room = this.#random.below(this.#random.pick([300, 20_000]));
+    disk.capacityBytes = isTight ? Number.POSITIVE_INFINITY : disk.usedBytes() + room;
   }
 
   #takeSnapshot(): void {
