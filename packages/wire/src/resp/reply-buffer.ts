@@ -34,6 +34,26 @@ export class ReplyTooLong extends Error {
   }
 }
 
+/** Texts and bytes are bulk strings. A plain object is a map, without its fields that are `undefined`. */
+export type ReplyValue =
+  | null
+  | number
+  | string
+  | Uint8Array
+  | StatusLine
+  | ReplyValue[]
+  | Set<ReplyValue>
+  | Map<ReplyValue, ReplyValue>
+  | { readonly [name: string]: ReplyValue | undefined };
+
+export class StatusLine {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
 export class ReplyBuffer {
   bytes: Uint8Array = new Uint8Array(FIRST_BYTES);
   /** Where the next byte goes. */
@@ -123,6 +143,24 @@ export class ReplyBuffer {
   set(count: number): void {
     this.reserve(24);
     this.#prefixed(this.protocol === 3 ? 0x7e : 0x2a, count);
+  }
+
+  /** A nested reply as a whole. Not for commands that have to be fast: it takes objects. */
+  value(value: ReplyValue): void {
+    if (value === null) return this.null();
+    if (typeof value === 'number') return this.integer(value);
+    if (typeof value === 'string') return this.text(value);
+    if (value instanceof Uint8Array) return this.bulk(value, 0, value.length);
+    if (value instanceof StatusLine) return this.status(value.text);
+    if (value instanceof Set || Array.isArray(value)) {
+      if (value instanceof Set) this.set(value.size);
+      else this.array(value.length);
+      for (const item of value) this.value(item);
+      return;
+    }
+    const pairs = value instanceof Map ? [...value] : Object.entries(value).filter(([, item]) => item !== undefined);
+    this.map(pairs.length);
+    for (const item of pairs.flat()) this.value(item ?? null);
   }
 
   /** Makes room for values of `length` more bytes with all that belongs to them, or throws `ReplyTooLong`. */

@@ -3,7 +3,7 @@
  * is its master; while there is none, the first replica that is up is.
  */
 import type { SlotRange } from '@torc/node/api/ring-api';
-import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { servedSlots, slotsOf } from '../led/led-slots.ts';
 import type { Render } from './parked-replies.ts';
 import { redisNodeId, type RingHost } from './ring-host.ts';
@@ -20,19 +20,7 @@ export function slotsReply(host: RingHost, db: number, library: string): Render 
   return (reply) => {
     reply.array(ranges.length);
     for (const { from, to, homes } of ranges) {
-      const named = homes.slice(0, mostNodes);
-      reply.array(2 + named.length);
-      reply.integer(from);
-      reply.integer(to);
-      for (const actor of named) {
-        const node = host.ring.nameOf(actor);
-        const place = host.placeOf(node);
-        reply.array(4);
-        reply.text(place?.host ?? '');
-        reply.integer(place?.respPort ?? 0);
-        reply.text(redisNodeId(host.ring, node));
-        reply.array(0);
-      }
+      reply.value([from, to, ...homes.slice(0, mostNodes).map((actor) => [...addressOf(host, actor), []])]);
     }
   };
 }
@@ -47,39 +35,28 @@ export function shardsReply(host: RingHost, db: number): Render {
   return (reply) => {
     reply.array(byHomes.size);
     for (const shard of byHomes.values()) {
-      reply.map(2);
-      reply.text('slots');
-      reply.array(shard.length * 2);
-      for (const { from, to } of shard) {
-        reply.integer(from);
-        reply.integer(to);
-      }
-      reply.text('nodes');
-      const homes = shard[0]?.homes ?? [];
-      reply.array(homes.length);
-      for (const [at, actor] of homes.entries()) shardNode(reply, host, actor, at === 0);
+      const nodes = (shard[0]?.homes ?? []).map((actor, at) =>
+        shardNode(
+          addressOf(host, actor),
+          at === 0 ? 'master' : 'replica',
+          host.ring.isDown(actor) ? 'failed' : 'online',
+        ),
+      );
+      reply.value({ slots: shard.flatMap(({ from, to }) => [from, to]), nodes });
     }
   };
 }
 
-function shardNode(reply: ReplyBuffer, host: RingHost, actor: number, isMaster: boolean): void {
+type Address = readonly [ip: string, port: number, id: string];
+
+function addressOf(host: RingHost, actor: number): Address {
   const node = host.ring.nameOf(actor);
   const place = host.placeOf(node);
-  reply.map(7);
-  reply.text('id');
-  reply.text(redisNodeId(host.ring, node));
-  reply.text('port');
-  reply.integer(place?.respPort ?? 0);
-  reply.text('ip');
-  reply.text(place?.host ?? '');
-  reply.text('endpoint');
-  reply.text(place?.host ?? '');
-  reply.text('role');
-  reply.text(isMaster ? 'master' : 'replica');
-  reply.text('replication-offset');
-  reply.integer(0);
-  reply.text('health');
-  reply.text(host.ring.isDown(actor) ? 'failed' : 'online');
+  return [place?.host ?? '', place?.respPort ?? 0, redisNodeId(host.ring, node)];
+}
+
+export function shardNode([ip, port, id]: Address, role: string, health: string): ReplyValue {
+  return { id, port, ip, endpoint: ip, role, 'replication-offset': 0, health };
 }
 
 /** Every node is a master of the slots whose first home it is. One that is first nowhere is a replica of the one whose slots it has most copies of. */

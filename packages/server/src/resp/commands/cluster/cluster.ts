@@ -1,6 +1,6 @@
 /** CLUSTER: where keys live, in the words of Redis Cluster. A lone node has all slots. */
 import { positionOf, slotOf } from '@torc/base/position';
-import { infoText, nodesText, shardsReply, slotsReply } from '../../ring/cluster-view.ts';
+import { infoText, nodesText, shardsReply, slotsReply, shardNode } from '../../ring/cluster-view.ts';
 import { redisNodeId } from '../../ring/ring-host.ts';
 import type { Row, Container } from '../../table/row.ts';
 import { clusterCountkeysinslot, clusterGetkeysinslot } from './slot-keys.ts';
@@ -78,31 +78,9 @@ const clusterShards: Row = {
   since: '7.0.0',
   summary: 'Answers which nodes have which slots.',
   complexity: 'O(N)',
-  run(session): void {
-    const { info, reply } = session;
-    reply.array(1);
-    reply.map(2);
-    reply.text('slots');
-    reply.array(2);
-    reply.integer(0);
-    reply.integer(16383);
-    reply.text('nodes');
-    reply.array(1);
-    const fields: readonly (readonly [string, string | number])[] = [
-      ['id', info.runId],
-      ['port', info.port],
-      ['ip', info.host],
-      ['endpoint', info.host],
-      ['role', 'master'],
-      ['replication-offset', 0],
-      ['health', 'online'],
-    ];
-    reply.map(fields.length);
-    for (const [name, value] of fields) {
-      reply.text(name);
-      if (typeof value === 'number') reply.integer(value);
-      else reply.text(value);
-    }
+  run({ info, reply }): void {
+    const node = shardNode([info.host, info.port, info.runId], 'master', 'online');
+    reply.value([{ slots: [0, 16383], nodes: [node] }]);
   },
   onRing(session, _ring, host) {
     return Promise.resolve(shardsReply(host, session.db));
@@ -117,17 +95,8 @@ const clusterSlots: Row = {
   since: '3.0.0',
   summary: 'Answers which node has which slots.',
   complexity: 'O(N)',
-  run(session): void {
-    const { info, reply } = session;
-    reply.array(1);
-    reply.array(3);
-    reply.integer(0);
-    reply.integer(16383);
-    reply.array(4);
-    reply.text(info.host);
-    reply.integer(info.port);
-    reply.text(info.runId);
-    reply.map(0);
+  run({ info, reply }): void {
+    reply.value([[0, 16383, [info.host, info.port, info.runId, {}]]]);
   },
   onRing(session, _ring, host) {
     return Promise.resolve(slotsReply(host, session.db, session.libraryName));

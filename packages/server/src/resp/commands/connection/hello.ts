@@ -43,21 +43,16 @@ const hello: Row = {
 };
 
 function describe({ reply, id, host }: Session): void {
-  reply.map(7);
-  reply.text('server');
-  reply.text('redis');
-  reply.text('version');
-  reply.text(REDIS_VERSION);
-  reply.text('proto');
-  reply.integer(reply.protocol);
-  reply.text('id');
-  reply.integer(id);
-  reply.text('mode');
-  reply.text(host === undefined ? 'standalone' : 'cluster');
-  reply.text('role');
-  reply.text('master');
-  reply.text('modules');
-  reply.array(0);
+  const mode = host === undefined ? 'standalone' : 'cluster';
+  reply.value({
+    server: 'redis',
+    version: REDIS_VERSION,
+    proto: reply.protocol,
+    id,
+    mode,
+    role: 'master',
+    modules: [],
+  });
 }
 
 const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';

@@ -4,15 +4,19 @@ import { parseInt64 } from '../../values/int64.ts';
 import { readKey, stampOfKey } from '../../key-access.ts';
 import type { Row, Container } from '../../table/row.ts';
 
-const objectEncoding: Row = {
-  name: 'object|encoding',
+const OF_ONE_KEY = {
   arity: 3,
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO'], first: 2, last: 0, step: 1 }],
   tips: ['nondeterministic_output'],
+  syntax: 'key',
+} as const;
+
+const objectEncoding: Row = {
+  name: 'object|encoding',
+  ...OF_ONE_KEY,
   since: '2.2.3',
   summary: 'Answers how Redis would keep the value: int, embstr or raw.',
-  syntax: 'key',
   run(session): void {
     const { reply, view } = session;
     if (!readKey(session, 2)) return reply.null();
@@ -33,13 +37,9 @@ const NO_LFU =
 
 const objectFreq: Row = {
   name: 'object|freq',
-  arity: 3,
-  flags: ['readonly'],
-  keySpecs: [{ flags: ['RO'], first: 2, last: 0, step: 1 }],
-  tips: ['nondeterministic_output'],
+  ...OF_ONE_KEY,
   since: '4.0.0',
   summary: 'Answers that frequencies are not counted.',
-  syntax: 'key',
   run(session): void {
     if (readKey(session, 2)) session.reply.error(NO_LFU);
     else session.reply.null();
@@ -48,13 +48,9 @@ const objectFreq: Row = {
 
 const objectIdletime: Row = {
   name: 'object|idletime',
-  arity: 3,
-  flags: ['readonly'],
-  keySpecs: [{ flags: ['RO'], first: 2, last: 0, step: 1 }],
-  tips: ['nondeterministic_output'],
+  ...OF_ONE_KEY,
   since: '2.2.3',
   summary: 'Answers the seconds since the value was written; reads are not noted.',
-  syntax: 'key',
   run(session): void {
     const { node, reply } = session;
     if (!readKey(session, 2)) return reply.null();
@@ -64,13 +60,9 @@ const objectIdletime: Row = {
 
 const objectRefcount: Row = {
   name: 'object|refcount',
-  arity: 3,
-  flags: ['readonly'],
-  keySpecs: [{ flags: ['RO'], first: 2, last: 0, step: 1 }],
-  tips: ['nondeterministic_output'],
+  ...OF_ONE_KEY,
   since: '2.2.3',
   summary: 'Answers 1: no value is shared.',
-  syntax: 'key',
   run(session): void {
     if (readKey(session, 2)) session.reply.integer(1);
     else session.reply.null();

@@ -2,7 +2,7 @@
 import { printableText, asciiBytes } from '@torc/base/bytes';
 import { COMMANDS } from '../table.ts';
 import { type Command, SYNTAX_ERROR } from '../../command.ts';
-import { documentCommand, describeCommand, categoriesOf } from '../../table/command-description.ts';
+import { documentCommand, describeCommand, categoriesOf, statuses } from '../../table/command-description.ts';
 import type { Session } from '../../session.ts';
 import { Glob } from '../../values/glob.ts';
 import { arityFits } from '../../dispatch.ts';
@@ -35,7 +35,7 @@ const commandDocs: Row = {
     reply.map(rows.length);
     for (const row of rows) {
       reply.text(row.name);
-      documentCommand(reply, row);
+      reply.value(documentCommand(row));
     }
   },
 };
@@ -48,11 +48,9 @@ const commandGetkeys: Row = {
   summary: 'Answers which arguments of a command are keys.',
   complexity: 'O(N)',
   run(session): void {
-    const { args, reply } = session;
     const found = askedKeys(session);
-    if (typeof found === 'string') return reply.error(found);
-    reply.array(found.length);
-    for (const { arg } of found) reply.bulk(args.bytes, args.starts[arg] as number, args.ends[arg] as number);
+    if (typeof found === 'string') return session.reply.error(found);
+    session.reply.value(found.map(({ arg }) => session.copy(arg)));
   },
 };
 
@@ -62,16 +60,9 @@ const commandGetkeysandflags: Row = {
   since: '7.0.0',
   summary: 'Answers which arguments of a command are keys, and what it does with them.',
   run(session): void {
-    const { args, reply } = session;
     const found = askedKeys(session);
-    if (typeof found === 'string') return reply.error(found);
-    reply.array(found.length);
-    for (const { arg, flags } of found) {
-      reply.array(2);
-      reply.bulk(args.bytes, args.starts[arg] as number, args.ends[arg] as number);
-      reply.set(flags.length);
-      for (const flag of flags) reply.status(flag);
-    }
+    if (typeof found === 'string') return session.reply.error(found);
+    session.reply.value(found.map(({ arg, flags }) => [session.copy(arg), statuses(flags)]));
   },
 };
 
@@ -85,13 +76,7 @@ const commandInfo: Row = {
   complexity: 'O(N)',
   syntax: '[command-name ...]',
   run(session): void {
-    const { reply } = session;
-    const asked = askedRows(session);
-    reply.array(asked.length);
-    for (const row of asked) {
-      if (row === undefined) reply.null();
-      else describeCommand(reply, row);
-    }
+    session.reply.value(askedRows(session).map((row) => (row === undefined ? null : describeCommand(row))));
   },
 };
 
@@ -120,8 +105,7 @@ const commandList: Row = {
     const names = everyRow()
       .filter((row) => filter(row))
       .map(({ name }) => name);
-    reply.array(names.length);
-    for (const name of names) reply.text(name);
+    reply.value(names);
   },
 };
 
@@ -160,8 +144,7 @@ export const command: Container = {
     commandList,
   ],
   run(session): void {
-    session.reply.array(COMMANDS.rows.length);
-    for (const row of COMMANDS.rows) describeCommand(session.reply, row);
+    session.reply.value(COMMANDS.rows.map(describeCommand));
   },
 };
 

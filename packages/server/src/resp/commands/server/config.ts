@@ -20,11 +20,7 @@ const configGet: Row = {
     const globs: Glob[] = [];
     for (let at = 2; at < args.count; at += 1) globs.push(new Glob(asciiBytes(session.text(at).toLowerCase())));
     const found = SETTINGS.filter(({ name }) => globs.some((glob) => glob.matches(asciiBytes(name), 0, name.length)));
-    reply.map(found.length);
-    for (const setting of found) {
-      reply.text(setting.name);
-      reply.text(String(setting.value(info)));
-    }
+    reply.value(new Map(found.map((setting) => [setting.name, String(setting.value(info))])));
   },
 };
 

@@ -1,5 +1,4 @@
 /** LATENCY: spikes and histograms of delays. */
-import type { Session } from '../../session.ts';
 import type { Row, Container } from '../../table/row.ts';
 
 const latencyDoctor: Row = {
@@ -43,28 +42,20 @@ const latencyHistogram: Row = {
     reply.map(rows.length);
     for (const [{ name }, { calls, histogram }] of rows) {
       reply.text(name);
-      reply.map(2);
-      reply.text('calls');
-      reply.integer(calls);
-      reply.text('histogram_usec');
-      answerBuckets(session, histogram);
+      reply.value({ calls, histogram_usec: buckets(histogram) });
     }
   },
 };
 
 /** Calls that took at most so many microseconds, from the first bucket that has one to where all are counted. */
-function answerBuckets({ reply }: Session, histogram: Float64Array): void {
+function buckets(histogram: Float64Array): Map<number, number> {
   const steps: [number, number][] = [];
   let sum = 0;
   histogram.forEach((calls, i) => {
     sum += calls;
     if (calls > 0) steps.push([2 ** i, sum]);
   });
-  reply.map(steps.length);
-  for (const [tookUs, calls] of steps) {
-    reply.integer(tookUs);
-    reply.integer(calls);
-  }
+  return new Map(steps);
 }
 
 const latencyHistory: Row = {
@@ -76,14 +67,8 @@ const latencyHistory: Row = {
   summary: 'Answers the spikes of an event.',
   syntax: 'event',
   run(session): void {
-    const { info, reply } = session;
-    const samples = info.stats.latency.series.get(session.text(2))?.samples ?? [];
-    reply.array(samples.length);
-    for (const { wallSeconds, latencyMs } of samples) {
-      reply.array(2);
-      reply.integer(wallSeconds);
-      reply.integer(latencyMs);
-    }
+    const samples = session.info.stats.latency.series.get(session.text(2))?.samples ?? [];
+    session.reply.value(samples.map(({ wallSeconds, latencyMs }) => [wallSeconds, latencyMs]));
   },
 };
 
@@ -100,11 +85,7 @@ const latencyLatest: Row = {
     reply.array(series.size);
     for (const [event, { samples, worstMs }] of series) {
       const last = samples.at(-1);
-      reply.array(4);
-      reply.text(event);
-      reply.integer(last?.wallSeconds ?? 0);
-      reply.integer(last?.latencyMs ?? 0);
-      reply.integer(worstMs);
+      reply.value([event, last?.wallSeconds ?? 0, last?.latencyMs ?? 0, worstMs]);
     }
   },
 };

@@ -44,20 +44,15 @@ const memoryStats: Row = {
     const { engine, keysByDb } = all;
     let keys = 0;
     for (const count of keysByDb.values()) keys += count;
-    const figures: readonly (readonly [string, number])[] = [
-      ['total.allocated', info.usedBytes()],
-      ['keys.count', keys],
-      ['dataset.bytes', dataInMemoryBytes(all)],
-      ['torc.budget.bytes', engine.memoryBytes],
-      ['torc.memtables.bytes', engine.memtableHeldBytes],
-      ['torc.block-cache.bytes', engine.memory.blockCacheBytes],
-      ['torc.record-cache.bytes', engine.memory.recordCacheBytes],
-    ];
-    reply.map(figures.length);
-    for (const [name, value] of figures) {
-      reply.text(name);
-      reply.integer(value);
-    }
+    reply.value({
+      'total.allocated': info.usedBytes(),
+      'keys.count': keys,
+      'dataset.bytes': dataInMemoryBytes(all),
+      'torc.budget.bytes': engine.memoryBytes,
+      'torc.memtables.bytes': engine.memtableHeldBytes,
+      'torc.block-cache.bytes': engine.memory.blockCacheBytes,
+      'torc.record-cache.bytes': engine.memory.recordCacheBytes,
+    });
   },
 };
 

@@ -22,15 +22,8 @@ const slowlogGet: Row = {
     if (asked === undefined || asked < -1) return reply.error('ERR count should be greater than or equal to -1');
     const entries = info.stats.slowLog.entries.slice(0, asked === -1 ? undefined : clampToSafe(asked));
     reply.array(entries.length);
-    for (const entry of entries) {
-      reply.array(6);
-      reply.integer(entry.id);
-      reply.integer(Math.floor(entry.wallMs / 1000));
-      reply.integer(Math.round(entry.tookUs));
-      reply.array(entry.args.length);
-      for (const arg of entry.args) reply.bulk(arg, 0, arg.length);
-      reply.text(entry.address);
-      reply.text(entry.name);
+    for (const { id, wallMs, tookUs, args: words, address, name } of entries) {
+      reply.value([id, Math.floor(wallMs / 1000), Math.round(tookUs), [...words], address, name]);
     }
   },
 };

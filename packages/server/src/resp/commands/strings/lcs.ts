@@ -65,20 +65,10 @@ function parse(session: Session): Asked | string {
 
 function answerPositions({ reply }: Session, asked: Asked, found: CommonSubsequence): void {
   const ranges = found.ranges.filter(({ aFrom, aTo }) => aTo - aFrom + 1 >= asked.least);
-  reply.map(2);
-  reply.text('matches');
-  reply.array(ranges.length);
-  for (const { aFrom, aTo, bFrom, bTo } of ranges) {
-    reply.array(asked.lengths ? 3 : 2);
-    for (const place of [
-      [aFrom, aTo],
-      [bFrom, bTo],
-    ] as const) {
-      reply.array(2);
-      for (const at of place) reply.integer(at);
-    }
-    if (asked.lengths) reply.integer(aTo - aFrom + 1);
-  }
-  reply.text('len');
-  reply.integer(found.length);
+  const matches = ranges.map(({ aFrom, aTo, bFrom, bTo }) => [
+    [aFrom, aTo],
+    [bFrom, bTo],
+    ...(asked.lengths ? [aTo - aFrom + 1] : []),
+  ]);
+  reply.value({ matches, len: found.length });
 }
