@@ -8,12 +8,12 @@
  * What may go wrong: two consumers that use one label share one stream and see the same draws.
  */
 import { assert } from '@torc/base/assert';
-import type { Random } from '@torc/base/ports/random';
+import { type Random, WordRandom } from '@torc/base/ports/random';
 
 /** Four words that name a stream; its state starts from them. */
 export type StreamKey = readonly [number, number, number, number];
 
-export class SimRandom implements Random {
+export class SimRandom extends WordRandom implements Random {
   readonly #key: StreamKey;
   #a: number;
   #b: number;
@@ -21,6 +21,7 @@ export class SimRandom implements Random {
   #counter: number;
 
   constructor(seed: number | string | StreamKey) {
+    super();
     this.#key = typeof seed === 'object' ? seed : absorb(INITIAL_KEY, String(seed));
     [this.#a, this.#b, this.#c, this.#counter] = this.#key;
     for (let round = 0; round < 12; round++) this.uint32();
@@ -33,20 +34,6 @@ export class SimRandom implements Random {
     this.#b = (this.#c + (this.#c << 3)) | 0;
     this.#c = (((this.#c << 21) | (this.#c >>> 11)) + sum) | 0;
     return sum >>> 0;
-  }
-
-  below(limit: number): number {
-    assert(Number.isInteger(limit) && limit >= 1 && limit <= TWO_POW_32, 'random.below: limit from 1 to 2^32');
-    // Draws above the last whole multiple of `limit` are thrown away, so that no value is favoured.
-    const ceiling = TWO_POW_32 - (TWO_POW_32 % limit);
-    for (;;) {
-      const drawn = this.uint32();
-      if (drawn < ceiling) return drawn % limit;
-    }
-  }
-
-  fraction(): number {
-    return ((this.uint32() >>> 5) * 67108864 + (this.uint32() >>> 6)) / 9007199254740992;
   }
 
   fork(label: string): SimRandom {
@@ -65,7 +52,6 @@ export class SimRandom implements Random {
   }
 }
 
-const TWO_POW_32 = 4294967296;
 const INITIAL_KEY: StreamKey = [0x9e3779b9, 0x243f6a88, 0xb7e15162, 0x6a09e667];
 
 /** Mixes a label into a key, code unit by code unit and its length last, so that `a`+`b` is not `ab`. */

@@ -4,6 +4,8 @@
  *
  * Not for secrets: the real implementation seeds itself from the operating system, the simulated one from its seed.
  */
+import { assert } from '../assert.ts';
+
 export interface Random {
   /** An integer in [0, 2^32). */
   uint32(): number;
@@ -13,4 +15,25 @@ export interface Random {
   fraction(): number;
   /** An independent stream named by `label`. */
   fork(label: string): Random;
+}
+
+const TWO_POW_32 = 4294967296;
+
+/** For implementations: the draws that follow from `uint32`. */
+export abstract class WordRandom {
+  abstract uint32(): number;
+
+  below(limit: number): number {
+    assert(Number.isInteger(limit) && limit >= 1 && limit <= TWO_POW_32, 'random.below: limit from 1 to 2^32');
+    // Draws above the last whole multiple of `limit` are thrown away, so that no value is favoured.
+    const ceiling = TWO_POW_32 - (TWO_POW_32 % limit);
+    for (;;) {
+      const drawn = this.uint32();
+      if (drawn < ceiling) return drawn % limit;
+    }
+  }
+
+  fraction(): number {
+    return ((this.uint32() >>> 5) * 67108864 + (this.uint32() >>> 6)) / 9007199254740992;
+  }
 }

@@ -10,7 +10,7 @@ import { DiskError } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import { MemoryFile } from './disk-memory/memory-file.ts';
 import { Inode, Room } from './disk-memory/inode.ts';
-import { namesOf, parentOf } from './disk-memory/path.ts';
+import { namesOf, parentOf } from '@torc/base/ports/disk-path';
 
 export interface MemoryDiskOptions {
   /** What all files together may hold, in whole pages; beyond it writes are `full`. */

@@ -9,12 +9,11 @@
  */
 import { createCipheriv, createHash, randomBytes } from 'node:crypto';
 import { assert } from '@torc/base/assert';
-import type { Random } from '@torc/base/ports/random';
+import { type Random, WordRandom } from '@torc/base/ports/random';
 
-const TWO_POW_32 = 4294967296;
 const ZEROS = new Uint8Array(1024);
 
-export class SystemRandom implements Random {
+export class SystemRandom extends WordRandom implements Random {
   /** 16 bytes of AES key, 16 of counter. */
   readonly #key: Uint8Array;
   #cipher: ReturnType<typeof createCipheriv> | undefined;
@@ -22,6 +21,7 @@ export class SystemRandom implements Random {
   #at = 0;
 
   constructor(key: Uint8Array = randomBytes(32)) {
+    super();
     assert(key.length === 32, 'a key of 32 bytes');
     this.#key = key;
   }
@@ -31,20 +31,6 @@ export class SystemRandom implements Random {
     const word = this.#block.getUint32(this.#at, true);
     this.#at += 4;
     return word;
-  }
-
-  below(limit: number): number {
-    assert(Number.isInteger(limit) && limit >= 1 && limit <= TWO_POW_32, 'random.below: limit from 1 to 2^32');
-    // Draws above the last whole multiple of `limit` are thrown away, so that no value is favoured.
-    const ceiling = TWO_POW_32 - (TWO_POW_32 % limit);
-    for (;;) {
-      const drawn = this.uint32();
-      if (drawn < ceiling) return drawn % limit;
-    }
-  }
-
-  fraction(): number {
-    return ((this.uint32() >>> 5) * 67108864 + (this.uint32() >>> 6)) / 9007199254740992;
   }
 
   fork(label: string): Random {

@@ -24,7 +24,7 @@ import type { Inode } from './inode.ts';
 import { type FileState, flipBit, inspectVolume, volumeDigest } from './inspect.ts';
 import { type LossMode, survive } from './loss.ts';
 import { type CrashPoint, type Operation, OperationLog } from './operations.ts';
-import { checkPath } from './path.ts';
+import { checkPath } from '@torc/base/ports/disk-path';
 import { Volume } from './volume.ts';
 
 export interface SimDiskPorts {

@@ -17,7 +17,7 @@
 import type { SimRandom } from '../random.ts';
 import { Inode } from './inode.ts';
 import { ALL_SECTORS, type Pages, SECTOR_BYTES, SECTORS_PER_PAGE } from './pages.ts';
-import { parentOf } from './path.ts';
+import { parentOf } from '@torc/base/ports/disk-path';
 import { applyChange, type Entry, type NameChange, Volume } from './volume.ts';
 
 export const LOSS_MODES = ['kept', 'dropped', 'random', 'torn-last', 'directories-lost'] as const;

@@ -13,7 +13,7 @@
  */
 import { DiskError } from '@torc/base/errors';
 import { Inode } from './inode.ts';
-import { parentOf } from './path.ts';
+import { parentOf } from '@torc/base/ports/disk-path';
 
 export type Entry = Inode | 'directory';
 

@@ -16,10 +16,6 @@ export class BatchWaits {
   #durable = 0;
   #stopped: Error | undefined;
 
-  isDurable(batch: number): boolean {
-    return batch <= this.#durable;
-  }
-
   /**
    * Settles with `true` when the batch is durable, `false` when it was refused. Rejects with a `Refusal` `stopped` when nobody can
    * say. To be called as `listen` is.

@@ -1,5 +1,5 @@
 /** Engine's keys for people: the bucket, and the key without its position. */
-import { printableText, readU32BigEndian } from '@torc/base/bytes';
+import { printableText, readU32BigEndian, hexOf } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
 import { KEY_PREFIX_BYTES } from '../key.ts';
 import type { KeyRange } from '../manifest/edit.ts';
@@ -22,10 +22,4 @@ export function keyText(key: Uint8Array): string {
 /** The empty key is a key, and stands at its position. */
 function isEmptyKey(key: Uint8Array): boolean {
   return key.length === KEY_PREFIX_BYTES && readU32BigEndian(key, 2) === positionOf(key, 0, 0);
-}
-
-function hexOf(bytes: Uint8Array): string {
-  let text = '';
-  for (const byte of bytes) text += byte.toString(16).padStart(2, '0');
-  return text;
 }

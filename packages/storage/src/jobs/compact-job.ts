@@ -113,9 +113,6 @@ async function merge(
   return {
     metas: output.finished,
     bytesIn: work.bytesIn,
-    bytesOut: work.bytesOut,
-    entriesIn: work.entriesIn,
-    entriesOut: work.entriesOut,
     droppedValues: work.forgottenValues,
   };
 }

@@ -2,7 +2,7 @@
  * What the engine and its worker say to each other, as JSON in ASCII: there are a few jobs a minute, and a reader of a trace
  * can read them. Keys go as hexadecimal.
  */
-import { asciiBytes } from '@torc/base/bytes';
+import { asciiBytes, hexOf } from '@torc/base/bytes';
 import type { KeyRange } from '../manifest/edit.ts';
 import type { TableMeta, TableSettings } from '../sstable/table-meta.ts';
 
@@ -61,9 +61,6 @@ export interface FlushResult {
 export interface CompactResult {
   readonly metas: readonly TableMeta[];
   readonly bytesIn: number;
-  readonly bytesOut: number;
-  readonly entriesIn: number;
-  readonly entriesOut: number;
   /** Keys whose version here was a value that had expired, and was dropped. */
   readonly droppedValues: readonly Uint8Array[];
 }
@@ -113,12 +110,6 @@ export function decodeJob<T>(bytes: Uint8Array): T {
 
 function isHex(value: unknown): value is { readonly hex: string } {
   return typeof value === 'object' && value !== null && 'hex' in value && typeof value.hex === 'string';
-}
-
-function hexOf(bytes: Uint8Array): string {
-  let text = '';
-  for (const byte of bytes) text += byte.toString(16).padStart(2, '0');
-  return text;
 }
 
 function bytesOfHex(text: string): Uint8Array {

@@ -11,6 +11,7 @@ import { assert } from '@torc/base/assert';
 import { DiskError } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import { ByteWriter } from '@torc/base/byte-writer';
+import { parentOf } from '@torc/base/ports/disk-path';
 import {
   encodeFileHeader,
   FILE_HEADER_BYTES,
@@ -83,7 +84,7 @@ export class ManifestFile {
       file.#writeNow(file.#head);
       file.#file.syncNow();
       file.#giveName();
-      if (file.#syncDirectory) ports.disk.syncDirectory(directoryOf(path));
+      if (file.#syncDirectory) ports.disk.syncDirectory(parentOf(path));
     } catch (error) {
       if (error instanceof DiskError) file.#abandon();
       throw error;
@@ -108,7 +109,7 @@ export class ManifestFile {
     try {
       await this.#file.syncLater();
       this.#giveName();
-      if (this.#syncDirectory) await this.#ports.disk.syncDirectoryLater(directoryOf(this.path));
+      if (this.#syncDirectory) await this.#ports.disk.syncDirectoryLater(parentOf(this.path));
     } catch (error) {
       if (error instanceof DiskError) this.#abandon();
       throw error;
@@ -198,9 +199,5 @@ function createAfresh(disk: Disk, path: string): DiskFile {
 }
 
 function isThere(disk: Disk, path: string): boolean {
-  return disk.list(directoryOf(path)).includes(path.slice(path.lastIndexOf('/') + 1));
-}
-
-function directoryOf(path: string): string {
-  return path.slice(0, Math.max(0, path.lastIndexOf('/')));
+  return disk.list(parentOf(path)).includes(path.slice(path.lastIndexOf('/') + 1));
 }

@@ -24,10 +24,6 @@ export class IndexBlockBuilder {
   #end = 0;
   #offsets: number[] = [];
 
-  get entries(): number {
-    return this.#offsets.length;
-  }
-
   /** Begins an entry; handles and one separator follow. */
   begin(): void {
     this.#offsets.push(this.#end);

@@ -2,7 +2,7 @@
  * Paths as the disk port writes them: relative, `/` between names, no `..`. The root is the empty path.
  * A path that breaks this is a bug of its caller.
  */
-import { assert } from '@torc/base/assert';
+import { assert } from '../assert.ts';
 
 export function checkPath(path: string): string {
   if (path === '') return path;
@@ -15,4 +15,9 @@ export function checkPath(path: string): string {
 /** The directory that holds `path`. */
 export function parentOf(path: string): string {
   return path.slice(0, Math.max(0, path.lastIndexOf('/')));
+}
+
+/** The names from the root down; the root has none. */
+export function namesOf(path: string): readonly string[] {
+  return path === '' ? [] : checkPath(path).split('/');
 }
