@@ -1,5 +1,5 @@
 /**
- * What the bench is held against: one node over RESP (DESIGN section 15, second row), and the limit that the runtime
+ * What the bench is held against: one node over RESP, and the limit that the runtime
  * sets (its last row). An aim is met when the median of the rounds' ratios reaches it.
  */
 import type { ContenderName } from './contenders.ts';

@@ -1,5 +1,5 @@
 /**
- * The bare prototype of the RESP bench (`--bare`): what DESIGN section 15 takes its aim for SET from. One process, keys and
+ * The bare prototype of the RESP bench (`--bare`): the source of the aim for SET. One process, keys and
  * values as bytes in one arena behind an open-addressing table, parsing as the floor does, and one append and one fdatasync
  * for each turn of the event loop before its replies leave. Of what a store needs it has nothing else: no record, clock or
  * checksum, no undo, no bound, no start. What it reaches is what this runtime and this machine can give a durable SET.

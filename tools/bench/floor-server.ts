@@ -1,7 +1,7 @@
 /**
  * The floor of the RESP bench: a server in the same runtime as Torc that only parses and answers. `+OK` to SET, one
  * fixed value to GET, and nothing is kept. What it reaches is what sockets and parsing cost in this runtime; Torc is
- * measured against it to see what the store itself costs (DESIGN section 15, row "limit").
+ * measured against it to see what the store itself costs.
  *
  * It is written for speed alone: bytes in, bytes out, one reply buffer per connection that is used again as soon as the
  * kernel took it, no string and no object per operation. It trusts its one client, redis-benchmark: arrays of bulk

@@ -148,7 +148,7 @@ const cases: readonly Case[] = [
     path: 'docs/concepts/record.md',
     around: [
       { path: 'packages/base/src/record/merge.ts', text: '' },
-      { path: 'docs/formats/log.md', text: '' },
+      { path: 'docs/formats/log.md', text: '## Header' },
       { path: 'docs/concepts/record.md', text: '' },
     ],
     sins: [
@@ -156,6 +156,8 @@ const cases: readonly Case[] = [
       'see `packages/base/src/gone/`',
       'see `record/gone.ts`',
       'see `gone.ts`',
+      'see [why](../formats/log.md#gone)',
+      'see [why](#gone)',
       'see `../formats/gone.md`',
       'see [the log](../formats/gone.md)',
       'see [the log](../formats/gone.md#header)',
@@ -167,7 +169,7 @@ const cases: readonly Case[] = [
       'see `packages/base/src/record/`',
       'see `record/merge.ts` and `merge.ts`',
       'see [the log](../formats/log.md#header)',
-      'see [the law](https://example.org/gone.md) and [below](#here)',
+      'see [the law](https://example.org/gone.md) and [below](#here-too)\n## `Here`, too',
       '```\npackages/base/src/gone.ts `gone.ts`\n```',
       'data in `./data/node-1`, built into `packages/base/dist/merge.js`',
       'any `packages/*/src` or `packages/<name>/src`, `read/write`, `GET /x`, `.ts`',

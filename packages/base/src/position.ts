@@ -1,5 +1,5 @@
 /**
- * Where a key lives (DESIGN section 5): tag, slot, position, partition.
+ * Where a key lives: tag, slot, position, partition.
  *
  * - The tag is the part between the first `{` and the next `}`, if not empty; else the whole key.
  * - `slot = CRC16-XMODEM(tag) mod 16384`, exactly as Redis Cluster computes it.

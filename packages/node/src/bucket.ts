@@ -1,5 +1,5 @@
 /**
- * A bucket: a named keyspace with its own conflict rule (DESIGN section 4). Redis's `SELECT n` picks one by number.
+ * A bucket: a named keyspace with its own conflict rule. Redis's `SELECT n` picks one by number.
  */
 import type { ConflictRule } from '@torc/base/record/fate';
 

@@ -1,5 +1,5 @@
 /**
- * Bad input and bad manners, against one live node (DESIGN section 12): each test misbehaves on connections of its own,
+ * Bad input and bad manners, against one live node: each test misbehaves on connections of its own,
  * and another connection must be served as if nothing had happened. After each test the node has the connections that
  * it had before, and what a bystander stored is untouched.
  *

@@ -16,7 +16,7 @@ import type { AbuseBenchOptions } from './options.ts';
 const MIB = 1024 * 1024;
 const ASKED_VALUES = 200;
 
-/** DESIGN section 12. */
+/** The aims under abuse. */
 const AIM_P99_MS = 50;
 const AIM_GROWN_MIB = 128;
 

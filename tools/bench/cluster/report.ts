@@ -15,7 +15,7 @@ interface Aim {
   readonly atLeast: number;
 }
 
-/** DESIGN section 11: the peer's processor time for an operation, divided by Torc's. */
+/** The aims: the peer's processor time for an operation, divided by Torc's. */
 const AIMS: readonly Aim[] = [
   { against: 'redis-wait', command: 'SET', pipeline: 1, atLeast: 1 },
   { against: 'redis-wait', command: 'SET', pipeline: 16, atLeast: 1.5 },

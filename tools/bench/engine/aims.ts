@@ -1,5 +1,5 @@
 /**
- * What the engine bench is held against: DESIGN section 15, first row, for values of 100 bytes. An aim is met when the
+ * What the engine bench is held against, for values of 100 bytes. An aim is met when the
  * median of the rounds' ratios reaches it.
  */
 import type { RowName } from './rows.ts';

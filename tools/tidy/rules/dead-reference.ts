@@ -1,5 +1,6 @@
 /**
- * A document that names a file names one that exists. Paths are read where a document quotes them: as the target of a
+ * A document that names a file names one that exists, and a link to a section names one of its headings.
+ * Paths are read where a document quotes them: as the target of a
  * link, and as inline code that looks like a path. Blocks of code are left alone, they show commands and output.
  */
 import { posix } from 'node:path';
@@ -12,6 +13,8 @@ const made = /^(\.\/)?(data|dist|build|node_modules)(\/|$)|\/(dist|node_modules)
 interface Tree {
   readonly files: ReadonlySet<string>;
   readonly folders: ReadonlySet<string>;
+  /** `path#anchor` of every heading. */
+  readonly sections: ReadonlySet<string>;
 }
 
 export const deadReference: Rule = {
@@ -43,8 +46,18 @@ function checkDocument({ path, text }: SourceFile, tree: Tree): readonly Finding
 }
 
 function linkIsDead(from: string, target: string, tree: Tree): boolean {
-  if (/^([a-z]+:|#)/.test(target)) return false;
-  return !exists(tree, posix.join(posix.dirname(from), target.replace(/#.*$/, '')));
+  if (/^[a-z]+:/.test(target)) return false;
+  const [file = '', anchor] = target.split('#');
+  const path = file === '' ? from : posix.join(posix.dirname(from), file);
+  return anchor !== undefined && path.endsWith('.md') ? !tree.sections.has(`${path}#${anchor}`) : !exists(tree, path);
+}
+
+/** Anchors as GitHub makes them. */
+function sectionsOf({ path, text }: SourceFile): readonly string[] {
+  return [...text.matchAll(/^#+ (.+)$/gm)].map(([, title = '']) => {
+    const words = title.toLowerCase().replaceAll(/[^\p{L}\p{N}_ -]/gu, '');
+    return `${path}#${words.replaceAll(' ', '-')}`;
+  });
 }
 
 function codeIsDead(from: string, code: string, tree: Tree): boolean {
@@ -68,5 +81,6 @@ function treeOf(files: readonly SourceFile[]): Tree {
   for (const { path } of files) {
     for (let folder = posix.dirname(path); folder !== '.'; folder = posix.dirname(folder)) folders.add(folder);
   }
-  return { files: new Set(files.map(({ path }) => path)), folders };
+  const sections = new Set(files.filter((file) => isDocument(file)).flatMap((file) => sectionsOf(file)));
+  return { files: new Set(files.map(({ path }) => path)), folders, sections };
 }

@@ -1,5 +1,5 @@
 /**
- * Interval clocks (DESIGN section 4): for each actor, intervals (since, upto). An interval says: every write of this key
+ * Interval clocks: for each actor, intervals (since, upto). An interval says: every write of this key
  * by this actor in [since, upto] has been seen.
  *
  * Invariants of a clock, checked by `checkClock`:

@@ -1,5 +1,5 @@
 /**
- * Stamps and dots (DESIGN section 2).
+ * Stamps and dots.
  *
  * A stamp is a hybrid logical time (Kulkarni et al. 2014) in one safe integer: 41 bits of milliseconds since
  * 2024-01-01T00:00Z, then 12 logical bits. A dot is (actor, stamp): the identity of one write, never given twice.

@@ -3,7 +3,7 @@
  * tombstone at its own dot, so expiry never lets an older version come back.
  *
  * Versions with one operation id are one version: here, where answers are made. Merge keeps every dot, because dropping
- * one there is not associative (shown in `fate.test.ts`; `docs/decisions/0003-one-version-per-id.md`).
+ * one there is not associative (shown in `fate.test.ts`).
  */
 import { sameId, type Sibling, type TorcRecord } from './record.ts';
 

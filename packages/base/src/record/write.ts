@@ -1,7 +1,7 @@
 /**
  * A coordinated write: the record after one new version, given the local record and what the client had seen.
  *
- * Rules (DESIGN section 4):
+ * Rules:
  * 1. The new dot's stamp is above every stamp in its context and in the local clock, and above the place of every version there: a second
  *    attempt stands where the first one stood, which another node's clock may have put ahead (`highestKnown`).
  * 2. Siblings that the context covers are superseded; the others stay: a write leaves what it did not see.

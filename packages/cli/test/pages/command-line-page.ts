@@ -12,7 +12,7 @@ to their homes.
 
 **Bytes.** Keys and values are bytes. In a pipe a value is what it is, with nothing added; on a terminal what is no text stands in quotes, with
 \`\\xNN\` for what cannot be shown. In JSON bytes that are UTF-8 are a string, others are \`{"hex": "00ff"}\`. Keys that no shell takes are given, and
-listed, with \`--hex\`. Why a pipe is given one value or none: [decision 0033](../decisions/0033-a-pipe-is-given-one-value.md).
+listed, with \`--hex\`. A pipe is given one value or none ([why](running.md#why)).
 
 **Colours** and lines that say how far something has come are for terminals only; \`NO_COLOR\` turns colours off.
 

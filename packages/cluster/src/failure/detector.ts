@@ -1,7 +1,7 @@
 /**
  * Who is held to be down. Down never means removed: it means that nobody waits for this node now.
  *
- * Until the accrual detector of DESIGN section 7 stands behind this interface: a peer is held down when it refused a
+ * Until a phi-accrual detector stands behind this interface: a peer is held down when it refused a
  * connection, or when nothing was heard of it for a second.
  */
 export interface Detector {

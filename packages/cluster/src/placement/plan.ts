@@ -1,5 +1,5 @@
 /**
- * The planner (DESIGN sections 5 and 9): from a topology to the seats that its members should hold. A pure function: the same
+ * The planner: from a topology to the seats that its members should hold. A pure function: the same
  * members, in any order, and the same seats give the same plan everywhere.
  *
  * In this order it keeps: distinct hosts; racks; data centres; each node within one seat of its weight's share; as few moves

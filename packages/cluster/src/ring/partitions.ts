@@ -1,5 +1,5 @@
 /**
- * Partitions: 2^`bits` equal arcs of the ring of 2^32 positions (DESIGN section 5). Which one a position belongs to is
+ * Partitions: 2^`bits` equal arcs of the ring of 2^32 positions. Which one a position belongs to is
  * `partitionOf` in `@torc/base/position`.
  *
  * When their number doubles, partition p becomes 2p and 2p + 1: a prefix of the position grows by one bit, so the children

@@ -3,7 +3,7 @@
  * changes, however many do.
  *
  * A new seat is full at once in two cases only: a `switch`, because the receiver was given everything that the donor had
- * before it was fenced (DESIGN section 9), and a partition that was never placed, because nothing was ever written to it.
+ * before it was fenced, and a partition that was never placed, because nothing was ever written to it.
  * Every other begins as `filling`.
  */
 import { edited } from './edits.ts';

@@ -1,5 +1,5 @@
 /**
- * The topology: one document, numbered by epochs, of who is in the cluster and who holds what (DESIGN sections 5 and 7).
+ * The topology: one document, numbered by epochs, of who is in the cluster and who holds what.
  * Plain data that never changes: an edit makes the next document.
  *
  * 1. Lists are sorted: members and voters by actor number, classes by name, buckets by number. Seats are in preference order.

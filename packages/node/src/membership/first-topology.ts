@@ -9,7 +9,7 @@ import { changeSeats } from '@torc/cluster/topology/seat-edits';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { DEFAULT_BUCKETS, type Bucket } from '../bucket.ts';
 
-/** 256 partitions (DESIGN section 2). */
+/** 256 partitions. */
 const PARTITION_BITS = 8;
 const FORMAT_NUMBER = 1;
 const COPIES = 3;

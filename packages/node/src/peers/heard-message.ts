@@ -5,7 +5,7 @@ import { decodeMessage } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { StampSource } from '../time/stamp-source.ts';
 
-/** Further ahead than this a peer's stamp is not adopted as time (DESIGN section 4). */
+/** Further ahead than this a peer's stamp is not adopted as time. */
 export const SKEW_MS = 60_000;
 
 /** Decodes a copy, because requests outlive the call. Bytes that are no message end the connection: `undefined`. */

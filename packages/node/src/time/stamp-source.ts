@@ -1,5 +1,5 @@
 /**
- * Stamps for new dots: strictly increasing, across restarts too (DESIGN section 4).
+ * Stamps for new dots: strictly increasing, across restarts too.
  *
  * A ceiling is durable before any stamp at or below it is given; a restart begins above the ceiling, so a stamp whose
  * write was lost in a crash, but seen by somebody, is never given again.

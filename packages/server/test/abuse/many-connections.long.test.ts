@@ -1,5 +1,5 @@
 /**
- * Ten thousand idle connections and a hundred hostile ones (DESIGN section 12): they cost a bounded amount of memory each, as
+ * Ten thousand idle connections and a hundred hostile ones: they cost a bounded amount of memory each, as
  * `docs/operating/limits.md` says, others are served, and who comes when the door is full is told so.
  */
 import assert from 'node:assert/strict';

@@ -1,5 +1,5 @@
 /**
- * Twenty clients that each ask for 200 MiB in replies and do not read (DESIGN section 12): the node grows by 128 MiB at most, and
+ * Twenty clients that each ask for 200 MiB in replies and do not read: the node grows by 128 MiB at most, and
  * another client is served all the while. On a node that is alone, and on a member of a ring, where the values are brought from others; there
  * `MGET` has a looser bound.
  *

@@ -1,6 +1,6 @@
 /**
  * The one-key model: a few replicas of one key, random writes, deliveries and forgetting, on the record rules that ship.
- * Small enough to try thousands of interleavings; it is where a rule of DESIGN section 4 is shown to be needed, by taking
+ * Small enough to try thousands of interleavings; it is where a rule of records is shown to be needed, by taking
  * it away.
  *
  * - `write`: a client writes at a replica: blind, with what it read there, with what it read elsewhere, or with nothing.

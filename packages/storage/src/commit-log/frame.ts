@@ -20,7 +20,7 @@ export const FRAME_ALIGNMENT = 8;
 /** In a file that was a segment before, so many zeros stand behind the last frame: what follows them is of its former life. */
 export const END_MARK_BYTES = 32;
 
-/** 1: a frame's checksum is CRC-32C. 2: it is XXH32, which costs a write in a long pipeline less (decision 0042). */
+/** 1: a frame's checksum is CRC-32C. 2: it is XXH32, which costs a write in a long pipeline less. */
 export const FILE_FORMAT_VERSION = 2;
 
 /** 'TORCLOG1', 'TORCCKP1' and 'TORCMAN1', as two little-endian words each. */

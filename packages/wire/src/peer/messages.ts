@@ -1,5 +1,5 @@
 /**
- * What nodes say to each other (DESIGN sections 6 to 8). The bytes: `docs/protocols/peer-messages.md`; `codec.ts` writes
+ * What nodes say to each other. The bytes: `docs/protocols/peer-messages.md`; `codec.ts` writes
  * and reads them. Limits: `limits.ts`.
  *
  * Numbers are unsigned integers: u8, u16 and u32 by their bits, u53 a safe integer. Stamps are u53, placement numbers,

@@ -1,5 +1,5 @@
 /**
- * Whether this node still holds what it once acknowledged, as far as it can tell (DESIGN section 6).
+ * Whether this node still holds what it once acknowledged, as far as it can tell.
  *
  * - `new`: it has started and has met nobody. Its replicas wait, because its peers may know that this disk is not the one it had.
  * - `sound`: those that can be reached have nothing against it.
