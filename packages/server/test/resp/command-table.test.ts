@@ -30,8 +30,9 @@ describe('every row', () => {
   test('that a file exports stands in the table', async () => {
     const folder = new URL('../../src/resp/commands/', import.meta.url);
     const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'));
-    const modules: object[] = await Promise.all(files.map((file) => import(new URL(file, folder).href)));
-    const exported: Partial<Command>[] = modules.flatMap((module) => Object.values(module).flat());
+    type Exports = Record<string, Partial<Command> | Partial<Command>[]>;
+    const modules = await Promise.all(files.map((file) => import(new URL(file, folder).href) as Promise<Exports>));
+    const exported = modules.flatMap((module) => Object.values(module).flat());
     const names = exported.filter(({ arity }) => arity !== undefined).map(({ name = '' }) => name.split('|')[0]);
     assert.deepEqual(new Set(names), new Set(COMMANDS.rows.map(({ name }) => name)));
   });
