@@ -60,13 +60,7 @@ export class Partitions {
     return at < 0 || bits !== this.#topology.partitionBits ? undefined : at * PER_CLASS + index;
   }
 
-  /** The actors that have a replica, in order of preference. */
-  replicasOf(partition: number): number[] {
-    const placement = this.#topology.classes[Math.floor(partition / PER_CLASS)]?.placements[partition % PER_CLASS];
-    return placement?.seats.map(({ actor }) => actor) ?? [];
-  }
-
-  /** Those of them that count for majorities. */
+  /** The actors whose replicas count for majorities, in order of preference. */
   countedOf(partition: number): number[] {
     const placement = this.#topology.classes[Math.floor(partition / PER_CLASS)]?.placements[partition % PER_CLASS];
     return placement?.seats.filter(({ counted }) => counted).map(({ actor }) => actor) ?? [];
