@@ -15,6 +15,7 @@ import { freshSeed, minutesOf, wholeNumber } from './sim/whole-number.ts';
 const help = `npm run sim:soak -- [options]
 
   --minutes M      for so long (10)
+  --hours H        until so many hours are simulated, however long that takes
   --seed N         the first seed; without it one that nobody has run
   --jobs J         so many processes (2)
   --pace P         of all seeds, as for npm run sim
@@ -28,6 +29,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     minutes: text,
+    hours: text,
     seed: text,
     jobs: text,
     pace: text,
@@ -50,7 +52,7 @@ function minutesSoFar(): number {
 function progress(minutes: number): string {
   const { seeds, counting, operations, violations } = totals.data;
   const asked = (operations['reads'] ?? 0) + (operations['writes'] ?? 0);
-  const time = `${minutesSoFar().toFixed(1)} of ${minutes} min`;
+  const time = `${minutesSoFar().toFixed(1)}${Number.isFinite(minutes) ? ` of ${minutes}` : ''} min`;
   const sums = `${seeds} seeds (${counting} count), ${totals.hours.toFixed(2)} simulated hours, ${asked} operations`;
   return `${time}: ${sums}, ${violations.length} with violations`;
 }
@@ -69,11 +71,14 @@ function store(): void {
 function told(run: SeedRun): void {
   totals.add(run);
   for (const violation of run.violations) process.stdout.write(`\nVIOLATION seed ${run.seed}: ${violation}\n`);
-  if (run.violations.length > 0) process.stdout.write(`  npm run sim -- --seed ${run.seed} --shrink\n`);
+  const pace = values.pace === undefined ? '' : ` --pace ${values.pace}`;
+  if (run.violations.length > 0) process.stdout.write(`  npm run sim -- --seed ${run.seed}${pace} --shrink\n`);
 }
 
 async function soak(): Promise<void> {
-  const minutes = minutesOf(values.minutes, 10);
+  const hours = wholeNumber('hours', values.hours, Number.MAX_SAFE_INTEGER, 1);
+  const isTimed = values.minutes !== undefined || values.hours === undefined;
+  const minutes = isTimed ? minutesOf(values.minutes, 10) : Number.POSITIVE_INFINITY;
   const pace = ALL_PACES.find((one) => one === values.pace);
   if (values.pace !== undefined && pace === undefined) {
     process.stderr.write(`--pace takes one of ${ALL_PACES.join(', ')}, not ${values.pace}\n`);
@@ -86,7 +91,9 @@ async function soak(): Promise<void> {
     jobs: wholeNumber('jobs', values.jobs, 2, 1),
     planted: [],
     next: () =>
-      minutesSoFar() < minutes ? drawPlan({ seed: seed++, ...(pace === undefined ? {} : { pace }) }) : undefined,
+      minutesSoFar() < minutes && totals.hours < hours
+        ? drawPlan({ seed: seed++, ...(pace === undefined ? {} : { pace }) })
+        : undefined,
     onRun: told,
   });
   const isTerminal = process.stdout.isTTY;
