@@ -5,9 +5,10 @@ import { checkLevel } from './api/levels.ts';
 import { Store } from './api/store.ts';
 import { DEFAULT_PIPELINE_LIMITS } from './connection/pipeline.ts';
 import type { Machine } from './connection/machine.ts';
-import { Doors } from './ring/doors.ts';
+import { Endpoints } from './ring/endpoints.ts';
 import { RetryBudget } from './ring/retry-budget.ts';
-import { RingDriver } from './ring/ring-driver.ts';
+import { RingChannel } from './ring/ring-channel.ts';
+import { CommandDriver } from './driver/command-driver.ts';
 
 export interface ConnectOptions {
   /** Nodes to ask first, as `host:port`; one that is up is enough. */
@@ -23,13 +24,14 @@ export interface ConnectOptions {
   readonly ids?: boolean;
   /**
    * Repeat blind writes whose connection broke, under their id; off without. A repeated one may end up above a write of
-   * somebody else that came between. Without ids, and on a node that is alone, nothing is repeated.
+   * somebody else that came between. Without ids nothing is repeated.
    */
   readonly retryBlindWrites?: boolean;
 }
 
 /** Published in `docs/operating/limits.md`. */
 const DEFAULT_TIMEOUT_MS = 5000;
+const ID_BYTES = 12;
 const ADDRESS = /^[^\s:]+:([1-9]\d{0,4})$/;
 
 /** Learns who holds what, and answers a store. Rejects with `unavailable` when no node can be reached. */
@@ -42,14 +44,16 @@ export async function connectWith(machine: Machine, options: ConnectOptions): Pr
     throw new TorcError('invalid', 'a bucket is a number');
   }
   for (const level of [readLevel, writeLevel]) if (level !== undefined) checkLevel(level);
-  const doors = new Doors(machine, { seeds: nodes, bucket, limits: DEFAULT_PIPELINE_LIMITS });
+  const endpoints = new Endpoints(machine, { seeds: nodes, bucket, limits: DEFAULT_PIPELINE_LIMITS });
   try {
-    await doors.begin();
+    await endpoints.begin();
   } catch (error) {
-    await doors.close();
+    await endpoints.close();
     throw error;
   }
   const { ids = true, retryBlindWrites = false } = options;
-  const driver = new RingDriver(machine, doors, new RetryBudget(), { readLevel, writeLevel, ids, retryBlindWrites });
+  const freshId = ids ? (): Uint8Array => machine.freshBytes(ID_BYTES) : undefined;
+  const channel = new RingChannel(machine, endpoints, new RetryBudget());
+  const driver = new CommandDriver(channel, { readLevel, writeLevel, freshId, retryBlindWrites });
   return new Store(driver, machine.clock, { timeoutMs });
 }

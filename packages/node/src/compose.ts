@@ -122,7 +122,7 @@ export async function composeParts(
   // Above every stamp that an earlier start may have given: what was written then may have been forgotten.
   const lineageFloor = keepFloor ? 0 : stamps.last + 1;
   const { limits, buckets } = options;
-  const replica = new RecordStore({ engine, stamps, clock, limits, dropsSiblings }, { actor, lineageFloor });
+  const replica = new RecordStore({ engine, stamps, clock, limits, buckets, dropsSiblings }, { actor, lineageFloor });
   // The only replica has all there is, so its horizon follows the stamps. Several replicas forget nothing until they
   // agree on a horizon.
   if (role.isAlone)

@@ -32,10 +32,7 @@ async function explain(name: string, flags: KeyFlags): Promise<void> {
     const { level, json } = flags;
     const reply = await ask(flags, ['TORC.EXPLAIN', key, ...(level === undefined ? [] : ['LEVEL', String(level)])]);
     if (reply instanceof ErrorReply) {
-      const isAlone = level !== undefined && reply.text.includes('syntax');
-      process.stderr.write(
-        `torc: ${isAlone ? 'the node is alone and knows no levels: leave out --level' : reply.text}\n`,
-      );
+      process.stderr.write(`torc: ${reply.text}\n`);
       return FAILED;
     }
     const lines = Array.isArray(reply) ? (reply as readonly Reply[]).map(lineOf) : [];

@@ -22,7 +22,7 @@ export function getCommand(): Command {
     .summary('print the value of a key')
     .description('Print the value of a key: as text on a terminal, byte for byte and with nothing added elsewhere.')
     .argument('<key>')
-    .option('--siblings', 'all versions that a ring holds, the one that is read first', false);
+    .option('--siblings', 'all versions of the key, the one that is read first', false);
   addKeyOptions(command);
   teach(command, {
     examples: [

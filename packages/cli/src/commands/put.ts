@@ -29,9 +29,7 @@ export function putCommand(): Command {
       ),
     )
     .addOption(
-      new Option('--context <hex>', 'on a ring: replace what torc get --json saw, and nothing else').argParser(
-        parseContext,
-      ),
+      new Option('--context <hex>', 'replace what torc get --json saw, and nothing else').argParser(parseContext),
     );
   addKeyOptions(command);
   teach(command, {
@@ -52,7 +50,7 @@ async function put(name: string, given: string | undefined, flags: PutFlags): Pr
     const value = given === undefined || given === '-' ? await standardInput() : textValue(given);
     const { homes, dot } = await store.put(key, value, putOptions(flags));
     if (flags.json) printJson({ key: jsonBytes(key), ...(dot === '' ? {} : { dot, homes }) });
-    else process.stdout.write(dot === '' ? 'stored\n' : `stored on ${homes.join(', ')}\n`);
+    else process.stdout.write(homes.length === 0 ? 'stored\n' : `stored on ${homes.join(', ')}\n`);
     return 0;
   });
 }

@@ -38,9 +38,8 @@ export function addKeyOptions(command: Command): void {
   addDataOptions(command);
 }
 
-/** On a ring; a node that is alone knows no levels. */
 export function levelOption(): Option {
-  return new Option('--level <level>', 'on a ring: how many homes it asks for, a number or a name; quorum without')
+  return new Option('--level <level>', 'how many replicas it asks for, a number or a name; quorum without')
     .choices(NAMED_LEVELS)
     .argParser(parseLevel);
 }

@@ -1,4 +1,4 @@
-/** All versions of a key on a ring, as `TORC.SIBLINGS` tells them: those that a read does not show, too. */
+/** All versions of a key, as `TORC.SIBLINGS` tells them: those that a read does not show, too. */
 import type { Level } from '@torc/base/level';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { AskError } from '@torc/server/net/ask-server';
@@ -13,7 +13,7 @@ export interface Version {
   readonly expiresAtMs: number;
 }
 
-/** `alone`: the node is, and keeps one version of each key. */
+/** `alone`: a lone node of an earlier release, which does not tell them. */
 export async function versionsOf(
   asked: Asked,
   key: Uint8Array,

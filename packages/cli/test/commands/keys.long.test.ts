@@ -94,12 +94,12 @@ for (const kind of NODES) {
       assert.match((await sh('torc explain why')).text, /^key: bucket 0.*\n(.*\n)*.*durable: yes/);
     });
 
-    test('levels, contexts and versions are those of a ring', async () => {
-      if (kind === 'a ring') return versions(sh);
-      const put = await sh('torc put k v --level strict');
+    test('levels, contexts and versions', async () => {
+      await versions(sh);
+      const put = await sh('torc put k v --level 4');
       assert.equal(put.code, 1);
-      assert.match(put.err, /the node is alone/);
-      assert.equal((await sh('torc explain k --level one')).code, 1);
+      assert.match(put.err, /wants 4 replicas/);
+      assert.equal((await sh('torc explain k --level one')).code, 0);
     });
   });
 }

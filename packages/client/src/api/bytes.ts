@@ -25,7 +25,7 @@ const LONE_SURROGATE = /[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[
 export function bytesOf(what: 'key' | 'value' | 'id' | 'prefix', bytes: Bytes): Uint8Array {
   if (typeof bytes === 'string') {
     if (LONE_SURROGATE.test(bytes)) throw new TorcError('invalid', `a ${what} that is a string is Unicode text`);
-    return new Uint8Array(Buffer.from(bytes, 'utf8'));
+    return Buffer.from(bytes, 'utf8');
   }
   if (bytes instanceof Uint8Array) return new Uint8Array(bytes);
   throw new TorcError('invalid', `a ${what} is a string or bytes`);

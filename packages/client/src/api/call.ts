@@ -2,7 +2,7 @@
  * One call: until when it may take, who may end it early, and whether it may have had an effect by then. What ends it decides
  * by that what its caller is told: a write that was never begun is `timed-out` or `aborted`, any other is `unknown`.
  */
-import type { Clock, Timer } from '@torc/base/ports/clock';
+import type { Clock } from '@torc/base/ports/clock';
 import { TorcError, UnknownOutcome } from './errors.ts';
 import type { Level } from '@torc/base/level';
 import { checkLevel } from './levels.ts';
@@ -63,23 +63,28 @@ export class Call {
   }
 
   /** Runs the work of the call; rejects when its time is over or the signal says so, whatever the work does then. */
-  async run<T>(work: () => Promise<T>): Promise<T> {
-    const signal = this.#signal;
-    if (signal?.aborted === true) throw this.#end('aborted', 'the call was aborted', signal.reason);
-    let timer: Timer | undefined;
-    let onAbort: (() => void) | undefined;
-    const cut = new Promise<never>((_, reject) => {
-      timer = this.#clock.setTimer(this.leftMs, () => reject(this.#end('timed-out', 'it took too long')));
-      onAbort = (): void => reject(this.#end('aborted', 'the call was aborted', signal?.reason));
+  run<T>(work: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const signal = this.#signal;
+      if (signal?.aborted === true) throw this.#end('aborted', 'the call was aborted', signal.reason);
+      const working = work();
+      const finish = (): void => {
+        timer.cancel();
+        signal?.removeEventListener('abort', onAbort);
+        this.#onCut = [];
+      };
+      const fail = (error: unknown): void => {
+        finish();
+        reject(error);
+      };
+      const onAbort = (): void => fail(this.#end('aborted', 'the call was aborted', signal?.reason));
+      const timer = this.#clock.setTimer(this.leftMs, () => fail(this.#end('timed-out', 'it took too long')));
       signal?.addEventListener('abort', onAbort, { once: true });
+      working.then((result) => {
+        finish();
+        return resolve(result);
+      }, fail);
     });
-    try {
-      return await Promise.race([work(), cut]);
-    } finally {
-      timer?.cancel();
-      if (onAbort !== undefined) signal?.removeEventListener('abort', onAbort);
-      this.#onCut = [];
-    }
   }
 
   /** Waits, but no longer than the call has. */

@@ -4,7 +4,7 @@ import type { Call } from './call.ts';
 import type { Context } from './context.ts';
 
 /**
- * The guarantee of an answer of a ring. `linearizable`: the leader gave it, with a majority. `eventual`: a read of
+ * The guarantee of an answer. `linearizable`: the leader gave it, with a majority. `eventual`: a read of
  * copies that may be old, or a write kept as a hint.
  */
 export type Met = 'linearizable' | 'eventual';
@@ -15,7 +15,7 @@ export interface Reading {
   readonly values: readonly NodeBuffer[];
   /** For the write that follows. */
   readonly context: Context;
-  /** Absent for a node that is alone, and for a ring of a release without leaders. */
+  /** Absent for a server of a release without leaders. */
   readonly met?: Met;
 }
 
@@ -25,7 +25,7 @@ export interface Applied {
   readonly dot: string;
   /** The homes known to hold it, durably; empty where there are no others. */
   readonly homes: readonly string[];
-  /** Absent for a node that is alone, and for a ring of a release without leaders. */
+  /** Absent for a server of a release without leaders. */
   readonly met?: Met;
 }
 

@@ -72,7 +72,7 @@ export class Coordinator {
     this.#replica.prepare();
   }
 
-  /** Reads what a `latest` bucket answers. `into` points into the engine: use it before the next call. */
+  /** Reads the first value that the bucket answers. `into` points into the engine: use it before the next call. */
   read(db: number, bytes: Uint8Array, start: number, end: number, into: ReadView): boolean {
     return this.#replica.read(this.#aim(db, bytes, start, end), into);
   }

@@ -2,9 +2,6 @@
  * The ring as servers see it: scans, members, and where keys live. Commands with keys go through `LeaderApi`.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import type { Clock as RecordClock } from '@torc/base/record/clock';
-import { liveSiblings } from '@torc/base/record/fate';
-import type { Sibling, TorcRecord } from '@torc/base/record/record';
 import { levelText, LevelError, parseLevel, type Level } from '@torc/base/level';
 import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { Member } from '../membership/member.ts';
@@ -41,15 +38,6 @@ export interface RingApiOptions {
 }
 
 export const DEFAULT_RING_API: RingApiOptions = { readLevel: 'quorum', writeLevel: 'quorum', deadlineMs: 3000 };
-
-/** What a door writes. */
-export interface DoorWrite {
-  readonly value: Uint8Array;
-  /** ms since 1970; 0 means never. */
-  readonly expiresAtMs: number;
-  readonly context?: RecordClock;
-  readonly id?: Uint8Array;
-}
 
 export interface RingFigures {
   readonly members: readonly MemberStatus[];
@@ -97,12 +85,6 @@ export class RingApi {
     return this.#member.ring.topology.buckets.map(({ db }) => db);
   }
 
-  /** What the bucket answers of a record now, winner first; empty: absent. */
-  live(bucket: number, record: TorcRecord | undefined): readonly Sibling[] {
-    const rule = this.#member.ring.topology.buckets.find(({ db }) => db === bucket)?.conflict ?? 'latest';
-    return record === undefined ? [] : liveSiblings(record, rule, this.wallMs());
-  }
-
   monotonicMs(): number {
     return this.#clock.monotonicMs();
   }
@@ -128,7 +110,7 @@ export class RingApi {
   }
 
   nameOf(actor: number): string {
-    return this.#member.ring.member(actor)?.id ?? '';
+    return this.#member.node.nameOf(actor);
   }
 
   isDown(actor: number): boolean {

@@ -3,7 +3,6 @@
  * collected, to become hints. So a command is written once, whichever way it is served.
  */
 import type { Clock as RecordClock } from '@torc/base/record/clock';
-import { isLive } from '@torc/base/record/fate';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { EngineKey } from '@torc/storage/key';
 import type { Records } from '../api/coordinator.ts';
@@ -33,10 +32,10 @@ export class Overlay implements Records {
   }
 
   read(key: EngineKey, into: ReadView): boolean {
-    const winner = this.record(key)?.siblings[0];
+    const [winner] = this.#node.replica.live(key.bucket, this.record(key));
     into.pendingBatch = 0;
-    into.live = winner !== undefined && isLive(winner, this.#node.clock.wallMs());
-    if (winner !== undefined && into.live) into.show(winner);
+    into.live = winner !== undefined;
+    if (winner !== undefined) into.show(winner);
     return into.live;
   }
 

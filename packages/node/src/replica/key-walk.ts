@@ -5,7 +5,6 @@
  * behind this one: so whoever goes on until the end is shown every key that was there all the time, once; a key that came or
  * went meanwhile may be shown or not.
  */
-import { winnerIsLive } from '@torc/base/record/single';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import { positionRange } from './ranges.ts';
@@ -37,7 +36,7 @@ export async function walkKeys(
   engine: Engine,
   bucket: number,
   options: KeyWalkOptions,
-  wallMs: () => number,
+  isLive: (walk: RecordWalk) => boolean,
   visit: KeyVisit,
 ): Promise<KeyWalkEnd> {
   const { from, to, behind, most } = options;
@@ -51,7 +50,7 @@ export async function walkKeys(
       const { position } = walk.key;
       if (seen >= most && position !== last) return { nextPosition: position };
       last = position;
-      const wantsNoMore = winnerIsLive(walk.recordBytes, walk.recordStart, wallMs()) && visit(walk.key);
+      const wantsNoMore = isLive(walk) && visit(walk.key);
       seen += 1;
       if (wantsNoMore || seen >= most + EXTRA_RECORDS) return { place: walk.place() };
       if (seen % PAUSE_EVERY === 0) await engine.pause();

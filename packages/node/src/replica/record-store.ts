@@ -10,13 +10,14 @@ import type { Clock as RecordClock } from '@torc/base/record/clock';
 import { decodeRecord, encodedBytes, encodeRecord, encodeRecordInto } from '@torc/base/record/codec';
 import { clockEnd, rewriteBlindRecord, winnerExpiresIn, SeenClock } from '@torc/base/record/in-place';
 import { mergeRecords } from '@torc/base/record/merge';
-import type { TorcRecord } from '@torc/base/record/record';
+import type { Sibling, TorcRecord } from '@torc/base/record/record';
 import {
   blindIntervals,
   blindRecordBytes,
   highestStampAt,
   isSingleRecord,
   namesBytes,
+  siblingCount,
   supersedes,
   winnerExpiresAtMs,
   winnerIsTombstone,
@@ -34,6 +35,7 @@ import type { Engine } from '@torc/storage/engine';
 import { ADDS_VALUE, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log/entry';
 import type { EngineKey } from '@torc/storage/key';
 import { FROM_ACTIVE, RecordView } from '@torc/storage/read/record-view';
+import { liveSiblings } from '@torc/base/record/fate';
 import type { NodeLimits } from '../options.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { requireFewSiblings } from './few-siblings.ts';
@@ -42,6 +44,7 @@ import { standingIn } from './standing-in.ts';
 import type { StampSource } from '../time/stamp-source.ts';
 import { ValueCopier } from './value-copier.ts';
 import type { NextVersion, ReadView } from './views.ts';
+import type { Bucket } from '../bucket.ts';
 
 export interface RecordStoreIdentity {
   readonly actor: number;
@@ -55,6 +58,7 @@ export interface RecordStoreParts {
   readonly stamps: StampSource;
   readonly clock: ExpiryClock;
   readonly limits: NodeLimits;
+  readonly buckets: readonly Bucket[];
   /** The planted bug: a merge of three siblings keeps two. */
   readonly dropsSiblings?: boolean;
 }
@@ -65,6 +69,7 @@ export class RecordStore {
   readonly #stamps: StampSource;
   readonly #clock: ExpiryClock;
   readonly #limits: NodeLimits;
+  readonly #siblingBuckets: ReadonlySet<number>;
   readonly #version: BlindVersion;
   readonly #dropsSiblings: boolean;
   readonly #view = new RecordView();
@@ -81,6 +86,7 @@ export class RecordStore {
     this.#stamps = parts.stamps;
     this.#clock = parts.clock;
     this.#limits = parts.limits;
+    this.#siblingBuckets = new Set(parts.buckets.filter((one) => one.conflict === 'siblings').map(({ db }) => db));
     this.#dropsSiblings = parts.dropsSiblings === true;
     this.#version = {
       ...identity,
@@ -103,7 +109,7 @@ export class RecordStore {
     this.#values.forget();
   }
 
-  /** The answer of a `latest` bucket: the winner, if it lives. Throws `NEEDS_LOAD` when that takes the disk. */
+  /** The first value that the key's bucket answers. Throws `NEEDS_LOAD` when that takes the disk. */
   read(key: EngineKey, into: ReadView): boolean {
     const view = this.#view;
     into.live = false;
@@ -111,12 +117,12 @@ export class RecordStore {
     if (!this.#engine.read(key, view)) return false;
     const { bytes, start } = view;
     into.pendingBatch = view.pendingBatch;
-    if (winnerIsTombstone(bytes, start)) return false;
+    if (winnerIsTombstone(bytes, start)) return this.#readBehindWinner(key, into);
     const words = view.from === FROM_ACTIVE ? this.#engine.memtable.wordsOf(view.ref) : undefined;
     const expiresAtMs = words === undefined ? winnerExpiresAtMs(bytes, start) : winnerExpiresIn(words, start);
     if (expiresAtMs !== 0 && expiresAtMs <= this.#clock.wallMs()) {
       this.led.foundExpired(key);
-      return false;
+      return this.#readBehindWinner(key, into);
     }
     into.live = true;
     into.bytes = bytes;
@@ -125,6 +131,22 @@ export class RecordStore {
     into.valueEnd = into.valueStart + winnerValueBytes(bytes, start);
     into.expiresAtMs = expiresAtMs;
     return true;
+  }
+
+  /** In a `siblings` bucket a value outlives a concurrent one that expired or was deleted. */
+  #readBehindWinner({ bucket }: EngineKey, into: ReadView): boolean {
+    const { bytes, start, end } = this.#view;
+    if (siblingCount(bytes, start) === 1) return false;
+    const [first] = this.live(bucket, decodeRecord(bytes, start, end));
+    if (first !== undefined) into.show(first);
+    into.live = first !== undefined;
+    return into.live;
+  }
+
+  /** The values that the bucket answers of a record now, newest first. */
+  live(bucket: number, record: TorcRecord | undefined): readonly Sibling[] {
+    const rule = this.#siblingBuckets.has(bucket) ? 'siblings' : 'latest';
+    return record === undefined ? [] : liveSiblings(record, rule, this.#clock.wallMs());
   }
 
   /** The stamp of the key's winner, of a deleted one too: 0 when there is no record. Differs after every write. */

@@ -6,8 +6,6 @@
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
-import { liveSiblings } from '@torc/base/record/fate';
-import { winnerIsLive } from '@torc/base/record/single';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { LeaderRing } from '../leader/leader-ring.ts';
 import type { TorcNode } from '../node.ts';
@@ -95,7 +93,6 @@ async function walkPage({ clock, cursors, node }: ScanParts, ask: KeysAsk, deadl
   const last = ranges.at(-1)?.to ?? 0;
   let [records, position, emptyBelow] = [0, -1, 0];
   const isFull = (): boolean => page.length >= limit || page.next < END || records >= PAGE_RECORDS;
-  const isLive = liveness(node, bucket);
   const snapshot = node.engine.snapshots.take();
   try {
     for (const { from, to } of ranges) {
@@ -111,7 +108,7 @@ async function walkPage({ clock, cursors, node }: ScanParts, ask: KeysAsk, deadl
         if (records > 0 && walk.key.position !== position && isFull()) return listed(firstCursor(walk.key.position));
         position = walk.key.position;
         const cursor = cursors.of(walk.key);
-        if (cursor >= first && cursor < page.next && isLive(walk)) page.add(cursor, walk.place().key);
+        if (cursor >= first && cursor < page.next && node.isLive(walk)) page.add(cursor, walk.place().key);
         records += 1;
         if (records % PAUSE_EVERY !== 0) continue;
         if (page.length > 2 * PEER_LIMITS.pageEntries) return refused('too-busy', 'too many keys share a cursor');
@@ -123,12 +120,4 @@ async function walkPage({ clock, cursors, node }: ScanParts, ask: KeysAsk, deadl
   } finally {
     snapshot.close();
   }
-}
-
-function liveness(node: TorcNode, bucket: number): (walk: RecordWalk) => boolean {
-  const wallMs = node.wallMs();
-  const hasSiblings = node.buckets.some(({ db, conflict }) => db === bucket && conflict === 'siblings');
-  return hasSiblings
-    ? (walk) => liveSiblings(walk.record(), 'siblings', wallMs).length > 0
-    : (walk) => winnerIsLive(walk.recordBytes, walk.recordStart, wallMs);
 }

@@ -7,6 +7,7 @@ import type { CommandTable } from './table/command-table.ts';
 import { unknownCommand, unknownSubcommand } from './refusals.ts';
 import type { Session } from './session.ts';
 import { endTransaction, queued } from './transaction.ts';
+import { commandLevel } from './led/command-level.ts';
 
 /** The command to run now; `undefined` when it has been answered. */
 export function dispatch(session: Session, table: CommandTable): Command | undefined {
@@ -15,7 +16,8 @@ export function dispatch(session: Session, table: CommandTable): Command | undef
   const command = base?.subcommands === undefined || args.count < 2 ? base : subcommandOf(session, base);
   if (command !== undefined && arityFits(command, args.count)) {
     if (session.transaction !== undefined && queued(session, command)) return undefined;
-    return command;
+    const isDefault = session.readLevel === 'quorum' && session.writeLevel === 'quorum';
+    return isDefault || !refusesLevel(session, command) ? command : undefined;
   }
   if (base === undefined && isHttp(session)) {
     session.closing = true;
@@ -31,6 +33,22 @@ export function dispatch(session: Session, table: CommandTable): Command | undef
   else reply.error(unknownSubcommand(session, base));
   session.info.stats.rejected(command, reply.bytes, session.replyBegin);
   return undefined;
+}
+
+/** On a lone node: answers a command on keys whose connection asks for more replicas than one. */
+function refusesLevel(session: Session, command: Command): boolean {
+  const { host, info, node, reply, transaction } = session;
+  if (host !== undefined) return false;
+  const isExec = command.name === 'exec' && transaction?.isSpoilt === false;
+  const rows = isExec ? transaction.queue.map((one) => one.command) : [command];
+  const writes = rows.some((row) => row.writes);
+  if (!writes && !rows.some(({ flags, keys }) => keys[0] > 0 || flags.includes('readonly'))) return false;
+  const reason = node.impossible(commandLevel(session, { name: command.name, writes }));
+  if (reason === undefined) return false;
+  if (isExec) endTransaction(session);
+  reply.error(`LEVEL ${reason}`);
+  info.stats.rejected(command, reply.bytes, session.replyBegin);
+  return true;
 }
 
 /**

@@ -129,12 +129,12 @@ function withoutOwn({ parts, ...rest }: ReplyTree): string {
 /** Rows that only Torc has, or that answer on purpose what Redis without a cluster does not. */
 export const ONLY_TORC: ReadonlyMap<string, string> = new Map([
   ['torc.explain', 'a command of Torc'],
-  ['torc.get', 'a command of Torc, for a ring'],
+  ['torc.get', 'a command of Torc'],
   ['torc.join', 'a command of Torc, for a ring'],
-  ['torc.level', 'a command of Torc, for a ring'],
-  ['torc.put', 'a command of Torc, for a ring'],
-  ['torc.resolve', 'a command of Torc, for a ring'],
-  ['torc.siblings', 'a command of Torc, for a ring'],
+  ['torc.level', 'a command of Torc'],
+  ['torc.put', 'a command of Torc'],
+  ['torc.resolve', 'a command of Torc'],
+  ['torc.siblings', 'a command of Torc'],
   ['torc.recover', 'a command of Torc'],
   ['torc.status', 'a command of Torc'],
   ['client|setinfo', 'Redis has it since 7.2, and clients send it to every server'],

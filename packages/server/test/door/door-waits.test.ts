@@ -24,11 +24,9 @@ const DASH = 0x2d;
 
 /**
  * WATCH answers OK whatever the key is: EXEC is what rests on it. TORC.EXPLAIN tells of what is there, durable or not. OBJECT
- * FREQ has nothing but an error for a key that is there. The others are for nodes of a ring.
+ * FREQ has nothing but an error for a key that is there.
  */
-const RESTS_ON_NOTHING: ReadonlySet<string> = new Set(
-  'watch torc.explain object|freq torc.get torc.put torc.resolve torc.siblings'.split(' '),
-);
+const RESTS_ON_NOTHING: ReadonlySet<string> = new Set('watch torc.explain object|freq'.split(' '));
 
 const ROWS = COMMANDS.rows
   .flatMap((row) => row.subcommands ?? [row])

@@ -10,6 +10,8 @@ import { torcOnly } from '../support/launch.ts';
 import { redisCliMissing } from '../support/redis-cli.ts';
 import { TorcProcess } from '../support/torc-process.ts';
 import { TorcRing } from '../support/torc-ring.ts';
+import { Relay } from '../support/relay.ts';
+import { converse } from '../support/conversation.ts';
 
 function has(code: TorcError['code']): (error: unknown) => boolean {
   return (error) => error instanceof TorcError && error.code === code;
@@ -147,16 +149,20 @@ describe('the client and a ring of three processes', { skip: torcOnly || redisCl
 });
 
 describe('the client and a node that is alone', { skip: torcOnly }, () => {
-  test('plain calls go, what needs a ring is unsupported', async () => {
+  test('it has levels and ids, and is asked at the address that was given', async () => {
     await using node = await TorcProcess.start();
-    const store = await connectWith(MACHINE, { nodes: [`127.0.0.1:${node.port}`], bucket: 3 });
+    await using tunnel = await Relay.to(() => node.port);
+    const store = await connectWith(MACHINE, { nodes: [`127.0.0.1:${tunnel.port}`], bucket: 3 });
     try {
       await store.put('k', 'v', { expiresInMs: 60_000 });
       assert.equal(String(await store.get('k')), 'v');
       assert.equal(await store.delete('k'), true);
       assert.equal(await store.get('k'), undefined);
-      await assert.rejects(store.put('k', 'v', { level: 'one' }), has('unsupported'));
-      await assert.rejects(store.resolve('k', 'a1'), has('unsupported'));
+      assert.equal((await store.put('k', 'v', { level: 'one', id: 'a1' })).met, 'linearizable');
+      await assert.rejects(store.delete('k', { level: 'two' }), has('level-impossible'));
+      assert.equal(await store.resolve('k', 'a1'), 'applied');
+      const { answer } = await converse(node.port, 'CLIENT LIST\r\nQUIT\r\n');
+      assert.equal(answer.match(/ db=3 /g)?.length, 1, 'no connection goes past the tunnel');
     } finally {
       await store.close();
     }

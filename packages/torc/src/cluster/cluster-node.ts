@@ -2,6 +2,7 @@
  * One node of a cluster in this process: the real member, which can be stopped, killed and started again on what its disk
  * holds. After a kill nothing of it has any effect: its clock has ended, its disk is taken away, its connections break.
  */
+import { randomBytes } from 'node:crypto';
 import type { Disk } from '@torc/base/ports/disk';
 import type { CallClock } from '@torc/client/api/call';
 import { TorcError } from '@torc/client/api/errors';
@@ -11,12 +12,10 @@ import { enrol, type Expected } from '@torc/node/membership/enrol';
 import { compose } from '@torc/node/compose';
 import { hasMet } from '@torc/node/api/readiness';
 import { InProcessRuntime } from '@torc/server/in-process-runtime';
-import { ProgramDoor } from '@torc/server/resp/program-door';
 import type { MemoryNetwork } from '@torc/server/ports/transport-memory';
-import { assert } from '@torc/base/assert';
+import { CommandDriver } from '@torc/client/driver/command-driver';
 import { bucketNamed } from '../embedded/buckets.ts';
-import { MemberDriver, type Incarnation } from '../embedded/member-driver.ts';
-import { OpenCalls } from '../embedded/open-calls.ts';
+import { channelTo, EmbeddedNode } from '../embedded/embedded-node.ts';
 
 export type NodeState = 'up' | 'stopped' | 'killed';
 
@@ -32,8 +31,9 @@ export interface ClusterNodeParts {
   readonly storeOptions: StoreOptions;
 }
 
-interface Running extends Incarnation {
-  readonly setting: InProcessRuntime;
+interface Running {
+  readonly embedded: EmbeddedNode;
+  readonly runtime: InProcessRuntime;
   readonly release: () => void;
 }
 
@@ -61,7 +61,8 @@ export class ClusterNode {
   /** The store of another bucket, asked of this node. */
   bucket(name: string): Store {
     const { buckets, clock, storeOptions } = this.#parts;
-    return new Store(new MemberDriver(bucketNamed(buckets, name), () => this.#now()), clock, storeOptions);
+    const channel = channelTo(bucketNamed(buckets, name).db, () => this.#now().embedded);
+    return new Store(new CommandDriver(channel, { freshId: () => randomBytes(8) }), clock, storeOptions);
   }
 
   /** Starts it on its disk, where it is down. It serves as soon as it has met its peers: `Cluster.settled`. */
@@ -81,7 +82,7 @@ export class ClusterNode {
 
   /** Whether it serves together with every one of these nodes. @internal */
   hasMet(others: readonly string[]): boolean {
-    const member = this.#running?.member;
+    const member = this.#running?.embedded.node.member;
     return member !== undefined && hasMet(member, others);
   }
 
@@ -89,24 +90,22 @@ export class ClusterNode {
     if (this.#running !== undefined) return;
     const { name, network, expected, buckets, takeDisk } = this.#parts;
     const { disk, release } = await takeDisk();
-    const setting = new InProcessRuntime(disk, { buckets });
-    const { clock } = setting.ports;
-    const calls = new OpenCalls();
+    const runtime = new InProcessRuntime(disk, { buckets });
+    const { clock } = runtime.ports;
+    let embedded: EmbeddedNode | undefined;
     try {
-      const { identity, topology } = enrol(setting.ports.disk, { ...expected, node: name });
-      const { member } = await compose(
-        setting.ports,
-        { durable: () => {}, refused: () => {}, stopped: (error) => calls.cut(diskFailed(name, error)) },
-        setting.options,
+      const { identity, topology } = enrol(runtime.ports.disk, { ...expected, node: name });
+      const node = await compose(
+        runtime.ports,
+        { durable: () => {}, refused: () => {}, stopped: (error) => embedded?.stopped(error) },
+        runtime.options,
         { ...identity, topology, transport: (own) => network.open({ clock, address: name, identity: own }) },
       );
-      assert(member !== undefined, 'a node with a membership is a member');
-      const random = (): number => setting.ports.random.uint32() / 2 ** 32;
-      const door = new ProgramDoor(member, member.leaders, clock, random);
-      this.#running = { member, door, setting, release, calls };
+      embedded = new EmbeddedNode(node, runtime.ports);
+      this.#running = { embedded, runtime, release };
       this.#state = 'up';
     } catch (error) {
-      await setting.kill();
+      await runtime.kill();
       release();
       throw error;
     }
@@ -115,26 +114,23 @@ export class ClusterNode {
   async #stop(): Promise<void> {
     const running = this.#running;
     if (running === undefined) return;
-    const { member, setting, release, calls } = running;
+    const { embedded, runtime, release } = running;
     this.#running = undefined;
     this.#state = 'stopped';
-    // Each has a deadline, so this ends.
-    await calls.settled();
-    await member.node.close();
-    calls.cut(new TorcError('closed', `node ${this.name} was stopped`));
-    await setting.close();
+    await embedded.close();
+    await runtime.close();
     release();
   }
 
   async #kill(): Promise<void> {
     const running = this.#running;
     if (running === undefined) return;
-    const { setting, release, calls } = running;
+    const { embedded, runtime, release } = running;
     this.#running = undefined;
     this.#state = 'killed';
     this.#parts.network.vanish(this.name);
-    calls.cut(new TorcError('closed', `node ${this.name} was killed`));
-    await setting.kill();
+    embedded.cut(new TorcError('closed', `node ${this.name} was killed`));
+    await runtime.kill();
     release();
   }
 
@@ -149,8 +145,4 @@ export class ClusterNode {
     this.#turn = turn.catch(() => undefined);
     return turn;
   }
-}
-
-function diskFailed(name: string, error: Error): TorcError {
-  return new TorcError('closed', `the disk of node ${name} failed: ${error.message}`, { cause: error });
 }

@@ -2,12 +2,13 @@
 import { Store, type StoreOptions } from '@torc/client/api/store';
 import { TorcError } from '@torc/client/api/errors';
 import { DiskError, DamageError, Refusal } from '@torc/base/errors';
-import { composeAlone, type AloneNode } from '@torc/node/alone/compose-alone';
+import { CommandDriver } from '@torc/client/driver/command-driver';
+import { compose } from '@torc/node/compose';
 import type { Bucket } from '@torc/node/bucket';
-import { MembershipError, requireNoMember } from '@torc/node/membership/enrol';
-import { requireNoList } from '@torc/server/join/members-file';
+import { MembershipError } from '@torc/node/membership/enrol';
+import { requireLone } from '@torc/server/join/directory-check';
 import { NodeRuntime } from '@torc/server/runtime';
-import { AloneDriver, type AloneOwner } from './alone-driver.ts';
+import { channelTo, EmbeddedNode } from './embedded-node.ts';
 import { bucketNamed, bucketsOf, type BucketOptions } from './buckets.ts';
 
 export interface OpenOptions {
@@ -29,8 +30,8 @@ export interface OpenOptions {
 const DEFAULT_TIMEOUT_MS = 5000;
 
 interface Opened {
-  readonly setting: NodeRuntime;
-  readonly alone: AloneNode;
+  readonly runtime: NodeRuntime;
+  readonly embedded: EmbeddedNode;
   readonly buckets: readonly Bucket[];
   readonly options: StoreOptions;
   closing?: Promise<void>;
@@ -41,13 +42,10 @@ export class Torc extends Store {
   readonly #opened: Opened;
 
   private constructor(opened: Opened, bucket: Bucket) {
+    const close = (): Promise<void> => (opened.closing ??= closeAll(opened));
     super(
-      new AloneDriver(
-        opened.alone,
-        bucket,
-        ownerOf(opened, () => closeOnce(opened)),
-      ),
-      opened.setting.ports.clock,
+      new CommandDriver(channelTo(bucket.db, () => nodeOf(opened), close)),
+      opened.runtime.ports.clock,
       opened.options,
     );
     this.#opened = opened;
@@ -58,17 +56,18 @@ export class Torc extends Store {
     const buckets = bucketsOf(options.buckets ?? []);
     const bucket = bucketNamed(buckets, options.bucket ?? 'default');
     try {
-      const setting = await NodeRuntime.silent({ dataDirectory: directory, ...settingOf(options) });
+      const runtime = await NodeRuntime.silent({ dataDirectory: directory, ...settingOf(options) });
       try {
-        requireNoMember(setting.ports.disk);
-        requireNoList(setting.ports.disk);
-        const alone = await composeAlone(setting.ports, setting.listener, { ...setting.options, buckets });
+        requireLone(runtime.ports.disk);
+        const node = await compose(runtime.ports, runtime.listener, { ...runtime.options, buckets });
+        const embedded = new EmbeddedNode(node, runtime.ports);
+        runtime.server = embedded;
         return new Torc(
-          { setting, alone, buckets, options: { timeoutMs: options.timeoutMs ?? DEFAULT_TIMEOUT_MS } },
+          { runtime, embedded, buckets, options: { timeoutMs: options.timeoutMs ?? DEFAULT_TIMEOUT_MS } },
           bucket,
         );
       } catch (error) {
-        await setting.close();
+        await runtime.close();
         throw error;
       }
     } catch (error) {
@@ -78,10 +77,9 @@ export class Torc extends Store {
 
   /** The store of another bucket. Closing it closes nothing else; when the node is closed, it is closed too. */
   bucket(name: string): Store {
-    const { setting, options, buckets } = this.#opened;
-    const owner = ownerOf(this.#opened, () => Promise.resolve());
-    const driver = new AloneDriver(this.#opened.alone, bucketNamed(buckets, name), owner);
-    return new Store(driver, setting.ports.clock, options);
+    const { runtime, options, buckets } = this.#opened;
+    const driver = new CommandDriver(channelTo(bucketNamed(buckets, name).db, () => nodeOf(this.#opened)));
+    return new Store(driver, runtime.ports.clock, options);
   }
 }
 
@@ -90,24 +88,15 @@ export function open(directory: string, options: OpenOptions = {}): Promise<Torc
   return Torc.open(directory, options);
 }
 
-function ownerOf(opened: Opened, close: () => Promise<void>): AloneOwner {
-  return {
-    requireOpen() {
-      if (opened.closing !== undefined) throw new TorcError('closed', 'the node was closed');
-      if (!opened.setting.holdsDirectory()) throw new TorcError('closed', 'another process has the data directory');
-    },
-    close,
-  };
+function nodeOf({ closing, embedded, runtime }: Opened): EmbeddedNode {
+  if (closing !== undefined) throw new TorcError('closed', 'the node was closed');
+  if (!runtime.holdsDirectory()) throw new TorcError('closed', 'another process has the data directory');
+  return embedded;
 }
 
-function closeOnce(opened: Opened): Promise<void> {
-  opened.closing ??= closeAll(opened);
-  return opened.closing;
-}
-
-async function closeAll({ alone, setting }: Opened): Promise<void> {
-  await alone.node.close();
-  await setting.close();
+async function closeAll({ embedded, runtime }: Opened): Promise<void> {
+  await embedded.close();
+  await runtime.close();
 }
 
 function settingOf({ salvage = false, memoryBytes, memtableBytes }: OpenOptions): {

@@ -10,7 +10,9 @@ export function askedLevel(
   count: number = session.args.count,
 ): Level | { readonly problem: string } {
   if (count === arg) return session.readLevel;
-  return count === arg + 2 && session.isWord(arg, 'level') ? levelOf(session, arg + 1) : { problem: SYNTAX_ERROR };
+  return count === arg + 2 && session.isWord(arg, 'level')
+    ? possibleLevelOf(session, arg + 1)
+    : { problem: SYNTAX_ERROR };
 }
 
 /** The guarantee that this run of the command meets, if `MET` stands behind the pairs of options that begin at `arg`. */
@@ -18,6 +20,13 @@ export function askedMet(session: Session, arg: number): 'linearizable' | 'event
   const { count } = session.args;
   if ((count - arg) % 2 === 0 || !session.isWord(count - 1, 'met')) return undefined;
   return session.coordinator.mayBeStale ? 'eventual' : 'linearizable';
+}
+
+/** As `levelOf`, for the command that runs: a lone node refuses a level that needs more replicas. */
+export function possibleLevelOf(session: Session, arg: number): Level | { readonly problem: string } {
+  const level = levelOf(session, arg);
+  const reason = typeof level === 'object' ? undefined : session.node.impossible(level);
+  return reason === undefined ? level : { problem: `LEVEL ${reason}` };
 }
 
 /** An argument as a level, or what is wrong with it. */

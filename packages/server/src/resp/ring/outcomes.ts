@@ -2,7 +2,7 @@
 import { printableText } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import type { Rejected } from '@torc/node/api/ring-api';
-import { hexText } from '../values/hex.ts';
+import { hexText } from '@torc/base/hex';
 import { REFUSAL_CODES, failureText } from '../refusals.ts';
 import type { Render } from './parked-replies.ts';
 

@@ -27,10 +27,10 @@ export const DIFFERENCES: Script = {
     await judge.differs(['CLIENT', 'SETINFO', 'LIB-NAME', 'me'], '+"OK"', /^-"ERR unknown subcommand/);
     await judge.differs(['CLIENT', 'NO-TOUCH', 'ON'], '+"OK"', /^-"ERR unknown subcommand/);
     await judge.differs(['TORC.EXPLAIN', 'k'], /^\*\[/, /^-"ERR unknown command/);
-    const alone = /^-"ERR this node is alone/;
-    for (const words of ['TORC.GET k', 'TORC.PUT k v', 'TORC.SIBLINGS k', 'TORC.RESOLVE k id', 'TORC.LEVEL']) {
-      await judge.differs(words.split(' '), alone, /^-"ERR unknown command/);
+    for (const words of ['TORC.GET k', 'TORC.PUT own v', 'TORC.SIBLINGS k', 'TORC.RESOLVE k id', 'TORC.LEVEL']) {
+      await judge.differs(words.split(' '), /^[*%]/, /^-"ERR unknown command/);
     }
+    await judge.differs(['DEL', 'own'], ':"1"', ':"0"');
     for (const name of ONLY_TORC.keys()) judge.noted(name);
   },
 };

@@ -2,7 +2,6 @@
 import { DamageError } from '@torc/base/errors';
 import type { TorcNode } from '@torc/node/node';
 import { EngineKey } from '@torc/storage/key';
-import { SYNTAX_ERROR } from '../../command.ts';
 import { askedLevel } from '../../ring/level-of.ts';
 import { answerError } from '../../ring/outcomes.ts';
 import type { Row } from '../../table/row.ts';
@@ -18,7 +17,8 @@ export const torcExplain: Row = {
   syntax: 'key [LEVEL level]',
   run(session): void {
     const { args, node, reply } = session;
-    if (args.count !== 2) return reply.error(SYNTAX_ERROR);
+    const level = askedLevel(session, 2);
+    if (typeof level === 'object') return reply.error(level.problem);
     const lines = node.explain(session.db, args.bytes, args.starts[1] as number, args.ends[1] as number);
     reply.array(lines.length);
     for (const line of lines) reply.text(line);

@@ -1,9 +1,8 @@
 /** TORC.GET key [LEVEL level] [MET]: the values of a key, and the context for a write that supersedes them. */
 import { encodeClock } from '@torc/base/record/clock-codec';
-import { hexText } from '../../values/hex.ts';
+import { hexText } from '@torc/base/hex';
 import { askedLevel, askedMet } from '../../ring/level-of.ts';
 import { recordHere } from '../../ring/record-here.ts';
-import { ringOnly } from '../../ring/ring-only.ts';
 import type { Row } from '../../table/row.ts';
 
 export const torcGet: Row = {
@@ -17,13 +16,12 @@ export const torcGet: Row = {
     'Answers a context for TORC.PUT, then every value that the bucket answers: none, one, or siblings. With MET, `linearizable` or `eventual` comes first.',
   syntax: 'key [LEVEL level] [MET]',
   run(session): void {
-    const { db, host, reply } = session;
-    if (host === undefined) return ringOnly(session);
+    const { db, node, reply } = session;
     const met = askedMet(session, 2);
     const level = askedLevel(session, 2, session.args.count - (met === undefined ? 0 : 1));
     if (typeof level === 'object') return reply.error(level.problem);
     const record = recordHere(session);
-    const live = host.ring.live(db, record);
+    const live = node.live(db, record);
     reply.array((met === undefined ? 1 : 2) + live.length);
     if (met !== undefined) reply.text(met);
     reply.text(hexText(encodeClock(record?.clock ?? [])));

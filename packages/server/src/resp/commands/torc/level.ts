@@ -2,7 +2,6 @@
 import { levelText, type Level } from '@torc/node/api/ring-api';
 import { SYNTAX_ERROR } from '../../command.ts';
 import { levelOf } from '../../ring/level-of.ts';
-import { ringOnly } from '../../ring/ring-only.ts';
 import type { Session } from '../../session.ts';
 import type { Row } from '../../table/row.ts';
 
@@ -16,7 +15,6 @@ export const torcLevel: Row = {
   summary: 'Sets the levels of this connection, and answers them.',
   syntax: '[READ level] [WRITE level]',
   run(session): void {
-    if (session.host === undefined) return ringOnly(session);
     const { reply } = session;
     const problem = setLevels(session);
     if (problem !== undefined) return reply.error(problem);

@@ -2,16 +2,22 @@
 import { CodecError } from '@torc/base/errors';
 import { decodeClock } from '@torc/base/record/clock-codec';
 import { MAX_ID_BYTES } from '@torc/base/record/codec';
-import { type Dot, nodeOfDot } from '@torc/base/record/dot';
+import { type Dot, stampAt } from '@torc/base/record/dot';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { DoorWrite, Level, RingApi } from '@torc/node/api/ring-api';
+import type { TorcNode } from '@torc/node/node';
+import type { Level } from '@torc/base/level';
+import { type Clock as VersionVector, highestStamp } from '@torc/base/record/clock';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../command.ts';
 import { expiryOption, expiryTime } from '../../values/expiry.ts';
-import { hexBytes } from '../../values/hex.ts';
-import { askedMet, levelOf } from '../../ring/level-of.ts';
-import { ringOnly } from '../../ring/ring-only.ts';
+import { hexBytes } from '@torc/base/hex';
+import { askedMet, possibleLevelOf } from '../../ring/level-of.ts';
 import type { Session } from '../../session.ts';
 import type { Row } from '../../table/row.ts';
+import { dotText, writeReplicas } from './names.ts';
+import { recordHere } from '../../ring/record-here.ts';
+
+/** Ten years. Published in `docs/operating/limits.md`. */
+const MOST_AHEAD_MS = 3652 * 86_400_000;
 
 export const torcPut: Row = {
   name: 'torc.put',
@@ -26,8 +32,7 @@ export const torcPut: Row = {
   syntax:
     'key value [CONTEXT hex] [ID id] [LEVEL level] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time] [MET]',
   run(session): void {
-    const { args, coordinator, db, host, next, node, reply } = session;
-    if (host === undefined) return ringOnly(session);
+    const { args, coordinator, db, next, node, reply } = session;
     const met = askedMet(session, 3);
     const options = readOptions(session, args.count - (met === undefined ? 0 : 1));
     if ('problem' in options) return reply.error(options.problem);
@@ -37,24 +42,29 @@ export const torcPut: Row = {
     session.waitForWrite();
     const { actor } = node.identity;
     const dot = { actor, stamp: coordinator.lastStamp };
-    answer(reply, host.ring, dot, [actor], met);
-    session.heldBy = (later, actors) => answer(later, host.ring, dot, actors, met);
+    answer(reply, node, dot, [actor], met);
+    session.heldBy = (later, actors) => answer(later, node, dot, actors, met);
   },
 };
 
-function answer(reply: ReplyBuffer, ring: RingApi, dot: Dot, homes: readonly number[], met: string | undefined): void {
+function answer(reply: ReplyBuffer, node: TorcNode, dot: Dot, homes: readonly number[], met: string | undefined): void {
   reply.map(met === undefined ? 2 : 3);
   reply.text('dot');
-  reply.text(`${ring.nameOf(nodeOfDot(dot))}:${dot.stamp}`);
-  reply.text('homes');
-  reply.array(homes.length);
-  for (const actor of homes) reply.text(ring.nameOf(actor));
+  reply.text(dotText(node, dot));
+  writeReplicas(reply, node, homes);
   if (met === undefined) return;
   reply.text('met');
   reply.text(met);
 }
 
-type Options = Omit<DoorWrite, 'value'> & { readonly level?: Level };
+interface Options {
+  /** ms since 1970; 0 means never. */
+  readonly expiresAtMs: number;
+  readonly context?: VersionVector;
+  readonly id?: Uint8Array;
+  readonly level?: Level;
+}
+
 type Option = Partial<Options> | { readonly problem: string };
 
 /** Each option once, in any order; or what is wrong with them. */
@@ -80,7 +90,7 @@ function readOption(session: Session, arg: number): Option {
     return { id };
   }
   if (session.isWord(arg, 'level')) {
-    const level = levelOf(session, arg + 1);
+    const level = possibleLevelOf(session, arg + 1);
     return typeof level === 'object' ? level : { level };
   }
   const expiry = expiryOption(session, arg);
@@ -91,11 +101,18 @@ function readOption(session: Session, arg: number): Option {
   return expiresAtMs === undefined ? { problem: "ERR invalid expire time in 'torc.put' command" } : { expiresAtMs };
 }
 
+/** A write gets a stamp above its context, so a garbled context could use up all stamps of the node for good. */
+function isCredible(session: Session, stamp: number): boolean {
+  if (stamp <= stampAt(session.node.wallMs() + MOST_AHEAD_MS)) return true;
+  return stamp <= highestStamp(recordHere(session)?.clock ?? []);
+}
+
 function readContext(session: Session, arg: number): Option {
   const bytes = hexBytes(Buffer.from(session.copy(arg)).toString('latin1'));
   if (bytes !== undefined) {
     try {
-      return { context: decodeClock(bytes) };
+      const context = decodeClock(bytes);
+      if (isCredible(session, highestStamp(context))) return { context };
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
     }

@@ -1,13 +1,13 @@
 /** TORC.RESOLVE key id [LEVEL level]: what became of a write that was answered UNKNOWN, or that had this id of the client's. */
 import { equalBytes } from '@torc/base/bytes';
-import { type Dot, nodeOfDot } from '@torc/base/record/dot';
-import type { RingApi } from '@torc/node/api/ring-api';
+import type { Dot } from '@torc/base/record/dot';
+import type { TorcNode } from '@torc/node/node';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { hexBytes } from '../../values/hex.ts';
+import { hexBytes } from '@torc/base/hex';
 import { askedLevel } from '../../ring/level-of.ts';
 import { recordHere } from '../../ring/record-here.ts';
-import { ringOnly } from '../../ring/ring-only.ts';
 import type { Row } from '../../table/row.ts';
+import { dotText, writeReplicas } from './names.ts';
 
 const HEX = /^0x([\da-f]+)$/i;
 
@@ -22,15 +22,14 @@ export const torcResolve: Row = {
     'Answers whether a write is there: applied with its dot and homes, or not-seen, which is not the same as not applied.',
   syntax: 'key id [LEVEL level]',
   run(session): void {
-    const { host, node, reply } = session;
-    if (host === undefined) return ringOnly(session);
+    const { node, reply } = session;
     const level = askedLevel(session, 3);
     if (typeof level === 'object') return reply.error(level.problem);
     const id = idBytes(session.copy(2));
     const found = recordHere(session)?.siblings.find((one) => one.id !== undefined && isSame(one.id, id));
     const result = { outcome: found === undefined ? 'not-seen' : 'applied', dot: found?.dot };
-    answer(reply, host.ring, { ...result, homes: [node.identity.actor] });
-    session.heldBy = (later, homes) => answer(later, host.ring, { ...result, homes });
+    answer(reply, node, { ...result, homes: [node.identity.actor] });
+    session.heldBy = (later, homes) => answer(later, node, { ...result, homes });
   },
 };
 
@@ -40,16 +39,14 @@ interface Found {
   readonly homes: readonly number[];
 }
 
-function answer(reply: ReplyBuffer, ring: RingApi, { dot, homes, outcome }: Found): void {
+function answer(reply: ReplyBuffer, node: TorcNode, { dot, homes, outcome }: Found): void {
   reply.map(3);
   reply.text('outcome');
   reply.text(outcome);
   reply.text('dot');
   if (dot === undefined) reply.null();
-  else reply.text(`${ring.nameOf(nodeOfDot(dot))}:${dot.stamp}`);
-  reply.text('homes');
-  reply.array(homes.length);
-  for (const actor of homes) reply.text(ring.nameOf(actor));
+  else reply.text(dotText(node, dot));
+  writeReplicas(reply, node, homes);
 }
 
 function isSame(a: Uint8Array, b: Uint8Array): boolean {

@@ -1,13 +1,12 @@
 /** TORC.SIBLINGS key [LEVEL level]: every version that the homes hold, those that lost included. */
-import { nodeOfDot } from '@torc/base/record/dot';
 import type { Sibling } from '@torc/base/record/record';
-import type { RingApi } from '@torc/node/api/ring-api';
+import type { TorcNode } from '@torc/node/node';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { askedLevel } from '../../ring/level-of.ts';
 import { idText } from '../../ring/outcomes.ts';
 import { recordHere } from '../../ring/record-here.ts';
-import { ringOnly } from '../../ring/ring-only.ts';
 import type { Row } from '../../table/row.ts';
+import { dotText } from './names.ts';
 
 export const torcSiblings: Row = {
   name: 'torc.siblings',
@@ -20,19 +19,18 @@ export const torcSiblings: Row = {
     'Answers all versions of a key, winner first: dot, value or nothing for a deletion, expiry in ms, operation id.',
   syntax: 'key [LEVEL level]',
   run(session): void {
-    const { host, reply } = session;
-    if (host === undefined) return ringOnly(session);
+    const { node, reply } = session;
     const level = askedLevel(session, 2);
     if (typeof level === 'object') return reply.error(level.problem);
-    answer(reply, host.ring, recordHere(session)?.siblings ?? []);
+    answer(reply, node, recordHere(session)?.siblings ?? []);
   },
 };
 
-function answer(reply: ReplyBuffer, ring: RingApi, siblings: readonly Sibling[]): void {
+function answer(reply: ReplyBuffer, node: TorcNode, siblings: readonly Sibling[]): void {
   reply.array(siblings.length);
   for (const { dot, value, tombstone, expiresAtMs, id } of siblings) {
     reply.array(4);
-    reply.text(`${ring.nameOf(nodeOfDot(dot))}:${dot.stamp}`);
+    reply.text(dotText(node, dot));
     if (tombstone === true) reply.null();
     else reply.bulk(value, 0, value.length);
     reply.integer(expiresAtMs ?? 0);

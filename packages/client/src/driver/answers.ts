@@ -1,9 +1,9 @@
-/** What the doors of a ring answer, as values and errors of the library. */
-import { CodecError } from '@torc/base/errors';
+/** Replies of nodes as values and errors of the library. */
+import { CodecError, reasonOf } from '@torc/base/errors';
 import { ErrorReply, MapReply, type Reply } from '@torc/wire/resp/reply';
 import { bufferOf } from '../api/bytes.ts';
 import type { Call } from '../api/call.ts';
-import { Context } from '../api/context.ts';
+import { clockOf, Context } from '../api/context.ts';
 import type { Applied, Met, Reading, Resolution } from '../api/driver.ts';
 import { TorcError, UnknownOutcome, type TorcErrorCode } from '../api/errors.ts';
 
@@ -21,8 +21,9 @@ const CODES: Readonly<Record<string, TorcErrorCode>> = {
 
 const NOT_OFFERED = /unknown command|unknown subcommand|not supported|this node is alone|support disabled|NOPROTO/i;
 
-/** An error reply as the error of a call. `STOPPED` of a write leaves its outcome open. */
-export function errorOf(reply: ErrorReply, isWrite: boolean, id: string | undefined): TorcError {
+/** The error of a call, if the reply is one. `STOPPED` of a write leaves its outcome open. */
+export function errorOf(reply: Reply, { id, isWrite }: Call): TorcError | undefined {
+  if (!(reply instanceof ErrorReply)) return undefined;
   const { code, text } = reply;
   if (code === 'UNKNOWN') return new UnknownOutcome(/^UNKNOWN id=(\S+)/.exec(text)?.[1] ?? id, text);
   if (code === 'STOPPED' && isWrite) return new UnknownOutcome(id, text);
@@ -31,35 +32,36 @@ export function errorOf(reply: ErrorReply, isWrite: boolean, id: string | undefi
   return new TorcError(NOT_OFFERED.test(text) ? 'unsupported' : 'invalid', text);
 }
 
-/** What `read` makes of a reply. Throws what an error reply says. */
-export function answerOf<T>(reply: Reply, { id, isWrite }: Pick<Call, 'id' | 'isWrite'>, read: (reply: Reply) => T): T {
-  if (reply instanceof ErrorReply) throw errorOf(reply, isWrite, id);
-  return read(reply);
+/** The error of a write that may be there. */
+export function unknownOf(error: TorcError, { id }: Call): TorcError {
+  if (error instanceof UnknownOutcome) return error;
+  return new UnknownOutcome(id, `the write may be there or not: ${reasonOf(error.message)}`, { cause: error });
 }
 
 /** Of `TORC.GET`: the guarantee if it was asked for, a context, then the values. */
 export function readingOf(reply: Reply): Reading {
   const list = listOf(reply);
   const met = metOf(list[0]);
-  const [context, ...values] = met === undefined ? list : list.slice(1);
-  if (context === undefined) throw new CodecError('a reading without a context');
-  return { context: contextOf(textOf(context)), values: values.map(valueOf), ...met };
+  const at = met === undefined ? 0 : 1;
+  const digits = list[at];
+  // Bytes came over a connection, and are checked at once.
+  const context = Context.of(typeof digits === 'string' ? digits : clockOf(textOf(digits)));
+  const values = list.slice(at + 1).map(valueOf);
+  return met === undefined ? { context, values } : { context, values, met };
 }
 
-/** Of `GET`, on a node that is alone: it tells no context. */
+/** Of `GET`, which tells no context. */
 export function plainReadingOf(reply: Reply): Reading {
   return { context: Context.EMPTY, values: reply === null ? [] : [valueOf(reply)] };
 }
 
 /** Of `TORC.PUT`: a map of dot and homes. */
 export function appliedOf(reply: Reply): Applied {
-  const fields = fieldsOf(reply);
-  const homes = fields.get('homes');
-  return {
-    dot: textOf(fields.get('dot')),
-    homes: homes === undefined ? [] : listOf(homes).map(textOf),
-    ...metOf(fields.get('met')),
-  };
+  const fields = flatOf(reply);
+  const dot = textOf(fieldOf(fields, 'dot'));
+  const homes = listOf(fieldOf(fields, 'homes') ?? []).map(textOf);
+  const met = metOf(fieldOf(fields, 'met'));
+  return met === undefined ? { dot, homes } : { dot, homes, met };
 }
 
 /** Of `DEL` of one key. */
@@ -85,24 +87,14 @@ export function pageOf(reply: Reply): { readonly cursor: string; readonly keys: 
   return { cursor: text, keys: listOf(keys).map(valueOf) };
 }
 
-function metOf(reply: Reply | undefined): { readonly met: Met } | undefined {
+function metOf(reply: Reply | undefined): Met | undefined {
   const met = isText(reply) ? textOf(reply) : '';
-  return met === 'linearizable' || met === 'eventual' ? { met } : undefined;
+  return met === 'linearizable' || met === 'eventual' ? met : undefined;
 }
 
-function contextOf(hex: string): Context {
-  try {
-    return Context.parse(hex);
-  } catch (error) {
-    throw new CodecError(error instanceof Error ? error.message : 'no context');
-  }
-}
-
-function fieldsOf(reply: Reply): ReadonlyMap<string, Reply> {
-  const flat = flatOf(reply);
-  const fields = new Map<string, Reply>();
-  for (let at = 0; at + 1 < flat.length; at += 2) fields.set(textOf(flat[at]), flat[at + 1] as Reply);
-  return fields;
+function fieldOf(fields: readonly Reply[], name: string): Reply | undefined {
+  for (let at = 0; at < fields.length; at += 2) if (textOf(fields[at]) === name) return fields[at + 1];
+  return undefined;
 }
 
 function flatOf(reply: Reply): readonly Reply[] {
@@ -120,8 +112,10 @@ function isText(reply: Reply | undefined): boolean {
 
 function textOf(reply: Reply | undefined): string {
   if (typeof reply === 'string') return reply;
-  if (reply instanceof Uint8Array) return Buffer.from(reply).toString('latin1');
-  throw new CodecError('a text was expected');
+  if (!(reply instanceof Uint8Array)) throw new CodecError('a text was expected');
+  let text = '';
+  for (let at = 0; at < reply.length; at += 1) text += String.fromCharCode(reply[at] as number);
+  return text;
 }
 
 function valueOf(reply: Reply): Buffer {

@@ -1,5 +1,5 @@
 /**
- * The doors of a ring and who holds what: learned from the nodes that were named, kept up while calls are made.
+ * The endpoints of a ring and who holds what: learned from the nodes that were named, kept up while calls are made.
  *
  * It is asked again every few seconds of use, and at once when a connection breaks. Until an answer comes the old table holds:
  * any node takes any command, so a table that is behind costs a hop and nothing else.
@@ -10,40 +10,41 @@ import { Call } from '../api/call.ts';
 import { TorcError } from '../api/errors.ts';
 import { ConnectionLost, PipelineFull, type PipelineLimits } from '../connection/pipeline.ts';
 import type { Machine } from '../connection/machine.ts';
-import { Door } from './door.ts';
+import { Endpoint } from './endpoint.ts';
 import { SlotTable } from './slot-table.ts';
 
 /** Published in `docs/operating/limits.md`. */
 const TABLE_MS = 5000;
 const LEARN_WITHIN_MS = 2000;
-const MOST_DOORS = 1024;
+const MOST_ENDPOINTS = 1024;
 
-export interface DoorsOptions {
+export interface EndpointsOptions {
   readonly seeds: readonly string[];
   readonly bucket: number;
   readonly limits: PipelineLimits;
 }
 
-export class Doors {
+export class Endpoints {
   readonly #machine: Machine;
-  readonly #options: DoorsOptions;
-  readonly #doors = new Map<string, Door>();
+  readonly #options: EndpointsOptions;
+  readonly #endpoints = new Map<string, Endpoint>();
   #table: SlotTable | undefined;
   #isAlone = false;
+  #isPlain = false;
   #learnedMs = Number.NEGATIVE_INFINITY;
   #learning: Promise<void> | undefined;
   #isClosed = false;
   /** What a node said that would not have this client. */
   #refusal: string | undefined;
 
-  constructor(machine: Machine, options: DoorsOptions) {
+  constructor(machine: Machine, options: EndpointsOptions) {
     this.#machine = machine;
     this.#options = options;
   }
 
-  /** The node that was named is alone: it knows no levels and no contexts. */
-  get isAlone(): boolean {
-    return this.#isAlone;
+  /** The node that was named is a lone one of an earlier release: it knows no levels and no contexts. */
+  get isPlain(): boolean {
+    return this.#isPlain;
   }
 
   /** Learns who holds what. Rejects with `unavailable` when no node that is known can be reached, with `invalid` when they refuse. */
@@ -56,17 +57,17 @@ export class Doors {
   }
 
   /** Whom to ask about a key, in order: its homes, those that broke lately behind the others, then everybody else. */
-  inOrder(key: Uint8Array | undefined): readonly Door[] {
+  inOrder(key: Uint8Array | undefined): readonly Endpoint[] {
     this.#followSoon();
-    return this.#doorsOf(key === undefined ? [] : (this.#table?.homesOf(key) ?? []));
+    return this.#endpointsOf(key === undefined ? [] : (this.#table?.homesOf(key) ?? []));
   }
 
   /** First these, then all others that are known; those that broke lately behind. */
-  #doorsOf(first: readonly string[]): readonly Door[] {
+  #endpointsOf(first: readonly string[]): readonly Endpoint[] {
     const known = new Set([...first, ...(this.#table?.addresses ?? []), ...this.#options.seeds]);
-    const doors = [...known].map((address) => this.#door(address));
-    const paused = doors.filter(({ isPaused }) => isPaused);
-    return paused.length === 0 ? doors : [...doors.filter((door) => !paused.includes(door)), ...paused];
+    const endpoints = [...known].map((address) => this.#endpoint(address));
+    const paused = endpoints.filter(({ isPaused }) => isPaused);
+    return paused.length === 0 ? endpoints : [...endpoints.filter((endpoint) => !paused.includes(endpoint)), ...paused];
   }
 
   /** Something was lost: the table may be behind. */
@@ -76,17 +77,17 @@ export class Doors {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    for (const door of this.#doors.values()) door.close();
+    for (const endpoint of this.#endpoints.values()) endpoint.close();
     await this.#learning;
   }
 
-  #door(address: string): Door {
-    const known = this.#doors.get(address);
+  #endpoint(address: string): Endpoint {
+    const known = this.#endpoints.get(address);
     if (known !== undefined) return known;
     const { bucket, limits } = this.#options;
-    const door = new Door(this.#machine, { address, bucket, limits, lost: () => this.doubt() });
-    this.#doors.set(address, door);
-    return door;
+    const endpoint = new Endpoint(this.#machine, { address, bucket, limits, lost: () => this.doubt() });
+    this.#endpoints.set(address, endpoint);
+    return endpoint;
   }
 
   #followSoon(): void {
@@ -103,10 +104,10 @@ export class Doors {
   /** Asks one after the other, until one answers. */
   async #ask(): Promise<void> {
     this.#learnedMs = this.#machine.clock.monotonicMs();
-    for (const door of this.#doorsOf([]).slice(0, MOST_DOORS)) {
+    for (const endpoint of this.#endpointsOf([]).slice(0, MOST_ENDPOINTS)) {
       if (this.#isClosed) return;
       try {
-        if (await this.#askOne(door)) return;
+        if (await this.#askOne(endpoint)) return;
       } catch (error) {
         if (error instanceof ConnectionLost && error.isRefusal) this.#refusal = error.message;
         const isExpected = error instanceof TorcError || error instanceof CodecError;
@@ -115,17 +116,18 @@ export class Doors {
     }
   }
 
-  async #askOne(door: Door): Promise<boolean> {
+  async #askOne(endpoint: Endpoint): Promise<boolean> {
     const call = new Call(this.#machine.clock, {}, LEARN_WITHIN_MS, false);
-    const reply = await call.run(() => door.ask(['CLUSTER', 'SLOTS'], call));
+    const reply = await call.run(() => endpoint.ask(['CLUSTER', 'SLOTS'], call));
     if (reply instanceof ErrorReply) return false;
     const table = SlotTable.of(reply);
-    if (table.addresses.length > MOST_DOORS) throw new CodecError('a table of too many nodes');
+    if (table.addresses.length > MOST_ENDPOINTS) throw new CodecError('a table of too many nodes');
     if (this.#table === undefined && table.addresses.length <= 1) {
-      // A node that is alone answers as a cluster of one does. It knows no levels, and a ring of one node does.
-      const levels = await call.run(() => door.ask(['TORC.LEVEL'], call));
-      this.#isAlone = levels instanceof ErrorReply;
-      if (this.#isAlone) return true;
+      // The only node is asked where it was found: behind a tunnel, the address that it names may be another server's.
+      const levels = await call.run(() => endpoint.ask(['TORC.LEVEL'], call));
+      this.#isPlain = levels instanceof ErrorReply;
+      this.#isAlone = true;
+      return true;
     }
     this.#table = table;
     this.#forgetAllBut([...table.addresses, ...this.#options.seeds]);
@@ -133,10 +135,10 @@ export class Doors {
   }
 
   #forgetAllBut(addresses: readonly string[]): void {
-    for (const [address, door] of this.#doors) {
+    for (const [address, endpoint] of this.#endpoints) {
       if (addresses.includes(address)) continue;
-      this.#doors.delete(address);
-      door.close();
+      this.#endpoints.delete(address);
+      endpoint.close();
     }
   }
 }

@@ -10,14 +10,13 @@ import { TorcError } from '../api/errors.ts';
 import type { Level } from '@torc/base/level';
 import { ConnectionLost, Pipeline, type PipelineLimits } from '../connection/pipeline.ts';
 import type { Machine } from '../connection/machine.ts';
+import type { Argument } from '../driver/channel.ts';
 
 /** Published in `docs/operating/limits.md`. */
 const FIRST_PAUSE_MS = 50;
 const MOST_PAUSE_MS = 2000;
 
-export type Argument = string | Uint8Array;
-
-export interface DoorOptions {
+export interface EndpointOptions {
   readonly address: string;
   readonly bucket: number;
   readonly limits: PipelineLimits;
@@ -25,10 +24,10 @@ export interface DoorOptions {
   readonly lost: () => void;
 }
 
-export class Door {
+export class Endpoint {
   readonly address: string;
   readonly #machine: Machine;
-  readonly #options: DoorOptions;
+  readonly #options: EndpointOptions;
   #pipeline: Pipeline | undefined;
   /** Others before it, on which somebody still waits. */
   readonly #retired = new Set<Pipeline>();
@@ -38,7 +37,7 @@ export class Door {
   #failures = 0;
   #pauseUntilMs = 0;
 
-  constructor(machine: Machine, options: DoorOptions) {
+  constructor(machine: Machine, options: EndpointOptions) {
     this.address = options.address;
     this.#machine = machine;
     this.#options = options;
@@ -75,7 +74,7 @@ export class Door {
     const request = commandBytes(args);
     if (connectionLevel !== undefined && connectionLevel !== this.#connectionLevel) {
       const level = levelBytes(connectionLevel);
-      // Both or none: a level that is not set as this door believes would be worth no connection, and others wait on this one.
+      // Both or none: a level that is not set as this endpoint believes would be worth no connection, and others wait on this one.
       pipeline.requireRoom(2, level.length + request.length);
       this.#connectionLevel = connectionLevel;
       this.#setLevel(pipeline, level);

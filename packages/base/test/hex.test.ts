@@ -1,0 +1,20 @@
+/** Hexadecimal digits, against the runtime's own. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { hexBytes, hexText } from '../src/hex.ts';
+
+test('every byte goes there and back, in either case', () => {
+  const bytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
+  const text = Buffer.from(bytes).toString('hex');
+  assert.equal(hexText(bytes), text);
+  assert.deepEqual([hexBytes(text), hexBytes(text.toUpperCase())], [bytes, bytes]);
+});
+
+test('only pairs of digits are taken', () => {
+  assert.equal(hexBytes('abc'), undefined);
+  for (let code = 0; code < 512; code += 1) {
+    const char = String.fromCharCode(code);
+    for (const pair of [`${char}0`, `0${char}`])
+      assert.equal(hexBytes(pair) !== undefined, /[\da-f]/i.test(char), pair);
+  }
+});

@@ -1,0 +1,122 @@
+/** The calls of a store as commands: the same for a node in the program, a cluster in it, and servers elsewhere. */
+import { asciiBytes, equalBytes } from '@torc/base/bytes';
+import { CodecError } from '@torc/base/errors';
+import type { Reply } from '@torc/wire/resp/reply';
+import type { Level } from '@torc/base/level';
+import { hexText } from '@torc/base/hex';
+import type { Call } from '../api/call.ts';
+import type { Applied, Reading, Resolution, StoreDriver, WriteHow } from '../api/driver.ts';
+import { TorcError } from '../api/errors.ts';
+import { idOfText, idText } from '../api/ids.ts';
+import { appliedOf, pageOf, plainReadingOf, readingOf, removedOf, resolutionOf, unknownOf } from './answers.ts';
+import type { Argument, Channel, Request } from './channel.ts';
+
+const PAGE_KEYS = 1000;
+
+export interface DriverOptions {
+  readonly readLevel?: Level | undefined;
+  readonly writeLevel?: Level | undefined;
+  /** Random bytes for the id of a write that has none, so that its outcome can be asked for. */
+  readonly freshId?: (() => Uint8Array) | undefined;
+  readonly retryBlindWrites?: boolean;
+}
+
+export class CommandDriver implements StoreDriver {
+  readonly #channel: Channel;
+  readonly #options: DriverOptions;
+
+  constructor(channel: Channel, options: DriverOptions = {}) {
+    this.#channel = channel;
+    this.#options = options;
+  }
+
+  read(key: Uint8Array, call: Call): Promise<Reading> {
+    const options = levelWords(call.level ?? this.#options.readLevel);
+    if (this.#isPlain(options)) return this.#ask(call, { key, args: ['GET', key], mayRepeat: true }, plainReadingOf);
+    return this.#ask(call, { key, args: ['TORC.GET', key, ...options], mayRepeat: true, wantsMet: true }, readingOf);
+  }
+
+  write(key: Uint8Array, value: Uint8Array, how: WriteHow, call: Call): Promise<Applied> {
+    const { freshId, retryBlindWrites = false, writeLevel } = this.#options;
+    const { context, expiresInMs, expiresAtMs } = how;
+    const isNamed = freshId !== undefined && !this.#channel.isPlain;
+    const id = how.id ?? (isNamed ? asciiBytes(hexText(freshId())) : undefined);
+    const words: Argument[] = [key, value];
+    if (expiresInMs !== undefined) words.push('PX', String(expiresInMs));
+    if (expiresAtMs !== undefined) words.push('PXAT', String(expiresAtMs));
+    const options: Argument[] = context === undefined ? [] : ['CONTEXT', context.toString()];
+    if (id !== undefined) options.push('ID', id);
+    options.push(...levelWords(call.level ?? writeLevel));
+    if (this.#isPlain(options)) {
+      return this.#ask(call, { key, args: ['SET', ...words], mayRepeat: false }, () => ({ dot: '', homes: [] }));
+    }
+    call.id = id && idText(id);
+    const mayRepeat = id !== undefined && (context !== undefined || retryBlindWrites);
+    return this.#ask(call, { key, args: ['TORC.PUT', ...words, ...options], mayRepeat, wantsMet: true }, appliedOf);
+  }
+
+  remove(key: Uint8Array, call: Call): Promise<boolean> {
+    const level = call.level ?? this.#options.writeLevel;
+    const connectionLevel = this.#isPlain(levelWords(level)) ? undefined : (level ?? 'quorum');
+    return this.#ask(call, { key, args: ['DEL', key], mayRepeat: false, connectionLevel }, removedOf);
+  }
+
+  async *pages(prefix: Uint8Array, beginCall: () => Call): AsyncGenerator<readonly Uint8Array[], void, undefined> {
+    const match = prefix.length === 0 ? [] : ['MATCH', globOf(prefix)];
+    let cursor = '0';
+    do {
+      const call = beginCall();
+      const level = call.level ?? this.#options.readLevel;
+      const connectionLevel = this.#channel.isPlain ? undefined : (level ?? 'quorum');
+      const args = ['SCAN', cursor, ...match, 'COUNT', String(PAGE_KEYS)];
+      const page = await call.run(() =>
+        this.#ask(call, { key: undefined, args, mayRepeat: true, connectionLevel }, pageOf),
+      );
+      cursor = page.cursor;
+      const keys = page.keys.filter((key) =>
+        equalBytes(key, 0, Math.min(key.length, prefix.length), prefix, 0, prefix.length),
+      );
+      if (keys.length > 0) yield keys;
+    } while (cursor !== '0');
+  }
+
+  resolve(key: Uint8Array, id: string, call: Call): Promise<Resolution> {
+    const args = ['TORC.RESOLVE', key, idOfText(id), ...levelWords(call.level ?? this.#options.readLevel)];
+    return this.#ask(call, { key, args, mayRepeat: true }, resolutionOf);
+  }
+
+  close(): Promise<void> {
+    return this.#channel.close();
+  }
+
+  /** Throws `unsupported` when the node knows only Redis's commands and the call has options of Torc's. */
+  #isPlain(options: readonly Argument[]): boolean {
+    if (!this.#channel.isPlain || options.length === 0) return this.#channel.isPlain;
+    throw new TorcError('unsupported', 'the node is alone, and its release has no levels, contexts or ids there');
+  }
+
+  async #ask<T>(call: Call, request: Request, read: (reply: Reply) => T): Promise<T> {
+    const reply = await this.#channel.ask(request, call);
+    try {
+      return read(reply);
+    } catch (error) {
+      if (!(error instanceof CodecError)) throw error;
+      const told = new TorcError('protocol', `what a node answered is no answer: ${error.message}`, { cause: error });
+      throw call.isWrite ? unknownOf(told, call) : told;
+    }
+  }
+}
+
+function levelWords(level: Level | undefined): readonly string[] {
+  return level === undefined ? [] : ['LEVEL', String(level)];
+}
+
+/** A pattern for exactly these bytes and whatever follows. */
+function globOf(prefix: Uint8Array): Uint8Array {
+  const bytes: number[] = [];
+  for (const byte of prefix) {
+    if ('*?[]\\^-'.includes(String.fromCharCode(byte))) bytes.push(0x5c);
+    bytes.push(byte);
+  }
+  return Uint8Array.from([...bytes, 0x2a]);
+}

@@ -1,0 +1,67 @@
+/**
+ * Collects a command's reply as values, for a caller in the same process: writing bytes and decoding them again would
+ * take longer than a read from memory. It covers the replies of the library's commands, and those that came as bytes.
+ */
+import { assert } from '@torc/base/assert';
+import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
+
+export class ReplyValues extends ReplyBuffer {
+  readonly #decoder = new ReplyDecoder();
+  /** Lists whose items are still coming, the innermost last. */
+  readonly #open: { readonly items: Reply[]; readonly count: number }[] = [];
+  #reply: Reply | undefined;
+
+  override null(): void {
+    this.#add(null);
+  }
+
+  override integer(value: number): void {
+    this.#add(value);
+  }
+
+  override text(text: string): void {
+    this.#add(text);
+  }
+
+  /** A whole array is handed on as it is: commands have copied it out of the engine. */
+  override bulk(bytes: Uint8Array, start: number, end: number): void {
+    this.#add(start === 0 && end === bytes.length ? bytes : bytes.slice(start, end));
+  }
+
+  override array(count: number): void {
+    const items: Reply[] = [];
+    this.#add(items);
+    if (count > 0) this.#open.push({ items, count });
+  }
+
+  override map(count: number): void {
+    this.array(2 * count);
+  }
+
+  /** Replaces all that was written so far. */
+  override error(text: string): void {
+    this.#open.length = 0;
+    this.#reply = new ErrorReply(text);
+  }
+
+  /** A whole reply of a leader. */
+  override raw(bytes: Uint8Array): void {
+    this.#decoder.push(bytes);
+    this.#reply = this.#decoder.next();
+  }
+
+  take(): Reply {
+    const reply = this.#reply;
+    assert(reply !== undefined && this.#open.length === 0 && this.end === 0, 'a command writes a whole reply');
+    this.#reply = undefined;
+    return reply;
+  }
+
+  #add(value: Reply): void {
+    const list = this.#open.at(-1);
+    if (list === undefined) this.#reply = value;
+    else if (list.items.push(value) === list.count) this.#open.pop();
+  }
+}

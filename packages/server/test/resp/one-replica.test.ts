@@ -1,0 +1,82 @@
+/** A lone node answers contexts, ids and levels as a ring of one member does. */
+import assert from 'node:assert/strict';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { TorcServer } from '../../src/server.ts';
+import { Line } from '../differential/pair.ts';
+import { line as textOf } from '../differential/reply-tree.ts';
+import { LedNode } from '../support/led-node.ts';
+
+const REFUSED = '-"LEVEL two wants 2 replicas, and the partition has 1"';
+
+for (const isLone of [true, false]) {
+  describe(isLone ? 'a lone node' : 'a ring of one', () => {
+    let dataDirectory: string;
+    let server: TorcServer | LedNode;
+    before(async () => {
+      dataDirectory = await mkdtemp(join(tmpdir(), 'torc-test-'));
+      const options = { dataDirectory, host: '127.0.0.1', port: 0, maxConnections: 100, version: '0' };
+      server = await (isLone ? TorcServer.start(options) : LedNode.start(options));
+    });
+    after(async () => {
+      await (server instanceof TorcServer ? server.close() : server[Symbol.asyncDispose]());
+      await rm(dataDirectory, { recursive: true });
+    });
+
+    /** Over a new connection. */
+    async function ask(...commands: string[]): Promise<string[]> {
+      const line = await Line.open(server.port);
+      const replies = await line.send(commands.map((command) => command.split(' ')));
+      line.socket.destroy();
+      return replies.map((reply) => textOf(reply));
+    }
+
+    test('a write supersedes only its context, and is found by its id', async () => {
+      const [put = '', got = ''] = await ask('TORC.PUT k first MET', 'TORC.GET k MET');
+      const [name, homes] = isLone ? ['1', ''] : ['n1', '$"n1"'];
+      assert.equal(put.replace(/:\d+/, ''), `*[$"dot" $"${name}" $"homes" *[${homes}] $"met" $"linearizable"]`);
+      const context = /^\*\[\$"linearizable" \$"([\da-f]+)" \$"first"\]$/.exec(got)?.[1] ?? '';
+      await ask(`TORC.PUT k left CONTEXT ${context} ID a`, `TORC.PUT k right CONTEXT ${context}`);
+      const replies = await ask('TORC.SIBLINGS k', 'TORC.RESOLVE k a', 'TORC.RESOLVE k b', 'GET k');
+      const words = replies.map((reply) => reply.match(/first|left|right|applied|not-seen/g)?.join());
+      assert.deepEqual(words, ['right,left', 'applied', 'not-seen', 'right']);
+    });
+
+    test('every level that one replica satisfies is served', async () => {
+      for (const level of ['one', '1', 'quorum', 'strict', 'all', 'local_one', 'local_quorum', 'each_quorum']) {
+        const replies = await ask(`TORC.LEVEL READ ${level} WRITE ${level}`, `SET l ${level}`, 'GET l');
+        assert.deepEqual(replies, [`*[$"read" $"${level}" $"write" $"${level}"]`, '+"OK"', `$"${level}"`]);
+      }
+    });
+
+    test('a level that needs more replicas is refused, and nothing is written', async () => {
+      await ask('SET kept 1');
+      for (const command of ['TORC.PUT kept 2', 'TORC.GET kept', 'TORC.SIBLINGS kept', 'TORC.RESOLVE kept a']) {
+        assert.deepEqual(await ask(`${command} LEVEL two`), [REFUSED], command);
+      }
+      for (const command of [
+        'SET kept 2',
+        'DEL kept',
+        'INCR kept',
+        'TORC.PUT kept 2',
+        'FLUSHDB',
+        'MULTI,DEL kept,EXEC',
+      ]) {
+        const [refusal = '', value] = (await ask('TORC.LEVEL WRITE two', ...command.split(','), 'GET kept')).slice(-2);
+        assert.match(refusal, /^-".*LEVEL two wants 2 replicas/, command);
+        assert.equal(value, '$"1"', command);
+      }
+      const replies = await ask(
+        'TORC.LEVEL READ two',
+        'GET kept',
+        'SCAN 0',
+        'PING',
+        'TORC.GET none LEVEL one',
+        'INCR kept',
+      );
+      assert.deepEqual(replies.slice(1), [REFUSED, REFUSED, '+"PONG"', '*[$"01"]', ':"2"']);
+    });
+  });
+}
