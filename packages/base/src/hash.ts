@@ -46,8 +46,9 @@ export function scramble(word: number): number {
 }
 
 export function halfSipHash13(bytes: Uint8Array, start: number, end: number, key0: number, key1: number): number {
-  let v0 = key0;
-  let v1 = key1;
+  // As 32-bit integers from the start: an unsigned key would make the state floating-point in every round.
+  let v0 = key0 | 0;
+  let v1 = key1 | 0;
   let v2 = 0x6c796765 ^ key0;
   let v3 = 0x74656462 ^ key1;
   const whole = end - ((end - start) & 3);

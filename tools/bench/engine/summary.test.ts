@@ -45,11 +45,11 @@ describe('engine summary', () => {
     });
   });
 
-  test('growth is what a key of the second half cost, over one of the first part', () => {
+  test('growth is what a later key cost, over one of the first part, however early a merge came', () => {
     const [measured] = at(1);
     const fill = { ...measured, memoryBytes: 0, writtenBytes: 0, diskBytes: 0, partCpuMs: [10, 90, 10, 20] };
     const [summary] = summarise([{ row: 'grow', valueBytes: 100, keys: 10, stores: { torc: [fill as FillMeasured] } }]);
-    assert.equal(summary?.cost?.torc?.growth, 1.5);
+    assert.equal(summary?.cost?.torc?.growth, 4);
   });
 });
 

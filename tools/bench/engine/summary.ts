@@ -88,10 +88,14 @@ function fillCost(measured: readonly (Measured | FillMeasured)[], result: RowRes
   };
 }
 
-/** A half, since merges come seldom and are large: one part may have one, and the next none. */
+/**
+ * Later parts beside the first. Merges come seldom and are large, so it takes a mean: that of the second half or that of
+ * all later parts, whichever is higher. So the figure does not fall when a merge merely comes sooner.
+ */
 function growthOf({ partCpuMs = [] }: FillMeasured): number {
-  const later = partCpuMs.slice(partCpuMs.length / 2);
-  return later.reduce((sum, ms) => sum + ms, 0) / later.length / (partCpuMs[0] ?? 0);
+  const meanFrom = (first: number): number =>
+    partCpuMs.slice(first).reduce((sum, ms) => sum + ms, 0) / (partCpuMs.length - first);
+  return Math.max(meanFrom(1), meanFrom(Math.floor(partCpuMs.length / 2))) / (partCpuMs[0] ?? 0);
 }
 
 function byStore<Value>(

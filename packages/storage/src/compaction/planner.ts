@@ -64,8 +64,11 @@ const NO_KEY = new Uint8Array(0);
  */
 const FULL_SHARE = 3;
 
-/** Where merging frees little it waits while there are fewer than so many times `tierRuns`: reads ask few in any case. */
-const FEW_TIERS = 2;
+/**
+ * Merging that frees little waits for so many times `tierRuns`: a wider merge costs a key no more, and its next one
+ * comes later. Writers are slowed from 16 runs on (`pressure.ts`).
+ */
+const FEW_TIERS = 3;
 
 /** To rewrite tables of which more than this share is live makes next to no room. */
 const MOSTLY_LIVE = 0.95;

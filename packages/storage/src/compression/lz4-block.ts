@@ -31,8 +31,11 @@ const TABLE = new Int32Array(1 << HASH_BITS);
 const MOST_POSITION = 0x7fffffff;
 let nextPosition = 1;
 
-/** Literals are copied by words: the last one may reach so far behind them. */
+/** The offset of the match that `nextMatch` found. */
+const FOUND = new Int32Array(1);
+
 const WORD_BYTES = 4;
+/** Ranges are copied in steps: the last one may reach so far behind them. */
 const STEP_BYTES = 8;
 
 /** Room that a block is compressed into before the result is cut out; a larger block gets its own. */
@@ -40,42 +43,53 @@ const ROOM = new Uint8Array(64 * 1024);
 
 /** Into the front of `room` if it is given and large enough, else into a fresh array. */
 export function compressLz4Block(input: Uint8Array, room: Uint8Array = ROOM): Uint8Array {
-  const { length } = input;
-  const most = length + Math.ceil(length / 255) + 16 + WORD_BYTES;
+  const length = input.length | 0;
+  const most = length + Math.ceil(length / 255) + 16 + STEP_BYTES;
   const output = most <= room.length ? room : new Uint8Array(most);
   const from = wordsOf(input);
   const into = wordsOf(output);
-  const first = firstPosition(length);
+  const first = firstPosition(length) | 0;
   const searchEnd = length - MATCH_LIMIT;
   let to = 0;
   let anchor = 0;
-  let at = 0;
-  while (at <= searchEnd) {
-    const word = from.getInt32(at, true);
-    const slot = Math.imul(word, 0x9e3779b1) >>> (32 - HASH_BITS);
-    const candidate = (TABLE[slot] as number) - first;
-    TABLE[slot] = first + at;
-    if (candidate < 0 || at - candidate > MAX_OFFSET || from.getInt32(candidate, true) !== word) {
-      // The longer nothing was found, the larger the steps: noise is passed quickly.
-      at += 1 + ((at - anchor) >> 4);
-      continue;
-    }
-    const end = matchEnd(from, candidate + MIN_MATCH, at + MIN_MATCH, length - LAST_LITERALS);
-    const offset = at - candidate;
+  for (let at = nextMatch(from, 0, searchEnd, first); at <= searchEnd; at = nextMatch(from, anchor, searchEnd, first)) {
+    const offset = FOUND[0] as number;
+    const end = matchEnd(from, offset, (at + MIN_MATCH) | 0, length - LAST_LITERALS);
     // The steps may have passed the beginning of the match.
-    while (at > anchor && at > offset && input[at - 1] === input[at - 1 - offset]) at -= 1;
-    const match = end - at - MIN_MATCH;
-    to = putToken(output, to, at - anchor, match);
-    for (let i = anchor; i < at; i += WORD_BYTES) into.setInt32(to + i - anchor, from.getInt32(i, true), true);
+    const least = Math.max(anchor, offset);
+    while (at > least && from.getUint8((at - 1) | 0) === from.getUint8((at - 1 - offset) | 0)) at = (at - 1) | 0;
+    const match = (end - at - MIN_MATCH) | 0;
+    const literals = (at - anchor) | 0;
+    to = putToken(output, to, literals, match);
+    copyBeyond(from, anchor, into, to, literals);
     // The offset stands between the literals and the rest of the match length.
-    to = putOffset(output, to + at - anchor, offset, match);
-    at = end;
+    to = putOffset(output, (to + literals) | 0, offset, match);
     anchor = end;
   }
   to = putToken(output, to, length - anchor, 0);
   for (let i = anchor; i < length; i += 1) output[to + i - anchor] = input[i] as number;
   const end = to + length - anchor;
   return output === room && room !== ROOM ? output.subarray(0, end) : output.slice(0, end);
+}
+
+/** The next place from `anchor` on whose four bytes stood before; beyond `searchEnd` if there is none. */
+function nextMatch(bytes: DataView, anchor: number, searchEnd: number, first: number): number {
+  let at = anchor | 0;
+  while (at <= searchEnd) {
+    const word = bytes.getInt32(at, true);
+    const slot = Math.imul(word, 0x9e3779b1) >>> (32 - HASH_BITS);
+    const before = ((TABLE[slot] as number) - first) | 0;
+    TABLE[slot] = first + at;
+    // A place of an earlier block counts as this block's first, without a branch that could not be predicted.
+    const candidate = before & ~(before >> 31);
+    if (bytes.getInt32(candidate, true) === word && at > 0 && at - candidate <= MAX_OFFSET) {
+      FOUND[0] = at - candidate;
+      break;
+    }
+    // The longer nothing was found, the larger the steps: noise is passed quickly.
+    at = (at + 1 + ((at - anchor) >> 4)) | 0;
+  }
+  return at;
 }
 
 /** Takes so many positions. */
@@ -89,12 +103,11 @@ function firstPosition(length: number): number {
   return first;
 }
 
-/** How far what stands at `at` is the same as at `from`, which is before it: up to `most`. */
-function matchEnd(bytes: DataView, from: number, at: number, most: number): number {
+/** How far the bytes from `at` on repeat those that stand `back` before them: up to `most`. */
+function matchEnd(bytes: DataView, back: number, at: number, most: number): number {
   let end = at;
-  const back = at - from;
-  for (; end + WORD_BYTES <= most; end += WORD_BYTES) {
-    const differs = bytes.getInt32(end, true) ^ bytes.getInt32(end - back, true);
+  for (const last = most - WORD_BYTES; end <= last; end = (end + WORD_BYTES) | 0) {
+    const differs = bytes.getInt32(end, true) ^ bytes.getInt32((end - back) | 0, true);
     if (differs !== 0) return end + ((31 - Math.clz32(differs & -differs)) >> 3);
   }
   while (end < most && bytes.getUint8(end) === bytes.getUint8(end - back)) end += 1;
@@ -150,22 +163,30 @@ export function decompressLz4Block(input: Uint8Array, sizeBytes: number, room?: 
 function copyBeyond(from: DataView, start: number, into: DataView, at: number, length: number): void {
   let done = 0;
   do {
-    into.setInt32(at + done, from.getInt32(start + done, true), true);
-    into.setInt32(at + done + 4, from.getInt32(start + done + 4, true), true);
-    done += STEP_BYTES;
+    into.setInt32((at + done) | 0, from.getInt32((start + done) | 0, true), true);
+    into.setInt32((at + done + 4) | 0, from.getInt32((start + done + 4) | 0, true), true);
+    done = (done + STEP_BYTES) | 0;
   } while (done < length);
 }
 
 /** The token, and the rest of a literal length that has no room in it. */
 function putToken(output: Uint8Array, start: number, literals: number, match: number): number {
-  output[start] = ((literals < 15 ? literals : 15) << 4) | (match < 15 ? match : 15);
-  return literals >= 15 ? putLength(output, start + 1, literals - 15) : start + 1;
+  const isLong = (14 - literals) >> 31;
+  output[start] = (((literals | isLong) & 15) << 4) | ((match | ((14 - match) >> 31)) & 15);
+  return putRest(output, (start + 1) | 0, literals);
 }
 
 function putOffset(output: Uint8Array, start: number, offset: number, match: number): number {
   output[start] = offset & 255;
-  output[start + 1] = offset >> 8;
-  return match >= 15 ? putLength(output, start + 2, match - 15) : start + 2;
+  output[(start + 1) | 0] = offset >> 8;
+  return putRest(output, (start + 2) | 0, match);
+}
+
+/** The part of a length from 15 on. Its byte is written in any case, and counts or not: that saves a branch. */
+function putRest(output: Uint8Array, at: number, length: number): number {
+  if (length >= 15 + 255) return putLength(output, at, length - 15);
+  output[at] = length - 15;
+  return (at + ((14 - length) >>> 31)) | 0;
 }
 
 function putLength(output: Uint8Array, start: number, length: number): number {
