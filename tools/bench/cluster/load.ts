@@ -67,8 +67,9 @@ export async function runClusterLoad(open: OpenLane, shares: readonly Share[], l
     await Promise.all(
       lanes.map(async (lane, at) => {
         const own = (shares[at] as Share).keys;
+        const keys = Array.from({ length: load.pipeline }, () => 0);
         while (performance.now() < until) {
-          const keys = Array.from({ length: load.pipeline }, () => own[next(draw) % own.length] as number);
+          for (let i = 0; i < keys.length; i += 1) keys[i] = own[next(draw) % own.length] as number;
           const sent = performance.now();
           const failed = await lane.exchange(load.command, keys);
           errors += failed;
