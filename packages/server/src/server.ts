@@ -1,4 +1,5 @@
 /** The server that `torc start` runs: real ports, a node, RESP for clients, metrics, and the watch for the log. */
+import { REPLICATED } from '@torc/storage/commit-log/sync-pace';
 import { randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
 import { compose } from '@torc/node/compose';
@@ -106,6 +107,7 @@ export class TorcServer {
       const respOptions = doorOptions({ ...options, host, port }, runtime);
       const node = await compose(ports, runtime.listener, runtime.options, membership);
       taken.push(node);
+      if (membership !== undefined) node.engine.log.pace.limits = REPLICATED;
       runtime.report(node.recovery);
       const ringHost = ringHostOf(node, runtime, options);
       const resp = new RespDoor(node, ports.clock, { ...respOptions, ...(ringHost && { ringHost }) });

@@ -9,7 +9,7 @@ const CHUNK_BYTES = 128 * 1024;
 /** What goes out with one write at most, or one frame. */
 const WRITE_BYTES = 256 * 1024;
 /** Chunks kept for the next turn. */
-const SPARE_CHUNKS = 2;
+const SPARE_CHUNKS = 4;
 
 interface Chunk {
   readonly bytes: Uint8Array;

@@ -50,7 +50,7 @@ export class TcpLink implements ByteLink {
       // An error is followed by the end of the link.
       if (error === undefined || error === null) done();
     });
-    socket.uncork();
+    if (chunks.length > 1) socket.uncork();
   }
 
   finish(): void {

@@ -116,12 +116,15 @@ export class Memtable implements Undoable {
    */
   fetch(keys: readonly EngineKey[], count: number): void {
     const refs = this.#fetched;
+    let seen = 0;
     for (let i = 0; i < count; i += 1) refs[i] = this.#hash(keys[i] as EngineKey);
     for (let i = 0; i < count; i += 1) {
       const table = this.#tableOf((keys[i] as EngineKey).position);
-      refs[i] = table.refAt(table.first(refs[i] as number));
+      seen ^= table.refAt(table.first(refs[i] as number));
     }
-    let seen = 0;
+    // A quarter of the keys are not in their first place.
+    for (let i = 0; i < count; i += 1)
+      refs[i] = this.#tableOf((keys[i] as EngineKey).position).firstWith(refs[i] as number);
     for (let i = 0; i < count; i += 1) {
       const ref = refs[i] as number;
       if (ref === 0) continue;
@@ -129,8 +132,9 @@ export class Memtable implements Undoable {
       const at = this.#arena.offsetOf(ref);
       seen ^= bytes[at] as number;
       // The end of the chunk is nearer than that for few.
-      if (at + 2 * LINE_BYTES >= bytes.length) continue;
+      if (at + 3 * LINE_BYTES >= bytes.length) continue;
       seen ^= (bytes[at + LINE_BYTES] as number) ^ (bytes[at + 2 * LINE_BYTES] as number);
+      seen ^= bytes[at + 3 * LINE_BYTES] as number;
     }
     // Kept, so that nobody finds that the loads are for nothing.
     this.#fetched[FETCH_KEYS] = seen;

@@ -40,6 +40,14 @@ export class RefTable {
     return (at + 1) & this.#mask;
   }
 
+  /** The first ref with this hash, or 0. */
+  firstWith(hash: number): number {
+    const bits = hash | 0;
+    let at = this.first(bits);
+    while (this.refAt(at) !== 0 && (this.hashAt(at) | 0) !== bits) at = this.next(at);
+    return this.refAt(at);
+  }
+
   refAt(at: number): number {
     return this.#pairs[at * 2 + 1] as number;
   }

@@ -9,6 +9,8 @@
  */
 import { copyBytes, readU32, writeU32 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
+import { xxh32 } from '@torc/base/xxh32';
+import { FRAME_LIMITS } from './limits.ts';
 
 export const HEADER_BYTES = 12;
 
@@ -47,7 +49,7 @@ export function writeFrame(
   into[at + CHECK_AT + 1] = seed >>> 8;
   into[at + CHECK_AT + 2] = seed >>> 16;
   copyBytes(payload, start, end, into, from);
-  writeU32(into, at + SUM_AT, crc32c(into, from, from + end - start, seed));
+  writeU32(into, at + SUM_AT, payloadSum(into, from, from + end - start, seed));
   return from + end - start;
 }
 
@@ -68,7 +70,12 @@ export function isSoundHeader(bytes: Uint8Array, at: number, number: number): bo
 export function isSoundPayload(bytes: Uint8Array, at: number, number: number): boolean {
   const from = at + HEADER_BYTES;
   const seed = headerSum(bytes, at, number);
-  return readU32(bytes, at + SUM_AT) === crc32c(bytes, from, from + payloadLength(bytes, at), seed);
+  return readU32(bytes, at + SUM_AT) === payloadSum(bytes, from, from + payloadLength(bytes, at), seed);
+}
+
+/** XXH32 is the faster sum. Handshakes keep CRC-32C, which every release can check. */
+function payloadSum(bytes: Uint8Array, start: number, end: number, seed: number): number {
+  return end - start > FRAME_LIMITS.helloBytes ? xxh32(bytes, start, end, seed) : crc32c(bytes, start, end, seed);
 }
 
 function headerSum(bytes: Uint8Array, at: number, number: number): number {

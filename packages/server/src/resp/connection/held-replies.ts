@@ -14,13 +14,15 @@ interface Voided {
 export class HeldReplies {
   /** The marks that count are those from here on. */
   #first = 0;
+  /** Up to here. The arrays keep their length: to set it costs more than all else here. */
+  #end = 0;
   readonly #batch: number[] = [];
   /** Where the bytes that wait for the batch begin. */
   readonly #from: number[] = [];
   readonly #replies: number[] = [];
 
   get any(): boolean {
-    return this.#first < this.#batch.length;
+    return this.#first < this.#end;
   }
 
   /** How many bytes may leave, of `end`. */
@@ -30,16 +32,17 @@ export class HeldReplies {
 
   /** A reply that begins at `from` waits for `batch`; 0 means for nothing of its own. `replies`: 0 for a command without one. */
   hold(batch: number, from: number, replies: 0 | 1 = 1): void {
-    const last = this.#batch.length - 1;
+    const last = this.#end - 1;
     if (last < this.#first) {
       if (batch === 0) return;
     } else if (batch <= (this.#batch[last] as number)) {
       this.#replies[last] = (this.#replies[last] as number) + replies;
       return;
     }
-    this.#batch.push(batch);
-    this.#from.push(from);
-    this.#replies.push(replies);
+    this.#batch[this.#end] = batch;
+    this.#from[this.#end] = from;
+    this.#replies[this.#end] = replies;
+    this.#end += 1;
   }
 
   /** Every batch up to this one is durable. Returns whether that freed anything. */
@@ -57,25 +60,25 @@ export class HeldReplies {
    * the caller puts as many errors there, which wait for what is in front of them.
    */
   refuse(batch: number): Voided | undefined {
-    return this.any && this.#batch.at(-1) === batch ? this.#void(this.#batch.length - 1) : undefined;
+    return this.any && this.#batch[this.#end - 1] === batch ? this.#void(this.#end - 1) : undefined;
   }
 
   /** As `refuse`, of all batches above this one. */
   refuseAbove(batch: number): Voided | undefined {
-    let at = this.#batch.length;
+    let at = this.#end;
     while (at > this.#first && (this.#batch[at - 1] as number) > batch) at -= 1;
-    return at < this.#batch.length ? this.#void(at) : undefined;
+    return at < this.#end ? this.#void(at) : undefined;
   }
 
   /** The first `bytes` have left. */
   shift(bytes: number): void {
-    for (let i = this.#first; i < this.#from.length; i += 1) this.#from[i] = (this.#from[i] as number) - bytes;
+    for (let i = this.#first; i < this.#end; i += 1) this.#from[i] = (this.#from[i] as number) - bytes;
   }
 
   #void(at: number): Voided {
     const from = this.#from[at] as number;
     let replies = 0;
-    for (let i = at; i < this.#replies.length; i += 1) replies += this.#replies[i] as number;
+    for (let i = at; i < this.#end; i += 1) replies += this.#replies[i] as number;
     if (at > this.#first) this.#replies[at - 1] = (this.#replies[at - 1] as number) + replies;
     this.#cut(at > this.#first ? at : 0);
     return { from, replies };
@@ -86,13 +89,12 @@ export class HeldReplies {
     this.#batch.splice(0, this.#first);
     this.#from.splice(0, this.#first);
     this.#replies.splice(0, this.#first);
+    this.#end -= this.#first;
     this.#first = 0;
   }
 
   #cut(length: number): void {
     if (length === 0) this.#first = 0;
-    this.#batch.length = length;
-    this.#from.length = length;
-    this.#replies.length = length;
+    this.#end = length;
   }
 }
