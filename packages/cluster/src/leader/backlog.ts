@@ -1,14 +1,15 @@
 /**
- * What a copy of a partition changed lately: enough to say what a follower lacks without comparing everything.
+ * The keys that a copy of a partition changed lately: enough to say what a follower lacks without comparing everything.
  *
- * 1. It has every change after `since`.
- * 2. It goes back at least to the last commit that the copy knows: what is newer may have to be undone.
- * 3. Changes that came with a join stand at the join's position. That is later than they were made, so more is sent, never less.
- * 4. Changes are copied into chunks. An object for each would keep the collector busy, and a range of a frame would keep
- *    the whole frame. A chunk is used again only if no range of it was handed out.
+ * 1. It has the keys of every change after `since`. Its size is that of the changes, which a join would have to send.
+ * 2. It goes back at least to the last commit that the copy knows: newer changes may have to be undone.
+ * 3. Changes that came with a join stand at the join's position. That is later than they were made, so more is sent,
+ *    never less.
+ * 4. Keys are copied into chunks, which are used again. An object for each entry would keep the collector busy.
  */
 import { assert } from '@torc/base/assert';
-import type { Changes } from './changes.ts';
+import { readU32, readU53, writeU32, writeU53 } from '@torc/base/bytes';
+import type { Changes, Copies, Keys } from './changes.ts';
 import { comparePositions, type Position } from './position.ts';
 import { compareTerms, type Term } from './term.ts';
 
@@ -17,60 +18,54 @@ export interface BacklogEntry {
   readonly changes: Changes;
 }
 
-/** Before the changes of an entry: the number of its frame as f64, and their length as u32. */
-const HEAD_BYTES = 12;
+export type KeyCopier = Pick<Copies, 'copyKeys'>;
 
+/** Before the keys of an entry: the number of its frame as u64, the size of its changes and its own end as u32. */
+const SIZE_AT = 8;
+const END_AT = 12;
+const HEAD_BYTES = 16;
 /** Chunks grow with the backlog, since most partitions of most rings change little. */
-const CHUNK_BYTES = { least: 256, most: 32 * 1024 };
+const CHUNK_BYTES = { least: 256, most: 8 * 1024 };
 const MOST_SPARE = 3;
 
 /** Entries of one term, in `[start, end)`. */
 class Chunk {
   readonly term: Term;
   readonly bytes: Uint8Array;
-  readonly words: DataView;
   start = 0;
   end = 0;
   /** Of its last entry. */
   number = 0;
-  /** Of its changes alone. */
   sizeBytes = 0;
-  isLent = false;
 
   constructor(term: Term, bytes: Uint8Array) {
     this.term = term;
     this.bytes = bytes;
-    this.words = new DataView(this.bytes.buffer);
   }
 
-  add(number: number, changes: Changes): void {
-    this.words.setFloat64(this.end, number, true);
-    this.words.setUint32(this.end + 8, changes.length, true);
-    this.bytes.set(changes, this.end + HEAD_BYTES);
-    this.end += HEAD_BYTES + changes.length;
-    this.number = number;
-    this.sizeBytes += changes.length;
-  }
-
-  *entries(): Generator<BacklogEntry> {
-    this.isLent = true;
-    for (let from = this.start; from < this.end; ) {
-      const at = { term: this.term, number: this.words.getFloat64(from, true) };
-      const end = from + HEAD_BYTES + this.words.getUint32(from + 8, true);
-      yield { at, changes: this.bytes.subarray(from + HEAD_BYTES, end) };
-      from = end;
+  /** Where its entries begin that come after a position. */
+  startsAfter(position: Position): number[] {
+    const starts: number[] = [];
+    const last = compareTerms(this.term, position.term) > 0 ? -1 : position.number;
+    if (comparePositions(this, position) <= 0) return starts;
+    for (let at = this.start; at < this.end; at = readU32(this.bytes, at + END_AT)) {
+      if (readU53(this.bytes, at) > last) starts.push(at);
     }
+    return starts;
   }
 }
 
 export class Backlog {
-  readonly #chunks: Chunk[] = [];
-  /** The arrays of chunks that the last `trim` let go of. */
+  readonly #copier: KeyCopier;
+  #chunks: Chunk[] = [];
+  /** The chunk that takes entries. */
+  #open: Chunk | undefined;
   readonly #spare: Uint8Array[] = [];
   #since: Position;
   #sizeBytes = 0;
 
-  constructor(since: Position, entries: readonly BacklogEntry[]) {
+  constructor(copier: KeyCopier, since: Position, entries: readonly BacklogEntry[] = []) {
+    this.#copier = copier;
     this.#since = since;
     for (const { at, changes } of entries) this.add(at, changes);
   }
@@ -83,18 +78,37 @@ export class Backlog {
     return this.#sizeBytes;
   }
 
-  add(at: Position, changes: Changes): void {
-    const bytes = HEAD_BYTES + changes.length;
-    let last = this.#chunks.at(-1);
-    assert(last === undefined || comparePositions(last, at) <= 0, 'a backlog grows at its end');
-    if (last === undefined || last.end + bytes > last.bytes.length || compareTerms(last.term, at.term) !== 0) {
-      const roomBytes = Math.min(Math.max(this.#sizeBytes, CHUNK_BYTES.least), CHUNK_BYTES.most);
-      const spare = bytes <= CHUNK_BYTES.most ? this.#spare.pop() : undefined;
-      last = new Chunk(at.term, spare ?? new Uint8Array(Math.max(bytes, roomBytes)));
-      this.#chunks.push(last);
+  add({ term, number }: Position, changes: Changes): void {
+    this.addRange(term, number, changes, 0, changes.length);
+  }
+
+  /** As `add`, of a range of a frame's changes. */
+  addRange(term: Term, number: number, changes: Changes, start: number, end: number): void {
+    let chunk = this.#open;
+    const order = chunk === undefined ? -1 : compareTerms(chunk.term, term);
+    assert((order || (chunk as Chunk).number - number) <= 0, 'a backlog grows at its end');
+    if (chunk === undefined || order !== 0) chunk = this.#nextChunk(term, 0);
+    let keysEnd = this.#copier.copyKeys(changes, start, end, chunk.bytes, chunk.end + HEAD_BYTES);
+    if (keysEnd > chunk.bytes.length) {
+      if (chunk.end === 0) this.#chunks.pop();
+      chunk = this.#nextChunk(term, keysEnd - chunk.end);
+      keysEnd = this.#copier.copyKeys(changes, start, end, chunk.bytes, HEAD_BYTES);
     }
-    last.add(at.number, changes);
-    this.#sizeBytes += changes.length;
+    writeU53(chunk.bytes, chunk.end, number);
+    writeU32(chunk.bytes, chunk.end + SIZE_AT, end - start);
+    writeU32(chunk.bytes, chunk.end + END_AT, keysEnd);
+    chunk.end = keysEnd;
+    chunk.number = number;
+    chunk.sizeBytes += end - start;
+    this.#sizeBytes += end - start;
+  }
+
+  #nextChunk(term: Term, leastBytes: number): Chunk {
+    const roomBytes = Math.min(Math.max(this.#sizeBytes >> 2, CHUNK_BYTES.least), CHUNK_BYTES.most);
+    const spare = leastBytes <= CHUNK_BYTES.most ? this.#spare.pop() : undefined;
+    this.#open = new Chunk(term, spare ?? new Uint8Array(Math.max(leastBytes, roomBytes)));
+    this.#chunks.push(this.#open);
+    return this.#open;
   }
 
   /** Whether it has all changes after this position. */
@@ -102,13 +116,11 @@ export class Backlog {
     return comparePositions(this.#since, position) <= 0;
   }
 
-  /** The newest first. */
-  after(position: Position): Changes[] {
-    return this.#chunks
-      .flatMap((chunk) => (comparePositions(chunk, position) > 0 ? [...chunk.entries()] : []))
-      .filter(({ at }) => comparePositions(at, position) > 0)
-      .map(({ changes }) => changes)
-      .reverse();
+  /** The keys of each entry, oldest first, in place: valid until the backlog changes. */
+  after(position: Position): Keys[] {
+    return this.#chunks.flatMap((chunk) =>
+      chunk.startsAfter(position).map((at) => chunk.bytes.subarray(at + HEAD_BYTES, readU32(chunk.bytes, at + END_AT))),
+    );
   }
 
   /** It is known now from where on it has every change. */
@@ -116,15 +128,18 @@ export class Backlog {
     this.#since = since;
   }
 
-  /** What came after a commit was replaced by what the leader has. */
+  /** The changes after a commit were replaced by what the leader has. */
   rejoin(commit: Position, at: Position, changes: Changes): void {
-    const kept = this.#chunks.findLastIndex((chunk) => comparePositions(chunk, commit) <= 0) + 1;
-    const cut = this.#chunks.splice(kept);
-    for (const { sizeBytes } of cut) this.#sizeBytes -= sizeBytes;
-    for (const entry of cut[0]?.entries() ?? []) {
-      if (comparePositions(entry.at, commit) <= 0) this.add(entry.at, entry.changes);
+    for (const chunk of this.#chunks) {
+      for (const start of chunk.startsAfter(commit).reverse()) {
+        this.#shrink(chunk, readU32(chunk.bytes, start + SIZE_AT));
+        chunk.end = start;
+        chunk.number = commit.number;
+      }
     }
-    this.add(at, changes);
+    this.#chunks = this.#chunks.filter(({ start, end }) => start < end);
+    this.#open = this.#chunks.at(-1);
+    if (changes.length > 0) this.add(at, changes);
   }
 
   /** Whether there is so much more than `keepBytes` that `trim` pays. */
@@ -134,20 +149,24 @@ export class Backlog {
 
   /** Lets go of the oldest changes, down to so many bytes, but keeps all after the last known commit. */
   trim(commit: Position, keepBytes: number): void {
-    for (let [first] = this.#chunks; first !== undefined && this.#sizeBytes > keepBytes; [first] = this.#chunks) {
-      // A large backlog goes by whole chunks, which need not be read.
-      const isWhole = keepBytes > CHUNK_BYTES.most && comparePositions(first, commit) <= 0;
-      const at = { term: first.term, number: isWhole ? first.number : first.words.getFloat64(first.start, true) };
+    for (let first = this.#chunks[0]; first !== undefined && this.#sizeBytes > keepBytes; first = this.#chunks[0]) {
+      const { bytes, sizeBytes, start, term } = first;
+      // A chunk that is a small part of the backlog goes as a whole, without being read.
+      const isWhole = sizeBytes <= keepBytes / 4 && comparePositions(first, commit) <= 0;
+      const at = { term, number: isWhole ? first.number : readU53(bytes, start) };
       if (comparePositions(at, commit) > 0) return;
-      const bytes = isWhole ? first.sizeBytes : first.words.getUint32(first.start + 8, true);
-      first.start = isWhole ? first.end : first.start + HEAD_BYTES + bytes;
-      first.sizeBytes -= bytes;
-      this.#sizeBytes -= bytes;
+      this.#shrink(first, isWhole ? sizeBytes : readU32(bytes, start + SIZE_AT));
+      first.start = isWhole ? first.end : readU32(bytes, start + END_AT);
       this.#since = at;
       if (first.start < first.end) continue;
       this.#chunks.shift();
-      const isUsual = !first.isLent && first.bytes.length === CHUNK_BYTES.most;
-      if (isUsual && this.#spare.length < MOST_SPARE) this.#spare.push(first.bytes);
+      if (first === this.#open) this.#open = undefined;
+      if (bytes.length === CHUNK_BYTES.most && this.#spare.length < MOST_SPARE) this.#spare.push(bytes);
     }
+  }
+
+  #shrink(chunk: Chunk, bytes: number): void {
+    chunk.sizeBytes -= bytes;
+    this.#sizeBytes -= bytes;
   }
 }

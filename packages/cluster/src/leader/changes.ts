@@ -1,6 +1,7 @@
 /**
  * What the protocol carries without looking at it, and the port through which it reaches the records of a partition.
  */
+import type { Entries } from './entries.ts';
 import type { PartitionMark, StreamMark } from './marks.ts';
 import type { CommandName, Hint } from './messages.ts';
 import type { Position } from './position.ts';
@@ -27,9 +28,14 @@ export interface Copies {
   readonly batch: number;
   /** Puts changes in place. `at` is what a start needs to find them again in the log. */
   put(partition: number, changes: Changes, at: Position): void;
-  /** These changes are likely to be put in place next, in this order: their memory can be fetched side by side. */
-  foresee?(entries: readonly { readonly changes: Changes }[]): void;
-  keysOf(changes: readonly Changes[]): Keys;
+  /** As `put` for each entry. */
+  putAll(entries: Entries, positionIn: (partition: number) => Position): void;
+  /** Writes the keys of the changes in `[start, end)` from `at` on, as far as they fit. Answers where they would end. */
+  copyKeys(changes: Changes, start: number, end: number, into: Uint8Array, at: number): number;
+  /** The keys of several lists, each once. */
+  keysOf(lists: readonly Keys[]): Keys;
+  /** The same, in a list for each key. */
+  eachKey(lists: readonly Keys[]): Keys[];
   /** What these keys have here now, absent ones too; undefined: something is being loaded, and is there at a later call. */
   valuesOf(partition: number, keys: readonly Keys[]): Changes | undefined;
   /** A part of the whole partition, from its beginning or from `next` of the page before; undefined as above. */

@@ -2,7 +2,7 @@
  * The bytes of the messages about leaders: `docs/protocols/leader-messages.md`. What does not decode, or is beyond a
  * limit, is a `CodecError`; what decodes encodes to the same bytes.
  *
- * 1. Byte fields of a decoded message are ranges of its bytes, not copies: one that is kept keeps them all.
+ * 1. A frame's entries are ranges of the decoded bytes. All other byte fields are copies.
  * 2. A new field of an item is a line where the item is written and one where it is read, at the same place in both.
  */
 import { CodecError } from '@torc/base/errors';
@@ -10,7 +10,7 @@ import { ItemReader } from './item-reader.ts';
 import { ItemWriter } from './item-writer.ts';
 import {
   readClaim,
-  readEntry,
+  readFrameCommand,
   readHeld,
   readHint,
   readInquiry,
@@ -24,7 +24,7 @@ import {
   readTaken,
   readVote,
   writeClaim,
-  writeEntry,
+  writeFrameCommand,
   writeHeld,
   writeHint,
   writeInquiry,
@@ -40,19 +40,14 @@ import {
 } from './items.ts';
 import { LEADER_LIMITS as LIMITS } from './limits.ts';
 import type { StreamName } from './marks.ts';
-import type { Ack, Ballot, Frame, HintMessage, Message } from './messages.ts';
+import type { Ack, Ballot, Frame, HintMessage, Message, Receipt } from './messages.ts';
 
 const VERSION = 1;
 /** In this order from 0 in the protocol. */
 const TYPES = ['frame', 'ack', 'ballot', 'hints'] as const satisfies readonly Message['type'][];
-/** What a message has beside its byte fields, and an item of it: enough for most. */
-const MESSAGE_BYTES = 64;
-const ITEM_BYTES = 16;
-
 /** A message that fits `scratch` is written there, and is valid until that is used again. */
 export function encodeLeader(message: Message, scratch?: Uint8Array): Uint8Array {
-  const roomBytes = roomFor(message);
-  const writer = new ItemWriter(scratch !== undefined && roomBytes <= scratch.length ? scratch : roomBytes);
+  const writer = new ItemWriter(scratch);
   writer.u8(VERSION);
   writer.u8(TYPES.indexOf(message.type));
   writer.head();
@@ -102,19 +97,6 @@ function readBody(reader: ItemReader, type: Message['type']): Message {
   }
 }
 
-/** Changes are copied once: the buffer has room for them from the beginning. */
-function roomFor(message: Message): number {
-  let room = MESSAGE_BYTES;
-  for (const list of listsWithChanges(message)) for (const { changes } of list) room += ITEM_BYTES + changes.length;
-  return room;
-}
-
-function listsWithChanges(message: Message): readonly (readonly { readonly changes: Uint8Array }[])[] {
-  if (message.type === 'frame') return [message.entries, message.pieces, message.joins];
-  if (message.type === 'ack') return [message.offers];
-  return message.type === 'hints' ? [message.keep, message.give] : [];
-}
-
 function writeFrame(writer: ItemWriter, frame: Frame): void {
   writeStream(writer, frame.stream);
   writer.varint(frame.number);
@@ -122,13 +104,15 @@ function writeFrame(writer: ItemWriter, frame: Frame): void {
   writer.f64(frame.sentMs);
   writer.varint(frame.stamp);
   writer.list(frame.left, writeLeft);
-  writer.list(frame.entries, writeEntry);
+  writer.entries(frame.entries);
   writer.list(frame.questions, writeInquiry);
   writer.list(frame.pieces, writePiece);
   writer.list(frame.joins, writeJoin);
   writer.list(frame.yours, writeQuestion);
   writer.number(frame.horizon);
   writer.list(frame.settled, writeLeft);
+  writer.list(frame.commands, writeFrameCommand);
+  if (writer.flag(frame.receipt !== undefined)) writeReceipt(writer, frame.receipt as Receipt);
 }
 
 function readFrame(reader: ItemReader): Frame {
@@ -140,20 +124,30 @@ function readFrame(reader: ItemReader): Frame {
     sentMs: reader.timeMs(),
     stamp: reader.varint(),
     left: reader.list(readLeft),
-    entries: reader.list(readEntry),
+    entries: reader.entries(),
     questions: reader.list(readInquiry),
     pieces: reader.list(readPiece),
     joins: reader.list(readJoin),
     yours: reader.list(readQuestion),
     horizon: reader.number(),
     settled: reader.list(readLeft),
+    commands: reader.list(readFrameCommand),
+    receipt: reader.flag() ? readReceipt(reader) : undefined,
   };
 }
 
+function writeReceipt(writer: ItemWriter, { stream, number, echoMs }: Receipt): void {
+  writeStream(writer, stream);
+  writer.varint(number);
+  writer.f64(echoMs);
+}
+
+function readReceipt(reader: ItemReader): Receipt {
+  return { stream: readStream(reader), number: reader.varint(), echoMs: reader.timeMs() };
+}
+
 function writeAck(writer: ItemWriter, ack: Ack): void {
-  writeStream(writer, ack.stream);
-  writer.varint(ack.number);
-  writer.f64(ack.echoMs);
+  writeReceipt(writer, ack);
   writer.list(ack.apart, writeQuestion);
   writer.list(ack.inventories, writeHeld);
   writer.list(ack.offers, writeOffer);
@@ -161,11 +155,12 @@ function writeAck(writer: ItemWriter, ack: Ack): void {
 }
 
 function readAck(reader: ItemReader): Ack {
+  const { stream, number, echoMs } = readReceipt(reader);
   return {
     type: 'ack',
-    stream: readStream(reader),
-    number: reader.varint(),
-    echoMs: reader.timeMs(),
+    stream,
+    number,
+    echoMs,
     apart: reader.list(readQuestion),
     inventories: reader.list(readHeld),
     offers: reader.list(readOffer),

@@ -81,6 +81,8 @@ export class Context {
   readonly row: StreamMark;
   /** This node's monotonic clock, as of the call that runs. */
   nowMs = 0;
+  /** False: every replica here leads or follows, so a tick need not look for elections that are due. */
+  mayLackLeaders = true;
   /** Before this no vote is given: the node does not know whom it gave a lease before it started. */
   graceEndMs: number;
 
@@ -121,6 +123,7 @@ export class Context {
     if (replica.role.state === 'follows') replica.role.incoming.apart.add(replica.partition);
     if (replica.role.state === 'follows' && replica.role.copying !== undefined) this.onJoin?.('aborted');
     if (!this.flaws.positionRises) replica.copy = stopped(replica.copy);
+    this.mayLackLeaders = true;
     replica.role = { state: 'alone', dueMs: this.nowMs + waitMs };
     this.copies.markPartition(replica.partition, replica.mark);
   }

@@ -40,9 +40,12 @@ export class Elections {
 
   /** `stalledMs`: so long this node stood still. Answers may be waiting to be read. */
   tick(stalledMs: number): void {
+    if (!this.#context.mayLackLeaders) return;
+    this.#context.mayLackLeaders = false;
     for (const replica of this.#context.replicas.values()) {
       const { role } = replica;
       if (role.state === 'leads' || role.state === 'follows') continue;
+      this.#context.mayLackLeaders = true;
       if (this.#context.nowMs - stalledMs < role.dueMs) continue;
       const { leaseMs } = this.#context.options;
       const dueMs = this.#context.nowMs + leaseMs * (2 + replica.rank(this.#context.node));

@@ -6,14 +6,15 @@
  * 3. Nothing of a term below the promised one is taken. Its partitions are named in every acknowledgement until the sender has reacted.
  * 4. A newer stream from a node ends the older one: what that still brings is ignored.
  */
+import { readU32 } from '@torc/base/bytes';
 import { Backlog } from './backlog.ts';
 import type { Changes } from './changes.ts';
-import { copyOf } from './command-names.ts';
 import type { Context } from './context.ts';
+import { type Entry, INDEX_BYTES, pack, unpack } from './entries.ts';
 import { Incoming } from './incoming.ts';
 import type { Leading } from './leading.ts';
 import { commitOf, compareStreams, horizonOf, stopped, type StreamName } from './marks.ts';
-import type { Entry, Frame, Inquiry, Inventory, Join, Piece } from './messages.ts';
+import type { Frame, Inquiry, Inventory, Join, Piece } from './messages.ts';
 import { NOWHERE, type Position } from './position.ts';
 import type { Copying, Replica } from './replica.ts';
 import { compareTerms, NO_TERM, type Term } from './term.ts';
@@ -41,8 +42,7 @@ export class Following {
     const { copies } = this.#context;
     for (const partition of frame.left) this.#left(incoming, partition);
     for (const partition of frame.settled) this.#settled(incoming, partition, frame.number);
-    copies.foresee?.(frame.entries);
-    for (const entry of frame.entries) this.#change(incoming, entry, frame);
+    if (frame.entries.index.length > 0) this.#changes(incoming, frame);
     for (const question of frame.questions) this.#answer(incoming, question);
     for (const piece of frame.pieces) this.#piece(incoming, piece, frame);
     for (const join of frame.joins) this.#join(incoming, join, frame);
@@ -52,7 +52,6 @@ export class Following {
     copies.markStream(incoming.mark);
     incoming.owe(copies.batch, frame.number, frame.sentMs);
     for (const { partition, term } of frame.yours) this.#takeOver(incoming, partition, term);
-    for (const { partition } of frame.entries) this.#trim(partition);
   }
 
   /** The connection is gone. Nobody leads from there any more, but the lease that the node has runs on. */
@@ -61,9 +60,12 @@ export class Following {
     if (incoming === undefined) return;
     this.#incoming.delete(node);
     this.#ended.set(node, incoming.mark.name);
-    for (const replica of this.#context.replicas.values()) {
-      if (replica.role.state === 'follows' && replica.role.incoming === incoming)
-        this.#context.stopFollowing(replica, 0);
+    const { nowMs, options, replicas } = this.#context;
+    const leaseLeftMs = Math.max(incoming.leaseEndMs - nowMs, 0);
+    for (const replica of replicas.values()) {
+      // All followers notice it together. They take turns, also where the lease has run out, or both would claim.
+      if (this.#follows(replica, incoming))
+        this.#context.stopFollowing(replica, leaseLeftMs + options.leaseMs * replica.turn(this.#context.node));
     }
   }
 
@@ -73,7 +75,7 @@ export class Following {
       const promisedIn = (partition: number): Term => replicas.get(partition)?.promised ?? NO_TERM;
       for (const ack of incoming.acks(batch, promisedIn, options.messageBytes, conditions.get(node) ?? 0)) {
         incoming.leaseEndMs = nowMs + options.leaseMs;
-        outbox.send(incoming.from, ack);
+        outbox.acknowledge(incoming.from, ack);
       }
     }
   }
@@ -143,27 +145,48 @@ export class Following {
     incoming.apart.delete(partition);
   }
 
-  #change(incoming: Incoming, { partition, changes, name, reply }: Entry, { number, stamp }: Frame): void {
-    const replica = this.#context.replicas.get(partition);
-    const role = replica?.role;
-    if (replica === undefined || role?.state !== 'follows' || role.incoming !== incoming) {
+  /** The entries of partitions that have joined this stream go into place together. Nearly always those are all. */
+  #changes(incoming: Incoming, { commands, entries, number, stamp }: Frame): void {
+    const { copies, options, replicas } = this.#context;
+    const { changes, index } = entries;
+    let areAll = true;
+    for (let at = 0, start = 0; at < index.length; at += INDEX_BYTES) {
+      const partition = readU32(index, at);
+      const end = readU32(index, at + 4);
+      const replica = replicas.get(partition);
+      const term = joinedTerm(replica, incoming);
+      if (replica === undefined || term === undefined) {
+        areAll = false;
+        this.#beforeJoin(incoming, { partition, changes: changes.subarray(start, end) }, number);
+      } else {
+        replica.backlog.addRange(term, number, changes, start, end);
+        replica.trim(options);
+      }
+      start = end;
+    }
+    const termIn = (partition: number): Term | undefined => joinedTerm(replicas.get(partition), incoming);
+    const taken = areAll ? entries : pack(unpack(entries).filter(({ partition }) => termIn(partition) !== undefined));
+    copies.putAll(taken, (partition) => ({ term: termIn(partition) as Term, number }));
+    for (const command of commands) {
+      const term = termIn(command.partition);
+      if (term !== undefined) replicas.get(command.partition)?.remember(command, { term, number }, stamp, options);
+    }
+  }
+
+  /** An entry for a copy that is being replaced, or that does not follow this stream. */
+  #beforeJoin(incoming: Incoming, { partition, changes }: Entry, number: number): void {
+    const role = this.#context.replicas.get(partition)?.role;
+    if (role?.state !== 'follows' || role.incoming !== incoming || role.copying === undefined) {
       incoming.apart.add(partition);
       return;
     }
     const at = { term: role.term, number };
-    const { copying } = role;
-    if (copying !== undefined) {
-      copying.recent.add(at, changes);
-      // What the leader says to be committed is so from the first piece on.
-      const { backlogBytes } = this.#context.options;
-      if (copying.recent.isOver(backlogBytes))
-        copying.recent.trim({ ...at, number: incoming.mark.committed }, backlogBytes);
-      this.#place(partition, changes, at, copying.staged);
-      return;
-    }
-    this.#context.copies.put(partition, changes, at);
-    replica.backlog.add(at, changes);
-    if (name !== undefined) replica.commands.add(name, at, stamp, copyOf(reply));
+    const { recent, staged } = role.copying;
+    recent.add(at, changes);
+    // The leader's word about commits holds from the first piece on.
+    const { backlogBytes } = this.#context.options;
+    if (recent.isOver(backlogBytes)) recent.trim({ ...at, number: incoming.mark.committed }, backlogBytes);
+    this.#place(partition, changes, at, staged);
   }
 
   /** The leader asks what there is. With the promise the answer stays true until the join comes. */
@@ -203,7 +226,10 @@ export class Following {
     if (isFirst) {
       // Only a copy that may be elected is worth keeping until the last piece.
       const isStaged = !inPlace && (replica.copy.state === 'whole' || replica.copy.state === 'old');
-      this.#follow(replica, incoming, term, { staged: isStaged ? [] : undefined, recent: new Backlog(at, []) });
+      this.#follow(replica, incoming, term, {
+        staged: isStaged ? [] : undefined,
+        recent: new Backlog(this.#context.copies, at),
+      });
       replica.base = 0;
       // What an old copy has is merged into what comes.
       const isMerged = replica.copy.state === 'old' && !settled.includes(partition);
@@ -221,7 +247,7 @@ export class Following {
   #place(partition: number, changes: Changes, at: Position, staged: Changes[] | undefined): void {
     if (changes.length === 0) return;
     if (staged === undefined) this.#context.copies.put(partition, changes, at);
-    else staged.push(changes);
+    else staged.push(changes.slice());
   }
 
   #join(incoming: Incoming, join: Join, { number, settled, stamp }: Frame): void {
@@ -302,9 +328,10 @@ export class Following {
   #follows({ role }: Replica, incoming: Incoming): boolean {
     return role.state === 'follows' && role.incoming === incoming;
   }
+}
 
-  #trim(partition: number): void {
-    const replica = this.#context.replicas.get(partition);
-    replica?.trim(this.#context.options);
-  }
+/** The term in which a replica follows this stream, once it has joined. */
+function joinedTerm(replica: Replica | undefined, incoming: Incoming): Term | undefined {
+  const role = replica?.role;
+  return role?.state === 'follows' && role.incoming === incoming && role.copying === undefined ? role.term : undefined;
 }

@@ -51,7 +51,7 @@ export class HandOvers {
       if (role.state === 'leads' && this.#successors(role.led).length > 0) return false;
       const successor = this.#given.get(replica);
       if (role.state !== 'alone' || successor === undefined) continue;
-      if (this.#leading.reaches(successor) && !this.#has(successor, STOPPING)) return false;
+      if (this.#leading.streamTo(successor) !== undefined && !this.#has(successor, STOPPING)) return false;
     }
     return true;
   }

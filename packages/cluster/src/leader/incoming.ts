@@ -1,7 +1,7 @@
 /**
  * The stream of frames from one leader, as the follower sees it.
  */
-import { compareStreams, type StreamMark, type StreamName } from './marks.ts';
+import type { StreamMark, StreamName } from './marks.ts';
 import type { Ack, Inventory, Offer, Question } from './messages.ts';
 import { split } from './portions.ts';
 import type { Term } from './term.ts';
@@ -29,10 +29,6 @@ export class Incoming {
     this.mark = { from, name, number: 0, committed: 0, horizon: 0 };
   }
 
-  isOlderThan(name: StreamName): boolean {
-    return compareStreams(this.mark.name, name) < 0;
-  }
-
   /** A frame is to be acknowledged when this batch is durable. */
   owe(batch: number, number: number, echoMs: number): void {
     this.#due.push({ batch, number, echoMs });
@@ -54,12 +50,7 @@ export class Incoming {
 
   /** One acknowledgement for all that has become durable, if there is anything; several where it has more to say than a message may. */
   acks(durable: number, promisedIn: (partition: number) => Term, mostBytes: number, condition: number): Ack[] {
-    const due = takeUntil(this.#due, durable);
-    const told = {
-      inventories: takeUntil(this.#inventories, durable).map(({ partition, term, has }) => ({ partition, term, has })),
-      offers: takeUntil(this.#offers, durable).map(({ offer }) => offer),
-    };
-    const last = due.at(-1);
+    const last = takeUntil(this.#due, durable).at(-1);
     if (last === undefined) return [];
     const apart: Question[] = [];
     for (const partition of this.apart) apart.push({ partition, term: promisedIn(partition) });
@@ -73,6 +64,11 @@ export class Incoming {
       inventories: [],
       offers: [],
       condition,
+    };
+    if (this.#inventories.length + this.#offers.length === 0) return [ack];
+    const told = {
+      inventories: takeUntil(this.#inventories, durable).map(({ partition, term, has }) => ({ partition, term, has })),
+      offers: takeUntil(this.#offers, durable).map(({ offer }) => offer),
     };
     if (told.inventories.length === 0 && told.offers.length === 0) return [ack];
     const parts = [...split(told, mostBytes)];

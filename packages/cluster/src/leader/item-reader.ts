@@ -3,6 +3,8 @@
  * refused, so each item has one form.
  */
 import { ByteReader } from '@torc/base/byte-reader';
+import { readU32 } from '@torc/base/bytes';
+import { type Entries, INDEX_BYTES, NO_ENTRIES } from './entries.ts';
 import { LEADER_LIMITS as LIMITS } from './limits.ts';
 import { NOWHERE, type Position } from './position.ts';
 import { compareTerms, NO_TERM, type Term } from './term.ts';
@@ -33,12 +35,11 @@ export class ItemReader extends ByteReader {
 
   list<T>(read: ReadItem<T>): readonly T[] {
     if (!this.flag()) return EMPTY;
-    const count = this.varint();
-    this.#items += count;
-    if (count === 0 || this.#items > LIMITS.items) throw this.error(`${count} items`);
+    const count = this.#count();
     // Each has a byte at least.
     this.need(count);
-    const [head, bit] = [this.#head, this.#bit];
+    const head = this.#head;
+    const bit = this.#bit;
     const items: T[] = [];
     let before: T | undefined;
     for (let n = 0; n < count; n += 1) {
@@ -47,7 +48,8 @@ export class ItemReader extends ByteReader {
       this.tail();
       items.push(before);
     }
-    [this.#head, this.#bit] = [head, bit];
+    this.#head = head;
+    this.#bit = bit;
     return items;
   }
 
@@ -97,9 +99,30 @@ export class ItemReader extends ByteReader {
     return { term: this.term(before.term), number: this.number(before.number) };
   }
 
+  /** A copy. */
   blob(): Uint8Array {
     if (!this.flag()) return NO_BYTES;
-    return this.raw(this.#other(this.varint(), 0));
+    return new Uint8Array(this.raw(this.#other(this.varint(), 0)));
+  }
+
+  /** Ranges of the message. */
+  entries(): Entries {
+    if (!this.flag()) return NO_ENTRIES;
+    const index = this.raw(this.#count() * INDEX_BYTES);
+    let end = 0;
+    for (let at = 0; at < index.length; at += INDEX_BYTES) {
+      const start = end;
+      end = readU32(index, at + 4);
+      this.require(start <= end, 'an entry that ends before it begins');
+    }
+    return { index, changes: this.raw(end) };
+  }
+
+  #count(): number {
+    const count = this.varint();
+    this.#items += count;
+    if (count === 0 || this.#items > LIMITS.items) throw this.error(`${count} items`);
+    return count;
   }
 
   #other<T>(value: T, before: T): T {

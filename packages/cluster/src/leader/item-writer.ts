@@ -7,6 +7,7 @@
  */
 import { CodecError } from '@torc/base/errors';
 import { ByteWriter } from '@torc/base/byte-writer';
+import { type Entries, INDEX_BYTES } from './entries.ts';
 import { LEADER_LIMITS as LIMITS } from './limits.ts';
 import { NOWHERE, type Position } from './position.ts';
 import { compareTerms, NO_TERM, type Term } from './term.ts';
@@ -29,17 +30,30 @@ export class ItemWriter extends ByteWriter {
   /** An empty list takes no bytes. */
   list<T>(items: readonly T[], write: WriteItem<T>): void {
     if (!this.flag(items.length > 0)) return;
-    this.#items += items.length;
-    if (this.#items > LIMITS.items) throw new CodecError(`a message about leaders with ${this.#items} items`);
-    this.varint(items.length);
-    const [head, bit] = [this.#head, this.#bit];
+    this.#count(items.length);
+    const head = this.#head;
+    const bit = this.#bit;
     let before: T | undefined;
     for (const item of items) {
       this.head();
       write(this, item, before);
       before = item;
     }
-    [this.#head, this.#bit] = [head, bit];
+    this.#head = head;
+    this.#bit = bit;
+  }
+
+  entries({ index, changes }: Entries): void {
+    if (!this.flag(index.length > 0)) return;
+    this.#count(index.length / INDEX_BYTES);
+    this.raw(index);
+    this.raw(changes);
+  }
+
+  #count(count: number): void {
+    this.#items += count;
+    if (this.#items > LIMITS.items) throw new CodecError(`a message about leaders with ${this.#items} items`);
+    this.varint(count);
   }
 
   /** Gives it back: whether something follows. */

@@ -5,14 +5,13 @@
 import { assert } from '@torc/base/assert';
 import type { ItemReader } from './item-reader.ts';
 import type { ItemWriter } from './item-writer.ts';
-import { NO_REPLY } from './command-names.ts';
 import { LEADER_LIMITS as LIMITS } from './limits.ts';
 import type { CopyState } from './marks.ts';
 import type {
   Ack,
   Claim,
   CommandName,
-  Entry,
+  FrameCommand,
   Hint,
   Inquiry,
   Inventory,
@@ -88,20 +87,15 @@ export function readRefusal(reader: ItemReader, before: Refusal | undefined): Re
   };
 }
 
-export function writeEntry(writer: ItemWriter, entry: Entry, before: Entry | undefined): void {
-  writer.partition(entry.partition, before?.partition);
-  writer.blob(entry.changes);
-  assert(entry.name !== undefined || entry.reply.length === 0, 'a reply goes with the name of its command');
-  if (!writer.flag(entry.name !== undefined)) return;
-  writeName(writer, entry.name as CommandName, before?.name);
-  writer.blob(entry.reply);
+export function writeFrameCommand(writer: ItemWriter, command: FrameCommand, before: FrameCommand | undefined): void {
+  writer.partition(command.partition, before?.partition);
+  writeName(writer, command.name, before?.name);
+  writer.blob(command.reply);
 }
 
-export function readEntry(reader: ItemReader, before: Entry | undefined): Entry {
+export function readFrameCommand(reader: ItemReader, before: FrameCommand | undefined): FrameCommand {
   const partition = reader.partition(before?.partition);
-  const changes = reader.blob();
-  if (!reader.flag()) return { partition, changes, name: undefined, reply: NO_REPLY };
-  return { partition, changes, name: readName(reader, before?.name), reply: readReply(reader) };
+  return { partition, name: readName(reader, before?.name), reply: readReply(reader) };
 }
 
 export function writeQuestion(writer: ItemWriter, question: Question, before: Question | undefined): void {

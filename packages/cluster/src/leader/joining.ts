@@ -11,13 +11,11 @@
  */
 import type { Changes } from './changes.ts';
 import { isCommitted } from './commits.ts';
-import { NO_REPLY } from './command-names.ts';
 import type { Context } from './context.ts';
 import type { Led } from './led.ts';
 import type { OldCopies } from './old-copies.ts';
 import { commitOf } from './marks.ts';
 import type { Outgoing, Stage } from './outgoing.ts';
-import { portions } from './portions.ts';
 import type { Position } from './position.ts';
 
 const NOTHING = new Uint8Array(0);
@@ -125,8 +123,7 @@ export class Joining {
 
   #begin(stream: Outgoing, { partition, replica, term }: Led, inPlace: boolean, isOld: boolean): void {
     stream.addPiece({ partition, term, changes: NOTHING, isFirst: true, inPlace });
-    const unsettled = replica.backlog.after(commitOf(replica.copy)).reverse();
-    const tail = unsettled.map((changes) => ({ partition, changes, name: undefined, reply: NO_REPLY }));
+    const tail = this.#context.copies.eachKey(replica.tail());
     const number = this.#next();
     stream.enter(partition, { at: 'copied', tail, from: undefined, isLast: false, inPlace, isOld, number });
   }
@@ -146,9 +143,16 @@ export class Joining {
       return this.#join(stream, led, since, recent.length > options.messageBytes ? NOTHING : recent, isOld);
     }
     if (tail.length > 0) {
-      const [part = []] = portions(tail, options.messageBytes - stream.sizeBytes);
-      for (const entry of part) stream.addEntry(entry);
-      return stream.enter(partition, { ...stage, tail: tail.slice(part.length), number: this.#next() });
+      // One record fits any frame. Its key stays in the tail while the record is being loaded.
+      for (let key = tail.at(-1); key !== undefined && stream.sizeBytes <= PIECES_BYTES; key = tail.at(-1)) {
+        const changes = copies.valuesOf(partition, [key]);
+        if (changes === undefined || (stream.sizeBytes > 0 && stream.sizeBytes + changes.length > options.messageBytes))
+          break;
+        stream.addEntry(partition, changes);
+        stream.enter(partition, { ...stage, number: this.#next() });
+        tail.pop();
+      }
+      return;
     }
     const page = copies.page(partition, stage.from);
     if (page === undefined) return;

@@ -6,17 +6,17 @@
  *
  * This is a state machine: no clock, no timer, no I/O. Its host
  *
- * - copies what its transport will use again before `receive`: backlogs keep changes that came in frames;
+ * - may use the bytes of changes again once `receive` or `wrote` has returned;
  * - calls `receive`, `connected` and `disconnected` as the network has it, and `tick` every few milliseconds;
  * - runs commands where `canRun` says so, gives `wrote` what each changed, and answers when the tokens of `whenWritten` and `whenRead` come back;
- * - ends each turn with `flush`, and then sends what `takeMessages` has, in order for each peer, and looks at `takeNotices`;
+ * - ends each turn with `flush`, and at once encodes and sends what `takeMessages` has, in order for each peer, and looks at `takeNotices`;
  * - says when batches are durable. All that a turn writes, commands and calls into `Copies` up to the end of `flush`, is in one batch: a crash must not keep
  *   a change and lose where it stands.
  */
 import { assert } from '@torc/base/assert';
 import type { Changes } from './changes.ts';
 import { Context, type ContextParts } from './context.ts';
-import type { BacklogEntry } from './backlog.ts';
+import { Backlog, type BacklogEntry } from './backlog.ts';
 import { type Earlier, NO_REPLY } from './command-names.ts';
 import { Elections } from './elections.ts';
 import { Following } from './following.ts';
@@ -25,7 +25,7 @@ import { Leading } from './leading.ts';
 import type { Led } from './led.ts';
 import { horizonOf, type PartitionMark } from './marks.ts';
 import type { CommandName, Hint, KeptReply, Message } from './messages.ts';
-import type { Notice, Sent } from './outbox.ts';
+import { type Notice, plainAck, type Sent } from './outbox.ts';
 import { type Overview, overviewOf } from './overview.ts';
 import { NOWHERE } from './position.ts';
 import { type Placement, Replica } from './replica.ts';
@@ -48,6 +48,9 @@ export interface EarlierCommand {
   readonly reply: KeptReply;
 }
 
+/** Each write trims its backlog. The last one of a partition goes by this clock, once it is committed. */
+const TRIM_MS = 1000;
+
 export class Leadership {
   readonly care: ReplicaCare;
   readonly hints: Hints;
@@ -55,6 +58,7 @@ export class Leadership {
   readonly #leading: Leading;
   readonly #following: Following;
   readonly #elections: Elections;
+  #trimMs = 0;
 
   /** `hints`: what a start finds of them. */
   constructor(parts: ContextParts, hints: readonly Hint[]) {
@@ -89,7 +93,7 @@ export class Leadership {
       replicas.delete(partition);
       return;
     }
-    const replica = known ?? new Replica(partition, placement, this.#context.stamp());
+    const replica = known ?? new Replica(partition, placement, this.#context.stamp(), new Backlog(copies, NOWHERE));
     replica.placement = placement;
     replicas.set(partition, replica);
     if (known === undefined) this.#begin(replica, found);
@@ -164,6 +168,10 @@ export class Leadership {
     this.#leading.tick(stalledMs);
     this.#elections.tick(stalledMs);
     this.hints.tick();
+    this.#context.outbox.repeatAcks(nowMs);
+    if (nowMs < this.#trimMs) return;
+    this.#trimMs = nowMs + TRIM_MS;
+    for (const replica of this.#context.replicas.values()) replica.trim(this.#context.options);
   }
 
   /**
@@ -221,15 +229,15 @@ export class Leadership {
 
   /** Whether commands run here now. Otherwise they are held, or forwarded to the leader. */
   canRun(partition: number): boolean {
-    const led = this.#ledAt(partition);
-    return led?.serves === true && !led.isHolding && !led.isDraining && !led.isLeaving;
+    return this.#ledAt(partition)?.runsCommands === true;
   }
 
   /** As `canRun`, and a majority has answered lately. */
   isFollowed(partition: number): boolean {
-    if (!this.canRun(partition)) return false;
+    const led = this.#ledAt(partition);
+    if (led?.runsCommands !== true) return false;
     const { nowMs, options, patience } = this.#context;
-    const confirmedMs = this.#mustLead(partition).group?.confirmedMs() ?? Number.NEGATIVE_INFINITY;
+    const confirmedMs = led.group?.confirmedMs() ?? Number.NEGATIVE_INFINITY;
     return nowMs - confirmedMs < options.leaseMs + patience.extraMs;
   }
 
@@ -268,6 +276,7 @@ export class Leadership {
   whenRead(partition: number, number: number, token: number, isStrict: boolean, nowMs: number): void {
     this.#context.nowMs = nowMs;
     const led = this.#mustLead(partition);
+    if (!isStrict) this.#leading.readMs = nowMs;
     const isSure = this.#context.flaws.readsUnconfirmed || (!isStrict && this.#leading.leaseLeftMs(led) > 0);
     this.#leading.wait(led, isSure ? number : Math.max(number, this.#leading.confirm(led)), token);
   }
@@ -275,6 +284,7 @@ export class Leadership {
   /** Whether leases say that this node still leads: for a read, to be asked after the value was taken. */
   isSure(partition: number, nowMs: number): boolean {
     this.#context.nowMs = nowMs;
+    this.#leading.readMs = nowMs;
     return this.#context.flaws.readsUnconfirmed || this.#leading.leaseLeftMs(this.#mustLead(partition)) > 0;
   }
 
@@ -299,6 +309,7 @@ export class Leadership {
   flush(nowMs: number): void {
     this.#context.nowMs = nowMs;
     this.#leading.flush();
+    this.#context.outbox.sendAcks(nowMs + this.#context.options.leaseMs / 2);
     this.#context.outbox.seal(this.#context.copies.batch);
   }
 
@@ -313,6 +324,7 @@ export class Leadership {
   #take(from: number, message: Message): void {
     switch (message.type) {
       case 'frame':
+        if (message.receipt !== undefined) this.#leading.acked(from, plainAck(message.receipt));
         return this.#following.take(from, message);
       case 'ack':
         return this.#leading.acked(from, message);
@@ -328,6 +340,7 @@ export class Leadership {
     if (found === 'new') replica.copy = { state: 'whole', at: NOWHERE, commit: NOWHERE, horizon: 0, stream: undefined };
     else if (found !== undefined) replica.restore(found.mark, found.backlog);
     replica.base = found === 'new' || found?.base === undefined ? 0 : found.base;
+    this.#context.mayLackLeaders = true;
     replica.role = {
       state: 'alone',
       dueMs: Math.max(graceEndMs, this.#context.nowMs) + options.leaseMs * replica.rank(node),

@@ -12,6 +12,7 @@ import type { Changes } from './changes.ts';
 import { NO_REPLY } from './command-names.ts';
 import { Commits, isCommitted } from './commits.ts';
 import type { Context } from './context.ts';
+import { reviewWait } from './stuck.ts';
 import { Joining } from './joining.ts';
 import { Led, type Wait } from './led.ts';
 import { LEADER_LIMITS } from './limits.ts';
@@ -22,22 +23,29 @@ import { Outgoing } from './outgoing.ts';
 import type { Replica } from './replica.ts';
 import { compareTerms, type Term } from './term.ts';
 
+/** A frame of this size takes no more entries: so it fits the buffers that both nodes use again. */
+const FULL_FRAME_BYTES = 96 * 1024;
+
 interface Written {
   readonly batch: number;
   readonly number: number;
 }
 
 export class Leading {
+  /** When a read last rested on leases. */
+  readMs: number = Number.NEGATIVE_INFINITY;
   readonly #context: Context;
   readonly #commits: Commits;
   readonly #joining: Joining;
   readonly #oldCopies: OldCopies;
   readonly #led = new Set<Led>();
-  readonly #outgoing = new Map<number, Outgoing>();
+  #streams: readonly Outgoing[] = [];
   readonly #written: Written[] = [];
   /** Where something began to wait in this turn: it may be committed already. */
   readonly #waiting = new Set<Led>();
   #streamCount: number;
+  /** When all partitions are looked at next: with each tick only while one of them holds commands. */
+  #reviewMs = 0;
   #hasAbandoned = false;
   /** This node's disk has its frames up to here. */
   #synced = 0;
@@ -70,20 +78,20 @@ export class Leading {
     const stream = new Outgoing(node, { boot: this.#context.boot, count: this.#streamCount });
     // The follower learns from any frame that the older stream is over, and with it all that was led there.
     stream.isWanted = this.#context.streamsBefore > 0;
-    this.#outgoing.set(node, stream);
+    this.#streams = [...this.#streams, stream];
     for (const { partition, replica } of this.#led)
       if (replica.holds(node)) stream.enter(partition, { at: 'unknown', fromMs: 0 });
   }
 
   disconnected(node: number): void {
-    const stream = this.#outgoing.get(node);
+    const stream = this.streamTo(node);
     if (stream === undefined) return;
-    this.#outgoing.delete(node);
+    this.#streams = this.#streams.filter((other) => other !== stream);
     for (const partition of stream.partitions) this.#regroup(partition);
   }
 
-  reaches(node: number): boolean {
-    return this.#outgoing.has(node);
+  streamTo(node: number): Outgoing | undefined {
+    return this.#streams.find(({ to }) => to === node);
   }
 
   /** A majority voted. This copy is what the partition is from now on. */
@@ -98,7 +106,7 @@ export class Leading {
     const led = new Led(replica, term, first, nowMs);
     this.#led.add(led);
     replica.role = { state: 'leads', led };
-    for (const stream of this.#outgoing.values()) {
+    for (const stream of this.#streams) {
       if (stream.to === node || !replica.holds(stream.to)) continue;
       const has = votes.get(stream.to);
       stream.enter(partition, has === undefined ? { at: 'unknown', fromMs: 0 } : { at: 'known', has });
@@ -109,7 +117,8 @@ export class Leading {
   /** A command changed something. The answer has to wait for this frame. */
   wrote(led: Led, changes: Changes, name: CommandName | undefined, reply: KeptReply = NO_REPLY): number {
     const { partition, replica, term, group } = led;
-    const { messageBytes } = this.#context.options;
+    const { options } = this.#context;
+    const { messageBytes } = options;
     assert(group !== undefined, 'a partition that is led is in a group');
     assert(changes.length <= messageBytes, 'what a command changes fits into a frame');
     // A turn has one frame, or several where that would be too large.
@@ -119,12 +128,11 @@ export class Leading {
     if (led.waits.length === 0 && isCommitted(led, led.touched)) led.waitingSinceMs = this.#context.nowMs;
     led.touched = number;
     group.touched = number;
-    const at = { term, number };
-    replica.backlog.add(at, changes);
-    const kept = name === undefined || reply.length > LEADER_LIMITS.replyBytes ? NO_REPLY : reply;
-    if (name !== undefined) replica.commands.add(name, at, this.#context.stamp(), kept);
-    const entry = { partition, changes, name, reply: kept };
-    for (const stream of this.#outgoing.values()) if (stream.carries(partition)) stream.addEntry(entry);
+    replica.backlog.add({ term, number }, changes);
+    replica.trim(options);
+    const command = name && { partition, name, reply: reply.length > LEADER_LIMITS.replyBytes ? NO_REPLY : reply };
+    if (command !== undefined) replica.remember(command, { term, number }, this.#context.stamp(), options);
+    for (const stream of this.#streams) if (stream.carries(partition)) stream.addEntry(partition, changes, command);
     return number;
   }
 
@@ -142,7 +150,7 @@ export class Leading {
 
   /** For a read that no lease covers: the number of a frame whose acknowledgement says that this node still leads. */
   confirm({ partition }: Led): number {
-    for (const stream of this.#outgoing.values()) if (stream.carries(partition)) stream.isWanted = true;
+    for (const stream of this.#streams) if (stream.carries(partition)) stream.isWanted = true;
     return this.#next();
   }
 
@@ -164,7 +172,7 @@ export class Leading {
   }
 
   acked(from: number, ack: Ack): void {
-    const stream = this.#outgoing.get(from);
+    const stream = this.streamTo(from);
     if (stream === undefined || compareStreams(stream.name, ack.stream) !== 0) return;
     const level = stream.ack(ack.number, ack.echoMs);
     for (const question of ack.apart) this.#parted(stream, question, ack.number);
@@ -192,7 +200,7 @@ export class Leading {
   /** The turn ends: its frame leaves. */
   flush(): void {
     const { copies, row } = this.#context;
-    for (const stream of this.#outgoing.values()) this.#joining.go(stream);
+    for (const stream of this.#streams) this.#joining.go(stream);
     this.#raiseHorizon();
     if (this.#hasNumber) this.#number(row.number);
     for (const group of this.#commits.advance(this.#synced)) {
@@ -201,16 +209,17 @@ export class Leading {
       for (const led of group.busy) this.#settle(led);
     }
     for (const led of this.#waiting) if (led.waits.length > 0) this.#settle(led);
-    this.#waiting.clear();
+    if (this.#waiting.size > 0) this.#waiting.clear();
     row.committed = this.#commits.upTo(row.number);
     if (this.#isDirty) copies.markStream(row);
     this.#send();
+    for (const stream of this.#streams) stream.endTurn();
     this.#hasNumber = false;
     this.#isDirty = false;
   }
 
   /** The frame that gathers is never called committed, however empty: a write may still go into it. */
-  get #lastSent(): number {
+  #lastSent(): number {
     return this.#context.row.number - (this.#isNumbered ? 1 : 0);
   }
 
@@ -223,7 +232,7 @@ export class Leading {
     row.horizon = horizon.stamp;
     probe.reached('leader: the horizon rose');
     if (this.#isDirty) return;
-    for (const stream of this.#outgoing.values()) stream.isWanted = true;
+    for (const stream of this.#streams) stream.isWanted = true;
     this.#next();
     this.#isDirty = true;
   }
@@ -233,7 +242,7 @@ export class Leading {
     const { nowMs, outbox, row } = this.#context;
     const { committed, horizon, number } = row;
     const head = { number, committed, horizon, sentMs: nowMs, stamp: this.#context.stamp() };
-    for (const stream of this.#outgoing.values()) {
+    for (const stream of this.#streams) {
       const frame = stream.frame(head);
       if (frame !== undefined) outbox.send(stream.to, frame);
     }
@@ -242,8 +251,8 @@ export class Leading {
 
   /** A frame that has more than so much already leaves. */
   #makeRoom(mostBytes: number): void {
-    for (const { sizeBytes } of this.#outgoing.values()) {
-      if (sizeBytes > 0 && sizeBytes > mostBytes) return this.#send();
+    for (const { sizeBytes } of this.#streams) {
+      if (sizeBytes > 0 && sizeBytes > Math.min(mostBytes, FULL_FRAME_BYTES)) return this.#send();
     }
   }
 
@@ -258,7 +267,7 @@ export class Leading {
     this.#led.delete(led);
     for (const { token } of led.waits.splice(0))
       if (typeof token === 'number') outbox.notify({ type: 'unknown', token });
-    for (const stream of this.#outgoing.values()) {
+    for (const stream of this.#streams) {
       if (!stream.leave(partition) || flaws.leftUnnamed) continue;
       stream.addLeft(partition, stream.to === successor ? led.term : undefined);
     }
@@ -274,6 +283,7 @@ export class Leading {
 
   /** Another node is to lead. That happens when everything here is committed and the successor has it, or not at all. */
   handOver(led: Led, successor: number): void {
+    this.#reviewMs = 0;
     led.isHolding = true;
     led.successor = successor;
     led.handOverEndMs = this.#context.nowMs + this.#context.options.stuckMs / 2;
@@ -283,23 +293,21 @@ export class Leading {
 
   /** `stalledMs`: so long this node stood still. Acknowledgements may be waiting to be read. */
   tick(stalledMs: number): void {
-    const { nowMs, options, patience } = this.#context;
-    const stuckMs = options.stuckMs + patience.extraMs + stalledMs;
-    const holdMs = options.leaseMs + patience.extraMs;
-    for (const led of this.#led) {
-      led.replica.trim(options);
-      if (nowMs > led.handOverEndMs) led.successor = undefined;
-      // Not every host asks for a notice: what was written and is not committed waits, too.
-      const isWaiting = led.waits.length > 0 || (led.serves && !isCommitted(led, led.touched));
-      const waitedMs = isWaiting ? nowMs - Math.max(led.waitingSinceMs, led.group?.advancedMs ?? 0) : 0;
-      const isLate = !led.serves && nowMs - led.progressMs > stuckMs;
-      if (isLate || waitedMs > stuckMs) this.stepDown(led.replica);
-      else if (led.successor === undefined) led.isHolding = waitedMs > holdMs;
-      else this.#settle(led);
+    const { nowMs, options } = this.#context;
+    if (nowMs >= this.#reviewMs) {
+      this.#reviewMs = nowMs + options.leaseMs / 2;
+      for (const led of this.#led) {
+        if (reviewWait(led, this.#context, stalledMs) === 'stuck') this.stepDown(led.replica);
+        else if (led.successor !== undefined) this.#settle(led);
+        if (led.isHolding) this.#reviewMs = 0;
+      }
     }
-    // Followers learn of the last commit of a leader that has nothing more to say.
-    const committed = this.#commits.upTo(this.#lastSent);
-    for (const stream of this.#outgoing.values()) if (stream.saidCommitted < committed) stream.isWanted = true;
+    // A leader that has nothing more to say tells its last commit, and renews the leases that its readers use.
+    const committed = this.#commits.upTo(this.#lastSent());
+    for (const stream of this.#streams) {
+      const isQuiet = nowMs - stream.sentMs >= options.leaseMs / 4;
+      if (isQuiet && (stream.saidCommitted < committed || stream.sentMs < this.readMs)) stream.isWanted = true;
+    }
   }
 
   /** What became committed is answered; a handover that waited for it happens. */
@@ -309,7 +317,7 @@ export class Leading {
     if (!led.serves && isCommitted(led, led.gathered)) {
       led.serves = true;
       led.replica.promises = 0;
-      this.#oldCopies.settle(led, this.#outgoing.values());
+      this.#oldCopies.settle(led, this.#streams);
       outbox.notify({ type: 'serves', partition, term });
     }
     let done = 0;
@@ -320,7 +328,7 @@ export class Leading {
       else token();
     }
     if (successor !== undefined && waits.length === 0 && isCommitted(led, led.touched)) {
-      const stream = this.#outgoing.get(successor);
+      const stream = this.streamTo(successor);
       if (stream?.isLevel(partition) && stream.acked >= led.touched) this.stepDown(led.replica, successor);
     }
     if (!led.isBusy) led.group?.busy.delete(led);
@@ -345,7 +353,7 @@ export class Leading {
     const led = this.#ledAt(partition);
     if (led === undefined) return;
     const before = led.group;
-    this.#commits.regroup(led, this.#outgoing.values(), this.#synced);
+    this.#commits.regroup(led, this.#streams, this.#synced);
     if (led.group !== undefined && led.group !== before) led.group.advancedMs ||= this.#context.nowMs;
     this.#settle(led);
   }

@@ -52,6 +52,10 @@ export class Led {
     return this.replica.partition;
   }
 
+  get runsCommands(): boolean {
+    return this.serves && !this.isHolding && !this.isDraining && !this.isLeaving;
+  }
+
   /** Whether the next commit matters to anybody. */
   get isBusy(): boolean {
     return !this.serves || this.waits.length > 0 || this.successor !== undefined;

@@ -5,6 +5,7 @@
  * Each list is for many partitions, so an election of all partitions of a node is one message to each peer.
  */
 import type { Changes, Keys } from './changes.ts';
+import type { Entries } from './entries.ts';
 import type { CopyState, StreamName } from './marks.ts';
 import type { Position } from './position.ts';
 import type { Term } from './term.ts';
@@ -114,12 +115,11 @@ export interface Offer extends Question {
   readonly next: Uint8Array | undefined;
 }
 
-export interface Entry {
+/** A forwarded command whose changes are among the entries of the same frame. */
+export interface FrameCommand {
   readonly partition: number;
-  readonly changes: Changes;
-  /** Of the command that did it, if another node had forwarded it. */
-  readonly name: CommandName | undefined;
-  /** Of that command: for the node that forwarded it, if this leader dies before it answers. */
+  readonly name: CommandName;
+  /** For the node that forwarded it, if this leader dies before it answers. */
   readonly reply: KeptReply;
 }
 
@@ -137,7 +137,8 @@ export interface Frame {
   readonly horizon: number;
   /** Partitions that the sender has stopped leading. Comes before everything else in the frame. */
   readonly left: readonly number[];
-  readonly entries: readonly Entry[];
+  readonly entries: Entries;
+  readonly commands: readonly FrameCommand[];
   readonly questions: readonly Inquiry[];
   readonly pieces: readonly Piece[];
   readonly joins: readonly Join[];
@@ -145,6 +146,8 @@ export interface Frame {
   readonly yours: readonly Question[];
   /** Old copies, of which everything is committed: they are whole with this frame, or are replaced from it on. */
   readonly settled: readonly number[];
+  /** For the stream in the other direction: an acknowledgement that has nothing more to say. */
+  receipt: Receipt | undefined;
 }
 
 /** Bits of a node's condition: reasons why it should not lead. */
@@ -165,6 +168,8 @@ export interface Ack {
   /** Of the sender: `DISK_FULL`, `STOPPING`, or 0. */
   readonly condition: number;
 }
+
+export type Receipt = Pick<Ack, 'stream' | 'number' | 'echoMs'>;
 
 export interface Ballot {
   readonly type: 'ballot';

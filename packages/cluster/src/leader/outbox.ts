@@ -2,7 +2,7 @@
  * What leaves this node, and what becomes of commands. Claims and votes of one call are one message to each peer. A message that rests on something that is
  * not durable yet waits for its batch.
  */
-import type { Claim, CommandName, Hint, Message, Refusal, Taken, Vote } from './messages.ts';
+import type { Ack, Claim, CommandName, Hint, Message, Receipt, Refusal, Taken, Vote } from './messages.ts';
 import { split } from './portions.ts';
 import type { Term } from './term.ts';
 
@@ -48,6 +48,10 @@ export class Outbox {
   readonly #now = new Map<number, MutableBallot>();
   readonly #later = new Map<number, MutableBallot>();
   readonly #hints = new Map<number, MutableHints>();
+  /** Acknowledgements of this turn. */
+  readonly #acks: { readonly to: number; readonly message: Ack }[] = [];
+  /** By leader: the newest acknowledgement, if it rode on a frame. */
+  readonly #ridden = new Map<number, { readonly ack: Ack; readonly repeatMs: number }>();
   readonly #messageBytes: number;
 
   constructor(messageBytes: number) {
@@ -56,6 +60,38 @@ export class Outbox {
 
   send(to: number, message: Message): void {
     this.#sent.push({ to, message });
+  }
+
+  acknowledge(to: number, ack: Ack): void {
+    this.#acks.push({ to, message: ack });
+  }
+
+  /**
+   * Sends the turn's acknowledgements. One that only names a number rides on a frame to the same node, which halves the
+   * messages between nodes that both lead. That frame may be lost while the acknowledged stream goes on, so the newest
+   * is repeated by itself at `repeatMs`.
+   */
+  sendAcks(repeatMs: number): void {
+    for (let sent = this.#acks.shift(); sent !== undefined; sent = this.#acks.shift()) {
+      const { to, message: ack } = sent;
+      const isPlain = ack.apart.length + ack.inventories.length + ack.offers.length + ack.condition === 0;
+      const carrier = this.#sent.find((other) => other.to === to && other.message.type === 'frame')?.message;
+      if (isPlain && carrier?.type === 'frame') {
+        carrier.receipt = ack;
+        this.#ridden.set(to, { ack, repeatMs: this.#ridden.get(to)?.repeatMs ?? repeatMs });
+      } else {
+        this.#sent.push(sent);
+        this.#ridden.delete(to);
+      }
+    }
+  }
+
+  repeatAcks(nowMs: number): void {
+    for (const [to, { ack, repeatMs }] of this.#ridden) {
+      if (nowMs < repeatMs) continue;
+      this.#ridden.delete(to);
+      this.send(to, ack);
+    }
   }
 
   notify(notice: Notice): void {
@@ -107,6 +143,7 @@ export class Outbox {
   release(durable: number, node: number): Message[] {
     let count = 0;
     while (count < this.#held.length && (this.#held[count] as Held).batch <= durable) count += 1;
+    if (count === 0) return [];
     const due = this.#held.splice(0, count);
     for (const { to, message } of due) if (to !== node) this.#sent.push({ to, message });
     return due.filter(({ to }) => to === node).map(({ message }) => message);
@@ -123,6 +160,10 @@ export class Outbox {
     this.#notices = [];
     return notices;
   }
+}
+
+export function plainAck({ stream, number, echoMs }: Receipt): Ack {
+  return { type: 'ack', stream, number, echoMs, apart: [], inventories: [], offers: [], condition: 0 };
 }
 
 function ballotOf(ballots: Map<number, MutableBallot>, to: number): MutableBallot {

@@ -4,9 +4,11 @@
  * A partition on it goes through these stages: `unknown` (what does the follower have?), `asked`, `known`, then either `joined` or, where too much
  * differs, `copied` piece by piece and then `joined`. It counts for majorities once the number of its join is acknowledged.
  */
+import type { Changes, Keys } from './changes.ts';
+import { EntriesWriter } from './entries.ts';
 import type { StreamName } from './marks.ts';
-import type { Entry, Frame, Inquiry, Inventory, Join, Piece, Question } from './messages.ts';
-import { sizeOf } from './portions.ts';
+import type { Frame, FrameCommand, Inquiry, Inventory, Join, Piece, Question } from './messages.ts';
+import { ITEM_BYTES, sizeOf } from './portions.ts';
 import type { Term } from './term.ts';
 
 export type Stage =
@@ -33,8 +35,8 @@ export type Stage =
     }
   | {
       readonly at: 'copied';
-      /** Changes that were not known to be committed when it began: they are sent once more, before the pieces. */
-      readonly tail: readonly Entry[];
+      /** Keys that were not known to be committed when it began: their records are sent once more, before the pieces. */
+      readonly tail: Keys[];
       /** Where the next piece begins. */
       readonly from: Uint8Array | undefined;
       /** All pieces are sent; the join is next. */
@@ -46,12 +48,16 @@ export type Stage =
     }
   | { readonly at: 'joined'; readonly number: number };
 
+const NONE: readonly never[] = [];
+
 export class Outgoing {
   readonly to: number;
   readonly name: StreamName;
   acked = 0;
   /** When the newest acknowledged frame was sent. */
   ackedSentMs: number = Number.NEGATIVE_INFINITY;
+  /** When the newest frame was sent. */
+  sentMs: number = Number.NEGATIVE_INFINITY;
   /** A frame is wanted even if it carries nothing: for what its acknowledgement says. */
   isWanted = false;
   readonly #stages = new Map<number, Stage>();
@@ -59,16 +65,18 @@ export class Outgoing {
   readonly #unfinished = new Set<number>();
   /** Partitions whose join is not acknowledged yet. */
   readonly #joining = new Set<number>();
+  readonly #carried = new Set<number>();
   #saidCommitted = 0;
   #saidHorizon = 0;
   /** Of what has gathered since the last frame. */
   #sizeBytes = 0;
-  #entries: Entry[] = [];
+  readonly #entries = new EntriesWriter();
+  #commands: FrameCommand[] = [];
   #questions: Inquiry[] = [];
   #pieces: Piece[] = [];
   #joins: Join[] = [];
-  #left: number[] = [];
-  #yours: Question[] = [];
+  readonly #left: number[] = [];
+  readonly #yours: Question[] = [];
   #settled: number[] = [];
 
   constructor(to: number, name: StreamName) {
@@ -81,7 +89,7 @@ export class Outgoing {
   }
 
   get unfinished(): readonly number[] {
-    return [...this.#unfinished];
+    return this.#unfinished.size === 0 ? NONE : [...this.#unfinished];
   }
 
   get saidCommitted(): number {
@@ -94,6 +102,8 @@ export class Outgoing {
 
   enter(partition: number, stage: Stage): void {
     this.#stages.set(partition, stage);
+    if (stage.at === 'joined' || stage.at === 'copied') this.#carried.add(partition);
+    else this.#carried.delete(partition);
     if (stage.at === 'joined') {
       this.#unfinished.delete(partition);
       this.#joining.add(partition);
@@ -107,8 +117,10 @@ export class Outgoing {
   leave(partition: number): boolean {
     this.#unfinished.delete(partition);
     this.#joining.delete(partition);
+    this.#carried.delete(partition);
     const isOf = (item: { readonly partition: number }): boolean => item.partition !== partition;
-    this.#entries = this.#entries.filter(isOf);
+    this.#entries.remove(partition);
+    this.#commands = this.#commands.filter(isOf);
     this.#questions = this.#questions.filter(isOf);
     this.#pieces = this.#pieces.filter(isOf);
     this.#joins = this.#joins.filter(isOf);
@@ -124,14 +136,14 @@ export class Outgoing {
 
   /** Whether changes of this partition travel on it. */
   carries(partition: number): boolean {
-    const stage = this.#stages.get(partition);
-    return stage?.at === 'joined' || stage?.at === 'copied';
+    return this.#carried.has(partition);
   }
 
   /** Takes an acknowledgement, and gives the partitions that are level now. */
-  ack(number: number, sentMs: number): number[] {
+  ack(number: number, sentMs: number): readonly number[] {
     this.acked = Math.max(this.acked, number);
     this.ackedSentMs = Math.max(this.ackedSentMs, sentMs);
+    if (this.#joining.size === 0) return NONE;
     const level = [...this.#joining].filter((partition) => this.isLevel(partition));
     for (const partition of level) this.#joining.delete(partition);
     return level;
@@ -141,9 +153,17 @@ export class Outgoing {
     return this.#sizeBytes;
   }
 
-  addEntry(entry: Entry): void {
-    this.#sizeBytes += sizeOf(entry);
-    this.#entries.push(entry);
+  addEntry(partition: number, changes: Changes, command?: FrameCommand): void {
+    this.#sizeBytes += ITEM_BYTES + changes.length;
+    this.#entries.add(partition, changes);
+    if (command === undefined) return;
+    this.#sizeBytes += ITEM_BYTES + command.reply.length;
+    this.#commands.push(command);
+  }
+
+  /** The turn's last frame has left. Its bytes stay as they are until the next entry. */
+  endTurn(): void {
+    this.#entries.rewind();
   }
 
   addQuestion(question: Inquiry): void {
@@ -173,27 +193,36 @@ export class Outgoing {
 
   /** What has gathered since the last frame; undefined: nothing. */
   frame(head: Pick<Frame, 'number' | 'committed' | 'sentMs' | 'stamp' | 'horizon'>): Frame | undefined {
-    const lists = [this.#entries, this.#questions, this.#pieces, this.#joins, this.#left, this.#yours, this.#settled];
-    if (!this.isWanted && lists.every((list) => list.length === 0)) return undefined;
+    const notes = this.#questions.length + this.#left.length + this.#yours.length + this.#settled.length;
+    const carried = this.#pieces.length + this.#joins.length;
+    if (!this.isWanted && this.#entries.isEmpty && notes + carried === 0) return undefined;
     const frame: Frame = {
       type: 'frame',
       stream: this.name,
-      ...head,
+      number: head.number,
+      committed: head.committed,
+      sentMs: head.sentMs,
+      stamp: head.stamp,
+      left: drain(this.#left),
+      entries: this.#entries.take(),
+      questions: drain(this.#questions),
+      pieces: drain(this.#pieces),
+      joins: drain(this.#joins),
+      yours: drain(this.#yours),
       horizon: head.horizon > this.#saidHorizon ? head.horizon : 0,
-      left: this.#left,
-      entries: this.#entries,
-      questions: this.#questions,
-      pieces: this.#pieces,
-      joins: this.#joins,
-      yours: this.#yours,
-      settled: this.#settled,
+      settled: drain(this.#settled),
+      commands: drain(this.#commands),
+      receipt: undefined,
     };
-    this.#settled = [];
-    [this.#entries, this.#questions, this.#pieces, this.#joins, this.#left, this.#yours] = [[], [], [], [], [], []];
     this.isWanted = false;
+    this.sentMs = head.sentMs;
     this.#sizeBytes = 0;
     this.#saidCommitted = head.committed;
     this.#saidHorizon = head.horizon;
     return frame;
   }
+}
+
+function drain<T>(list: T[]): readonly T[] {
+  return list.length === 0 ? NONE : list.splice(0);
 }

@@ -6,7 +6,7 @@ import type { Changes, Keys } from './changes.ts';
 import type { KeptReply, NamedCommand } from './messages.ts';
 
 /** An item of a list has a few bytes, and takes so many once it is decoded. */
-const ITEM_BYTES = 100;
+export const ITEM_BYTES = 100;
 
 interface Item {
   readonly changes?: Changes;
@@ -23,7 +23,7 @@ export function sizeOf({ changes, commands, inventory, has, reply }: Item): numb
 }
 
 /** At most so many bytes each, but one item at least. */
-export function* portions<T extends object>(items: readonly T[], mostBytes: number): Generator<T[]> {
+function* portions<T extends object>(items: readonly T[], mostBytes: number): Generator<T[]> {
   let portion: T[] = [];
   let bytes = 0;
   for (const item of items) {

@@ -101,7 +101,7 @@ export class ReplicaCare {
       horizon,
       stream: undefined,
     };
-    replica.backlog = new Backlog(NOWHERE, []);
+    replica.backlog = new Backlog(copies, NOWHERE);
     replica.base = 0;
     replica.role.dueMs = nowMs + MERGE_AFTER_MS;
     copies.markPartition(partition, replica.mark);

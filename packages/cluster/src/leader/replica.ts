@@ -12,13 +12,13 @@
  *    changes it.
  * 2. `lease` outlives the leader that it was given to: until it has run out nobody else gets a vote, whatever happened meanwhile.
  */
-import { Backlog, type BacklogEntry } from './backlog.ts';
-import type { Changes } from './changes.ts';
+import type { Backlog, BacklogEntry } from './backlog.ts';
+import type { Changes, Keys } from './changes.ts';
 import { CommandNames } from './command-names.ts';
 import type { LeaderOptions } from './context.ts';
 import { commitOf, type Copy, type PartitionMark, stopped } from './marks.ts';
-import type { Inventory } from './messages.ts';
-import { NOWHERE } from './position.ts';
+import type { FrameCommand, Inventory } from './messages.ts';
+import { NOWHERE, type Position } from './position.ts';
 import { compareTerms, NO_TERM, type Term } from './term.ts';
 import type { Incoming } from './incoming.ts';
 import type { Led } from './led.ts';
@@ -63,7 +63,7 @@ export class Replica {
    * 0: that is not known.
    */
   base = 0;
-  backlog: Backlog = new Backlog(NOWHERE, []);
+  backlog: Backlog;
   readonly commands: CommandNames;
   role: Role = { state: 'alone', dueMs: Number.POSITIVE_INFINITY };
   /** Would a majority vote for this node? Nothing is promised yet, and the node goes on with its role meanwhile. */
@@ -78,7 +78,8 @@ export class Replica {
   lease: Incoming | undefined;
 
   /** `stamp`: before it this node, which has just started, knows of no command. */
-  constructor(partition: number, placement: Placement, stamp: number) {
+  constructor(partition: number, placement: Placement, stamp: number, backlog: Backlog) {
+    this.backlog = backlog;
     this.commands = new CommandNames(stamp);
     this.partition = partition;
     this.placement = placement;
@@ -88,7 +89,8 @@ export class Replica {
     this.promised = mark.promised;
     this.highest = mark.promised;
     this.copy = stopped(mark.copy);
-    this.backlog = new Backlog(mark.copy.commit, backlog);
+    this.backlog.begin(mark.copy.commit);
+    for (const { at, changes } of backlog) this.backlog.add(at, changes);
   }
 
   get mark(): PartitionMark {
@@ -101,7 +103,7 @@ export class Replica {
   }
 
   /** What was taken since the last known commit may have to be undone. */
-  tail(): Changes[] {
+  tail(): Keys[] {
     return this.backlog.after(commitOf(this.copy));
   }
 
@@ -121,13 +123,14 @@ export class Replica {
   }
 
   /** Lets go of what followers that were away for long would need. */
-  trim({
-    backlogBytes,
-    commandNames,
-    replyBytes,
-  }: Pick<LeaderOptions, 'backlogBytes' | 'commandNames' | 'replyBytes'>): void {
+  trim({ backlogBytes }: LeaderOptions): void {
     if (this.backlog.isOver(backlogBytes)) this.backlog.trim(commitOf(this.copy), backlogBytes);
-    this.commands.trim(commandNames, replyBytes);
+  }
+
+  /** A forwarded command ran. The oldest names and replies make room for it. */
+  remember({ name, reply }: FrameCommand, at: Position, stamp: number, options: LeaderOptions): void {
+    this.commands.add(name, at, stamp, reply);
+    this.commands.trim(options.commandNames, options.replyBytes);
   }
 
   /** How many replicas are to lead before this node, the one that led last left out. */

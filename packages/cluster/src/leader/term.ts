@@ -17,6 +17,7 @@ export const NO_TERM: Term = { placement: 0, count: 0, node: 0 };
 
 /** Below 0: `a` is the lower one. */
 export function compareTerms(a: Term, b: Term): number {
+  if (a === b) return 0;
   return a.placement - b.placement || a.count - b.count || a.node - b.node;
 }
 

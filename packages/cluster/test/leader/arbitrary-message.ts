@@ -1,11 +1,11 @@
 /** Messages about leaders as fast-check draws them: often with what the item before has, as real ones. */
 import fc from 'fast-check';
+import { pack } from '../../src/leader/entries.ts';
 import type {
   Ack,
   Ballot,
   Claim,
   CommandName,
-  Entry,
   Frame,
   Hint,
   HintMessage,
@@ -76,14 +76,7 @@ const someBytes: fc.Arbitrary<Uint8Array | undefined> = fc.option(bytes, { nil: 
 const inquiry: fc.Arbitrary<Inquiry> = record({ partition, term, from: someBytes });
 const offer: fc.Arbitrary<Offer> = record({ partition, term, changes: bytes, next: someBytes });
 const name: fc.Arbitrary<CommandName> = record({ node: number, boot: number, count: number });
-const named = record({ partition, changes: bytes, name, reply: bytes });
-const unnamed = record({
-  partition,
-  changes: bytes,
-  name: fc.constant(undefined),
-  reply: fc.constant(new Uint8Array(0)),
-});
-const entry: fc.Arbitrary<Entry> = fc.oneof(named, unnamed);
+const entries = fc.array(record({ partition: fc.nat(), changes: bytes })).map(pack);
 const join: fc.Arbitrary<Join> = record({
   partition,
   term,
@@ -110,7 +103,11 @@ const frame: fc.Arbitrary<Frame> = record({
   sentMs: timeMs,
   stamp: number,
   left: fc.array(partition),
-  entries: fc.array(entry),
+  entries,
+  commands: fc.array(record({ partition, name, reply: bytes })),
+  receipt: fc.option(record({ stream: record({ boot: number, count: number }), number, echoMs: timeMs }), {
+    nil: undefined,
+  }),
   questions: fc.array(inquiry),
   pieces: fc.array(piece),
   joins: fc.array(join),

@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import { CodecError } from '@torc/base/errors';
 import fc from 'fast-check';
 import { decodeLeader, encodeLeader } from '../../src/leader/codec.ts';
-import { NO_REPLY } from '../../src/leader/command-names.ts';
+import { NO_ENTRIES, pack } from '../../src/leader/entries.ts';
 import { LEADER_LIMITS as LIMITS } from '../../src/leader/limits.ts';
-import type { Ballot, Claim, Entry, Frame, Message } from '../../src/leader/messages.ts';
+import type { Ballot, Claim, Frame, Message } from '../../src/leader/messages.ts';
 import { message } from './arbitrary-message.ts';
 
 const FRAME: Frame = {
@@ -17,7 +17,9 @@ const FRAME: Frame = {
   stamp: 1_800_000_000_000_000,
   sentMs: 123_456_789.125,
   left: [],
-  entries: [],
+  entries: NO_ENTRIES,
+  commands: [],
+  receipt: undefined,
   questions: [],
   pieces: [],
   joins: [],
@@ -96,22 +98,15 @@ test('the sender keeps to the limits, too', () => {
   const left = Array.from({ length: LIMITS.items }, (_, at) => at);
   assert.equal((decodeLeader(encodeLeader({ ...FRAME, left })) as Frame).left.length, LIMITS.items);
   assert.throws(() => encodeLeader({ ...FRAME, left: [...left, 0] }), CodecError);
-  const entries: readonly Entry[] = [
-    { partition: 0, changes: new Uint8Array(LIMITS.messageBytes), name: undefined, reply: NO_REPLY },
-  ];
+  const entries = pack([{ partition: 0, changes: new Uint8Array(LIMITS.messageBytes) }]);
   assert.throws(() => encodeLeader({ ...FRAME, entries }), CodecError);
   assert.throws(() => decodeLeader(new Uint8Array(LIMITS.messageBytes + 1)), /24117249 bytes/);
 });
 
-test('a quiet frame has 29 bytes, an entry five beside its changes, and 256 claims 739', () => {
-  assert.equal(encodeLeader(FRAME).length, 29);
-  const entries = Array.from({ length: 100 }, (_, at) => ({
-    partition: at * 37,
-    changes: new Uint8Array(200),
-    name: undefined,
-    reply: NO_REPLY,
-  }));
-  assert.ok(encodeLeader({ ...FRAME, entries }).length <= 29 + 1 + 100 * (5 + 200));
+test('a quiet frame has 30 bytes, an entry eight beside its changes, and 256 claims 739', () => {
+  assert.equal(encodeLeader(FRAME).length, 30);
+  const entries = pack(Array.from({ length: 100 }, (_, at) => ({ partition: at * 37, changes: new Uint8Array(200) })));
+  assert.equal(encodeLeader({ ...FRAME, entries }).length, 30 + 1 + 100 * (8 + 200));
   const last = { placement: 3, count: 7, node: 2 };
   const claim = { term: { placement: 3, count: 8, node: 1 }, position: { term: last, number: 8_123_456 } };
   const rest = { ...claim, asks: false, released: undefined };
@@ -121,8 +116,11 @@ test('a quiet frame has 29 bytes, an entry five beside its changes, and 256 clai
   assert.equal(encodeLeader(ballotOf(adjacent)).length, 271);
 });
 
-test('byte fields are ranges of the message, not copies', () => {
-  const entries = [{ partition: 5, changes: new Uint8Array(100), name: undefined, reply: NO_REPLY }];
-  const bytes = encodeLeader({ ...FRAME, entries });
-  assert.equal((decodeLeader(bytes) as Frame).entries[0]?.changes.buffer, bytes.buffer);
+test('entries are ranges of the message, and other bytes are copies', () => {
+  const changes = new Uint8Array(100).fill(7);
+  const piece = { partition: 5, term: { placement: 1, count: 1, node: 1 }, changes, isFirst: false, inPlace: false };
+  const bytes = encodeLeader({ ...FRAME, entries: pack([{ partition: 5, changes }]), pieces: [piece] });
+  const { entries, pieces } = decodeLeader(bytes) as Frame;
+  bytes.fill(0);
+  assert.deepEqual([entries.changes, pieces], [new Uint8Array(100), [piece]]);
 });

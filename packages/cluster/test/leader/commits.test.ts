@@ -1,16 +1,19 @@
 /** What a majority has, counted for many partitions at once. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Backlog } from '../../src/leader/backlog.ts';
 import { Commits, isCommitted } from '../../src/leader/commits.ts';
 import { Led } from '../../src/leader/led.ts';
 import { Outgoing } from '../../src/leader/outgoing.ts';
+import { NOWHERE } from '../../src/leader/position.ts';
 import { Replica } from '../../src/leader/replica.ts';
 
 const TERM = { placement: 1, count: 1, node: 1 };
 
 function ledAt(partition: number, first: number): Led {
   const replicas = [1, 2, 3].map((node) => ({ node, counts: true }));
-  return new Led(new Replica(partition, { number: 1, replicas }, 0), TERM, first, 0);
+  const backlog = new Backlog({ copyKeys: () => 0 }, NOWHERE);
+  return new Led(new Replica(partition, { number: 1, replicas }, 0, backlog), TERM, first, 0);
 }
 
 function streams(...numbers: number[]): Outgoing[] {

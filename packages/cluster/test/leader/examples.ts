@@ -1,5 +1,6 @@
 /** The examples of `docs/protocols/leader-messages.md`, by their headings. */
 import { asciiBytes } from '@torc/base/bytes';
+import { pack } from '../../src/leader/entries.ts';
 import type { Message } from '../../src/leader/messages.ts';
 
 const OLD = { placement: 3, count: 7, node: 2 };
@@ -19,10 +20,12 @@ export const EXAMPLES: Readonly<Record<string, Message>> = {
     stamp: 70_000,
     horizon: 50_000,
     left: [],
-    entries: [
-      { partition: 9, changes: asciiBytes('changes'), name: NAME, reply: asciiBytes(':7') },
-      { partition: 10, changes: asciiBytes('more'), name: undefined, reply: new Uint8Array(0) },
-    ],
+    entries: pack([
+      { partition: 9, changes: asciiBytes('changes') },
+      { partition: 10, changes: asciiBytes('more') },
+    ]),
+    commands: [{ partition: 9, name: NAME, reply: asciiBytes(':7') }],
+    receipt: { stream: { boot: 3, count: 1 }, number: 77, echoMs: 62.5 },
     questions: [],
     pieces: [],
     joins: [

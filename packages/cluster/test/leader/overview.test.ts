@@ -5,12 +5,19 @@ import { Commits } from '../../src/leader/commits.ts';
 import { Led } from '../../src/leader/led.ts';
 import { Outgoing } from '../../src/leader/outgoing.ts';
 import { overviewOf } from '../../src/leader/overview.ts';
+import { Backlog } from '../../src/leader/backlog.ts';
+import { NOWHERE } from '../../src/leader/position.ts';
 import { Replica } from '../../src/leader/replica.ts';
 
 const TERM = { placement: 1, count: 1, node: 1 };
 
 function replicaOf(partition: number): Replica {
-  return new Replica(partition, { number: 1, replicas: [1, 2, 3].map((node) => ({ node, counts: true })) }, 0);
+  return new Replica(
+    partition,
+    { number: 1, replicas: [1, 2, 3].map((node) => ({ node, counts: true })) },
+    0,
+    new Backlog({ copyKeys: () => 0 }, NOWHERE),
+  );
 }
 
 /** Led by this node; only these followers are level. */

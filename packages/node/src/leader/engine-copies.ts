@@ -8,6 +8,7 @@
  */
 import { DamageError } from '@torc/base/errors';
 import type { Changes, Copies, Keys, Page } from '@torc/cluster/leader/changes';
+import { type Entries, unpack } from '@torc/cluster/leader/entries';
 import type { Found } from '@torc/cluster/leader/leadership';
 import type { PartitionMark, StreamMark } from '@torc/cluster/leader/marks';
 import type { CommandName, Hint } from '@torc/cluster/leader/messages';
@@ -15,6 +16,7 @@ import type { Position } from '@torc/cluster/leader/position';
 import { EMPTY_COPY } from '@torc/cluster/leader/replica';
 import type { NodeParts } from '../node.ts';
 import { RecordPutter } from '../replica/record-putter.ts';
+import { copyKeys, keyList, keysIn } from './copies/change-list.ts';
 import { CommandWrites } from './copies/command-writes.ts';
 import { DroppedPartitions } from './copies/dropped-partitions.ts';
 import { HintRecords } from './copies/hint-records.ts';
@@ -126,12 +128,21 @@ export class EngineCopies implements Copies {
     if (!this.#records.put(changes)) this.spoiled.push(partition);
   }
 
-  foresee(entries: readonly { readonly changes: Changes }[]): void {
-    this.#records.ahead.foresee(entries);
+  putAll(entries: Entries): void {
+    this.#marks.putsEntries();
+    if (!this.#records.put(entries.changes)) this.spoiled.push(...unpack(entries).map(({ partition }) => partition));
   }
 
-  keysOf(changes: readonly Changes[]): Keys {
-    return this.#records.keysOf(changes);
+  copyKeys(changes: Changes, start: number, end: number, into: Uint8Array, at: number): number {
+    return copyKeys(changes, start, end, into, at);
+  }
+
+  eachKey(lists: readonly Keys[]): Keys[] {
+    return keysIn(lists).map((key) => keyList([key]));
+  }
+
+  keysOf(lists: readonly Keys[]): Keys {
+    return keyList(keysIn(lists));
   }
 
   valuesOf(partition: number, keys: readonly Keys[]): Changes | undefined {

@@ -35,6 +35,8 @@ import { WaitingStreams } from './recovery/waiting-streams.ts';
 
 /** How often it is looked whose leases and patience have run out. */
 const TICK_MS = 10;
+/** Several steps of a failover wait for a tick, so ticks come faster for a while after a leader's connection ended. */
+const FAILOVER = { tickMs: 2, forMs: 250 };
 
 /** After a refused batch the disk has so long to find room, and a peer's full queue to drain. */
 const AGAIN_MS = 100;
@@ -84,9 +86,12 @@ export class LeaderRing implements LeaderApi {
   #isBehindDisk = false;
   readonly #placing: Placing;
   #timer: Timer | undefined;
+  #hurryUntilMs = 0;
   #isTurnSet = false;
   #isClosed = false;
-  readonly #turnEnd = (): void => this.#endTurn();
+  readonly #turnEnd = (): void => {
+    if (this.#isTurnSet) this.#endTurn();
+  };
 
   constructor(parts: LeaderRingParts, node: NodeParts) {
     const { engine } = node;
@@ -197,9 +202,12 @@ export class LeaderRing implements LeaderApi {
   durable(batch: number): void {
     this.#frames.durable(batch);
     this.#agree();
-    if (this.#isBehindDisk) return;
-    this.#leadership.durable(batch, this.#parts.clock.monotonicMs());
-    this.#turnSoon();
+    // Commands that arrived during the sync run first, so that the acknowledgement rides on their frame.
+    this.#parts.clock.onTurnEnd(() => {
+      if (this.#isBehindDisk || this.#isClosed) return;
+      this.#leadership.durable(batch, this.#parts.clock.monotonicMs());
+      this.#endTurn();
+    });
   }
 
   /** The disk had no room for a batch. The log took it back, and with it what the protocol had written down. */
@@ -222,7 +230,9 @@ export class LeaderRing implements LeaderApi {
   }
 
   left(node: number): void {
-    this.#leadership.leaderGone(node, this.#parts.clock.monotonicMs());
+    const nowMs = this.#parts.clock.monotonicMs();
+    this.#hurryUntilMs = nowMs + FAILOVER.forMs;
+    this.#leadership.leaderGone(node, nowMs);
     this.router.left(node);
     this.#turnSoon();
   }
@@ -301,7 +311,7 @@ export class LeaderRing implements LeaderApi {
     }
     this.router.tick(nowMs);
     this.#turnSoon();
-    this.#timer = clock.setTimer(TICK_MS, () => this.#tick());
+    this.#timer = clock.setTimer(nowMs < this.#hurryUntilMs ? FAILOVER.tickMs : TICK_MS, () => this.#tick());
   }
 
   #turnSoon(): void {

@@ -8,7 +8,10 @@ import type { StampSource } from '../time/stamp-source.ts';
 /** Further ahead than this a peer's stamp is not adopted as time. */
 export const SKEW_MS = 60_000;
 
-/** Decodes a copy, because requests outlive the call. Bytes that are no message end the connection: `undefined`. */
+/**
+ * Decodes a copy, because requests outlive the call. A message about leaders stays in place: its own codec copies the
+ * parts that are kept. Bytes that are no message end the connection: `undefined`.
+ */
 export function heardMessage(
   bytes: Uint8Array,
   start: number,
@@ -16,8 +19,8 @@ export function heardMessage(
   stamps: StampSource,
 ): PeerMessage | undefined {
   try {
-    const copy = cutCopy(bytes, start, end);
-    const message = decodeMessage(copy, 0, copy.length);
+    let message = decodeMessage(bytes, start, end);
+    if (message.kind !== 'lead') message = decodeMessage(cutCopy(bytes, start, end), 0, end - start);
     stamps.adopt(message.stamp, SKEW_MS);
     return message;
   } catch (error) {

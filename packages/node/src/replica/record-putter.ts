@@ -3,7 +3,7 @@
  *
  * An absent key is a tombstone that nobody wrote: its stamp is the lowest there is, so it is newer than nothing, and any horizon forgets it.
  */
-import { copyWords } from '@torc/base/bytes';
+import { copyWords, wordsOf } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { encodeRecord } from '@torc/base/record/codec';
 import { winnerIsTombstone, winnerStamp } from '@torc/base/record/single';
@@ -28,9 +28,9 @@ export function isAbsent(bytes: Uint8Array, start: number): boolean {
 export class RecordPutter {
   readonly #engine: Engine;
   readonly #view = new RecordView();
-  /** Of the memory that the last record came from: the records of a frame share it. */
-  #buffer: ArrayBufferLike = new ArrayBuffer(0);
-  #words: DataView = new DataView(this.#buffer);
+  /** The array that the last record came from: the records of a frame share it. */
+  #from: Uint8Array = ABSENT;
+  #words: DataView = wordsOf(ABSENT);
 
   constructor(engine: Engine) {
     this.#engine = engine;
@@ -44,10 +44,11 @@ export class RecordPutter {
     const change = this.#changeOf(key, found, !winnerIsTombstone(from, start));
     const ref = engine.stage(key, view, end - start, view.from === FROM_ACTIVE);
     const { memtable } = engine;
-    const { buffer, byteOffset } = from;
-    if (buffer !== this.#buffer) this.#words = new DataView(buffer);
-    this.#buffer = buffer;
-    copyWords(this.#words, byteOffset + start, byteOffset + end, memtable.wordsOf(ref), memtable.recordAt(ref));
+    if (from !== this.#from) {
+      this.#from = from;
+      this.#words = wordsOf(from);
+    }
+    copyWords(this.#words, start, end, memtable.wordsOf(ref), memtable.recordAt(ref));
     engine.publish(ref, key, view, change);
   }
 

@@ -7,6 +7,7 @@ import { asciiBytes } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import type { Changes, Keys, Page } from '@torc/cluster/leader/changes';
+import type { Entries } from '@torc/cluster/leader/entries';
 import type { Found } from '@torc/cluster/leader/leadership';
 import type { PartitionMark, StreamMark } from '@torc/cluster/leader/marks';
 import type { CommandName, Hint } from '@torc/cluster/leader/messages';
@@ -186,6 +187,18 @@ export class EngineStore implements LeaderStore {
 
   put(partition: number, changes: Changes, at: Position): void {
     this.#copies.put(partition, changes, at);
+  }
+
+  putAll(entries: Entries): void {
+    this.#copies.putAll(entries);
+  }
+
+  copyKeys(changes: Changes, start: number, end: number, into: Uint8Array, at: number): number {
+    return this.#copies.copyKeys(changes, start, end, into, at);
+  }
+
+  eachKey(lists: readonly Keys[]): Keys[] {
+    return this.#copies.eachKey(lists);
   }
 
   keysOf(changes: readonly Changes[]): Keys {

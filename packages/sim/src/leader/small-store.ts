@@ -3,6 +3,7 @@
  * were not synced, whole.
  */
 import type { Changes, Keys, Page } from '@torc/cluster/leader/changes';
+import { type Entries, unpack } from '@torc/cluster/leader/entries';
 import type { Found } from '@torc/cluster/leader/leadership';
 import { horizonOf, type PartitionMark, type StreamMark } from '@torc/cluster/leader/marks';
 import type { CommandName, Hint } from '@torc/cluster/leader/messages';
@@ -105,6 +106,20 @@ export class SmallStore implements LeaderStore {
   put(partition: number, changes: Changes, at: Position): void {
     this.#do((image) => putAll(image, partition, changes));
     this.#log(partition, changes, at);
+  }
+
+  putAll(entries: Entries, positionIn: (partition: number) => Position): void {
+    for (const { partition, changes } of unpack(entries)) this.put(partition, changes.slice(), positionIn(partition));
+  }
+
+  /** Here a list of keys has values, too, which nobody reads. */
+  copyKeys(changes: Changes, start: number, end: number, into: Uint8Array, at: number): number {
+    if (at + end - start <= into.length) into.set(changes.subarray(start, end), at);
+    return at + end - start;
+  }
+
+  eachKey(lists: readonly Keys[]): Keys[] {
+    return Object.keys(decode(this.keysOf(lists))).map((key) => encode({ [key]: null }));
   }
 
   keysOf(changes: readonly Changes[]): Keys {

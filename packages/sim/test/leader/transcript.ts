@@ -1,6 +1,7 @@
 /**
  * A few nodes whose messages all arrive a millisecond later, and a transcript of what they say: for stories that a newcomer can read.
  */
+import { unpack } from '@torc/cluster/leader/entries';
 import type { Inventory, Message } from '@torc/cluster/leader/messages';
 import type { Position } from '@torc/cluster/leader/position';
 import type { Placement } from '@torc/cluster/leader/replica';
@@ -117,7 +118,7 @@ function describe(message: Message): string[] {
     ];
   }
   const parts = [
-    ...message.entries.map(({ changes }) => text(changes)),
+    ...unpack(message.entries).map(({ changes }) => text(changes)),
     ...message.questions.map(() => 'what do you have?'),
     ...message.joins.map(({ changes, since }) => `join, since ${position(since)}: ${text(changes)}`),
     ...message.left.map(() => 'left'),

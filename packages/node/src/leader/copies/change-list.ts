@@ -4,7 +4,7 @@
  * 1. A key without a record is absent. A list of keys is a list of such entries.
  * 2. A range, from its key up to what stands in the place of the record: nothing is there but what follows in the list.
  */
-import { readU32 } from '@torc/base/bytes';
+import { copyBytes, readU32, writeU32 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { ENTRY_HEADER_BYTES, ENTRY_WHOLE, SAME_VALUES, writeEntryHeader } from '@torc/storage/commit-log/entry';
@@ -16,7 +16,7 @@ const HEADER = new Uint8Array(ENTRY_HEADER_BYTES);
 
 /** At one entry after the other. */
 export class ChangeReader {
-  bytes: Uint8Array;
+  readonly bytes: Uint8Array;
   /** The engine's key, prefix and all. */
   keyStart = 0;
   keyEnd = 0;
@@ -26,12 +26,6 @@ export class ChangeReader {
 
   constructor(bytes: Uint8Array) {
     this.bytes = bytes;
-  }
-
-  /** Goes before the first entry of another list. */
-  begin(bytes: Uint8Array): void {
-    this.bytes = bytes;
-    this.end = 0;
   }
 
   get isAbsent(): boolean {
@@ -94,6 +88,28 @@ export class ChangeWriter {
 }
 
 const NO_BYTES = new Uint8Array(0);
+
+export function keyList(keys: readonly Uint8Array[]): Uint8Array {
+  if (keys.length === 0) return NO_BYTES;
+  const writer = new ChangeWriter();
+  for (const key of keys) writer.absent(key);
+  return writer.written;
+}
+
+/** As `Copies.copyKeys`. */
+export function copyKeys(changes: Uint8Array, start: number, end: number, into: Uint8Array, at: number): number {
+  let to = at;
+  for (let from = start; from < end; ) {
+    const length = ENTRY_HEADER_BYTES + (readU32(changes, from) & 0xffffff);
+    if (to + length <= into.length) {
+      copyBytes(changes, from, from + length, into, to);
+      writeU32(into, to + 4, 0);
+    }
+    to += length;
+    from += length + readU32(changes, from + 4);
+  }
+  return to;
+}
 
 /** For sets of keys. */
 export function keyText(bytes: Uint8Array, start: number, end: number): string {

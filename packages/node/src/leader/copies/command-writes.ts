@@ -25,6 +25,7 @@ export class CommandWrites {
     this.#goOn();
   }
 
+  /** Valid until the open batch is written. */
   written(): Changes | undefined {
     this.#isUnderWay = false;
     const last = this.#sinceBegin();
@@ -37,7 +38,7 @@ export class CommandWrites {
   #cut(): void {
     if (!this.#isUnderWay) return;
     const part = this.#sinceBegin();
-    if (part !== undefined) this.#earlier.push(part);
+    if (part !== undefined) this.#earlier.push(part.slice());
     this.#goOn();
   }
 
@@ -55,6 +56,7 @@ export class CommandWrites {
 
 /** Without the engine's own numbers and the records of system buckets. Nearly always that is all of it. */
 function ofClients(entries: Uint8Array): Changes | undefined {
+  let own = entries;
   let kept = 0;
   for (let at = 0; at < entries.length; ) {
     const head = readU32(entries, at);
@@ -62,11 +64,12 @@ function ofClients(entries: Uint8Array): Changes | undefined {
     const end = keyAt + (head & 0xffffff) + readU32(entries, at + 4);
     const bucket = ((entries[keyAt] as number) << 8) | (entries[keyAt + 1] as number);
     if (((head >>> 24) & 0x0f) === ENTRY_WHOLE && bucket < FIRST_SYSTEM_BUCKET) {
-      if (kept < at) entries.copyWithin(kept, at, end);
+      if (kept < at && own === entries) own = entries.slice();
+      if (kept < at) own.copyWithin(kept, at, end);
       kept += end - at;
     }
     at = end;
   }
   if (kept === entries.length) return entries;
-  return kept === 0 ? undefined : entries.subarray(0, kept);
+  return kept === 0 ? undefined : own.subarray(0, kept);
 }

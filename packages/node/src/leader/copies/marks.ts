@@ -95,13 +95,19 @@ export class Marks {
 
   /** A command of this node is about to write. */
   writes(): void {
-    this.#unmarked.own = Math.min(this.#unmarked.own, this.#openBatch);
+    this.#unmarked.own = Math.min(this.#unmarked.own, this.#openBatch());
   }
 
   /** Changes that came from elsewhere are about to be put in place. */
   puts(partition: number, at: Position): void {
-    this.#unmarked.others = Math.min(this.#unmarked.others, this.#openBatch);
+    this.putsEntries();
     this.#put = { partition, at };
+  }
+
+  /** As `puts`, of entries for partitions that have joined. */
+  putsEntries(): void {
+    this.#unmarked.others = Math.min(this.#unmarked.others, this.#openBatch());
+    this.#put = undefined;
   }
 
   markPartition(partition: number, mark: PartitionMark): void {
@@ -167,13 +173,13 @@ export class Marks {
     this.#engine.commitNow();
     // Without room for them the disk has older marks, which need more.
     if (this.#engine.durableBatch < batch) return this.#needed;
-    this.#needed = this.#openBatch - 1;
+    this.#needed = this.#openBatch() - 1;
     for (const held of this.#held.values()) this.#needed = Math.min(this.#needed, tailOf(held));
     return this.#needed;
   }
 
   /** By the numbers in the log's segments: those are the ones that a start finds. */
-  get #openBatch(): number {
+  #openBatch(): number {
     return this.#engine.log.end.nextFrame;
   }
 
@@ -182,13 +188,12 @@ export class Marks {
   }
 
   #openSince(whose: 'own' | 'others'): number {
-    return Math.min(this.#unmarked[whose], this.#openBatch);
+    return Math.min(this.#unmarked[whose], this.#openBatch());
   }
 
   #writeStream(stream: Stream, number: number): void {
     const { key, live, open } = stream;
-    const firstOpen = open.findIndex((frame) => frame.number > live.committed);
-    open.splice(0, firstOpen < 0 ? open.length : firstOpen);
+    while (open[0] !== undefined && open[0].number <= live.committed) open.shift();
     stream.sinceBatch = open[0]?.batch ?? this.#openSince(this.#whoseIs(live));
     stream.written = { ...live, number };
     this.#records.put(key, (writer) => writeStream(writer, stream.written, stream.sinceBatch));

@@ -7,18 +7,18 @@ import type { Changes, Keys, Page } from '@torc/cluster/leader/changes';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey } from '@torc/storage/key';
 import type { KeyRange } from '@torc/storage/manifest/edit';
+import { FETCH_KEYS } from '@torc/storage/memtable/memtable';
 import { RecordView } from '@torc/storage/read/record-view';
 import { isAbsent, type RecordPutter } from '../../replica/record-putter.ts';
 import type { RecordStore } from '../../replica/record-store.ts';
-import { ChangeReader, ChangeWriter, keysIn, keyText } from './change-list.ts';
+import { ChangeReader, ChangeWriter, keyList, keysIn, keyText } from './change-list.ts';
 import type { CommandWrites } from './command-writes.ts';
-import { KeysAhead } from './keys-ahead.ts';
 import type { Loads } from './loads.ts';
 import { PageWalk } from './page-walk.ts';
 import { eachRecordNow } from './record-scan.ts';
 
 export class PartitionRecords {
-  readonly ahead: KeysAhead;
+  readonly #ahead = Array.from({ length: FETCH_KEYS }, () => new EngineKey());
   readonly #engine: Engine;
   readonly #putter: RecordPutter;
   readonly #loads: Loads;
@@ -26,7 +26,6 @@ export class PartitionRecords {
   readonly #view = new RecordView();
 
   constructor(engine: Engine, putter: RecordPutter, loads: Loads) {
-    this.ahead = new KeysAhead(engine);
     this.#engine = engine;
     this.#putter = putter;
     this.#loads = loads;
@@ -44,14 +43,27 @@ export class PartitionRecords {
   }
 
   #put(changes: Changes): void {
-    for (const reader = new ChangeReader(changes); reader.next(); ) {
-      const { bytes, keyStart, keyEnd, end } = reader;
-      const key = this.ahead.at(reader);
-      if (reader.isRange) {
-        this.#clear({ from: bytes.subarray(keyStart, keyEnd), to: bytes.subarray(keyEnd, end) }, changes);
-      } else if (reader.isAbsent) this.#putter.putAbsent(key);
-      else this.#putter.put(key, bytes, keyEnd, end);
+    const reader = new ChangeReader(changes);
+    const scout = new ChangeReader(changes);
+    for (let count = this.#fetch(scout); count > 0; count = this.#fetch(scout)) {
+      for (let i = 0; i < count && reader.next(); i += 1) {
+        const { keyStart, keyEnd, end } = reader;
+        const key = this.#ahead[i] as EngineKey;
+        if (reader.isRange) {
+          this.#clear({ from: changes.subarray(keyStart, keyEnd), to: changes.subarray(keyEnd, end) }, changes);
+        } else if (reader.isAbsent) this.#putter.putAbsent(key);
+        else this.#putter.put(key, changes, keyEnd, end);
+      }
     }
+  }
+
+  /** Aims at the next few keys, and has their memory fetched side by side. Answers how many. */
+  #fetch(scout: ChangeReader): number {
+    let count = 0;
+    while (count < FETCH_KEYS && scout.next())
+      (this.#ahead[count++] as EngineKey).aimAt(scout.bytes, scout.keyStart, scout.keyEnd);
+    if (count > 1) this.#engine.fetch(this.#ahead, count);
+    return count;
   }
 
   /** Makes absent what is here in a range and not in the list. */
@@ -65,14 +77,9 @@ export class PartitionRecords {
     for (const key of surplus) this.#putter.putAbsent(this.#key.aimAt(key, 0, key.length));
   }
 
-  keysOf(changes: readonly Changes[]): Keys {
-    const writer = new ChangeWriter();
-    for (const key of keysIn(changes)) writer.absent(key);
-    return writer.written;
-  }
-
   valuesOf(partition: number, lists: readonly Keys[]): Changes | undefined {
     const keys = keysIn(lists);
+    if (keys.length === 0) return keyList(keys);
     return this.#loads.answer(
       `values of ${partition}`,
       (mayWait) => (mayWait ? this.#engine.withLoaded(() => this.#valuesOf(keys)) : this.#valuesOf(keys)),

@@ -69,7 +69,7 @@ export class Recovery {
     if (standing.state === 'sound' && !standing.isAcceptedBy(from)) return message.type !== 'frame';
     if (message.type === 'frame' && node.engine.isOverrun) return false;
     if (message.type === 'ballot') placing.place(leadership, copies);
-    if (message.type === 'frame' && message.entries.length + message.joins.length > 0)
+    if (message.type === 'frame' && message.entries.index.length + message.joins.length > 0)
       node.stamps.cover(message.stamp - 1, SKEW_MS);
     leadership.receive(from, message, clock.monotonicMs());
     if (message.type === 'ack') leadership.care.setCondition(from, message.condition);
