@@ -15,8 +15,11 @@ import { usageOf, usedBetween } from './usage.ts';
 
 const KEYS = 100_000;
 const VALUE_BYTES = 100;
-/** A compiler that has seen the work. Three nodes share it, so that takes longer than with one: after 1.5 s a SET took 157 us, after 20 s 91. */
-const WARM_SECONDS = 5;
+/**
+ * A compiler wants operations, not seconds, and the code that runs once a batch wants many pipelines. A slow contender
+ * stops at the time limit.
+ */
+const WARM = { operations: 1_500_000, pipelines: 250_000, stepSeconds: 2, mostSeconds: 50 };
 
 export interface ClusterRow {
   readonly command: ClusterCommand;
@@ -69,10 +72,7 @@ async function measure(
     for (const cluster of clusters) {
       say(`warm-up: ${cluster.name}`);
       await fillCluster(cluster, KEYS, VALUE_BYTES);
-      for (const row of rows) {
-        const load = loadOf(options, row, WARM_SECONDS);
-        await runClusterLoad(cluster.open, await sharesOf(cluster, load), load);
-      }
+      await warmUp(options, rows, cluster);
     }
     const results = rows.map((row) => ({ ...row, servers: {} as Partial<Record<ClusterName, ClusterMeasured[]>> }));
     const beganMs = performance.now();
@@ -93,6 +93,20 @@ async function measure(
     return results;
   } finally {
     await Promise.all(clusters.map((cluster) => cluster.stop()));
+  }
+}
+
+/** The rows take turns, as they do later: a compiler begins anew when the work changes. */
+async function warmUp(options: ClusterOptions, rows: readonly ClusterRow[], cluster: Cluster): Promise<void> {
+  const done = rows.map((row) => ({ row, operations: 0 }));
+  // Redis and etcd are compiled already.
+  const steps = cluster.name === 'torc' && !options.isQuick ? WARM.mostSeconds / WARM.stepSeconds : 1;
+  for (let step = 0; step < steps; step += 1) {
+    for (const each of done) {
+      if (each.operations >= Math.min(WARM.operations, WARM.pipelines * each.row.pipeline)) continue;
+      const load = loadOf(options, each.row, WARM.stepSeconds);
+      each.operations += (await runClusterLoad(cluster.open, await sharesOf(cluster, load), load)).operations;
+    }
   }
 }
 

@@ -13,6 +13,7 @@ export interface ClusterOptions extends RunOptions {
   readonly pipelines: readonly number[];
   readonly connections: number;
   readonly servers: readonly ClusterName[];
+  readonly isQuick: boolean;
   readonly torcMain: string;
   readonly profileFolder: string | undefined;
 }
@@ -63,6 +64,7 @@ export function parseClusterOptions(args: readonly string[]): ClusterOptions | u
   return {
     ...runOptions('cluster', values, values.quick ? quick : full),
     commands: chosen('--commands', values.commands, ['SET', 'GET'] as const),
+    isQuick: values.quick === true,
     findsLeaders: values['any-node'] !== true,
     pipelines: list(values.pipelines ?? '1,16,100').map((item) => whole('--pipelines', item, 1, 1000)),
     connections: whole('--connections', values.connections ?? '50', 1, 1000),
