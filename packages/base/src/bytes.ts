@@ -56,20 +56,21 @@ export function copyWords(from: DataView, start: number, end: number, into: Data
     return;
   }
   const last = length - STEP_BYTES;
-  for (let i = 0; i < last; i += STEP_BYTES) copyStep(from, start + i, into, at + i);
+  for (let i = 0; i < last; i = (i + STEP_BYTES) | 0) copyStep(from, (start + i) | 0, into, (at + i) | 0);
   // The last step ends with the range, and may write some bytes a second time.
   copyStep(from, start + last, into, at + last);
 }
 
+/** With `| 0` the compiler leaves out a check for overflow at each sum. */
 function copyStep(from: DataView, start: number, into: DataView, at: number): void {
   const a = from.getInt32(start, true);
-  const b = from.getInt32(start + 4, true);
-  const c = from.getInt32(start + 8, true);
-  const d = from.getInt32(start + 12, true);
+  const b = from.getInt32((start + 4) | 0, true);
+  const c = from.getInt32((start + 8) | 0, true);
+  const d = from.getInt32((start + 12) | 0, true);
   into.setInt32(at, a, true);
-  into.setInt32(at + 4, b, true);
-  into.setInt32(at + 8, c, true);
-  into.setInt32(at + 12, d, true);
+  into.setInt32((at + 4) | 0, b, true);
+  into.setInt32((at + 8) | 0, c, true);
+  into.setInt32((at + 12) | 0, d, true);
 }
 
 export function equalBytes(

@@ -42,10 +42,10 @@ export function crc32c(bytes: Uint8Array, start: number, end: number, seed = 0):
 /** Whole steps of eight bytes, read as words: one load, where bytes take four. What does not wait for the step before comes first. */
 function longCrc(words: DataView, start: number, end: number, before: number): number {
   const t = TABLES;
-  let crc = before;
-  for (let i = start; i < end; i += 8) {
+  let crc = before | 0;
+  for (let i = start | 0; i < end; i = (i + 8) | 0) {
     const a = crc ^ words.getInt32(i, true);
-    const b = words.getInt32(i + 4, true);
+    const b = words.getInt32((i + 4) | 0, true);
     const second =
       (t[768 + (b & 0xff)] as number) ^
       (t[512 + ((b >>> 8) & 0xff)] as number) ^

@@ -12,6 +12,7 @@
  * 3. `#ties[i]` says whether `#order[i]` and `#order[i + 1]` have one key (where sorted).
  */
 import { compareBytes } from '@torc/base/bytes';
+import { KEY_PREFIX_BYTES } from '../key.ts';
 import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from './cursor.ts';
 import { RecordFold } from './fold.ts';
 import type { KeyBuffer } from './key-buffer.ts';
@@ -28,6 +29,8 @@ class Source {
   keyBytes: Uint8Array = NO_BYTES;
   keyStart = 0;
   keyEnd = 0;
+  /** Bucket and position as one number: nearly always it decides a comparison. */
+  prefix = 0;
 
   constructor(cursor: Cursor, age: number) {
     this.cursor = cursor;
@@ -39,6 +42,11 @@ class Source {
     this.keyBytes = cursor.keyBytes;
     this.keyStart = cursor.keyStart;
     this.keyEnd = cursor.keyEnd;
+    const { keyBytes, keyStart, keyEnd } = this;
+    let prefix = 0;
+    for (let at = keyStart; at < keyStart + KEY_PREFIX_BYTES; at += 1)
+      prefix = prefix * 256 + (at < keyEnd ? (keyBytes[at] as number) : 0);
+    this.prefix = prefix;
   }
 }
 
@@ -211,5 +219,6 @@ export class MergeCursor implements Cursor {
 }
 
 function compareKeys(a: Source, b: Source): number {
+  if (a.prefix !== b.prefix) return a.prefix < b.prefix ? -1 : 1;
   return compareBytes(a.keyBytes, a.keyStart, a.keyEnd, b.keyBytes, b.keyStart, b.keyEnd);
 }

@@ -4,7 +4,7 @@
  * A call that answers `false` from an entry has not moved. Every loop goes forward through the bytes, so none is
  * longer than the block.
  */
-import { compareBytes, copyBytes, readU32 } from '@torc/base/bytes';
+import { compareBytes, copyBytes, copyWords, readU32, wordsOf } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import type { BlockOwner } from './block-source.ts';
 import { restartsAt, seekRestart } from './data-block.ts';
@@ -19,10 +19,14 @@ const KEEP_BYTES = 1024 * 1024;
 export class BlockCursor {
   keyBytes: Uint8Array = new Uint8Array(FIRST_KEY_BYTES);
   keyEnd = 0;
-  block: Uint8Array = NO_BYTES;
+  /** Begins with the block. Copied blocks follow each other in the same array. */
+  bytes: Uint8Array = NO_BYTES;
   /** Kind and record of the entry it is at. */
   readonly entry: DataEntry = new DataEntry();
   readonly #owner: BlockOwner;
+  #block: Uint8Array = NO_BYTES;
+  #words = wordsOf(this.bytes);
+  #keyWords = wordsOf(this.keyBytes);
   #offset = 0;
   #copy: Uint8Array = NO_BYTES;
   #entriesEnd = 0;
@@ -34,8 +38,11 @@ export class BlockCursor {
   /** Takes the block that stands at `offset` of the file; one that will not stay as it is, is copied. */
   load(block: Uint8Array, offset: number, stays: boolean): void {
     this.#offset = offset;
-    this.block = stays ? block : this.#copied(block);
-    this.#entriesEnd = restartsAt(this.block);
+    const bytes = stays ? block : this.#copied(block);
+    if (bytes !== this.bytes) this.#words = wordsOf(bytes);
+    this.bytes = bytes;
+    this.#block = bytes.subarray(0, block.length);
+    this.#entriesEnd = restartsAt(this.#block);
     if (this.#entriesEnd < 0) throw this.#damaged();
     if (this.#restartOffset(0) !== 0) throw this.#damaged();
   }
@@ -60,13 +67,13 @@ export class BlockCursor {
   }
 
   #restartBelow(key: Uint8Array, start: number, end: number): number {
-    const restart = seekRestart(this.block, this.#entriesEnd, this.entry, key, start, end);
+    const restart = seekRestart(this.#block, this.#entriesEnd, this.entry, key, start, end);
     if (restart < 0) throw this.#damaged();
     return restart;
   }
 
   #restartOffset(i: number): number {
-    return readU32(this.block, this.#entriesEnd + 4 * i);
+    return readU32(this.#block, this.#entriesEnd + 4 * i);
   }
 
   #toRestart(i: number): void {
@@ -76,15 +83,16 @@ export class BlockCursor {
 
   #read(at: number): void {
     const { entry } = this;
-    if (!entry.read(this.block, at, this.#entriesEnd) || entry.shared > this.keyEnd) throw this.#damaged();
+    if (!entry.read(this.#block, at, this.#entriesEnd) || entry.shared > this.keyEnd) throw this.#damaged();
     const keyEnd = entry.shared + entry.suffixEnd - entry.suffixStart;
     if (keyEnd > MAX_KEY_BYTES) throw this.#damaged();
     if (keyEnd > this.keyBytes.length) {
       const larger = new Uint8Array(2 * keyEnd);
       copyBytes(this.keyBytes, 0, entry.shared, larger, 0);
       this.keyBytes = larger;
+      this.#keyWords = wordsOf(larger);
     }
-    copyBytes(this.block, entry.suffixStart, entry.suffixEnd, this.keyBytes, entry.shared);
+    copyWords(this.#words, entry.suffixStart, entry.suffixEnd, this.#keyWords, entry.shared);
     this.keyEnd = keyEnd;
   }
 
@@ -92,7 +100,7 @@ export class BlockCursor {
     if (block.length > KEEP_BYTES) return block.slice();
     if (block.length > this.#copy.length) this.#copy = new Uint8Array(Math.min(KEEP_BYTES, 2 * block.length));
     this.#copy.set(block);
-    return this.#copy.subarray(0, block.length);
+    return this.#copy;
   }
 
   #damaged(): DamageError {

@@ -4,7 +4,7 @@
  *
  * Builder and point search; `block-cursor.ts` walks.
  */
-import { compareBytes, copyBytes, readU32, writeU32 } from '@torc/base/bytes';
+import { compareBytes, copyBytes, copyWords, readU32, wordsOf, writeU32 } from '@torc/base/bytes';
 import { ENTRY_PART } from '../commit-log/entry.ts';
 import { ENTRY_OVERHEAD_BYTES, writeVarint, type DataEntry } from './data-entry.ts';
 import { RESTART_INTERVAL } from './limits.ts';
@@ -15,6 +15,7 @@ const KEEP_BYTES = 8 * 1024 * 1024;
 
 export class DataBlockBuilder {
   #bytes: Uint8Array = new Uint8Array(FIRST_BYTES);
+  #words = wordsOf(this.#bytes);
   entries = 0;
   #end = 0;
   #restarts: number[] = [];
@@ -33,16 +34,16 @@ export class DataBlockBuilder {
   }
 
   /** The key of the entry that was begun, but for the bytes that it shares with the one before. */
-  key(shared: number, bytes: Uint8Array, start: number, end: number, kindAndRecordBytes: number): void {
+  key(shared: number, words: DataView, start: number, end: number, kindAndRecordBytes: number): void {
     let at = writeVarint(this.#bytes, this.#end, shared);
     at = writeVarint(this.#bytes, at, end - start - shared);
     at = writeVarint(this.#bytes, at, kindAndRecordBytes);
-    copyBytes(bytes, start + shared, end, this.#bytes, at);
+    copyWords(words, start + shared, end, this.#words, at);
     this.#end = at + end - start - shared;
   }
 
-  record(bytes: Uint8Array, start: number, end: number): void {
-    copyBytes(bytes, start, end, this.#bytes, this.#end);
+  record(words: DataView, start: number, end: number): void {
+    copyWords(words, start, end, this.#words, this.#end);
     this.#end += end - start;
     this.entries += 1;
   }
@@ -59,7 +60,7 @@ export class DataBlockBuilder {
   }
 
   clear(): void {
-    if (this.#bytes.length > KEEP_BYTES) this.#bytes = new Uint8Array(FIRST_BYTES);
+    if (this.#bytes.length > KEEP_BYTES) this.#buildIn(new Uint8Array(FIRST_BYTES));
     this.entries = 0;
     this.#end = 0;
     this.#restarts = [];
@@ -69,7 +70,12 @@ export class DataBlockBuilder {
     if (needed <= this.#bytes.length) return;
     const larger = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
     copyBytes(this.#bytes, 0, this.#end, larger, 0);
-    this.#bytes = larger;
+    this.#buildIn(larger);
+  }
+
+  #buildIn(bytes: Uint8Array): void {
+    this.#bytes = bytes;
+    this.#words = wordsOf(bytes);
   }
 }
 

@@ -83,7 +83,7 @@ export class TableCursor implements Cursor {
   }
 
   get recordBytes(): Uint8Array {
-    return this.#here.block;
+    return this.#here.bytes;
   }
 
   get recordStart(): number {

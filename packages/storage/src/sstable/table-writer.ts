@@ -8,7 +8,7 @@
  * After a `DiskError` only `abandon` is left. Naming the file, and its directory's sync, are the caller's.
  */
 import { assert } from '@torc/base/assert';
-import { copyBytes } from '@torc/base/bytes';
+import { copyWords, wordsOf } from '@torc/base/bytes';
 import { DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
@@ -73,6 +73,8 @@ export class TableWriter {
   readonly #data = new DataBlockBuilder();
   readonly #index = new IndexBlockBuilder();
   readonly #top = new IndexBlockBuilder();
+  /** Entries come from the same few arrays, and a view of one costs more than copying an entry. */
+  readonly #views = new WeakMap<Uint8Array, DataView>();
   readonly #facts = noFacts();
   /** Of the keys of the open partition. */
   readonly #hashes: Uint32Array;
@@ -84,6 +86,7 @@ export class TableWriter {
   #unnamed: BlockHandle | undefined;
   #firstKey = new Uint8Array(0);
   #lastKey = new Uint8Array(256);
+  #lastKeyWords = wordsOf(this.#lastKey);
   #lastKeyBytes = 0;
   #blocks = 0;
   #filterBytes = 0;
@@ -134,10 +137,11 @@ export class TableWriter {
     const common = this.#sharedWithLast(keyBytes, keyStart, keyEnd);
     if (this.#unnamed !== undefined) this.#nameBlock(keyBytes, keyStart, keyLength, common);
     const whole = this.#data.begin(keyLength, recordLength);
-    this.#data.key(whole ? 0 : common, keyBytes, keyStart, keyEnd, kindAndBytes(kind, recordLength));
-    this.#data.record(recordBytes, recordStart, recordEnd);
+    const keyWords = this.#wordsOf(keyBytes);
+    this.#data.key(whole ? 0 : common, keyWords, keyStart, keyEnd, kindAndBytes(kind, recordLength));
+    this.#data.record(this.#wordsOf(recordBytes), recordStart, recordEnd);
     addFacts(this.#facts, kind, keyLength, recordBytes, recordStart, recordEnd);
-    this.#remember(keyBytes, keyStart, keyEnd);
+    this.#remember(keyBytes, keyWords, keyStart, keyEnd);
     const full = this.#partitionEntries >= this.#limits.entries;
     if (full || this.#data.rawBytes >= this.#settings.blockBytes) this.#closeBlock();
   }
@@ -187,10 +191,19 @@ export class TableWriter {
     return shared;
   }
 
-  #remember(bytes: Uint8Array, start: number, end: number): void {
+  #wordsOf(bytes: Uint8Array): DataView {
+    let words = this.#views.get(bytes);
+    if (words === undefined) this.#views.set(bytes, (words = wordsOf(bytes)));
+    return words;
+  }
+
+  #remember(bytes: Uint8Array, words: DataView, start: number, end: number): void {
     if (this.#facts.entries === 1) this.#firstKey = bytes.slice(start, end);
-    if (end - start > this.#lastKey.length) this.#lastKey = new Uint8Array(2 * (end - start));
-    copyBytes(bytes, start, end, this.#lastKey, 0);
+    if (end - start > this.#lastKey.length) {
+      this.#lastKey = new Uint8Array(2 * (end - start));
+      this.#lastKeyWords = wordsOf(this.#lastKey);
+    }
+    copyWords(words, start, end, this.#lastKeyWords, 0);
     this.#lastKeyBytes = end - start;
     if (this.#settings.filterBitsPerKey > 0) {
       const bucket = ((bytes[start] as number) << 8) | (bytes[start + 1] as number);

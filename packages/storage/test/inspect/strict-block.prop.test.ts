@@ -1,7 +1,7 @@
 /** Strict blocks: what the writer made passes; what was changed passes or is refused, and never throws or hangs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { writeU32 } from '@torc/base/bytes';
+import { wordsOf, writeU32 } from '@torc/base/bytes';
 import fc from 'fast-check';
 import { ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
 import { StrictBlock } from '../../src/inspect/strict-block.ts';
@@ -26,8 +26,8 @@ function build(rising: readonly Uint8Array[], share: (common: number) => number 
     let common = 0;
     while (common < last.length && last[common] === key[common]) common += 1;
     const whole = builder.begin(key.length, RECORD.length);
-    builder.key(whole ? 0 : share(common), key, 0, key.length, kindAndBytes(ENTRY_WHOLE, RECORD.length));
-    builder.record(RECORD, 0, RECORD.length);
+    builder.key(whole ? 0 : share(common), wordsOf(key), 0, key.length, kindAndBytes(ENTRY_WHOLE, RECORD.length));
+    builder.record(wordsOf(RECORD), 0, RECORD.length);
     last = new Uint8Array(key);
   }
   return builder.finish().slice();
