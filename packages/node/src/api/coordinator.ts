@@ -63,6 +63,11 @@ export class Coordinator {
     this.#replica.forget?.();
   }
 
+  /** A key that was foreseen is not hashed again. */
+  positionOf(db: number, bytes: Uint8Array, start: number, end: number): number {
+    return this.#aim(db, bytes, start, end).position;
+  }
+
   #aim(db: number, bytes: Uint8Array, start: number, end: number): EngineKey {
     return this.#foreseen.find(db, bytes, start, end) ?? this.#key.aim(db, bytes, start, end);
   }

@@ -19,8 +19,8 @@ export class FrameBatches {
 
   /** Records of batches up to this one may be shown at once. */
   get agreedBatch(): number {
-    const first = this.#framed[0];
-    return first === undefined ? this.#durableBatch : Math.min(this.#durableBatch, first.batch - 1);
+    if (this.#framed.length === 0) return this.#durableBatch;
+    return Math.min(this.#durableBatch, (this.#framed[0] as Framed).batch - 1);
   }
 
   /** Changes of a command are in this batch, and leave with this frame. */

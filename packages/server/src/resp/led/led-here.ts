@@ -2,7 +2,6 @@
  * Commands that this node answers from its own records, on the client's connection as on a node that is alone: those of keys that it leads, and reads of keys
  * of which it has a copy, where the client takes what may be a little old.
  */
-import { positionOf } from '@torc/base/position';
 import { hasSeveralKeys } from '../table/command-keys.ts';
 import type { Command } from '../command.ts';
 import type { Session } from '../session.ts';
@@ -31,15 +30,20 @@ export class LedHere {
     const session = this.#session;
     const { args, db, host, readLevel, writeLevel } = session;
     const leaders = host?.leaders;
-    const [first] = command.keys;
+    const first = command.keys[0];
     if (leaders === undefined || first === 0 || !isLed(session, command) || hasSeveralKeys(command, args)) return false;
     // Torc's own name levels of their own, and tell which nodes hold the record.
     if (command.name.startsWith('torc.')) return false;
-    const takesOld = !command.writes && (session.readsCopies || NEAREST.has(readLevel));
+    const takesOld = !command.writes && (session.readsCopies || (readLevel !== 'quorum' && NEAREST.has(readLevel)));
     // A majority has to confirm such a read in any case.
     if (!command.writes && !takesOld && readLevel !== 'quorum') return false;
     if (command.writes && writeLevel !== 'quorum' && writeLevel !== 'strict') return false;
-    const position = positionOf(args.bytes, args.starts[first] as number, args.ends[first] as number);
+    const position = session.coordinator.positionOf(
+      db,
+      args.bytes,
+      args.starts[first] as number,
+      args.ends[first] as number,
+    );
     const partition = leaders.partitionAt(db, position);
     if (partition === undefined) return false;
     if (takesOld && leaders.hasCopy(partition) && !leaders.hasHints(partition)) {

@@ -17,7 +17,7 @@ export function keyArguments(command: Command, count: number): number[] {
 
 export function hasSeveralKeys(command: Command, args: CommandArgs): boolean {
   if (command.places !== undefined) return true;
-  const [first, last] = command.keys;
+  const { 0: first, 1: last } = command.keys;
   return first !== 0 && (last < 0 ? args.count + last : last) > first;
 }
 
