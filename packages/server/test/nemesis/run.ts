@@ -7,8 +7,8 @@ import { SimRandom } from '@torc/sim/random';
 import { scrape, valueOf } from '../support/metrics.ts';
 import { RawClient } from '../support/raw-client.ts';
 import { ErrorReply, textOf, type Reply } from '../support/reply-reader.ts';
-import { TorcRing } from '../support/torc-ring.ts';
-import { until } from '../support/until.ts';
+import { level, TorcRing } from '../support/torc-ring.ts';
+import { untilNumber } from '../support/until.ts';
 import { NemesisClient } from './client.ts';
 import { NemesisLoad, SIBLINGS_DB, type NemesisKey } from './load.ts';
 import { leaderMix, strictMix } from './mixes.ts';
@@ -94,18 +94,14 @@ async function torment(ring: TorcRing, options: NemesisOptions): Promise<Nemesis
   return nemesisReport({ seed, nodes: options.nodes, loadMs, load, trouble, verdict, ordered, disorders });
 }
 
-/** Until every node sees all others, and the leaders have all its hints. */
+/** Until all replicas are level, every node sees all others, and the leaders have all its hints. */
 async function healed(ring: TorcRing): Promise<void> {
-  await Promise.all(
-    ring.nodes.map((node) =>
-      until('everything heals', HEAL_MS, async () => {
-        using client = await RawClient.connect(node.port);
-        const info = textOf(await client.command('CLUSTER', 'INFO'));
-        if (valueOf(await scrape(node), 'torc_leader_hints') !== 0) return undefined;
-        return info.includes(`torc_nodes_up:${ring.ports.length}\r\n`) ? true : undefined;
-      }),
-    ),
-  );
+  await level(ring.nodes);
+  for (const [at, node] of ring.nodes.entries()) {
+    await ring.sees(at + 1, ring.nodes.length);
+    const hints = async (): Promise<number> => valueOf(await scrape(node), 'torc_leader_hints') ?? Number.NaN;
+    await untilNumber(`n${at + 1} holds no hints`, HEAL_MS, hints, (count) => count === 0);
+  }
 }
 
 export interface Verdict {
