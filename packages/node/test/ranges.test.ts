@@ -1,4 +1,4 @@
-/** Prefixes inside a tag, deleting ranges, and the explanation of a read. */
+/** Deleting a bucket, and the explanation of a read. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
@@ -18,42 +18,14 @@ async function filled(): Promise<{ world: NodeWorld; node: TorcNode }> {
   return { world, node };
 }
 
-async function keysOf({ world, node }: { world: NodeWorld; node: TorcNode }, prefix: string): Promise<string[]> {
-  const keys: string[] = [];
-  const scan = node.scanPrefix(0, asciiBytes(prefix), undefined, 1000, (bytes, start, end) => {
-    keys.push(String.fromCharCode(...bytes.subarray(start, end)));
-  });
-  await world.scheduler.settle(scan);
-  return keys;
-}
-
-test('a prefix with a whole tag is one range, in order, over memtable and tables', async () => {
-  const world = await filled();
-  const expected = Array.from({ length: 40 }, (_, n) => `{user:1}:cart:${String(n).padStart(2, '0')}`);
-  assert.deepEqual(await keysOf(world, '{user:1}:cart:'), expected);
-  assert.deepEqual(await keysOf(world, '{user:1}:cart:3'), expected.slice(30));
-  assert.equal((await keysOf(world, '{user:1}')).length, 80);
-  assert.deepEqual(await keysOf(world, '{user:3}'), []);
-});
-
-test('a prefix without a whole tag is refused: its keys do not stand together', async () => {
-  const world = await filled();
-  for (const prefix of ['', 'user', '{user', '{}x', '}{']) {
-    await assert.rejects(async () => keysOf(world, prefix), { name: 'Refusal', code: 'bad-prefix' }, prefix);
-  }
-});
-
-test('a deleted range is deleted like keys are: counted, durable, and the rest stays', async () => {
+test('a bucket is deleted like keys are: counted and durable', async () => {
   const { world, node } = await filled();
-  const deleted = await world.scheduler.settle(node.deleteRange(0, asciiBytes('{user:1}:cart:')));
-  assert.equal(deleted, 40);
+  assert.equal(await world.scheduler.settle(node.deleteRange(1)), 0, 'another bucket');
+  assert.equal(await world.scheduler.settle(node.deleteRange(0)), 120);
   await world.turn();
-  const again = { world, node: await world.restart('dropped') };
-  assert.deepEqual(await keysOf(again, '{user:1}:cart:'), []);
-  assert.equal((await keysOf(again, '{user:1}')).length, 40);
-  assert.equal(again.node.figures().keysByDb.get(0), 80);
-  assert.equal(await world.scheduler.settle(again.node.deleteRange(0)), 80);
-  assert.equal(again.node.figures().keysByDb.get(0), 0);
+  const again = await world.restart('dropped');
+  await world.scheduler.settle(again.scanValues(0, undefined, 1, () => assert.fail('a key is left')));
+  assert.equal(again.figures().keysByDb.get(0), 0);
 });
 
 test('an explanation names every place that was asked, and what it said', async () => {

@@ -8,7 +8,7 @@ import type { Level } from '@torc/base/level';
 import { checkLevel } from './levels.ts';
 
 export interface CallOptions {
-  /** How many homes it asks for; without, what the bucket or the client has. */
+  /** How many replicas it asks for; without, what the bucket or the client has. */
   readonly level?: Level;
   /** How long it may take, in ms. */
   readonly timeoutMs?: number;

@@ -23,7 +23,7 @@ export interface Reading {
 export interface Applied {
   /** Who wrote it, and when: `node:stamp`. */
   readonly dot: string;
-  /** The homes known to hold it, durably; empty where there are no others. */
+  /** The replicas known to hold it, durably; empty where there are no others. */
   readonly homes: readonly string[];
   /** Absent for a server of a release without leaders. */
   readonly met?: Met;

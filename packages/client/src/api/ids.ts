@@ -1,4 +1,7 @@
-/** Operation ids as texts: as they are where that is a word, else as hexadecimal digits behind `0x`. So does every door. */
+/**
+ * Operation ids as texts: as they are where that is a word, else as hexadecimal digits behind `0x`. So does every
+ * server.
+ */
 import { printableText } from '@torc/base/bytes';
 
 export function idText(id: Uint8Array): string {

@@ -85,7 +85,7 @@ export class Store {
     return this.#call(options, false, (call) => this.#driver.read(bytesOf('key', key), call));
   }
 
-  /** Writes a value. Resolves when as many homes as the level asks for hold it, durably. */
+  /** Writes a value. Resolves when as many replicas as the level asks for hold it, durably. */
   put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<Applied> {
     return this.#call(options, true, (call) =>
       this.#driver.write(bytesOf('key', key), bytesOf('value', value), howOf(options), call),

@@ -56,7 +56,9 @@ export class Endpoints {
     }
   }
 
-  /** Whom to ask about a key, in order: its homes, those that broke lately behind the others, then everybody else. */
+  /**
+   * Whom to ask about a key, in order: its replicas, those that broke lately behind the others, then everybody else.
+   */
   inOrder(key: Uint8Array | undefined): readonly Endpoint[] {
     this.#followSoon();
     return this.#endpointsOf(key === undefined ? [] : (this.#table?.homesOf(key) ?? []));

@@ -1,9 +1,11 @@
-/** Who holds which slot, as `CLUSTER SLOTS` says: homes in their order, those that are held down behind the others. */
+/**
+ * Who holds which slot, as `CLUSTER SLOTS` says: replicas in their order, those that are held down behind the others.
+ */
 import { CodecError } from '@torc/base/errors';
 import { positionOf, slotOf, SLOT_COUNT } from '@torc/base/position';
 import type { Reply } from '@torc/wire/resp/reply';
 
-/** Ranges and homes that are believed; a table has far fewer. */
+/** Ranges and replicas that are believed; a table has far fewer. */
 const MOST_RANGES = SLOT_COUNT;
 const MOST_HOMES = 64;
 
@@ -36,7 +38,7 @@ export class SlotTable {
     return new SlotTable(slots, homes);
   }
 
-  /** The addresses of the homes of a key, the first to be asked first; none: nobody has said. */
+  /** The addresses of the replicas of a key, the first to be asked first; none: nobody has said. */
   homesOf(key: Uint8Array): readonly string[] {
     const place = this.#slots[slotOf(positionOf(key, 0, key.length))] ?? -1;
     return this.#homes[place] ?? [];

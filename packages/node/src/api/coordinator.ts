@@ -105,7 +105,7 @@ export class Coordinator {
   }
 
   /**
-   * A conditional operation, atomic: one seat exists, and nothing comes between the read and the write. Returns whether it
+   * A conditional operation, atomic: nothing comes between the read and the write. Returns whether it
    * wrote; `seen` tells what it found.
    */
   update(db: number, bytes: Uint8Array, start: number, end: number, change: Change, seen: ReadView): boolean {
@@ -123,7 +123,7 @@ export class Coordinator {
 
   /**
    * Runs `work`, the reads and writes of one operation over several keys: all or nothing, where it checks before it writes.
-   * One seat exists, so nothing comes between; `prepare` came first, so all its writes are in one batch, which becomes durable
+   * It runs in one turn; `prepare` came first, so all its writes are in one batch, which becomes durable
    * as a whole; and room is asked for here, once. What is left to the caller: to have read every key, and checked every size.
    */
   together<T>(work: () => T): T {

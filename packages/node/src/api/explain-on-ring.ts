@@ -1,6 +1,6 @@
 /**
- * Why a key of a ring is answered as it is: where it lives, who leads it, what each of its homes holds, asked one by one, and what a read at a
- * level meets.
+ * Why a key of a ring is answered as it is: where it lives, who leads it, what each of its replicas holds, asked one by
+ * one, and what a read at a level meets.
  */
 import { CodecError } from '@torc/base/errors';
 import { positionOf, slotOf } from '@torc/base/position';
@@ -52,7 +52,7 @@ export async function explainOnRing(
   return [...lines, ...seats, ...read, leaderLine];
 }
 
-/** What a read finds, which the leader answers, and which homes hold the same. */
+/** What a read finds, which the leader answers, and which replicas hold the same. */
 function ledReadLines(
   member: Member,
   { placement }: Home,
@@ -86,7 +86,7 @@ function seatLine({ ring, peers }: Member, seat: Seat, at: number, held: string)
   return `seat ${at + 1}: ${place}, ${state}: ${held}`;
 }
 
-/** What one home holds, or why it does not say. */
+/** What one replica holds, or why it does not say. */
 async function heldAt(
   member: Member,
   home: Home,

@@ -1,7 +1,7 @@
 /** When a member that has started can serve. */
 import type { Seat } from '@torc/cluster/topology/topology';
 import type { Member } from '../membership/member.ts';
-import { hasMajority } from '../peers/reachable.ts';
+import { canElect } from '../peers/reachable.ts';
 
 /** Whether its peers accept its disk, and commands can go to a leader in every partition that can have one. */
 export function canServe(member: Member): boolean {
@@ -9,7 +9,7 @@ export function canServe(member: Member): boolean {
   if (standing.state !== 'sound') return false;
   // Without a majority a node serves from copies and hints, unless its peers run a release without leaders.
   return everyPartition(member, (partition, replicas) =>
-    hasMajority(member, replicas) ? leaders.routeTo(partition) !== undefined : peers.unlike.size === 0,
+    canElect(member, replicas) ? leaders.routeTo(partition) !== undefined : peers.unlike.size === 0,
   );
 }
 

@@ -44,7 +44,7 @@ export interface RingFigures {
   /** What this member thinks of itself. */
   readonly standing: RecoveryState;
   readonly epoch: number;
-  /** Exchanges since the start, by how they ended. */
+  /** Joins with a leader since the start, by how they ended. */
   readonly exchanges: ReadonlyMap<string, number>;
   readonly requests: RequestCounts;
   readonly links: readonly LinkFigures[];
@@ -75,7 +75,7 @@ export class RingApi {
     return this.#member.scans.page({ bucket, cursor, count, level, isWanted, deadlineMs: this.#deadlineMs() });
   }
 
-  /** Where a key lives, what each of its homes holds, and what a read at this level meets: lines for a person. */
+  /** Where a key lives, what each of its replicas holds, and what a read at this level meets: lines for a person. */
   explain(bucket: number, key: Uint8Array, level: Level): Promise<string[]> {
     return explainOnRing(this.#member, bucket, key, level, this.#deadlineMs());
   }
@@ -162,7 +162,7 @@ export class RingApi {
     };
   }
 
-  /** Who holds which Redis Cluster slots of a bucket: homes that are not held down first. */
+  /** Who holds which Redis Cluster slots of a bucket: replicas that are not held down first. */
   slots(bucket: number): readonly SlotRange[] {
     return slotRanges(this.#member.ring.topology, bucket, (actor) => this.isDown(actor));
   }

@@ -1,6 +1,6 @@
 /**
- * The cluster as one member sees it, as plain data for people and tools: who belongs to it, who is up, who holds which seats and
- * how many of them are filling, and what this member's exchanges came to.
+ * The cluster as one member sees it, as plain data for people and tools: who belongs to it, who is up, who holds which
+ * replicas and how many of them are rebuilding, and what this member's joins came to.
  */
 import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { LeaderRing } from '../leader/leader-ring.ts';
@@ -15,7 +15,10 @@ export interface MemberStatus {
   readonly weight: number;
   readonly state: TopologyMember['state'];
   readonly isUp: boolean;
-  /** Seats it holds, over all classes; of how many partitions it is the first home; how many of its seats are filling. */
+  /**
+   * Replicas it holds, over all classes; of how many partitions it is the first replica; how many of its replicas are
+   * rebuilding.
+   */
   readonly seats: number;
   readonly firstSeats: number;
   readonly fillingSeats: number;
@@ -25,7 +28,7 @@ export interface ClassStatus {
   readonly name: string;
   /** How many copies there should be. */
   readonly copies: number;
-  /** By partition: the actors of its seats in preference order; negative: that seat is filling. */
+  /** By partition: the actors of its replicas in preference order; negative: that replica is rebuilding. */
   readonly seats: readonly (readonly number[])[];
   /** By partition: the actor of its leader, as far as this member knows; 0: of none. Absent in the answers of release ec3adf9. */
   readonly leaders?: readonly number[];
@@ -57,7 +60,7 @@ export interface RingStatus {
   readonly partitions: number;
   readonly members: readonly MemberStatus[];
   readonly classes: readonly ClassStatus[];
-  /** Exchanges of this member since it started, by how they ended. */
+  /** Its joins with a leader since it started, by how they ended. */
   readonly exchanges: Readonly<Record<string, number>>;
   /** Absent in the answers of release ec3adf9. */
   readonly leaders?: LeaderStatus;

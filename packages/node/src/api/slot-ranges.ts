@@ -6,11 +6,14 @@ export interface SlotRange {
   readonly from: number;
   /** The last one of the range. */
   readonly to: number;
-  /** The actors of its homes. The first takes what clients send to a master. */
+  /** The actors of its replicas. The first takes what clients send to a master. */
   readonly homes: readonly number[];
 }
 
-/** All slots of a bucket, neighbours with the same homes taken together. Homes that are down stand behind the others. */
+/**
+ * All slots of a bucket, neighbours with the same replicas taken together. Replicas that are down stand behind the
+ * others.
+ */
 export function slotRanges(topology: Topology, db: number, isDown: (actor: number) => boolean): readonly SlotRange[] {
   const bucket = topology.buckets.find((one) => one.db === db);
   if (bucket === undefined) return [];

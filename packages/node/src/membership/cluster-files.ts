@@ -1,8 +1,10 @@
 /**
- * What a member keeps beside its engine, in `cluster/` of its directory: the newest topology that it acts by, the starts
- * of its own and those of its peers that it heard of, and a mark that is there while its disk may lack something.
+ * What a member keeps beside its engine, in `cluster/` of its directory: the newest topology that it acts by, the
+ * starts of its own and those of its peers that it heard of, and a mark that is there while its disk may lack
+ * something.
  *
- * The mark is made before whatever may lose something, and goes when all seats are filling: so no crash on the way forgets it.
+ * The mark is made before whatever may lose something, and goes when all replicas are rebuilding: so no crash on the
+ * way forgets it.
  */
 import { CodecError, DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';

@@ -130,11 +130,11 @@ function ringView({ identity, replica, stamps }: NodeParts, files: ClusterFiles)
   const ring = new RingView(identity.actor, files.topology, (bytes) => files.topologyFile.save(bytes));
   stamps.believeAll(ring.isFillingAnywhere);
   ring.onChange(() => stamps.believeAll(ring.isFillingAnywhere));
-  let held = ring.heldSeats;
+  let held = ring.heldReplicas;
   // What is acquired was written elsewhere meanwhile; what is dropped may come back, and others know more of it by then.
   ring.onChange(() => {
-    if (ring.heldSeats === held) return;
-    held = ring.heldSeats;
+    if (ring.heldReplicas === held) return;
+    held = ring.heldReplicas;
     replica.raiseLineageFloor();
   });
   return ring;

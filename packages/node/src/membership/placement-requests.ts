@@ -1,4 +1,7 @@
-/** How a node has the states of its own seats changed: it asks the authority, which may be itself, and adopts what that says. */
+/**
+ * How a node has the states of its own replicas changed: it asks the authority, which may be itself, and adopts what
+ * that says.
+ */
 import type { Clock } from '@torc/base/ports/clock';
 import type { ChangeSeats, SeatName } from '@torc/wire/peer/messages';
 import { PlacementAuthority } from './authority.ts';
@@ -21,7 +24,7 @@ export class PlacementRequests {
     this.#parts = parts;
   }
 
-  /** Whether the authority has answered, and its topology is in use here. Which seats it changed stands in that. */
+  /** Whether the authority has answered, and its topology is in use here. Which replicas it changed stands in that. */
   async make(change: ChangeSeats['change'], seats: readonly SeatName[]): Promise<boolean> {
     const { clock, ring, peers, authority } = this.#parts;
     const actor = PlacementAuthority.of(ring.topology);

@@ -66,8 +66,8 @@ export class RingView {
     return this.member(actor)?.dc ?? '';
   }
 
-  /** The partitions of each class of which this node holds a seat, as text: equal for equal sets. */
-  get heldSeats(): string {
+  /** The partitions of each class of which this node holds a replica, as text: equal for equal sets. */
+  get heldReplicas(): string {
     return this.#topology.classes
       .map(({ name, placements }) => {
         const held = placements.flatMap(({ seats }, partition) =>
@@ -78,7 +78,7 @@ export class RingView {
       .join('; ');
   }
 
-  /** Whether any seat of any node is filling. */
+  /** Whether any replica of any node is rebuilding. */
   get isFillingAnywhere(): boolean {
     return this.#topology.classes.some(({ placements }) =>
       placements.some(({ seats }) => seats.some(({ filling }) => filling)),

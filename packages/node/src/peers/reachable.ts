@@ -1,4 +1,5 @@
-/** Which replicas of a partition this node can reach, by its failure detector. */
+/** The replicas of a partition that are up, by this node's failure detector, and have their data. */
+import { isMet, majorityOf } from '@torc/cluster/quorum/demand';
 import type { Seat } from '@torc/cluster/topology/topology';
 import type { Peers } from './peers.ts';
 import type { RingView } from '../membership/ring-view.ts';
@@ -15,7 +16,8 @@ export function reachableReplicas({ peers, ring }: View, replicas: readonly Seat
     .map(({ actor }) => actor);
 }
 
-export function hasMajority(view: View, replicas: readonly Seat[]): boolean {
-  const counted = replicas.filter((replica) => replica.counted);
-  return 2 * reachableReplicas(view, counted).length > counted.length;
+/** Unlike `Routes.hasMajority`, this leaves out replicas that are rebuilding: they can be reached, but do not vote. */
+export function canElect(view: View, replicas: readonly Seat[]): boolean {
+  const counted = replicas.filter((replica) => replica.counted).map(({ actor }) => actor);
+  return isMet(majorityOf(counted), reachableReplicas(view, replicas));
 }

@@ -10,7 +10,7 @@ import type { PositionRange } from '@torc/wire/peer/messages';
 import { noBucket, rejected, type Rejected } from '../api/outcome.ts';
 import type { Answer, NoReply } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
-import { hasMajority, reachableReplicas } from '../peers/reachable.ts';
+import { canElect, reachableReplicas } from '../peers/reachable.ts';
 import { sleep } from '../time/sleep.ts';
 import { END, firstCursor, lastPositionOf, PLACES } from './cursor.ts';
 import { confirmLeaders, listKeys, PAGE_BYTES, type KeysAsk, type ScanParts } from './key-lister.ts';
@@ -154,11 +154,13 @@ export class RingScan {
     const { leaders, ring } = this.#parts;
     const partition = leaders.partitionAt(bucket, position) ?? 0;
     const replicas = ring.homeAt(bucket, position)?.placement.seats ?? [];
-    const mayFallBack = (level === 'quorum' || level === 'local_quorum') && leaders.withoutMajority !== 'refuse';
-    const isOne = level === 'one' || level === 'local_one' || level === 1;
+    const demand = leaders.router.routes.demandOf(partition, level);
+    const weak = 'impossible' in demand ? undefined : demand.weak;
+    const mayFallBack = weak !== undefined && leaders.withoutMajority !== 'refuse';
+    const isOne = weak?.count === 1 && !weak.isFallback;
     // Only the leader merges the hints of this node.
     const isHinted = leaders.hasHints(partition) && leaders.routeTo(partition) !== undefined;
-    const fromCopy = hasMajority(this.#parts, replicas) ? isOne && !isHinted : isOne || mayFallBack;
+    const fromCopy = canElect(this.#parts, replicas) ? isOne && !isHinted : isOne || mayFallBack;
     if (!fromCopy) return { actor: leaders.routeTo(partition) ?? NOBODY, fromCopy };
     const others = reachableReplicas(this.#parts, replicas).filter((actor) => actor !== ring.actor);
     const copies = leaders.hasCopy(partition) ? [ring.actor, ...others] : others;

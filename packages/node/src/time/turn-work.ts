@@ -1,10 +1,12 @@
 /**
- * How much the doors of a node do in one turn of the event loop. A turn takes what has arrived for all connections, and that
- * may be any amount: so a door asks before each command, and what is left when the turn has had its time waits for the next.
+ * How much the servers of a node do in one turn of the event loop. A turn takes what has arrived for all connections,
+ * and that may be any amount: so a server asks before each command, and what is left when the turn has had its time
+ * waits for the next.
  *
- * All doors of a node share one of these, because they share the turn. A single command is not cut: it runs to its end.
- * A turn that is over stays so until its end, when syncs begin and replies leave; then the next begins with the first command. What is left of
- * long pipelines goes on at a turn's end, and has a share of its own: commands that arrive behind it do not wait for that.
+ * All servers of a node share one of these, because they share the turn. A single command is not cut: it runs to its
+ * end. A turn that is over stays so until its end, when syncs begin and replies leave; then the next begins with the
+ * first command. What is left of long pipelines goes on at a turn's end, and has a share of its own: commands that
+ * arrive behind it do not wait for that.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';

@@ -31,7 +31,7 @@ export interface FormOptions {
   readonly port: number;
   /** What is said of this node. The rest has its defaults, or is what the directory knows. */
   readonly own: Partial<Pick<ListedMember, 'node' | 'dc' | 'rack' | 'hostLabel' | 'weight'>>;
-  /** Found a cluster of so many, or join that of the node behind a door, `host:port`. */
+  /** Found a cluster of so many, or join that of the node behind a server, `host:port`. */
   readonly how: { readonly expect: number } | { readonly join: string };
   readonly log: NodeLog;
   /** Called once others can ask this node. */

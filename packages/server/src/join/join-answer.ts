@@ -15,7 +15,7 @@ export type JoinAnswer =
       /** How many are here, and how many there have to be; both 0: the node that was asked founds nothing. */
       readonly here: number;
       readonly expected: number;
-      /** Other doors to ask, as `host:port`, the best first. */
+      /** Other servers to ask, as `host:port`, the best first. */
       readonly ask: readonly string[];
     }
   | { readonly state: 'formed'; readonly members: readonly ListedMember[] };
@@ -69,7 +69,7 @@ export function encodeAnswer(answer: JoinAnswer): string {
   return JSON.stringify({ joinVersion: JOIN_VERSION, ...body });
 }
 
-/** The reply of a door. Throws the `JoinRefusal` that it is, and an `AskError` for what is no answer. */
+/** The reply of a server. Throws the `JoinRefusal` that it is, and an `AskError` for what is no answer. */
 export function decodeAnswer(text: string): JoinAnswer {
   const [, code, why = ''] = REFUSAL.exec(text) ?? [];
   if (code !== undefined) throw new JoinRefusal(code === 'TAKEN' ? 'taken' : 'refused', why);

@@ -2,15 +2,15 @@
  * Whom a node asks that wants to belong to a cluster, and what it makes of the answers. No I/O.
  *
  * 1. It stays with the founder while that answers: so the founder knows that it is here.
- * 2. When a door is silent, or knows less, it goes round all doors that it has heard of: any member tells the list, so neither the node
- *    that it was started with nor the founder has to be up.
+ * 2. When a server is silent, or knows less, it goes round all servers that it has heard of: any member tells the list,
+ *    so neither the node that it was started with nor the founder has to be up.
  * 3. It believes a list only if it stands in it as it is.
  */
 import { answerOfMember, JoinRefusal, type JoinAnswer } from './join-answer.ts';
 import { doorOf, HERE_MS } from './founding.ts';
 import { MOST_MEMBERS, type ListedMember } from './peer-list.ts';
 
-/** Doors beyond these are not remembered: twice as many as a cluster has. */
+/** Servers beyond these are not remembered: twice as many as a cluster has. */
 const MOST_DOORS = 128;
 
 /** So long a name may be taken: by then whoever died with it is forgotten. */
@@ -22,7 +22,7 @@ export class Joining {
   #at = 0;
   #takenSinceMs: number | undefined;
 
-  /** `asked`: the door that the node was started with. */
+  /** `asked`: the server that the node was started with. */
   constructor(own: ListedMember, asked: string) {
     this.#own = own;
     this.#doors = [asked];
@@ -33,12 +33,14 @@ export class Joining {
     return this.#doors[this.#at] as string;
   }
 
-  /** What it tells others that ask this node: the doors it knows of, first the one that it asks. */
+  /** What it tells others that ask this node: the servers it knows of, first the one that it asks. */
   get doors(): readonly string[] {
     return [this.door, ...this.#doors.filter((door) => door !== this.door)].slice(0, MOST_MEMBERS);
   }
 
-  /** The door answered. The list of members, when it was that. Throws a `JoinRefusal` for a list without this node. */
+  /**
+   * The server answered. The list of members, when it was that. Throws a `JoinRefusal` for a list without this node.
+   */
   heard(answer: JoinAnswer): readonly ListedMember[] | undefined {
     this.#takenSinceMs = undefined;
     if (answer.state === 'formed') {
@@ -53,12 +55,12 @@ export class Joining {
     return undefined;
   }
 
-  /** The door did not answer. */
+  /** The server did not answer. */
   silent(): void {
     this.#at = (this.#at + 1) % this.#doors.length;
   }
 
-  /** The door refused this node. Throws the refusal when it is not worth while to ask again. */
+  /** The server refused this node. Throws the refusal when it is not worth while to ask again. */
   refused(refusal: JoinRefusal, nowMs: number): void {
     this.#takenSinceMs ??= nowMs;
     if (refusal.code === 'refused' || nowMs - this.#takenSinceMs > TAKEN_MS) throw refusal;

@@ -1,4 +1,4 @@
-/** Asks a RESP door one thing, over a connection of its own, and waits no longer than it was told. */
+/** Asks a RESP server one thing, over a connection of its own, and waits no longer than it was told. */
 import { connect } from 'node:net';
 import { isLoopback } from './loopback.ts';
 
@@ -67,7 +67,7 @@ function exchange({ host, port }: Door, command: string, waitMs: number, next: s
     if (!isLoopback(host)) return reject(new AskError(`${where} is not on this machine, where all nodes are`));
     const socket = connect({ host, port });
     let text = '';
-    // For all of it: a door that says a byte now and then has not answered either.
+    // For all of it: a server that says a byte now and then has not answered either.
     const timer = setTimeout(() => {
       socket.destroy(new AskError(`${where} did not answer within ${waitMs / 1000} s: is it stopped, or overloaded?`));
     }, waitMs);

@@ -88,7 +88,7 @@ export class RecoveryStatus {
     this.#onDoubt();
   }
 
-  /** The topology says that its seats are filling. */
+  /** The topology says that its replicas are rebuilding. */
   cleared(): void {
     assert(this.#state === 'suspect', 'only what is suspect is cleared');
     this.#state = 'sound';

@@ -1,6 +1,6 @@
 /**
- * A start among its peers: it greets each of them, and hears from them whether its disk went back in time. If so, it has the
- * authority make all its seats filling, and acts for nothing before (`standing.ts`).
+ * A start among its peers: it greets each of them, and hears from them whether its disk went back in time. If so, it
+ * has the authority make all its replicas rebuilding, and acts for nothing before (`recovery-status.ts`).
  *
  * Afterwards its disk knows of the starts that it had forgotten, so that the next one is not suspected again.
  */
@@ -31,7 +31,7 @@ export interface StartCheckParts {
   readonly heard: HeardStarts;
   readonly starts: OwnStarts;
   readonly requests: PlacementRequests;
-  /** There while this disk may lack something and its seats may not be filling yet. */
+  /** There while this disk may lack something and its replicas may not be rebuilding yet. */
   readonly marker: AtomicFile;
   /** This start. */
   readonly start: StartName;
