@@ -64,7 +64,7 @@ export function parseClusterOptions(args: readonly string[]): ClusterOptions | u
   return {
     ...runOptions('cluster', values, values.quick ? quick : full),
     commands: chosen('--commands', values.commands, ['SET', 'GET'] as const),
-    isQuick: values.quick === true,
+    isQuick: values.quick,
     findsLeaders: values['any-node'] !== true,
     pipelines: list(values.pipelines ?? '1,16,100').map((item) => whole('--pipelines', item, 1, 1000)),
     connections: whole('--connections', values.connections ?? '50', 1, 1000),
