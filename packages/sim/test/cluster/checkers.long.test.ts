@@ -76,7 +76,7 @@ const BUGS: readonly Bug[] = [
     name: 'followers store nothing',
     verdict: /replicas differ/,
     levels: ['strict'],
-    plant: (mock) => mock.method(EngineCopies.prototype, 'put', nothing),
+    plant: (mock) => mock.method(EngineCopies.prototype, 'putAll', nothing),
   },
   {
     name: 'hints stay',
