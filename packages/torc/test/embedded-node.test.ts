@@ -1,6 +1,8 @@
 /** A lone node in a program, on a simulated disk: no answer rests on a write that the disk does not have. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { DiskError, Refusal } from '@torc/base/errors';
+import { TorcError } from '@torc/client/api/errors';
 import { Store } from '@torc/client/api/store';
 import { CommandDriver } from '@torc/client/driver/command-driver';
 import { compose } from '@torc/node/compose';
@@ -30,7 +32,7 @@ class World {
     const listener = {
       durable: (batch: number) => listening[0]?.durable(batch),
       refused: (batch: number) => listening[0]?.refused(batch),
-      stopped: assert.ifError,
+      stopped: (error: Error) => listening[0]?.stopped(error),
     };
     const options = { ...DEFAULT_NODE_OPTIONS, engine: { ...DEFAULT_NODE_OPTIONS.engine, ...ENGINE } };
     const embedded = new EmbeddedNode(await this.scheduler.settle(compose(ports, listener, options)), ports);
@@ -70,10 +72,44 @@ test('a write that is aborted while its key is loaded is not made, and a close a
   assert.deepEqual(await world.outcomes((await world.open()).store.get('k')), ['old']);
 });
 
-test('after a failure of the disk an open write is `unknown`, and other calls are `closed`', async () => {
+test('after a failure of the disk writes are `unknown`, and only durable values are read', async () => {
   const world = new World();
-  const { embedded, store } = await world.open();
-  const open = [store.put('k', 'v'), store.get('k')];
-  embedded.stopped(new Error('a sync failed'));
-  assert.deepEqual(await world.outcomes(...open, store.put('later', 'v')), ['unknown', 'closed', 'closed']);
+  const { store } = await world.open();
+  await world.outcomes(store.put('kept', 'old'));
+  world.disk.faults.failNth('sync');
+  assert.deepEqual(await world.outcomes(store.put('k', 'v'), store.get('k')), ['unknown', 'closed']);
+  const later = [store.put('kept', 'new'), store.get('k'), store.get('kept'), store.scan({ prefix: 'kept' }).next()];
+  assert.deepEqual(await world.outcomes(...later), ['unknown', 'closed', 'old', 'done']);
+});
+
+test('an error has the refusal or the disk error as its cause, and the text of that', async () => {
+  const world = new World();
+  const first = await world.open();
+  await world.outcomes(first.store.put('k', 'old'));
+  await world.outcomes(first.embedded.node.flush().then(() => first.embedded.close()));
+  const { store } = await world.open(1);
+  const codesOf = async (call: Promise<unknown>): Promise<string[]> => {
+    const error = await world.scheduler.settle(call.catch((thrown: unknown) => thrown));
+    assert.ok(error instanceof TorcError && (error.cause instanceof Refusal || error.cause instanceof DiskError));
+    assert.equal(error.message, error.cause.message);
+    return [error.code, error.cause.code];
+  };
+  world.disk.faults.failNth('read');
+  assert.deepEqual(await codesOf(store.get('k')), ['io', 'io']);
+  assert.deepEqual(await codesOf(store.put(Buffer.alloc(100_000), 'v')), ['invalid', 'key-too-long']);
+  await world.outcomes(store.put('k', 'new'));
+  world.disk.capacityBytes = world.disk.usedBytes();
+  assert.deepEqual(await codesOf(store.put('k', Buffer.alloc(100_000))), ['full', 'disk-full']);
+});
+
+test('a read from memory sets no timer, and reads that wait for the disk keep their own keys', async (t) => {
+  const world = new World();
+  const first = await world.open();
+  await world.outcomes(first.store.put('a', '1'), first.store.put('long', '2'));
+  const { mock } = t.mock.method(world.clock, 'setTimer');
+  assert.equal(String(await first.store.get('a')), '1');
+  assert.equal(mock.callCount(), 0);
+  await world.outcomes(first.embedded.node.flush().then(() => first.embedded.close()));
+  const { store } = await world.open(1);
+  assert.deepEqual(await world.outcomes(store.get('a'), store.get('long')), ['1', '2']);
 });

@@ -63,11 +63,13 @@ export class Call {
   }
 
   /** Runs the work of the call; rejects when its time is over or the signal says so, whatever the work does then. */
-  run<T>(work: () => Promise<T>): Promise<T> {
+  run<T>(work: () => T | Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const signal = this.#signal;
       if (signal?.aborted === true) throw this.#end('aborted', 'the call was aborted', signal.reason);
       const working = work();
+      // A read from memory is done already, and a timer would cost more than the read did.
+      if (!(working instanceof Promise)) return resolve(working);
       const finish = (): void => {
         timer.cancel();
         signal?.removeEventListener('abort', onAbort);

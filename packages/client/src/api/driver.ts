@@ -43,15 +43,15 @@ export interface WriteHow {
 /**
  * Contract: arrays that are handed in are the driver's. A write rejects with `unknown` where it may be there, and with any
  * other code where nothing was written; `call.mayHaveBegun` is set before the first of its effects. A call that is over is
- * given up where that is possible.
+ * given up where that is possible. A driver that need not wait returns its result, or throws, at once.
  */
 export interface StoreDriver {
-  read(key: Uint8Array, call: Call): Promise<Reading>;
-  write(key: Uint8Array, value: Uint8Array, how: WriteHow, call: Call): Promise<Applied>;
+  read(key: Uint8Array, call: Call): Reading | Promise<Reading>;
+  write(key: Uint8Array, value: Uint8Array, how: WriteHow, call: Call): Applied | Promise<Applied>;
   /** Whether there was a value. */
-  remove(key: Uint8Array, call: Call): Promise<boolean>;
+  remove(key: Uint8Array, call: Call): boolean | Promise<boolean>;
   /** Pages of keys that begin with the prefix, each within a call of its own. */
   pages(prefix: Uint8Array, beginCall: () => Call): AsyncIterable<readonly Uint8Array[]>;
-  resolve(key: Uint8Array, id: string, call: Call): Promise<Resolution>;
+  resolve(key: Uint8Array, id: string, call: Call): Resolution | Promise<Resolution>;
   close(): Promise<void>;
 }

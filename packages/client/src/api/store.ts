@@ -179,7 +179,7 @@ export class Store {
     }
   }
 
-  async #call<T>(options: CallOptions, isWrite: boolean, work: (call: Call) => Promise<T>): Promise<T> {
+  async #call<T>(options: CallOptions, isWrite: boolean, work: (call: Call) => T | Promise<T>): Promise<T> {
     if (this.#closing !== undefined) throw new TorcError('closed', 'it was closed');
     const call = new Call(this.#clock, options, this.#options.timeoutMs, isWrite);
     return call.run(() => work(call));

@@ -19,7 +19,7 @@ export interface Request {
 export interface Channel {
   /** The node is a lone one of an earlier release: it knows only Redis's commands. */
   readonly isPlain: boolean;
-  /** Settles with a reply that is no error, and keeps the contract of `StoreDriver`. */
-  ask(request: Request, call: Call): Promise<Reply>;
+  /** Gives a reply that is no error, and keeps the contract of `StoreDriver`. */
+  ask(request: Request, call: Call): Reply | Promise<Reply>;
   close(): Promise<void>;
 }

@@ -30,13 +30,13 @@ export class CommandDriver implements StoreDriver {
     this.#options = options;
   }
 
-  read(key: Uint8Array, call: Call): Promise<Reading> {
+  read(key: Uint8Array, call: Call): Reading | Promise<Reading> {
     const options = levelWords(call.level ?? this.#options.readLevel);
     if (this.#isPlain(options)) return this.#ask(call, { key, args: ['GET', key], mayRepeat: true }, plainReadingOf);
     return this.#ask(call, { key, args: ['TORC.GET', key, ...options], mayRepeat: true, wantsMet: true }, readingOf);
   }
 
-  write(key: Uint8Array, value: Uint8Array, how: WriteHow, call: Call): Promise<Applied> {
+  write(key: Uint8Array, value: Uint8Array, how: WriteHow, call: Call): Applied | Promise<Applied> {
     const { freshId, retryBlindWrites = false, writeLevel } = this.#options;
     const { context, expiresInMs, expiresAtMs } = how;
     const isNamed = freshId !== undefined && !this.#channel.isPlain;
@@ -55,7 +55,7 @@ export class CommandDriver implements StoreDriver {
     return this.#ask(call, { key, args: ['TORC.PUT', ...words, ...options], mayRepeat, wantsMet: true }, appliedOf);
   }
 
-  remove(key: Uint8Array, call: Call): Promise<boolean> {
+  remove(key: Uint8Array, call: Call): boolean | Promise<boolean> {
     const level = call.level ?? this.#options.writeLevel;
     const connectionLevel = this.#isPlain(levelWords(level)) ? undefined : (level ?? 'quorum');
     return this.#ask(call, { key, args: ['DEL', key], mayRepeat: false, connectionLevel }, removedOf);
@@ -80,7 +80,7 @@ export class CommandDriver implements StoreDriver {
     } while (cursor !== '0');
   }
 
-  resolve(key: Uint8Array, id: string, call: Call): Promise<Resolution> {
+  resolve(key: Uint8Array, id: string, call: Call): Resolution | Promise<Resolution> {
     const args = ['TORC.RESOLVE', key, idOfText(id), ...levelWords(call.level ?? this.#options.readLevel)];
     return this.#ask(call, { key, args, mayRepeat: true }, resolutionOf);
   }
@@ -95,15 +95,19 @@ export class CommandDriver implements StoreDriver {
     throw new TorcError('unsupported', 'the node is alone, and its release has no levels, contexts or ids there');
   }
 
-  async #ask<T>(call: Call, request: Request, read: (reply: Reply) => T): Promise<T> {
-    const reply = await this.#channel.ask(request, call);
-    try {
-      return read(reply);
-    } catch (error) {
-      if (!(error instanceof CodecError)) throw error;
-      const told = new TorcError('protocol', `what a node answered is no answer: ${error.message}`, { cause: error });
-      throw call.isWrite ? unknownOf(told, call) : told;
-    }
+  #ask<T>(call: Call, request: Request, read: (reply: Reply) => T): T | Promise<T> {
+    const reply = this.#channel.ask(request, call);
+    return reply instanceof Promise ? reply.then((later) => resultOf(later, call, read)) : resultOf(reply, call, read);
+  }
+}
+
+function resultOf<T>(reply: Reply, call: Call, read: (reply: Reply) => T): T {
+  try {
+    return read(reply);
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    const told = new TorcError('protocol', `what a node answered is no answer: ${error.message}`, { cause: error });
+    throw call.isWrite ? unknownOf(told, call) : told;
   }
 }
 

@@ -126,8 +126,9 @@ export class Endpoints {
     if (table.addresses.length > MOST_ENDPOINTS) throw new CodecError('a table of too many nodes');
     if (this.#table === undefined && table.addresses.length <= 1) {
       // The only node is asked where it was found: behind a tunnel, the address that it names may be another server's.
-      const levels = await call.run(() => endpoint.ask(['TORC.LEVEL'], call));
-      this.#isPlain = levels instanceof ErrorReply;
+      // The probe lacks its level, so it changes nothing: a node that knows levels answers with a syntax error.
+      const levels = await call.run(() => endpoint.ask(['TORC.LEVEL', 'READ'], call));
+      this.#isPlain = levels instanceof ErrorReply && levels.text !== 'ERR syntax error';
       this.#isAlone = true;
       return true;
     }

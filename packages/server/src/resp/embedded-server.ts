@@ -2,7 +2,8 @@
  * The server of a node that runs in a program: commands come as arguments and are answered with values, without a
  * connection. On a member it also runs the commands that other nodes forward.
  */
-import { Refusal } from '@torc/base/errors';
+import { assert } from '@torc/base/assert';
+import { CodecError, Refusal } from '@torc/base/errors';
 import type { Level } from '@torc/base/level';
 import { cutBytes } from '@torc/base/slab';
 import { DEFAULT_RING_API, RingApi } from '@torc/node/api/ring-api';
@@ -12,7 +13,6 @@ import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { BatchWaits } from '@torc/storage/commit-log/batch-waits';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { Reply } from '@torc/wire/resp/reply';
-import { callCommand } from './call-command.ts';
 import type { Command } from './command.ts';
 import type { CommandArgs } from './command-args.ts';
 import { dispatch } from './dispatch.ts';
@@ -20,12 +20,18 @@ import { askLeader } from './led/ask-leader.ts';
 import { RespDoor } from './resp-door.ts';
 import { thrown } from './ring/outcomes.ts';
 import type { Render } from './ring/parked-replies.ts';
+import type { RingHost } from './ring/ring-host.ts';
 import { Session } from './session.ts';
 import { commandKeys } from './table/command-keys.ts';
 import { ReplyValues } from './reply-values.ts';
 
 /** The ring's answer comes so long before the call ends: it says more than that there was none in time. */
 const EARLIER_MS = 20;
+
+type Words = readonly (string | Uint8Array)[];
+
+/** Repeats a read that saw a write which the disk has refused since. */
+type Again = () => Reply | Promise<Reply>;
 
 /** The program's side of one command. */
 export interface EmbeddedCall {
@@ -43,6 +49,8 @@ export class EmbeddedServer {
   readonly #resp: RespDoor;
   /** One for all commands: a reply is written and taken without a wait in between. */
   readonly #reply = new ReplyValues();
+  /** The session of the next command. A command that needs its session after a wait takes it away. */
+  #idle: Session | undefined;
 
   constructor(node: TorcNode, { clock, random }: NodePorts) {
     const { member } = node;
@@ -71,67 +79,96 @@ export class EmbeddedServer {
     member?.leaders.begin(this.#resp.runner);
   }
 
-  /** Runs SCAN or a command on one key. Settles with its reply, which may be an error; never, when the node is killed. */
-  async ask(words: readonly (string | Uint8Array)[], db: number, level: Level, call: EmbeddedCall): Promise<Reply> {
-    const { clock, info, node, ringHost, table } = this.#resp;
-    const session = new Session(0, node, argsOf(words), this.#reply, info, ringHost);
+  /**
+   * Runs SCAN or a command on one key. Gives its reply, which may be an error: at once where nothing has to be waited
+   * for, and never when the node is killed. Refusals and disk errors of this node are thrown as they are.
+   */
+  ask(words: Words, db: number, level: Level, call: EmbeddedCall): Reply | Promise<Reply> {
+    const { info, node, ringHost, table } = this.#resp;
+    const args = argsOf(words, this.#idle?.args);
+    const session = (this.#idle ??= new Session(0, node, args, this.#reply, info, ringHost));
+    session.args = args;
     session.db = db;
     session.readLevel = level;
     session.writeLevel = level;
+    session.waitBatch = 0;
     const command = dispatch(session, table);
     if (command === undefined) return this.#reply.take();
+    if (ringHost !== undefined) return this.#askRing(session, command, ringHost, call);
+    const again = (): Reply | Promise<Reply> => this.ask(words, db, level, call);
     try {
-      if (ringHost === undefined || node.member === undefined) return await this.#runHere(session, command, call);
-      const leftMs = call.leftMs - Math.min(EARLIER_MS, call.leftMs / 2);
-      const ring = new RingApi(node.member, clock, { ...DEFAULT_RING_API, deadlineMs: leftMs });
-      session.deadlineMs = clock.monotonicMs() + leftMs;
-      call.mayHaveBegun = true;
-      const render = await (command.onRing?.(session, ring, ringHost) ??
+      if (command.begin === undefined) return this.#runHere(session, command, call, again);
+    } catch (error) {
+      if (!(error instanceof NeedsDisk)) throw error;
+    }
+    return this.#runLoaded(session, command, call, again);
+  }
+
+  async #askRing(session: Session, command: Command, host: RingHost, call: EmbeddedCall): Promise<Reply> {
+    this.#idle = undefined;
+    const { clock, node } = this.#resp;
+    assert(node.member !== undefined, 'a node of a ring is a member');
+    const leftMs = call.leftMs - Math.min(EARLIER_MS, call.leftMs / 2);
+    const ring = new RingApi(node.member, clock, { ...DEFAULT_RING_API, deadlineMs: leftMs });
+    session.deadlineMs = clock.monotonicMs() + leftMs;
+    call.mayHaveBegun = true;
+    try {
+      const render = await (command.onRing?.(session, ring, host) ??
         new Promise<Render>((resolve) => {
-          askLeader(session, ringHost, command, resolve);
+          askLeader(session, host, command, resolve);
         }));
       render(this.#reply);
     } catch (error) {
+      this.#reply.forgetReply();
+      if (!(error instanceof CodecError)) throw error;
       thrown(error)(this.#reply);
     }
     return this.#reply.take();
   }
 
-  /** The only replica answers when the batch that the reply rests on is durable. */
-  async #runHere(session: Session, command: Command, call: EmbeddedCall): Promise<Reply> {
+  async #runLoaded(session: Session, command: Command, call: EmbeddedCall, again: Again): Promise<Reply> {
+    this.#idle = undefined;
     const { node } = session;
-    if (command.begin !== undefined) session.brought = await command.begin(session);
+    if (command.begin === undefined) await node.load(commandKeys(command, session));
+    else session.brought = await command.begin(session);
+    call.check();
+    return node.withLoaded(() => this.#runHere(session, command, call, again));
+  }
+
+  /** The only replica answers when the batch that the reply rests on is durable. */
+  #runHere(session: Session, command: Command, call: EmbeddedCall, again: Again): Reply | Promise<Reply> {
     try {
-      callCommand(session, command, false);
+      if (command.writes) session.coordinator.prepare();
+      command.run(session);
     } catch (error) {
-      if (!(error instanceof NeedsDisk)) throw error;
-      await node.load(commandKeys(command, session));
-      call.check();
-      node.withLoaded(() => callCommand(session, command, false));
+      this.#reply.forgetReply();
+      throw error;
     }
     call.mayHaveBegun = true;
     const reply = this.#reply.take();
-    if (session.waitBatch <= node.durableBatch || (await this.batches.wait(session.waitBatch))) return reply;
-    if (command.writes) throw new Refusal('disk-full', 'the disk is full: nothing was written');
-    // It read a write that the disk has refused since.
-    session.waitBatch = 0;
-    return this.#runHere(session, command, call);
+    if (session.waitBatch <= session.node.durableBatch) return reply;
+    return this.batches.wait(session.waitBatch).then((isDurable) => {
+      if (isDurable) return reply;
+      if (command.writes) throw new Refusal('disk-full', 'the disk is full: nothing was written');
+      return again();
+    });
   }
 }
 
-/** Texts are ASCII. */
-function argsOf(words: readonly (string | Uint8Array)[]): CommandArgs {
+/** Texts are ASCII. The arrays of `spare` are used again where they are long enough. */
+function argsOf(words: Words, spare: CommandArgs | undefined): CommandArgs {
   const count = words.length;
   const bytes = cutBytes(words.reduce((sum, { length }) => sum + length, 0));
-  const args = { bytes, starts: new Int32Array(count), ends: new Int32Array(count), count };
+  const fits = spare !== undefined && spare.starts.length >= count;
+  const { starts, ends } = fits ? spare : { starts: new Int32Array(count), ends: new Int32Array(count) };
   let at = 0;
   for (let arg = 0; arg < count; arg += 1) {
     const word = words[arg] as string | Uint8Array;
     if (typeof word === 'string') for (let i = 0; i < word.length; i += 1) bytes[at + i] = word.charCodeAt(i);
     else bytes.set(word, at);
-    args.starts[arg] = at;
+    starts[arg] = at;
     at += word.length;
-    args.ends[arg] = at;
+    ends[arg] = at;
   }
-  return args;
+  return { bytes, starts, ends, count };
 }

@@ -42,8 +42,13 @@ export class ReplyValues extends ReplyBuffer {
 
   /** Replaces all that was written so far. */
   override error(text: string): void {
-    this.#open.length = 0;
+    this.forgetReply();
     this.#reply = new ErrorReply(text);
+  }
+
+  forgetReply(): void {
+    this.#open.length = 0;
+    this.#reply = undefined;
   }
 
   /** A whole reply of a leader. */

@@ -44,6 +44,11 @@ for (const isLone of [true, false]) {
       assert.deepEqual(words, ['right,left', 'applied', 'not-seen', 'right']);
     });
 
+    test('TORC.LEVEL without arguments tells a client of ec3adf9 whether to keep the address that it has', async () => {
+      const alone = '-"ERR this node is alone: the command is for nodes of a ring; see torc start --help"';
+      assert.deepEqual(await ask('TORC.LEVEL'), [isLone ? alone : '*[$"read" $"quorum" $"write" $"quorum"]']);
+    });
+
     test('every level that one replica satisfies is served', async () => {
       for (const level of ['one', '1', 'quorum', 'strict', 'all', 'local_one', 'local_quorum', 'each_quorum']) {
         const replies = await ask(`TORC.LEVEL READ ${level} WRITE ${level}`, `SET l ${level}`, 'GET l');

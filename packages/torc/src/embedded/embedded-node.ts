@@ -6,6 +6,7 @@ import type { Channel, Request } from '@torc/client/driver/channel';
 import type { NodePorts } from '@torc/node/compose';
 import type { NodeListener, TorcNode } from '@torc/node/node';
 import { EmbeddedServer } from '@torc/server/resp/embedded-server';
+import { failureOf } from './failures.ts';
 
 type Reply = Awaited<ReturnType<Channel['ask']>>;
 
@@ -22,23 +23,17 @@ export class EmbeddedNode implements NodeListener {
     this.#server = new EmbeddedServer(node, ports);
   }
 
-  ask({ args, connectionLevel = 'quorum', wantsMet }: Request, db: number, call: Call): Promise<Reply> {
-    return new Promise((resolve, reject) => {
-      if (this.#gone !== undefined) throw this.#gone;
-      const cut = (why: TorcError): void => reject(call.isWrite ? unknownOf(why, call) : why);
-      this.#open.add(cut);
-      this.#server.ask(wantsMet === true ? [...args, 'MET'] : args, db, connectionLevel, call).then(
-        (reply) => {
-          this.#ended(cut);
-          const error = errorOf(reply, call);
-          return error === undefined ? resolve(reply) : reject(error);
-        },
-        (error: unknown) => {
-          this.#ended(cut);
-          reject(error);
-        },
-      );
-    });
+  ask({ args, connectionLevel = 'quorum', wantsMet }: Request, db: number, call: Call): Reply | Promise<Reply> {
+    if (this.#gone !== undefined) throw this.#gone;
+    try {
+      const reply = this.#server.ask(wantsMet === true ? [...args, 'MET'] : args, db, connectionLevel, call);
+      if (reply instanceof Promise) return this.#wait(reply, call);
+      const error = refusalOf(reply, call);
+      if (error !== undefined) throw error;
+      return reply;
+    } catch (error) {
+      throw failureOf(error, call);
+    }
   }
 
   durable(batch: number): void {
@@ -49,8 +44,10 @@ export class EmbeddedNode implements NodeListener {
     this.#server.batches.refused(batch);
   }
 
+  /** A lone node still answers reads of durable values. */
   stopped(error: Error): void {
-    this.cut(new TorcError('closed', `the node has stopped: ${error.message}`, { cause: error }));
+    if (this.node.member === undefined) this.#server.batches.stopped(error);
+    else this.cut(new TorcError('closed', `the node has stopped: ${error.message}`, { cause: error }));
   }
 
   /** The node is gone: open calls and later ones end with this error. */
@@ -72,10 +69,38 @@ export class EmbeddedNode implements NodeListener {
     await this.node.close();
   }
 
+  #wait(coming: Promise<Reply>, call: Call): Promise<Reply> {
+    return new Promise((resolve, reject) => {
+      const cut = (why: TorcError): void => reject(call.isWrite ? unknownOf(why, call) : why);
+      // The command itself may have met the failure that stopped the node.
+      if (this.#gone === undefined) this.#open.add(cut);
+      else cut(this.#gone);
+      coming.then(
+        (reply) => {
+          this.#ended(cut);
+          const error = refusalOf(reply, call);
+          return error === undefined ? resolve(reply) : reject(error);
+        },
+        (error: unknown) => {
+          this.#ended(cut);
+          reject(failureOf(error, call));
+        },
+      );
+    });
+  }
+
   #ended(cut: (why: TorcError) => void): void {
     this.#open.delete(cut);
     if (this.#open.size === 0) this.#onIdle?.();
   }
+}
+
+/** The error of a reply, without the protocol's code in front of its text. */
+function refusalOf(reply: Reply, call: Call): TorcError | undefined {
+  const error = errorOf(reply, call);
+  if (error === undefined || error.code === 'unknown') return error;
+  const { code, message } = error;
+  return new TorcError(message.startsWith('STOPPED ') ? 'closed' : code, message.replace(/^[A-Z]+ /, ''));
 }
 
 /** To one bucket of a node. `now` throws `closed` while the node is down. */

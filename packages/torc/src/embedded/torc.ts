@@ -1,7 +1,7 @@
 /** A node inside a program: what `open` gives. */
 import { Store, type StoreOptions } from '@torc/client/api/store';
 import { TorcError } from '@torc/client/api/errors';
-import { DiskError, DamageError, Refusal } from '@torc/base/errors';
+import { Refusal } from '@torc/base/errors';
 import { CommandDriver } from '@torc/client/driver/command-driver';
 import { compose } from '@torc/node/compose';
 import type { Bucket } from '@torc/node/bucket';
@@ -9,6 +9,7 @@ import { MembershipError } from '@torc/node/membership/enrol';
 import { requireLone } from '@torc/server/join/directory-check';
 import { NodeRuntime } from '@torc/server/runtime';
 import { channelTo, EmbeddedNode } from './embedded-node.ts';
+import { failureOf } from './failures.ts';
 import { bucketNamed, bucketsOf, type BucketOptions } from './buckets.ts';
 
 export interface OpenOptions {
@@ -113,7 +114,5 @@ function settingOf({ salvage = false, memoryBytes, memtableBytes }: OpenOptions)
 function openingFailed(error: unknown): unknown {
   const options = { cause: error };
   if (error instanceof MembershipError) return new TorcError('invalid', error.message, options);
-  if (error instanceof DamageError) return new TorcError('damaged', error.message, options);
-  if (error instanceof DiskError) return new TorcError(error.code === 'full' ? 'full' : 'io', error.message, options);
-  return error instanceof Refusal ? new TorcError('full', error.message, options) : error;
+  return error instanceof Refusal ? new TorcError('full', error.message, options) : failureOf(error);
 }

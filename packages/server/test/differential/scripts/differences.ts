@@ -27,7 +27,13 @@ export const DIFFERENCES: Script = {
     await judge.differs(['CLIENT', 'SETINFO', 'LIB-NAME', 'me'], '+"OK"', /^-"ERR unknown subcommand/);
     await judge.differs(['CLIENT', 'NO-TOUCH', 'ON'], '+"OK"', /^-"ERR unknown subcommand/);
     await judge.differs(['TORC.EXPLAIN', 'k'], /^\*\[/, /^-"ERR unknown command/);
-    for (const words of ['TORC.GET k', 'TORC.PUT own v', 'TORC.SIBLINGS k', 'TORC.RESOLVE k id', 'TORC.LEVEL']) {
+    for (const words of [
+      'TORC.GET k',
+      'TORC.PUT own v',
+      'TORC.SIBLINGS k',
+      'TORC.RESOLVE k id',
+      'TORC.LEVEL READ quorum',
+    ]) {
       await judge.differs(words.split(' '), /^[*%]/, /^-"ERR unknown command/);
     }
     await judge.differs(['DEL', 'own'], ':"1"', ':"0"');

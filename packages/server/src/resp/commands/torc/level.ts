@@ -2,6 +2,7 @@
 import { levelText, type Level } from '@torc/node/api/ring-api';
 import { SYNTAX_ERROR } from '../../command.ts';
 import { levelOf } from '../../ring/level-of.ts';
+import { ringOnly } from '../../ring/ring-only.ts';
 import type { Session } from '../../session.ts';
 import type { Row } from '../../table/row.ts';
 
@@ -15,6 +16,9 @@ export const torcLevel: Row = {
   summary: 'Sets the levels of this connection, and answers them.',
   syntax: '[READ level] [WRITE level]',
   run(session): void {
+    // Clients of ec3adf9 know a lone node by this error. Without it they leave the address that they were given for the
+    // one in CLUSTER SLOTS, which behind a tunnel may be another server's.
+    if (session.host === undefined && session.args.count === 1) return ringOnly(session);
     const { reply } = session;
     const problem = setLevels(session);
     if (problem !== undefined) return reply.error(problem);

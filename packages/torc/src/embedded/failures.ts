@@ -1,0 +1,25 @@
+/** Refusals and disk errors of a node in this process, as errors of the library that have them as their `cause`. */
+import { DamageError, DiskError, Refusal, type RefusalCode } from '@torc/base/errors';
+import type { Call } from '@torc/client/api/call';
+import { TorcError, UnknownOutcome, type TorcErrorCode } from '@torc/client/api/errors';
+
+const CODES: Readonly<Record<RefusalCode, TorcErrorCode>> = {
+  'key-too-long': 'invalid',
+  'value-too-long': 'invalid',
+  'too-many-siblings': 'too-many-siblings',
+  'disk-full': 'full',
+  'memory-full': 'full',
+  'bad-name': 'invalid',
+  'bad-prefix': 'invalid',
+  stopped: 'closed',
+};
+
+/** Other errors are returned as they are. */
+export function failureOf(error: unknown, call?: Call): unknown {
+  const options = { cause: error };
+  if (error instanceof DamageError) return new TorcError('damaged', error.message, options);
+  if (error instanceof DiskError) return new TorcError(error.code === 'full' ? 'full' : 'io', error.message, options);
+  if (!(error instanceof Refusal)) return error;
+  if (error.code === 'stopped' && call?.isWrite === true) return new UnknownOutcome(call.id, error.message, options);
+  return new TorcError(CODES[error.code], error.message, options);
+}
