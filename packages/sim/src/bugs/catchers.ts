@@ -22,99 +22,89 @@ export interface Catcher {
   readonly name: string;
   /** How many of the command's runs one run of this is worth. */
   readonly cost: number;
-  /** The violations of the run with this seed; the bug is on or off. */
-  run(seed: number, on: boolean): Promise<readonly string[]>;
+  /** The violations of the run with this seed; `planted` has the bug, or is empty. */
+  run(seed: number, planted: readonly PlantedBug[]): Promise<readonly string[]>;
 }
 
-/** A node under crashes, full disks, failing syncs, kills and clock jumps, judged for durability and causality. */
-function nodeRun(bug: PlantedBug): Catcher {
-  // Few keys with long histories, or many keys in many tables.
-  return nodeRunOf(bug, (seed) => (seed % 2 === 0 ? HARSH_TABLE_WEIGHTS : HARSH_WEIGHTS));
-}
+/**
+ * A node under crashes, full disks, failing syncs, kills and clock jumps, judged for durability and causality. It has
+ * few keys with long histories, or many keys in many tables.
+ */
+const nodeRun = nodeRunOf((seed) => (seed % 2 === 0 ? HARSH_TABLE_WEIGHTS : HARSH_WEIGHTS));
 
 /** The same, with flushes that nobody waits for. */
-function flushingRun(bug: PlantedBug): Catcher {
-  return nodeRunOf(bug, () => FLUSHING_WEIGHTS);
-}
+const flushingRun = nodeRunOf(() => FLUSHING_WEIGHTS);
 
-function nodeRunOf(bug: PlantedBug, weightsOf: (seed: number) => Weights): Catcher {
+function nodeRunOf(weightsOf: (seed: number) => Weights): Catcher {
   return {
     name: 'node run: durability and causality',
     cost: 1,
-    async run(seed, on) {
+    async run(seed, planted) {
       const random = new SimRandom(seed).fork('bug run');
       const crash = { operation: 1 + random.below(150), moment: random.pick(CRASH_MOMENTS) };
-      const planted = on ? [bug] : [];
       return (await new NodeRun({ seed, steps: 80, weights: weightsOf(seed), planted, crash }).run()).violations;
     },
   };
 }
 
 /** A whole ring under faults, judged by its answers and by its state after healing. */
-function clusterRun(bug: PlantedBug): Catcher {
-  return {
-    name: 'ring run: answers and replicas',
-    cost: 1,
-    async run(seed, on) {
-      const plan = drawPlan({ seed, operations: 400, pace: 'trickle', dcs: 1, takesDisks: false });
-      return (await new ClusterRun({ plan, planted: on ? [bug] : [] }).run()).violations;
-    },
-  };
-}
+const clusterRun: Catcher = {
+  name: 'ring run: answers and replicas',
+  cost: 1,
+  async run(seed, planted) {
+    const plan = drawPlan({ seed, operations: 400, pace: 'trickle', dcs: 1, takesDisks: false });
+    return (await new ClusterRun({ plan, planted }).run()).violations;
+  },
+};
 
 /** An engine alone with parts and held snapshots, judged by a map; every second one with damaged tables. */
-function engineRun(bug: PlantedBug): Catcher {
-  return {
-    name: 'engine run: equal to the model',
-    cost: 1,
-    async run(seed, on) {
-      return (await new EngineRun({ seed, steps: 80, flips: seed % 2 === 1, planted: on ? [bug] : [] }).run())
-        .violations;
-    },
-  };
-}
+const engineRun: Catcher = {
+  name: 'engine run: equal to the model',
+  cost: 1,
+  async run(seed, planted) {
+    return (await new EngineRun({ seed, steps: 80, flips: seed % 2 === 1, planted }).run()).violations;
+  },
+};
 
 /** Every byte of a small directory damaged in turn. */
-function flips(bug: PlantedBug): Catcher {
-  return {
-    name: 'bit flips: the right value or an error',
-    cost: 50,
-    async run(seed, on) {
-      return (await new FlipRun(seed, seed % 2 === 0, on ? [bug] : []).run()).violations;
-    },
-  };
-}
+const flips: Catcher = {
+  name: 'bit flips: the right value or an error',
+  cost: 50,
+  async run(seed, planted) {
+    return (await new FlipRun(seed, seed % 2 === 0, planted).run()).violations;
+  },
+};
 
 /** Each file of a directory that was closed cleanly cut short in turn. */
-function cuts(bug: PlantedBug): Catcher {
-  return {
-    name: 'files cut short: the right value or an error',
-    cost: 10,
-    async run(seed, on) {
-      return (await new CutRun(seed, on ? [bug] : []).run()).violations;
-    },
-  };
-}
+const cuts: Catcher = {
+  name: 'files cut short: the right value or an error',
+  cost: 10,
+  async run(seed, planted) {
+    return (await new CutRun(seed, planted).run()).violations;
+  },
+};
 
-/** The one-key model with a rule taken away: replication is not built yet, so the rule is broken where it lives. */
+/** The one-key model with a rule taken away. */
 function model(broken: BrokenRules): Catcher {
   return {
     name: 'one-key model: causality',
     cost: 1,
-    run(seed, on) {
-      const options = { replicas: 3, steps: 30, broken: on ? broken : {} };
+    run(seed, planted) {
+      const options = { replicas: 3, steps: 30, broken: planted.length > 0 ? broken : {} };
       return Promise.resolve(new OneKeyModel(new SimRandom(seed), options).run());
     },
   };
 }
 
 /** Partitions with leaders, terms and followers, over a small store: what clients see is linearizable, and replicas are equal. */
-function leaderRun(bug: PlantedBug, ring: Partial<LeaderRunOptions> = {}): Catcher {
+const leaderRun = leaderRunOf({});
+
+function leaderRunOf(ring: Partial<LeaderRunOptions>): Catcher {
   return {
     name: 'leader run: linearizable',
     cost: 0.1,
-    run(seed, on) {
-      const options = { seed, ...ringOf(seed), ...ring, planted: on ? [bug] : [] };
+    run(seed, planted) {
+      const options = { seed, ...ringOf(seed), ...ring, planted };
       return Promise.resolve(new LeaderRun(options).run().violations);
     },
   };
@@ -124,33 +114,30 @@ function leaderRun(bug: PlantedBug, ring: Partial<LeaderRunOptions> = {}): Catch
 function staleOnly(catcher: Catcher): Catcher {
   return {
     ...catcher,
-    run: async (seed, on) => (await catcher.run(seed, on)).filter((what) => what.includes('not linearizable')),
+    run: async (seed, planted) =>
+      (await catcher.run(seed, planted)).filter((what) => what.includes('not linearizable')),
   };
 }
 
 /** The same from data of before there were leaders. Soon everything is written over, so runs are short. */
-function oldRun(bug: PlantedBug): Catcher {
-  return leaderRun(bug, { isOld: true, steps: 400 });
-}
+const oldRun = leaderRunOf({ isOld: true, steps: 400 });
 
 /** The same over the engines of nodes. */
-function engineLeaderRun(bug: PlantedBug): Catcher {
-  return {
-    name: 'leader run on engines: linearizable',
-    cost: 1,
-    async run(seed, on) {
-      const { violations } = await runOnEngines({ seed, planted: on ? [bug] : [] });
-      return violations;
-    },
-  };
-}
+const engineLeaderRun: Catcher = {
+  name: 'leader run on engines: linearizable',
+  cost: 1,
+  async run(seed, planted) {
+    const { violations } = await runOnEngines({ seed, planted });
+    return violations;
+  },
+};
 
-const CATCHERS: Readonly<Record<PlantedBug, (bug: PlantedBug) => Catcher>> = {
+const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'ack-before-sync': nodeRun,
   'sync-result-ignored': nodeRun,
   'stamp-reused-after-restart': nodeRun,
   'lineage-floor-not-raised': nodeRun,
-  'delta-instead-of-record': () => model({ deltas: true }),
+  'delta-instead-of-record': model({ deltas: true }),
   'checksum-over-body-only': flips,
   'short-write-not-continued': nodeRun,
   'tail-not-rewritten': nodeRun,
@@ -159,7 +146,7 @@ const CATCHERS: Readonly<Record<PlantedBug, (bug: PlantedBug) => Catcher>> = {
   'damage-cut-as-tail': flips,
   'full-disk-batch-kept-in-memory': nodeRun,
   'replaced-records-not-restored': nodeRun,
-  'plain-counter-clock': () => model({ plainCounters: true }),
+  'plain-counter-clock': model({ plainCounters: true }),
   'table-directory-not-synced': nodeRun,
   'table-removed-before-the-manifest': nodeRun,
   'block-checksum-skipped': engineRun,
@@ -177,22 +164,22 @@ const CATCHERS: Readonly<Record<PlantedBug, (bug: PlantedBug) => Catcher>> = {
   'leader-position-rises': leaderRun,
   'leader-lower-terms-taken': leaderRun,
   'leader-worse-copy-leads': leaderRun,
-  'leader-lease-ignored': (bug) => staleOnly(leaderRun(bug, { nodes: 3, copies: 3, pace: 0.08 })),
+  'leader-lease-ignored': staleOnly(leaderRunOf({ nodes: 3, copies: 3, pace: 0.08 })),
   'leader-answers-early': leaderRun,
   'leader-counts-before-join': leaderRun,
   'leader-apart-unnamed': leaderRun,
-  'leader-left-unnamed': (bug) => leaderRun(bug, { nodes: 5, copies: 5 }),
-  'leader-inventory-unpromised': (bug) => leaderRun(bug, { nodes: 5, copies: 5 }),
+  'leader-left-unnamed': leaderRunOf({ nodes: 5, copies: 5 }),
+  'leader-inventory-unpromised': leaderRunOf({ nodes: 5, copies: 5 }),
   'leader-join-without-backlog': leaderRun,
   'leader-join-without-tail': leaderRun,
   'leader-reads-unconfirmed': leaderRun,
   'leader-lost-disk-votes': leaderRun,
   'leader-commands-forgotten': leaderRun,
-  'leader-undone-replies-kept': (bug) => ({
+  'leader-undone-replies-kept': {
     name: 'an undone command: linearizable',
     cost: 300,
-    run: (_, on) => Promise.resolve(runUndoneCommand(on ? [bug] : [])),
-  }),
+    run: (_, planted) => Promise.resolve(runUndoneCommand(planted)),
+  },
   'leader-hints-taken-early': leaderRun,
   'leader-hints-let-go-early': leaderRun,
   'leader-log-not-kept': engineLeaderRun,
@@ -235,14 +222,14 @@ async function catchOne(
   known: number | undefined,
   tried: (share: number) => void,
 ): Promise<Catch> {
-  const catcher = CATCHERS[bug](bug);
+  const catcher = CATCHERS[bug];
   let runs = 0;
   for (const seed of seedsToTry(known, most / catcher.cost)) {
     tried((runs * catcher.cost) / (most + catcher.cost));
     runs += 1;
-    const [verdict] = await catcher.run(seed, true);
+    const [verdict] = await catcher.run(seed, [bug]);
     if (verdict === undefined) continue;
-    const [without] = await catcher.run(seed, false);
+    const [without] = await catcher.run(seed, []);
     if (without !== undefined)
       return { bug, catcher: catcher.name, runs: 0, seed, verdict: `also without it, seed ${seed}: ${without}` };
     return { bug, catcher: catcher.name, runs, seed, verdict };

@@ -5,30 +5,20 @@
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { ClusterRun, type ClusterRunResult } from './cluster-run.ts';
-import type { OperationCounts } from './calls.ts';
-import type { RegisterCounts } from './strong-keys.ts';
 import { lacksOf } from './coverage.ts';
 import type { ClusterPlan } from './plan.ts';
 
 /** Every so many seeds one runs twice. */
 const TWICE_EVERY = 5;
 
-export interface SeedRun {
+export interface SeedRun extends Omit<ClusterRunResult, 'contended' | 'faults' | 'reached'> {
   readonly seed: number;
-  readonly violations: readonly string[];
   /** What it lacks to count as evidence. */
   readonly lacks: readonly string[];
   readonly isTwice: boolean;
-  readonly nodes: number;
-  readonly dcs: number;
-  readonly partitions: number;
-  readonly operations: OperationCounts;
   readonly contended: number;
-  readonly registers: RegisterCounts;
   readonly faults: Readonly<Record<string, number>>;
   readonly reached: Readonly<Record<string, number>>;
-  readonly virtualMs: number;
-  readonly hash: string;
 }
 
 export interface SeedRunOptions {
@@ -58,23 +48,17 @@ export async function runSeed(plan: ClusterPlan, options: SeedRunOptions = {}): 
 }
 
 function told(seed: number, result: ClusterRunResult, isTwice: boolean, again: string): SeedRun {
-  const { violations, nodes, dcs, partitions, operations, contended, registers, virtualMs, hash } = result;
+  const { violations, contended, hash } = result;
   const differs = again === hash ? [] : [`it ran twice and did not do the same: hash ${hash}, then ${again}`];
   return {
+    ...result,
     seed,
     violations: [...violations, ...differs],
     lacks: lacksOf(result),
     isTwice,
-    nodes,
-    dcs,
-    partitions,
-    operations: { ...operations },
     contended: contended.length,
-    registers,
     faults: Object.fromEntries(result.faults),
     reached: Object.fromEntries(result.reached),
-    virtualMs,
-    hash,
   };
 }
 

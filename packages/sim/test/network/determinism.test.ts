@@ -2,16 +2,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Connection } from '@torc/base/ports/transport';
+import { Trace } from '../../src/cluster/trace.ts';
 import { CRUEL_NETWORK } from '../../src/network/settings.ts';
-import { TraceHash } from '../../src/network/trace.ts';
 import { SimRandom } from '../../src/random.ts';
 import { World } from './world.ts';
 
 const NAMES = ['a', 'b', 'c', 'd'];
 
 /** A busy and unlucky life: every call and every fault, by a program of its own. */
-async function life(seed: number): Promise<{ hash: number; count: number; log: string }> {
-  const trace = new TraceHash();
+async function life(seed: number): Promise<{ hash: string; count: number; log: string }> {
+  const lines: string[] = [];
+  const trace = new Trace(
+    () => 0,
+    (line) => void lines.push(line),
+  );
   const hosts = NAMES.map((name, i) => ({ name, rack: `r${i % 2}`, dc: i < 3 ? 'east' : 'west' }));
   const world = new World(hosts, { seed, settings: CRUEL_NETWORK, trace });
   const program = new SimRandom(seed).fork('program');
@@ -47,7 +51,7 @@ async function life(seed: number): Promise<{ hash: number; count: number; log: s
   }
   world.network.heal();
   await world.scheduler.runUntilIdle();
-  return { hash: trace.hash, count: trace.count, log: world.log.join('\n') };
+  return { hash: trace.hash(), count: lines.length, log: world.log.join('\n') };
 }
 
 test('the same seed twice', async () => {
@@ -59,16 +63,16 @@ test('the same seed twice', async () => {
 });
 
 test('another seed, another life', async () => {
-  const hashes = new Set<number>();
+  const hashes = new Set<string>();
   for (let seed = 1; seed <= 10; seed++) hashes.add((await life(seed)).hash);
   assert.equal(hashes.size, 10);
 });
 
 test('a hash tells times, texts and their order apart', () => {
-  const hashOf = (...events: [number, string][]): number => {
-    const trace = new TraceHash();
+  const hashOf = (...events: [number, string][]): string => {
+    const trace = new Trace(() => 0);
     for (const [timeMs, text] of events) trace.event(timeMs, text);
-    return trace.hash;
+    return trace.hash();
   };
   const hashes = [hashOf([1, 'a'], [2, 'b']), hashOf([1, 'b'], [2, 'a']), hashOf([1, 'a'], [3, 'b']), hashOf([1, 'a'])];
   assert.equal(new Set(hashes).size, 4);
