@@ -190,10 +190,3 @@ export function printableText(bytes: Uint8Array, start = 0, end: number = bytes.
   }
   return text;
 }
-
-/** Two hexadecimal digits for each byte. */
-export function hexOf(bytes: Uint8Array): string {
-  let text = '';
-  for (const byte of bytes) text += byte.toString(16).padStart(2, '0');
-  return text;
-}

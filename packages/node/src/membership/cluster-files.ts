@@ -6,13 +6,14 @@
  * The mark is made before whatever may lose something, and goes when all replicas are rebuilding: so no crash on the
  * way forgets it.
  */
-import { CodecError, DamageError } from '@torc/base/errors';
+import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { decodeTopology, encodeTopology } from '@torc/cluster/topology/codec';
+import { encodeTopology } from '@torc/cluster/topology/codec';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { HeardStarts } from '../replica/starts/heard-starts.ts';
 import { OwnStarts } from '../replica/starts/own-starts.ts';
 import { AtomicFile } from './atomic-file.ts';
+import { storedTopology } from './topology-file.ts';
 
 const DIRECTORY = 'cluster';
 /** What the marker holds while it is there. */
@@ -42,7 +43,7 @@ export async function openClusterFiles(
   const heardFile = new AtomicFile(disk, DIRECTORY, 'heard');
   const startsFile = new AtomicFile(disk, DIRECTORY, 'starts');
   const marker = new AtomicFile(disk, DIRECTORY, 'lacking');
-  const stored = readable(salvage, () => storedTopology(topologyFile));
+  const stored = readable(salvage, () => storedTopology(topologyFile.read()));
   const heard = readable(salvage, () => new HeardStarts(heardFile));
   const starts = readable(salvage, () => new OwnStarts(startsFile, actor));
   const wasMarked = marker.read() !== undefined;
@@ -62,17 +63,6 @@ export async function openClusterFiles(
     heard: heard ?? new HeardStarts(heardFile),
     starts: starts ?? new OwnStarts(startsFile, actor),
   };
-}
-
-function storedTopology(file: AtomicFile): Topology | undefined {
-  const bytes = file.read();
-  if (bytes === undefined) return undefined;
-  try {
-    return decodeTopology(bytes);
-  } catch (error) {
-    if (!(error instanceof CodecError)) throw error;
-    throw new DamageError('cluster/topology', 0, error.message);
-  }
 }
 
 /** `undefined`: it is damaged, and given up. */

@@ -13,7 +13,11 @@ export const TOPOLOGY_FILE = 'cluster/topology';
 
 /** `undefined`: there is none. What is no topology is a `DamageError`. */
 export function readTopology(disk: Disk): Topology | undefined {
-  const bytes = readSmallFile(disk, TOPOLOGY_FILE, PEER_LIMITS.documentBytes);
+  return storedTopology(readSmallFile(disk, TOPOLOGY_FILE, PEER_LIMITS.documentBytes));
+}
+
+/** As `readTopology`, of the file's bytes. */
+export function storedTopology(bytes: Uint8Array | undefined): Topology | undefined {
   if (bytes === undefined) return undefined;
   try {
     return decodeTopology(bytes);

@@ -19,11 +19,6 @@ export function closedLink(actor: number, address: string, backoffMs: number): L
   return { actor, address, backoffMs, waiting: new Map(), ...state };
 }
 
-/** What one peer has under way here. */
-export interface PeerLoad {
-  underWay: number;
-}
-
 /** How full a connection to a peer is. */
 export interface LinkFigures {
   readonly actor: number;

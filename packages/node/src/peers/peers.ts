@@ -15,7 +15,7 @@ import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { Deadlines } from '../time/deadlines.ts';
 import { heardMessage } from './heard-message.ts';
-import { closedLink, figuresOf, type Link, type LinkFigures, type PeerLoad } from './peer-link.ts';
+import { closedLink, figuresOf, type Link, type LinkFigures } from './peer-link.ts';
 import {
   Waiting,
   type Answer,
@@ -77,7 +77,7 @@ export class Peers {
   /** Members that run a release without leaders: nothing is said to them. */
   readonly unlike: Set<number> = new Set();
   /** By actor, how many of its requests are under way here. */
-  readonly #served = new Map<number, PeerLoad>();
+  readonly #served = new Map<number, number>();
   #beat: Timer | undefined;
   #lastId = 0;
   #isClosed = false;
@@ -291,28 +291,19 @@ export class Peers {
   }
 
   #serve(from: number, connection: Connection, request: PeerRequest): void {
-    const load = this.#loadOf(from);
-    if (load.underWay >= MOST_SERVED) {
+    const underWay = (): number => this.#served.get(from) ?? 0;
+    if (underWay() >= MOST_SERVED) {
       const text = 'too many requests of this peer are under way';
       return this.#answer(connection, request, { kind: 'refused', code: 'too-busy', text });
     }
     const { clock } = this.#ports;
     const deadlineMs = clock.monotonicMs() + request.remainingMs;
-    load.underWay += 1;
+    this.#served.set(from, underWay() + 1);
     const answer = (said: Answer): void => {
-      load.underWay -= 1;
+      this.#served.set(from, underWay() - 1);
       this.#answer(connection, request, said);
     };
     void runAside(clock, this.#parts.serve(from, request, deadlineMs).then(answer));
-  }
-
-  #loadOf(actor: number): PeerLoad {
-    let load = this.#served.get(actor);
-    if (load === undefined) {
-      load = { underWay: 0 };
-      this.#served.set(actor, load);
-    }
-    return load;
   }
 
   #answer(connection: Connection, request: PeerRequest, answer: Answer): void {

@@ -7,10 +7,10 @@ import { copyWords, wordsOf } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { encodeRecord } from '@torc/base/record/codec';
 import { winnerIsTombstone, winnerStamp } from '@torc/base/record/single';
-import { ADDS_VALUE, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import { FROM_ACTIVE, RecordView } from '@torc/storage/read/record-view';
+import { changeOf } from './record-store.ts';
 
 /** Of what no client wrote. No node has this actor, and no write has this stamp. */
 export const NOBODY = { actor: 0, stamp: 1 } as const;
@@ -77,7 +77,6 @@ export class RecordPutter {
     const { bytes, start } = this.#view;
     const { dropping } = this.#engine.parts;
     const wasValue = found && !winnerIsTombstone(bytes, start) && !(dropping.any && dropping.has(key));
-    if (wasValue === isValue) return SAME_VALUES;
-    return isValue ? ADDS_VALUE : REMOVES_VALUE;
+    return changeOf(wasValue, isValue);
   }
 }

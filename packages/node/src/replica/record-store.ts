@@ -372,7 +372,7 @@ export class RecordStore {
 }
 
 /** What a write does to the number of values of its bucket. */
-function changeOf(before: boolean, after: boolean): number {
+export function changeOf(before: boolean, after: boolean): number {
   if (before === after) return SAME_VALUES;
   return after ? ADDS_VALUE : REMOVES_VALUE;
 }

@@ -15,8 +15,6 @@ interface Described {
   /** For people: what it is, and what to make of it. */
   readonly help: string;
   readonly labels?: readonly string[];
-  /** Only members of a ring have it. */
-  readonly onRing?: true;
 }
 
 /** A counter only rises, but for a restart (and `CONFIG RESETSTAT`, where the help says so). */

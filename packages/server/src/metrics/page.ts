@@ -7,6 +7,7 @@ import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { METRICS } from './metric-table.ts';
 import type { Labels, Metric, Sample } from './metric.ts';
 import { observe, type Observation, type Observed } from './observation.ts';
+import { RING_METRICS } from './ring-metrics.ts';
 
 /**
  * Bounds that are shown, as powers of two of microseconds: every fourth part, from 16 µs to 17 s. All 31 of each command would
@@ -29,7 +30,7 @@ export class MetricsPage {
     this.#observed = observed;
     for (const [, metrics] of METRICS) {
       for (const metric of metrics) {
-        if (metric.onRing === true && observed.ring === undefined) continue;
+        if (observed.ring === undefined && RING_METRICS.includes(metric)) continue;
         this.#registry.registerMetric(new ReadMetric(metric, () => linesOf(metric, this.#now as Observation)));
       }
     }

@@ -40,7 +40,6 @@ export const RING_METRICS: readonly Metric[] = [
     type: 'gauge',
     help: 'Whether this node holds a member to be up, itself included. Nodes may differ for a second, and when the network is cut.',
     labels: ['member'],
-    onRing: true,
     read: of(({ members }) => members.map(({ node, isUp }) => [{ member: node }, Number(isUp)])),
   },
   {
@@ -48,28 +47,24 @@ export const RING_METRICS: readonly Metric[] = [
     type: 'gauge',
     help: '1 for what this node thinks of itself. new: it has not met the others, suspect: it may lack what it acknowledged. Only a sound one votes.',
     labels: ['standing'],
-    onRing: true,
     read: of(({ standing }) => STANDINGS.map((one) => [{ standing: one }, Number(one === standing)])),
   },
   {
     name: 'torc_ring_epoch',
     type: 'gauge',
     help: 'The topology that this node has. All members have the same within a second or so.',
-    onRing: true,
     read: own(({ epoch }) => epoch),
   },
   {
     name: 'torc_ring_seats',
     type: 'gauge',
     help: 'Copies of partitions that this node holds.',
-    onRing: true,
     read: own(({ members, node }) => members.find((one) => one.node === node)?.seats ?? 0),
   },
   {
     name: 'torc_ring_filling_seats',
     type: 'gauge',
     help: 'Of those, the ones that are being rebuilt and do not count: after a lost disk, an old copy, damage or a long absence. It falls to 0 while their partitions have leaders.',
-    onRing: true,
     read: own(({ members, node }) => members.find((one) => one.node === node)?.fillingSeats ?? 0),
   },
   {
@@ -77,7 +72,6 @@ export const RING_METRICS: readonly Metric[] = [
     type: 'gauge',
     help: 'Partitions of which this node has a copy, by what it is to them: it leads, it follows, or it knows of no leader (none). Commands on keys of the last wait.',
     labels: ['role'],
-    onRing: true,
     read: led(({ leads, follows, leaderless }) => [
       [{ role: 'leads' }, leads],
       [{ role: 'follows' }, follows],
@@ -89,7 +83,6 @@ export const RING_METRICS: readonly Metric[] = [
     type: 'gauge',
     help: 'Of the partitions that this node leads, those in which the copy of a member is not level. Until it is, that member does not count for majorities.',
     labels: ['member'],
-    onRing: true,
     read: of(({ leaders, members, node }) => {
       const others = members.filter((member) => member.node !== node);
       return others.map((member) => [{ member: member.node }, leaders.behind[member.node] ?? 0]);
@@ -99,21 +92,18 @@ export const RING_METRICS: readonly Metric[] = [
     name: 'torc_leader_terms_total',
     type: 'counter',
     help: 'How often this node began to lead a partition. It stands still while no node dies, stops or falls silent.',
-    onRing: true,
     read: led(({ terms }) => [[{}, terms]]),
   },
   {
     name: 'torc_leader_hints',
     type: 'gauge',
     help: 'Writes that this node keeps as hints until a leader has committed them. It grows while no majority can be reached.',
-    onRing: true,
     read: led(({ hints }) => [[{}, hints]]),
   },
   {
     name: 'torc_leader_sloppy_commands_total',
     type: 'counter',
     help: 'Commands that found no leader and were served from copies and hints. They are not linearizable.',
-    onRing: true,
     read: led(({ sloppyCommands }) => [[{}, sloppyCommands]]),
   },
   {
@@ -121,7 +111,6 @@ export const RING_METRICS: readonly Metric[] = [
     type: 'counter',
     help: 'Requests on single keys by clients of this node, by outcome: answered and applied are good, unknown may or may not have been written, anything else is why it was rejected. A delete is a read and a write. With leaders, what one leader does of a command is one request.',
     labels: ['request', 'outcome'],
-    onRing: true,
     read: of(({ requests }) =>
       KINDS.flatMap((request) =>
         withZeros(endsOf(request), requests.ends[request]).map(([outcome, count]) => [{ request, outcome }, count]),
@@ -133,7 +122,6 @@ export const RING_METRICS: readonly Metric[] = [
     type: 'counter',
     help: 'Where requests went: here, carried out for a client of this node; forwarded, handed to a home or to the leader; for-peer, carried out for another node. A client that knows the ring hardly needs forwarding.',
     labels: ['request', 'where'],
-    onRing: true,
     read: of(({ requests }) =>
       KINDS.flatMap((request) =>
         Object.entries(requests.carries[request]).map(([where, count]): Sample => [{ request, where }, count]),
@@ -145,7 +133,6 @@ export const RING_METRICS: readonly Metric[] = [
     type: 'counter',
     help: 'Joins of replicas here with a leader: equal without a change, complete with changes, aborted for a copy that broke off.',
     labels: ['outcome'],
-    onRing: true,
     read: of(({ exchanges }) => withZeros(EXCHANGE_ENDS, exchanges).map(([outcome, count]) => [{ outcome }, count])),
   },
   {
@@ -153,7 +140,6 @@ export const RING_METRICS: readonly Metric[] = [
     type: 'gauge',
     help: 'Bytes that wait to go out to a member: all traffic is urgent, bulk is always 0. At 64 MiB more is refused.',
     labels: ['member', 'connection'],
-    onRing: true,
     read: of(({ links }, nameOf) =>
       links.flatMap(({ actor, queuedBytes }) => [
         [{ member: nameOf(actor), connection: 'urgent' }, queuedBytes],
@@ -166,7 +152,6 @@ export const RING_METRICS: readonly Metric[] = [
     type: 'gauge',
     help: 'Requests to a member that have no reply yet. It grows when that member is slow.',
     labels: ['member'],
-    onRing: true,
     read: of(({ links }, nameOf) => links.map(({ actor, waiting }) => [{ member: nameOf(actor) }, waiting])),
   },
 ];

@@ -4,18 +4,9 @@
  */
 import { assert } from '@torc/base/assert';
 import type { Clock } from '@torc/base/ports/clock';
-import type { PeerIdentity, TransportLimits } from '@torc/base/ports/transport';
-import { FrameTransport } from '../transport/frame-transport.ts';
+import { FrameTransport, type FrameTransportParts } from '../transport/frame-transport.ts';
 import type { ByteLink } from '../transport/link.ts';
 import { MemoryLink, type Deliveries, type Route } from '../transport/memory-link.ts';
-
-export interface MemoryTransportParts {
-  readonly clock: Clock;
-  readonly identity: PeerIdentity;
-  /** By which the others know this node: no two have the same at a time. */
-  readonly address: string;
-  readonly limits?: TransportLimits;
-}
 
 interface Taker {
   readonly clock: Clock;
@@ -30,8 +21,8 @@ export class MemoryNetwork implements Deliveries {
   readonly #cuts = new Set<string>();
   #held: { readonly route: Route; readonly what: () => void }[] = [];
 
-  /** The transport of one node. */
-  open({ address, ...parts }: MemoryTransportParts): FrameTransport {
+  /** The transport of one node. No two have the same address at a time. */
+  open({ address, ...parts }: Omit<FrameTransportParts, 'network'>): FrameTransport {
     assert(!this.#takers.has(address), `somebody is at ${address} already`);
     const { clock } = parts;
     return new FrameTransport({
@@ -108,7 +99,7 @@ export class MemoryNetwork implements Deliveries {
   }
 
   #dial(clock: Clock, route: Route): MemoryLink {
-    return MemoryLink.dialed(this, clock, route, (near) => {
+    return new MemoryLink(this, clock, route, (near) => {
       const taker = this.#takers.get(route.to);
       if (taker === undefined) return undefined;
       const far = MemoryLink.taken(this, taker.clock, near);

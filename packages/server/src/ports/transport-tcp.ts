@@ -2,11 +2,9 @@
  * Connections between nodes over TCP: the port on which a node takes them, and the book that says where the others are.
  * The bytes are in `docs/protocols/peer-wire.md`.
  */
-import type { Clock } from '@torc/base/ports/clock';
-import type { PeerIdentity, TransportLimits } from '@torc/base/ports/transport';
 import { createServer, type Server, type Socket } from 'node:net';
 import { readInPlace } from '../net/read-in-place.ts';
-import { FrameTransport, type RefusalListener } from '../transport/frame-transport.ts';
+import { FrameTransport, type FrameTransportParts } from '../transport/frame-transport.ts';
 import type { LinkNetwork } from '../transport/link.ts';
 import { TcpLink, type HostPort } from '../transport/tcp-link.ts';
 
@@ -57,16 +55,9 @@ export class PeerPort {
   }
 }
 
-export interface TcpTransportParts {
-  readonly clock: Clock;
-  readonly identity: PeerIdentity;
-  /** By which the others know this node. */
-  readonly address: string;
+export interface TcpTransportParts extends Omit<FrameTransportParts, 'network'> {
   readonly port: PeerPort;
   readonly book: AddressBook;
-  readonly limits?: TransportLimits;
-  /** Told of every peer that was turned away. */
-  readonly refused?: RefusalListener;
 }
 
 export function tcpTransport({ port, book, ...parts }: TcpTransportParts): FrameTransport {

@@ -34,7 +34,7 @@ const MOST_STRANGERS = 64;
 const REVIEW_SHARE = 1 / 8;
 
 /** `why` is a word of `docs/protocols/peer-wire.md`. */
-export type RefusalListener = (peer: PeerIdentity | undefined, why: string) => void;
+type RefusalListener = (peer: PeerIdentity | undefined, why: string) => void;
 
 export interface FrameTransportParts {
   readonly clock: Clock;

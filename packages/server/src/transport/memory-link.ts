@@ -36,12 +36,7 @@ export class MemoryLink implements ByteLink {
   /** Nothing more comes out of this end. */
   #isCut = false;
 
-  private constructor(
-    network: Deliveries,
-    clock: Clock,
-    route: Route,
-    dial: ((near: MemoryLink) => FarEnd | undefined) | undefined,
-  ) {
+  constructor(network: Deliveries, clock: Clock, route: Route, dial?: (near: MemoryLink) => FarEnd | undefined) {
     this.route = route;
     this.#network = network;
     this.#clock = clock;
@@ -49,18 +44,9 @@ export class MemoryLink implements ByteLink {
     network.joined(this);
   }
 
-  static dialed(
-    network: Deliveries,
-    clock: Clock,
-    route: Route,
-    dial: (near: MemoryLink) => FarEnd | undefined,
-  ): MemoryLink {
-    return new MemoryLink(network, clock, route, dial);
-  }
-
   static taken(network: Deliveries, clock: Clock, other: MemoryLink): MemoryLink {
     const { from, to } = other.route;
-    const link: MemoryLink = new MemoryLink(network, clock, { from: to, to: from }, undefined);
+    const link: MemoryLink = new MemoryLink(network, clock, { from: to, to: from });
     link.#other = other;
     return link;
   }

@@ -1,5 +1,6 @@
 /** Engine's keys for people: the bucket, and the key without its position. */
-import { printableText, readU32BigEndian, hexOf } from '@torc/base/bytes';
+import { printableText, readU32BigEndian } from '@torc/base/bytes';
+import { hexText } from '@torc/base/hex';
 import { positionOf } from '@torc/base/position';
 import { KEY_PREFIX_BYTES } from '../key.ts';
 import type { KeyRange } from '../manifest/edit.ts';
@@ -14,7 +15,7 @@ export function keyText(key: Uint8Array): string {
   if (key.length === 0) return 'the begin';
   const bucket = ((key[0] as number) << 8) | (key[1] ?? 0);
   // A place between keys, as an index cuts it: a position, or part of one.
-  if (key.length <= KEY_PREFIX_BYTES && !isEmptyKey(key)) return `${bucket}:@${hexOf(key.subarray(2))}`;
+  if (key.length <= KEY_PREFIX_BYTES && !isEmptyKey(key)) return `${bucket}:@${hexText(key.subarray(2))}`;
   const end = Math.min(key.length, KEY_PREFIX_BYTES + SHOWN_BYTES);
   return `${bucket}:"${printableText(key, KEY_PREFIX_BYTES, end)}"${end < key.length ? '…' : ''}`;
 }

@@ -1,11 +1,11 @@
 /** A manifest, looked at offline: its edits, what they come to, and how it ends. */
-import { compareBytes } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { manifestName } from '../commit-log/names.ts';
 import { applyEdit, emptyContents } from '../manifest/contents.ts';
 import type { ManifestContents, PlacedTable } from '../manifest/edit.ts';
 import { readManifest, type ManifestReading } from '../manifest/read-manifest.ts';
+import { compareKeys } from '../version/version.ts';
 import { MAX_LOG_FILE_BYTES, placedFaultText, sizeOf } from './files.ts';
 
 export interface RunReport {
@@ -67,9 +67,5 @@ export function runsOf(contents: ManifestContents | undefined): RunReport[] {
   }
   return [...byRank]
     .sort(([a], [b]) => b - a)
-    .map(([rank, tables]) => ({ rank, tables: tables.sort((a, b) => compareFirst(a, b)) }));
-}
-
-function compareFirst({ meta: { firstKey: a } }: PlacedTable, { meta: { firstKey: b } }: PlacedTable): number {
-  return compareBytes(a, 0, a.length, b, 0, b.length);
+    .map(([rank, tables]) => ({ rank, tables: tables.sort((a, b) => compareKeys(a.meta.firstKey, b.meta.firstKey)) }));
 }

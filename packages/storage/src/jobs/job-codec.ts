@@ -2,7 +2,8 @@
  * What the engine and its worker say to each other, as JSON in ASCII: there are a few jobs a minute, and a reader of a trace
  * can read them. Keys go as hexadecimal.
  */
-import { asciiBytes, hexOf } from '@torc/base/bytes';
+import { asciiBytes } from '@torc/base/bytes';
+import { hexBytes, hexText } from '@torc/base/hex';
 import type { KeyRange } from '../manifest/edit.ts';
 import type { TableMeta, TableSettings } from '../sstable/table-meta.ts';
 
@@ -98,22 +99,16 @@ export interface DamagedBlock {
 
 export function encodeJob(job: unknown): Uint8Array {
   return asciiBytes(
-    JSON.stringify(job, (_, value: unknown) => (value instanceof Uint8Array ? { hex: hexOf(value) } : value)),
+    JSON.stringify(job, (_, value: unknown) => (value instanceof Uint8Array ? { hex: hexText(value) } : value)),
   );
 }
 
 export function decodeJob<T>(bytes: Uint8Array): T {
   let text = '';
   for (const byte of bytes) text += String.fromCharCode(byte);
-  return JSON.parse(text, (_, value: unknown) => (isHex(value) ? bytesOfHex(value.hex) : value)) as T;
+  return JSON.parse(text, (_, value: unknown) => (isHex(value) ? hexBytes(value.hex) : value)) as T;
 }
 
 function isHex(value: unknown): value is { readonly hex: string } {
   return typeof value === 'object' && value !== null && 'hex' in value && typeof value.hex === 'string';
-}
-
-function bytesOfHex(text: string): Uint8Array {
-  const bytes = new Uint8Array(text.length / 2);
-  for (let i = 0; i < bytes.length; i += 1) bytes[i] = Number.parseInt(text.slice(i * 2, i * 2 + 2), 16);
-  return bytes;
 }

@@ -5,8 +5,8 @@
  * out of order. Applied live that is a bug (`InvariantError`); the reader of a file makes damage of it.
  */
 import { InvariantError } from '@torc/base/assert';
-import { compareBytes } from '@torc/base/bytes';
 import type { CleanEnd } from '../commit-log/clean-end.ts';
+import { compareKeys } from '../version/version.ts';
 import type { HashKeys } from './edit-codec.ts';
 import type { KeyRange, ManifestContents, PlacedTable, VersionEdit } from './edit.ts';
 
@@ -118,7 +118,7 @@ function problemOfTables(contents: ManifestContents, { put = [], removed = [] }:
     if (named.has(meta.number)) return `table ${meta.number} is named twice`;
     named.add(meta.number);
     if (!Number.isSafeInteger(meta.number + 1)) return 'a table number leaves the safe integers';
-    if (compare(meta.firstKey, meta.lastKey) > 0) return `the keys of table ${meta.number} are out of order`;
+    if (compareKeys(meta.firstKey, meta.lastKey) > 0) return `the keys of table ${meta.number} are out of order`;
     if (!areSorted(holes)) return `the holes of table ${meta.number} are out of order`;
     if (!areSorted(damaged)) return `the damaged ranges of table ${meta.number} are out of order`;
   }
@@ -130,10 +130,6 @@ function areSorted(ranges: readonly KeyRange[]): boolean {
   return ranges.every(({ from, to }, at) => {
     const next = ranges[at + 1];
     if (to === undefined) return next === undefined;
-    return compare(from, to) < 0 && (next === undefined || compare(to, next.from) <= 0);
+    return compareKeys(from, to) < 0 && (next === undefined || compareKeys(to, next.from) <= 0);
   });
-}
-
-function compare(a: Uint8Array, b: Uint8Array): number {
-  return compareBytes(a, 0, a.length, b, 0, b.length);
 }
