@@ -10,6 +10,9 @@ import { recordAt, textOf } from './sim-runner.ts';
 export function unhealed(world: ClusterWorld, keys: readonly BucketKey[]): readonly string[] {
   const ofNodes = world.members.flatMap(({ id, member }) => {
     if (member === undefined) return [`${id} does not start`];
+    // An idle leader does not notice a silent follower, so the figures below may look sound before a link is back.
+    const away = world.members.find(({ actor }) => !member.leaders.router.routes.isReachable(actor));
+    if (away !== undefined) return [`${id} does not reach ${away.id}`];
     const { leaderless, behind } = member.leaders.overview;
     if (leaderless > 0) return [`${id} has ${leaderless} partitions without a leader`];
     if (!isWhole(member)) return [`${id} is not rebuilt`];
