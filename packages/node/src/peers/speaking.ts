@@ -21,7 +21,11 @@ export class Speaking {
     const before = this.#connections.get(actor);
     if (before === connection) return;
     this.#connections.set(actor, connection);
-    if (before !== undefined) this.#left(actor);
+    if (before === undefined) return;
+    // A late message on a dead connection may displace the live one. Its peer has to learn that the stream has ended
+    // here, or it would send frames for ever that nobody takes.
+    before.close();
+    this.#left(actor);
   }
 
   /** Peers begin anew, and say everything again. */
