@@ -30,7 +30,7 @@ export interface FillCost {
   /** Bytes taken up on disk for each byte of key and value. */
   readonly spaceAmplification: number;
   readonly memoryBytesPerKey: number;
-  /** Processor time of a key in the second half of the parts, on average, divided by that of one in the first part. */
+  /** Processor time of a later key, on average, divided by that of one in the first part. */
   readonly growth?: number;
 }
 

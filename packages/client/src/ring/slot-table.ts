@@ -1,5 +1,5 @@
 /**
- * Who holds which slot, as `CLUSTER SLOTS` says: replicas in their order, those that are held down behind the others.
+ * The nodes of each slot, as `CLUSTER SLOTS` says: replicas in their order, those that are held down behind the others.
  */
 import { CodecError } from '@torc/base/errors';
 import { positionOf, slotOf, SLOT_COUNT } from '@torc/base/position';

@@ -162,7 +162,7 @@ export class RingApi {
     };
   }
 
-  /** Who holds which Redis Cluster slots of a bucket: replicas that are not held down first. */
+  /** The nodes of the Redis Cluster slots of a bucket: replicas that are not held down first. */
   slots(bucket: number): readonly SlotRange[] {
     return slotRanges(this.#member.ring.topology, bucket, (actor) => this.isDown(actor));
   }

@@ -5,7 +5,7 @@
  *
  * All servers of a node share one of these, because they share the turn. A single command is not cut: it runs to its
  * end. A turn that is over stays so until its end, when syncs begin and replies leave; then the next begins with the
- * first command. What is left of long pipelines goes on at a turn's end, and has a share of its own: commands that
+ * first command. The rest of long pipelines goes on at a turn's end, and has a share of its own: commands that
  * arrive behind it do not wait for that.
  */
 import type { Clock } from '@torc/base/ports/clock';
