@@ -37,7 +37,7 @@ class Sessions {
   }
 
   async find(id: string): Promise<Visitor | undefined> {
-    // As many homes as it was written to: the last visit is seen.
+    // As many replicas as it was written to: the last visit is seen.
     const bytes = await this.#store.get(`session:${id}`, { level: 'strict' });
     return bytes === undefined ? undefined : (JSON.parse(bytes.toString()) as Visitor);
   }

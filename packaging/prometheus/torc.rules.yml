@@ -104,7 +104,7 @@ groups:
         for: 1h
         labels: { severity: ticket }
         annotations:
-          summary: '{{ $labels.instance }} is still being filled: {{ $value }} of its seats do not vote'
+          summary: '{{ $labels.instance }} is still being filled: {{ $value }} of its replicas do not vote'
 
       - alert: TorcFollowerBehind
         # Of a member that is down there is another alert.

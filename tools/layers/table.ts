@@ -79,7 +79,7 @@ export const layers: readonly Layer[] = [
   },
   {
     name: 'cluster',
-    about: 'who holds what, and how holders agree',
+    about: 'placement of replicas, and how they agree',
     imports: ['base'],
     testsMay: ['sim'],
     pure: true,
@@ -87,7 +87,7 @@ export const layers: readonly Layer[] = [
   },
   {
     name: 'storage',
-    about: 'what one seat keeps on disk',
+    about: 'what one replica keeps on disk',
     imports: ['base'],
     testsMay: ['sim'],
     pure: true,

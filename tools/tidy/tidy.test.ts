@@ -30,7 +30,7 @@ interface Case {
   readonly around?: readonly SourceFile[];
 }
 
-const pure = 'packages/storage/src/seat.ts';
+const pure = 'packages/storage/src/replica.ts';
 const long = (lines: number): string => 'x();\n'.repeat(lines);
 const todo = ['TO', 'DO'].join('');
 

@@ -73,8 +73,8 @@ function writeTable(disk: FsDisk, manifest: Manifest, number: number, from: numb
     key.set(name, KEY_PREFIX_BYTES);
     const dot = { actor: 1, stamp: 1000 + i };
     const value = asciiBytes(`{"name":"somebody","number":${i},"likes":"keys and values, keys and values"}`);
-    const clock = [{ actor: 1, since: 1, upto: dot.stamp }];
-    const record = encodeRecord({ clock, siblings: [{ dot, value }] });
+    const vector = [{ actor: 1, since: 1, upto: dot.stamp }];
+    const record = encodeRecord({ vector, siblings: [{ dot, value }] });
     writer.add(ENTRY_WHOLE, key, 0, key.length, record, 0, record.length);
   }
   return writer.finish();

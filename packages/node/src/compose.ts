@@ -19,7 +19,7 @@ import {
   STATE_STAMP_CEILING,
   STATE_WALL_MS,
 } from '@torc/storage/state-names';
-import { Coordinator } from './api/coordinator.ts';
+import { Keyspace } from './api/keyspace.ts';
 import { TorcNode, type NodeListener, type NodeParts } from './node.ts';
 import { ExpiryClock } from './time/expiry-clock.ts';
 import { RecordStore } from './replica/record-store.ts';
@@ -103,7 +103,7 @@ export async function composeParts(
   const events: NodeListener = {
     durable: (batch) => listener.durable(batch),
     refused: (batch) => {
-      if (!keepFloor) replica.raiseLineageFloor();
+      if (!keepFloor) recordStore.raiseLineageFloor();
       listener.refused(batch);
     },
     stopped: (error) => listener.stopped(error),
@@ -122,7 +122,10 @@ export async function composeParts(
   // Above every stamp that an earlier start may have given: what was written then may have been forgotten.
   const lineageFloor = keepFloor ? 0 : stamps.last + 1;
   const { limits, buckets } = options;
-  const replica = new RecordStore({ engine, stamps, clock, limits, buckets, dropsSiblings }, { actor, lineageFloor });
+  const recordStore = new RecordStore(
+    { engine, stamps, clock, limits, buckets, dropsSiblings },
+    { actor, lineageFloor },
+  );
   // The only replica has all there is, so its horizon follows the stamps. Several replicas forget nothing until they
   // agree on a horizon.
   if (role.isAlone)
@@ -134,18 +137,8 @@ export async function composeParts(
   if (!engine.setState(STATE_BOOT, boot)) {
     throw new DiskError('full', '', 'there is no room to record this start: free some space on the disk');
   }
-  const coordinator = new Coordinator(replica);
-  return {
-    ports,
-    clock,
-    engine,
-    replica,
-    stamps,
-    coordinator,
-    identity: { actor, boot },
-    limits,
-    buckets,
-  };
+  const keyspace = new Keyspace(recordStore);
+  return { ports, clock, engine, recordStore, stamps, keyspace, identity: { actor, boot }, limits, buckets };
 }
 
 function ceilingsIn(engine: Engine, clock: ExpiryClock): CeilingStore {
@@ -157,7 +150,7 @@ function ceilingsIn(engine: Engine, clock: ExpiryClock): CeilingStore {
     now: (ceiling) => engine.setStates(states(ceiling)),
     later: (ceiling, settled) => engine.setStatesLater(states(ceiling), settled),
     heard: engine.state(STATE_HEARD_STAMP),
-    hears: (stamp, settled) => {
+    saveHeard: (stamp, settled) => {
       try {
         engine.setStatesLater([[STATE_HEARD_STAMP, stamp]], settled);
       } catch (error) {

@@ -43,7 +43,7 @@ test('what had expired stays expired after a restart with the wall clock set bac
     const world = await opened();
     world.write('a', 'v', { expiresAtMs: world.node.wallMs() + 50 });
     await world.pass(60_000);
-    world.node.coordinator.prepare();
+    world.node.keyspace.prepare();
     world.write('b', 'later');
     await world.turn();
     await world.restart(mode, -HOUR_MS);
@@ -58,7 +58,7 @@ test('many quick restarts do not make time run ahead: nothing expires early', as
   world.write('a', 'v', { expiresAtMs });
   await world.turn();
   for (let life = 0; life < 20; life += 1) {
-    world.node.coordinator.prepare();
+    world.node.keyspace.prepare();
     world.write('other', String(life));
     await world.pass(10);
     await world.restart();
@@ -159,7 +159,7 @@ test('a key that was forgotten and written again starts a clock of its own', asy
   world.remove('a');
   await world.flush();
   const stamp = world.write('a', 'again');
-  assert.deepEqual(world.record('a')?.clock, [{ actor: 1, since: stamp, upto: stamp }]);
+  assert.deepEqual(world.record('a')?.vector, [{ actor: 1, since: stamp, upto: stamp }]);
 });
 
 test('a record with siblings is not forgotten, though its winner is dead: the others were never seen', async () => {
@@ -175,7 +175,7 @@ test('a record with siblings is not forgotten, though its winner is dead: the ot
 test('a clock that jumped and was put right leaves the node ahead, until it was stopped for as long', async () => {
   const world = await opened();
   world.clock.jumpWall(HOUR_MS);
-  world.node.coordinator.prepare();
+  world.node.keyspace.prepare();
   world.write('a', 'v');
   await world.turn();
   world.clock.jumpWall(-HOUR_MS);

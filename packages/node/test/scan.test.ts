@@ -62,7 +62,7 @@ test('deleted and expired keys and those of other buckets are left out', async (
     else live.push(key);
   }
   const other = asBytes('{one tag}other');
-  world.node.coordinator.write(1, other, 0, other.length, new NextVersion().value(other, 0, 1, 0));
+  world.node.keyspace.write(1, other, 0, other.length, new NextVersion().value(other, 0, 1, 0));
   await world.pass(5);
   for (const limit of [1, 5, 1000]) assert.deepEqual(await scanAll(world, limit), live);
 });
@@ -113,7 +113,7 @@ async function filledTables(options: NodeOptions, cruelty: number): Promise<{ wo
   for (let round = 0; round < 6; round += 1) {
     for (let n = 0; n < 60; n += 1) {
       const key = random.below(200);
-      world.node.coordinator.prepare();
+      world.node.keyspace.prepare();
       const name = asBytes(`{${key % 3}}${key}`);
       // A write reads what it replaces, and that may lie on the disk.
       await world.load(name);

@@ -8,9 +8,9 @@ import { NodeWorld } from './support/node-world.ts';
 const KEYS = Array.from({ length: 40 }, (_, n) => `key ${n}`);
 
 function writeAll(world: NodeWorld, value: string): void {
-  const { coordinator } = world.node;
-  coordinator.prepare();
-  coordinator.together(() => {
+  const { keyspace } = world.node;
+  keyspace.prepare();
+  keyspace.together(() => {
     for (const key of KEYS) world.write(key, value);
   });
 }
@@ -59,12 +59,12 @@ test('a node whose disk is full refuses before the first write', async () => {
 test('room is asked for once: what is refused later was refused from the start', async () => {
   const world = new NodeWorld();
   await world.open();
-  const { coordinator } = world.node;
+  const { keyspace } = world.node;
   const { keyBytes, valueBytes } = world.node.limits;
-  assert.throws(() => coordinator.requireSizes(keyBytes + 1, 0), { code: 'key-too-long' });
-  assert.throws(() => coordinator.requireSizes(0, valueBytes + 1), { code: 'value-too-long' });
-  coordinator.requireSizes(keyBytes, valueBytes);
-  assert.throws(() => coordinator.together(() => world.write('k', new Uint8Array(valueBytes + 1))), {
+  assert.throws(() => keyspace.requireSizes(keyBytes + 1, 0), { code: 'key-too-long' });
+  assert.throws(() => keyspace.requireSizes(0, valueBytes + 1), { code: 'value-too-long' });
+  keyspace.requireSizes(keyBytes, valueBytes);
+  assert.throws(() => keyspace.together(() => world.write('k', new Uint8Array(valueBytes + 1))), {
     code: 'value-too-long',
   });
   assert.equal(world.value('k'), undefined);
@@ -74,7 +74,7 @@ test('every write gives a key another stamp, a delete too, and a read none', asy
   const world = new NodeWorld();
   await world.open();
   const key = Buffer.from('k');
-  const stamp = (): number => world.node.coordinator.stampOf(0, key, 0, key.length);
+  const stamp = (): number => world.node.keyspace.stampOf(0, key, 0, key.length);
   assert.equal(stamp(), 0);
   const seen = new Set<number>();
   for (let n = 0; n < 50; n += 1) {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Refusal, type RefusalCode } from '@torc/base/errors';
 import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import { KEEP, WRITE, type Change } from '../src/api/coordinator.ts';
+import { KEEP, WRITE, type Change } from '../src/api/keyspace.ts';
 import { requireFewSiblings } from '../src/replica/few-siblings.ts';
 import { ReadView } from '../src/replica/views.ts';
 import { asBytes, NodeWorld, OPTIONS } from './support/node-world.ts';
@@ -44,17 +44,17 @@ test('blind writes replace each other', async () => {
 test('a write with a context supersedes what it saw and leaves what it did not', async () => {
   const world = await opened();
   world.write('a', 'seen');
-  const context = world.record('a')?.clock ?? [];
+  const context = world.record('a')?.vector ?? [];
   world.write('a', 'unseen', { context: [] });
   world.write('a', 'merged', { context });
   assert.deepEqual(values(world, 'a'), ['merged', 'unseen']);
   assert.equal(world.value('a'), 'merged', 'the newest wins');
-  world.write('a', 'all', { context: world.record('a')?.clock ?? [] });
+  world.write('a', 'all', { context: world.record('a')?.vector ?? [] });
   assert.deepEqual(values(world, 'a'), ['all']);
 });
 
-test('siblings that no other home could be brought are refused', () => {
-  const record = { clock: [], siblings: [] };
+test('siblings that no other replica could be brought are refused', () => {
+  const record = { vector: [], siblings: [] };
   requireFewSiblings(record, PEER_LIMITS.recordBytes, 100);
   const tooLarge = (): void => requireFewSiblings(record, PEER_LIMITS.recordBytes + 1, 100);
   assert.throws(tooLarge, { name: 'Refusal', code: 'too-many-siblings' });
@@ -74,7 +74,7 @@ test('a client write that would leave more than 100 siblings is refused; reading
   for (let n = 1; n <= 100; n += 1) world.write('a', String(n), { context: [] });
   await refusesNothingWritten(world, 'too-many-siblings', () => world.write('a', '101', { context: [] }));
   assert.equal(world.record('a')?.siblings.length, 100);
-  world.write('a', 'merged', { context: world.record('a')?.clock ?? [] });
+  world.write('a', 'merged', { context: world.record('a')?.vector ?? [] });
   assert.deepEqual(values(world, 'a'), ['merged']);
 });
 
@@ -115,7 +115,7 @@ test('a read that sees a write that is not durable says which batch it waits for
   for (const cruelty of [0, 1]) {
     const world = await opened(OPTIONS, cruelty);
     world.disk.faults.set({ laterMs: [10, 10] });
-    world.node.coordinator.prepare();
+    world.node.keyspace.prepare();
     assert.deepEqual(world.read('a'), { value: undefined, pendingBatch: 0 });
     world.write('a', 'v');
     const batch = world.node.openBatch;
@@ -153,7 +153,7 @@ function setIf(world: NodeWorld, key: string, wanted: 'absent' | 'present', valu
     },
   };
   const bytes = asBytes(key);
-  return world.node.coordinator.update(0, bytes, 0, bytes.length, change, new ReadView());
+  return world.node.keyspace.update(0, bytes, 0, bytes.length, change, new ReadView());
 }
 
 test('of many conditional writes to an absent key in one turn exactly one wins, and all later ones see it', async () => {
@@ -191,7 +191,7 @@ test('a command on a key that lies on the disk asks for it first and has done no
   for (const value of ['1', '2']) world.write('a', value, { context: [] });
   world.write('b', 'v');
   await world.flush();
-  world.node.coordinator.prepare();
+  world.node.keyspace.prepare();
   await world.pass(1000);
   const before = held(world);
   const asks = [

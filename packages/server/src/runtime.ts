@@ -59,7 +59,7 @@ export class NodeRuntime {
 
   /** Takes the directory, durably made if it is missing. */
   static async take(options: NodeRuntimeOptions, log: NodeLog): Promise<NodeRuntime> {
-    const waits = (holder: Holder): void => log.tell('waits-for-holder', { holder: nameOf(holder) });
+    const waits = (holder: Holder): void => log.emit('waits-for-holder', { holder: nameOf(holder) });
     return new NodeRuntime(options, log, await DirectoryLock.acquire(options.dataDirectory, waits));
   }
 
@@ -91,7 +91,7 @@ export class NodeRuntime {
       ask = resolve;
     });
     this.ask = () => {
-      log.tell('shutdown-asked', {});
+      log.emit('shutdown-asked', {});
       ask();
     };
     this.listener = {
@@ -104,13 +104,13 @@ export class NodeRuntime {
       stopped: (error) => {
         // Told already, by the lock.
         if (error instanceof LostDirectoryError) return;
-        log.tell('disk-failed', { error: error.message });
+        log.emit('disk-failed', { error: error.message });
         this.server?.stopped(error);
         fail(error);
       },
     };
-    tenure.tellsLoss((error) => {
-      log.tell('directory-lost', { error: error.message });
+    tenure.onLoss((error) => {
+      log.emit('directory-lost', { error: error.message });
       this.server?.stopped(error);
       fail(error);
     });
@@ -126,18 +126,18 @@ export class NodeRuntime {
     const room = new FileRoom({ engineFiles: () => this.#disk.openFiles, peers });
     room.requireSome();
     const allowed = room.clients();
-    if (allowed < wanted) this.log.tell('fewer-clients', { allowed, wanted, openFiles: room.limit });
+    if (allowed < wanted) this.log.emit('fewer-clients', { allowed, wanted, openFiles: room.limit });
     return room.clients;
   }
 
   starting(version: string): void {
-    this.log.tell('starting', { version, processId: pid, directory: this.#directory });
+    this.log.emit('starting', { version, processId: pid, directory: this.#directory });
   }
 
   report({ gaps, fresh, tables, keys, batches, cutBytes }: RecoveryReport): void {
-    for (const gap of gaps) this.log.tell('range-given-up', { lastBatch: undefined, ...gap });
-    if (fresh) this.log.tell('created', {});
-    else this.log.tell('recovered', { tables, keys, batches, cutBytes, tookMs: this.ageMs });
+    for (const gap of gaps) this.log.emit('range-given-up', { lastBatch: undefined, ...gap });
+    if (fresh) this.log.emit('created', {});
+    else this.log.emit('recovered', { tables, keys, batches, cutBytes, tookMs: this.ageMs });
   }
 
   /** Whole milliseconds since it was made. */
@@ -149,7 +149,7 @@ export class NodeRuntime {
   stopping(connections: number): void {
     this.#stopMs = performance.now();
     this.jobs.close();
-    this.log.tell('stopping', { connections });
+    this.log.emit('stopping', { connections });
   }
 
   /** Lets go of the directory. The node is closed by then. */
@@ -159,7 +159,7 @@ export class NodeRuntime {
     this.#disk.closeFiles();
     this.#lock.release();
     if (this.#stopMs === undefined) return;
-    this.log.tell('stopped', { tookMs: Math.round(performance.now() - this.#stopMs) });
+    this.log.emit('stopped', { tookMs: Math.round(performance.now() - this.#stopMs) });
   }
 }
 

@@ -14,7 +14,7 @@ import { NodeLog } from './log/node-log.ts';
 import { Seldom } from './log/seldom.ts';
 import { requireLoopback } from './net/loopback.ts';
 import { NodeRuntime, type NodeRuntimeOptions } from './runtime.ts';
-import { RespDoor, type RespDoorOptions } from './resp/resp-door.ts';
+import { RespServer, type RespServerOptions } from './resp/resp-server.ts';
 import { savedCopies } from './directory/saved-copies.ts';
 import { requireLone } from './join/directory-check.ts';
 import { PeerClocks } from './join/peer-clocks.ts';
@@ -56,12 +56,12 @@ export class TorcServer {
   /** Resolves when a client asked for the end with SHUTDOWN: `close` is to be called then. */
   readonly asked: Promise<void>;
   readonly #runtime: NodeRuntime;
-  readonly #resp: RespDoor;
+  readonly #resp: RespServer;
   readonly #metrics: MetricsServer | undefined;
   readonly #clocks: PeerClocks;
   #closing: Promise<void> | undefined;
 
-  private constructor(runtime: NodeRuntime, resp: RespDoor, metrics: MetricsServer | undefined) {
+  private constructor(runtime: NodeRuntime, resp: RespServer, metrics: MetricsServer | undefined) {
     const { host, port } = resp.info;
     this.host = host;
     this.port = port;
@@ -74,7 +74,7 @@ export class TorcServer {
     this.#metrics = metrics;
     this.#clocks = peerClocks(resp);
     runtime.watch = new NodeWatch(runtime.ports.clock, runtime.log, resp.node, resp.ringHost?.ring, this.#clocks.ahead);
-    runtime.log.tell('ready', { host, port, metricsPort: metrics?.port, tookMs: runtime.ageMs });
+    runtime.log.emit('ready', { host, port, metricsPort: metrics?.port, tookMs: runtime.ageMs });
     runtime.watch.begin();
     this.#clocks.begin();
     // From now on writes come: the first memtable that is full must not wait for a thread to start.
@@ -104,13 +104,13 @@ export class TorcServer {
         peerPort && { ...(await membershipOf(peering, peerPort, ports, log)), withoutMajority };
       if (membership === undefined) requireLone(ports.disk);
       // Before there is a node: with room for no client there is to be none.
-      const respOptions = doorOptions({ ...options, host, port }, runtime);
+      const serving = respOptions({ ...options, host, port }, runtime);
       const node = await compose(ports, runtime.listener, runtime.options, membership);
       taken.push(node);
       if (membership !== undefined) node.engine.log.pace.limits = REPLICATED;
       runtime.report(node.recovery);
       const ringHost = ringHostOf(node, runtime, options);
-      const resp = new RespDoor(node, ports.clock, { ...respOptions, ...(ringHost && { ringHost }) });
+      const resp = new RespServer(node, ports.clock, { ...serving, ...(ringHost && { ringHost }) });
       runtime.server = resp;
       node.member?.leaders.begin(resp.runner);
       await resp.listen();
@@ -158,7 +158,7 @@ function ringHostOf({ member }: TorcNode, { ports }: NodeRuntime, options: Serve
   return { ring, placeOf: (name) => places.get(name), listed, leaders: member.leaders, keyScope, multiOverSlots };
 }
 
-function peerClocks({ clock, node, ringHost }: RespDoor): PeerClocks {
+function peerClocks({ clock, node, ringHost }: RespServer): PeerClocks {
   const own = node.member?.ring.self?.id;
   return new PeerClocks({
     clock,
@@ -173,7 +173,7 @@ function peerClocks({ clock, node, ringHost }: RespDoor): PeerClocks {
 
 async function openMetrics(
   { jobs, ports }: NodeRuntime,
-  { info, node, ringHost }: RespDoor,
+  { info, node, ringHost }: RespServer,
   port: number | undefined,
 ): Promise<MetricsServer | undefined> {
   if (port === undefined) return undefined;
@@ -183,7 +183,7 @@ async function openMetrics(
   return metrics.MetricsServer.open(info.host, port, observed);
 }
 
-export function doorOptions(options: ServeOptions, runtime: NodeRuntime): RespDoorOptions {
+export function respOptions(options: ServeOptions, runtime: NodeRuntime): RespServerOptions {
   const { host, port, maxConnections, version, dataDirectory, engine, debugCommand } = options;
   const seldom = new Seldom(() => runtime.ports.clock.monotonicMs());
   const roomForClients = runtime.roomForClients(maxConnections, (options.peering?.members.length ?? 1) - 1);
@@ -203,6 +203,6 @@ export function doorOptions(options: ServeOptions, runtime: NodeRuntime): RespDo
     shutdown: runtime.ask,
     mayAnswer: runtime.holdsDirectory,
     memoryBytes: runtime.options.engine.memoryBytes,
-    cut: (cut) => seldom.tell((untold) => runtime.log.tell('client-cut', { ...cut, untold })),
+    cut: (cut) => seldom.emit((untold) => runtime.log.emit('client-cut', { ...cut, untold })),
   };
 }

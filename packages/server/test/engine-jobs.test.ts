@@ -9,9 +9,9 @@ import type { EngineJobSettings } from '../src/ports/engine-jobs.ts';
 import { moduleBeside, WorkerExecutor } from '../src/ports/executor-worker.ts';
 
 test('the engine jobs load in a worker, with a disk of their own', async (context) => {
-  const home = mkdtempSync(join(tmpdir(), 'torc-jobs-'));
-  context.after(() => rmSync(home, { recursive: true }));
-  const settings: EngineJobSettings = { root: join(home, 'data') };
+  const directory = mkdtempSync(join(tmpdir(), 'torc-jobs-'));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const settings: EngineJobSettings = { root: join(directory, 'data') };
   const module = moduleBeside(import.meta.resolve('../src/ports/executor-worker.ts'), 'engine-jobs');
   const executor = new WorkerExecutor({ module, settings, threads: 1 });
   // A module that did not load would end its worker, and say so.

@@ -26,7 +26,7 @@ function world(context: TestContext): World {
   heldBy('ours');
   const tenure = new Tenure(directory, 'ours', () => ({ ...now }));
   const losses: Error[] = [];
-  tenure.tellsLoss((error) => losses.push(error));
+  tenure.onLoss((error) => losses.push(error));
   const pass = (clock: keyof typeof now, ms: number): void => void (now[clock] += ms);
   return { directory, tenure, disk: new FsDisk(directory, tenure.require), losses, pass, heldBy };
 }

@@ -68,20 +68,20 @@ describe('torc, installed', { timeout: 900_000 }, () => {
 
   /** A folder for a project that holds nothing yet. */
   async function project(name: string): Promise<string> {
-    const home = join(folder, name);
-    await mkdir(home);
-    await writeFile(join(home, 'package.json'), '{ "private": true }\n');
-    return home;
+    const directory = join(folder, name);
+    await mkdir(directory);
+    await writeFile(join(directory, 'package.json'), '{ "private": true }\n');
+    return directory;
   }
 
   /** The command serves, and the README's program runs. */
-  async function works(home: string, node: string): Promise<void> {
-    const command = join(home, 'node_modules', 'torc', 'dist', 'torc', 'main.js');
+  async function works(directory: string, node: string): Promise<void> {
+    const command = join(directory, 'node_modules', 'torc', 'dist', 'torc', 'main.js');
     assert.equal(await versionOf([node, command]), version);
     await serveOnce([node, command]);
-    await writeFile(join(home, 'first.mjs'), PROGRAM);
-    assert.equal(await outside(home, node, 'first.mjs'), 'hello\n');
-    await rm(join(home, 'data'), { recursive: true });
+    await writeFile(join(directory, 'first.mjs'), PROGRAM);
+    assert.equal(await outside(directory, node, 'first.mjs'), 'hello\n');
+    await rm(join(directory, 'data'), { recursive: true });
   }
 
   it('holds what was built, and neither sources nor tests', async () => {
@@ -97,18 +97,18 @@ describe('torc, installed', { timeout: 900_000 }, () => {
   });
 
   it('by npm, on every Node, with types for the defaults of each compiler', async () => {
-    const home = await project('npm');
-    await outside(home, 'npm', 'install', '--prefer-offline', tarball);
-    assert.equal(await versionOf([join(home, 'node_modules', '.bin', 'torc')]), version);
-    for (const node of NODES) await works(home, node);
-    await writeFile(join(home, 'more.mjs'), MORE);
-    assert.equal(await outside(home, oldest, 'more.mjs'), 'cluster v\nclient unavailable\n');
+    const directory = await project('npm');
+    await outside(directory, 'npm', 'install', '--prefer-offline', tarball);
+    assert.equal(await versionOf([join(directory, 'node_modules', '.bin', 'torc')]), version);
+    for (const node of NODES) await works(directory, node);
+    await writeFile(join(directory, 'more.mjs'), MORE);
+    assert.equal(await outside(directory, oldest, 'more.mjs'), 'cluster v\nclient unavailable\n');
 
-    await writeFile(join(home, 'use.mts'), TYPED);
+    await writeFile(join(directory, 'use.mts'), TYPED);
     for (const compiler of COMPILERS) {
-      await outside(home, newer, compiler, '--init');
-      await outside(home, newer, compiler, '--noEmit', '--skipLibCheck', 'false');
-      await rm(join(home, 'tsconfig.json'));
+      await outside(directory, newer, compiler, '--init');
+      await outside(directory, newer, compiler, '--noEmit', '--skipLibCheck', 'false');
+      await rm(join(directory, 'tsconfig.json'));
     }
   });
 
@@ -121,9 +121,9 @@ describe('torc, installed', { timeout: 900_000 }, () => {
   });
 
   it('by npx, pnpm and yarn 1', async () => {
-    const home = await project('npx');
-    await cp(tarball, join(home, 'torc.tgz'));
-    assert.equal(await outside(home, 'npx', '--yes', './torc.tgz', '--version'), `${version}\n`);
+    const directory = await project('npx');
+    await cp(tarball, join(directory, 'torc.tgz'));
+    assert.equal(await outside(directory, 'npx', '--yes', './torc.tgz', '--version'), `${version}\n`);
     const pnpm = await project('pnpm');
     await outside(pnpm, newer, PNPM, 'add', '--prefer-offline', tarball);
     await works(pnpm, newer);
@@ -144,8 +144,8 @@ describe('torc, installed', { timeout: 900_000 }, () => {
     await git('init', '--quiet');
     await git('add', '--all');
     await git('commit', '--quiet', '--message', 'All of it');
-    const home = await project('git');
-    await outside(home, 'npm', 'install', '--prefer-offline', `git+file://${repository}`);
-    await works(home, newer);
+    const directory = await project('git');
+    await outside(directory, 'npm', 'install', '--prefer-offline', `git+file://${repository}`);
+    await works(directory, newer);
   });
 });

@@ -139,9 +139,9 @@ async function underRedisBenchmark(
   const requests = Math.max(connections * row.pipeline * 4, Math.ceil(opsPerSec * seconds));
   const load = { ...row, valueBytes: VALUE_BYTES, connections, keys: KEYS, requests };
   // The row has its processor time already, over all the nodes and not over one.
-  const door = { port: cluster.ports[0] as number, cpuMs: () => 0 };
+  const endpoint = { port: cluster.ports[0] as number, cpuMs: () => 0 };
   try {
-    return (await runLoad(door, load)).opsPerSec;
+    return (await runLoad(endpoint, load)).opsPerSec;
   } catch (error) {
     // It ends with the first error that it is answered, and a ring that is short of time answers some.
     process.stderr.write(`redis-benchmark gave up: ${(error as Error).message.trim().split('\n').at(-1)}\n`);

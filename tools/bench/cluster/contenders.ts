@@ -116,12 +116,12 @@ async function startEtcd(folders: readonly string[]): Promise<Cluster> {
   const list = peers.map((peer, i) => `e${i + 1}=${peer}`).join(',');
   const servers = await Promise.all(
     folders.map((folder, i) => {
-      const door = `http://127.0.0.1:${ports[i]}`;
+      const endpoint = `http://127.0.0.1:${ports[i]}`;
       const flags = {
         name: `e${i + 1}`,
         'data-dir': folder,
-        'listen-client-urls': door,
-        'advertise-client-urls': door,
+        'listen-client-urls': endpoint,
+        'advertise-client-urls': endpoint,
         'listen-peer-urls': peers[i],
         'initial-advertise-peer-urls': peers[i],
         'initial-cluster': list,

@@ -20,11 +20,11 @@ const quick = { nodes: 100, partitionBits: 10, rounds: 2 };
 export const plannerHelp = `npm run bench -- planner [options]
 
 Plans who holds which partition of a large cluster: afresh, after one node more or less, with another weight, after a rack or
-a data centre has come, with twice the partitions. How long each takes, and how many seats move.
+a data centre has come, with twice the partitions. How long each takes, and how many replicas move.
 
   --nodes N      members (${full.nodes})
   --bits N       2^N partitions, 1 to 14 (${full.partitionBits})
-  --copies N     seats of each partition (3)
+  --copies N     replicas of each partition (3)
   --rounds N     how often everything is measured, after one round to warm up (${full.rounds})
   --quick        ${quick.nodes} nodes, 2^${quick.partitionBits} partitions: to see that it runs, not to quote
   --json FILE    where the numbers go (build/bench/planner.json)

@@ -3,7 +3,7 @@
  * progress to stderr, the numbers to a JSON file.
  */
 import { movesOf } from '@torc/cluster/placement/moves';
-import { planSeats } from '@torc/cluster/placement/plan';
+import { planReplicas } from '@torc/cluster/placement/plan';
 import { describeMachine } from '../machine.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { spreadOf } from '../spread.ts';
@@ -24,13 +24,13 @@ function measure(options: PlannerBenchOptions): void {
   for (let round = 0; round <= options.rounds; round += 1) {
     for (const { topology, planMs } of rows) {
       const before = performance.now();
-      planSeats(topology);
+      planReplicas(topology);
       if (round > 0) planMs.push(performance.now() - before);
     }
     say(round === 0 ? 'warm' : `round ${round} of ${options.rounds}`);
   }
   const results = rows.map(({ name, topology, planMs }): RowResult => {
-    const plan = planSeats(topology);
+    const plan = planReplicas(topology);
     const moves = movesOf(topology, plan).length;
     return { name, planMs: spreadOf(planMs), moves, violations: plan.violations.length };
   });

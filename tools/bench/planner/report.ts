@@ -7,7 +7,7 @@ import type { PlannerBenchOptions } from './options.ts';
 export interface RowResult {
   readonly name: string;
   readonly planMs: Spread;
-  /** Seats that come, go or move. */
+  /** Replicas that come, go or move. */
   readonly moves: number;
   readonly violations: number;
 }
@@ -17,17 +17,17 @@ const aimMs = 1000;
 
 export function report(options: PlannerBenchOptions, machine: Machine, rows: readonly RowResult[]): string {
   const { nodes, partitionBits, copies, rounds } = options;
-  const seats = copies * 2 ** partitionBits;
+  const replicas = copies * 2 ** partitionBits;
   return [
-    `Plans for ${nodes} nodes, ${2 ** partitionBits} partitions, ${copies} copies: ${seats} seats; ${rounds} rounds\n`,
+    `Plans for ${nodes} nodes, ${2 ** partitionBits} partitions, ${copies} copies: ${replicas} replicas; ${rounds} rounds\n`,
     table(
-      ['', 'plan', 'ms: median (least - most)', 'moves', 'of all seats', 'violations'],
+      ['', 'plan', 'ms: median (least - most)', 'moves', 'of all replicas', 'violations'],
       rows.map(({ name, planMs, moves, violations }) => [
         planMs.median < aimMs ? 'met' : 'MISSED',
         name,
         spread(planMs, (ms) => ms.toFixed(0)),
         String(moves),
-        `${((moves / seats) * 100).toFixed(2)} %`,
+        `${((moves / replicas) * 100).toFixed(2)} %`,
         String(violations),
       ]),
     ),

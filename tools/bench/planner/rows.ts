@@ -1,14 +1,14 @@
 /** What the planner bench plans: clusters, and the changes they go through. Nothing is drawn, so every run plans the same. */
 import { editsOf } from '@torc/cluster/placement/moves';
-import { planSeats } from '@torc/cluster/placement/plan';
+import { planReplicas } from '@torc/cluster/placement/plan';
 import { addMember, bootstrap, changeMember, doublePartitions, type NewMember } from '@torc/cluster/topology/edits';
-import { changeSeats } from '@torc/cluster/topology/seat-edits';
+import { changeReplicas } from '@torc/cluster/topology/replica-edits';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { PlannerBenchOptions } from './options.ts';
 
 export interface Row {
   readonly name: string;
-  /** With the seats from before the change. */
+  /** With the replicas from before the change. */
   readonly topology: Topology;
 }
 
@@ -72,5 +72,5 @@ function joined(topology: Topology, members: readonly NewMember[]): Topology {
 }
 
 function planned(topology: Topology): Topology {
-  return changeSeats(topology, editsOf(topology, planSeats(topology)));
+  return changeReplicas(topology, editsOf(topology, planReplicas(topology)));
 }

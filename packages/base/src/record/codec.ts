@@ -7,8 +7,8 @@
 import { assert } from '../assert.ts';
 import { copyBytes, readU16, readU32, readU53, writeU16, writeU32, writeU53 } from '../bytes.ts';
 import { CodecError } from '../errors.ts';
-import { checkClock, covers, type Clock } from './clock.ts';
-import { INTERVAL_BYTES, MAX_INTERVALS, readIntervals, writeIntervals } from './clock-codec.ts';
+import { checkVector, covers, type VersionVector } from './version-vector.ts';
+import { INTERVAL_BYTES, MAX_INTERVALS, readIntervals, writeIntervals } from './vector-codec.ts';
 import { MAX_STAMP } from './dot.ts';
 import { compareSiblings, type Sibling, type TorcRecord } from './record.ts';
 import { cutBytes, cutCopy } from '../slab.ts';
@@ -16,7 +16,7 @@ import { cutBytes, cutCopy } from '../slab.ts';
 export const RECORD_VERSION = 1;
 export const WINNER_BYTES = 32;
 export const OTHER_BYTES = 28;
-export { INTERVAL_BYTES } from './clock-codec.ts';
+export { INTERVAL_BYTES } from './vector-codec.ts';
 
 export const FLAG_TOMBSTONE = 1;
 export const FLAG_ID = 2;
@@ -27,7 +27,7 @@ const MAX_SIBLINGS = 0xffff;
 export const MAX_ID_BYTES = 64;
 
 export function encodedBytes(record: TorcRecord): number {
-  let size = WINNER_BYTES + record.clock.length * INTERVAL_BYTES + (record.siblings.length - 1) * OTHER_BYTES;
+  let size = WINNER_BYTES + record.vector.length * INTERVAL_BYTES + (record.siblings.length - 1) * OTHER_BYTES;
   for (const sibling of record.siblings) size += tailBytes(sibling);
   return size;
 }
@@ -49,15 +49,15 @@ export function encodeRecord(record: TorcRecord): Uint8Array {
 /** Writes `encodedBytes(record)` bytes and returns where they end. */
 export function encodeRecordInto(record: TorcRecord, into: Uint8Array, start: number): number {
   assert(record.siblings.length >= 1 && record.siblings.length <= MAX_SIBLINGS, 'a record has 1 to 65535 siblings');
-  assert(record.clock.length <= MAX_INTERVALS, 'a clock has at most 65535 intervals');
+  assert(record.vector.length <= MAX_INTERVALS, 'a vector has at most 65535 intervals');
   const winner = record.siblings[0] as Sibling;
   into[start] = RECORD_VERSION;
   into[start + 1] = flagsOf(winner);
   writeU16(into, start + 2, record.siblings.length);
-  writeU16(into, start + 4, record.clock.length);
+  writeU16(into, start + 4, record.vector.length);
   writeU16(into, start + 6, 0);
   writeFields(into, start + 8, winner);
-  let at = writeTail(into, writeIntervals(record.clock, into, start + WINNER_BYTES), winner);
+  let at = writeTail(into, writeIntervals(record.vector, into, start + WINNER_BYTES), winner);
   for (let i = 1; i < record.siblings.length; i += 1) {
     const sibling = record.siblings[i] as Sibling;
     writeU32(into, at, flagsOf(sibling));
@@ -123,22 +123,22 @@ class RecordReader {
     this.#require(readU16(bytes, head + 6) === 0, 'reserved bytes are not zero');
     const siblingCount = readU16(bytes, head + 2);
     this.#require(siblingCount >= 1, 'no siblings');
-    const clock = this.#clock(readU16(bytes, head + 4));
+    const vector = this.#vector(readU16(bytes, head + 4));
     const siblings = [this.#sibling(bytes[head + 1] as number, head + 8)];
     for (let i = 1; i < siblingCount; i += 1) {
       const other = this.#take(OTHER_BYTES);
       siblings.push(this.#sibling(readU32(bytes, other), other + 4));
     }
     this.#require(this.#at === this.#end, 'bytes are left over');
-    this.#checkOrder(clock, siblings);
-    return { clock, siblings };
+    this.#checkOrder(vector, siblings);
+    return { vector, siblings };
   }
 
-  #clock(count: number): Clock {
-    const clock = readIntervals(this.#bytes, this.#take(count * INTERVAL_BYTES), count);
-    const wrong = checkClock(clock);
+  #vector(count: number): VersionVector {
+    const vector = readIntervals(this.#bytes, this.#take(count * INTERVAL_BYTES), count);
+    const wrong = checkVector(vector);
     this.#require(wrong === undefined, wrong ?? '');
-    return clock;
+    return vector;
   }
 
   #sibling(flags: number, fields: number): Sibling {
@@ -170,9 +170,9 @@ class RecordReader {
     return cutCopy(this.#bytes, at, at + length);
   }
 
-  #checkOrder(clock: Clock, siblings: readonly Sibling[]): void {
+  #checkOrder(vector: VersionVector, siblings: readonly Sibling[]): void {
     siblings.forEach((sibling, at) => {
-      this.#require(covers(clock, sibling.dot), 'a sibling is not in the clock');
+      this.#require(covers(vector, sibling.dot), 'a sibling is not in the vector');
       const before = siblings[at - 1];
       this.#require(before === undefined || compareSiblings(before, sibling) < 0, 'siblings are not in order');
     });

@@ -1,5 +1,5 @@
 /**
- * A blind write over the very record that it replaces: the path of an overwrite. The clock keeps its entries, one of them
+ * A blind write over the very record that it replaces: the path of an overwrite. The vector keeps its entries, one of them
  * is extended; then comes the new value. Numbers are read and written as words: one load, where bytes take four.
  *
  * `words` shows the bytes of the record, which begins at `at`. `in-place.prop.test.ts` holds this to `single.ts`.
@@ -10,13 +10,13 @@ import { blindFlags, type BlindVersion } from './single.ts';
 const TWO_32 = 4294967296;
 
 /**
- * What a blind write has to know of the clock that it writes over. One object that is used again: a stamp has more than 32 bits, and each
+ * What a blind write has to know of the vector that it writes over. One object that is used again: a stamp has more than 32 bits, and each
  * that a function is given or returns would be an object of its own.
  */
 export class SeenClock {
   /** The highest stamp: the new dot goes above it. */
   highest = 0;
-  /** Where the entry of the clock stands that the write extends; -1 when it would open another. */
+  /** Where the entry of the vector stands that the write extends; -1 when it would open another. */
   own = -1;
 
   look(words: DataView, at: number, writer: { readonly actor: number; readonly lineageFloor: number }): void {
@@ -37,8 +37,8 @@ export class SeenClock {
   }
 }
 
-/** How long the record is up to the end of its clock. */
-export function clockEnd(words: DataView, at: number): number {
+/** How long the record is up to the end of its vector. */
+export function vectorEnd(words: DataView, at: number): number {
   return WINNER_BYTES + words.getUint16(at + 4, true) * INTERVAL_BYTES;
 }
 
@@ -47,7 +47,7 @@ export function rewriteBlindRecord(words: DataView, at: number, own: number, ver
   const { stamp } = version;
   const low = stamp >>> 0;
   const high = (stamp / TWO_32) >>> 0;
-  // Version, flags, one sibling; the clock's length stays.
+  // Version, flags, one sibling; the vector's length stays.
   words.setUint32(at, RECORD_VERSION | (blindFlags(version) << 8) | (1 << 16), true);
   words.setUint32(at + 8, version.valueBytes, true);
   words.setUint32(at + 12, version.actor, true);
@@ -57,7 +57,7 @@ export function rewriteBlindRecord(words: DataView, at: number, own: number, ver
   words.setUint32(at + 28, (version.expiresAtMs / TWO_32) >>> 0, true);
   words.setUint32(own + 12, low, true);
   words.setUint32(own + 16, high, true);
-  return at + clockEnd(words, at);
+  return at + vectorEnd(words, at);
 }
 
 /** When the winner expires, in ms since 1970; 0 means never. */

@@ -5,7 +5,7 @@
  * holds was superseded there (dotted version vector sets: Preguiça et al. 2012, Almeida et al. 2014).
  */
 import { compareBytes } from '../bytes.ts';
-import { covers, unionClocks } from './clock.ts';
+import { covers, unionVectors } from './version-vector.ts';
 import { compareSiblings, orderStamp, sameDot, type Sibling, type TorcRecord } from './record.ts';
 
 export function mergeRecords(a: TorcRecord, b: TorcRecord): TorcRecord {
@@ -14,13 +14,13 @@ export function mergeRecords(a: TorcRecord, b: TorcRecord): TorcRecord {
   for (const mine of a.siblings) {
     const theirs = b.siblings.find((candidate) => sameDot(candidate.dot, mine.dot));
     if (theirs !== undefined) siblings.push(preferSibling(mine, theirs));
-    else if (!covers(b.clock, mine.dot)) siblings.push(mine);
+    else if (!covers(b.vector, mine.dot)) siblings.push(mine);
   }
   for (const theirs of b.siblings) {
-    if (!covers(a.clock, theirs.dot)) siblings.push(theirs);
+    if (!covers(a.vector, theirs.dot)) siblings.push(theirs);
   }
   siblings.sort(compareSiblings);
-  return { clock: unionClocks(a.clock, b.clock), siblings };
+  return { vector: unionVectors(a.vector, b.vector), siblings };
 }
 
 /**

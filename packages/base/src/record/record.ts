@@ -1,14 +1,14 @@
 /**
- * A record: the clock and all siblings of a key. The unit of replication, always exchanged whole: a delta form loses
+ * A record: the version vector and all siblings of a key. The unit of replication, always exchanged whole: a delta form loses
  * acknowledged writes (shown in `packages/sim/test/models/one-key.test.ts`).
  *
  * Invariants:
- * 1. The clock covers the dot of every sibling; a covered dot that is not among the siblings was superseded.
+ * 1. The vector covers the dot of every sibling; a covered dot that is not among the siblings was superseded.
  * 2. Siblings are sorted winner first (`compareSiblings`), with distinct dots. There is at least one.
  * 3. A tombstone has an empty value.
  */
 import { compareBytes } from '../bytes.ts';
-import type { Clock } from './clock.ts';
+import type { VersionVector } from './version-vector.ts';
 import type { Dot } from './dot.ts';
 
 export interface Sibling {
@@ -20,14 +20,14 @@ export interface Sibling {
   readonly id?: Uint8Array;
   /**
    * Where it stands in the order, when that is not at its dot: a write that one node hands to another stands where it was asked for, by the
-   * clock of the first one, and so does a second attempt at it.
+   * vector of the first one, and so does a second attempt at it.
    */
   readonly firstStamp?: number;
   readonly value: Uint8Array;
 }
 
 export interface TorcRecord {
-  readonly clock: Clock;
+  readonly vector: VersionVector;
   readonly siblings: readonly Sibling[];
 }
 

@@ -64,7 +64,7 @@ export function winnerOrderStamp(bytes: Uint8Array, at: number): number {
     : winnerStamp(bytes, at);
 }
 
-/** The highest stamp in the record's clock: a new dot goes above it. 0 without a record. */
+/** The highest stamp in the record's vector: a new dot goes above it. 0 without a record. */
 export function highestStampAt(bytes: Uint8Array, at: number): number {
   if (at < 0) return 0;
   let highest = 0;
@@ -77,7 +77,7 @@ export function highestStampAt(bytes: Uint8Array, at: number): number {
 }
 
 /**
- * How many clock entries the record has after a blind write by `actor`; -1 when the clock is long enough that it may have
+ * How many vector entries the record has after a blind write by `actor`; -1 when the vector is long enough that it may have
  * to be pruned: then take the long way (`write.ts`).
  */
 export function blindIntervals(bytes: Uint8Array, at: number, actor: number, lineageFloor: number): number {
@@ -99,9 +99,9 @@ export function isSingleRecord(bytes: Uint8Array, start: number, end: number): b
   const valueBytes = winnerValueBytes(bytes, start);
   if ((flags & FLAG_TOMBSTONE) !== 0 && valueBytes !== 0) return false;
   if (!(winnerStamp(bytes, start) <= MAX_STAMP && winnerExpiresAtMs(bytes, start) <= MAX_STAMP)) return false;
-  const clockBytes = readU16(bytes, start + 4) * INTERVAL_BYTES;
-  let at = start + WINNER_BYTES + clockBytes;
-  if (at > end || !isClockOf(bytes, start)) return false;
+  const vectorBytes = readU16(bytes, start + 4) * INTERVAL_BYTES;
+  let at = start + WINNER_BYTES + vectorBytes;
+  if (at > end || !isVectorOf(bytes, start)) return false;
   if ((flags & FLAG_FIRST_STAMP) !== 0) {
     at += FIRST_STAMP_BYTES;
     if (at > end || !(readU53(bytes, at - FIRST_STAMP_BYTES) <= MAX_STAMP)) return false;
@@ -114,8 +114,8 @@ export function isSingleRecord(bytes: Uint8Array, start: number, end: number): b
   return at + valueBytes === end;
 }
 
-/** Whether the clock is one (`checkClock`), and has seen the winner. */
-function isClockOf(bytes: Uint8Array, start: number): boolean {
+/** Whether the vector is one (`checkVector`), and has seen the winner. */
+function isVectorOf(bytes: Uint8Array, start: number): boolean {
   const winnerActor = readU32(bytes, start + 12);
   const stamp = winnerStamp(bytes, start);
   let entry = start + WINNER_BYTES;
@@ -176,7 +176,7 @@ export function blindFlags({ tombstone, id, firstStamp }: BlindVersion): number 
   return (tombstone ? FLAG_TOMBSTONE : 0) | named | (firstStamp === 0 ? 0 : FLAG_FIRST_STAMP);
 }
 
-/** What first stamp and operation id take between clock and value. */
+/** What first stamp and operation id take between vector and value. */
 export function namesBytes({ id, firstStamp }: BlindVersion): number {
   return (firstStamp === 0 ? 0 : FIRST_STAMP_BYTES) + (id === undefined ? 0 : 1 + id.length);
 }
@@ -228,9 +228,9 @@ export function writeBlindRecord(
   writeU32(into, start + 12, version.actor);
   writeU53(into, start + 16, version.stamp);
   writeU53(into, start + 24, version.expiresAtMs);
-  const clockAt = start + WINNER_BYTES;
-  const end = oldAt < 0 ? writeInterval(into, clockAt, version) : advanceInterval(into, clockAt, old, oldAt, version);
-  writeU16(into, start + 4, (end - clockAt) / INTERVAL_BYTES);
+  const vectorAt = start + WINNER_BYTES;
+  const end = oldAt < 0 ? writeInterval(into, vectorAt, version) : advanceInterval(into, vectorAt, old, oldAt, version);
+  writeU16(into, start + 4, (end - vectorAt) / INTERVAL_BYTES);
   return writeNames(into, end, version);
 }
 
@@ -241,10 +241,10 @@ function writeInterval(into: Uint8Array, at: number, version: BlindVersion): num
   return at + INTERVAL_BYTES;
 }
 
-/** `advanceClock` of `clock.ts`, on bytes. */
+/** `advanceVector` of `version-vector.ts`, on bytes. */
 function advanceInterval(
   into: Uint8Array,
-  clockAt: number,
+  vectorAt: number,
   old: Uint8Array,
   oldAt: number,
   version: BlindVersion,
@@ -253,7 +253,7 @@ function advanceInterval(
   const to = from + readU16(old, oldAt + 4) * INTERVAL_BYTES;
   const own = ownInterval(old, oldAt, version.actor);
   const extend = own >= 0 && readU53(old, own + 12) >= version.lineageFloor;
-  let at = clockAt;
+  let at = vectorAt;
   let opened = extend;
   for (let entry = from; entry < to; entry += INTERVAL_BYTES) {
     if (!opened && readU32(old, entry) > version.actor) {

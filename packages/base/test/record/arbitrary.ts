@@ -1,5 +1,5 @@
 /** Records for property tests: any that keep the invariants of `record.ts`, over few actors and stamps, so that they meet. */
-import { unionClocks, type Clock } from '@torc/base/record/clock';
+import { unionVectors, type VersionVector } from '@torc/base/record/version-vector';
 import { compareSiblings, type Sibling, type TorcRecord } from '@torc/base/record/record';
 import fc from 'fast-check';
 
@@ -7,9 +7,9 @@ const interval = fc
   .tuple(fc.integer({ min: 1, max: 3 }), fc.integer({ min: 1, max: 12 }), fc.integer({ min: 0, max: 4 }))
   .map(([actor, since, length]) => ({ actor, since, upto: since + length }));
 
-export const anyClock: fc.Arbitrary<Clock> = fc
+export const anyVector: fc.Arbitrary<VersionVector> = fc
   .array(interval, { maxLength: 5 })
-  .map((intervals) => intervals.reduce<Clock>((clock, entry) => unionClocks(clock, [entry]), []));
+  .map((intervals) => intervals.reduce<VersionVector>((vector, entry) => unionVectors(vector, [entry]), []));
 
 /** A sibling is a function of its dot, as one write has one content. */
 export function siblingOf(actor: number, stamp: number): Sibling {
@@ -27,14 +27,14 @@ export function siblingOf(actor: number, stamp: number): Sibling {
 
 export const anyRecord: fc.Arbitrary<TorcRecord> = fc
   .tuple(
-    anyClock,
+    anyVector,
     fc.array(fc.tuple(fc.integer({ min: 1, max: 3 }), fc.integer({ min: 1, max: 16 })), { minLength: 1, maxLength: 4 }),
   )
-  .map(([clock, dots]) => {
+  .map(([vector, dots]) => {
     const siblings = new Map(dots.map(([actor, stamp]) => [`${actor}@${stamp}`, siblingOf(actor, stamp)]));
-    let covering = clock;
+    let covering = vector;
     for (const { dot } of siblings.values()) {
-      covering = unionClocks(covering, [{ actor: dot.actor, since: dot.stamp, upto: dot.stamp }]);
+      covering = unionVectors(covering, [{ actor: dot.actor, since: dot.stamp, upto: dot.stamp }]);
     }
-    return { clock: covering, siblings: [...siblings.values()].sort(compareSiblings) };
+    return { vector: covering, siblings: [...siblings.values()].sort(compareSiblings) };
   });

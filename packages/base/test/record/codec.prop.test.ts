@@ -86,7 +86,7 @@ test('in place: the winner reads as the decoded record says', () => {
         assert.equal(siblingCount(bytes, shift), record.siblings.length);
         const at = winnerValueAt(bytes, shift);
         assert.deepEqual(bytes.slice(at, at + winnerValueBytes(bytes, shift)), winner.value);
-        assert.equal(highestStampAt(bytes, shift), Math.max(...record.clock.map(({ upto }) => upto)));
+        assert.equal(highestStampAt(bytes, shift), Math.max(...record.vector.map(({ upto }) => upto)));
       },
     ),
     RUNS,
@@ -146,9 +146,9 @@ function blindWrite(
   return into;
 }
 
-test('in place: a clock that may have to be pruned is left to the long way', () => {
-  const clock = Array.from({ length: 50 }, (_, i) => ({ actor: i + 10, since: 1, upto: 1 }));
-  const record = { clock, siblings: [{ dot: { actor: 10, stamp: 1 }, value: new Uint8Array(1) }] };
+test('in place: a vector that may have to be pruned is left to the long way', () => {
+  const vector = Array.from({ length: 50 }, (_, i) => ({ actor: i + 10, since: 1, upto: 1 }));
+  const record = { vector, siblings: [{ dot: { actor: 10, stamp: 1 }, value: new Uint8Array(1) }] };
   assert.equal(blindIntervals(encodeRecord(record), 0, 1, 0), -1);
   assert.equal(blindIntervals(encodeRecord(record), 0, 10, 0), 50);
 });

@@ -11,7 +11,7 @@ function sibling(stamp: number, more: Partial<Sibling> = {}): Sibling {
 
 function record(...siblings: Sibling[]): TorcRecord {
   return {
-    clock: [{ actor: 1, since: 1, upto: 99 }],
+    vector: [{ actor: 1, since: 1, upto: 99 }],
     siblings: [...siblings].sort(compareSiblings),
   };
 }
@@ -63,9 +63,9 @@ test('versions with one id are one version', () => {
 
 test('dropping one of two attempts in merge instead would not be associative', () => {
   const id = Uint8Array.of(7);
-  const one = { clock: [{ actor: 1, since: 1, upto: 1 }], siblings: [sibling(1, { id })] };
-  const two = { clock: [{ actor: 1, since: 2, upto: 2 }], siblings: [sibling(2, { id, firstStamp: 1 })] };
-  const later = { clock: [{ actor: 1, since: 2, upto: 3 }], siblings: [sibling(3)] };
+  const one = { vector: [{ actor: 1, since: 1, upto: 1 }], siblings: [sibling(1, { id })] };
+  const two = { vector: [{ actor: 1, since: 2, upto: 2 }], siblings: [sibling(2, { id, firstStamp: 1 })] };
+  const later = { vector: [{ actor: 1, since: 2, upto: 3 }], siblings: [sibling(3)] };
   const collapse = (r: TorcRecord): TorcRecord => ({ ...r, siblings: distinctVersions(r.siblings) });
   const merge = (a: TorcRecord, b: TorcRecord): TorcRecord => collapse(mergeRecords(a, b));
   const left = merge(merge(one, two), later).siblings.map((s) => s.dot.stamp);

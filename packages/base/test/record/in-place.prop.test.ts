@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeRecord } from '@torc/base/record/codec';
-import { clockEnd, rewriteBlindRecord, SeenClock } from '@torc/base/record/in-place';
+import { vectorEnd, rewriteBlindRecord, SeenClock } from '@torc/base/record/in-place';
 import { highestStampAt, namesBytes, writeNames } from '@torc/base/record/single';
 import { writeRecord } from '@torc/base/record/write';
 import fc from 'fast-check';
@@ -34,7 +34,7 @@ test('a blind write over a record makes the same bytes as the long way', () => {
         const tombstone = value.length === 0;
         const valueBytes = value.length;
         const version = { actor, stamp, lineageFloor, tombstone, expiresAtMs: 0, id, firstStamp, valueBytes };
-        const size = clockEnd(words, 3) + namesBytes(version) + valueBytes;
+        const size = vectorEnd(words, 3) + namesBytes(version) + valueBytes;
         const valueAt = writeNames(place, rewriteBlindRecord(words, 3, own, version), version);
         place.set(value, valueAt);
         const next = {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkClock, covers, unionClocks } from '@torc/base/record/clock';
+import { checkVector, covers, unionVectors } from '@torc/base/record/version-vector';
 import { mergeRecords } from '@torc/base/record/merge';
 import fc from 'fast-check';
-import { anyClock, anyRecord } from './arbitrary.ts';
+import { anyVector, anyRecord } from './arbitrary.ts';
 
 const RUNS = { numRuns: 2000 };
 
@@ -40,8 +40,8 @@ test('a merged record keeps exactly what one side holds and the other holds too 
       const name = (s: { dot: { actor: number; stamp: number } }): string => `${s.dot.actor}@${s.dot.stamp}`;
       const [inA, inB] = [new Set(a.siblings.map(name)), new Set(b.siblings.map(name))];
       const expected = [
-        ...a.siblings.filter((s) => inB.has(name(s)) || !covers(b.clock, s.dot)),
-        ...b.siblings.filter((s) => !inA.has(name(s)) && !covers(a.clock, s.dot)),
+        ...a.siblings.filter((s) => inB.has(name(s)) || !covers(b.vector, s.dot)),
+        ...b.siblings.filter((s) => !inA.has(name(s)) && !covers(a.vector, s.dot)),
       ];
       assert.deepEqual(new Set(mergeRecords(a, b).siblings.map(name)), new Set(expected.map(name)));
     }),
@@ -49,11 +49,11 @@ test('a merged record keeps exactly what one side holds and the other holds too 
   );
 });
 
-test('a union of clocks is a clock, and covers what either covers and no more', () => {
+test('a union of vectors is a vector, and covers what either covers and no more', () => {
   fc.assert(
-    fc.property(anyClock, anyClock, (a, b) => {
-      const union = unionClocks(a, b);
-      assert.equal(checkClock(union), undefined);
+    fc.property(anyVector, anyVector, (a, b) => {
+      const union = unionVectors(a, b);
+      assert.equal(checkVector(union), undefined);
       for (let actor = 1; actor <= 3; actor += 1) {
         for (let stamp = 1; stamp <= 20; stamp += 1) {
           const dot = { actor, stamp };

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { covers } from '@torc/base/record/clock';
+import { covers } from '@torc/base/record/version-vector';
 import { STAMPS_PER_MS } from '@torc/base/record/dot';
 import { mergeRecords } from '@torc/base/record/merge';
 import { PRUNE_ABOVE_ENTRIES, PRUNE_OLDER_MS } from '@torc/base/record/prune';
@@ -21,42 +21,42 @@ function sixtyWrites(gap: number): TorcRecord {
 }
 
 test('sixty actors over ten minutes are not pruned: no entry is older than 24 h', () => {
-  assert.equal(sixtyWrites(10_000 * STAMPS_PER_MS).clock.length, ACTORS);
+  assert.equal(sixtyWrites(10_000 * STAMPS_PER_MS).vector.length, ACTORS);
 });
 
 test('sixty actors a day apart are pruned to 50 entries, oldest first', () => {
   const record = sixtyWrites(DAY + 1);
-  assert.equal(record.clock.length, PRUNE_ABOVE_ENTRIES);
+  assert.equal(record.vector.length, PRUNE_ABOVE_ENTRIES);
   assert.deepEqual(
-    record.clock.map(({ actor }) => actor),
+    record.vector.map(({ actor }) => actor),
     Array.from({ length: 50 }, (_, i) => i + 11),
   );
 });
 
-test('a clock with exactly 50 entries is left alone, however old', () => {
+test('a vector with exactly 50 entries is left alone, however old', () => {
   let record: TorcRecord | undefined;
   for (let n = 1; n <= PRUNE_ABOVE_ENTRIES; n += 1) {
     record = writeRecord(record, { value: value(n) }, { actor: n, stamp: n * (DAY + 1) }, { lineageFloor: 0 });
   }
-  assert.equal(record?.clock.length, PRUNE_ABOVE_ENTRIES);
+  assert.equal(record?.vector.length, PRUNE_ABOVE_ENTRIES);
 });
 
 test('an entry that a sibling stands in is never pruned', () => {
   let record = writeRecord(undefined, { value: value(1) }, { actor: 1, stamp: 1 }, { lineageFloor: 0 });
   for (let n = 2; n <= ACTORS; n += 1) {
     // Each has seen all but the first write, so that one stays a sibling.
-    const context = record.clock.filter(({ actor }) => actor !== 1);
+    const context = record.vector.filter(({ actor }) => actor !== 1);
     record = writeRecord(record, { value: value(n) }, { actor: n, stamp: n * (DAY + 1) }, { lineageFloor: 0, context });
   }
   assert.equal(record.siblings.length, 2);
-  for (const sibling of record.siblings) assert.ok(covers(record.clock, sibling.dot));
+  for (const sibling of record.siblings) assert.ok(covers(record.vector, sibling.dot));
 });
 
-test('pruning happens on coordinated writes only: merge never prunes', () => {
+test('pruning happens on new writes only: merge never prunes', () => {
   const a = sixtyWrites(DAY + 1);
   const old = { actor: 900, since: 1, upto: 1 };
-  const padded = { ...a, clock: [...a.clock, old] };
-  assert.equal(mergeRecords(padded, a).clock.length, PRUNE_ABOVE_ENTRIES + 1);
+  const padded = { ...a, vector: [...a.vector, old] };
+  assert.equal(mergeRecords(padded, a).vector.length, PRUNE_ABOVE_ENTRIES + 1);
 });
 
 test('a pruned and an unpruned replica do not send the record back and forth, and lose nothing', () => {
@@ -65,11 +65,11 @@ test('a pruned and an unpruned replica do not send the record back and forth, an
   for (let n = 1; n <= ACTORS; n += 1) {
     const dot = { actor: n, stamp: n * (DAY + 1) };
     pruned = writeRecord(pruned, { value: value(n) }, dot, { lineageFloor: 0 });
-    // The other replica only merges, so its clock keeps every entry.
+    // The other replica only merges, so its vector keeps every entry.
     unpruned = unpruned === undefined ? pruned : mergeRecords(unpruned, pruned);
   }
   assert.ok(pruned !== undefined && unpruned !== undefined);
-  assert.ok(unpruned.clock.length > pruned.clock.length);
+  assert.ok(unpruned.vector.length > pruned.vector.length);
   assert.deepEqual(unpruned.siblings, pruned.siblings);
   assert.deepEqual(mergeRecords(pruned, unpruned).siblings, pruned.siblings);
   assert.deepEqual(

@@ -25,7 +25,7 @@ test('bytes pass as a record with one sibling when decoding them gives one, dama
   let passed = 0;
   fc.assert(
     fc.property(anyRecord, fc.boolean(), fc.nat(), fc.nat(7), (record, isDamaged, place, bit) => {
-      const one = { clock: record.clock, siblings: record.siblings.slice(0, 1) };
+      const one = { vector: record.vector, siblings: record.siblings.slice(0, 1) };
       const bytes = encodeRecord(one).slice();
       const at = place % bytes.length;
       if (isDamaged) bytes[at] = (bytes[at] as number) ^ (1 << bit);

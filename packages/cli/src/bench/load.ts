@@ -1,6 +1,6 @@
 /**
  * The load of `torc bench`: so many requests at a time, spread over connections, through the same client that programs use. On a ring
- * each goes to a home of its key.
+ * each goes to a replica of its key.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { randomFrom } from '@torc/base/draws/random';
@@ -49,13 +49,13 @@ export class Load {
   }
 
   /** Writes every key once. Rejects with what goes wrong. */
-  async fill(stop: AbortSignal, told: (done: number) => void): Promise<void> {
+  async fill(stop: AbortSignal, onProgress: (done: number) => void): Promise<void> {
     let next = 0;
     await this.#sideBySide(async (store) => {
       while (next < this.#options.keys && !stop.aborted) {
         next += 1;
         await this.#write(store, next - 1);
-        told(next);
+        onProgress(next);
       }
     });
   }

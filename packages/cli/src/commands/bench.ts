@@ -9,7 +9,7 @@ import { Figures } from '../bench/figures.ts';
 import { Load, type LoadOptions } from '../bench/load.ts';
 import { Pace } from '../bench/pace.ts';
 import { addDataOptions, levelOption, type DataFlags } from '../keys/data-flags.ts';
-import { connectTo, FAILED, tellErrors } from '../keys/with-store.ts';
+import { connectTo, FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { teach } from '../teach.ts';
 import { statusLine, type StatusLine } from '../terminal.ts';
@@ -56,7 +56,7 @@ export function benchCommand(): Command {
       'Without --rate each client asks again when it has its answer: that finds the most a node can do, and says little of how long people wait. With --rate requests are due at a steady rate, and latencies count from then, so that a stall is charged for everybody who would have waited. Ctrl-C ends it with the figures so far.',
     ],
   });
-  return command.action((flags: BenchFlags) => tellErrors(() => bench(flags)));
+  return command.action((flags: BenchFlags) => reportErrors(() => bench(flags)));
 }
 
 function loadOptions(): readonly Option[] {

@@ -40,7 +40,7 @@ async function del(names: readonly string[], flags: KeyFlags): Promise<void> {
     }
     const outcomes = results.map(outcomeOf);
     if (flags.json) printJson(keys.map((key, at) => ({ key: jsonBytes(key), ...outcomes[at] })));
-    else tell(keys, outcomes);
+    else print(keys, outcomes);
     return outcomes.every(({ outcome }) => outcome === 'deleted') ? 0 : FAILED;
   });
 }
@@ -55,7 +55,7 @@ function outcomeOf(result: BatchResult): Outcome {
   return { outcome: result.do === 'delete' && result.removed ? 'deleted' : 'absent' };
 }
 
-function tell(keys: readonly Uint8Array[], outcomes: readonly Outcome[]): void {
+function print(keys: readonly Uint8Array[], outcomes: readonly Outcome[]): void {
   const deleted = outcomes.filter(({ outcome }) => outcome === 'deleted').length;
   process.stdout.write(`deleted ${countText(deleted, 'key')}\n`);
   for (const [at, { outcome, error }] of outcomes.entries()) {

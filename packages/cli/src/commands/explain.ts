@@ -5,7 +5,7 @@ import { Command } from 'commander';
 import { ask } from '../ask-node.ts';
 import { addKeyOptions, keyOf, type KeyFlags } from '../keys/data-flags.ts';
 import { jsonBytes } from '../keys/shown-bytes.ts';
-import { FAILED, tellErrors } from '../keys/with-store.ts';
+import { FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { teach } from '../teach.ts';
 
@@ -13,7 +13,7 @@ export function explainCommand(): Command {
   const command = new Command('explain')
     .summary('how a read of a key goes, and where it lives')
     .description(
-      'Tell how a read of a key goes: its homes and what each holds, which tables are asked, what that costs.',
+      'Tell how a read of a key goes: its replicas and what each holds, which tables are asked, what that costs.',
     )
     .argument('<key>');
   addKeyOptions(command);
@@ -27,7 +27,7 @@ export function explainCommand(): Command {
 }
 
 async function explain(name: string, flags: KeyFlags): Promise<void> {
-  await tellErrors(async () => {
+  await reportErrors(async () => {
     const key = keyOf(name, flags);
     const { level, json } = flags;
     const reply = await ask(flags, ['TORC.EXPLAIN', key, ...(level === undefined ? [] : ['LEVEL', String(level)])]);

@@ -5,7 +5,7 @@ import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { ask } from '../ask-node.ts';
 import { addDataOptions, type DataFlags } from '../keys/data-flags.ts';
-import { FAILED, tellErrors } from '../keys/with-store.ts';
+import { FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { teach } from '../teach.ts';
 
@@ -28,7 +28,7 @@ export function infoCommand(): Command {
 }
 
 async function info(section: string | undefined, flags: DataFlags): Promise<void> {
-  await tellErrors(async () => {
+  await reportErrors(async () => {
     const text = await infoText(flags, section === undefined ? [] : [section]);
     if (text === '') {
       const known = Object.keys(sectionsOf(await infoText(flags, ['everything'])));

@@ -20,7 +20,9 @@ interface PutFlags extends KeyFlags {
 export function putCommand(): Command {
   const command = new Command('put')
     .summary('store a value')
-    .description('Store a value. It is on disk when the command ends: on a ring, on as many homes as --level asks for.')
+    .description(
+      'Store a value. It is on disk when the command ends: on a ring, on as many replicas as --level asks for.',
+    )
     .argument('<key>')
     .argument('[value]', 'text; without it, or with -, the bytes of standard input')
     .addOption(

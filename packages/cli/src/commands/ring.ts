@@ -1,4 +1,4 @@
-/** `torc ring`: who holds which seats, as a picture, a table, or JSON. */
+/** `torc ring`: who holds which replicas, as a picture, a table, or JSON. */
 import process from 'node:process';
 import { Command, Option } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
@@ -18,13 +18,14 @@ export function ringCommand(): Command {
   const command = new Command('ring')
     .summary('who holds which part of the keys')
     .description(
-      'Who holds which seats: the ring as a picture, and seats, weights, balance, racks and data centres as a table.',
+      'Who holds which replicas: the ring as a picture, and replicas, weights, balance, racks and data centres as a table.',
     );
   for (const option of nodeOptions()) command.addOption(option);
   command.addOption(
-    new Option('--json', 'print it as JSON: seats by partition, actors in preference order, negative: filling').default(
-      false,
-    ),
+    new Option(
+      '--json',
+      'print it as JSON: replicas by partition, actors in preference order, negative: rebuilding',
+    ).default(false),
   );
   teach(command, {
     examples: [
@@ -32,7 +33,7 @@ export function ringCommand(): Command {
       ["torc ring --json | jq '.ring.members[] | {node, seats}'", ''],
     ],
     notes: [
-      'A seat is one copy of one of the partitions that keys fall into; who holds the first seat of a partition is asked first about its keys.',
+      'A replica is one copy of one of the partitions that keys fall into; who holds the first replica of a partition is asked first about its keys.',
     ],
   });
   return command.action((flags: RingFlags) => ring(flags));

@@ -1,4 +1,4 @@
-/** What the commands on keys have in common: which node, which database, how many homes, and how keys are given. */
+/** What the commands on keys have in common: which node, which database, how many replicas, and how keys are given. */
 import { NAMED_LEVELS, type Level } from '@torc/base/level';
 import { checkLevel } from '@torc/client/api/levels';
 import { TorcError } from '@torc/client/api/errors';

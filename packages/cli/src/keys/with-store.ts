@@ -37,7 +37,7 @@ export async function connectTo(
 
 /** `work` answers the exit code. */
 export async function withStore(asked: Asked, work: (store: Store) => Promise<number>): Promise<void> {
-  await tellErrors(async () => {
+  await reportErrors(async () => {
     const store = await connectTo(asked);
     try {
       return await work(store);
@@ -48,7 +48,7 @@ export async function withStore(asked: Asked, work: (store: Store) => Promise<nu
 }
 
 /** Every failure that can be expected is one line on standard error. */
-export async function tellErrors(work: () => Promise<number>): Promise<void> {
+export async function reportErrors(work: () => Promise<number>): Promise<void> {
   try {
     setExitCode(await work());
   } catch (error) {

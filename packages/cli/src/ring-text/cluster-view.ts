@@ -34,13 +34,16 @@ export async function viewFrom(status: AskedStatus): Promise<ClusterView | undef
 
 /** The ring with the leaders that any of its members knows: of a partition that it leads, a member knows it best. */
 export function withLeaders({ ring, answers }: ClusterView): Ring {
-  const told = [...answers.values()].flatMap((answer) =>
+  const statuses = [...answers.values()].flatMap((answer) =>
     answer instanceof AskError || answer.ring === undefined ? [] : [answer.ring],
   );
   const classes = ring.classes.map((placed, at) => {
     if (placed.leaders === undefined) return placed;
     const leaders = placed.leaders.map((known, partition) => {
-      const said = told.map(({ actor, classes: theirs }) => ({ actor, leader: theirs[at]?.leaders?.[partition] ?? 0 }));
+      const said = statuses.map(({ actor, classes: theirs }) => ({
+        actor,
+        leader: theirs[at]?.leaders?.[partition] ?? 0,
+      }));
       const own = said.find(({ actor, leader }) => actor === leader);
       return own?.leader ?? (known || (said.find(({ leader }) => leader > 0)?.leader ?? 0));
     });
@@ -67,8 +70,9 @@ export function problemsOf({ ring, answers }: ClusterView): string[] {
     const standing = answer.ring?.standing;
     if (standing === 'new') problems.push(`${node} has not met the others yet: it holds its votes back until it has`);
     if (standing === 'suspect')
-      problems.push(`${node} may lack what it acknowledged: it votes again when its seats are filled`);
-    if (fillingSeats > 0) problems.push(`${node} is filling ${fillingSeats} seats: wait; their leaders copy them`);
+      problems.push(`${node} may lack what it acknowledged: it votes again when its replicas are filled`);
+    if (fillingSeats > 0)
+      problems.push(`${node} is rebuilding ${fillingSeats} replicas: wait; their leaders copy them`);
     if (answer.engine.isDiskFull) problems.push(`${node} has a full disk: make room; reads and deletes go on`);
     if (answer.engine.damagedRanges > 0)
       problems.push(

@@ -1,6 +1,6 @@
 /**
- * The ring as a circle of letters: one letter for each member, clockwise from the top, at each point the first home of the
- * partition there. A small letter: that seat is filling, or its holder is down.
+ * The ring as a circle of letters: one letter for each member, clockwise from the top, at each point the first replica of the
+ * partition there. A small letter: that replica is rebuilding, or its node is down.
  */
 import type { Ring } from './cluster-view.ts';
 
@@ -35,9 +35,13 @@ export function ringPicture(ring: Ring, seats: readonly (readonly number[])[], w
   return grid.map((row) => row.join('').trimEnd());
 }
 
-function letterOf(seat: number | undefined, letters: ReadonlyMap<number, string>, down: ReadonlySet<number>): string {
-  if (seat === undefined) return '.';
-  const actor = Math.abs(seat);
+function letterOf(
+  replica: number | undefined,
+  letters: ReadonlyMap<number, string>,
+  down: ReadonlySet<number>,
+): string {
+  if (replica === undefined) return '.';
+  const actor = Math.abs(replica);
   const letter = letters.get(actor) ?? '?';
-  return seat < 0 || down.has(actor) ? letter.toLowerCase() : letter;
+  return replica < 0 || down.has(actor) ? letter.toLowerCase() : letter;
 }

@@ -1,4 +1,4 @@
-/** `torc ring` for people: the circle, and below it each member's seats beside its fair share, by data centre and rack. */
+/** `torc ring` for people: the circle, and below it each member's replicas beside its fair share, by data centre and rack. */
 import { renderTable } from '../table.ts';
 import { paint } from '../terminal.ts';
 import type { Ring } from './cluster-view.ts';
@@ -13,12 +13,12 @@ const COLUMNS = [
   { title: 'RACK' },
   { title: 'HOST' },
   { title: 'WEIGHT', right: true },
-  { title: 'SEATS', right: true },
+  { title: 'REPLICAS', right: true },
   { title: 'SHARE', right: true },
   { title: 'BALANCE' },
   { title: 'FIRST', right: true },
   { title: 'LEADS', right: true },
-  { title: 'FILLING', right: true },
+  { title: 'REBUILDING', right: true },
 ] as const;
 
 export function ringText(ring: Ring): string {
@@ -39,7 +39,7 @@ export function ringText(ring: Ring): string {
       host,
       String(weight),
       String(seats),
-      `${((seats / Math.max(1, allSeats(ring))) * 100).toFixed(1)} %`,
+      `${((seats / Math.max(1, allReplicas(ring))) * 100).toFixed(1)} %`,
       `${'#'.repeat(Math.min(BAR, Math.round((balance * BAR) / 2)))} ${(balance * 100).toFixed(0)} %`,
       String(firstSeats),
       leads.get(actor) ?? (hasLeaders ? '0' : '-'),
@@ -59,9 +59,9 @@ export function ringText(ring: Ring): string {
     ...pictures,
     hasLeaders
       ? 'Clockwise from the top, the leader of each partition; a small letter: down; a point: none is known.\n\n'
-      : `Clockwise from the top, the first home of each partition; a small letter: down, or filling.\n\n`,
+      : `Clockwise from the top, the first replica of each partition; a small letter: down, or rebuilding.\n\n`,
     renderTable(COLUMNS, rows),
-    `\nBALANCE: seats held beside those that the weight asks for.\n`,
+    `\nBALANCE: replicas held beside those that the weight asks for.\n`,
     ...warnings.map((text) => `${paint('yellow', 'note:')} ${text}\n`),
   ].join('');
 }
@@ -73,10 +73,10 @@ function leadsOf({ classes }: Ring): ReadonlyMap<number, string> {
   return new Map([...counts].map(([actor, count]) => [actor, String(count)]));
 }
 
-/** Seats held over the seats that the weight asks for; 1 is even. By actor. */
+/** Replicas held over the replicas that the weight asks for; 1 is even. By actor. */
 export function balanceOf(ring: Ring): ReadonlyMap<number, number> {
   const weights = ring.members.reduce((sum, { weight }) => sum + weight, 0);
-  const seats = allSeats(ring);
+  const seats = allReplicas(ring);
   return new Map(
     ring.members.map(({ actor, weight, seats: held }) => {
       const fair = weights === 0 ? 0 : (seats * weight) / weights;
@@ -85,7 +85,7 @@ export function balanceOf(ring: Ring): ReadonlyMap<number, number> {
   );
 }
 
-function allSeats({ members }: Ring): number {
+function allReplicas({ members }: Ring): number {
   return members.reduce((sum, { seats }) => sum + seats, 0);
 }
 

@@ -1,5 +1,5 @@
 /** What `torc start` is told of a cluster whose members find each other: one founds, the others join it. */
-import { AskError, parseDoor } from '@torc/server/net/ask-server';
+import { AskError, parseEndpoint } from '@torc/server/net/ask-server';
 import type { FormOptions } from '@torc/server/join/form-cluster';
 import { InvalidArgumentError } from 'commander';
 import { SettingsError } from './settings-error.ts';
@@ -50,9 +50,9 @@ function refuse(why: string): never {
   throw new SettingsError([why]);
 }
 
-export function doorOf(text: string): string {
+export function endpointOf(text: string): string {
   try {
-    parseDoor(text);
+    parseEndpoint(text);
     return text;
   } catch (error) {
     if (!(error instanceof AskError)) throw error;

@@ -16,7 +16,7 @@ import {
 import { DEFAULT_ENGINE_OPTIONS as USUAL } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
 import { sizeText } from '../commands/flag-values.ts';
-import { doorOf } from './forming.ts';
+import { endpointOf } from './forming.ts';
 import {
   choice,
   engine,
@@ -150,7 +150,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         'host:port',
         'join the ring of the node that has this RESP port, while it is founded',
         undefined,
-        (door) => ({ join: doorOf(door) }),
+        (endpoint) => ({ join: endpointOf(endpoint) }),
       ),
       choice(
         'without-majority',

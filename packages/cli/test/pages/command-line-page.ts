@@ -8,7 +8,7 @@ What \`torc --help\` and the help of each command say, and what their exit codes
 holds it to that. From a checkout: \`npm run torc -- get greeting\`.
 
 Commands that ask a node ask the one on port 7379 of this machine, or that of \`--port\` or \`TORC_PORT\`. On a ring any node will do: keys are sent
-to their homes.
+to their replicas.
 
 **Bytes.** Keys and values are bytes. In a pipe a value is what it is, with nothing added; on a terminal what is no text stands in quotes, with
 \`\\xNN\` for what cannot be shown. In JSON bytes that are UTF-8 are a string, others are \`{"hex": "00ff"}\`. Keys that no shell takes are given, and

@@ -9,7 +9,7 @@ import { ringPicture } from '../../src/ring-text/ring-picture.ts';
 import { balanceOf, ringText } from '../../src/ring-text/ring-text.ts';
 import { statusText } from '../../src/ring-text/status-text.ts';
 
-/** Three members over 64 partitions: the first home is 1 in the first half of the ring and 2 in the second. */
+/** Three members over 64 partitions: the first replica is 1 in the first half of the ring and 2 in the second. */
 function ringOf(change: Partial<Ring> = {}): Ring {
   const member = { rack: 'rack1', dc: 'dc1', state: 'active', isUp: true, fillingSeats: 0 } as const;
   return {
@@ -55,7 +55,7 @@ function viewOf(ring: Ring, answers: readonly (readonly [string, Status | AskErr
 }
 
 describe('the circle', () => {
-  test('has the first homes clockwise from the top, and what is said within', () => {
+  test('has the first replicas clockwise from the top, and what is said within', () => {
     const ring = ringOf();
     const lines = ringPicture(ring, ring.classes[0]?.seats ?? [], ['default']);
     assert.equal(lines.length, 19);
@@ -67,7 +67,7 @@ describe('the circle', () => {
     assert.match(right?.replaceAll(/[^AB]/g, '') ?? '', /^A+$/);
   });
 
-  test('shows with small letters who is down, and which seats are filling', () => {
+  test('shows with small letters who is down, and which replicas are rebuilding', () => {
     const seats = [[-1], [2], [3], [1]];
     const ring = ringOf();
     const members = ring.members.map((member) => ({ ...member, isUp: member.node !== 'n2' }));
@@ -117,7 +117,7 @@ describe('a ring with leaders', () => {
     );
     const text = ringText(ring);
     assert.match(text, /the leader of each partition/);
-    assert.match(text, /B {2}n2 .* 32 {5}31 {8}0\n/);
+    assert.match(text, /B {2}n2 .* 32 {5}31 {11}0\n/);
     assert.match(text, /C {2}n3 .* 0 {6}0 {8}0\n/);
     assert.match(text, /\. A A A/);
   });
@@ -158,7 +158,7 @@ describe('status', () => {
         ['n3', statusOf(suspect, { isDiskFull: true, damagedRanges: 2 })],
       ]),
     );
-    assert.match(problems[0] ?? '', /^n1 is filling 4 seats: wait/);
+    assert.match(problems[0] ?? '', /^n1 is rebuilding 4 replicas: wait/);
     assert.match(problems[1] ?? '', /^n2 does not answer \(nobody listens there\), and n1 holds it down: start it/);
     assert.match(problems[2] ?? '', /^n3 may lack what it acknowledged/);
     assert.match(problems[3] ?? '', /^n3 has a full disk/);

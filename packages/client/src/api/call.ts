@@ -52,9 +52,9 @@ export class Call {
   }
 
   /** Told once when the call is cut off; at once when it is. */
-  whenCut(told: () => void): void {
-    if (this.#cut === undefined) this.#onCut.push(told);
-    else told();
+  whenCut(listener: () => void): void {
+    if (this.#cut === undefined) this.#onCut.push(listener);
+    else listener();
   }
 
   /** Throws when the call is over. */
@@ -106,7 +106,7 @@ export class Call {
     this.#cut = isUnknown
       ? new UnknownOutcome(this.id, `${text}, and the write may be there or not`, options)
       : new TorcError(code, this.isWrite ? `${text}: nothing was written` : text, options);
-    for (const told of this.#onCut.splice(0)) told();
+    for (const listener of this.#onCut.splice(0)) listener();
     return this.#cut;
   }
 }

@@ -7,6 +7,6 @@ export function checkLevel(level: Level): Level {
   if (isLevel(level)) return level;
   throw new TorcError(
     'invalid',
-    `there is no level ${level}: ${NAMED_LEVELS.join(', ')}, or 1 to ${MOST_REPLICAS} homes`,
+    `there is no level ${level}: ${NAMED_LEVELS.join(', ')}, or 1 to ${MOST_REPLICAS} replicas`,
   );
 }

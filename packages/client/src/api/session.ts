@@ -51,7 +51,7 @@ export class Session {
         this.#forgetUndone(name, known, reading);
     }
     if (!this.#isNewEnough(name, reading)) {
-      throw new TorcError('unavailable', 'no home that can be reached has what this session saw');
+      throw new TorcError('unavailable', 'no replica that can be reached has what this session saw');
     }
     this.#remember(name, { seen: reading.context, isStrict });
     return reading;
@@ -82,7 +82,7 @@ export class Session {
 
   #forgetUndone(name: string, { seen }: Remembered, { context, met }: Reading): void {
     if (met !== 'linearizable' || context.covers(seen)) return;
-    const hinted = Context.of(seen.clock.filter(({ actor }) => actor >= hintActorOf(0)));
+    const hinted = Context.of(seen.vector.filter(({ actor }) => actor >= hintActorOf(0)));
     if (context.covers(hinted)) this.#keys.set(name, { seen: context, isStrict: true });
   }
 

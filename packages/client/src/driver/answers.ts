@@ -3,7 +3,7 @@ import { CodecError, reasonOf } from '@torc/base/errors';
 import { ErrorReply, MapReply, type Reply } from '@torc/wire/resp/reply';
 import { bufferOf } from '../api/bytes.ts';
 import type { Call } from '../api/call.ts';
-import { clockOf, Context } from '../api/context.ts';
+import { vectorOf, Context } from '../api/context.ts';
 import type { Applied, Met, Reading, Resolution } from '../api/driver.ts';
 import { TorcError, UnknownOutcome, type TorcErrorCode } from '../api/errors.ts';
 
@@ -45,7 +45,7 @@ export function readingOf(reply: Reply): Reading {
   const at = met === undefined ? 0 : 1;
   const digits = list[at];
   // Bytes came over a connection, and are checked at once.
-  const context = Context.of(typeof digits === 'string' ? digits : clockOf(textOf(digits)));
+  const context = Context.of(typeof digits === 'string' ? digits : vectorOf(textOf(digits)));
   const values = list.slice(at + 1).map(valueOf);
   return met === undefined ? { context, values } : { context, values, met };
 }
@@ -55,7 +55,7 @@ export function plainReadingOf(reply: Reply): Reading {
   return { context: Context.EMPTY, values: reply === null ? [] : [valueOf(reply)] };
 }
 
-/** Of `TORC.PUT`: a map of dot and homes. */
+/** Of `TORC.PUT`: a map of dot and replicas. */
 export function appliedOf(reply: Reply): Applied {
   const fields = flatOf(reply);
   const dot = textOf(fieldOf(fields, 'dot'));

@@ -106,8 +106,8 @@ function resultOf<T>(reply: Reply, call: Call, read: (reply: Reply) => T): T {
     return read(reply);
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
-    const told = new TorcError('protocol', `what a node answered is no answer: ${error.message}`, { cause: error });
-    throw call.isWrite ? unknownOf(told, call) : told;
+    const wrapped = new TorcError('protocol', `what a node answered is no answer: ${error.message}`, { cause: error });
+    throw call.isWrite ? unknownOf(wrapped, call) : wrapped;
   }
 }
 

@@ -61,7 +61,7 @@ export class Endpoints {
    */
   inOrder(key: Uint8Array | undefined): readonly Endpoint[] {
     this.#followSoon();
-    return this.#endpointsOf(key === undefined ? [] : (this.#table?.homesOf(key) ?? []));
+    return this.#endpointsOf(key === undefined ? [] : (this.#table?.replicasOf(key) ?? []));
   }
 
   /** First these, then all others that are known; those that broke lately behind. */

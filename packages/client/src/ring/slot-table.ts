@@ -7,41 +7,41 @@ import type { Reply } from '@torc/wire/resp/reply';
 
 /** Ranges and replicas that are believed; a table has far fewer. */
 const MOST_RANGES = SLOT_COUNT;
-const MOST_HOMES = 64;
+const MOST_REPLICAS = 64;
 
 export class SlotTable {
-  /** By slot: a place in `#homes`, or -1. */
+  /** By slot: a place in `#replicas`, or -1. */
   readonly #slots: Int32Array;
-  readonly #homes: readonly (readonly string[])[];
+  readonly #replicas: readonly (readonly string[])[];
   /** All addresses that it names, once. */
   readonly addresses: readonly string[];
 
-  private constructor(slots: Int32Array, homes: readonly (readonly string[])[]) {
+  private constructor(slots: Int32Array, replicas: readonly (readonly string[])[]) {
     this.#slots = slots;
-    this.#homes = homes;
-    this.addresses = [...new Set(homes.flat())];
+    this.#replicas = replicas;
+    this.addresses = [...new Set(replicas.flat())];
   }
 
   /** Of a reply of `CLUSTER SLOTS`. Anything else is a `CodecError`. */
   static of(reply: Reply): SlotTable {
     if (!Array.isArray(reply) || reply.length > MOST_RANGES) throw new CodecError('no table of slots');
     const slots = new Int32Array(SLOT_COUNT).fill(-1);
-    const homes: (readonly string[])[] = [];
+    const replicas: (readonly string[])[] = [];
     for (const range of reply as readonly Reply[]) {
       const [from, to, ...places] = Array.isArray(range) ? (range as readonly Reply[]) : [];
-      if (!isSlot(from) || !isSlot(to) || from > to || places.length === 0 || places.length > MOST_HOMES) {
+      if (!isSlot(from) || !isSlot(to) || from > to || places.length === 0 || places.length > MOST_REPLICAS) {
         throw new CodecError('no table of slots: a range is none');
       }
-      slots.fill(homes.length, from, to + 1);
-      homes.push(places.map(addressOf));
+      slots.fill(replicas.length, from, to + 1);
+      replicas.push(places.map(addressOf));
     }
-    return new SlotTable(slots, homes);
+    return new SlotTable(slots, replicas);
   }
 
   /** The addresses of the replicas of a key, the first to be asked first; none: nobody has said. */
-  homesOf(key: Uint8Array): readonly string[] {
+  replicasOf(key: Uint8Array): readonly string[] {
     const place = this.#slots[slotOf(positionOf(key, 0, key.length))] ?? -1;
-    return this.#homes[place] ?? [];
+    return this.#replicas[place] ?? [];
   }
 }
 
@@ -52,7 +52,7 @@ function isSlot(value: Reply | undefined): value is number {
 function addressOf(place: Reply): string {
   const [host, port] = Array.isArray(place) ? (place as readonly Reply[]) : [];
   if (!(host instanceof Uint8Array) || host.length === 0 || typeof port !== 'number' || !(port > 0 && port < 65_536)) {
-    throw new CodecError('no table of slots: a home without an address');
+    throw new CodecError('no table of slots: a replica without an address');
   }
   return `${Buffer.from(host).toString('latin1')}:${port}`;
 }

@@ -33,7 +33,7 @@ it('a string is its UTF-8 bytes; what has none is refused; bytes are copied', ()
 });
 
 it('a context goes through a text, and knows what it has seen', () => {
-  assert.deepEqual(Context.parse(A1.toString()).clock, A1.clock);
+  assert.deepEqual(Context.parse(A1.toString()).vector, A1.vector);
   assert.equal(Context.parse(Context.EMPTY.toString()).covers(A1), false);
   assert.equal(A2.covers(A1), true);
   assert.equal(A1.covers(A2), false);
@@ -96,9 +96,9 @@ it('the budget empties by second attempts and fills by successes', () => {
 it('a table of slots is believed only where it is one', () => {
   const place = [Buffer.from('h'), 7, Buffer.from('id'), []];
   const table = SlotTable.of([[0, 16_383, place, place]]);
-  assert.deepEqual(table.homesOf(Buffer.from('x')), ['h:7', 'h:7']);
+  assert.deepEqual(table.replicasOf(Buffer.from('x')), ['h:7', 'h:7']);
   assert.deepEqual(table.addresses, ['h:7']);
-  assert.deepEqual(SlotTable.of([]).homesOf(Buffer.from('x')), []);
+  assert.deepEqual(SlotTable.of([]).replicasOf(Buffer.from('x')), []);
   for (const range of [
     [0, 1],
     [1, 0, place],

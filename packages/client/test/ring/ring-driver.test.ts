@@ -90,7 +90,7 @@ describe('where it goes', () => {
     assert.deepEqual(commands(machine), ['b:2 TORC.PUT foo 1 MET', 'b:2 TORC.PUT foo 2 MET']);
   });
 
-  it('each key goes to its first home, several in one write', async () => {
+  it('each key goes to its first replica, several in one write', async () => {
     const { machine, store } = await begin(() => ABSENT);
     await machine.drive(Promise.all([store.get('foo'), store.get('bar'), store.get('{foo}x')]));
     assert.deepEqual(commands(machine), ['b:2 TORC.GET foo MET', 'b:2 TORC.GET {foo}x MET', 'a:1 TORC.GET bar MET']);
@@ -98,7 +98,7 @@ describe('where it goes', () => {
     assert.equal(machine.dials, 2);
   });
 
-  it('a home that refuses connections is passed over, and asked last from then on', async () => {
+  it('a replica that refuses connections is passed over, and asked last from then on', async () => {
     const { machine, store } = await begin(() => ABSENT);
     machine.down.add(B);
     assert.equal(await machine.drive(store.get('foo')), undefined);
@@ -200,7 +200,7 @@ describe('what is tried again', () => {
   });
 
   it('an unknown of the ring is told, with the id that it names', async () => {
-    const { machine, store } = await begin(() => '-UNKNOWN id=0xff01 too few homes\r\n');
+    const { machine, store } = await begin(() => '-UNKNOWN id=0xff01 too few replicas\r\n');
     const error = await failureOf(machine, store.put('foo', 'v'));
     assert.ok(error instanceof UnknownOutcome);
     assert.equal(error.id, '0xff01');

@@ -104,12 +104,12 @@ function argumentsOf(decoder: RespDecoder): string[] {
 
 /** `CLUSTER SLOTS` of a ring where each node is first for the slots up to the given one. */
 export function slotsReply(ranges: readonly (readonly [number, number, readonly string[]])[]): string {
-  const one = ([from, to, homes]: readonly [number, number, readonly string[]]): string => {
-    const places = homes.map((address) => {
+  const one = ([from, to, replicas]: readonly [number, number, readonly string[]]): string => {
+    const places = replicas.map((address) => {
       const [host = '', port = ''] = address.split(':');
       return `*4\r\n$${host.length}\r\n${host}\r\n:${port}\r\n$2\r\nid\r\n*0\r\n`;
     });
-    return `*${2 + homes.length}\r\n:${from}\r\n:${to}\r\n${places.join('')}`;
+    return `*${2 + replicas.length}\r\n:${from}\r\n:${to}\r\n${places.join('')}`;
   };
   return `*${ranges.length}\r\n${ranges.map(one).join('')}`;
 }

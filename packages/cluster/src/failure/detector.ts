@@ -20,13 +20,13 @@ export const SILENT_MS = 1000;
 /** So long after it said that it runs a node is taken to run still. */
 export const SURE_MS = 500;
 
-interface Heard {
+interface LastContact {
   atMs: number;
   isRefused: boolean;
 }
 
 export class SilenceDetector implements Detector {
-  readonly #heard = new Map<number, Heard>();
+  readonly #heard = new Map<number, LastContact>();
   /** When this node last said that it runs. */
   #ranMs = Number.POSITIVE_INFINITY;
 
@@ -51,7 +51,7 @@ export class SilenceDetector implements Detector {
     return isRefused || Math.min(nowMs, this.#ranMs + SURE_MS) - atMs >= SILENT_MS;
   }
 
-  #at(actor: number, nowMs: number): Heard {
+  #at(actor: number, nowMs: number): LastContact {
     let heard = this.#heard.get(actor);
     if (heard === undefined) {
       heard = { atMs: nowMs, isRefused: false };

@@ -107,7 +107,7 @@ export class Context {
   }
 
   /** Who has a replica of a partition, this node left out. */
-  holdersOf(partition: number): number[] {
+  replicasOf(partition: number): number[] {
     const replicas = this.placements.get(partition)?.replicas ?? [];
     return replicas.filter(({ node }) => node !== this.node).map(({ node }) => node);
   }

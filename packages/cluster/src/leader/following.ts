@@ -196,10 +196,10 @@ export class Following {
     if (!this.#context.flaws.inventoryUnpromised) this.promise(replica, term);
     incoming.apart.delete(partition);
     const { copies } = this.#context;
-    if (from === undefined) return incoming.tellInventory(copies.batch, partition, term, this.inventoryOf(replica));
+    if (from === undefined) return incoming.reportInventory(copies.batch, partition, term, this.inventoryOf(replica));
     const page = copies.page(partition, from.length === 0 ? undefined : from);
     // Something is being loaded. The leader asks again.
-    if (page !== undefined) incoming.tellOffer(copies.batch, { partition, term, ...page });
+    if (page !== undefined) incoming.reportOffer(copies.batch, { partition, term, ...page });
   }
 
   /** All that an old copy had is committed. */

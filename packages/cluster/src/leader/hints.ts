@@ -160,7 +160,7 @@ export class Hints {
       queue.givenTo = to;
       queue.given = 0;
     }
-    const receivers = to === undefined ? this.#context.holdersOf(partition) : [to];
+    const receivers = to === undefined ? this.#context.replicasOf(partition) : [to];
     let [left, bytes] = [queue.window, 0];
     for (const { hint, serial } of queue.open) {
       if (left === 0 || bytes >= roomBytes) break;

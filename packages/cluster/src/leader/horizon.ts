@@ -20,7 +20,7 @@ export class Horizon {
     return this.#own;
   }
 
-  hear(stamp: number): void {
+  observe(stamp: number): void {
     this.#others = Math.max(this.#others, stamp);
   }
 }

@@ -40,11 +40,11 @@ export class Incoming {
     this.owe(batch, this.mark.number, this.#echoMs);
   }
 
-  tellInventory(batch: number, partition: number, term: Term, has: Inventory): void {
+  reportInventory(batch: number, partition: number, term: Term, has: Inventory): void {
     this.#inventories.push({ batch, partition, term, has });
   }
 
-  tellOffer(batch: number, offer: Offer): void {
+  reportOffer(batch: number, offer: Offer): void {
     this.#offers.push({ batch, offer });
   }
 
@@ -66,12 +66,12 @@ export class Incoming {
       condition,
     };
     if (this.#inventories.length + this.#offers.length === 0) return [ack];
-    const told = {
+    const reports = {
       inventories: takeUntil(this.#inventories, durable).map(({ partition, term, has }) => ({ partition, term, has })),
       offers: takeUntil(this.#offers, durable).map(({ offer }) => offer),
     };
-    if (told.inventories.length === 0 && told.offers.length === 0) return [ack];
-    const parts = [...split(told, mostBytes)];
+    if (reports.inventories.length === 0 && reports.offers.length === 0) return [ack];
+    const parts = [...split(reports, mostBytes)];
     return parts.map((part) => ({ ...ack, ...part }));
   }
 }

@@ -180,9 +180,9 @@ export class Leadership {
    */
   keepHint(hint: Hint, disks: number, others: readonly number[], token: number): void {
     const { node, outbox } = this.#context;
-    const holders = new Set<number>();
+    const nodes = new Set<number>();
     this.hints.keep(hint, disks > 1 ? others : [], (holder) => {
-      if (holders.add(holder).size < disks || !holders.has(node)) return;
+      if (nodes.add(holder).size < disks || !nodes.has(node)) return;
       this.hints.release(hint.name);
       outbox.notify({ type: 'committed', token });
     });
@@ -202,8 +202,8 @@ export class Leadership {
   }
 
   /** The smallest of what all other nodes of the ring say; infinite where there are none. */
-  hearSmallest(stamp: number): void {
-    this.#context.horizon.hear(stamp);
+  observeSmallest(stamp: number): void {
+    this.#context.horizon.observe(stamp);
   }
 
   /** Tombstones with smaller stamps count as absent, and need not be kept. */
@@ -289,9 +289,9 @@ export class Leadership {
   }
 
   /** The nodes that are known to have a committed frame of a partition that is led here; without a number, all that is committed. */
-  holdersOf(partition: number, number: number = Number.POSITIVE_INFINITY): readonly number[] {
+  replicasWith(partition: number, number: number = Number.POSITIVE_INFINITY): readonly number[] {
     const led = this.#ledAt(partition);
-    return led === undefined ? [] : this.#leading.holders(led, number);
+    return led === undefined ? [] : this.#leading.replicasWith(led, number);
   }
 
   /** Whether, since this was asked last, this node stopped leading somewhere with changes that a majority is not known to have. */

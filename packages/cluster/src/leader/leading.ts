@@ -165,7 +165,7 @@ export class Leading {
   }
 
   /** The nodes whose disks are known to have everything up to this frame, as far as it is committed. */
-  holders({ group }: Led, number: number): number[] {
+  replicasWith({ group }: Led, number: number): number[] {
     const upTo = Math.min(number, group?.committed ?? 0);
     const followers = group?.followers.filter(({ acked }) => acked >= upTo) ?? [];
     return [...(this.#synced >= upTo ? [this.#context.node] : []), ...followers.map(({ to }) => to)];

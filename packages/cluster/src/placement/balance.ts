@@ -1,9 +1,9 @@
 /**
- * The second half of planning: seats change hands until every node holds its quota, and as few as can be have moved.
+ * The second half of planning: replicas change hands until every node holds its quota, and as few as can be have moved.
  *
  * First by exchanges that cost nothing, then directly from a node with too much to one with too little, then by chains
  * (`chain.ts`). That there is a chain as long as anybody holds too much follows from the exchange property of such bounds:
- * each partition's sets of seats are the bases of a matroid, and so are their sums. At last, moves that turned out not to be
+ * each partition's sets of replicas are the bases of a matroid, and so are their sums. At last, moves that turned out not to be
  * needed are taken back.
  */
 import { assert } from '@torc/base/assert';
@@ -18,8 +18,8 @@ const MAX_ASKED = 64;
 /** How many exchanges the searches that only save moves may look at, for one class: some tenths of a second. */
 const MAX_LOOKS = 2_000_000;
 
-/** Every partition must have all its seats. `shares` and `seeds` by node. */
-export function balanceSeats(grid: Grid, shares: Float64Array, seeds: Uint32Array): void {
+/** Every partition must have all its replicas. `shares` and `seeds` by node. */
+export function balanceReplicas(grid: Grid, shares: Float64Array, seeds: Uint32Array): void {
   const search = new ChainSearch(grid);
   const lacks = (node: number): boolean => surplusOf(grid, node) < 0;
   for (let node = 0; node < grid.load.length; node += 1) {
@@ -34,17 +34,17 @@ export function balanceSeats(grid: Grid, shares: Float64Array, seeds: Uint32Arra
 }
 
 /**
- * A seat that moved goes back to who held it, if by free exchanges somebody else takes one seat of theirs: the one who has now
+ * A replica that moved goes back to who held it, if by free exchanges somebody else takes one replica of theirs: the one who has now
  * one too few, or anyone whose share, rounded up, is not reached. Each time one move less.
  */
 function takeBack(grid: Grid, shares: Float64Array, search: ChainSearch): void {
-  const { load, before, seats, width } = grid;
+  const { load, before, replicas, width } = grid;
   const limit = search.looks + MAX_LOOKS;
   let spare = movesToSpare(grid, shares);
   for (let partition = 0; spare > 0 && partition < grid.partitions && search.looks < limit; partition += 1) {
     for (const old of before[partition] as Int32Array) {
       for (let at = partition * width; at < (partition + 1) * width; at += 1) {
-        const now = seats[at] as number;
+        const now = replicas[at] as number;
         if (old === NOBODY || grid.heldBefore(partition, now) || !grid.maySwap(partition, now, old)) continue;
         grid.swap(partition, now, old);
         const mayLack = (load[now] as number) >= leastOf(shares[now] as number);
@@ -60,8 +60,8 @@ function takeBack(grid: Grid, shares: Float64Array, search: ChainSearch): void {
   }
 }
 
-/** Moves above those that every plan has to make: for what nodes lack of their shares, and for seats that are lost. */
-function movesToSpare({ before, seats, width, partitions }: Grid, shares: Float64Array): number {
+/** Moves above those that every plan has to make: for what nodes lack of their shares, and for replicas that are lost. */
+function movesToSpare({ before, replicas, width, partitions }: Grid, shares: Float64Array): number {
   const held = new Int32Array(shares.length);
   let moved = 0;
   let lost = 0;
@@ -75,7 +75,7 @@ function movesToSpare({ before, seats, width, partitions }: Grid, shares: Float6
     }
     lost += Math.max(0, left);
     for (let at = partition * width; at < (partition + 1) * width; at += 1)
-      if (!row.includes(seats[at] as number)) moved += 1;
+      if (!row.includes(replicas[at] as number)) moved += 1;
   }
   let lacking = 0;
   for (const [node, share] of shares.entries()) lacking += Math.max(0, leastOf(share) - (held[node] as number));

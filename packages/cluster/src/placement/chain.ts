@@ -1,8 +1,8 @@
 /**
- * Chains of exchanges: s gives a partition to t, t another one to u, until somebody is reached who may have one seat more.
- * The number of seats that each node holds changes at the two ends only. The shortest chain is found by a search in breadth.
+ * Chains of exchanges: s gives a partition to t, t another one to u, until somebody is reached who may have one replica more.
+ * The number of replicas that each node holds changes at the two ends only. The shortest chain is found by a search in breadth.
  *
- * An exchange is free if it makes no seat more that somebody has to be given the data of: who gives did not hold it before,
+ * An exchange is free if it makes no replica more that somebody has to be given the data of: who gives did not hold it before,
  * or who gets it did.
  */
 import { NOBODY, type Grid } from './grid.ts';
@@ -12,7 +12,7 @@ export class ChainSearch {
   readonly #queue: Int32Array;
   /** Who has not been reached, the first `#unreachedCount`; and where in that list each node stands. */
   readonly #unreached: Int32Array;
-  readonly #standing: Int32Array;
+  readonly #indexOf: Int32Array;
   #unreachedCount = 0;
   /** By node: who would give it a partition, and which. */
   readonly #giver: Int32Array;
@@ -29,21 +29,21 @@ export class ChainSearch {
     this.#grid = grid;
     this.#queue = new Int32Array(count);
     this.#unreached = new Int32Array(count);
-    this.#standing = new Int32Array(count);
+    this.#indexOf = new Int32Array(count);
     this.#giver = new Int32Array(count);
     this.#given = new Int32Array(count);
     this.#answer = new Uint8Array(grid.domains.all.length);
     this.#askedOf = new Int32Array(grid.domains.all.length);
   }
 
-  /** Takes one seat from `source` and gives one to a taker. False, and nothing done, if no chain leads to one. */
+  /** Takes one replica from `source` and gives one to a taker. False, and nothing done, if no chain leads to one. */
   pass(source: number, freeOnly: boolean, isTaker: (node: number) => boolean): boolean {
     const taker = this.#search(source, freeOnly, isTaker);
-    return taker !== NOBODY && this.#carryOut(source, taker);
+    return taker !== NOBODY && this.#apply(source, taker);
   }
 
   /** From the taker back. A partition may come up twice in a chain, and the second exchange then not fit: all is undone. */
-  #carryOut(source: number, taker: number): boolean {
+  #apply(source: number, taker: number): boolean {
     for (let to = taker; to !== source; to = this.#giver[to] as number) {
       const from = this.#giver[to] as number;
       const partition = this.#given[to] as number;
@@ -67,7 +67,7 @@ export class ChainSearch {
     const count = this.#queue.length;
     for (let node = 0; node < count; node += 1) {
       this.#unreached[node] = node;
-      this.#standing[node] = node;
+      this.#indexOf[node] = node;
     }
     this.#unreachedCount = count;
     let end = 0;
@@ -93,7 +93,7 @@ export class ChainSearch {
   #reach(from: number, partition: number, freeOnly: boolean, enqueue: (node: number) => void): void {
     if (freeOnly && this.#grid.heldBefore(partition, from)) {
       for (const to of this.#grid.before[partition] as Int32Array)
-        if (to !== NOBODY && (this.#standing[to] as number) < this.#unreachedCount)
+        if (to !== NOBODY && (this.#indexOf[to] as number) < this.#unreachedCount)
           this.#try(from, partition, to, enqueue);
       return;
     }
@@ -131,11 +131,11 @@ export class ChainSearch {
 
   #strike(node: number): void {
     this.#unreachedCount -= 1;
-    const at = this.#standing[node] as number;
+    const at = this.#indexOf[node] as number;
     const last = this.#unreached[this.#unreachedCount] as number;
     this.#unreached[at] = last;
-    this.#standing[last] = at;
+    this.#indexOf[last] = at;
     this.#unreached[this.#unreachedCount] = node;
-    this.#standing[node] = this.#unreachedCount;
+    this.#indexOf[node] = this.#unreachedCount;
   }
 }

@@ -1,10 +1,10 @@
 /**
- * The seats of one partition while they are chosen one by one: what may still come so that, in the end, every domain has
+ * The replicas of one partition while they are chosen one by one: what may still come so that, in the end, every domain has
  * from its `low` to its `high`.
  *
- * A set of seats can be completed exactly if no domain has more than its `high` and what the domains inside still need
+ * A set of replicas can be completed exactly if no domain has more than its `high` and what the domains inside still need
  * (`low`) fits into what is left (the bounds are laminar: domains lie inside each other or apart). So `need` is kept for
- * each data centre and for the whole: seats that are there or must still come.
+ * each data centre and for the whole: replicas that are there or must still come.
  */
 import type { Domains } from './domains.ts';
 
@@ -31,9 +31,9 @@ export class Column {
     }
   }
 
-  /** True if the node may take a seat and the rest can still be completed. */
+  /** True if the node may take a replica and the rest can still be completed. */
   canAdd(node: number): boolean {
-    const { hostOf, rackOf, dcOf, low, high, seats } = this.#domains;
+    const { hostOf, rackOf, dcOf, low, high, replicas } = this.#domains;
     const host = hostOf[node] as number;
     if ((this.#inHost[host] as number) >= (high[host] as number)) return false;
     const rack = rackOf[node] as number;
@@ -44,7 +44,7 @@ export class Column {
     const dc = dcOf[node] as number;
     const need = this.#need[dc] as number;
     if (need >= (high[dc] as number)) return false;
-    return need < (low[dc] as number) || this.#needAll < seats;
+    return need < (low[dc] as number) || this.#needAll < replicas;
   }
 
   add(node: number): void {
@@ -57,7 +57,7 @@ export class Column {
     for (let node = this.#taken.pop(); node !== undefined; node = this.#taken.pop()) this.#count(node, -1);
   }
 
-  /** Adds a seat, or takes the last one back: `by` is 1 or -1. */
+  /** Adds a replica, or takes the last one back: `by` is 1 or -1. */
   #count(node: number, by: 1 | -1): void {
     const { hostOf, rackOf, dcOf, low } = this.#domains;
     const host = hostOf[node] as number;

@@ -1,8 +1,8 @@
 /**
  * The tree of failure domains (cluster, data centres, racks, hosts, nodes) and for each domain how many of a partition's
- * seats it takes: from `low` to `high`.
+ * replicas it takes: from `low` to `high`.
  *
- * 1. `high - low` is 0 or 1 in every domain: seats are spread as evenly as the hosts allow. First over all racks, then over
+ * 1. `high - low` is 0 or 1 in every domain: replicas are spread as evenly as the hosts allow. First over all racks, then over
  *    data centres as far as the racks permit, then over the racks of each data centre.
  * 2. The bounds of children admit every number that their parent's do. So an assignment within all bounds exists for each
  *    partition, and one that is also balanced exists for all of them together (`docs/concepts/placement.md`).
@@ -25,7 +25,7 @@ export interface Domains {
   readonly root: Domain;
   /** By index; parents come before their children. */
   readonly all: readonly Domain[];
-  /** Who may hold seats, in the tree's order: by data centre, rack, host, name. So the order of members means nothing. */
+  /** Who may hold replicas, in the tree's order: by data centre, rack, host, name. So the order of members means nothing. */
   readonly nodes: readonly Member[];
   /** By node: the index of its domain at each level. */
   readonly dcOf: Int32Array;
@@ -34,11 +34,11 @@ export interface Domains {
   /** By domain. */
   readonly low: Int32Array;
   readonly high: Int32Array;
-  /** Seats of each partition: the class's copies, or fewer where there are too few hosts. */
-  readonly seats: number;
+  /** Replicas of each partition: the class's copies, or fewer where there are too few hosts. */
+  readonly replicas: number;
 }
 
-/** Of the members that may be given seats: those `active`, with a weight. */
+/** Of the members that may be given replicas: those `active`, with a weight. */
 export function domainsOf(members: readonly Member[], wanted: PlacementClass): Domains {
   const nodes = members.filter(({ state, weight }) => state === 'active' && weight > 0).sort(inTreeOrder);
   const all: Domain[] = [];
@@ -58,7 +58,7 @@ export function domainsOf(members: readonly Member[], wanted: PlacementClass): D
   setBounds(root, wanted);
   const low = Int32Array.from(all, (domain) => domain.low);
   const high = Int32Array.from(all, (domain) => domain.high);
-  return { root, all, nodes, dcOf, rackOf, hostOf, low, high, seats: root.high };
+  return { root, all, nodes, dcOf, rackOf, hostOf, low, high, replicas: root.high };
 }
 
 function inTreeOrder(a: Member, b: Member): number {
@@ -106,20 +106,20 @@ function setBounds(root: Domain, { copies, copiesByDc }: PlacementClass): void {
 }
 
 /** Evenly, but never so that a rack has to take more than the racks of the whole cluster have to. */
-function spreadOverDcs({ children: dcs, high: seats }: Domain): void {
+function spreadOverDcs({ children: dcs, high: replicas }: Domain): void {
   const inRacks = (dc: Domain, each: number): number =>
     sum(dc.children, (rack) => Math.min(rack.children.length, each));
-  const perRack = leastFor(seats, (each) => sum(dcs, (dc) => inRacks(dc, each)));
+  const perRack = leastFor(replicas, (each) => sum(dcs, (dc) => inRacks(dc, each)));
   const within = (dc: Domain, each: number): number =>
     Math.max(inRacks(dc, Math.max(0, perRack - 1)), Math.min(inRacks(dc, perRack), each));
-  const perDc = leastFor(seats, (each) => sum(dcs, (dc) => within(dc, each)));
+  const perDc = leastFor(replicas, (each) => sum(dcs, (dc) => within(dc, each)));
   for (const dc of dcs) {
     dc.high = within(dc, perDc);
     dc.low = within(dc, Math.max(0, perDc - 1));
   }
 }
 
-/** The least number a domain may take for `count` seats to find room. There is room: `count` is at most that of the hosts. */
+/** The least number a domain may take for `count` replicas to find room. There is room: `count` is at most that of the hosts. */
 function leastFor(count: number, room: (each: number) => number): number {
   let each = 0;
   while (room(each) < count) each += 1;

@@ -1,8 +1,8 @@
 /**
- * The first half of planning: every partition gets all its seats, within the bounds of its domains.
+ * The first half of planning: every partition gets all its replicas, within the bounds of its domains.
  *
  * What is there stays, as far as the bounds permit. The rest is the ring walk of Dynamo: the nodes' vnodes stand on a ring,
- * as many as each lacks seats; partition by partition the walk goes on clockwise and takes the next vnodes that the
+ * as many as each lacks replicas; partition by partition the walk goes on clockwise and takes the next vnodes that the
  * partition may have. One that it may not have is passed over and stands first in line for the partitions behind.
  */
 import { assert } from '@torc/base/assert';
@@ -10,13 +10,13 @@ import { ringOfVnodes } from '../ring/vnodes.ts';
 import { Column } from './column.ts';
 import { NOBODY, type Grid } from './grid.ts';
 
-/** How far ahead a walk looks for one seat. Beyond, the partition takes what it may have, and `balance.ts` sets it right. */
+/** How far ahead a walk looks for one replica. Beyond, the partition takes what it may have, and `balance.ts` sets it right. */
 const MAX_LOOK_AHEAD = 512;
 
-/** `seeds` by node. Afterwards every partition has all seats; nodes may hold other numbers than their quotas. */
-export function fillSeats(grid: Grid, seeds: Uint32Array): void {
+/** `seeds` by node. Afterwards every partition has all replicas; nodes may hold other numbers than their quotas. */
+export function fillReplicas(grid: Grid, seeds: Uint32Array): void {
   const column = new Column(grid.domains);
-  keepSeats(grid, column);
+  keepReplicas(grid, column);
   const lacking = grid.load.map((load, node) => Math.max(0, (grid.quotas[node] as number) - load));
   const walk = new Walk(ringOfVnodes(lacking, seeds));
   const open: number[] = [];
@@ -24,7 +24,7 @@ export function fillSeats(grid: Grid, seeds: Uint32Array): void {
     column.clear();
     open.length = 0;
     for (let place = 0; place < grid.width; place += 1) {
-      const node = grid.seats[partition * grid.width + place] as number;
+      const node = grid.replicas[partition * grid.width + place] as number;
       if (node === NOBODY) open.push(place);
       else column.add(node);
     }
@@ -36,31 +36,32 @@ export function fillSeats(grid: Grid, seeds: Uint32Array): void {
   }
 }
 
-/** Each seat that may stay, stays, in its place if that is there. Where one has to go, it is of those who hold too much. */
-function keepSeats(grid: Grid, column: Column): void {
+/** Each replica that may stay, stays, in its place if that is there. Where one has to go, it is of those who hold too much. */
+function keepReplicas(grid: Grid, column: Column): void {
   const { before, quotas, width } = grid;
   const now = new Int32Array(quotas.length);
-  for (const seats of before) for (const node of seats) if (node !== NOBODY) now[node] = (now[node] as number) + 1;
+  for (const replicas of before)
+    for (const node of replicas) if (node !== NOBODY) now[node] = (now[node] as number) + 1;
   const surplus = (node: number): number => (now[node] as number) - (quotas[node] as number);
   for (let partition = 0; partition < grid.partitions; partition += 1) {
-    const seats = before[partition] as Int32Array;
+    const replicas = before[partition] as Int32Array;
     column.clear();
     const stays: number[] = [];
-    const bySurplus = [...seats].filter((node) => node !== NOBODY).sort((a, b) => surplus(a) - surplus(b));
+    const bySurplus = [...replicas].filter((node) => node !== NOBODY).sort((a, b) => surplus(a) - surplus(b));
     for (const node of bySurplus) {
       if (column.canAdd(node)) {
         column.add(node);
         stays.push(node);
       } else now[node] = (now[node] as number) - 1;
     }
-    placeKept(grid, partition, seats, stays, width);
+    placeKept(grid, partition, replicas, stays, width);
   }
 }
 
 /** In their old places where those exist; what stood behind the last place, when there are fewer now, moves up. */
-function placeKept(grid: Grid, partition: number, seats: Int32Array, stays: readonly number[], width: number): void {
+function placeKept(grid: Grid, partition: number, replicas: Int32Array, stays: readonly number[], width: number): void {
   const late: number[] = [];
-  for (const [place, node] of seats.entries()) {
+  for (const [place, node] of replicas.entries()) {
     if (node === NOBODY || !stays.includes(node)) continue;
     if (place < width) grid.put(partition, place, node);
     else late.push(node);
@@ -94,7 +95,7 @@ class Walk {
   }
 }
 
-/** Who may have the seat, whatever it holds: best one who had it, then who lacks most. */
+/** Who may have the replica, whatever it holds: best one who had it, then who lacks most. */
 function anybody({ before, quotas, load }: Grid, column: Column, partition: number): number {
   for (const node of before[partition] as Int32Array) if (node !== NOBODY && column.canAdd(node)) return node;
   let best = NOBODY;

@@ -1,20 +1,20 @@
 /**
- * All seats of a class while they are planned: for each partition who sits where, who sat there before, and for each node
+ * All replicas of a class while they are planned: for each partition who sits where, who sat there before, and for each node
  * what it holds. Nodes are numbers, their place in the tree of domains.
  */
 import type { Domains } from './domains.ts';
 
-/** A seat that nobody has. */
+/** A replica that nobody has. */
 export const NOBODY = -1;
 
 export class Grid {
   readonly domains: Domains;
   readonly partitions: number;
-  /** Seats of each partition. */
+  /** Replicas of each partition. */
   readonly width: number;
-  /** `width` seats for each partition, in preference order. */
-  readonly seats: Int32Array;
-  /** `before[p]`: who held seats of the partition, in preference order; `NOBODY` for those who may hold none any more. */
+  /** `width` replicas for each partition, in preference order. */
+  readonly replicas: Int32Array;
+  /** `before[p]`: who held replicas of the partition, in preference order; `NOBODY` for those who may hold none any more. */
   readonly before: readonly Int32Array[];
   /** By node. */
   readonly load: Int32Array;
@@ -25,22 +25,22 @@ export class Grid {
   constructor(domains: Domains, before: readonly Int32Array[], quotas: Int32Array) {
     this.domains = domains;
     this.partitions = before.length;
-    this.width = domains.seats;
+    this.width = domains.replicas;
     this.before = before;
     this.quotas = quotas;
-    this.seats = new Int32Array(this.partitions * this.width).fill(NOBODY);
+    this.replicas = new Int32Array(this.partitions * this.width).fill(NOBODY);
     this.load = new Int32Array(domains.nodes.length);
     this.held = domains.nodes.map(() => []);
   }
 
-  /** Puts a node into a seat that nobody has. */
+  /** Puts a node into a replica that nobody has. */
   put(partition: number, place: number, node: number): void {
-    this.seats[partition * this.width + place] = node;
+    this.replicas[partition * this.width + place] = node;
     this.load[node] = (this.load[node] as number) + 1;
     (this.held[node] as number[]).push(partition);
   }
 
-  /** Gives the seat of `from` to `to`. */
+  /** Gives the replica of `from` to `to`. */
   swap(partition: number, from: number, to: number): void {
     const held = this.held[from] as number[];
     const at = held.indexOf(partition);
@@ -50,10 +50,10 @@ export class Grid {
     this.put(partition, this.placeOf(partition, from), to);
   }
 
-  /** -1 if the node has no seat of the partition. */
+  /** -1 if the node has no replica of the partition. */
   placeOf(partition: number, node: number): number {
     const start = partition * this.width;
-    for (let place = 0; place < this.width; place += 1) if (this.seats[start + place] === node) return place;
+    for (let place = 0; place < this.width; place += 1) if (this.replicas[start + place] === node) return place;
     return -1;
   }
 
@@ -61,13 +61,13 @@ export class Grid {
     return (this.before[partition] as Int32Array).includes(node);
   }
 
-  /** True if the partition stays within all bounds when `to` takes the seat of `from`. All its seats have to be taken. */
+  /** True if the partition stays within all bounds when `to` takes the replica of `from`. All its replicas have to be taken. */
   maySwap(partition: number, from: number, to: number): boolean {
     const { rackOf, hostOf } = this.domains;
     const host = hostOf[to] as number;
     const start = partition * this.width;
     for (let at = start; at < start + this.width; at += 1) {
-      const node = this.seats[at] as number;
+      const node = this.replicas[at] as number;
       if (node === to || (node !== from && hostOf[node] === host)) return false;
     }
     return rackOf[to] === rackOf[from] || this.mayEnter(partition, from, to);
@@ -86,7 +86,7 @@ export class Grid {
     let inFromDc = 0;
     const start = partition * this.width;
     for (let at = start; at < start + this.width; at += 1) {
-      const node = this.seats[at] as number;
+      const node = this.replicas[at] as number;
       if (rackOf[node] === toRack) inToRack += 1;
       if (rackOf[node] === fromRack) inFromRack += 1;
       if (dcOf[node] === toDc) inToDc += 1;

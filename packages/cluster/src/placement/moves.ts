@@ -1,13 +1,13 @@
-/** From a plan to what has to be done: which seats move, and the edits that carry them out. */
-import type { SeatEdit } from '../topology/seat-edits.ts';
+/** From a plan to what has to be done: which replicas move, and the edits that carry them out. */
+import type { ReplicaEdit } from '../topology/replica-edits.ts';
 import { classOf, memberOf, type Topology } from '../topology/topology.ts';
 import type { ClassPlan, Plan } from './plan.ts';
 
-/** One seat that comes, goes, or moves: data to carry wherever there is a `to`. */
+/** One replica that comes, goes, or moves: data to carry wherever there is a `to`. */
 export interface Move {
   readonly placementClass: string;
   readonly partition: number;
-  /** Absent when the partition gets one seat more. */
+  /** Absent when the partition gets one replica more. */
   readonly from?: number;
   /** Absent when it gets one fewer. */
   readonly to?: number;
@@ -17,10 +17,10 @@ export interface Move {
 export function movesOf(topology: Topology, plan: Plan): readonly Move[] {
   const moves: Move[] = [];
   for (const planned of plan.classes) {
-    for (const [partition, { seats }] of classOf(topology, planned.name).placements.entries()) {
-      const wanted = seatsAt(planned, partition);
-      const going = seats.filter(({ actor }) => !wanted.includes(actor)).map(({ actor }) => actor);
-      const coming = wanted.filter((actor) => !seats.some((seat) => seat.actor === actor));
+    for (const [partition, { replicas }] of classOf(topology, planned.name).placements.entries()) {
+      const wanted = replicasAt(planned, partition);
+      const going = replicas.filter(({ actor }) => !wanted.includes(actor)).map(({ actor }) => actor);
+      const coming = wanted.filter((actor) => !replicas.some((replica) => replica.actor === actor));
       for (let at = 0; at < Math.max(going.length, coming.length); at += 1) {
         const from = going[at];
         const to = coming[at];
@@ -37,11 +37,11 @@ export function movesOf(topology: Topology, plan: Plan): readonly Move[] {
 }
 
 /**
- * The edits that bring all seats to the plan at once, as after all transfers: who is still a member hands its seat over.
+ * The edits that bring all replicas to the plan at once, as after all transfers: who is still a member hands its replica over.
  * Also where nothing moves and only the order changes.
  */
-export function editsOf(topology: Topology, plan: Plan): readonly SeatEdit[] {
-  const edits: SeatEdit[] = [];
+export function editsOf(topology: Topology, plan: Plan): readonly ReplicaEdit[] {
+  const edits: ReplicaEdit[] = [];
   const actorsAt = new Map<string, number[]>();
   for (const { placementClass, partition, from, to } of movesOf(topology, plan)) {
     const at = { placementClass, partition };
@@ -62,7 +62,7 @@ export function editsOf(topology: Topology, plan: Plan): readonly SeatEdit[] {
   for (const planned of plan.classes) {
     const { placements } = classOf(topology, planned.name);
     for (let partition = 0; partition < placements.length; partition += 1) {
-      const wanted = seatsAt(planned, partition);
+      const wanted = replicasAt(planned, partition);
       const actors = actorsAt.get(`${planned.name}/${partition}`) ?? present(topology, planned.name, partition);
       if (wanted.some((actor, place) => actors[place] !== actor))
         edits.push({ placementClass: planned.name, partition, kind: 'order', actors: wanted });
@@ -71,11 +71,11 @@ export function editsOf(topology: Topology, plan: Plan): readonly SeatEdit[] {
   return edits;
 }
 
-/** The planned seats of one partition: actor numbers in preference order. */
-export function seatsAt({ seats, width }: ClassPlan, partition: number): readonly number[] {
-  return [...seats.subarray(partition * width, (partition + 1) * width)];
+/** The planned replicas of one partition: actor numbers in preference order. */
+export function replicasAt({ replicas, width }: ClassPlan, partition: number): readonly number[] {
+  return [...replicas.subarray(partition * width, (partition + 1) * width)];
 }
 
 function present(topology: Topology, placementClass: string, partition: number): number[] {
-  return (classOf(topology, placementClass).placements[partition]?.seats ?? []).map(({ actor }) => actor);
+  return (classOf(topology, placementClass).placements[partition]?.replicas ?? []).map(({ actor }) => actor);
 }

@@ -1,15 +1,15 @@
 /**
- * Preference order: who of a partition's seats comes first, second, third. Each place is balanced on its own: a node is first
- * home of its seats divided by N, rounded up or down; then the same for the second place among the seats that are left. So
- * coordinators are spread evenly, and so is their work when they are down.
+ * Preference order: who of a partition's replicas comes first, second, third. Each place is balanced on its own: a node is first
+ * replica in its count of replicas divided by N, rounded up or down; then the same for the second place among the replicas that are left. So
+ * leaders are spread evenly, and so is their work when they are down.
  *
- * Such an order always exists: giving each of a partition's seats 1/N of the place is one in fractions, and the bounds are
+ * Such an order always exists: giving each of a partition's replicas 1/N of the place is one in fractions, and the bounds are
  * whole numbers. It is reached from any other by chains of exchanges, as in `balance.ts`, and here too what is right stays.
  */
 import { assert } from '@torc/base/assert';
 import { NOBODY, type Grid } from './grid.ts';
 
-export function orderSeats(grid: Grid): void {
+export function orderReplicas(grid: Grid): void {
   for (let place = 0; place + 1 < grid.width; place += 1) new PlaceOrder(grid, place).balance();
 }
 
@@ -34,9 +34,9 @@ class PlaceOrder {
     this.#giver = new Int32Array(nodes);
     this.#given = new Int32Array(nodes);
     const candidates = new Int32Array(nodes);
-    const { seats, width } = grid;
-    for (let at = 0; at < seats.length; at += 1)
-      if (at % width >= place) candidates[seats[at] as number] = (candidates[seats[at] as number] as number) + 1;
+    const { replicas, width } = grid;
+    for (let at = 0; at < replicas.length; at += 1)
+      if (at % width >= place) candidates[replicas[at] as number] = (candidates[replicas[at] as number] as number) + 1;
     this.#least = candidates.map((count) => Math.floor(count / (width - place)));
     this.#most = candidates.map((count) => Math.ceil(count / (width - place)));
   }
@@ -70,10 +70,10 @@ class PlaceOrder {
 
   /** Who has the place from before keeps it for now; elsewhere it goes to who has most room. */
   #choose(): void {
-    const { seats, width, before, partitions } = this.#grid;
+    const { replicas, width, before, partitions } = this.#grid;
     const open: number[] = [];
     for (let partition = 0; partition < partitions; partition += 1) {
-      const node = seats[partition * width + this.#place] as number;
+      const node = replicas[partition * width + this.#place] as number;
       if ((before[partition] as Int32Array)[this.#place] === node) (this.#having[node] as number[]).push(partition);
       else open.push(partition);
     }
@@ -81,9 +81,9 @@ class PlaceOrder {
       const start = partition * width;
       let best = start + this.#place;
       for (let at = best + 1; at < start + width; at += 1)
-        if (this.#roomOf(seats[at] as number) > this.#roomOf(seats[best] as number)) best = at;
+        if (this.#roomOf(replicas[at] as number) > this.#roomOf(replicas[best] as number)) best = at;
       this.#exchange(start + this.#place, best);
-      (this.#having[seats[start + this.#place] as number] as number[]).push(partition);
+      (this.#having[replicas[start + this.#place] as number] as number[]).push(partition);
     }
   }
 
@@ -93,10 +93,10 @@ class PlaceOrder {
   }
 
   #exchange(a: number, b: number): void {
-    const { seats } = this.#grid;
-    const kept = seats[a] as number;
-    seats[a] = seats[b] as number;
-    seats[b] = kept;
+    const { replicas } = this.#grid;
+    const kept = replicas[a] as number;
+    replicas[a] = replicas[b] as number;
+    replicas[b] = kept;
   }
 
   #pass(node: number, isTaker: (node: number) => boolean): void {
@@ -120,7 +120,7 @@ class PlaceOrder {
   }
 
   #search(source: number, isTaker: (node: number) => boolean): number {
-    const { seats, width } = this.#grid;
+    const { replicas, width } = this.#grid;
     this.#searches += 1;
     this.#seen[source] = this.#searches;
     const queue = [source];
@@ -128,7 +128,7 @@ class PlaceOrder {
       for (const partition of this.#having[from] as number[]) {
         const start = partition * width;
         for (let at = start + this.#place + 1; at < start + width; at += 1) {
-          const to = seats[at] as number;
+          const to = replicas[at] as number;
           if (this.#seen[to] === this.#searches) continue;
           this.#seen[to] = this.#searches;
           this.#giver[to] = from;

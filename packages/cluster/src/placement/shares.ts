@@ -1,5 +1,5 @@
 /**
- * How many seats each node should hold: its weight's share, as far as the spread allows.
+ * How many replicas each node should hold: its weight's share, as far as the spread allows.
  *
  * Within the bounds of `domains.ts` a node's share is `weight * level`, where one level holds for all whom no bound stops
  * (water filling): a domain that may not take its weight's share takes what it may, and what it leaves goes to all
@@ -12,11 +12,11 @@ import type { Domain, Domains } from './domains.ts';
 /** Shares closer to a whole number than this are that number. Errors of the search are below 1e-10, true remainders above 1e-8. */
 const EPSILON = 1e-9;
 
-/** Seats of each node, not whole yet. Out of `partitions * seats` in all. */
-export function fairShares({ root, nodes, seats }: Domains, partitions: number): Float64Array {
+/** Replicas of each node, not whole yet. Out of `partitions * replicas` in all. */
+export function fairShares({ root, nodes, replicas }: Domains, partitions: number): Float64Array {
   const shares = new Float64Array(nodes.length);
   const weights = Float64Array.from(nodes, ({ weight }) => weight);
-  share(root, seats * partitions);
+  share(root, replicas * partitions);
   return shares;
 
   function share(domain: Domain, total: number): void {
@@ -56,8 +56,8 @@ export function fairShares({ root, nodes, seats }: Domains, partitions: number):
 }
 
 /**
- * Whole numbers of seats, each its share rounded up or down, and together as many as there are. Who has more than the lower
- * number now is rounded up first, so that seats stay where they are. `held` is what each node has now, `seeds` breaks ties.
+ * Whole numbers of replicas, each its share rounded up or down, and together as many as there are. Who has more than the lower
+ * number now is rounded up first, so that replicas stay where they are. `held` is what each node has now, `seeds` breaks ties.
  *
  * Who may be rounded up together is a question of the same kind as who may hold a partition together (each domain may take
  * no more than its bounds times the partitions), so the same `Column` answers it, and taking the best that it allows is best.
@@ -78,7 +78,7 @@ export function quotasOf(
       excess(b) - excess(a) || (rest[b] as number) - (rest[a] as number) || (seeds[a] as number) - (seeds[b] as number),
   );
   const column = new Column(whatIsLeft(domains, partitions, quotas));
-  let left = domains.seats * partitions;
+  let left = domains.replicas * partitions;
   for (const quota of quotas) left -= quota;
   for (const node of order) {
     if (left === 0 || !column.canAdd(node)) continue;
@@ -86,7 +86,7 @@ export function quotasOf(
     quotas[node] = (quotas[node] as number) + 1;
     left -= 1;
   }
-  assert(left === 0, `placement: ${left} seats find no node`);
+  assert(left === 0, `placement: ${left} replicas find no node`);
   return quotas;
 }
 
@@ -108,5 +108,5 @@ function whatIsLeft(domains: Domains, partitions: number, quotas: Int32Array): D
   const used = all.map(({ first, end }) => quotas.subarray(first, end).reduce((sum, quota) => sum + quota, 0));
   const low = Int32Array.from(all, (domain, at) => Math.max(0, domain.low * partitions - (used[at] as number)));
   const high = Int32Array.from(all, (domain, at) => domain.high * partitions - (used[at] as number));
-  return { ...domains, low, high, seats: high[0] as number };
+  return { ...domains, low, high, replicas: high[0] as number };
 }

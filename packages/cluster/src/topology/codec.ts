@@ -2,24 +2,33 @@
  * The topology as bytes: `docs/formats/topology.md`. One document has one form, so equal documents have equal bytes; what
  * does not decode, is not in that form or breaks a rule of the document is a `CodecError`, whatever it claims.
  *
- * Little-endian. A seat names its holder by its place in the list of members, which makes it two bytes.
+ * Little-endian. A replica names its node by its place in the list of members, which makes it two bytes.
  */
 import { crc32c } from '@torc/base/crc32c';
 import { CodecError } from '@torc/base/errors';
 import { DocumentReader, DocumentWriter } from './document-cursor.ts';
 import { faultsOf } from './faults.ts';
 import { LIMITS } from './limits.ts';
-import type { Bucket, DcCopies, Member, MemberState, PlacedClass, Placement, Seat, Topology } from './topology.ts';
+import type {
+  Bucket,
+  DcCopies,
+  Member,
+  MemberState,
+  PlacedClass,
+  Placement,
+  PlacedReplica,
+  Topology,
+} from './topology.ts';
 
 const MAGIC = 'TORCTOPO';
 const VERSION = 1;
 const CRC_BYTES = 4;
 /** In this order from 0 in the format. */
 const STATES: readonly MemberState[] = ['joining', 'active', 'leaving'];
-const SEAT_FULL = 0;
-const SEAT_FILLING = 1;
-/** Filling, and not counted yet. */
-const SEAT_ADDED = 2;
+const REPLICA_FULL = 0;
+const REPLICA_REBUILDING = 1;
+/** Rebuilding, and not counted yet. */
+const REPLICA_ADDED = 2;
 const RULES: readonly Bucket['conflict'][] = ['latest', 'siblings'];
 
 /** `topology` has to be sound (`checked`). */
@@ -101,10 +110,10 @@ function writeClass(writer: DocumentWriter, placed: PlacedClass, places: Readonl
     writer.name(dc);
     writer.u8(copies);
   }
-  for (const { number, seats } of placed.placements) {
+  for (const { number, replicas } of placed.placements) {
     writer.u32(number);
-    writer.u8(seats.length);
-    for (const seat of seats) writer.u16((places.get(seat.actor) as number) * 4 + stateOf(seat));
+    writer.u8(replicas.length);
+    for (const replica of replicas) writer.u16((places.get(replica.actor) as number) * 4 + stateOf(replica));
   }
 }
 
@@ -117,24 +126,24 @@ function readClass(reader: DocumentReader, partitionBits: number, members: reado
   return { name, copies, copiesByDc, placements };
 }
 
-function stateOf({ filling, counted }: Seat): number {
-  if (!counted) return SEAT_ADDED;
-  return filling ? SEAT_FILLING : SEAT_FULL;
+function stateOf({ rebuilding, counted }: PlacedReplica): number {
+  if (!counted) return REPLICA_ADDED;
+  return rebuilding ? REPLICA_REBUILDING : REPLICA_FULL;
 }
 
 function readPlacement(reader: DocumentReader, members: readonly Member[]): Placement {
   const number = reader.u32();
   const count = reader.u8();
-  if (count > LIMITS.seats) throw reader.error(`${count} seats`);
-  const seats = readList(reader, count, (): Seat => {
+  if (count > LIMITS.replicas) throw reader.error(`${count} replicas`);
+  const replicas = readList(reader, count, (): PlacedReplica => {
     const word = reader.u16();
-    const holder = members[word >>> 2];
-    if (holder === undefined) throw reader.error(`a seat of member ${word >>> 2}, of ${members.length}`);
+    const member = members[word >>> 2];
+    if (member === undefined) throw reader.error(`a replica of member ${word >>> 2}, of ${members.length}`);
     const state = word & 3;
-    if (state > SEAT_ADDED) throw reader.error(`a seat in state ${state}`);
-    return { actor: holder.actor, filling: state !== SEAT_FULL, counted: state !== SEAT_ADDED };
+    if (state > REPLICA_ADDED) throw reader.error(`a replica in state ${state}`);
+    return { actor: member.actor, rebuilding: state !== REPLICA_FULL, counted: state !== REPLICA_ADDED };
   });
-  return { number, seats };
+  return { number, replicas };
 }
 
 function readBucket(reader: DocumentReader, classes: readonly PlacedClass[]): Bucket {

@@ -1,6 +1,6 @@
 /**
  * Edits of members, voters, classes and the number of partitions. Each returns the next document, one epoch on and
- * checked whole; a `TopologyError` says what speaks against it. Seats are edited in `seat-edits.ts`.
+ * checked whole; a `TopologyError` says what speaks against it. Replicas are edited in `replica-edits.ts`.
  */
 import { MAX_PARTITION_BITS, partitionCount } from '../ring/partitions.ts';
 import { checked } from './faults.ts';
@@ -27,9 +27,9 @@ export interface Bootstrap {
   readonly buckets: readonly Bucket[];
 }
 
-const NOT_PLACED: Placement = { number: 0, seats: [] };
+const NOT_PLACED: Placement = { number: 0, replicas: [] };
 
-/** The first document of a cluster: one member, no seats yet. */
+/** The first document of a cluster: one member, no replicas yet. */
 export function bootstrap({ member, classes, buckets, ...head }: Bootstrap): Topology {
   const count = partitionCount(head.partitionBits);
   return checked({
@@ -67,15 +67,15 @@ export function changeMember(
   return edited(topology, { members });
 }
 
-/** A member goes. It must hold no seat and must not vote. Its actor number is never given again. */
+/** A member goes. It must hold no replica and must not vote. Its actor number is never given again. */
 export function removeMember(topology: Topology, actor: number): Topology {
   const member = memberOf(topology, actor);
   if (member === undefined) throw new TopologyError(`actor ${actor} is no member`);
   if (topology.voters.includes(actor)) throw new TopologyError(`${member.id} is a voter: name another first`);
   const held = topology.classes.find(({ placements }) =>
-    placements.some(({ seats }) => seats.some((seat) => seat.actor === actor)),
+    placements.some(({ replicas }) => replicas.some((replica) => replica.actor === actor)),
   );
-  if (held !== undefined) throw new TopologyError(`${member.id} still holds seats of class ${held.name}`);
+  if (held !== undefined) throw new TopologyError(`${member.id} still holds replicas of class ${held.name}`);
   return edited(topology, { members: topology.members.filter((one) => one !== member) });
 }
 
@@ -84,7 +84,7 @@ export function setVoters(topology: Topology, voters: readonly number[]): Topolo
 }
 
 /**
- * A new class without seats, or another number of copies for one that is there. Its seats stay as they are. A class never
+ * A new class without replicas, or another number of copies for one that is there. Its replicas stay as they are. A class never
  * goes: one that came again under its name would count its placements from 0 again.
  */
 export function putClass(topology: Topology, { name, copies, copiesByDc }: PlacementClass): Topology {
@@ -96,7 +96,7 @@ export function putClass(topology: Topology, { name, copies, copiesByDc }: Place
 }
 
 /**
- * Twice the partitions. Both children of a partition have its seats and their states, so no data move. Their number is one
+ * Twice the partitions. Both children of a partition have its replicas and their states, so no data move. Their number is one
  * above the parent's: a request aimed at the parent is refused, and its sender learns that there are more partitions.
  */
 export function doublePartitions(topology: Topology): Topology {
@@ -106,7 +106,7 @@ export function doublePartitions(topology: Topology): Topology {
   const classes = topology.classes.map((one) => ({
     ...one,
     placements: one.placements.flatMap((parent) => {
-      const child = parent.number === 0 ? parent : { number: parent.number + 1, seats: parent.seats };
+      const child = parent.number === 0 ? parent : { number: parent.number + 1, replicas: parent.replicas };
       return [child, child];
     }),
   }));
@@ -117,7 +117,7 @@ export function doublePartitions(topology: Topology): Topology {
 export function skipEpoch(topology: Topology): Topology {
   const classes = topology.classes.map((one) => ({
     ...one,
-    placements: one.placements.map(({ number, seats }) => ({ number: number === 0 ? 0 : number + 1, seats })),
+    placements: one.placements.map(({ number, replicas }) => ({ number: number === 0 ? 0 : number + 1, replicas })),
   }));
   return edited(topology, { classes });
 }

@@ -44,7 +44,7 @@ function checkMembers({ members, nextActor }: Topology, fault: Fault): void {
   fault(members.length > LIMITS.members, () => `more than ${LIMITS.members} members`);
   checkSorted('members', members, (member) => member.actor, fault);
   const ids = new Set<string>();
-  const homes = new Map<string, Member>();
+  const firstOnHost = new Map<string, Member>();
   for (const member of members) {
     const { id, actor, host, rack, dc, weight } = member;
     for (const name of [id, host, rack, dc]) fault(!isName(name), () => `"${name}" cannot name a node or its place`);
@@ -52,10 +52,10 @@ function checkMembers({ members, nextActor }: Topology, fault: Fault): void {
     fault(!isWhole(actor, 1, LIMITS.actor), () => `${actor} is no actor number`);
     fault(actor >= nextActor, () => `actor ${actor} of ${id} is not below the next, ${nextActor}`);
     fault(!isWhole(weight, 0, LIMITS.weight), () => `${weight} cannot be the weight of ${id}`);
-    const other = homes.get(host) ?? member;
+    const other = firstOnHost.get(host) ?? member;
     fault(other.rack !== rack || other.dc !== dc, () => `host ${host} stands in two places, by ${other.id} and ${id}`);
     ids.add(id);
-    homes.set(host, other);
+    firstOnHost.set(host, other);
   }
 }
 
@@ -90,18 +90,18 @@ function checkClass(topology: Topology, placed: PlacedClass, byActor: ReadonlyMa
   }
 }
 
-function faultOfPlacement({ number, seats }: Placement, byActor: ReadonlyMap<number, Member>): string | undefined {
+function faultOfPlacement({ number, replicas }: Placement, byActor: ReadonlyMap<number, Member>): string | undefined {
   if (!isWhole(number, 0, LIMITS.placementNumber)) return `${number} is no placement number`;
-  if (number === 0 && seats.length > 0) return 'seats, but never placed';
-  if (seats.length > LIMITS.seats) return `${seats.length} seats, more than ${LIMITS.seats}`;
-  if (seats.some(({ filling, counted }) => !counted && !filling)) return 'a full seat that is not counted';
-  for (let at = 0; at < seats.length; at += 1) {
-    const holder = byActor.get((seats[at] as Placement['seats'][number]).actor);
-    if (holder === undefined) return `seat ${at} belongs to no member`;
-    if (holder.state === 'joining') return `${holder.id} is still joining and holds a seat`;
+  if (number === 0 && replicas.length > 0) return 'replicas, but never placed';
+  if (replicas.length > LIMITS.replicas) return `${replicas.length} replicas, more than ${LIMITS.replicas}`;
+  if (replicas.some(({ rebuilding, counted }) => !counted && !rebuilding)) return 'a full replica that is not counted';
+  for (let at = 0; at < replicas.length; at += 1) {
+    const member = byActor.get((replicas[at] as Placement['replicas'][number]).actor);
+    if (member === undefined) return `replica ${at} belongs to no member`;
+    if (member.state === 'joining') return `${member.id} is still joining and holds a replica`;
     for (let before = 0; before < at; before += 1) {
-      const other = byActor.get((seats[before] as Placement['seats'][number]).actor);
-      if (other?.host === holder.host) return `two seats on host ${holder.host}`;
+      const other = byActor.get((replicas[before] as Placement['replicas'][number]).actor);
+      if (other?.host === member.host) return `two replicas on host ${member.host}`;
     }
   }
   return undefined;

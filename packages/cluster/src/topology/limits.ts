@@ -5,9 +5,9 @@ export const LIMITS = {
   members: 4096,
   voters: 5,
   classes: 64,
-  /** Seats that a class may ask for. One partition may hold one more while a seat is added before another goes. */
+  /** Replicas that a class may ask for. One partition may hold one more while a replica is added before another goes. */
   copies: 15,
-  seats: MOST_REPLICAS as number,
+  replicas: MOST_REPLICAS as number,
   /** Buckets from 0xff00 on belong to the store (`docs/formats/position.md`). */
   bucketNumber: 0xfeff,
   nameBytes: 64,

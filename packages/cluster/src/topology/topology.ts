@@ -2,8 +2,8 @@
  * The topology: one document, numbered by epochs, of who is in the cluster and who holds what.
  * Plain data that never changes: an edit makes the next document.
  *
- * 1. Lists are sorted: members and voters by actor number, classes by name, buckets by number. Seats are in preference order.
- * 2. The seats of a partition stand on distinct hosts, and their holders are members.
+ * 1. Lists are sorted: members and voters by actor number, classes by name, buckets by number. Replicas are in preference order.
+ * 2. The replicas of a partition stand on distinct hosts, and their nodes are members.
  * 3. An actor number is given once: `nextActor` is above all that ever were.
  * 4. A placement's number rises with every change of its replicas, of their order or of those that count, and with
  *    each lost disk. It never falls: not even when the number of partitions doubles.
@@ -12,7 +12,7 @@
  */
 import type { ConflictRule } from '@torc/base/record/fate';
 
-/** `joining`: known, may hold no seat yet. `leaving`: keeps what it holds until it has moved, and is given nothing more. */
+/** `joining`: known, may hold no replica yet. `leaving`: keeps what it holds until it has moved, and is given nothing more. */
 export type MemberState = 'joining' | 'active' | 'leaving';
 
 export interface Member {
@@ -30,13 +30,13 @@ export interface Member {
 }
 
 /** One of the stored places of a partition. */
-export interface Seat {
+export interface PlacedReplica {
   /** Who holds it. */
   readonly actor: number;
   /** It may lack something, and is being rebuilt. */
-  readonly filling: boolean;
+  readonly rebuilding: boolean;
   /**
-   * Whether majorities are counted over it, too. A seat that was added counts once it is filled; one that was lost and
+   * Whether majorities are counted over it, too. A replica that was added counts once it is filled; one that was lost and
    * fills again has counted all the time, since acknowledgements may rest on it.
    */
   readonly counted: boolean;
@@ -46,7 +46,7 @@ export interface Placement {
   /** 0: never placed. */
   readonly number: number;
   /** In preference order: the first that is level leads. */
-  readonly seats: readonly Seat[];
+  readonly replicas: readonly PlacedReplica[];
 }
 
 export interface DcCopies {
@@ -57,7 +57,7 @@ export interface DcCopies {
 /** How many replicas a bucket has, and where. */
 export interface PlacementClass {
   readonly name: string;
-  /** N: the seats that each partition should have. */
+  /** N: the replicas that each partition should have. */
   readonly copies: number;
   /** How many in which data centre, sorted by name; empty: spread over all. They add up to `copies`. */
   readonly copiesByDc: readonly DcCopies[];

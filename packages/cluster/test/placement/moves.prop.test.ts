@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { editsOf, movesOf } from '../../src/placement/moves.ts';
-import { planSeats, type ClassPlan, type Plan } from '../../src/placement/plan.ts';
+import { planReplicas, type ClassPlan, type Plan } from '../../src/placement/plan.ts';
 import { addMember, changeMember, doublePartitions, removeMember } from '../../src/topology/edits.ts';
 import type { PlacedClass, Topology } from '../../src/topology/topology.ts';
-import { carriedOut, carriedSeats, changed, CHANGES, planned } from '../support/changes.ts';
+import { carriedOut, movedReplicas, changed, CHANGES, planned } from '../support/changes.ts';
 import { fewestMoves } from '../support/fewest-moves.ts';
 import { candidatesOf, faultsOfPlan } from '../support/judge.ts';
 import { clusterOf, copies, drawClass, drawCluster, drawMembers, member } from '../support/worlds.ts';
@@ -14,7 +14,7 @@ import { clusterOf, copies, drawClass, drawCluster, drawMembers, member } from '
 /** `TORC_ROUNDS` says how many times as many. */
 const PLANS = 600 * Number(process.env['TORC_ROUNDS'] ?? 1);
 
-test('changes of small clusters move at most 1.1 times the fewest seats that any plan moves, or one more', () => {
+test('changes of small clusters move at most 1.1 times the fewest replicas that any plan moves, or one more', () => {
   const seen = new Set<string>();
   let moves = 0;
   let fewest = 0;
@@ -25,9 +25,9 @@ test('changes of small clusters move at most 1.1 times the fewest seats that any
     for (let step = 0; step < 3; step += 1) {
       const change = random.pick(CHANGES);
       const next = changed(random, topology, change);
-      const plan = planSeats(next);
+      const plan = planReplicas(next);
       assert.deepEqual(faultsOfPlan(next, plan), [], `seed ${seed}, ${change}`);
-      const mine = carriedSeats(next, plan);
+      const mine = movedReplicas(next, plan);
       const best = fewestMoves(next, next.classes[0] as PlacedClass, plan.classes[0] as ClassPlan);
       assert.ok(mine >= best, `seed ${seed}, ${change}: ${mine} moves are fewer than can be, ${best}`);
       assert.ok(
@@ -47,20 +47,23 @@ test('changes of small clusters move at most 1.1 times the fewest seats that any
 test('a plan that moves more than it need is seen by the exact minimum', () => {
   const members = ['a', 'b', 'c', 'd'].map((id, node) => member(id, node + 1));
   const topology = planned(clusterOf(members, 3, copies(2)));
-  const [planOf] = planSeats(topology).classes;
+  const [planOf] = planReplicas(topology).classes;
   assert.equal(fewestMoves(topology, topology.classes[0] as PlacedClass, planOf as ClassPlan), 0);
-  // The same seats one partition further on: as good a plan, and nearly everything moves.
-  const { seats, width } = planOf as ClassPlan;
-  const rotated: ClassPlan = { ...(planOf as ClassPlan), seats: seats.map((_, at) => seats.at(at - width) as number) };
-  assert.ok(carriedSeats(topology, { classes: [rotated], violations: [] }) > 4);
+  // The same replicas one partition further on: as good a plan, and nearly everything moves.
+  const { replicas, width } = planOf as ClassPlan;
+  const rotated: ClassPlan = {
+    ...(planOf as ClassPlan),
+    replicas: replicas.map((_, at) => replicas.at(at - width) as number),
+  };
+  assert.ok(movedReplicas(topology, { classes: [rotated], violations: [] }) > 4);
 });
 
-/** The seats that have to move whatever the plan: what nodes lack of their shares rounded down. */
+/** The replicas that have to move whatever the plan: what nodes lack of their shares rounded down. */
 function unavoidable(topology: Topology, plan: Plan): number {
   const [placed] = topology.classes;
   const held = new Map<number, number>();
-  for (const { seats } of placed?.placements ?? [])
-    for (const { actor } of seats) held.set(actor, (held.get(actor) ?? 0) + 1);
+  for (const { replicas } of placed?.placements ?? [])
+    for (const { actor } of replicas) held.set(actor, (held.get(actor) ?? 0) + 1);
   let sum = 0;
   for (const [actor, share] of plan.classes[0]?.shares ?? [])
     sum += Math.max(0, Math.floor(share + 1e-9) - (held.get(actor) ?? 0));
@@ -85,8 +88,8 @@ test('one node more or less in a cluster of any size moves at most 1.1 times the
       changeMember(topology, one, { state: 'leaving' }),
       changeMember(topology, one, { weight: 400 }),
     ]) {
-      const plan = planSeats(next);
-      const moves = carriedSeats(next, plan);
+      const plan = planReplicas(next);
+      const moves = movedReplicas(next, plan);
       const least = unavoidable(next, plan);
       assert.ok(moves <= 1.1 * least, `${nodes} nodes: ${moves} moves where ${least} are unavoidable`);
     }
@@ -96,23 +99,25 @@ test('one node more or less in a cluster of any size moves at most 1.1 times the
 test('a plan that is carried out leaves nothing to do', () => {
   for (let seed = 1; seed <= 100; seed += 1) {
     const topology = planned(drawCluster(new SimRandom(seed)));
-    assert.deepEqual(editsOf(topology, planSeats(topology)), [], `seed ${seed}`);
+    assert.deepEqual(editsOf(topology, planReplicas(topology)), [], `seed ${seed}`);
   }
 });
 
 test('doubling the partitions of a balanced cluster moves next to nothing', () => {
   const members = Array.from({ length: 10 }, (_, node) => member(`n${node}`, node + 1));
   const doubled = doublePartitions(planned(clusterOf(members, 8, copies(3))));
-  assert.ok(carriedSeats(doubled, planSeats(doubled)) <= members.length);
+  assert.ok(movedReplicas(doubled, planReplicas(doubled)) <= members.length);
 });
 
-test('a member that replaces another takes its seats over, and the old one may go', () => {
+test('a member that replaces another takes its replicas over, and the old one may go', () => {
   const members = Array.from({ length: 6 }, (_, node) => member(`n${node}`, node + 1));
   const topology = planned(clusterOf(members, 6, copies(3)));
-  const held = topology.classes[0]?.placements.filter(({ seats }) => seats.some(({ actor }) => actor === 3)).length;
+  const held = topology.classes[0]?.placements.filter(({ replicas }) =>
+    replicas.some(({ actor }) => actor === 3),
+  ).length;
   const joined = addMember(changeMember(topology, 3, { state: 'leaving' }), { ...member('n6', 0), host: 'host-n2' });
   const next = changeMember(joined, 7, { state: 'active' });
-  const moves = movesOf(next, planSeats(next));
+  const moves = movesOf(next, planReplicas(next));
   assert.equal(moves.length, held);
   assert.ok(moves.every(({ from, to }) => from === 3 && to === 7));
   assert.ok(!removeMember(planned(next), 3).members.some(({ actor }) => actor === 3));

@@ -1,9 +1,9 @@
 /** What happens to a cluster: one change of its members, and a plan carried out. */
 import type { SimRandom } from '@torc/sim/random';
 import { editsOf, movesOf } from '../../src/placement/moves.ts';
-import { planSeats, type Plan } from '../../src/placement/plan.ts';
+import { planReplicas, type Plan } from '../../src/placement/plan.ts';
 import { addMember, changeMember, doublePartitions, putClass } from '../../src/topology/edits.ts';
-import { changeSeats } from '../../src/topology/seat-edits.ts';
+import { changeReplicas } from '../../src/topology/replica-edits.ts';
 import type { Topology } from '../../src/topology/topology.ts';
 import { candidatesOf } from './judge.ts';
 
@@ -11,16 +11,16 @@ export const CHANGES = ['add', 'remove', 'replace', 'reweight', 'move', 'double'
 export type Change = (typeof CHANGES)[number];
 
 export function planned(topology: Topology): Topology {
-  return carriedOut(topology, planSeats(topology));
+  return carriedOut(topology, planReplicas(topology));
 }
 
 /** Also where the plan says nothing is to be done. */
 export function carriedOut(topology: Topology, plan: Plan): Topology {
-  return changeSeats(topology, editsOf(topology, plan));
+  return changeReplicas(topology, editsOf(topology, plan));
 }
 
-/** Seats that somebody has to be given the data of. */
-export function carriedSeats(topology: Topology, plan: Plan): number {
+/** Replicas that somebody has to be given the data of. */
+export function movedReplicas(topology: Topology, plan: Plan): number {
   return movesOf(topology, plan).filter(({ to }) => to !== undefined).length;
 }
 

@@ -1,5 +1,5 @@
 /**
- * The fewest seats that have to move, exactly: a flow of least cost through partitions, domains and nodes. A seat that was
+ * The fewest replicas that have to move, exactly: a flow of least cost through partitions, domains and nodes. A replica that was
  * there costs nothing, a new one 1. The bounds of domains and the shares are the planner's; how it gets there is not.
  */
 import { domainsOf } from '../../src/placement/domains.ts';
@@ -72,7 +72,7 @@ class Flow {
   }
 }
 
-/** Fewest new seats of any plan with the same spread and the same shares. Throws if there is no such plan at all. */
+/** Fewest new replicas of any plan with the same spread and the same shares. Throws if there is no such plan at all. */
 export function fewestMoves(topology: Topology, placed: PlacedClass, { shares }: ClassPlan): number {
   const domains = domainsOf(topology.members, placed);
   const flow = new Flow();
@@ -89,22 +89,22 @@ export function fewestMoves(topology: Topology, placed: PlacedClass, { shares }:
     edge(node, sink, Math.floor(share + EPSILON), Math.ceil(share - EPSILON));
     return node;
   });
-  for (const { seats } of placed.placements) {
+  for (const { replicas } of placed.placements) {
     const inFlow = domains.all.map(() => flow.node());
-    flow.edge(source, inFlow[0] as number, 0, domains.seats);
+    flow.edge(source, inFlow[0] as number, 0, domains.replicas);
     for (const domain of domains.all) {
       for (const { index, low, high } of domain.children)
         edge(inFlow[domain.index] as number, inFlow[index] as number, low, high);
       if (domain.level !== 'host') continue;
       for (let node = domain.first; node < domain.end; node += 1) {
-        const isNew = !seats.some(({ actor }) => actor === domains.nodes[node]?.actor);
+        const isNew = !replicas.some(({ actor }) => actor === domains.nodes[node]?.actor);
         flow.edge(inFlow[domain.index] as number, nodes[node] as number, 0, 1, isNew ? 1 : 0);
       }
     }
   }
   const { sent, cost } = flow.send(source, sink);
   const moves = cost + must * MUST;
-  if (sent !== domains.seats * placed.placements.length || moves < 0 || moves >= MUST)
+  if (sent !== domains.replicas * placed.placements.length || moves < 0 || moves >= MUST)
     throw new Error('no plan keeps these bounds and shares');
   return moves;
 }

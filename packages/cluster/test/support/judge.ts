@@ -3,12 +3,12 @@
  * condition that nobody could be given more at the cost of somebody who has more, order by counting.
  */
 import type { ClassPlan, Plan } from '../../src/placement/plan.ts';
-import { seatsAt } from '../../src/placement/moves.ts';
+import { replicasAt } from '../../src/placement/moves.ts';
 import type { Member, PlacementClass, Topology } from '../../src/topology/topology.ts';
 
 const EPSILON = 1e-6;
 
-/** Who may hold seats. */
+/** Who may hold replicas. */
 export function candidatesOf(topology: Topology): readonly Member[] {
   return topology.members.filter(({ state, weight }) => state === 'active' && weight > 0);
 }
@@ -35,7 +35,7 @@ function distinct<T>(list: readonly T[]): number {
 
 const rackName = ({ dc, rack }: Member): string => `${dc}/${rack}`;
 
-/** How many seats a partition can have at the most. */
+/** How many replicas a partition can have at the most. */
 function roomOf(candidates: readonly Member[], wanted: PlacementClass): number {
   const hosts = (members: readonly Member[]): number => distinct(members.map(({ host }) => host));
   if (wanted.copiesByDc.length === 0) return Math.min(wanted.copies, hosts(candidates));
@@ -52,14 +52,14 @@ export function spreadFaults(topology: Topology, wanted: PlacementClass, planned
   const places = placesOf(candidates);
   const faults = new Set<string>();
   const width = roomOf(candidates, wanted);
-  if (planned.width !== width) faults.add(`${planned.width} seats a partition, not ${width}`);
+  if (planned.width !== width) faults.add(`${planned.width} replicas a partition, not ${width}`);
   for (let partition = 0; partition < 2 ** topology.partitionBits; partition += 1) {
-    const row = seatsAt(planned, partition).map((actor) => byActor.get(actor));
-    const seats = row.filter((one) => one !== undefined);
-    if (seats.length !== width) faults.add(`partition ${partition}: a seat of nobody`);
-    if (distinct(seats.map(({ host }) => host)) !== seats.length)
-      faults.add(`partition ${partition}: two seats on a host`);
-    for (const fault of unevenDomains(places, wanted, seats)) faults.add(fault);
+    const row = replicasAt(planned, partition).map((actor) => byActor.get(actor));
+    const replicas = row.filter((one) => one !== undefined);
+    if (replicas.length !== width) faults.add(`partition ${partition}: a replica of nobody`);
+    if (distinct(replicas.map(({ host }) => host)) !== replicas.length)
+      faults.add(`partition ${partition}: two replicas on a host`);
+    for (const fault of unevenDomains(places, wanted, replicas)) faults.add(fault);
   }
   return [...faults];
 }
@@ -80,19 +80,19 @@ function placesOf(candidates: readonly Member[]): Places {
   return { racks: distinct(candidates.map(rackName)), dcs };
 }
 
-function unevenDomains(places: Places, wanted: PlacementClass, seats: readonly Member[]): readonly string[] {
+function unevenDomains(places: Places, wanted: PlacementClass, replicas: readonly Member[]): readonly string[] {
   const faults: string[] = [];
   if (wanted.copiesByDc.length === 0) {
-    const racks = Math.min(seats.length, places.racks);
-    if (distinct(seats.map(rackName)) < racks) faults.push(`fewer than ${racks} racks`);
-    const dcs = Math.min(seats.length, places.dcs.length);
-    if (distinct(seats.map(({ dc }) => dc)) < dcs) faults.push(`fewer than ${dcs} data centres`);
+    const racks = Math.min(replicas.length, places.racks);
+    if (distinct(replicas.map(rackName)) < racks) faults.push(`fewer than ${racks} racks`);
+    const dcs = Math.min(replicas.length, places.dcs.length);
+    if (distinct(replicas.map(({ dc }) => dc)) < dcs) faults.push(`fewer than ${dcs} data centres`);
   }
   for (const { dc, hosts, racks } of places.dcs) {
-    const here = seats.filter((one) => one.dc === dc);
+    const here = replicas.filter((one) => one.dc === dc);
     const asked = wanted.copiesByDc.find((one) => one.dc === dc)?.copies ?? 0;
     if (wanted.copiesByDc.length > 0 && here.length !== Math.min(asked, hosts))
-      faults.push(`${here.length} seats in ${dc}`);
+      faults.push(`${here.length} replicas in ${dc}`);
     const counts = new Map<string, number>();
     for (const { rack } of here) counts.set(rack, (counts.get(rack) ?? 0) + 1);
     const most = Math.max(0, ...counts.values());
@@ -104,10 +104,10 @@ function unevenDomains(places: Places, wanted: PlacementClass, seats: readonly M
   return faults;
 }
 
-/** Seats of each candidate at this place of the order and behind it. */
+/** Replicas of each candidate at this place of the order and behind it. */
 export function countsFrom(topology: Topology, planned: ClassPlan, place: number): ReadonlyMap<number, number> {
   const counts = new Map(candidatesOf(topology).map(({ actor }) => [actor, 0]));
-  for (const [at, actor] of planned.seats.entries())
+  for (const [at, actor] of planned.replicas.entries())
     if (at % planned.width >= place) counts.set(actor, (counts.get(actor) ?? 0) + 1);
   return counts;
 }
@@ -118,13 +118,13 @@ export function balanceFaults(topology: Topology, planned: ClassPlan): readonly 
     const share = planned.shares.get(actor) ?? 0;
     return Math.abs(count - share) < 1 - EPSILON || Math.abs(count - share) < EPSILON
       ? []
-      : [`actor ${actor} has ${count} seats, its share is ${share}`];
+      : [`actor ${actor} has ${count} replicas, its share is ${share}`];
   });
 }
 
 /**
  * Shares are fair: who has less for its weight than another is kept from more by a limit. The limits are counted from the
- * plan: a domain in which every partition has as many seats as any partition has takes no more; the other way round less.
+ * plan: a domain in which every partition has as many replicas as any partition has takes no more; the other way round less.
  */
 export function fairnessFaults(topology: Topology, wanted: PlacementClass, planned: ClassPlan): readonly string[] {
   const candidates = candidatesOf(topology);
@@ -139,7 +139,7 @@ export function fairnessFaults(topology: Topology, wanted: PlacementClass, plann
     for (const domain of domainsOf(one)) share.set(domain, (share.get(domain) ?? 0) + own);
   }
   if (Math.abs(total - planned.width * partitions) > EPSILON) return [`shares of ${total} in all`];
-  // Full, or at its least: a whole number of seats in every partition.
+  // Full, or at its least: a whole number of replicas in every partition.
   const isWhole = (domain: string): boolean => {
     const each = (share.get(domain) ?? 0) / partitions;
     return Math.abs(each - Math.round(each)) < EPSILON;
@@ -190,16 +190,17 @@ export function silenceFaults(
       .flatMap(({ partitions }) => partitions)
       .sort((a, b) => a - b)
       .join(' ');
-  const seen = (sees: (seats: readonly Member[]) => boolean): string =>
+  const seen = (sees: (replicas: readonly Member[]) => boolean): string =>
     Array.from({ length: 2 ** topology.partitionBits }, (_, partition) => partition)
-      .filter((partition) => sees(seatsAt(planned, partition).map((actor) => byActor.get(actor) as Member)))
+      .filter((partition) => sees(replicasAt(planned, partition).map((actor) => byActor.get(actor) as Member)))
       .join(' ');
-  const shares = (nameOf: (one: Member) => string): ((seats: readonly Member[]) => boolean) => {
+  const shares = (nameOf: (one: Member) => string): ((replicas: readonly Member[]) => boolean) => {
     const isSpread = distinct(candidates.map(nameOf)) > 1;
-    return (seats) => isSpread && distinct(seats.map(nameOf)) < seats.length;
+    return (replicas) => isSpread && distinct(replicas.map(nameOf)) < replicas.length;
   };
   const faults: string[] = [];
-  if (reported('seats') !== seen((seats) => seats.length < wanted.copies)) faults.push('missing seats are not told');
+  if (reported('replicas') !== seen((replicas) => replicas.length < wanted.copies))
+    faults.push('missing replicas are not told');
   if (reported('rack') !== seen(shares(rackName))) faults.push('shared racks are not told');
   if (wanted.copiesByDc.length === 0 && reported('dc') !== seen(shares(({ dc }) => dc)))
     faults.push('shared data centres are not told');

@@ -12,7 +12,7 @@ export function member(id: string, actor: number, place: Partial<Member> = {}): 
   return { id, actor, host: `host-${id}`, rack: 'rack', dc: 'dc', weight: 100, state: 'active', ...place };
 }
 
-/** A cluster with these members, without seats. */
+/** A cluster with these members, without replicas. */
 export function clusterOf(members: readonly Member[], partitionBits: number, ...classes: PlacementClass[]): Topology {
   const first = bootstrap({
     clusterId: 'test',
@@ -49,12 +49,12 @@ export function drawMembers(random: SimRandom, nodes: number): Member[] {
     () => 50 + random.below(200),
     () => random.pick([1, 100, 65_535]),
   ]);
-  const homes = Array.from({ length: Math.ceil(nodes / perHost) }, (_, host) => {
+  const locations = Array.from({ length: Math.ceil(nodes / perHost) }, (_, host) => {
     const dc = random.below(dcs);
     return { host: `host-${host}`, dc: `dc-${dc}`, rack: `rack-${random.below(1 + random.below(racks))}` };
   });
   return Array.from({ length: nodes }, (_, node) =>
-    member(`node-${node}`, node + 1, { ...random.pick(homes), weight: weigh() }),
+    member(`node-${node}`, node + 1, { ...random.pick(locations), weight: weigh() }),
   );
 }
 

@@ -8,7 +8,7 @@ import { CodecError } from '@torc/base/errors';
 import { SimRandom } from '@torc/sim/random';
 import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
 import { addMember, bootstrap, changeMember } from '../../src/topology/edits.ts';
-import { changeSeats } from '../../src/topology/seat-edits.ts';
+import { changeReplicas } from '../../src/topology/replica-edits.ts';
 import type { Topology } from '../../src/topology/topology.ts';
 import { planned } from '../support/changes.ts';
 import { drawCluster } from '../support/worlds.ts';
@@ -25,12 +25,12 @@ function example(): Topology {
     buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'two' }],
   });
   const at = { placementClass: 'two' };
-  const seated = changeSeats(first, [
+  const placed = changeReplicas(first, [
     { ...at, partition: 0, kind: 'add', to: 1 },
     { ...at, partition: 1, kind: 'add', to: 1 },
   ]);
-  const joined = addMember(seated, { id: 'n2', host: 'h2', ...place });
-  return changeSeats(changeMember(joined, 2, { state: 'active' }), [{ ...at, partition: 1, kind: 'add', to: 2 }]);
+  const joined = addMember(placed, { id: 'n2', host: 'h2', ...place });
+  return changeReplicas(changeMember(joined, 2, { state: 'active' }), [{ ...at, partition: 1, kind: 'add', to: 2 }]);
 }
 
 function resealed(bytes: Uint8Array): Uint8Array {

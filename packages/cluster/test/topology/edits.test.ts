@@ -37,14 +37,14 @@ function refuses(edit: () => Topology, why: RegExp): void {
   assert.throws(edit, (error) => error instanceof TopologyError && why.test(error.message));
 }
 
-test('the first document has one active member that votes, and no seats', () => {
+test('the first document has one active member that votes, and no replicas', () => {
   const topology = fresh();
   assert.equal(topology.epoch, 1);
   assert.deepEqual(topology.voters, [1]);
   assert.deepEqual(topology.members, [{ id: 'n1', ...PLACE, actor: 1, state: 'active' }]);
   assert.deepEqual(
     topology.classes[0]?.placements,
-    Array.from({ length: 4 }, () => ({ number: 0, seats: [] })),
+    Array.from({ length: 4 }, () => ({ number: 0, replicas: [] })),
   );
 });
 
@@ -71,19 +71,19 @@ test('an actor number is never given again', () => {
   );
 });
 
-test('a member that votes or holds seats cannot go', () => {
+test('a member that votes or holds replicas cannot go', () => {
   refuses(() => removeMember(three(), 1), /a is a voter/);
-  refuses(() => removeMember(three(), 2), /b still holds seats of class class/);
+  refuses(() => removeMember(three(), 2), /b still holds replicas of class class/);
   refuses(() => removeMember(three(), 9), /actor 9 is no member/);
 });
 
-test('children of a doubled partition have its seats under a higher number', () => {
+test('children of a doubled partition have its replicas under a higher number', () => {
   const before = three();
   const after = doublePartitions(before);
   assert.equal(after.partitionBits, 3);
   for (const [partition, placement] of (after.classes[0]?.placements ?? []).entries()) {
     const parent = before.classes[0]?.placements[partition >>> 1];
-    assert.deepEqual(placement, { number: (parent?.number ?? 0) + 1, seats: parent?.seats });
+    assert.deepEqual(placement, { number: (parent?.number ?? 0) + 1, replicas: parent?.replicas });
   }
   refuses(() => doublePartitions({ ...fresh(), partitionBits: 14 }), /16384 partitions: the most/);
 });
@@ -93,8 +93,8 @@ test('edits that break a rule are refused, each with its reason', () => {
   refuses(() => addMember(fresh(), { id: 'n 2', ...PLACE }), /"n 2" cannot name/);
   refuses(() => addMember(fresh(), { id: 'n2', ...PLACE, rack: 'r2' }), /host h1 stands in two places/);
   refuses(() => addMember(fresh(), { id: 'n2', ...PLACE, weight: 1.5 }), /1.5 cannot be the weight/);
-  refuses(() => changeMember(three(), 1, { host: 'host-b' }), /two seats on host host-b/);
-  refuses(() => changeMember(three(), 1, { state: 'joining' }), /still joining and holds a seat/);
+  refuses(() => changeMember(three(), 1, { host: 'host-b' }), /two replicas on host host-b/);
+  refuses(() => changeMember(three(), 1, { state: 'joining' }), /still joining and holds a replica/);
   refuses(() => setVoters(fresh(), []), /0 voters/);
   refuses(() => setVoters(fresh(), [2]), /voter 2 is no member/);
   refuses(() => setVoters(three(), [1, 1]), /twice the same/);

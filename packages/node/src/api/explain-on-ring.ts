@@ -9,10 +9,10 @@ import type { Dot } from '@torc/base/record/dot';
 import type { TorcRecord } from '@torc/base/record/record';
 import { demandOf, isMet } from '@torc/cluster/quorum/demand';
 import { levelText, NAMED_LEVELS, type Level } from '@torc/base/level';
-import type { Seat } from '@torc/cluster/topology/topology';
+import type { PlacedReplica } from '@torc/cluster/topology/topology';
 import { fetchRecord } from '../peers/fetch-record.ts';
 import type { Member } from '../membership/member.ts';
-import type { Home } from '../membership/ring-view.ts';
+import type { KeyLocation } from '../membership/ring-view.ts';
 import { confirmLeader } from '../scan/key-lister.ts';
 
 /** One line each, `name: what`, as `explainKey` gives them. */
@@ -24,17 +24,19 @@ export async function explainOnRing(
   deadlineMs: number,
 ): Promise<string[]> {
   const { ring } = member;
-  const home = ring.homeOf(bucket, key);
-  if (home === undefined) return [`key: there is no bucket ${bucket}`];
+  const location = ring.locate(bucket, key);
+  if (location === undefined) return [`key: there is no bucket ${bucket}`];
   const position = positionOf(key, 0, key.length);
-  const { partition, placement } = home;
+  const { partition, placement } = location;
   const lines = [
-    `key: bucket ${bucket} (${home.bucket.name}), slot ${slotOf(position)}, position 0x${position.toString(16).padStart(8, '0')}`,
-    `rule: ${home.bucket.conflict}`,
-    `partition: ${partition} of class ${home.bucket.placementClass}, placement ${placement.number}, epoch ${ring.epoch}`,
+    `key: bucket ${bucket} (${location.bucket.name}), slot ${slotOf(position)}, position 0x${position.toString(16).padStart(8, '0')}`,
+    `rule: ${location.bucket.conflict}`,
+    `partition: ${partition} of class ${location.bucket.placementClass}, placement ${placement.number}, epoch ${ring.epoch}`,
   ];
-  const held = await Promise.all(placement.seats.map((seat) => heldAt(member, home, seat, key, deadlineMs)));
-  const seats = placement.seats.map((seat, at) => seatLine(member, seat, at, held[at] as string));
+  const held = await Promise.all(
+    placement.replicas.map((replica) => heldAt(member, location, replica, key, deadlineMs)),
+  );
+  const replicas = placement.replicas.map((replica, at) => replicaLine(member, replica, at, held[at] as string));
   const { leaders } = member;
   const led = leaders.partitionAt(bucket, position) ?? 0;
   // A node without a replica learns the leader by asking.
@@ -47,41 +49,42 @@ export async function explainOnRing(
   const impossible = leaders.impossible(led, level);
   const read =
     impossible === undefined
-      ? ledReadLines(member, home, level, leader, held)
+      ? ledReadLines(member, location, level, leader, held)
       : [`read: at ${levelText(level)}: ${impossible.text}`];
-  return [...lines, ...seats, ...read, leaderLine];
+  return [...lines, ...replicas, ...read, leaderLine];
 }
 
 /** What a read finds, which the leader answers, and which replicas hold the same. */
 function ledReadLines(
   member: Member,
-  { placement }: Home,
+  { placement }: KeyLocation,
   level: Level,
   leader: number | undefined,
   held: readonly string[],
 ): string[] {
-  const answered = held[placement.seats.findIndex(({ actor }) => actor === leader)];
+  const answered = held[placement.replicas.findIndex(({ actor }) => actor === leader)];
   if (answered === undefined) return [`read: at ${levelText(level)}: no leader is known`];
-  const homes = placement.seats.filter((_, at) => held[at] === answered).map(({ actor }) => actor);
+  const agreeing = placement.replicas.filter((_, at) => held[at] === answered).map(({ actor }) => actor);
   const { ring } = member;
-  const replicas = placement.seats
+  const replicas = placement.replicas
     .filter(({ counted }) => counted)
     .map(({ actor }) => ({ node: actor, dc: ring.dcOf(actor) }));
   const met = NAMED_LEVELS.filter((named) => {
     const demand = demandOf(named, replicas, ring.dcOf(ring.actor));
     if ('impossible' in demand) return false;
-    if (demand.weak !== undefined) return isMet(demand.weak, homes);
-    return homes.length >= demand.disks && demand.beyond.every((quorum) => isMet(quorum, homes));
+    if (demand.weak !== undefined) return isMet(demand.weak, agreeing);
+    return agreeing.length >= demand.disks && demand.beyond.every((quorum) => isMet(quorum, agreeing));
   });
-  const names = homes.map((actor) => nameOf(member, actor));
+  const names = agreeing.map((actor) => nameOf(member, actor));
   return [`read: at ${levelText(level)}: ${answered}`, `homes: ${names.join(', ')}`, `met: ${met.join(', ')}`];
 }
 
-function seatLine({ ring, peers }: Member, seat: Seat, at: number, held: string): string {
-  const { actor, filling } = seat;
+/** The labels `seat`, `filling` and `homes` are part of the published reply. */
+function replicaLine({ ring, peers }: Member, replica: PlacedReplica, at: number, held: string): string {
+  const { actor, rebuilding } = replica;
   const found = ring.member(actor);
   const isHere = actor === ring.actor;
-  const state = !isHere && peers.isDown(actor) ? 'down' : filling ? 'filling' : 'votes';
+  const state = !isHere && peers.isDown(actor) ? 'down' : rebuilding ? 'filling' : 'votes';
   const place = `${found?.id ?? actor}${isHere ? ' (this node)' : ''}, dc ${found?.dc ?? ''}, rack ${found?.rack ?? ''}`;
   return `seat ${at + 1}: ${place}, ${state}: ${held}`;
 }
@@ -89,13 +92,13 @@ function seatLine({ ring, peers }: Member, seat: Seat, at: number, held: string)
 /** What one replica holds, or why it does not say. */
 async function heldAt(
   member: Member,
-  home: Home,
-  { actor }: Seat,
+  location: KeyLocation,
+  { actor }: PlacedReplica,
   key: Uint8Array,
   deadlineMs: number,
 ): Promise<string> {
   const { ring, peers, node } = member;
-  const { db: bucket } = home.bucket;
+  const { db: bucket } = location.bucket;
   try {
     const reply = await (actor === ring.actor
       ? fetchRecord(node, bucket, key)

@@ -90,8 +90,8 @@ function recordLines(record: TorcRecord, wallMs: number, pendingBatch: number): 
     const fate = isLive(sibling, wallMs) ? '' : sibling.tombstone === true ? '' : ' (expired)';
     return `${at === 0 ? 'winner' : 'sibling'}: dot (${sibling.dot.actor}, ${sibling.dot.stamp}), ${what}${expiry}${fate}`;
   });
-  const clock = record.clock.map(({ actor, since, upto }) => `${actor}: ${since}..${upto}`).join(', ');
-  lines.push(`clock: ${clock}`);
+  const vector = record.vector.map(({ actor, since, upto }) => `${actor}: ${since}..${upto}`).join(', ');
+  lines.push(`clock: ${vector}`);
   lines.push(pendingBatch === 0 ? 'durable: yes' : `durable: not before batch ${pendingBatch} is synced`);
   return lines;
 }

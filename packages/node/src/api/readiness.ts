@@ -1,12 +1,12 @@
 /** When a member that has started can serve. */
-import type { Seat } from '@torc/cluster/topology/topology';
+import type { PlacedReplica } from '@torc/cluster/topology/topology';
 import type { Member } from '../membership/member.ts';
 import { canElect } from '../peers/reachable.ts';
 
 /** Whether its peers accept its disk, and commands can go to a leader in every partition that can have one. */
 export function canServe(member: Member): boolean {
-  const { leaders, peers, standing } = member;
-  if (standing.state !== 'sound') return false;
+  const { leaders, peers, recoveryStatus } = member;
+  if (recoveryStatus.state !== 'sound') return false;
   // Without a majority a node serves from copies and hints, unless its peers run a release without leaders.
   return everyPartition(member, (partition, replicas) =>
     canElect(member, replicas) ? leaders.routeTo(partition) !== undefined : peers.unlike.size === 0,
@@ -28,12 +28,12 @@ export function hasMet(member: Member, names: readonly string[]): boolean {
 
 function everyPartition(
   { leaders, ring }: Member,
-  holds: (partition: number, replicas: readonly Seat[]) => boolean,
+  holds: (partition: number, replicas: readonly PlacedReplica[]) => boolean,
 ): boolean {
   const { buckets, classes } = ring.topology;
   return classes.every(({ name, placements }) => {
     const bucket = buckets.find(({ placementClass }) => placementClass === name);
     const first = bucket === undefined ? undefined : leaders.partitionAt(bucket.db, 0);
-    return first === undefined || placements.every(({ seats }, at) => holds(first + at, seats));
+    return first === undefined || placements.every(({ replicas }, at) => holds(first + at, replicas));
   });
 }

@@ -42,7 +42,7 @@ export const DEFAULT_RING_API: RingApiOptions = { readLevel: 'quorum', writeLeve
 export interface RingFigures {
   readonly members: readonly MemberStatus[];
   /** What this member thinks of itself. */
-  readonly standing: RecoveryState;
+  readonly recoveryStatus: RecoveryState;
   readonly epoch: number;
   /** Joins with a leader since the start, by how they ended. */
   readonly exchanges: ReadonlyMap<string, number>;
@@ -118,14 +118,14 @@ export class RingApi {
   }
 
   /** What this member thinks of itself. */
-  get standing(): RecoveryState {
-    return this.#member.standing.state;
+  get recoveryStatus(): RecoveryState {
+    return this.#member.recoveryStatus.state;
   }
 
   /** Whether clients may be sent here. An election does not end that: commands wait for it. */
   get isReady(): boolean {
     this.#hasServed ||= canServe(this.#member);
-    return this.#hasServed && this.standing === 'sound';
+    return this.#hasServed && this.recoveryStatus === 'sound';
   }
 
   /** Whether this member serves, together with every other one. */
@@ -150,10 +150,10 @@ export class RingApi {
 
   /** What is counted and measured of the ring here: for metrics and logs, which ask often. */
   figures(): RingFigures {
-    const { leaders, peers, ring, standing } = this.#member;
+    const { leaders, peers, ring, recoveryStatus } = this.#member;
     return {
       members: memberStatuses(this.#member),
-      standing: standing.state,
+      recoveryStatus: recoveryStatus.state,
       epoch: ring.epoch,
       exchanges: leaders.joins,
       requests: leaders.counts,

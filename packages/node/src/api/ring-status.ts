@@ -1,6 +1,7 @@
 /**
  * The cluster as one member sees it, as plain data for people and tools: who belongs to it, who is up, who holds which
- * replicas and how many of them are rebuilding, and what this member's joins came to.
+ * replicas and how many of them are rebuilding, and what this member's joins came to. The names of the fields
+ * are published: `seats` are replicas, `filling` is rebuilding, and `standing` is the recovery status.
  */
 import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { LeaderRing } from '../leader/leader-ring.ts';
@@ -67,7 +68,7 @@ export interface RingStatus {
 }
 
 export function ringStatus(member: Member): RingStatus {
-  const { leaders, ring, standing } = member;
+  const { leaders, ring, recoveryStatus } = member;
   const { buckets, clusterId, epoch, classes, partitionBits } = ring.topology;
   const leadersOf = (placementClass: string, partitions: number): readonly number[] | undefined => {
     const db = buckets.find((bucket) => bucket.placementClass === placementClass)?.db;
@@ -80,12 +81,12 @@ export function ringStatus(member: Member): RingStatus {
     epoch,
     node: ring.member(ring.actor)?.id ?? '',
     actor: ring.actor,
-    standing: standing.state,
+    standing: recoveryStatus.state,
     partitions: 2 ** partitionBits,
     members: memberStatuses(member),
     classes: classes.map(({ name, copies, placements: placed }) => {
       const led = leadersOf(name, placed.length);
-      const seats = placed.map((one) => one.seats.map(({ actor, filling }) => (filling ? -actor : actor)));
+      const seats = placed.map((one) => one.replicas.map(({ actor, rebuilding }) => (rebuilding ? -actor : actor)));
       return { name, copies, seats, ...(led === undefined ? {} : { leaders: led }) };
     }),
     exchanges: Object.fromEntries(leaders.joins),
@@ -115,13 +116,13 @@ export function memberStatuses({ ring, peers }: Pick<Member, 'ring' | 'peers'>):
   const { members, classes } = ring.topology;
   const held = new Map(members.map(({ actor }) => [actor, { seats: 0, firstSeats: 0, fillingSeats: 0 }]));
   for (const { placements } of classes) {
-    for (const { seats } of placements) {
-      for (const [i, { actor, filling }] of seats.entries()) {
+    for (const { replicas } of placements) {
+      for (const [i, { actor, rebuilding }] of replicas.entries()) {
         const counts = held.get(actor);
         if (counts === undefined) continue;
         counts.seats += 1;
         if (i === 0) counts.firstSeats += 1;
-        if (filling) counts.fillingSeats += 1;
+        if (rebuilding) counts.fillingSeats += 1;
       }
     }
   }

@@ -7,7 +7,7 @@ export interface SlotRange {
   /** The last one of the range. */
   readonly to: number;
   /** The actors of its replicas. The first takes what clients send to a master. */
-  readonly homes: readonly number[];
+  readonly replicas: readonly number[];
 }
 
 /**
@@ -20,14 +20,14 @@ export function slotRanges(topology: Topology, db: number, isDown: (actor: numbe
   const { placements } = classOf(topology, bucket.placementClass);
   const perPartition = SLOT_COUNT / placements.length;
   const ranges: SlotRange[] = [];
-  for (const [partition, { seats }] of placements.entries()) {
-    const actors = seats.map(({ actor }) => actor);
-    const homes = [...actors.filter((actor) => !isDown(actor)), ...actors.filter(isDown)];
+  for (const [partition, placement] of placements.entries()) {
+    const actors = placement.replicas.map(({ actor }) => actor);
+    const replicas = [...actors.filter((actor) => !isDown(actor)), ...actors.filter(isDown)];
     const from = partition * perPartition;
     const to = from + perPartition - 1;
     const last = ranges.at(-1);
-    if (last !== undefined && last.homes.join() === homes.join()) ranges[ranges.length - 1] = { ...last, to };
-    else ranges.push({ from, to, homes });
+    if (last !== undefined && last.replicas.join() === replicas.join()) ranges[ranges.length - 1] = { ...last, to };
+    else ranges.push({ from, to, replicas });
   }
   return ranges;
 }

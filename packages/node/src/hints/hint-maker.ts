@@ -10,7 +10,7 @@
  *    runs again at the next leader: the hint would bring it back as a second sibling.
  */
 import { Refusal } from '@torc/base/errors';
-import { covers, type Clock as RecordClock } from '@torc/base/record/clock';
+import { covers, type VersionVector } from '@torc/base/record/version-vector';
 import { encodedBytes } from '@torc/base/record/codec';
 import { hintActorOf } from '@torc/base/record/dot';
 import { PRUNE_ABOVE_ENTRIES } from '@torc/base/record/prune';
@@ -31,7 +31,7 @@ const REMEMBERED_KEYS = 4096;
 export interface HintedWrite {
   readonly key: EngineKey;
   readonly next: NextVersion;
-  readonly context: RecordClock | undefined;
+  readonly context: VersionVector | undefined;
   /** The merge of the copies and hints that were asked. */
   readonly base: TorcRecord | undefined;
   /** A whole copy on this node is among them. */
@@ -56,9 +56,9 @@ export class HintMaker {
 
   /** Throws a `Refusal`. */
   make(write: HintedWrite): TorcRecord {
-    const { engine, identity, limits, replica, stamps } = this.#node;
+    const { engine, identity, limits, recordStore, stamps } = this.#node;
     const { key, next, context, base, sentStamp } = write;
-    replica.requireSizes(key.end - key.start, next.valueEnd - next.valueStart);
+    recordStore.requireSizes(key.end - key.start, next.valueEnd - next.valueStart);
     if (this.#heldBytes() >= MOST_HINT_BYTES) {
       const text =
         'this node holds as many hints as it may: bring back a majority of the replicas; nothing was written';
@@ -74,7 +74,7 @@ export class HintMaker {
     requireFewSiblings(record, encodedBytes(record), limits.siblings);
     if (context === undefined || base === undefined || !this.keepsSiblings(key) || !mayBeUndone(base, context))
       return record;
-    const newest = base.clock.findLast(({ actor }) => actor === dot.actor)?.upto ?? 0;
+    const newest = base.vector.findLast(({ actor }) => actor === dot.actor)?.upto ?? 0;
     return writeRecord(undefined, next.version(0), dot, {
       context,
       lineageFloor: Math.max(options.lineageFloor, newest),
@@ -88,17 +88,17 @@ export class HintMaker {
     const last = this.#lastStamps.get(text) ?? stamp;
     this.#lastStamps.delete(text);
     // A replica holds each hint until its copy has it.
-    if (hasCopy) return this.#node.replica.lineageFloor;
+    if (hasCopy) return this.#node.recordStore.lineageFloor;
     if (this.#lastStamps.size >= REMEMBERED_KEYS) this.#lastStamps.clear();
     this.#lastStamps.set(text, stamp);
     return last;
   }
 }
 
-/** Leaving siblings out may cost an interval. With a long clock a false sibling is the smaller harm, as in pruning. */
-function mayBeUndone({ clock, siblings }: TorcRecord, context: RecordClock): boolean {
+/** Leaving siblings out may cost an interval. With a long vector a false sibling is the smaller harm, as in pruning. */
+function mayBeUndone({ vector, siblings }: TorcRecord, context: VersionVector): boolean {
   return (
-    clock.length < PRUNE_ABOVE_ENTRIES &&
+    vector.length < PRUNE_ABOVE_ENTRIES &&
     siblings.some(({ dot }) => dot.actor < hintActorOf(0) && !covers(context, dot))
   );
 }

@@ -42,7 +42,7 @@ export class Nearby {
     if (!this.#parts.hasCopy(partition)) return false;
     try {
       for (const key of keys) {
-        const record = this.#parts.node.replica.record(key);
+        const record = this.#parts.node.recordStore.record(key);
         if (record?.siblings[0]?.dot.actor !== NOBODY.actor) into.add(key, record);
       }
       return true;

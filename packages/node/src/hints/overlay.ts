@@ -2,10 +2,10 @@
  * The records that a command sees when it runs beside the leader: those that were gathered for it. Its writes are
  * collected, to become hints. So a command is written once, whichever way it is served.
  */
-import type { Clock as RecordClock } from '@torc/base/record/clock';
+import type { VersionVector } from '@torc/base/record/version-vector';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { EngineKey } from '@torc/storage/key';
-import type { Records } from '../api/coordinator.ts';
+import type { Records } from '../api/keyspace.ts';
 import type { NodeParts } from '../node.ts';
 import type { NextVersion, ReadView } from '../replica/views.ts';
 import { type Gathered, listOf } from './gathered.ts';
@@ -32,7 +32,7 @@ export class Overlay implements Records {
   }
 
   read(key: EngineKey, into: ReadView): boolean {
-    const [winner] = this.#node.replica.live(key.bucket, this.record(key));
+    const [winner] = this.#node.recordStore.live(key.bucket, this.record(key));
     into.pendingBatch = 0;
     into.live = winner !== undefined;
     if (winner !== undefined) into.show(winner);
@@ -51,14 +51,14 @@ export class Overlay implements Records {
     this.writeSeen(key, next, undefined);
   }
 
-  writeSeen(key: EngineKey, next: NextVersion, context: RecordClock | undefined): void {
+  writeSeen(key: EngineKey, next: NextVersion, context: VersionVector | undefined): void {
     const record = this.#make({ key, next, context, base: this.record(key) });
     this.#gathered.add(key, record);
     this.written.push(listOf([key], () => record));
   }
 
   requireSizes(keyBytes: number, valueBytes: number): void {
-    this.#node.replica.requireSizes(keyBytes, valueBytes);
+    this.#node.recordStore.requireSizes(keyBytes, valueBytes);
   }
 
   /** Nothing takes room before the command has ended. */
@@ -67,6 +67,6 @@ export class Overlay implements Records {
   }
 
   prepare(): void {
-    this.#node.replica.prepare();
+    this.#node.recordStore.prepare();
   }
 }

@@ -12,9 +12,9 @@ import type { Hints } from '@torc/cluster/leader/hints';
 import type { CommandName } from '@torc/cluster/leader/messages';
 import { isMet, type WeakDemand } from '@torc/cluster/quorum/demand';
 import type { EngineKey } from '@torc/storage/key';
-import { Coordinator } from '../api/coordinator.ts';
+import { Keyspace } from '../api/keyspace.ts';
 import {
-  type Carried,
+  type CommandResult,
   type CommandRunner,
   type LedCommand,
   type LedOutcome,
@@ -64,7 +64,7 @@ export class WeakCommand {
   #done: number[] = [];
   #awaited: number[] = [];
   #sinceMs = 0;
-  #kept: { readonly hints: Hints; readonly names: CommandName[]; readonly carried: Carried } | undefined;
+  #kept: { readonly hints: Hints; readonly names: CommandName[]; readonly result: CommandResult } | undefined;
 
   constructor(host: WeakHost, ask: WeakAsk) {
     this.#host = host;
@@ -159,16 +159,16 @@ export class WeakCommand {
     const { maker, node } = this.#host;
     const { command, sentStamp } = this.#ask;
     const overlay = new Overlay(node, this.#gathered, (write) => maker.make({ ...write, hasCopy, sentStamp }));
-    const carried = this.#host.runner().run(command.body, new Coordinator(overlay));
-    assert(!(carried instanceof Promise), 'gathered records are in memory');
+    const result = this.#host.runner().run(command.body, new Keyspace(overlay));
+    assert(!(result instanceof Promise), 'gathered records are in memory');
     const hints = this.#host.hints();
-    if (overlay.written.length > 0 && hints !== undefined) return this.#keep(hints, overlay.written, carried);
+    if (overlay.written.length > 0 && hints !== undefined) return this.#keep(hints, overlay.written, result);
     // A refusal here says nothing of the leader that had the write before.
     if (overlay.written.length > 0 || sentStamp > 0) return this.#refuse('this node cannot keep a hint now');
-    this.#answer(carried);
+    this.#answer(result);
   }
 
-  #keep(hints: Hints, written: readonly Uint8Array[], carried: Carried): void {
+  #keep(hints: Hints, written: readonly Uint8Array[], result: CommandResult): void {
     const { command, name, sentStamp } = this.#ask;
     const names = written.map((_, at) => (at === 0 ? name : this.#host.nextName()));
     const stamp = sentStamp > 0 ? sentStamp : this.#host.node.stamps.highest;
@@ -179,7 +179,7 @@ export class WeakCommand {
       this.#done.push(node);
       this.lost(node);
     };
-    this.#kept = { hints, names, carried };
+    this.#kept = { hints, names, result };
     this.#done = [];
     this.#await('keeps', this.#isEnough([this.#self]) ? [] : this.#reachable());
     for (const [at, changes] of written.entries()) {
@@ -195,15 +195,15 @@ export class WeakCommand {
 
   #endKeeping(waits: boolean): void {
     assert(this.#kept !== undefined, 'hints were made');
-    const { carried, hints } = this.#kept;
+    const { result, hints } = this.#kept;
     if (hints !== this.#host.hints()) return this.#ask.onEnd(unknownOutcome('the disk of this node refused the hint'));
     // Also where others were faster: after a crash a reader here would miss what was written here.
     if (!this.#done.includes(this.#self)) return;
-    if (this.#isEnough(this.#done) || (!waits && this.#ask.demand.isSloppy)) this.#answer(carried);
+    if (this.#isEnough(this.#done) || (!waits && this.#ask.demand.isSloppy)) this.#answer(result);
     else if (!waits) this.#ask.onEnd(unknownOutcome('too few replicas took the hint'));
   }
 
-  #answer({ heldBy, reply }: Carried): void {
+  #answer({ heldBy, reply }: CommandResult): void {
     const holders = this.#done;
     this.#ask.onEnd({ outcome: 'answered', reply: heldBy?.(holders) ?? reply, isWeak: true, disks: holders.length });
   }

@@ -176,12 +176,14 @@ export class EngineCopies implements Copies {
 
   gather(_partition: number, page: Changes, changed: (changes: Changes) => number): boolean {
     this.#marks.writes();
-    return this.#records.gather(page, this.#parts.replica, this.#writes, (changes) => this.onMerged(changed(changes)));
+    return this.#records.gather(page, this.#parts.recordStore, this.#writes, (changes) =>
+      this.onMerged(changed(changes)),
+    );
   }
 
   merge(_partition: number, changes: Changes, number = 0): Changes | 'had' | 'loading' {
     this.#marks.writes();
-    const merged = this.#records.merge(changes, this.#parts.replica, this.#writes);
+    const merged = this.#records.merge(changes, this.#parts.recordStore, this.#writes);
     if (typeof merged !== 'string') this.onMerged(number);
     return merged;
   }

@@ -53,7 +53,7 @@ export interface LeaderRingParts {
   readonly ring: RingView;
   readonly peers: Peers;
   readonly deadlines: Deadlines;
-  readonly standing: RecoveryStatus;
+  readonly recoveryStatus: RecoveryStatus;
   readonly requests: PlacementRequests;
   /** Names this start. */
   readonly life: number;
@@ -99,7 +99,7 @@ export class LeaderRing implements LeaderApi {
     this.#node = node;
     this.#placing = new Placing({ ...parts, engine });
     this.#streams = new WaitingStreams(parts);
-    parts.standing.onDoubt(() => this.#beginAgain());
+    parts.recoveryStatus.onDoubt(() => this.#beginAgain());
     this.#copies = new EngineCopies(node, () => this.#placing.partitions);
     this.#frames = new FrameBatches(engine.durableBatch);
     this.recovery = new Recovery({
@@ -214,7 +214,7 @@ export class LeaderRing implements LeaderApi {
   refused(): void {
     if (this.#isBehindDisk || this.#isClosed) return;
     this.#isBehindDisk = true;
-    this.#node.replica.led.isHalted = true;
+    this.#node.recordStore.led.isHalted = true;
     this.#parts.clock.setTimer(AGAIN_MS, () => this.#beginAgain());
   }
 
@@ -249,7 +249,7 @@ export class LeaderRing implements LeaderApi {
   }
 
   /** Commands of another node, or what became of this node's. */
-  told(from: number, body: Uint8Array): boolean {
+  onMessage(from: number, body: Uint8Array): boolean {
     this.#turnSoon();
     const receive = (): boolean => {
       this.router.receive(from, body, this.#parts.clock.monotonicMs());
@@ -337,7 +337,7 @@ export class LeaderRing implements LeaderApi {
     if (this.#isBehindDisk) return;
     const leadership = this.#leadership;
     leadership.flush(this.#parts.clock.monotonicMs());
-    for (const { to, message } of leadership.takeMessages()) this.#tell(to, message);
+    for (const { to, message } of leadership.takeMessages()) this.#send(to, message);
     // First: what was given up is not counted any more, and would seem to be committed.
     if (leadership.takeAbandoned()) this.#parts.abandoned(this.#agreedBatch);
     this.#frames.committed(leadership.committed);
@@ -351,14 +351,14 @@ export class LeaderRing implements LeaderApi {
     this.#parts.agreed(agreedBatch);
   }
 
-  #tell(to: number, message: Message): void {
+  #send(to: number, message: Message): void {
     const { peers } = this.#parts;
     // A later, smaller frame of a stream that ended just now might fit the queue, behind a hole.
     if (message.type === 'frame' && this.#streams.has(to)) return;
     const lead = { kind: 'lead', stamp: this.#node.stamps.last, body: encodeLeader(message, SCRATCH) } as const;
-    if (message.type === 'ack') peers.tellBack(to, lead);
+    if (message.type === 'ack') peers.sendBack(to, lead);
     // A stream has no hole: where a frame does not fit the queue, a new one begins.
-    else if (!peers.tell(to, lead) && message.type === 'frame' && peers.isConnected(to)) {
+    else if (!peers.send(to, lead) && message.type === 'frame' && peers.isConnected(to)) {
       const nowMs = this.#parts.clock.monotonicMs();
       this.#leadership.streamEnded(to, nowMs);
       this.#streams.add(to, nowMs + AGAIN_MS);

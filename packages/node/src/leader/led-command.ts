@@ -1,9 +1,9 @@
 /**
- * A client's command on its way to the leader of its keys: the door that was asked gives it, the door of the leader's node carries it out.
+ * A client's command on its way to the leader of its keys: the server that was asked gives it, the server of the leader's node carries it out.
  */
 import type { Level } from '@torc/base/level';
 import type { EngineKey } from '@torc/storage/key';
-import type { Coordinator } from '../api/coordinator.ts';
+import type { Keyspace } from '../api/keyspace.ts';
 import type { Rejected } from '../api/outcome.ts';
 import type { Recovery } from './recovery/recovery.ts';
 
@@ -14,7 +14,7 @@ export type WithoutMajority = (typeof WITHOUT_MAJORITY)[number];
 export interface LedCommand {
   /** Where all of its keys are. */
   readonly partition: number;
-  /** For the door at the leader, which alone reads it. An empty read only asks whether the leader leads. */
+  /** For the server at the leader, which alone reads it. An empty read only asks whether the leader leads. */
   readonly body: Uint8Array;
   readonly writes: boolean;
   readonly level: Level;
@@ -37,7 +37,7 @@ export function unknownOutcome(why: string): LedOutcome {
 }
 
 /** What a command did on the records of this node. */
-export interface Carried {
+export interface CommandResult {
   readonly reply: Uint8Array;
   /** The reply rests on what this batch wrote; 0: on nothing that is not committed. */
   readonly pendingBatch: number;
@@ -47,18 +47,18 @@ export interface Carried {
   readonly isForeseen: boolean;
 }
 
-/** Carries commands out on the records of this node: a door does. */
+/** Carries commands out on the records of this node: a server does. */
 export interface CommandRunner {
   /**
    * Runs a command in this turn, all of it. A promise: something has to be loaded first, and nothing was done; `run` is to be called again when the promise has
-   * settled. `coordinator`: in place of the node's own, for a command that runs beside the leader.
+   * settled. `keyspace`: in place of the node's own, for a command that runs beside the leader.
    */
-  run(body: Uint8Array, coordinator?: Coordinator): Carried | Promise<void>;
+  run(body: Uint8Array, keyspace?: Keyspace): CommandResult | Promise<void>;
   /** The keys of a command that may run beside the leader: a read, or a write that depends on nothing. Else undefined. */
   plainKeys(body: Uint8Array): readonly EngineKey[] | undefined;
 }
 
-/** What a door asks of a node whose partitions have leaders. */
+/** What a server asks of a node whose partitions have leaders. */
 export interface LeaderApi {
   /** For `torc recover`. */
   readonly recovery?: Pick<Recovery, 'reports' | 'recover'>;
@@ -67,7 +67,7 @@ export interface LeaderApi {
   /** Brings a command to the leader. `ended` is called once, unless the node is going down. */
   run(command: LedCommand, deadlineMs: number, ended: (outcome: LedOutcome) => void): void;
   /**
-   * Whether this node leads the partition and may run a command there now. Then the door runs it in this turn, on this node's records, and says `ran`. False:
+   * Whether this node leads the partition and may run a command there now. Then the server runs it in this turn, on this node's records, and says `ran`. False:
    * by way of `run`.
    */
   begins(partition: number): boolean;

@@ -63,7 +63,7 @@ export class Partitions {
   /** The actors whose replicas count for majorities, in order of preference. */
   countedOf(partition: number): number[] {
     const placement = this.#topology.classes[Math.floor(partition / PER_CLASS)]?.placements[partition % PER_CLASS];
-    return placement?.seats.filter(({ counted }) => counted).map(({ actor }) => actor) ?? [];
+    return placement?.replicas.filter(({ counted }) => counted).map(({ actor }) => actor) ?? [];
   }
 
   /** The keys of a partition, a range for each bucket, in the order of the engine's keys. */

@@ -21,7 +21,7 @@ import { Partitions } from './partitions.ts';
 export interface PlacingParts {
   readonly clock: Clock;
   readonly ring: RingView;
-  readonly standing: RecoveryStatus;
+  readonly recoveryStatus: RecoveryStatus;
   readonly engine: Engine;
 }
 
@@ -71,7 +71,9 @@ export class Placing {
     this.#look();
     const { actor } = this.#parts.ring;
     return [...this.partitions.all()]
-      .filter(({ placement: { seats } }) => seats.length > 1 && seats.some((seat) => seat.actor === actor))
+      .filter(
+        ({ placement: { replicas } }) => replicas.length > 1 && replicas.some((replica) => replica.actor === actor),
+      )
       .map(({ partition }) => partition);
   }
 
@@ -92,27 +94,27 @@ export class Placing {
   }
 
   #placeNewest(leadership: Leadership, copies: EngineCopies): void {
-    const { clock, ring, standing } = this.#parts;
+    const { clock, ring, recoveryStatus } = this.#parts;
     const { actor, topology } = ring;
-    if (this.#placed === topology || standing.state !== 'sound' || this.lacksMarks(copies)) return;
+    if (this.#placed === topology || recoveryStatus.state !== 'sound' || this.lacksMarks(copies)) return;
     this.#look();
     const isFirst = this.#placed === undefined;
     if (isFirst && !this.#hasRead(copies)) return;
     this.#placed = topology;
     for (const { partition, placement } of this.partitions.all()) {
-      const { number, seats } = placement;
+      const { number, replicas } = placement;
       if (this.#numbers.get(partition) === number) continue;
       this.#numbers.set(partition, number);
-      const next = { number, replicas: seats.map((seat) => ({ node: seat.actor, counts: seat.counted })) };
+      const next = { number, replicas: replicas.map((replica) => ({ node: replica.actor, counts: replica.counted })) };
       if (!isFirst) {
         const untilMs = this.#draining.get(partition)?.untilMs ?? clock.monotonicMs() + DRAIN_MS;
         this.#draining.set(partition, { placement: next, untilMs });
         continue;
       }
-      const isHeld = seats.some((seat) => seat.actor === actor && !seat.filling);
+      const isHeld = replicas.some((replica) => replica.actor === actor && !replica.rebuilding);
       const found = copies.found(partition) ?? (isHeld ? UNMARKED : undefined);
       // A single copy is all there is, whatever a salvage took from it.
-      const isAll = seats.length === 1 && found?.mark.copy.state === 'empty';
+      const isAll = replicas.length === 1 && found?.mark.copy.state === 'empty';
       leadership.place(partition, next, this.#based(partition, isAll ? UNMARKED : found), clock.monotonicMs());
     }
     this.#old = undefined;
@@ -128,7 +130,7 @@ export class Placing {
     if (this.#old?.topology === this.#looked) return true;
     const { ring } = this.#parts;
     for (const { partition, placement } of this.partitions.all()) {
-      if (!placement.seats.some(({ actor }) => actor === ring.actor) || !copies.isOld(partition)) continue;
+      if (!placement.replicas.some(({ actor }) => actor === ring.actor) || !copies.isOld(partition)) continue;
       if (!this.#isReading) void runAside(this.#parts.clock, this.#read());
       return false;
     }

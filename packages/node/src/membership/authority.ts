@@ -10,9 +10,9 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { skipEpoch } from '@torc/cluster/topology/edits';
-import { changeSeats, type SeatEdit } from '@torc/cluster/topology/seat-edits';
+import { changeReplicas, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
 import { TopologyError, type Topology } from '@torc/cluster/topology/topology';
-import type { ChangeSeats, SeatName, StartName } from '@torc/wire/peer/messages';
+import type { ChangeReplicas, ReplicaName, StartName } from '@torc/wire/peer/messages';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { Answer } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -30,7 +30,7 @@ export interface AuthorityParts {
   readonly ring: RingView;
   readonly peers: Peers;
   readonly stamps: StampSource;
-  readonly standing: RecoveryStatus;
+  readonly recoveryStatus: RecoveryStatus;
   readonly start: StartName;
 }
 
@@ -48,28 +48,28 @@ export class PlacementAuthority {
     return voters[0];
   }
 
-  serve(from: number, request: Pick<ChangeSeats, 'change' | 'seats'>, deadlineMs: number): Promise<Answer> {
+  serve(from: number, request: Pick<ChangeReplicas, 'change' | 'replicas'>, deadlineMs: number): Promise<Answer> {
     const isLate = (): boolean => this.#parts.clock.monotonicMs() >= deadlineMs;
     const turn = this.#turn.then(() => (isLate() ? NO_MAJORITY : this.#serve(from, request)));
     this.#turn = turn;
     return turn;
   }
 
-  async #serve(from: number, { change, seats }: Pick<ChangeSeats, 'change' | 'seats'>): Promise<Answer> {
-    const { ring, standing, peers, stamps } = this.#parts;
-    const isLoss = change === 'filling' && seats.length === 0;
+  async #serve(from: number, { change, replicas }: Pick<ChangeReplicas, 'change' | 'replicas'>): Promise<Answer> {
+    const { ring, recoveryStatus, peers, stamps } = this.#parts;
+    const isLoss = change === 'rebuilding' && replicas.length === 0;
     const isOwnLoss = isLoss && from === ring.actor;
-    if (PlacementAuthority.of(ring.topology) !== ring.actor || (standing.state !== 'sound' && !isOwnLoss)) {
+    if (PlacementAuthority.of(ring.topology) !== ring.actor || (recoveryStatus.state !== 'sound' && !isOwnLoss)) {
       return { kind: 'refused', code: 'not-authority', text: 'this node does not change the topology now' };
     }
     const members = ring.topology.members.length;
     // With this node they are a majority.
     const others = members >> 1;
     if (!(await this.#confirm(isOwnLoss ? Math.min(members - others, members - 1) : others))) return NO_MAJORITY;
-    const edits = isLoss ? this.#lossEdits(from) : this.#flagEdits(from, seats, change === 'filling');
-    if (edits.length === 0 && !isLoss) return { kind: 'seats-changed', document: ring.bytes };
+    const edits = isLoss ? this.#lossEdits(from) : this.#flagEdits(from, replicas, change === 'rebuilding');
+    if (edits.length === 0 && !isLoss) return { kind: 'replicas-changed', document: ring.bytes };
     try {
-      if (!(await ring.adopt(changeSeats(isOwnLoss ? skipEpoch(ring.topology) : ring.topology, edits)))) {
+      if (!(await ring.adopt(changeReplicas(isOwnLoss ? skipEpoch(ring.topology) : ring.topology, edits)))) {
         return { kind: 'refused', code: 'disk-full', text: 'the authority cannot write the topology' };
       }
     } catch (error) {
@@ -78,14 +78,14 @@ export class PlacementAuthority {
     }
     const document = ring.bytes;
     for (const { actor } of ring.topology.members)
-      peers.tell(actor, { kind: 'topology', stamp: stamps.last, document });
-    return (await this.#confirm(others)) ? { kind: 'seats-changed', document } : NO_MAJORITY;
+      peers.send(actor, { kind: 'topology', stamp: stamps.last, document });
+    return (await this.#confirm(others)) ? { kind: 'replicas-changed', document } : NO_MAJORITY;
   }
 
   /** Whether so many other members have this node's topology on disk, and no newer one. */
   #confirm(wanted: number): Promise<boolean> {
     if (wanted === 0) return Promise.resolve(true);
-    const { clock, peers, ring, standing, start } = this.#parts;
+    const { clock, peers, ring, recoveryStatus, start } = this.#parts;
     const { epoch, members } = ring.topology;
     const deadlineMs = clock.monotonicMs() + CONFIRM_MS;
     let [missing, open] = [wanted, members.length - 1];
@@ -99,7 +99,7 @@ export class PlacementAuthority {
             return;
           }
           open -= 1;
-          if (greeted?.epoch === epoch && (greeted.knows === undefined || standing.doubts > 0)) missing -= 1;
+          if (greeted?.epoch === epoch && (greeted.knows === undefined || recoveryStatus.doubts > 0)) missing -= 1;
           if (missing === 0 || open < missing) resolve(missing === 0 && ring.epoch === epoch);
         });
       for (const { actor } of members) if (actor !== ring.actor) ask(actor);
@@ -107,25 +107,25 @@ export class PlacementAuthority {
   }
 
   /** The node's promises are lost with its disk, so each of its partitions gets a new number. */
-  #lossEdits(actor: number): readonly SeatEdit[] {
-    const edits: SeatEdit[] = [];
+  #lossEdits(actor: number): readonly ReplicaEdit[] {
+    const edits: ReplicaEdit[] = [];
     for (const { name, placements } of this.#parts.ring.topology.classes) {
-      for (const [partition, { seats }] of placements.entries()) {
+      for (const [partition, { replicas }] of placements.entries()) {
         // A single replica has no other to be rebuilt from.
-        if (seats.length < 2 || !seats.some((seat) => seat.actor === actor)) continue;
-        edits.push({ kind: 'filling', placementClass: name, partition, actor });
+        if (replicas.length < 2 || !replicas.some((replica) => replica.actor === actor)) continue;
+        edits.push({ kind: 'rebuilding', placementClass: name, partition, actor });
       }
     }
     return edits;
   }
 
-  #flagEdits(actor: number, names: readonly SeatName[], filling: boolean): readonly SeatEdit[] {
-    return names.flatMap(({ placementClass, partition, placement }): SeatEdit[] => {
+  #flagEdits(actor: number, names: readonly ReplicaName[], rebuilding: boolean): readonly ReplicaEdit[] {
+    return names.flatMap(({ placementClass, partition, placement }): ReplicaEdit[] => {
       const now = this.#parts.ring.placementOf(placementClass, partition);
-      const seat = now?.seats.find((one) => one.actor === actor);
-      if (now?.number !== placement || seat?.filling !== !filling) return [];
+      const replica = now?.replicas.find((one) => one.actor === actor);
+      if (now?.number !== placement || replica?.rebuilding !== !rebuilding) return [];
       const at = { placementClass, partition, actor };
-      return [seat.counted || filling ? { ...at, kind: 'flag', filling } : { ...at, kind: 'filled' }];
+      return [replica.counted || rebuilding ? { ...at, kind: 'flag', rebuilding } : { ...at, kind: 'filled' }];
     });
   }
 }

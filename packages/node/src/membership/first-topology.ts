@@ -3,9 +3,9 @@
  * whatever order it is written: so nodes that start together found one cluster, and never two.
  */
 import { editsOf } from '@torc/cluster/placement/moves';
-import { planSeats } from '@torc/cluster/placement/plan';
+import { planReplicas } from '@torc/cluster/placement/plan';
 import { addMember, bootstrap, changeMember, setVoters, type NewMember } from '@torc/cluster/topology/edits';
-import { changeSeats } from '@torc/cluster/topology/seat-edits';
+import { changeReplicas } from '@torc/cluster/topology/replica-edits';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { DEFAULT_BUCKETS, type Bucket } from '../bucket.ts';
 
@@ -43,5 +43,5 @@ export function firstTopology(
   }
   const voters = topology.members.slice(0, MOST_VOTERS).map(({ actor }) => actor);
   topology = setVoters(topology, voters.length % 2 === 0 ? voters.slice(0, -1) : voters);
-  return changeSeats(topology, editsOf(topology, planSeats(topology)));
+  return changeReplicas(topology, editsOf(topology, planReplicas(topology)));
 }

@@ -10,7 +10,7 @@ import type { RecordStore } from '../replica/record-store.ts';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { NodeListener, NodeParts, TorcNode } from '../node.ts';
 import { Deadlines } from '../time/deadlines.ts';
-import { SKEW_MS } from '../peers/heard-message.ts';
+import { SKEW_MS } from '../peers/receive-message.ts';
 import { peerListener } from '../peers/peer-listener.ts';
 import { Peers } from '../peers/peers.ts';
 import { RingView } from './ring-view.ts';
@@ -41,7 +41,7 @@ export interface Member {
   readonly node: TorcNode;
   readonly ring: RingView;
   readonly peers: Peers;
-  readonly standing: RecoveryStatus;
+  readonly recoveryStatus: RecoveryStatus;
   readonly heard: HeardStarts;
   /** Begins when a server gives it a runner for commands. */
   readonly leaders: LeaderRing;
@@ -62,18 +62,18 @@ interface Opened {
 
 /** Begins to look for the node's peers. */
 export function joinRing({ node, parts, files, start, listener, random }: Opened, membership: Membership): Member {
-  const { engine, replica, stamps } = parts;
+  const { engine, recordStore, stamps } = parts;
   const { clock, probe } = parts.ports;
   const ring = ringView(parts, files);
   const detector = new SilenceDetector();
-  const standing = new RecoveryStatus({
+  const recoveryStatus = new RecoveryStatus({
     probe,
     hasMet: () => files.starts.hasMet,
     others: () => ring.topology.members.map(({ actor }) => actor).filter((other) => other !== ring.actor),
     isDown: (other) => detector.isDown(other, clock.monotonicMs()),
   });
   const { boot, life } = start;
-  if (boot > 1 && (files.isMarked || engine.recovery.gaps.length > 0)) standing.suspect('marked');
+  if (boot > 1 && (files.isMarked || engine.recovery.gaps.length > 0)) recoveryStatus.suspect('marked');
   else files.marker.remove();
   const { clusterId } = ring.topology;
   const name = ring.self?.id ?? '';
@@ -87,10 +87,10 @@ export function joinRing({ node, parts, files, start, listener, random }: Opened
   const peerPorts = { clock, random: random.fork('peers'), transport };
   const deadlines = new Deadlines(clock);
   const peers = new Peers(peerPorts, { ring, stamps, detector, deadlines, boot, ...peerListener(() => listening) });
-  const shared = { clock, probe, ring, peers, deadlines, standing };
+  const shared = { clock, probe, ring, peers, deadlines, recoveryStatus };
   const authority = new PlacementAuthority({ ...shared, stamps, start });
   const requests = new PlacementRequests({ clock, ring, peers, authority });
-  const forgotDots = forgetting(stamps, replica);
+  const forgotDots = forgetting(stamps, recordStore);
   const forgetCopies = (): boolean => leaders.recovery.forgetCopies();
   const startCheck = new StartCheck({ ...shared, ...files, requests, start, forgotDots, forgetCopies });
   const { withoutMajority = 'serve' } = membership;
@@ -106,19 +106,19 @@ export function joinRing({ node, parts, files, start, listener, random }: Opened
     for (const sender of [leaders, startCheck, peers]) sender.close();
     await transport.close();
   };
-  return { scans: new RingScan(listening), node, ring, peers, standing, leaders, heard: files.heard, leave };
+  return { scans: new RingScan(listening), node, ring, peers, recoveryStatus, leaders, heard: files.heard, leave };
 }
 
 /**
  * Dots that this node gave may be unknown to its disk, and to its ceiling of stamps. So the ceiling is durable above all of them before the
  * node is sound again: the next start begins there, and would otherwise extend an interval over what was forgotten.
  */
-function forgetting(stamps: StampSource, replica: RecordStore): () => boolean {
+function forgetting(stamps: StampSource, recordStore: RecordStore): () => boolean {
   let hasLeapt = false;
   return () => {
     if (!hasLeapt) stamps.leap(SKEW_MS);
     hasLeapt = true;
-    replica.raiseLineageFloor();
+    recordStore.raiseLineageFloor();
     if (!stamps.secure()) return false;
     hasLeapt = false;
     return true;
@@ -126,16 +126,16 @@ function forgetting(stamps: StampSource, replica: RecordStore): () => boolean {
 }
 
 /** The topology of the disk, with the effects of its changes on stamps and version vectors. */
-function ringView({ identity, replica, stamps }: NodeParts, files: ClusterFiles): RingView {
+function ringView({ identity, recordStore, stamps }: NodeParts, files: ClusterFiles): RingView {
   const ring = new RingView(identity.actor, files.topology, (bytes) => files.topologyFile.save(bytes));
-  stamps.believeAll(ring.isFillingAnywhere);
-  ring.onChange(() => stamps.believeAll(ring.isFillingAnywhere));
+  stamps.believeAll(ring.isRebuildingAnywhere);
+  ring.onChange(() => stamps.believeAll(ring.isRebuildingAnywhere));
   let held = ring.heldReplicas;
   // What is acquired was written elsewhere meanwhile; what is dropped may come back, and others know more of it by then.
   ring.onChange(() => {
     if (ring.heldReplicas === held) return;
     held = ring.heldReplicas;
-    replica.raiseLineageFloor();
+    recordStore.raiseLineageFloor();
   });
   return ring;
 }

@@ -3,14 +3,14 @@
  * that says.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import type { ChangeSeats, SeatName } from '@torc/wire/peer/messages';
+import type { ChangeReplicas, ReplicaName } from '@torc/wire/peer/messages';
 import { PlacementAuthority } from './authority.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { RingView } from './ring-view.ts';
 
 const WITHIN_MS = 5000;
 
-export interface SeatRequestsParts {
+export interface ReplicaRequestsParts {
   readonly clock: Clock;
   readonly ring: RingView;
   readonly peers: Peers;
@@ -18,23 +18,23 @@ export interface SeatRequestsParts {
 }
 
 export class PlacementRequests {
-  readonly #parts: SeatRequestsParts;
+  readonly #parts: ReplicaRequestsParts;
 
-  constructor(parts: SeatRequestsParts) {
+  constructor(parts: ReplicaRequestsParts) {
     this.#parts = parts;
   }
 
   /** Whether the authority has answered, and its topology is in use here. Which replicas it changed stands in that. */
-  async make(change: ChangeSeats['change'], seats: readonly SeatName[]): Promise<boolean> {
+  async make(change: ChangeReplicas['change'], replicas: readonly ReplicaName[]): Promise<boolean> {
     const { clock, ring, peers, authority } = this.#parts;
     const actor = PlacementAuthority.of(ring.topology);
     if (actor === undefined) return false;
     const deadlineMs = clock.monotonicMs() + WITHIN_MS;
     const answer =
       actor === ring.actor
-        ? await authority.serve(ring.actor, { change, seats }, deadlineMs)
-        : await peers.ask(actor, { kind: 'change-seats', change, seats }, deadlineMs);
-    if (typeof answer === 'string' || answer.kind !== 'seats-changed') return false;
+        ? await authority.serve(ring.actor, { change, replicas }, deadlineMs)
+        : await peers.ask(actor, { kind: 'change-replicas', change, replicas }, deadlineMs);
+    if (typeof answer === 'string' || answer.kind !== 'replicas-changed') return false;
     return ring.adoptBytes(answer.document);
   }
 }

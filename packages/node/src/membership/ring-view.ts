@@ -15,7 +15,7 @@ import {
 } from '@torc/cluster/topology/topology';
 
 /** Where a key lives, by one epoch. */
-export interface Home {
+export interface KeyLocation {
   readonly bucket: Bucket;
   readonly partition: number;
   readonly placement: Placement;
@@ -70,8 +70,8 @@ export class RingView {
   get heldReplicas(): string {
     return this.#topology.classes
       .map(({ name, placements }) => {
-        const held = placements.flatMap(({ seats }, partition) =>
-          seats.some(({ actor }) => actor === this.actor) ? [partition] : [],
+        const held = placements.flatMap(({ replicas }, partition) =>
+          replicas.some(({ actor }) => actor === this.actor) ? [partition] : [],
         );
         return `${name} ${this.#topology.partitionBits} ${held.join()}`;
       })
@@ -79,9 +79,9 @@ export class RingView {
   }
 
   /** Whether any replica of any node is rebuilding. */
-  get isFillingAnywhere(): boolean {
+  get isRebuildingAnywhere(): boolean {
     return this.#topology.classes.some(({ placements }) =>
-      placements.some(({ seats }) => seats.some(({ filling }) => filling)),
+      placements.some(({ replicas }) => replicas.some(({ rebuilding }) => rebuilding)),
     );
   }
 
@@ -91,12 +91,12 @@ export class RingView {
   }
 
   /** Where a key lives; `undefined`: there is no such bucket. */
-  homeOf(db: number, key: Uint8Array): Home | undefined {
-    return this.homeAt(db, positionOf(key, 0, key.length));
+  locate(db: number, key: Uint8Array): KeyLocation | undefined {
+    return this.locateAt(db, positionOf(key, 0, key.length));
   }
 
-  /** As `homeOf`, of every key of a position. */
-  homeAt(db: number, position: number): Home | undefined {
+  /** As `locate`, of every key of a position. */
+  locateAt(db: number, position: number): KeyLocation | undefined {
     const bucket = this.#buckets.get(db);
     if (bucket === undefined) return undefined;
     const partition = partitionOf(position, this.#topology.partitionBits);

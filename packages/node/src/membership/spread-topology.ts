@@ -18,9 +18,9 @@ export function spreadTopology(
   message: PeerMessage,
 ): void {
   if (message.kind === 'beat' && message.epoch > ring.epoch) {
-    peers.tell(from, { kind: 'want-topology', stamp: stamps.last, epoch: ring.epoch });
+    peers.send(from, { kind: 'want-topology', stamp: stamps.last, epoch: ring.epoch });
   } else if (message.kind === 'want-topology' && message.epoch < ring.epoch) {
-    peers.tell(from, { kind: 'topology', stamp: stamps.last, document: ring.bytes });
+    peers.send(from, { kind: 'topology', stamp: stamps.last, document: ring.bytes });
   } else if (message.kind === 'topology') {
     void runAside(clock, ring.adoptBytes(message.document));
   }

@@ -9,7 +9,7 @@ export async function fetchRecord(node: TorcNode, bucket: number, key: Uint8Arra
   if (!node.buckets.some(({ db }) => db === bucket)) return refused('placement-unknown', 'there is no such bucket');
   try {
     await node.load([new EngineKey().aim(bucket, key, 0, key.length)]);
-    const record = node.withLoaded(() => node.coordinator.record(bucket, key, 0, key.length));
+    const record = node.withLoaded(() => node.keyspace.record(bucket, key, 0, key.length));
     return record === undefined ? { kind: 'fetched' } : { kind: 'fetched', record: encodeRecord(record) };
   } catch (error) {
     if (error instanceof DamageError) return refused('damaged', error.message);

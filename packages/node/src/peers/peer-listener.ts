@@ -21,13 +21,13 @@ export function peerListener(parts: () => Listening): PeerListener {
       const { authority, startCheck, node } = parts();
       if (request.kind === 'list-keys') return listKeys(parts(), request, deadlineMs);
       if (request.kind === 'greet') return startCheck.serve(from, request);
-      if (request.kind === 'change-seats') return authority.serve(from, request, deadlineMs);
+      if (request.kind === 'change-replicas') return authority.serve(from, request, deadlineMs);
       return fetchRecord(node, request.bucket, request.key);
     },
-    told: (from, message) => {
+    onMessage: (from, message) => {
       const { clock, leaders, peers, ring, stamps } = parts();
       if (message.kind === 'lead') return leaders.received(from, message.body);
-      if (message.kind === 'run') return leaders.told(from, message.body);
+      if (message.kind === 'run') return leaders.onMessage(from, message.body);
       spreadTopology(clock, ring, peers, stamps, from, message);
       return true;
     },

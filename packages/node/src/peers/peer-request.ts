@@ -19,27 +19,27 @@ export function refused(code: PeerRefusalCode, text: string): Extract<Answer, { 
 }
 
 /** What hears the reply to a request, or why there is none: once. */
-export type Heard = (reply: PeerReply | NoReply) => void;
+export type OnReply = (reply: PeerReply | NoReply) => void;
 
 /** A request that was sent, among those of its connection. */
 export class Waiting extends Deadline {
   readonly #among: Map<number, Waiting>;
   readonly #id: number;
   readonly #deadlines: Deadlines;
-  readonly #heard: Heard;
+  readonly #onReply: OnReply;
 
-  constructor(among: Map<number, Waiting>, id: number, deadlines: Deadlines, heard: Heard) {
+  constructor(among: Map<number, Waiting>, id: number, deadlines: Deadlines, onReply: OnReply) {
     super();
     this.#among = among;
     this.#id = id;
     this.#deadlines = deadlines;
-    this.#heard = heard;
+    this.#onReply = onReply;
   }
 
   resolve(reply: PeerReply | NoReply): void {
     if (!this.#among.delete(this.#id)) return;
     this.#deadlines.cancel(this);
-    this.#heard(reply);
+    this.#onReply(reply);
   }
 
   override expired(): void {

@@ -14,13 +14,13 @@ import { encodeMessageInto, messageBytes } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { Deadlines } from '../time/deadlines.ts';
-import { heardMessage } from './heard-message.ts';
+import { receiveMessage } from './receive-message.ts';
 import { closedLink, figuresOf, type Link, type LinkFigures } from './peer-link.ts';
 import {
   Waiting,
   type Answer,
   type Ask,
-  type Heard,
+  type OnReply,
   type NoReply,
   type PeerReply,
   type PeerRequest,
@@ -60,12 +60,12 @@ export interface PeerListener {
   /** Carries out what a peer asks. Rejects only when the node is going down. */
   serve(from: number, request: PeerRequest, deadlineMs: number): Promise<Answer>;
   /** What is neither a request nor a reply. False: it was none, and its connection is closed. */
-  told(from: number, message: PeerMessage): boolean;
+  onMessage(from: number, message: PeerMessage): boolean;
   /** This node reaches a peer, now or again. */
   reached(actor: number): void;
   /** The connection for requests is gone. */
   lost(actor: number): void;
-  /** The connection is gone on which the peer sent what is answered with `tellBack`. */
+  /** The connection is gone on which the peer sent what is answered with `sendBack`. */
   left(actor: number): void;
 }
 
@@ -116,28 +116,28 @@ export class Peers {
   }
 
   /** As `ask`, with a callback, which may be called before this returns. */
-  request(actor: number, ask: Ask, deadlineMs: number, heard: Heard): void {
+  request(actor: number, ask: Ask, deadlineMs: number, onReply: OnReply): void {
     const link = this.#links.get(actor);
     const remainingMs = Math.floor(deadlineMs - this.#ports.clock.monotonicMs());
-    if (remainingMs <= 0) return heard('timed-out');
-    if (link?.connection === undefined || !link.isOpen) return heard('unreachable');
-    if (link.waiting.size >= MOST_WAITING) return heard('unreachable');
+    if (remainingMs <= 0) return onReply('timed-out');
+    if (link?.connection === undefined || !link.isOpen) return onReply('unreachable');
+    if (link.waiting.size >= MOST_WAITING) return onReply('unreachable');
     const id = this.#nextId();
     const request = { ...ask, id, remainingMs, stamp: this.#parts.stamps.last } as PeerRequest;
-    const waiting = new Waiting(link.waiting, id, this.#parts.deadlines, heard);
+    const waiting = new Waiting(link.waiting, id, this.#parts.deadlines, onReply);
     link.waiting.set(id, waiting);
     this.#parts.deadlines.set(waiting, deadlineMs);
     if (!this.#send(link.connection, request)) waiting.resolve('unreachable');
   }
 
   /** Tells a peer something that has no reply; it may not arrive. False: it will not. */
-  tell(actor: number, message: PeerMessage): boolean {
+  send(actor: number, message: PeerMessage): boolean {
     const link = this.#links.get(actor);
     return this.#sendNow(link?.isOpen === true ? link.connection : undefined, message);
   }
 
   /** As `tell`, on the connection that the peer opened and spoke on last: in order with what came there. */
-  tellBack(actor: number, message: PeerMessage): boolean {
+  sendBack(actor: number, message: PeerMessage): boolean {
     return this.#sendNow(this.speaking.of(actor), message);
   }
 
@@ -247,7 +247,7 @@ export class Peers {
   }
 
   #received(link: Link, bytes: Uint8Array, start: number, end: number): void {
-    const message = heardMessage(bytes, start, end, this.#parts.stamps);
+    const message = receiveMessage(bytes, start, end, this.#parts.stamps);
     if (message === undefined) {
       link.connection?.close();
       return;
@@ -256,7 +256,7 @@ export class Peers {
     // Not when it opens: a peer that takes connections and ends them would be dialled without a pause.
     link.backoffMs = FIRST_BACKOFF_MS;
     if ('id' in message && !('remainingMs' in message)) link.waiting.get(message.id)?.resolve(message);
-    else if (!this.#parts.told(link.actor, message)) link.connection?.close();
+    else if (!this.#parts.onMessage(link.actor, message)) link.connection?.close();
   }
 
   #incoming(connection: Connection): ConnectionHandler {
@@ -274,7 +274,7 @@ export class Peers {
       opened: () => this.#dialBack(actorOf()),
       received: (bytes, start, end) => {
         const from = actorOf();
-        const message = from === undefined ? undefined : heardMessage(bytes, start, end, this.#parts.stamps);
+        const message = from === undefined ? undefined : receiveMessage(bytes, start, end, this.#parts.stamps);
         if (from === undefined || message === undefined) {
           connection.close();
           return;
@@ -283,7 +283,7 @@ export class Peers {
         if (message.kind === 'beat') this.#send(connection, this.#ownBeat());
         if (message.kind === 'lead' || message.kind === 'run') this.speaking.spoke(from, connection);
         if ('remainingMs' in message) this.#serve(from, connection, message);
-        else if (!this.#parts.told(from, message)) connection.close();
+        else if (!this.#parts.onMessage(from, message)) connection.close();
       },
       drained: () => {},
       closed: () => this.speaking.ended(connection),
@@ -313,7 +313,7 @@ export class Peers {
     const head = { id: request.id, stamp: answer.kind === 'greeted' ? stamps.highest : stamps.last };
     if (this.#send(connection, { ...answer, ...head })) return;
     // A refusal says that nothing was done. Where something may have been, silence is all that is true.
-    if (request.kind === 'change-seats') return connection.close();
+    if (request.kind === 'change-replicas') return connection.close();
     this.#send(connection, { kind: 'refused', code: 'too-busy', text: 'the answer does not fit', ...head });
   }
 

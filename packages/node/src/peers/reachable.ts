@@ -1,6 +1,6 @@
 /** The replicas of a partition that are up, by this node's failure detector, and have their data. */
 import { isMet, majorityOf } from '@torc/cluster/quorum/demand';
-import type { Seat } from '@torc/cluster/topology/topology';
+import type { PlacedReplica } from '@torc/cluster/topology/topology';
 import type { Peers } from './peers.ts';
 import type { RingView } from '../membership/ring-view.ts';
 
@@ -10,14 +10,14 @@ interface View {
 }
 
 /** Their actors, this node's included. A replica that is rebuilding does not count. */
-export function reachableReplicas({ peers, ring }: View, replicas: readonly Seat[]): number[] {
+export function reachableReplicas({ peers, ring }: View, replicas: readonly PlacedReplica[]): number[] {
   return replicas
-    .filter(({ actor, filling }) => !filling && (actor === ring.actor || !peers.isDown(actor)))
+    .filter(({ actor, rebuilding }) => !rebuilding && (actor === ring.actor || !peers.isDown(actor)))
     .map(({ actor }) => actor);
 }
 
 /** Unlike `Routes.hasMajority`, this leaves out replicas that are rebuilding: they can be reached, but do not vote. */
-export function canElect(view: View, replicas: readonly Seat[]): boolean {
+export function canElect(view: View, replicas: readonly PlacedReplica[]): boolean {
   const counted = replicas.filter((replica) => replica.counted).map(({ actor }) => actor);
   return isMet(majorityOf(counted), reachableReplicas(view, replicas));
 }

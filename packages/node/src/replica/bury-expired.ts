@@ -5,14 +5,14 @@ import type { Sibling } from '@torc/base/record/record';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node.ts';
 
-export function buryExpired({ clock, engine, replica }: NodeParts, key: EngineKey): void {
+export function buryExpired({ clock, engine, recordStore }: NodeParts, key: EngineKey): void {
   const wallMs = clock.wallMs();
   try {
     engine.withLoaded(() => {
-      const record = replica.record(key);
+      const record = recordStore.record(key);
       if (record === undefined) return;
       const siblings = record.siblings.map((one) => (isLive(one, wallMs) ? one : tombstoneOf(one)));
-      replica.merge(key, { clock: record.clock, siblings });
+      recordStore.merge(key, { vector: record.vector, siblings });
     });
   } catch (error) {
     // Reads go on where there is no room even for deletes.

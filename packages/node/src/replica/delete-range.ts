@@ -19,7 +19,7 @@ const PAGE_KEYS = 256;
  */
 export async function deleteRange(
   engine: Engine,
-  replica: RecordStore,
+  recordStore: RecordStore,
   range: KeyRange,
   wallMs: () => number,
   requireGoing: () => void,
@@ -36,25 +36,25 @@ export async function deleteRange(
       page.push(new EngineKey().aim(bucket, bytes.slice(start, end), 0, end - start));
       if (page.length < PAGE_KEYS) continue;
       requireGoing();
-      deleted += await deletePage(engine, replica, page);
+      deleted += await deletePage(engine, recordStore, page);
       page = [];
     }
-    return deleted + (await deletePage(engine, replica, page));
+    return deleted + (await deletePage(engine, recordStore, page));
   } finally {
     snapshot.close();
   }
 }
 
-async function deletePage(engine: Engine, replica: RecordStore, keys: readonly EngineKey[]): Promise<number> {
+async function deletePage(engine: Engine, recordStore: RecordStore, keys: readonly EngineKey[]): Promise<number> {
   const view = new ReadView();
   const next = new NextVersion();
   await engine.load(keys, new RecordView());
   return engine.withLoaded(() => {
-    replica.prepare();
+    recordStore.prepare();
     let deleted = 0;
     for (const key of keys) {
-      if (!replica.read(key, view)) continue;
-      replica.write(key, next.deletion());
+      if (!recordStore.read(key, view)) continue;
+      recordStore.write(key, next.deletion());
       deleted += 1;
     }
     return deleted;

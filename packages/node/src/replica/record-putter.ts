@@ -16,7 +16,7 @@ import { changeOf } from './record-store.ts';
 export const NOBODY = { actor: 0, stamp: 1 } as const;
 
 const ABSENT: Uint8Array = encodeRecord({
-  clock: [{ actor: NOBODY.actor, since: NOBODY.stamp, upto: NOBODY.stamp }],
+  vector: [{ actor: NOBODY.actor, since: NOBODY.stamp, upto: NOBODY.stamp }],
   siblings: [{ dot: NOBODY, tombstone: true, value: new Uint8Array(0) }],
 }).slice();
 

@@ -1,14 +1,14 @@
 /**
  * A replica: one node's records, and the rules by which a write makes a new one. The only caller of the engine.
  *
- * Blind writes over short clocks, nearly all, are built in place in the engine's memory (`record/single.ts`); writes with a
- * context and long clocks go through record objects (`record/write.ts`). Both make the same bytes.
+ * Blind writes over short vectors, nearly all, are built in place in the engine's memory (`record/single.ts`); writes with a
+ * context and long vectors go through record objects (`record/write.ts`). Both make the same bytes.
  */
 import { copyBytes, equalBytes } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
-import type { Clock as RecordClock } from '@torc/base/record/clock';
+import type { VersionVector } from '@torc/base/record/version-vector';
 import { decodeRecord, encodedBytes, encodeRecord, encodeRecordInto } from '@torc/base/record/codec';
-import { clockEnd, rewriteBlindRecord, winnerExpiresIn, SeenClock } from '@torc/base/record/in-place';
+import { vectorEnd, rewriteBlindRecord, winnerExpiresIn, SeenClock } from '@torc/base/record/in-place';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { Sibling, TorcRecord } from '@torc/base/record/record';
 import {
@@ -29,7 +29,7 @@ import {
   writeNames,
   type BlindVersion,
 } from '@torc/base/record/single';
-import { highestKnown, standingOf, writeRecord, type WriteOptions } from '@torc/base/record/write';
+import { highestKnown, orderStampFor, writeRecord, type WriteOptions } from '@torc/base/record/write';
 import { cutCopy } from '@torc/base/slab';
 import type { Engine } from '@torc/storage/engine';
 import { ADDS_VALUE, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log/entry';
@@ -40,7 +40,7 @@ import type { NodeLimits } from '../options.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { requireFewSiblings } from './few-siblings.ts';
 import { LedWork } from './led-work.ts';
-import { standingIn } from './standing-in.ts';
+import { orderStampIn } from './order-stamp.ts';
 import type { StampSource } from '../time/stamp-source.ts';
 import { ValueCopier } from './value-copier.ts';
 import type { NextVersion, ReadView } from './views.ts';
@@ -189,7 +189,7 @@ export class RecordStore {
     return this.#stamps.last;
   }
 
-  /** A blind write: its context is the local record's clock. Throws a `Refusal`; then nothing changed. */
+  /** A blind write: its context is the local record's vector. Throws a `Refusal`; then nothing changed. */
   write(key: EngineKey, next: NextVersion): void {
     this.#admit(key, next);
     const old = this.#view;
@@ -203,17 +203,17 @@ export class RecordStore {
     return this.#replace(key, next, found);
   }
 
-  /** Over a record in the active memtable whose clock gains no entry: in place, where the engine allows it. */
+  /** Over a record in the active memtable whose vector gains no entry: in place, where the engine allows it. */
   #overwrite(key: EngineKey, next: NextVersion, words: DataView): void {
     const engine = this.#engine;
     const old = this.#view;
     const version = this.#aim(next, old.start);
     const change = changeOf(!winnerIsTombstone(old.bytes, old.start), !next.tombstone);
-    const clockBytes = clockEnd(words, old.start);
+    const clockBytes = vectorEnd(words, old.start);
     const ref = engine.stage(key, old, clockBytes + namesBytes(version) + version.valueBytes, true);
     const into = engine.memtable.bytesOf(ref);
     const at = engine.memtable.recordAt(ref);
-    // A new entry takes the clock along; one that is written over has it.
+    // A new entry takes the vector along; one that is written over has it.
     if (ref !== old.ref) copyBytes(old.bytes, old.start, old.start + clockBytes, into, at);
     const intoWords = engine.memtable.wordsOf(ref);
     const namesAt = rewriteBlindRecord(intoWords, at, this.#seen.own + at - old.start, version);
@@ -254,7 +254,7 @@ export class RecordStore {
     version.stamp = this.#stamps.next(this.#seen);
     const { sentStamp } = this.led;
     version.firstStamp =
-      sentStamp === 0 ? 0 : standingOf(sentStamp, version.stamp, winnerOrderStamp(this.#view.bytes, oldAt));
+      sentStamp === 0 ? 0 : orderStampFor(sentStamp, version.stamp, winnerOrderStamp(this.#view.bytes, oldAt));
     version.tombstone = next.tombstone;
     version.expiresAtMs = next.expiresAtMs;
     version.id = next.id;
@@ -263,7 +263,7 @@ export class RecordStore {
   }
 
   /** A write by a client that had seen `context`: it supersedes that and leaves the rest. */
-  writeSeen(key: EngineKey, next: NextVersion, context: RecordClock): void {
+  writeSeen(key: EngineKey, next: NextVersion, context: VersionVector): void {
     this.#admit(key, next);
     this.#writeLong(key, next, { lineageFloor: this.#identity.lineageFloor, context });
   }
@@ -359,7 +359,7 @@ export class RecordStore {
     // A durable write may have taken back what was found.
     const local = this.#stamps.prepare(seen) ? this.record(key) : before;
     const dot = { actor: this.#identity.actor, stamp: this.#stamps.next(seen) };
-    const place = standingIn(local, this.led.sentStamp, dot.stamp, options.context);
+    const place = orderStampIn(local, this.led.sentStamp, dot.stamp, options.context);
     const record = writeRecord(local, next.version(place), dot, options);
     const size = encodedBytes(record);
     requireFewSiblings(record, size, this.#limits.siblings);

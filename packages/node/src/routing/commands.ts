@@ -210,7 +210,7 @@ export class Commands {
     const mostMs = writes && asked.mayBeWeak ? LEADER_PATIENCE_MS : Number.POSITIVE_INFINITY;
     const withinMs = Math.max(0, Math.floor(Math.min(asked.deadlineMs - nowMs, mostMs)));
     if (asked.attempt === 0 && body.length > 0)
-      counts.carried(writes ? 'write' : 'read', to === node ? 'here' : 'forwarded');
+      counts.routed(writes ? 'write' : 'read', to === node ? 'here' : 'forwarded');
     if (writes && !asked.isAgain) asked.firstSent = this.#parts.stamp();
     asked.at = to;
     asked.attempt += 1;
@@ -240,7 +240,7 @@ export class Commands {
     const weak = asked.mayBeWeak ? this.#parts.weaken(asked, (outcome) => this.#end(asked, outcome)) : 'never';
     if (weak === 'never') asked.mayBeWeak = false;
     if (typeof weak === 'string') return false;
-    this.#parts.counts.carried(asked.command.writes ? 'write' : 'read', 'here');
+    this.#parts.counts.routed(asked.command.writes ? 'write' : 'read', 'here');
     asked.weak = weak;
     this.#weak.add(weak);
     weak.begin();

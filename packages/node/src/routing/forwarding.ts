@@ -10,7 +10,7 @@ const MESSAGE_BYTES = 512 * 1024;
 
 export interface ForwardingParts {
   readonly clock: Clock;
-  readonly peers: Pick<Peers, 'tell' | 'tellBack'>;
+  readonly peers: Pick<Peers, 'send' | 'sendBack'>;
   readonly stamps: Pick<StampSource, 'last'>;
   readonly life: number;
 }
@@ -62,14 +62,14 @@ export class Forwarding {
       const sentMs = Math.floor(this.clocks.at(to, sinceMs));
       const unsent = sendAll(commands, (some) => {
         const body = encodeCommands({ type: 'commands', life, sentMs, commands: some });
-        return peers.tell(to, { kind: 'run', stamp: stamps.last, body });
+        return peers.send(to, { kind: 'run', stamp: stamps.last, body });
       });
       if (unsent.length > 0) onUnsent(to, unsent);
     }
     for (const [to, results] of this.#results) {
       const unsent = sendAll(results, (some) => {
         const body = encodeResults({ type: 'results', nowMs: Math.floor(clock.monotonicMs()), results: some });
-        return peers.tellBack(to, { kind: 'run', stamp: stamps.last, body });
+        return peers.sendBack(to, { kind: 'run', stamp: stamps.last, body });
       });
       if (unsent.length > 0) this.#results.set(to, unsent);
       else this.#results.delete(to);

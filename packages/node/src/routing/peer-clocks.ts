@@ -7,20 +7,20 @@
 const LEAST_RATE = 0.99;
 
 export class PeerClocks {
-  readonly #told = new Map<number, { readonly theirsMs: number; readonly oursMs: number }>();
+  readonly #readings = new Map<number, { readonly theirsMs: number; readonly oursMs: number }>();
 
   /** A time that the peer's clock has passed; 0 before the peer told any. */
   at(node: number, nowMs: number): number {
-    const told = this.#told.get(node);
-    return told === undefined ? 0 : told.theirsMs + LEAST_RATE * (nowMs - told.oursMs);
+    const readings = this.#readings.get(node);
+    return readings === undefined ? 0 : readings.theirsMs + LEAST_RATE * (nowMs - readings.oursMs);
   }
 
   heard(node: number, theirsMs: number, nowMs: number): void {
-    if (theirsMs > this.at(node, nowMs)) this.#told.set(node, { theirsMs, oursMs: nowMs });
+    if (theirsMs > this.at(node, nowMs)) this.#readings.set(node, { theirsMs, oursMs: nowMs });
   }
 
   /** The next connection may reach another process, with another clock. */
   forget(node: number): void {
-    this.#told.delete(node);
+    this.#readings.delete(node);
   }
 }

@@ -6,8 +6,8 @@ import type { RejectionCode } from '../api/outcome.ts';
 
 export type RequestKind = 'read' | 'write';
 
-/** `here`: coordinated for a client of this node. `forwarded`: handed to a home. `for-peer`: coordinated for another node's. */
-export type CarriedWhere = 'here' | 'forwarded' | 'for-peer';
+/** `here`: run for a client of this node. `forwarded`: sent to the leader. `for-peer`: run for another node's. */
+export type RoutedWhere = 'here' | 'forwarded' | 'for-peer';
 
 /** `applied`, `answered`, `unknown`, or why it was rejected; `other`: in more ways than are told apart. */
 export type EndedHow = 'applied' | 'answered' | 'unknown' | 'other' | RejectionCode | RetiredEnd;
@@ -20,7 +20,7 @@ const MOST_ENDS = 32;
 
 export class RequestCounts {
   readonly #ends = { read: new Map<EndedHow, number>(), write: new Map<EndedHow, number>() };
-  readonly #carries = {
+  readonly #routes = {
     read: { here: 0, forwarded: 0, 'for-peer': 0 },
     write: { here: 0, forwarded: 0, 'for-peer': 0 },
   };
@@ -34,9 +34,9 @@ export class RequestCounts {
     return this.#ends;
   }
 
-  get carries(): Readonly<Record<RequestKind, Readonly<Record<CarriedWhere, number>>>> {
+  get routes(): Readonly<Record<RequestKind, Readonly<Record<RoutedWhere, number>>>> {
     this.#addUp();
-    return this.#carries;
+    return this.#routes;
   }
 
   /** A command of a client ran on this node's own records, as most do: this costs one addition. */
@@ -45,8 +45,8 @@ export class RequestCounts {
     else this.#reads += 1;
   }
 
-  carried(kind: RequestKind, where: CarriedWhere): void {
-    this.#carries[kind][where] += 1;
+  routed(kind: RequestKind, where: RoutedWhere): void {
+    this.#routes[kind][where] += 1;
   }
 
   endedSo(kind: RequestKind, code: EndedHow, times: number = 1): void {
@@ -59,8 +59,8 @@ export class RequestCounts {
     const [reads, writes] = [this.#reads, this.#writes];
     this.#reads = 0;
     this.#writes = 0;
-    this.#carries.read.here += reads;
-    this.#carries.write.here += writes;
+    this.#routes.read.here += reads;
+    this.#routes.write.here += writes;
     if (reads > 0) this.endedSo('read', 'answered', reads);
     if (writes > 0) this.endedSo('write', 'applied', writes);
   }

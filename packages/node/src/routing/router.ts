@@ -15,13 +15,13 @@ import type { CommandRunner, LedCommand, LedOutcome, WithoutMajority } from '../
 import type { Partitions } from '../leader/partitions.ts';
 import type { NodeParts } from '../node.ts';
 import type { Deadlines } from '../time/deadlines.ts';
-import { SKEW_MS } from '../peers/heard-message.ts';
+import { SKEW_MS } from '../peers/receive-message.ts';
 import type { Peers } from '../peers/peers.ts';
 import { RequestCounts } from './request-counts.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import type { RecoveryStatus } from '../replica/starts/recovery-status.ts';
 import type { Asked } from './asked.ts';
-import { Carrying, endWithout, type Errand } from './carrying.ts';
+import { Execution, endWithout, type Errand } from './execution.ts';
 import { type CommandsMessage, decodeCommandMessage, type SentCommand } from './command-codec.ts';
 import { Commands } from './commands.ts';
 import { Forwarding } from './forwarding.ts';
@@ -32,7 +32,7 @@ export interface RouterParts {
   readonly ring: RingView;
   readonly peers: Peers;
   readonly deadlines: Deadlines;
-  readonly standing: RecoveryStatus;
+  readonly recoveryStatus: RecoveryStatus;
   readonly copies: EngineCopies;
   readonly frames: FrameBatches;
   /** Names this start. The number of starts would not do: it begins anew with a lost disk. */
@@ -70,7 +70,7 @@ export class Router {
   sloppyCommands = 0;
   readonly #parts: RouterParts;
   readonly #commands: Commands;
-  readonly #carrying: Carrying;
+  readonly #execution: Execution;
   readonly #forwarding: Forwarding;
   readonly #weakHost: WeakHost;
   readonly #callers = new Map<number, Caller>();
@@ -82,7 +82,7 @@ export class Router {
     const onEnd: Errand['onEnd'] = (command, end) => this.#commands.took(node, command, end);
     this.#parts = parts;
     this.routes = routes;
-    this.#carrying = new Carrying({ ...parts, routes });
+    this.#execution = new Execution({ ...parts, routes });
     this.#forwarding = new Forwarding({ ...parts, clock, stamps });
     this.#weakHost = this.#makeWeakHost();
     this.#commands = new Commands({
@@ -96,7 +96,7 @@ export class Router {
         parts.leadership()?.hints ?? { serial: Infinity, areDelivered: () => parts.copies.hinted.count === 0 },
       send: (to, command, sentMs) => {
         if (to !== node) return this.#forwarding.send(to, command, sentMs);
-        this.#carrying.carry(
+        this.#execution.execute(
           { command, name: { node, boot: parts.life, count: command.count }, sentMs, onEnd },
           sentMs,
         );
@@ -134,14 +134,14 @@ export class Router {
     if (leadership?.isFollowed(partition) !== true || this.#commands.holds(partition)) return false;
     if (!leadership.hints.areDelivered(partition, Number.POSITIVE_INFINITY)) return false;
     this.#parts.copies.begin();
-    this.#parts.node.replica.led.begin(0);
+    this.#parts.node.recordStore.led.begin(0);
     return true;
   }
 
   ran(partition: number, isConfirmed: boolean): boolean {
     const { copies, frames, node } = this.#parts;
     const leadership = this.#parts.leadership();
-    const expired = node.replica.led.end();
+    const expired = node.recordStore.led.end();
     const changes = copies.written();
     if (changes === undefined) {
       if (isConfirmed || expired.length > 0) return false;
@@ -157,7 +157,7 @@ export class Router {
   }
 
   waits(): void {
-    this.#parts.node.replica.led.end();
+    this.#parts.node.recordStore.led.end();
     this.#parts.copies.written();
   }
 
@@ -190,15 +190,15 @@ export class Router {
 
   /** The protocol begins anew, and gives no notice of the commands that waited for it. */
   leaveAll(): void {
-    this.#carrying.leaveAll();
+    this.#execution.leaveAll();
   }
 
   notice(notice: Notice, nowMs: number): void {
-    if (notice.type === 'committed') this.#carrying.committed(notice.token);
-    else if (notice.type === 'unknown') this.#carrying.left(notice.token);
-    else if (notice.type === 'left') this.#carrying.steppedDown(notice.partition);
+    if (notice.type === 'committed') this.#execution.committed(notice.token);
+    else if (notice.type === 'unknown') this.#execution.left(notice.token);
+    else if (notice.type === 'left') this.#execution.steppedDown(notice.partition);
     else if (notice.type === 'serves') {
-      this.#carrying.serves(notice.partition, nowMs);
+      this.#execution.serves(notice.partition, nowMs);
       this.#commands.goOn(notice.partition);
     }
   }
@@ -209,7 +209,7 @@ export class Router {
   }
 
   endTurn(nowMs: number): void {
-    this.#carrying.endTurn(nowMs);
+    this.#execution.endTurn(nowMs);
     this.#commands.endTurn(nowMs);
     this.#forwarding.flush((to, commands) => this.#commands.unsent(to, commands));
   }
@@ -232,8 +232,8 @@ export class Router {
       }
       // Names are trusted by their stamps: the command must not run below the one that it was sent with.
       this.#parts.node.stamps.adopt(command.firstSent, SKEW_MS);
-      if (command.body.length > 0) this.counts.carried(command.writes ? 'write' : 'read', 'for-peer');
-      this.#carrying.carry({ command, name: { node: from, boot: life, count }, sentMs, onEnd }, nowMs);
+      if (command.body.length > 0) this.counts.routed(command.writes ? 'write' : 'read', 'for-peer');
+      this.#execution.execute({ command, name: { node: from, boot: life, count }, sentMs, onEnd }, nowMs);
     }
   }
 
@@ -278,9 +278,9 @@ export class Router {
 
   #makeWeakHost(): WeakHost {
     const parts = this.#parts;
-    const { copies, node, standing } = parts;
+    const { copies, node, recoveryStatus } = parts;
     // A disk that may be an old one shows nothing, and gives no dots.
-    const trusted = (): Leadership | undefined => (standing.state === 'sound' ? parts.leadership() : undefined);
+    const trusted = (): Leadership | undefined => (recoveryStatus.state === 'sound' ? parts.leadership() : undefined);
     const hasCopy = (partition: number): boolean => trusted()?.hasCopy(partition) === true;
     return {
       ...parts,

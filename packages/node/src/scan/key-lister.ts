@@ -26,7 +26,7 @@ const PAGE_RECORDS = 16_384;
 /** Other work has its turn after so many records. */
 const PAUSE_EVERY = 512;
 
-const NOT_HERE = refused('not-home', 'this node does not answer for the partition now');
+const NOT_HERE = refused('not-replica', 'this node does not answer for the partition now');
 
 export type KeysAsk = Extract<Ask, { kind: 'list-keys' }>;
 

@@ -153,7 +153,7 @@ export class RingScan {
   #sourceOf({ bucket, level }: ScanOperation, position: number, attempt: number): Source {
     const { leaders, ring } = this.#parts;
     const partition = leaders.partitionAt(bucket, position) ?? 0;
-    const replicas = ring.homeAt(bucket, position)?.placement.seats ?? [];
+    const replicas = ring.locateAt(bucket, position)?.placement.replicas ?? [];
     const demand = leaders.router.routes.demandOf(partition, level);
     const weak = 'impossible' in demand ? undefined : demand.weak;
     const mayFallBack = weak !== undefined && leaders.withoutMajority !== 'refuse';

@@ -29,7 +29,7 @@ export interface CeilingStore {
   /** What earlier starts gave to `hears`: 0 for nothing. */
   readonly heard: number;
   /** No higher stamp than this was heard of. As `later`. */
-  hears(stamp: number, settled: (isDurable: boolean) => void): void;
+  saveHeard(stamp: number, settled: (isDurable: boolean) => void): void;
 }
 
 /** What a new stamp has to be above. */
@@ -179,11 +179,11 @@ export class StampSource {
     if (stamp > stampAt(wallMs + FURTHEST_MS)) return;
     if (this.#believesAll || stamp <= stampAt(wallMs + skewMs)) this.#last = stamp;
     // However far: this node's own clock may be the wrong one, or have been while it gave stamps that it has forgotten.
-    else if (stamp > this.#heard) this.#hear(stamp);
+    else if (stamp > this.#heard) this.#raiseHeard(stamp);
   }
 
   /**
-   * While a seat is filling, a write may be acknowledged by it and by others that have missed what it has lost. Nobody tells its coordinator of
+   * While a replica is rebuilding, a write may be acknowledged by it and by others that have missed what it has lost. Nobody tells its writer of
    * something newer then: so it has to be above all that was heard of by itself.
    */
   believeAll(doesSo: boolean): void {
@@ -192,11 +192,11 @@ export class StampSource {
   }
 
   /** Whoever gave it may lose its disk after this node was started again: then it asks here how far it had come. */
-  #hear(stamp: number): void {
+  #raiseHeard(stamp: number): void {
     this.#heard = stamp;
     if (stamp <= this.#heardCeiling) return;
     this.#heardCeiling = Math.min(stamp + AHEAD_STAMPS, MAX_STAMP);
-    this.#store.hears(this.#heardCeiling, (isDurable) => {
+    this.#store.saveHeard(this.#heardCeiling, (isDurable) => {
       // The disk was full: what is heard next is told again.
       if (!isDurable) this.#heardCeiling = 0;
     });

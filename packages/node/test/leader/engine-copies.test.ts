@@ -46,9 +46,9 @@ test('a batch that is written in the middle of a command takes nothing away from
   const { copies, parts } = await new CopiesWorld().open();
   const write = (key: string): void => {
     const bytes = asciiBytes(key);
-    parts.coordinator.write(0, bytes, 0, bytes.length, new NextVersion().value(bytes, 0, bytes.length, 0));
+    parts.keyspace.write(0, bytes, 0, bytes.length, new NextVersion().value(bytes, 0, bytes.length, 0));
   };
-  parts.coordinator.prepare();
+  parts.keyspace.prepare();
   copies.begin();
   write('a');
   parts.engine.commitNow();

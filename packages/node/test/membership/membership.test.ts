@@ -39,13 +39,15 @@ test('the same list in any order founds the same cluster, byte for byte', () => 
   }
 });
 
-test('every partition of three nodes has three full seats, and each node is first of a third', () => {
+test('every partition of three nodes has three full replicas, and each node is first of a third', () => {
   const { classes, members, voters, buckets } = firstTopology('ducks', MEMBERS);
   const placements = classes[0]?.placements ?? [];
   assert.equal(placements.length, 256);
-  assert.ok(placements.every(({ seats }) => seats.length === 3 && seats.every(({ filling }) => !filling)));
+  assert.ok(
+    placements.every(({ replicas }) => replicas.length === 3 && replicas.every(({ rebuilding }) => !rebuilding)),
+  );
   for (const { actor } of members) {
-    const first = placements.filter(({ seats }) => seats[0]?.actor === actor).length;
+    const first = placements.filter(({ replicas }) => replicas[0]?.actor === actor).length;
     assert.ok(first >= 84 && first <= 87, `actor ${actor} is first of ${first}`);
   }
   assert.deepEqual(voters, [1, 2, 3]);

@@ -53,13 +53,13 @@ test('a start is noted after the one that was known; a disk that does not know t
   const settle = <T>(work: Promise<T>): Promise<T> => scheduler.settle(work);
   const first = { boot: 1, life: 10 };
   const second = { boot: 2, life: 20 };
-  assert.equal(await settle(heard.hear(7, first, undefined)), undefined);
-  assert.equal(await settle(heard.hear(7, first, undefined)), undefined, 'twice is fine');
-  assert.deepEqual(await settle(heard.hear(7, second, undefined)), first);
+  assert.equal(await settle(heard.record(7, first, undefined)), undefined);
+  assert.equal(await settle(heard.record(7, first, undefined)), undefined, 'twice is fine');
+  assert.deepEqual(await settle(heard.record(7, second, undefined)), first);
   assert.deepEqual(heard.of(7), first, 'nothing was noted');
-  assert.equal(await settle(heard.hear(7, second, first)), undefined);
+  assert.equal(await settle(heard.record(7, second, first)), undefined);
   // An old copy starts as often as it likes.
-  for (const boot of [2, 3, 4]) assert.deepEqual(await settle(heard.hear(7, { boot, life: 30 }, first)), second);
+  for (const boot of [2, 3, 4]) assert.deepEqual(await settle(heard.record(7, { boot, life: 30 }, first)), second);
   const again = new HeardStarts(files(disk.restart('dropped')).heard);
   assert.deepEqual(again.of(7), second, 'what was noted is durable');
 });

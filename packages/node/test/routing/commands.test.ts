@@ -157,7 +157,7 @@ test('a deadline ends everything: unknown only where a leader may have had a wri
     ],
   );
   assert.deepEqual([...ring.counts.ends.read], [['unavailable', 1]]);
-  assert.deepEqual(ring.counts.carries.write, { here: 0, forwarded: 1, 'for-peer': 0 });
+  assert.deepEqual(ring.counts.routes.write, { here: 0, forwarded: 1, 'for-peer': 0 });
 });
 
 test('the answer to an earlier attempt does not end a command that is on its way again', () => {

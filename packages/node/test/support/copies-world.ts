@@ -84,7 +84,7 @@ export class CopiesWorld {
     return this.scheduler.runFor(1);
   }
 
-  /** As a door does. Gives the changes. */
+  /** As a server does. Gives the changes. */
   write(key: string, value: string | undefined, db = 0): Uint8Array {
     const bytes = asciiBytes(key);
     const next = new NextVersion();
@@ -92,15 +92,15 @@ export class CopiesWorld {
     if (value === undefined) next.deletion();
     else next.value(raw, 0, raw.length, 0);
     this.copies.begin();
-    this.parts.coordinator.prepare();
-    this.parts.coordinator.write(db, bytes, 0, bytes.length, next);
+    this.parts.keyspace.prepare();
+    this.parts.keyspace.write(db, bytes, 0, bytes.length, next);
     return this.copies.written() ?? new Uint8Array(0);
   }
 
   value(key: string, db = 0): string | undefined {
     const bytes = asciiBytes(key);
     const view = new ReadView();
-    const isLive = this.parts.engine.withLoaded(() => this.parts.coordinator.read(db, bytes, 0, bytes.length, view));
+    const isLive = this.parts.engine.withLoaded(() => this.parts.keyspace.read(db, bytes, 0, bytes.length, view));
     return isLive ? String.fromCharCode(...view.bytes.subarray(view.valueStart, view.valueEnd)) : undefined;
   }
 

@@ -1,6 +1,6 @@
 /** A world with one node on a simulated disk, and short ways to ask it things, to stop it and to start it again. */
 import { asciiBytes } from '@torc/base/bytes';
-import type { Clock as RecordClock } from '@torc/base/record/clock';
+import type { VersionVector } from '@torc/base/record/version-vector';
 import type { TorcRecord } from '@torc/base/record/record';
 import { SimClock } from '@torc/sim/clock';
 import { SimCompressor } from '@torc/sim/compressor';
@@ -42,7 +42,7 @@ export interface Answer {
 
 export interface WriteOptions {
   readonly expiresAtMs?: number;
-  readonly context?: RecordClock;
+  readonly context?: VersionVector;
 }
 
 export class NodeWorld {
@@ -103,14 +103,14 @@ export class NodeWorld {
   write(key: string | Uint8Array, value: string | Uint8Array, options: WriteOptions = {}): number {
     const [bytes, raw] = [asBytes(key), asBytes(value)];
     const next = new NextVersion().value(raw, 0, raw.length, options.expiresAtMs ?? 0);
-    this.node.coordinator.write(0, bytes, 0, bytes.length, next, options.context);
-    return this.node.coordinator.lastStamp;
+    this.node.keyspace.write(0, bytes, 0, bytes.length, next, options.context);
+    return this.node.keyspace.lastStamp;
   }
 
   read(key: string | Uint8Array): Answer {
     const bytes = asBytes(key);
     const view = this.#view;
-    const live = this.node.coordinator.read(0, bytes, 0, bytes.length, view);
+    const live = this.node.keyspace.read(0, bytes, 0, bytes.length, view);
     const value = live ? String.fromCharCode(...view.bytes.subarray(view.valueStart, view.valueEnd)) : undefined;
     return { value, pendingBatch: view.pendingBatch };
   }
@@ -121,12 +121,12 @@ export class NodeWorld {
 
   remove(key: string | Uint8Array, seen: ReadView = this.#view): boolean {
     const bytes = asBytes(key);
-    return this.node.coordinator.remove(0, bytes, 0, bytes.length, seen);
+    return this.node.keyspace.remove(0, bytes, 0, bytes.length, seen);
   }
 
   record(key: string | Uint8Array): TorcRecord | undefined {
     const bytes = asBytes(key);
-    return this.node.coordinator.record(0, bytes, 0, bytes.length);
+    return this.node.keyspace.record(0, bytes, 0, bytes.length);
   }
 
   /** Brings what reads and writes of the key need into memory. */

@@ -1,7 +1,7 @@
 /** Stamps and lineage floors across restarts: no dot is given twice, and no forgotten write is covered. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { covers } from '@torc/base/record/clock';
+import { covers } from '@torc/base/record/version-vector';
 import { SILENT_PROBE } from '@torc/base/ports/probe';
 import { SimClock } from '@torc/sim/clock';
 import { SimCompressor } from '@torc/sim/compressor';
@@ -28,7 +28,7 @@ test('stamps rise strictly across restarts, losses and a wall clock that jumps e
       for (let n = random.below(8); n > 0; n -= 1) {
         if (random.chance(0.2)) world.clock.jumpWall(random.pick([-HOUR_MS, -1, 1, HOUR_MS]));
         if (random.chance(0.3)) await world.pass(random.pick([1, 100, 30_000]));
-        world.node.coordinator.prepare();
+        world.node.keyspace.prepare();
         const stamp = world.write(`k${random.below(3)}`, 'v');
         assert.ok(stamp > last, `seed ${seed}: ${stamp} after ${last}`);
         last = stamp;
@@ -51,7 +51,7 @@ test('the ceiling is durable before any stamp at or below it is given', async ()
 test('while writes go on the ceiling rises with their own syncs: no turn waits for one of its own', async () => {
   const world = new NodeWorld();
   await world.open();
-  world.node.coordinator.prepare();
+  world.node.keyspace.prepare();
   world.write('a', 'first');
   await world.turn();
   const ceiling = await durableCeiling(world);
@@ -59,7 +59,7 @@ test('while writes go on the ceiling rises with their own syncs: no turn waits f
   const before = log.batches;
   for (let n = 0; n < 60; n += 1) {
     await world.pass(500);
-    world.node.coordinator.prepare();
+    world.node.keyspace.prepare();
     const stamp = world.write('a', String(n));
     await world.turn();
     assert.ok((await durableCeiling(world)) >= stamp);
@@ -72,11 +72,11 @@ test('after a pause longer than the ceiling is ahead it is raised before a comma
   const world = new NodeWorld();
   await world.open();
   // The first command raises it, the second finds it far enough ahead.
-  world.node.coordinator.prepare();
-  world.node.coordinator.prepare();
+  world.node.keyspace.prepare();
+  world.node.keyspace.prepare();
   world.write('a', 'first');
   await world.pass(11_000);
-  world.node.coordinator.prepare();
+  world.node.keyspace.prepare();
   const { log } = world.node.engine;
   const before = log.batches;
   world.write('a', 'second');
@@ -86,12 +86,12 @@ test('after a pause longer than the ceiling is ahead it is raised before a comma
 test('a ceiling that was not durable when the power went is not believed', async () => {
   const world = new NodeWorld();
   await world.open();
-  world.node.coordinator.prepare();
+  world.node.keyspace.prepare();
   world.write('a', 'first');
   await world.pass(6000);
   const durable = await durableCeiling(world);
   // The higher one is in the open batch.
-  world.node.coordinator.prepare();
+  world.node.keyspace.prepare();
   assert.equal(await durableCeiling(world), durable);
   assert.ok(world.write('a', 'below it') <= durable);
   assert.equal(await durableCeiling(world), durable);
@@ -127,7 +127,7 @@ test('sequential writes of one start extend one interval', async () => {
   const world = new NodeWorld();
   await world.open();
   const stamps = ['1', '2', '3'].map((value) => world.write('a', value));
-  assert.deepEqual(world.record('a')?.clock, [{ actor: 1, since: stamps[0], upto: stamps[2] }]);
+  assert.deepEqual(world.record('a')?.vector, [{ actor: 1, since: stamps[0], upto: stamps[2] }]);
 });
 
 test('the lineage floor rises at every start: a key written in two starts has two intervals, and the gap is not covered', async () => {
@@ -140,11 +140,11 @@ test('the lineage floor rises at every start: a key written in two starts has tw
   await world.restart('dropped');
   assert.equal(world.value('a'), 'kept');
   const third = world.write('a', 'after');
-  assert.deepEqual(world.record('a')?.clock, [
+  assert.deepEqual(world.record('a')?.vector, [
     { actor: 1, since: first, upto: first },
     { actor: 1, since: third, upto: third },
   ]);
-  assert.ok(!covers(world.record('a')?.clock ?? [], { actor: 1, stamp: lost }));
+  assert.ok(!covers(world.record('a')?.vector ?? [], { actor: 1, stamp: lost }));
   assert.deepEqual(
     world.record('a')?.siblings.map(({ dot }) => dot.stamp),
     [third],
@@ -163,7 +163,7 @@ test('a refused batch raises the floor too: what a peer was sent of it is never 
   world.disk.capacityBytes = Number.POSITIVE_INFINITY;
   await world.pass(1100);
   const third = world.write('a', 'after');
-  const clock = world.record('a')?.clock ?? [];
+  const clock = world.record('a')?.vector ?? [];
   assert.ok(covers(clock, { actor: 1, stamp: first }) && covers(clock, { actor: 1, stamp: third }));
   assert.ok(!covers(clock, { actor: 1, stamp: refused }));
 });
@@ -186,7 +186,7 @@ test('what a peer told is given to the disk again when that was full', () => {
     now: () => true,
     later: () => {},
     heard: 0,
-    hears: (stamp: number, settled: (isDurable: boolean) => void) => {
+    saveHeard: (stamp: number, settled: (isDurable: boolean) => void) => {
       told.push(stamp);
       settled(isDurable);
     },

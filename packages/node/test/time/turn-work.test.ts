@@ -1,4 +1,4 @@
-/** What the doors of a node may do in one turn: by the clock, looked at now and then, for all of them together. */
+/** What the servers of a node may do in one turn: by the clock, looked at now and then, for all of them together. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SILENT_PROBE } from '@torc/base/ports/probe';

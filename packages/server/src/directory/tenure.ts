@@ -44,7 +44,7 @@ export class Tenure {
   }
 
   /** `lost` is called once, in the turn in which it is found out. */
-  tellsLoss(lost: (error: LostDirectoryError) => void): void {
+  onLoss(lost: (error: LostDirectoryError) => void): void {
     this.#onLost = lost;
   }
 

@@ -9,7 +9,7 @@
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MembershipError, requireUnused } from '@torc/node/membership/enrol';
-import { askServer, AskError, parseDoor } from '../net/ask-server.ts';
+import { askServer, AskError, parseEndpoint } from '../net/ask-server.ts';
 import { DirectoryLock } from '../directory/directory-lock.ts';
 import { FsDisk } from '../ports/disk-fs.ts';
 import { nameOf } from '../directory/lock-holder.ts';
@@ -49,7 +49,7 @@ type List = readonly ListedMember[];
 export async function formCluster(options: FormOptions, stopped: Promise<unknown>): Promise<StoredMembers | undefined> {
   requireLoopback(options.host);
   const lock = await DirectoryLock.acquire(options.dataDirectory, (holder) => {
-    options.log.tell('waits-for-holder', { holder: nameOf(holder) });
+    options.log.emit('waits-for-holder', { holder: nameOf(holder) });
   });
   const disk = new FsDisk(options.dataDirectory, lock.tenure.require);
   try {
@@ -79,33 +79,33 @@ async function waitForAll(options: FormOptions, stopped: Promise<unknown>): Prom
   const ports = await openPorts(options);
   const end = new AbortController();
   try {
-    const own = ownEntry(options, ports.door.port);
+    const own = ownEntry(options, ports.server.port);
     const formed =
       'expect' in how
         ? found(own, how.expect, ports, options.log)
-        : join(own, how.join, ports.door, { log: options.log, signal: end.signal });
+        : join(own, how.join, ports.server, { log: options.log, signal: end.signal });
     waits(own);
     const members = await Promise.race([formed, stopped.then(() => undefined)]);
     return members === undefined ? undefined : { node: own.node, members };
   } finally {
     end.abort();
     ports.peerPort.close();
-    await ports.door.close();
+    await ports.server.close();
   }
 }
 
 /** Settles when all are here; never, when they do not come. */
-function found(own: ListedMember, expect: number, { door, peerPort }: Ports, log: NodeLog): Promise<List> {
+function found(own: ListedMember, expect: number, { server, peerPort }: Ports, log: NodeLog): Promise<List> {
   const founding = new Founding(own, expect);
   return new Promise((resolve, reject) => {
     const look = (): void => {
       if (founding.list !== undefined) resolve(founding.list);
     };
-    door.node = {
+    server.node = {
       answer: (asker) => {
         const isNew = !founding.names.includes(asker.node);
         const answer = founding.ask(asker, performance.now());
-        if (isNew) log.tell('founder-asked', { peer: asker.node, here: founding.names.length, expected: expect });
+        if (isNew) log.emit('founder-asked', { peer: asker.node, here: founding.names.length, expected: expect });
         look();
         return answer;
       },
@@ -134,25 +134,25 @@ interface JoinSetting {
 async function join(
   own: ListedMember,
   asked: string,
-  door: FormingServer,
+  server: FormingServer,
   { log, signal }: JoinSetting,
 ): Promise<List | undefined> {
   const joining = new Joining(own, asked);
-  let standing = 'it has not asked yet';
+  let progress = 'it has not asked yet';
   const said = new Set<string>();
-  door.node = {
-    answer: () => ({ state: 'waiting', here: 0, expected: 0, ask: joining.doors }),
+  server.node = {
+    answer: () => ({ state: 'waiting', here: 0, expected: 0, ask: joining.endpoints }),
     get waitsFor() {
-      return `it waits to join that of ${asked}: ${standing}`;
+      return `it waits to join that of ${asked}: ${progress}`;
     },
   };
   while (!signal.aborted) {
-    const told = await askOnce(joining, own);
-    if (typeof told !== 'string') return told;
-    standing = told;
+    const outcome = await askOnce(joining, own);
+    if (typeof outcome !== 'string') return outcome;
+    progress = outcome;
     // Each once: a founder that is away is asked again and again, and others between.
-    if (!said.has(told)) log.tell('waits-to-join', { told });
-    said.add(told);
+    if (!said.has(outcome)) log.emit('waits-to-join', { told: outcome });
+    said.add(outcome);
     await sleep(ASK_PAUSE_MS, undefined, { signal }).catch(() => undefined);
   }
   return undefined;
@@ -160,13 +160,13 @@ async function join(
 
 /** One question: the list, or how things stand, for people. */
 async function askOnce(joining: Joining, own: ListedMember): Promise<List | string> {
-  const { door } = joining;
+  const { endpoint } = joining;
   try {
-    const answer = await askServer(parseDoor(door), ['TORC.JOIN', memberText(own)], { waitMs: ASK_WAIT_MS });
-    const heard = decodeAnswer(answer);
-    const list = joining.heard(heard);
+    const answer = await askServer(parseEndpoint(endpoint), ['TORC.JOIN', memberText(own)], { waitMs: ASK_WAIT_MS });
+    const decoded = decodeAnswer(answer);
+    const list = joining.heard(decoded);
     if (list !== undefined) return list;
-    return standingOf(door, heard);
+    return progressOf(endpoint, decoded);
   } catch (error) {
     if (error instanceof JoinRefusal) joining.refused(error, performance.now());
     else if (error instanceof AskError) joining.silent();
@@ -175,14 +175,14 @@ async function askOnce(joining: Joining, own: ListedMember): Promise<List | stri
   }
 }
 
-function standingOf(door: string, answer: JoinAnswer): string {
-  if (answer.state === 'formed') return `${door} has the list`;
-  if (answer.expected === 0) return `${door} waits itself, and founds nothing`;
+function progressOf(endpoint: string, answer: JoinAnswer): string {
+  if (answer.state === 'formed') return `${endpoint} has the list`;
+  if (answer.expected === 0) return `${endpoint} waits itself, and founds nothing`;
   return `${answer.here} of ${answer.expected} nodes are there`;
 }
 
 interface Ports {
-  readonly door: FormingServer;
+  readonly server: FormingServer;
   readonly peerPort: PeerPort;
 }
 
@@ -194,13 +194,13 @@ async function openPorts({ host, port }: FormOptions): Promise<Ports> {
     );
   }
   for (let attempt = 1; ; attempt += 1) {
-    const door = await FormingServer.open(host, port);
-    const peerPort = new PeerPort({ host, port: door.port + PEER_PORT_OFFSET });
+    const server = await FormingServer.open(host, port);
+    const peerPort = new PeerPort({ host, port: server.port + PEER_PORT_OFFSET });
     try {
       await peerPort.bound;
-      return { door, peerPort };
+      return { server, peerPort };
     } catch (error) {
-      await door.close();
+      await server.close();
       // A free port whose peer port is taken, or none at all: another one.
       if (port !== 0 || attempt === MOST_PICKS) throw error;
     }

@@ -1,6 +1,6 @@
 /**
  * The RESP port of a node that waits for its cluster: it answers TORC.JOIN, and tells everybody else to come back later. There is no
- * node behind it yet, so it is no `RespDoor`.
+ * node behind it yet, so it is no `RespServer`.
  */
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { printableText } from '@torc/base/bytes';
@@ -34,15 +34,15 @@ export class FormingServer {
 
   /** Port 0 picks a free one. Rejects with the system's error. */
   static async open(host: string, port: number): Promise<FormingServer> {
-    const door = new FormingServer();
+    const forming = new FormingServer();
     await new Promise<void>((resolve, reject) => {
-      door.#server.once('error', reject);
-      door.#server.listen({ host, port }, () => {
-        door.#server.off('error', reject);
+      forming.#server.once('error', reject);
+      forming.#server.listen({ host, port }, () => {
+        forming.#server.off('error', reject);
         resolve();
       });
     });
-    return door;
+    return forming;
   }
 
   get port(): number {

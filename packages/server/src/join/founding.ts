@@ -52,7 +52,7 @@ export class Founding {
       state: 'waiting',
       here: this.#guests.size + 1,
       expected: this.#expected,
-      ask: guests.map((guest) => doorOf(guest.member)),
+      ask: guests.map((guest) => endpointOf(guest.member)),
     };
   }
 
@@ -76,7 +76,7 @@ export class Founding {
     if (namesake === undefined) return;
     throw new JoinRefusal(
       'taken',
-      `${member.node} is here already, at ${doorOf(namesake.member)}: choose another --node`,
+      `${member.node} is here already, at ${endpointOf(namesake.member)}: choose another --node`,
     );
   }
 
@@ -87,7 +87,7 @@ export class Founding {
 }
 
 /** Where a node takes clients, and questions. */
-export function doorOf({ host, respPort }: ListedMember): string {
+export function endpointOf({ host, respPort }: ListedMember): string {
   return `${host}:${respPort}`;
 }
 

@@ -7,35 +7,35 @@
  * 3. It believes a list only if it stands in it as it is.
  */
 import { answerOfMember, JoinRefusal, type JoinAnswer } from './join-answer.ts';
-import { doorOf, HERE_MS } from './founding.ts';
+import { endpointOf, HERE_MS } from './founding.ts';
 import { MOST_MEMBERS, type ListedMember } from './peer-list.ts';
 
 /** Servers beyond these are not remembered: twice as many as a cluster has. */
-const MOST_DOORS = 128;
+const MOST_ENDPOINTS = 128;
 
 /** So long a name may be taken: by then whoever died with it is forgotten. */
 const TAKEN_MS = 2 * HERE_MS;
 
 export class Joining {
   readonly #own: ListedMember;
-  readonly #doors: string[];
+  readonly #endpoints: string[];
   #at = 0;
   #takenSinceMs: number | undefined;
 
   /** `asked`: the server that the node was started with. */
   constructor(own: ListedMember, asked: string) {
     this.#own = own;
-    this.#doors = [asked];
+    this.#endpoints = [asked];
   }
 
   /** Whom to ask next. */
-  get door(): string {
-    return this.#doors[this.#at] as string;
+  get endpoint(): string {
+    return this.#endpoints[this.#at] as string;
   }
 
   /** What it tells others that ask this node: the servers it knows of, first the one that it asks. */
-  get doors(): readonly string[] {
-    return [this.door, ...this.#doors.filter((door) => door !== this.door)].slice(0, MOST_MEMBERS);
+  get endpoints(): readonly string[] {
+    return [this.endpoint, ...this.#endpoints.filter((endpoint) => endpoint !== this.endpoint)].slice(0, MOST_MEMBERS);
   }
 
   /**
@@ -47,17 +47,17 @@ export class Joining {
       answerOfMember(answer.members, this.#own);
       return answer.members;
     }
-    const own = doorOf(this.#own);
-    const news = answer.ask.filter((door) => door !== own && !this.#doors.includes(door));
+    const own = endpointOf(this.#own);
+    const news = answer.ask.filter((endpoint) => endpoint !== own && !this.#endpoints.includes(endpoint));
     // Next in the round: whoever is not the founder names the one that it asks first.
-    this.#doors.splice(this.#at + 1, 0, ...news.slice(0, MOST_DOORS - this.#doors.length));
+    this.#endpoints.splice(this.#at + 1, 0, ...news.slice(0, MOST_ENDPOINTS - this.#endpoints.length));
     if (answer.expected === 0) this.silent();
     return undefined;
   }
 
   /** The server did not answer. */
   silent(): void {
-    this.#at = (this.#at + 1) % this.#doors.length;
+    this.#at = (this.#at + 1) % this.#endpoints.length;
   }
 
   /** The server refused this node. Throws the refusal when it is not worth while to ask again. */

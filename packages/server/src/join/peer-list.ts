@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { DEFAULT_BUCKETS, type Bucket } from '@torc/node/bucket';
 import type { Expected } from '@torc/node/membership/enrol';
 import { isLoopback } from '../net/loopback.ts';
-import type { DoorPlace } from '../resp/ring/ring-host.ts';
+import type { MemberAddress } from '../resp/ring/ring-host.ts';
 import { bucketText } from './bucket-text.ts';
 
 /** A peer port is so far above the RESP port, unless the list says where that is. */
@@ -16,7 +16,7 @@ export const MOST_MEMBERS = 64;
 export const NAME: RegExp = /^[A-Za-z0-9][\w.-]{0,63}$/;
 const ENTRY = /^([^=/]+)=(\[[^\]]+\]|[^:/]+):(\d{1,5})((?:\/[a-z]+=[^/]+)*)$/;
 
-export interface ListedMember extends DoorPlace {
+export interface ListedMember extends MemberAddress {
   readonly node: string;
   readonly dc: string;
   readonly rack: string;

@@ -60,8 +60,8 @@ function nameOf({ placementClass, partition }: StuckPartition): string {
 async function askMember({ places }: Status, node: string, words: readonly string[]): Promise<string> {
   const place = places?.[node];
   if (place === undefined) throw new AskError(`nobody knows where ${node} is`);
-  const door = { host: place.host, port: place.respPort };
-  const answer = await askServer(door, ['TORC.RECOVER', ...words], { waitMs: WAIT_MS, next: NEXT });
+  const endpoint = { host: place.host, port: place.respPort };
+  const answer = await askServer(endpoint, ['TORC.RECOVER', ...words], { waitMs: WAIT_MS, next: NEXT });
   if (answer.startsWith('-')) throw new AskError(`${node} refused: ${answer.slice(1)}`);
   return answer;
 }

@@ -6,7 +6,7 @@
  * Not noticed: two that start at the same moment, and a place that nobody who is up knows of.
  */
 import { MembershipError } from '@torc/node/membership/enrol';
-import { askServer, AskError, type Door } from '../net/ask-server.ts';
+import { askServer, AskError, type Endpoint } from '../net/ask-server.ts';
 import type { Status } from '../resp/info/status.ts';
 import type { ListedMember } from './peer-list.ts';
 
@@ -19,15 +19,15 @@ export async function requireNoTwin(
   members: readonly ListedMember[],
 ): Promise<void> {
   const others = members.filter(({ node }) => node !== own.node);
-  const told = await Promise.all(others.map(({ host, respPort }) => statusAt({ host, port: respPort })));
-  const doors = new Map<string, Door>();
-  for (const status of told) {
+  const statuses = await Promise.all(others.map(({ host, respPort }) => statusAt({ host, port: respPort })));
+  const endpoints = new Map<string, Endpoint>();
+  for (const status of statuses) {
     const place = status?.ring?.clusterId === clusterId ? status.places?.[own.node] : undefined;
     if (place === undefined || (place.host === own.host && place.respPort === own.respPort)) continue;
-    doors.set(`${place.host}:${place.respPort}`, { host: place.host, port: place.respPort });
+    endpoints.set(`${place.host}:${place.respPort}`, { host: place.host, port: place.respPort });
   }
-  for (const [where, door] of doors) {
-    const status = await statusAt(door);
+  for (const [where, endpoint] of endpoints) {
+    const status = await statusAt(endpoint);
     if (status?.ring?.clusterId !== clusterId || status.ring.node !== own.node) continue;
     throw new MembershipError(
       `${own.node} runs already, at ${where}, as process ${status.processId}: stop that one first. Two of one name would lose writes`,
@@ -36,9 +36,9 @@ export async function requireNoTwin(
 }
 
 /** `undefined`: nobody is there who tells. */
-async function statusAt(door: Door): Promise<Status | undefined> {
+async function statusAt(endpoint: Endpoint): Promise<Status | undefined> {
   try {
-    const answer = await askServer(door, ['TORC.STATUS'], { waitMs: WAIT_MS });
+    const answer = await askServer(endpoint, ['TORC.STATUS'], { waitMs: WAIT_MS });
     return answer.startsWith('{') ? (JSON.parse(answer) as Status) : undefined;
   } catch (error) {
     if (error instanceof AskError || error instanceof SyntaxError) return undefined;

@@ -56,7 +56,7 @@ export const EVENTS = {
   ready: {
     level: 'info',
     text: 'the node serves',
-    fields: { host: '', port: 'of the RESP door', metricsPort: 'if there is one', tookMs: 'since the start' },
+    fields: { host: '', port: 'of the RESP server', metricsPort: 'if there is one', tookMs: 'since the start' },
   },
   'founder-asked': {
     level: 'info',
@@ -128,14 +128,17 @@ export const EVENTS = {
   'standing-changed': {
     level: 'info',
     text: 'the node thinks otherwise of itself',
-    fields: { from: 'new, sound or suspect', to: 'the same; a suspect node does not vote until its seats are filled' },
+    fields: {
+      from: 'new, sound or suspect',
+      to: 'the same; a suspect node does not vote until its replicas are filled',
+    },
   },
   'seats-filling': {
     level: 'warn',
-    text: 'seats of this node may lack something: the other homes fill them, and they do not vote until then',
-    fields: { seats: 'that are filling' },
+    text: 'replicas of this node may lack something: the other replicas fill them, and they do not vote until then',
+    fields: { seats: 'that are rebuilding' },
   },
-  'seats-filled': { level: 'info', text: 'every seat of this node is filled and votes', fields: { tookMs: '' } },
+  'seats-filled': { level: 'info', text: 'every replica of this node is filled and votes', fields: { tookMs: '' } },
   'no-leader': {
     level: 'warn',
     text: 'partitions have no leader: commands on their keys wait, and fail when none is there in time',

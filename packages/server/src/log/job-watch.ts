@@ -20,14 +20,14 @@ export class JobWatch {
     // Jobs that run at a stop are told to end.
     if (this.#isClosing) return;
     this.stats.ended(job, tookMs, error !== undefined);
-    if (job === 'flush' && tookMs >= SLOW_FLUSH_MS) this.#log.tell('flush-slow', { tookMs: Math.round(tookMs) });
+    if (job === 'flush' && tookMs >= SLOW_FLUSH_MS) this.#log.emit('flush-slow', { tookMs: Math.round(tookMs) });
     const failures = this.#failures.get(job) ?? 0;
     if (error === undefined) {
-      if (failures > 0) this.#log.tell('job-works', { job, failures });
+      if (failures > 0) this.#log.emit('job-works', { job, failures });
       this.#failures.delete(job);
       return;
     }
-    if (failures === 0) this.#log.tell('job-failed', { job, error: error.message });
+    if (failures === 0) this.#log.emit('job-failed', { job, error: error.message });
     this.#failures.set(job, failures + 1);
   };
 

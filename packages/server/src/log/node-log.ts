@@ -9,7 +9,7 @@ export class NodeLog {
     this.#logger = logger;
   }
 
-  tell<E extends EventName>(event: E, fields: EventFields<E>): void {
+  emit<E extends EventName>(event: E, fields: EventFields<E>): void {
     const { level, text }: Event = EVENTS[event];
     const shown: Readonly<Record<string, string | number | undefined>> = { event, ...fields };
     this.#logger[level](shown, text);

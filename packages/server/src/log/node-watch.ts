@@ -31,7 +31,7 @@ export interface WatchedNode {
   clockAheadMs(): number;
 }
 
-export type WatchedRing = Pick<RingApi, 'figures' | 'isJoined' | 'actor' | 'standing'>;
+export type WatchedRing = Pick<RingApi, 'figures' | 'isJoined' | 'actor' | 'recoveryStatus'>;
 
 export class NodeWatch {
   readonly #clock: Clock;
@@ -42,8 +42,8 @@ export class NodeWatch {
   #timer: Timer | undefined;
   #isJoined = false;
   #isMissed = false;
-  #standing: RingFigures['standing'] | undefined;
-  readonly #filling = new Spell();
+  #recoveryStatus: RingFigures['recoveryStatus'] | undefined;
+  readonly #rebuilding = new Spell();
   readonly #leaderless = new Spell();
   /** Since when partitions have had no leader; `undefined`: all have. */
   #leaderlessFromMs: number | undefined;
@@ -94,42 +94,42 @@ export class NodeWatch {
   #lookAtEngine({ diskFull, damagedRanges, pressure, frozenMemtables, runs }: NodeFigures['engine']): void {
     const nowMs = this.#clock.monotonicMs();
     const full = this.#full.look(diskFull, nowMs);
-    if (full === 'began') this.#log.tell('disk-full', {});
-    else if (full !== undefined) this.#log.tell('disk-has-room', { fullMs: full });
-    if (damagedRanges > this.#damagedRanges) this.#log.tell('damage-found', { ranges: damagedRanges });
+    if (full === 'began') this.#log.emit('disk-full', {});
+    else if (full !== undefined) this.#log.emit('disk-has-room', { fullMs: full });
+    if (damagedRanges > this.#damagedRanges) this.#log.emit('damage-found', { ranges: damagedRanges });
     this.#damagedRanges = damagedRanges;
     const slowed = this.#slowed.look(this.#slowed.lasts ? pressure > 0 : pressure >= SLOWED_RATIO, nowMs);
     if (slowed === 'began') {
-      this.#log.tell('writes-slowed', { pressure: Number(pressure.toFixed(2)), frozenMemtables, runs });
-    } else if (slowed !== undefined) this.#log.tell('writes-free', { slowedMs: slowed });
+      this.#log.emit('writes-slowed', { pressure: Number(pressure.toFixed(2)), frozenMemtables, runs });
+    } else if (slowed !== undefined) this.#log.emit('writes-free', { slowedMs: slowed });
   }
 
   #lookAtClocks(aheadMs: number): void {
     const nowMs = this.#clock.monotonicMs();
     const back = this.#setBack.look(aheadMs >= CLOCKS_DIFFER_MS, nowMs);
-    if (back === 'began') this.#log.tell('clock-set-back', { aheadMs });
-    else if (back !== undefined) this.#log.tell('clock-caught-up', { aheadForMs: back });
+    if (back === 'began') this.#log.emit('clock-set-back', { aheadMs });
+    else if (back !== undefined) this.#log.emit('clock-caught-up', { aheadForMs: back });
     for (const [peer, peerAheadMs] of this.#clocksAhead) {
       const spell = this.#apart.get(peer) ?? new Spell(AGREE_MS);
       this.#apart.set(peer, spell);
       const apart = spell.look(Math.abs(peerAheadMs) >= CLOCKS_DIFFER_MS, nowMs);
-      if (apart === 'began') this.#log.tell('clock-differs', { peer, aheadMs: peerAheadMs });
-      else if (apart !== undefined) this.#log.tell('clock-agrees', { peer, differedMs: apart });
+      if (apart === 'began') this.#log.emit('clock-differs', { peer, aheadMs: peerAheadMs });
+      else if (apart !== undefined) this.#log.emit('clock-agrees', { peer, differedMs: apart });
     }
   }
 
   #lookAtRing(ring: WatchedRing): void {
-    const { leaders, members, links, standing } = ring.figures();
+    const { leaders, members, links, recoveryStatus } = ring.figures();
     const open = new Set(links.filter(({ isOpen }) => isOpen).map(({ actor }) => actor));
     for (const actor of open) if (!this.#met.has(actor)) this.#met.set(actor, new Spell());
     for (const { actor, node, isUp } of members) if (actor !== ring.actor) this.#lookAtPeer(actor, node, isUp);
-    if (this.#standing !== undefined && standing !== this.#standing) {
-      this.#log.tell('standing-changed', { from: this.#standing, to: standing });
+    if (this.#recoveryStatus !== undefined && recoveryStatus !== this.#recoveryStatus) {
+      this.#log.emit('standing-changed', { from: this.#recoveryStatus, to: recoveryStatus });
     }
-    this.#standing = standing;
+    this.#recoveryStatus = recoveryStatus;
     this.#lookAtLeaders(leaders.leaderless);
     this.#lookAtSloppy(leaders);
-    this.#lookAtSeats(members.find(({ actor }) => actor === ring.actor)?.fillingSeats ?? 0);
+    this.#lookAtReplicas(members.find(({ actor }) => actor === ring.actor)?.fillingSeats ?? 0);
     this.#lookAtJoining(ring, () =>
       members.filter(({ actor }) => actor !== ring.actor && !open.has(actor)).map(({ node }) => node),
     );
@@ -138,14 +138,14 @@ export class NodeWatch {
   #lookAtSloppy({ hints, sloppyCommands }: RingFigures['leaders']): void {
     const spell = this.#sloppy.look(sloppyCommands > this.#sloppyCommands, this.#clock.monotonicMs());
     this.#sloppyCommands = sloppyCommands;
-    if (spell === 'began') this.#log.tell('sloppy-began', {});
-    else if (spell !== undefined) this.#log.tell('sloppy-ended', { tookMs: spell, hints });
+    if (spell === 'began') this.#log.emit('sloppy-began', {});
+    else if (spell !== undefined) this.#log.emit('sloppy-ended', { tookMs: spell, hints });
   }
 
-  #lookAtSeats(filling: number): void {
-    const spell = this.#filling.look(filling > 0, this.#clock.monotonicMs());
-    if (spell === 'began') this.#log.tell('seats-filling', { seats: filling });
-    else if (spell !== undefined) this.#log.tell('seats-filled', { tookMs: spell });
+  #lookAtReplicas(rebuilding: number): void {
+    const spell = this.#rebuilding.look(rebuilding > 0, this.#clock.monotonicMs());
+    if (spell === 'began') this.#log.emit('seats-filling', { seats: rebuilding });
+    else if (spell !== undefined) this.#log.emit('seats-filled', { tookMs: spell });
   }
 
   #lookAtLeaders(partitions: number): void {
@@ -153,15 +153,15 @@ export class NodeWatch {
     this.#leaderlessFromMs = partitions === 0 ? undefined : (this.#leaderlessFromMs ?? nowMs);
     const isLasting = this.#leaderlessFromMs !== undefined && nowMs - this.#leaderlessFromMs >= LEADERLESS_MS;
     const spell = this.#leaderless.look(isLasting, nowMs);
-    if (spell === 'began') this.#log.tell('no-leader', { partitions });
-    else if (spell !== undefined) this.#log.tell('leaders-found', { tookMs: spell });
+    if (spell === 'began') this.#log.emit('no-leader', { partitions });
+    else if (spell !== undefined) this.#log.emit('leaders-found', { tookMs: spell });
   }
 
   /** Who was never there is missed, not lost. */
   #lookAtPeer(actor: number, peer: string, isUp: boolean): void {
     const down = this.#met.get(actor)?.look(!isUp, this.#clock.monotonicMs());
-    if (down === 'began') this.#log.tell('peer-lost', { peer });
-    else if (down !== undefined) this.#log.tell('peer-back', { peer, downMs: down });
+    if (down === 'began') this.#log.emit('peer-lost', { peer });
+    else if (down !== undefined) this.#log.emit('peer-back', { peer, downMs: down });
   }
 
   #lookAtJoining(ring: WatchedRing, missing: () => readonly string[]): void {
@@ -169,10 +169,10 @@ export class NodeWatch {
     const tookMs = Math.round(this.#clock.monotonicMs() - this.#beganMs);
     if (ring.isJoined) {
       this.#isJoined = true;
-      this.#log.tell('joined', { members: ring.figures().members.length, tookMs });
+      this.#log.emit('joined', { members: ring.figures().members.length, tookMs });
     } else if (!this.#isMissed && tookMs >= JOIN_MS) {
       this.#isMissed = true;
-      this.#log.tell('not-joined', { missing: missing().join(), standing: ring.standing, waitedMs: tookMs });
+      this.#log.emit('not-joined', { missing: missing().join(), standing: ring.recoveryStatus, waitedMs: tookMs });
     }
   }
 }

@@ -15,9 +15,9 @@ export class PeerRefusals {
   /** `peer`: who it says it is; of another version that cannot be read. */
   readonly refused = (peer: Pick<PeerIdentity, 'node'> | undefined, why: string): void => {
     const name = peer?.node ?? 'unknown';
-    this.#seldom.tell((untold) => {
-      if (why === 'leaders-differ') this.#log.tell('leaders-differ', { peer: name, untold });
-      else this.#log.tell('peer-refused', { peer: name, why, untold });
+    this.#seldom.emit((untold) => {
+      if (why === 'leaders-differ') this.#log.emit('leaders-differ', { peer: name, untold });
+      else this.#log.emit('peer-refused', { peer: name, why, untold });
     });
   };
 }

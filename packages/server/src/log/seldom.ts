@@ -4,7 +4,7 @@ const PAUSE_MS = 10_000;
 
 export class Seldom {
   readonly #nowMs: () => number;
-  #toldMs = Number.NEGATIVE_INFINITY;
+  #emittedMs = Number.NEGATIVE_INFINITY;
   #untold = 0;
 
   constructor(nowMs: () => number) {
@@ -12,14 +12,14 @@ export class Seldom {
   }
 
   /** Calls `tell` with how many were left out since the last time; or leaves this one out, too. */
-  tell(tell: (untold: number) => void): void {
+  emit(emit: (untold: number) => void): void {
     const nowMs = this.#nowMs();
-    if (nowMs - this.#toldMs < PAUSE_MS) {
+    if (nowMs - this.#emittedMs < PAUSE_MS) {
       this.#untold += 1;
       return;
     }
-    tell(this.#untold);
-    this.#toldMs = nowMs;
+    emit(this.#untold);
+    this.#emittedMs = nowMs;
     this.#untold = 0;
   }
 }

@@ -21,7 +21,7 @@ export const ENGINE_METRICS: readonly Metric[] = [
   {
     name: 'torc_damaged_ranges',
     type: 'gauge',
-    help: 'Ranges of tables that a compaction or the scrub found damaged. Keys in them are answered DAMAGED; in a ring the other homes bring them back.',
+    help: 'Ranges of tables that a compaction or the scrub found damaged. Keys in them are answered DAMAGED; in a ring the other replicas bring them back.',
     read: ({ engine }) => engine.damagedRanges,
   },
   {

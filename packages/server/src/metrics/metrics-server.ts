@@ -1,5 +1,5 @@
 /**
- * The door for those who watch over a node: `GET /metrics` for Prometheus, `/health` and `/ready` for whoever starts, stops and
+ * The server for those who watch over a node: `GET /metrics` for Prometheus, `/health` and `/ready` for whoever starts, stops and
  * balances. It answers on a port of its own, on the loopback address, and takes nothing in.
  *
  * A scrape reads counters that are kept anyway, in one turn; whoever asks again within `FRESH_MS` is given the same page, so that
@@ -91,14 +91,14 @@ async function answerOf(url: string, { ring }: Observed, pages: FreshPages): Pro
     case '/ready':
       return isReady(ring)
         ? { status: 200, text: 'ready\n' }
-        : { status: 503, text: `not ready: ${whyNotReady(ring?.standing)}\n` };
+        : { status: 503, text: `not ready: ${whyNotReady(ring?.recoveryStatus)}\n` };
     default:
       return { status: 404, text: 'there are /metrics, /health and /ready\n' };
   }
 }
 
-function whyNotReady(standing: string | undefined): string {
-  return standing === 'sound' ? 'it waits for leaders' : `its standing in the ring is ${standing}`;
+function whyNotReady(recoveryStatus: string | undefined): string {
+  return recoveryStatus === 'sound' ? 'it waits for leaders' : `its recovery status is ${recoveryStatus}`;
 }
 
 /** Makes one page at a time, and hands it out for a moment. */

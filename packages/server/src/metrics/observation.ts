@@ -3,12 +3,12 @@ import type { DurationHistogram } from '@torc/base/duration-histogram';
 import type { RingApi, RingFigures } from '@torc/node/api/ring-api';
 import type { NodeFigures, TorcNode } from '@torc/node/node';
 import type { JobStats } from './job-counts.ts';
-import type { DoorInfo } from '../resp/door-info.ts';
+import type { ServerInfo } from '../resp/server-info.ts';
 
 /** Where the figures stand. */
 export interface Observed {
   readonly node: TorcNode;
-  readonly info: DoorInfo;
+  readonly info: ServerInfo;
   /** How late the event loop was. */
   readonly lags: DurationHistogram;
   /** What ran off the turn. */

@@ -1,4 +1,4 @@
-/** Metrics of a member of a ring: the others as it sees them, its seats, what became of requests, how full its queues are. */
+/** Metrics of a member of a ring: the others as it sees them, its replicas, what became of requests, how full its queues are. */
 import type { EndedHow, RequestKind } from '@torc/node/routing/request-counts';
 import { withZeros, type Labels, type Metric, type Sample } from './metric.ts';
 import type { Observation } from './observation.ts';
@@ -6,7 +6,7 @@ import type { Observation } from './observation.ts';
 type Ring = NonNullable<Observation['ring']>;
 
 const KINDS: readonly RequestKind[] = ['read', 'write'];
-const STANDINGS: readonly Ring['standing'][] = ['new', 'sound', 'suspect'];
+const RECOVERY_STATES: readonly Ring['recoveryStatus'][] = ['new', 'sound', 'suspect'];
 const EXCHANGE_ENDS: readonly string[] = ['equal', 'complete', 'aborted'];
 
 /** Which requests may end so. The compiler asks for each. */
@@ -47,7 +47,7 @@ export const RING_METRICS: readonly Metric[] = [
     type: 'gauge',
     help: '1 for what this node thinks of itself. new: it has not met the others, suspect: it may lack what it acknowledged. Only a sound one votes.',
     labels: ['standing'],
-    read: of(({ standing }) => STANDINGS.map((one) => [{ standing: one }, Number(one === standing)])),
+    read: of(({ recoveryStatus }) => RECOVERY_STATES.map((one) => [{ standing: one }, Number(one === recoveryStatus)])),
   },
   {
     name: 'torc_ring_epoch',
@@ -120,11 +120,11 @@ export const RING_METRICS: readonly Metric[] = [
   {
     name: 'torc_ring_requests_carried_total',
     type: 'counter',
-    help: 'Where requests went: here, carried out for a client of this node; forwarded, handed to a home or to the leader; for-peer, carried out for another node. A client that knows the ring hardly needs forwarding.',
+    help: 'Where requests went: here, carried out for a client of this node; forwarded, handed to a replica or to the leader; for-peer, carried out for another node. A client that knows the ring hardly needs forwarding.',
     labels: ['request', 'where'],
     read: of(({ requests }) =>
       KINDS.flatMap((request) =>
-        Object.entries(requests.carries[request]).map(([where, count]): Sample => [{ request, where }, count]),
+        Object.entries(requests.routes[request]).map(([where, count]): Sample => [{ request, where }, count]),
       ),
     ),
   },

@@ -22,13 +22,13 @@ export class AskError extends Error {
   }
 }
 
-export interface Door {
+export interface Endpoint {
   readonly host: string;
   readonly port: number;
 }
 
 /** `host:port`. What is none is an `AskError`. */
-export function parseDoor(text: string): Door {
+export function parseEndpoint(text: string): Endpoint {
   const [, host = '', port = ''] = /^([^:]+):(\d{1,5})$/.exec(text) ?? [];
   if (Number(port) >= 1 && Number(port) <= 65_535) return { host, port: Number(port) };
   throw new AskError(`"${text}" is no address: write host:port, as in 127.0.0.1:7379`);
@@ -36,7 +36,7 @@ export function parseDoor(text: string): Door {
 
 /** The text of the reply; of an error with its `-` before it. Rejects with an `AskError`. */
 export async function askServer(
-  { host, port }: Door,
+  { host, port }: Endpoint,
   words: readonly string[],
   { waitMs, next = '' }: { readonly waitMs: number; readonly next?: string },
 ): Promise<string> {
@@ -47,9 +47,9 @@ export async function askServer(
 }
 
 /** ms since 1970, by the clock that the node judges expiry by; `undefined`: it did not say. */
-export async function askTime(door: Door, waitMs: number): Promise<number | undefined> {
+export async function askTime(endpoint: Endpoint, waitMs: number): Promise<number | undefined> {
   try {
-    const reply = await exchange(door, '*1\r\n$4\r\nTIME\r\n', waitMs, '');
+    const reply = await exchange(endpoint, '*1\r\n$4\r\nTIME\r\n', waitMs, '');
     const [, seconds, microseconds] = TIME.exec(reply) ?? [];
     return seconds === undefined ? undefined : Number(seconds) * 1000 + Math.floor(Number(microseconds) / 1000);
   } catch (error) {
@@ -61,7 +61,7 @@ export async function askTime(door: Door, waitMs: number): Promise<number | unde
 const TIME = /^\*2\r\n\$\d+\r\n(\d+)\r\n\$\d+\r\n(\d+)\r\n$/;
 
 /** The first reply, whole. */
-function exchange({ host, port }: Door, command: string, waitMs: number, next: string): Promise<string> {
+function exchange({ host, port }: Endpoint, command: string, waitMs: number, next: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const where = `${host}:${port}`;
     if (!isLoopback(host)) return reject(new AskError(`${where} is not on this machine, where all nodes are`));

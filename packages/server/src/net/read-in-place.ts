@@ -24,13 +24,13 @@ type Adoption = SocketConstructorOpts & { readonly handle: Handle; readonly onre
  * event is over, no longer. `given` is used up; it must not have begun to read (`pauseOnConnect`).
  */
 export function readInPlace(given: Socket): Socket {
-  const holder = given as unknown as { _handle?: Handle | null };
-  const handle = holder._handle;
+  const internals = given as unknown as { _handle?: Handle | null };
+  const handle = internals._handle;
   if (typeof handle?.useUserBuffer !== 'function') {
     given.resume();
     return given;
   }
-  holder._handle = null;
+  internals._handle = null;
   given.destroy();
   const options: Adoption = { handle, allowHalfOpen: true, onread: sharedReads(() => socket) };
   const socket: Socket = new Socket(options);

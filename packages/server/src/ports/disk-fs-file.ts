@@ -204,9 +204,9 @@ export function asDiskError(error: unknown, path: string): DiskError {
   if (!(error instanceof Error) || !('errno' in error) || !('code' in error)) throw error;
   const code = String(error.code);
   const call = 'syscall' in error ? ` (${String(error.syscall)})` : '';
-  const told = new DiskError(CODES[code] ?? 'io', path, `${code}${call}`);
-  told.cause = error;
-  return told;
+  const wrapped = new DiskError(CODES[code] ?? 'io', path, `${code}${call}`);
+  wrapped.cause = error;
+  return wrapped;
 }
 
 /** What a hard link needs and does not have here. */

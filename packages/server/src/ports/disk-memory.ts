@@ -140,13 +140,13 @@ export class MemoryDisk implements Disk {
   }
 
   /** The directory that holds, or would hold, a path. */
-  #place(path: string, told: string): { readonly entries: Map<string, Entry>; readonly name: string } {
+  #place(path: string, shownPath: string): { readonly entries: Map<string, Entry>; readonly name: string } {
     const names = namesOf(path);
     const name = names.at(-1);
-    if (name === undefined) throw new DiskError('exists', told, 'this is the root');
+    if (name === undefined) throw new DiskError('exists', shownPath, 'this is the root');
     const parent = this.#find(parentOf(path));
-    if (parent === undefined) throw missing(told);
-    if (!(parent instanceof Directory)) throw new DiskError('io', told, 'its parent is a file');
+    if (parent === undefined) throw missing(shownPath);
+    if (!(parent instanceof Directory)) throw new DiskError('io', shownPath, 'its parent is a file');
     return { entries: parent.entries, name };
   }
 }

@@ -37,7 +37,7 @@ export type JobListener = (kind: string, tookMs: number, error: Error | undefine
 
 export class WorkerExecutor implements Executor {
   readonly #settings: WorkerSettings;
-  readonly #hands: (Hand | undefined)[];
+  readonly #threads: (JobThread | undefined)[];
   readonly #ended: JobListener;
   #closing: Promise<void> | undefined;
 
@@ -45,7 +45,7 @@ export class WorkerExecutor implements Executor {
     assert(Number.isInteger(options.threads) && options.threads >= 1, 'an executor of one thread or more');
     this.#settings = { module: options.module, settings: options.settings };
     this.#ended = options.ended ?? (() => {});
-    this.#hands = new Array<Hand | undefined>(options.threads).fill(undefined);
+    this.#threads = new Array<JobThread | undefined>(options.threads).fill(undefined);
   }
 
   run(kind: string, input: Uint8Array, shared?: readonly SharedArrayBuffer[]): Promise<Uint8Array> {
@@ -62,27 +62,27 @@ export class WorkerExecutor implements Executor {
   /** Starts workers that have not been started: the first job need not wait for a thread and its modules. */
   warm(): void {
     if (this.#closing !== undefined) return;
-    for (const [i, hand] of this.#hands.entries()) this.#hands[i] = hand ?? new Hand(this.#settings);
+    for (const [i, thread] of this.#threads.entries()) this.#threads[i] = thread ?? new JobThread(this.#settings);
   }
 
   close(): Promise<void> {
-    this.#closing ??= Promise.all(this.#hands.map(async (hand) => hand?.close())).then(() => undefined);
+    this.#closing ??= Promise.all(this.#threads.map(async (thread) => thread?.close())).then(() => undefined);
     return this.#closing;
   }
 
-  #leastBusy(): Hand {
+  #leastBusy(): JobThread {
     let best = 0;
-    for (let i = 0; i < this.#hands.length; i++) if (this.#busy(i) < this.#busy(best)) best = i;
-    let hand = this.#hands[best];
-    if (hand === undefined || hand.ended) {
-      hand = new Hand(this.#settings);
-      this.#hands[best] = hand;
+    for (let i = 0; i < this.#threads.length; i++) if (this.#busy(i) < this.#busy(best)) best = i;
+    let thread = this.#threads[best];
+    if (thread === undefined || thread.ended) {
+      thread = new JobThread(this.#settings);
+      this.#threads[best] = thread;
     }
-    return hand;
+    return thread;
   }
 
   #busy(index: number): number {
-    return this.#hands[index]?.busy() ?? 0;
+    return this.#threads[index]?.busy() ?? 0;
   }
 }
 
@@ -92,7 +92,7 @@ interface Waiting {
 }
 
 /** One worker and those who wait for it. */
-class Hand {
+class JobThread {
   ended = false;
   readonly #worker: Worker;
   readonly #waiting: Map<number, Waiting> = new Map();

@@ -10,7 +10,7 @@ export function callCommand(session: Session, command: Command, several: boolean
     if (failure !== undefined && command.begin !== undefined) throw failure;
     // A command over several keys must not stop in the middle: first see that all of them can be had.
     if (several) session.touch(command);
-    if (command.writes) session.coordinator.prepare();
+    if (command.writes) session.keyspace.prepare();
     if (several) node.withLoaded(() => command.run(session));
     else command.run(session);
   } catch (error) {

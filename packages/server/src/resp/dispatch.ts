@@ -7,7 +7,7 @@ import type { CommandTable } from './table/command-table.ts';
 import { unknownCommand, unknownSubcommand } from './refusals.ts';
 import type { Session } from './session.ts';
 import { endTransaction, queued } from './transaction.ts';
-import { commandLevel } from './led/command-level.ts';
+import { commandLevel } from './forwarding/command-level.ts';
 
 /** The command to run now; `undefined` when it has been answered. */
 export function dispatch(session: Session, table: CommandTable): Command | undefined {

@@ -16,8 +16,8 @@ import type { Reply } from '@torc/wire/resp/reply';
 import type { Command } from './command.ts';
 import type { CommandArgs } from './command-args.ts';
 import { dispatch } from './dispatch.ts';
-import { askLeader } from './led/ask-leader.ts';
-import { RespDoor } from './resp-door.ts';
+import { askLeader } from './forwarding/ask-leader.ts';
+import { RespServer } from './resp-server.ts';
 import { thrown } from './ring/outcomes.ts';
 import type { Render } from './ring/parked-replies.ts';
 import type { RingHost } from './ring/ring-host.ts';
@@ -46,7 +46,7 @@ export class EmbeddedServer {
   /** The node's listener tells it of batches. */
   readonly batches: BatchWaits = new BatchWaits();
   /** It never listens. */
-  readonly #resp: RespDoor;
+  readonly #resp: RespServer;
   /** One for all commands: a reply is written and taken without a wait in between. */
   readonly #reply = new ReplyValues();
   /** The session of the next command. A command that needs its session after a wait takes it away. */
@@ -60,7 +60,7 @@ export class EmbeddedServer {
       listed: [],
       leaders: member.leaders,
     };
-    this.#resp = new RespDoor(node, clock, {
+    this.#resp = new RespServer(node, clock, {
       host: '',
       port: 0,
       maxConnections: 0,
@@ -138,7 +138,7 @@ export class EmbeddedServer {
   /** The only replica answers when the batch that the reply rests on is durable. */
   #runHere(session: Session, command: Command, call: EmbeddedCall, again: Again): Reply | Promise<Reply> {
     try {
-      if (command.writes) session.coordinator.prepare();
+      if (command.writes) session.keyspace.prepare();
       command.run(session);
     } catch (error) {
       this.#reply.forgetReply();

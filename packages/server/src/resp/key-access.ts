@@ -2,7 +2,7 @@
  * Reads and writes of the key that an argument names, with what the reply waits for noted: a command that goes through here
  * cannot answer before the sync that it rests on.
  */
-import { KEEP, WRITE, type Change } from '@torc/node/api/coordinator';
+import { KEEP, WRITE, type Change } from '@torc/node/api/keyspace';
 import type { NextVersion, ReadView } from '@torc/node/replica/views';
 import { showRead } from './ring/read-there.ts';
 import type { Session } from './session.ts';
@@ -15,16 +15,16 @@ export type Decide = (current: ReadView, next: NextVersion) => typeof KEEP | typ
 export function readKey(session: Session, arg: number, db: number = session.db): boolean {
   const { args, view } = session;
   if (session.reads !== undefined) return showRead(session.reads, arg, view);
-  const found = session.coordinator.read(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, view);
+  const found = session.keyspace.read(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, view);
   session.waitForRead();
   return found;
 }
 
 /** The stamp of what `readKey` found there. */
 export function stampOfKey(session: Session, arg: number): number {
-  const { args, coordinator, db } = session;
+  const { args, keyspace, db } = session;
   if (session.reads !== undefined) return session.reads.get(arg)?.dot.stamp ?? 0;
-  return coordinator.stampOf(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number);
+  return keyspace.stampOf(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number);
 }
 
 /** A copy of the value; `undefined` when there is none. */
@@ -36,7 +36,7 @@ export function copyValue(session: Session, arg: number): Uint8Array | undefined
 /** Writes `session.next`. */
 export function writeKey(session: Session, arg: number, db: number = session.db): void {
   const { args, next } = session;
-  session.coordinator.write(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, next);
+  session.keyspace.write(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, next);
   session.waitForWrite();
 }
 
@@ -51,7 +51,7 @@ export function writeArg(session: Session, arg: number, valueArg: number, expire
 export function removeKey(session: Session, arg: number, db: number = session.db): boolean {
   const { args, view } = session;
   const start = args.starts[arg] as number;
-  const removed = session.coordinator.remove(db, args.bytes, start, args.ends[arg] as number, view);
+  const removed = session.keyspace.remove(db, args.bytes, start, args.ends[arg] as number, view);
   if (removed) session.waitForWrite();
   else session.waitForRead();
   return removed;
@@ -76,7 +76,7 @@ export function updateKey(session: Session, arg: number, decide: Decide): boolea
   const { args, view } = session;
   decision.by = decide;
   const start = args.starts[arg] as number;
-  const wrote = session.coordinator.update(session.db, args.bytes, start, args.ends[arg] as number, decision, view);
+  const wrote = session.keyspace.update(session.db, args.bytes, start, args.ends[arg] as number, decision, view);
   if (wrote) session.waitForWrite();
   else session.waitForRead();
   return wrote;
@@ -85,5 +85,5 @@ export function updateKey(session: Session, arg: number, decide: Decide): boolea
 /** Checks the size of a key and of a value to come, before anything of either is built or written. */
 export function requireSizes(session: Session, arg: number, valueBytes: number): void {
   const { args } = session;
-  session.coordinator.requireSizes((args.ends[arg] as number) - (args.starts[arg] as number), valueBytes);
+  session.keyspace.requireSizes((args.ends[arg] as number) - (args.starts[arg] as number), valueBytes);
 }

@@ -3,7 +3,7 @@
  */
 import { cutCopy } from '@torc/base/slab';
 import type { TorcNode } from '@torc/node/node';
-import type { Coordinator } from '@torc/node/api/coordinator';
+import type { Keyspace } from '@torc/node/api/keyspace';
 import { NextVersion, ReadView } from '@torc/node/replica/views';
 import type { Level } from '@torc/node/api/ring-api';
 import { printableText } from '@torc/base/bytes';
@@ -11,7 +11,7 @@ import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Command } from './command.ts';
 import type { CommandArgs } from './command-args.ts';
 import { keyArguments } from './table/command-keys.ts';
-import type { DoorInfo } from './door-info.ts';
+import type { ServerInfo } from './server-info.ts';
 import { parseInt64, type Int64 } from './values/int64.ts';
 import type { KeyReads } from './ring/read-there.ts';
 import type { RingHost } from './ring/ring-host.ts';
@@ -26,11 +26,11 @@ const MOST_DIGITS = 17;
 export class Session {
   readonly id: number;
   readonly node: TorcNode;
-  coordinator: Coordinator;
+  keyspace: Keyspace;
   /** The command's arguments as ranges; the name is argument 0. */
   args: CommandArgs;
   readonly reply: ReplyBuffer;
-  readonly info: DoorInfo;
+  readonly info: ServerInfo;
   readonly view: ReadView = new ReadView();
   readonly next: NextVersion = new NextVersion();
   db = 0;
@@ -69,15 +69,15 @@ export class Session {
   deadlineMs: number | undefined;
   /** Set by a command whose reply names the nodes that hold what it tells of: writes it once these are known, by their actors. */
   heldBy: ((reply: ReplyBuffer, actors: readonly number[]) => void) | undefined;
-  /** How many homes are known to hold the last write of this connection. */
-  lastHomes = 0;
+  /** How many replicas are known to hold the last write of this connection. */
+  lastReplicas = 0;
   /** The bucket that the last write of this connection was for, where a leader answered it: a majority of the copies holds it. */
   lastLedDb: number | undefined;
 
-  constructor(id: number, node: TorcNode, args: CommandArgs, reply: ReplyBuffer, info: DoorInfo, host?: RingHost) {
+  constructor(id: number, node: TorcNode, args: CommandArgs, reply: ReplyBuffer, info: ServerInfo, host?: RingHost) {
     this.id = id;
     this.node = node;
-    this.coordinator = node.coordinator;
+    this.keyspace = node.keyspace;
     this.args = args;
     this.reply = reply;
     this.info = info;
@@ -117,13 +117,13 @@ export class Session {
   touch(command: Command): void {
     if (command.places !== undefined) {
       for (const key of command.places(this)) {
-        this.coordinator.read(key.bucket, key.bytes, key.start, key.end, this.view);
+        this.keyspace.read(key.bucket, key.bytes, key.start, key.end, this.view);
       }
       return;
     }
     for (const arg of keyArguments(command, this.args.count)) {
       const start = this.args.starts[arg] as number;
-      this.coordinator.read(this.db, this.args.bytes, start, this.args.ends[arg] as number, this.view);
+      this.keyspace.read(this.db, this.args.bytes, start, this.args.ends[arg] as number, this.view);
     }
   }
 

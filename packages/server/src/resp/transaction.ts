@@ -1,7 +1,7 @@
 /**
  * MULTI, EXEC, DISCARD, WATCH and UNWATCH: what a connection has queued, and the keys it watches.
  *
- * One seat exists and EXEC runs its commands in one turn, so nothing comes between them; their writes are in one batch of
+ * One replica exists and EXEC runs its commands in one turn, so nothing comes between them; their writes are in one batch of
  * the log, so a crash keeps all of them or none. A watched key is remembered by the stamp of its version: every write makes
  * another one, whoever makes it. On a ring EXEC brings all of it to the leader of the keys (`led/exec.ts`).
  */
@@ -115,9 +115,9 @@ export class Transaction {
 
 export function look(session: Session, key: EngineKey): KeyVersion {
   const { bucket, bytes, start, end } = key;
-  const { coordinator, view } = session;
-  const wasLive = coordinator.read(bucket, bytes, start, end, view);
-  return { stamp: coordinator.stampOf(bucket, bytes, start, end), wasLive };
+  const { keyspace, view } = session;
+  const wasLive = keyspace.read(bucket, bytes, start, end, view);
+  return { stamp: keyspace.stampOf(bucket, bytes, start, end), wasLive };
 }
 
 /** Commands that are run at once inside MULTI. */

@@ -16,7 +16,7 @@ import { HEADER_BYTES } from '@torc/wire/frame/frame';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { absentLink } from './absent-link.ts';
 import type { ByteLink, LinkNetwork } from './link.ts';
-import { PeerConnection, type ConnectionHome } from './peer-connection.ts';
+import { PeerConnection, type ConnectionOwner } from './peer-connection.ts';
 
 export const DEFAULT_TRANSPORT_LIMITS: TransportLimits = {
   messageBytes: PEER_LIMITS.messageBytes,
@@ -47,7 +47,7 @@ export interface FrameTransportParts {
   readonly refused?: RefusalListener;
 }
 
-export class FrameTransport implements Transport, ConnectionHome {
+export class FrameTransport implements Transport, ConnectionOwner {
   readonly limits: TransportLimits;
   readonly clock: Clock;
   readonly identity: PeerIdentity;

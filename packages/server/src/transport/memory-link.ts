@@ -59,7 +59,7 @@ export class MemoryLink implements ByteLink {
   write(chunks: readonly Uint8Array[], done: () => void): void {
     this.#later(() => {
       if (this.#isCut) return;
-      for (const chunk of chunks) this.#other?.hear(chunk);
+      for (const chunk of chunks) this.#other?.receive(chunk);
       done();
     });
   }
@@ -89,7 +89,7 @@ export class MemoryLink implements ByteLink {
   }
 
   /** From the other end. */
-  hear(chunk: Uint8Array): void {
+  receive(chunk: Uint8Array): void {
     this.#events?.data(chunk);
   }
 

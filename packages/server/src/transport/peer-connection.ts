@@ -31,7 +31,7 @@ const PROBE_SHARE = 1 / 4;
 const NO_BYTES = new Uint8Array(0);
 
 /** What an end needs of its transport. */
-export interface ConnectionHome {
+export interface ConnectionOwner {
   readonly limits: TransportLimits;
   readonly clock: Clock;
   readonly identity: PeerIdentity;
@@ -51,7 +51,7 @@ export interface Dialing {
 }
 
 export class PeerConnection implements Connection, LinkEvents {
-  readonly #home: ConnectionHome;
+  readonly #owner: ConnectionOwner;
   readonly #link: ByteLink;
   readonly #dialing: Dialing | undefined;
   readonly #reader = new FrameReader();
@@ -73,13 +73,13 @@ export class PeerConnection implements Connection, LinkEvents {
   #spokeMs: number;
 
   /** `dialing` is `undefined` for a connection that came in. */
-  constructor(home: ConnectionHome, link: ByteLink, dialing: Dialing | undefined) {
-    this.#home = home;
+  constructor(owner: ConnectionOwner, link: ByteLink, dialing: Dialing | undefined) {
+    this.#owner = owner;
     this.#link = link;
     this.#dialing = dialing;
     this.#kind = dialing?.kind ?? 'urgent';
     this.#handler = dialing?.handler;
-    this.#beganMs = home.clock.monotonicMs();
+    this.#beganMs = owner.clock.monotonicMs();
     this.#heardMs = this.#beganMs;
     this.#spokeMs = this.#beganMs;
     link.begin(this);
@@ -107,7 +107,7 @@ export class PeerConnection implements Connection, LinkEvents {
       Number.isInteger(start) && Number.isInteger(end) && start >= 0 && start <= end && end <= bytes.length,
       'connection.send: a range inside its buffer',
     );
-    const { messageBytes, queueBytes, highWaterBytes } = this.#home.limits;
+    const { messageBytes, queueBytes, highWaterBytes } = this.#owner.limits;
     if (this.#state === 'closing' || this.#state === 'ended' || end - start > messageBytes) return 'refused';
     if (this.#queue.countedBytes + HEADER_BYTES + end - start > queueBytes) {
       this.#owesDrained = true;
@@ -131,7 +131,7 @@ export class PeerConnection implements Connection, LinkEvents {
       this.#end('closed');
     } else if (this.#state === 'open') {
       this.#state = 'closing';
-      this.#spokeMs = this.#home.clock.monotonicMs();
+      this.#spokeMs = this.#owner.clock.monotonicMs();
       this.#queue.push(BYE, encodeBye('closed'), 0, 1, false);
       this.#flushSoon();
     }
@@ -142,7 +142,7 @@ export class PeerConnection implements Connection, LinkEvents {
     // Time in which nothing could be read here is no silence of the peer.
     this.#heardMs += lateMs;
     this.#beganMs += lateMs;
-    const { connectMs, silenceMs } = this.#home.limits;
+    const { connectMs, silenceMs } = this.#owner.limits;
     if (this.#state === 'opening') {
       if (nowMs - this.#beganMs >= connectMs) this.#end('timed-out');
     } else if (this.#state === 'open') {
@@ -157,12 +157,12 @@ export class PeerConnection implements Connection, LinkEvents {
   connected(): void {
     if (this.#state !== 'opening') return;
     this.#isConnected = true;
-    this.#write(HELLO, 0, encodeHello({ kind: this.#kind, identity: this.#home.identity }));
+    this.#write(HELLO, 0, encodeHello({ kind: this.#kind, identity: this.#owner.identity }));
   }
 
   data(bytes: Uint8Array): void {
     if (this.#state === 'ended') return;
-    this.#heardMs = this.#home.clock.monotonicMs();
+    this.#heardMs = this.#owner.clock.monotonicMs();
     this.#isAnswered = true;
     this.#reader.feed(bytes);
     while (!this.#hasEnded()) {
@@ -202,7 +202,7 @@ export class PeerConnection implements Connection, LinkEvents {
   #greeted(bytes: Uint8Array, start: number, end: number): void {
     const version = versionOfHello(bytes, start, end);
     if (version !== undefined && version !== WIRE_VERSION) {
-      this.#home.refused(undefined, 'unknown-version');
+      this.#owner.refused(undefined, 'unknown-version');
       this.#reject('unknown-version');
       return;
     }
@@ -219,16 +219,16 @@ export class PeerConnection implements Connection, LinkEvents {
       this.#open(hello);
       return;
     }
-    this.#home.refused(hello.identity, fault);
+    this.#owner.refused(hello.identity, fault);
     this.#reject(fault);
   }
 
   #faultOf({ identity }: Hello): ByeReason | undefined {
-    const mine = this.#home.identity;
+    const mine = this.#owner.identity;
     if (identity.clusterId !== mine.clusterId) return 'another-cluster';
     if (identity.node === mine.node) return 'same-name';
     if (leadersDiffer(identity, mine)) return 'leaders-differ';
-    if (this.#dialing === undefined) return this.#home.accept === undefined ? 'refused' : undefined;
+    if (this.#dialing === undefined) return this.#owner.accept === undefined ? 'refused' : undefined;
     return this.#dialing.node !== undefined && identity.node !== this.#dialing.node ? 'another-node' : undefined;
   }
 
@@ -241,10 +241,10 @@ export class PeerConnection implements Connection, LinkEvents {
     this.#kind = kind;
     this.#peer = identity;
     this.#state = 'open';
-    this.#reader.allowMessages(this.#home.limits.messageBytes);
+    this.#reader.allowMessages(this.#owner.limits.messageBytes);
     if (!isDialer) {
-      this.#write(HELLO, 0, encodeHello({ kind, identity: this.#home.identity }));
-      this.#handler = this.#home.accept?.(this);
+      this.#write(HELLO, 0, encodeHello({ kind, identity: this.#owner.identity }));
+      this.#handler = this.#owner.accept?.(this);
       if (this.#isClosedHere) return;
     }
     this.#flushSoon();
@@ -273,7 +273,7 @@ export class PeerConnection implements Connection, LinkEvents {
   #flushSoon(): void {
     if (this.#isFlushSet || (this.#state !== 'open' && this.#state !== 'closing')) return;
     this.#isFlushSet = true;
-    this.#home.clock.onTurnEnd(this.#flush);
+    this.#owner.clock.onTurnEnd(this.#flush);
   }
 
   readonly #flush = (): void => {
@@ -293,10 +293,10 @@ export class PeerConnection implements Connection, LinkEvents {
     this.#isWriting = false;
     if (this.#state !== 'open' && this.#state !== 'closing') return;
     this.#queue.sent();
-    this.#spokeMs = this.#home.clock.monotonicMs();
+    this.#spokeMs = this.#owner.clock.monotonicMs();
     this.#goOut();
     if (!this.#owesDrained || this.#state !== 'open') return;
-    if (this.#queue.countedBytes > this.#home.limits.highWaterBytes / 2) return;
+    if (this.#queue.countedBytes > this.#owner.limits.highWaterBytes / 2) return;
     this.#owesDrained = false;
     this.#handler?.drained();
   };
@@ -306,8 +306,8 @@ export class PeerConnection implements Connection, LinkEvents {
     this.#state = 'ended';
     this.#queue.clear();
     letGo();
-    this.#home.clock.onTurnEnd(() => {
-      this.#home.forget(this);
+    this.#owner.clock.onTurnEnd(() => {
+      this.#owner.forget(this);
       const heard = this.#isClosedHere ? 'closed' : reason;
       this.#isClosedHere = true;
       this.#handler?.closed(heard);

@@ -1,6 +1,6 @@
 /**
  * Ten thousand idle connections and a hundred hostile ones: they cost a bounded amount of memory each, as
- * `docs/operating/limits.md` says, others are served, and who comes when the door is full is told so.
+ * `docs/operating/limits.md` says, others are served, and who comes when the server is full is told so.
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -95,7 +95,7 @@ describe('very many connections', { skip: torcOnly }, () => {
   test('beyond the most, a connection is told so and closed; when one goes, the next is served', async () => {
     await untilNumber('visitors are forgotten', 30_000, clients, (count) => count === sockets.size + 1);
     while (sockets.size + 1 < MOST) await open();
-    await untilNumber('the door is full', 30_000, clients, (count) => count === MOST);
+    await untilNumber('the server is full', 30_000, clients, (count) => count === MOST);
     const before = await infoNumber(other, 'rejected_connections');
     for (let n = 0; n < 3; n += 1) {
       assert.deepEqual(await converse(torc.port, ''), {

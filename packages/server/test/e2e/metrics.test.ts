@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { infoNumber } from '../support/info.ts';
 import { torcOnly } from '../support/launch.ts';
-import { askWatchDoor, scrape, valueOf } from '../support/metrics.ts';
+import { askMetricsServer, scrape, valueOf } from '../support/metrics.ts';
 import { silentRises } from '../support/played-alerts.ts';
 import { promtool, promtoolMissing } from '../support/promtool.ts';
 import { RawClient } from '../support/raw-client.ts';
@@ -74,10 +74,10 @@ describe('a node that is alone', { skip: torcOnly }, () => {
   });
 
   test('is alive and ready, and takes nothing in', async () => {
-    assert.deepEqual(await askWatchDoor(torc, '/health'), { status: 200, text: 'alive\n' });
-    assert.deepEqual(await askWatchDoor(torc, '/ready'), { status: 200, text: 'ready\n' });
-    assert.equal((await askWatchDoor(torc, '/metrics', 'POST')).status, 405);
-    assert.equal((await askWatchDoor(torc, '/other')).status, 404);
+    assert.deepEqual(await askMetricsServer(torc, '/health'), { status: 200, text: 'alive\n' });
+    assert.deepEqual(await askMetricsServer(torc, '/ready'), { status: 200, text: 'ready\n' });
+    assert.equal((await askMetricsServer(torc, '/metrics', 'POST')).status, 405);
+    assert.equal((await askMetricsServer(torc, '/other')).status, 404);
   });
 
   test('a port that is taken stops the start, and the text names the flag', async () => {
@@ -154,7 +154,7 @@ describe('a member of a ring', { skip: torcOnly }, () => {
       waitMs,
       async () => valueOf(await scrape(first), 'torc_ring_member_up{member="n2"}') === 0 || undefined,
     );
-    assert.equal((await askWatchDoor(first, '/ready')).status, 200);
+    assert.equal((await askMetricsServer(first, '/ready')).status, 200);
     await second.restart();
     await joined(second);
     assert.equal((await line(first, 'peer-back'))['peer'], 'n2');

@@ -48,7 +48,7 @@ describe('a ring under other people’s clients', { skip: torcOnly }, () => {
     await Running.python('single', ring.node(2).port).done();
   });
 
-  test('redis-py finds the homes by itself', { skip: noPython }, async () => {
+  test('redis-py finds the replicas by itself', { skip: noPython }, async () => {
     await Running.python('cluster', ring.node(1).port).done();
   });
 

@@ -44,10 +44,10 @@ describe('three data centres', { skip: torcOnly || redisCliMissing }, () => {
     await at(1, 'local_one', 'each_quorum', async (ask) => {
       await setAll(ask, 'each', 'v');
       const put = await ask('torc.put', 'each:0', 'v');
-      const homes = [...(/homes, \[([^\]]*)\]/.exec(put)?.[1] ?? '').matchAll(/n(\d)/g)].map(([, n]) =>
+      const replicas = [...(/homes, \[([^\]]*)\]/.exec(put)?.[1] ?? '').matchAll(/n(\d)/g)].map(([, n]) =>
         dcOf(Number(n)),
       );
-      assert.deepEqual(homes.sort(), [...DCS], put);
+      assert.deepEqual(replicas.sort(), [...DCS], put);
     });
     for (const number of [1, 2, 3, 4, 5, 6]) {
       await at(number, 'local_one', 'local_one', (ask) => expectAll(ask, 'each', 'v'));

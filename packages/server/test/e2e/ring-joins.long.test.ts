@@ -85,7 +85,7 @@ describe('a ring whose nodes find each other', { skip: torcOnly || redisCliMissi
 
   test('a member comes back by what its directory knows, or from any other member with a new disk', async () => {
     const [founder, second, third, fourth] = members;
-    // The door that the third was started with is that of the second.
+    // The server that the third was started with is that of the second.
     await Promise.all([founder.kill(), second.kill(), third.kill()]);
     await third.restart();
     await Promise.all([founder.restart(), second.restart()]);

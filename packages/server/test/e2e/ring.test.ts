@@ -157,7 +157,7 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     assert.equal(await redis.get('doc'), 'three');
   });
 
-  test('a write is resolved by its id, and explained at every home', async () => {
+  test('a write is resolved by its id, and explained at every replica', async () => {
     const redis = single(ring.node(1).port);
     const other = single(ring.node(3).port);
     const put = (await redis.call('torc.put', 'traced', 'one', 'id', 'mine:1', 'level', 'all')) as [
@@ -177,11 +177,11 @@ describe('a ring of three processes', { skip: torcOnly || redisCliMissing }, () 
     await assert.rejects(redis.call('torc.resolve', 'traced', 'mine:1', 'all'), /syntax error/);
 
     const lines = (await other.call('torc.explain', 'traced', 'level', 'all')) as string[];
-    const seats = lines.filter((line) => line.startsWith('seat '));
-    assert.equal(seats.length, 3);
-    for (const seat of seats)
-      assert.match(seat, new RegExp(`n[123]( \\(this node\\))?, dc .*, votes: ${put[1]} 3 bytes$`));
-    assert.equal(seats.filter((seat) => seat.includes('(this node)')).length, 1);
+    const replicas = lines.filter((line) => line.startsWith('seat '));
+    assert.equal(replicas.length, 3);
+    for (const replica of replicas)
+      assert.match(replica, new RegExp(`n[123]( \\(this node\\))?, dc .*, votes: ${put[1]} 3 bytes$`));
+    assert.equal(replicas.filter((replica) => replica.includes('(this node)')).length, 1);
     assert.ok(lines.includes(`read: at all: ${put[1]} 3 bytes`));
     assert.match(lines.find((line) => line.startsWith('met: ')) ?? '', /quorum.*all/);
     assert.ok(lines.some((line) => line.startsWith('here: memtable: ')));

@@ -11,7 +11,7 @@ export interface NodePlan {
   readonly name: string;
   /** So many, when it founds. */
   readonly expect?: number;
-  /** Otherwise the node, by its number, whose door it was started with. */
+  /** Otherwise the node, by its number, whose server it was started with. */
   readonly join?: number;
 }
 
@@ -41,7 +41,7 @@ export class FormingNodeModel {
     this.refusal = undefined;
     this.process =
       expect === undefined
-        ? { joining: new Joining(this.own, doorOf(join)) }
+        ? { joining: new Joining(this.own, endpointOf(join)) }
         : { founding: new Founding(this.own, expect) };
   }
 
@@ -49,7 +49,9 @@ export class FormingNodeModel {
   answer(asker: ListedMember, nowMs: number): JoinAnswer {
     if (this.stored !== undefined) return answerOfMember(this.stored, asker);
     const { founding, joining } = this.process as FormingProcess;
-    return founding?.ask(asker, nowMs) ?? { state: 'waiting', here: 0, expected: 0, ask: (joining as Joining).doors };
+    return (
+      founding?.ask(asker, nowMs) ?? { state: 'waiting', here: 0, expected: 0, ask: (joining as Joining).endpoints }
+    );
   }
 }
 
@@ -77,7 +79,7 @@ export class FormingWorld {
     const { founding, joining } = node.process;
     if (founding !== undefined) node.stored = founding.list;
     if (joining === undefined) return;
-    const asked = this.nodes[Number(joining.door.split(':')[1]) - FIRST_PORT];
+    const asked = this.nodes[Number(joining.endpoint.split(':')[1]) - FIRST_PORT];
     try {
       const answer = asked?.process === undefined ? undefined : asked.answer(node.own, this.nowMs);
       if (answer === undefined || isLost) joining.silent();
@@ -103,6 +105,6 @@ export class FormingWorld {
   }
 }
 
-function doorOf(number: number): string {
+function endpointOf(number: number): string {
   return `127.0.0.1:${FIRST_PORT + number}`;
 }

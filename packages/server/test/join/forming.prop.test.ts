@@ -49,7 +49,7 @@ function lists(world: FormingWorld): string[] {
   return [...new Set(world.nodes.map(listOf).filter((list) => list !== undefined))];
 }
 
-/** Of five: one founds, two were started with its door, and one each with the door of another that joins. */
+/** Of five: one founds, two were started with its server, and one each with the server of another that joins. */
 const FIVE: readonly NodePlan[] = [
   { name: 'n1', expect: 5 },
   { name: 'n2', join: 0 },
@@ -58,7 +58,7 @@ const FIVE: readonly NodePlan[] = [
   { name: 'n5', join: 0 },
 ];
 
-/** The cluster is complete before the third node is up, whose door is all that the fourth was given. */
+/** The cluster is complete before the third node is up, whose server is all that the fourth was given. */
 const ENDS_WITHOUT_THE_THIRD: Step[] = [
   ['start', 4],
   ['start', 0],
@@ -81,7 +81,7 @@ describe('a cluster that is founded and joined', () => {
     );
   });
 
-  test('is told of by any member, when the founder and the door that a node was started with are gone', () => {
+  test('is told of by any member, when the founder and the server that a node was started with are gone', () => {
     const world = new FormingWorld(FIVE);
     for (let node = 0; node < 5; node += 1) world.start(node);
     // Everybody has asked the founder, and one of them has the list, when the founder and another die.
@@ -108,7 +108,7 @@ describe('a cluster that is founded and joined', () => {
         const others = world.nodes.filter(({ stored }) => stored === undefined);
         assert.equal(others.length, 2);
         for (const { refusal, plan: own } of others) {
-          // Who knows only the door of one that was refused, and has ended, hears nothing.
+          // Who knows only the server of one that was refused, and has ended, hears nothing.
           const isToldNothing = refusal === undefined && world.nodes[own.join ?? 0]?.refusal !== undefined;
           if (!isToldNothing) assert.match(refusal?.message ?? '', /complete with n1, .*--expect/);
         }

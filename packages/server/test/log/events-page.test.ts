@@ -17,7 +17,7 @@ test('docs/operating/events.md is made from the table of events', () => {
 test('every event is told in the code, and no line is logged past the table', () => {
   const files = readdirSync(sources, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'));
   const texts = files.map((name) => readFileSync(new URL(name, sources), 'utf8'));
-  const told = new Set(texts.flatMap((text) => [...text.matchAll(/\.tell\('([a-z-]+)'/g)].map(([, name]) => name)));
+  const told = new Set(texts.flatMap((text) => [...text.matchAll(/log\.emit\('([a-z-]+)'/g)].map(([, name]) => name)));
   assert.deepEqual(told, new Set(Object.keys(EVENTS)));
   assert.doesNotMatch(texts.join('\n'), /logger\??\.(debug|info|warn|error|fatal)\(/);
 });

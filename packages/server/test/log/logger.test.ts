@@ -7,7 +7,7 @@ import { NodeLog } from '../../src/log/node-log.ts';
 function lineAs(format: LogFormat): string {
   let written = '';
   const logger = nodeLogger('info', format, { write: (line) => void (written += line) });
-  new NodeLog(logger.child({ node: 'n1' })).tell('peer-lost', { peer: 'n2' });
+  new NodeLog(logger.child({ node: 'n1' })).emit('peer-lost', { peer: 'n2' });
   return written;
 }
 

@@ -82,7 +82,7 @@ describe('the watch of a node', () => {
     watch(ring);
     await scheduler.runFor(20_000);
     assert.deepEqual(lines.take(), [{ event: 'not-joined', missing: 'n2', standing: 'new', waitedMs: 10_000 }]);
-    Object.assign(ring, { isUp: true, isOpen: true, isJoined: true, standing: 'sound' });
+    Object.assign(ring, { isUp: true, isOpen: true, isJoined: true, recoveryStatus: 'sound' });
     await scheduler.runFor(1000);
     assert.deepEqual(lines.take(), [
       { event: 'standing-changed', from: 'new', to: 'sound' },
@@ -125,7 +125,7 @@ describe('the watch of a node', () => {
     );
   });
 
-  test('seats that fill one by one make two lines', async () => {
+  test('replicas that fill one by one make two lines', async () => {
     const ring = Object.assign(new FakeRing(), { isUp: true, isOpen: true, isJoined: true });
     watch(ring);
     for (const fillingSeats of [8, 5, 2, 0, 0]) {
@@ -174,7 +174,7 @@ class FakeRing implements WatchedRing {
   isOpen = false;
   isJoined = false;
   fillingSeats = 0;
-  standing: WatchedRing['standing'] = 'new';
+  recoveryStatus: WatchedRing['recoveryStatus'] = 'new';
   leaders = { leaderless: 0, hints: 0, sloppyCommands: 0 };
 
   figures(): RingFigures {
@@ -185,7 +185,7 @@ class FakeRing implements WatchedRing {
         { ...member, node: 'n2', actor: 2, isUp: this.isUp },
       ],
       links: [{ actor: 2, isOpen: this.isOpen, queuedBytes: 0, waiting: 0 }],
-      standing: this.standing,
+      recoveryStatus: this.recoveryStatus,
       leaders: this.leaders,
     } as unknown as RingFigures;
   }

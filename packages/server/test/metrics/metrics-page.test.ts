@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { ERROR_CODES } from '../../src/metrics/door-metrics.ts';
+import { ERROR_CODES } from '../../src/metrics/resp-metrics.ts';
 import { METRICS } from '../../src/metrics/metric-table.ts';
 import { promtool, promtoolMissing } from '../support/promtool.ts';
 import { metricsPage, rulesFile } from './metrics-page.ts';

@@ -27,7 +27,7 @@ scrape_configs:
 It listens on the loopback address, as everything of Torc does today, so Prometheus, or an agent of it, runs on the same machine. A scrape reads counters that are
 kept anyway; pages are made ten times a second at most, however many ask.
 
-This page is made from the tables that the door reads (\`packages/server/src/metrics\`), and a test holds it to that. Labels of histograms have \`le\`
+This page is made from the tables that the server reads (\`packages/server/src/metrics\`), and a test holds it to that. Labels of histograms have \`le\`
 besides, in seconds. Nothing of a client's keys or values is in any label. Counters are there from the start, at 0, so that the first error is a rise and
 sets off its alert; only those by \`command\` come with the first call of it.`;
 

@@ -20,10 +20,10 @@ export function commandsPage(): string {
   const rows = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]);
   const parts = [
     '# Commands',
-    `Every command of the RESP door: ${rows.length}. This page is made from the command table, the one that the door runs
+    `Every command of the RESP server: ${rows.length}. This page is made from the command table, the one that the server runs
 (\`packages/server/src/resp/commands/table.ts\`), and a test holds it to that. What is not here is answered with Redis's own
 \`ERR unknown command\`, and for what is often asked with what to use instead. How replies, transactions, SCAN and limits work:
-[the RESP door](resp.md).`,
+[the RESP server](resp.md).`,
     'They answer as Redis 7.0 does, byte for byte in RESP2 and RESP3: a test sends the same commands to both. What is meant to differ, or\ncannot be the same on two servers, is listed at the end.',
     'Behind each table an example of every command in it, as redis-cli prints the replies; each begins without any keys, and `…` stands for what\ndiffers from call to call. A test runs them.',
     'Every command works on any node of a ring. The column `ring` says where it runs: `leader` at the leader of its keys, `all` is about\nthe whole ring, `here` about the node or the connection that is asked.',

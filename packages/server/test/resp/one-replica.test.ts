@@ -35,8 +35,8 @@ for (const isLone of [true, false]) {
 
     test('a write supersedes only its context, and is found by its id', async () => {
       const [put = '', got = ''] = await ask('TORC.PUT k first MET', 'TORC.GET k MET');
-      const [name, homes] = isLone ? ['1', ''] : ['n1', '$"n1"'];
-      assert.equal(put.replace(/:\d+/, ''), `*[$"dot" $"${name}" $"homes" *[${homes}] $"met" $"linearizable"]`);
+      const [name, replicas] = isLone ? ['1', ''] : ['n1', '$"n1"'];
+      assert.equal(put.replace(/:\d+/, ''), `*[$"dot" $"${name}" $"homes" *[${replicas}] $"met" $"linearizable"]`);
       const context = /^\*\[\$"linearizable" \$"([\da-f]+)" \$"first"\]$/.exec(got)?.[1] ?? '';
       await ask(`TORC.PUT k left CONTEXT ${context} ID a`, `TORC.PUT k right CONTEXT ${context}`);
       const replies = await ask('TORC.SIBLINGS k', 'TORC.RESOLVE k a', 'TORC.RESOLVE k b', 'GET k');

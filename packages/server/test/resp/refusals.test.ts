@@ -8,7 +8,7 @@ import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '../../src/resp/command.ts';
 import { COMMANDS } from '../../src/resp/commands/table.ts';
-import type { DoorInfo } from '../../src/resp/door-info.ts';
+import type { ServerInfo } from '../../src/resp/server-info.ts';
 import { refusalReply, unknownCommand, unknownSubcommand } from '../../src/resp/refusals.ts';
 import { Session } from '../../src/resp/session.ts';
 
@@ -81,5 +81,5 @@ function asking(...words: string[]): Session {
   decoder.feed(Uint8Array.from(Buffer.from(`*${words.length}\r\n${bulks.join('')}`, 'latin1')));
   decoder.next();
   // It looks at the arguments alone.
-  return new Session(1, {} as TorcNode, decoder, new ReplyBuffer(), {} as DoorInfo);
+  return new Session(1, {} as TorcNode, decoder, new ReplyBuffer(), {} as ServerInfo);
 }

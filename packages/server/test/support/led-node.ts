@@ -5,9 +5,9 @@ import { enrol } from '@torc/node/membership/enrol';
 import { compose } from '@torc/node/compose';
 import { NodeRuntime } from '../../src/runtime.ts';
 import { expectedMembers, parsePeerList, type ListedMember } from '../../src/join/peer-list.ts';
-import type { DoorPlace } from '../../src/resp/ring/ring-host.ts';
-import { RespDoor } from '../../src/resp/resp-door.ts';
-import { doorOptions, type ServeOptions } from '../../src/server.ts';
+import type { MemberAddress } from '../../src/resp/ring/ring-host.ts';
+import { RespServer } from '../../src/resp/resp-server.ts';
+import { respOptions, type ServeOptions } from '../../src/server.ts';
 import { MemoryNetwork } from '../../src/ports/transport-memory.ts';
 import { meddled, type MeddledLeaders } from './meddled-leaders.ts';
 import { until } from './until.ts';
@@ -15,7 +15,7 @@ import { until } from './until.ts';
 /** What the nodes of a ring have in common. */
 export class Beside {
   readonly network: MemoryNetwork = new MemoryNetwork();
-  readonly places = new Map<string, DoorPlace>();
+  readonly places = new Map<string, MemberAddress>();
   readonly members: readonly ListedMember[];
 
   constructor(count: number) {
@@ -66,17 +66,17 @@ export class LedNode implements AsyncDisposable {
       leaders,
     };
     const serving = { ...options, host: '127.0.0.1', port: 0, maxConnections: 1000, version: '0.1.0' };
-    const door = new RespDoor(member.node, clock, { ...doorOptions(serving, setting), ringHost });
-    setting.server = door;
-    member.leaders.begin(door.runner);
-    const port = await door.listen();
+    const server = new RespServer(member.node, clock, { ...respOptions(serving, setting), ringHost });
+    setting.server = server;
+    member.leaders.begin(server.runner);
+    const port = await server.listen();
     places.set(name, { host: '127.0.0.1', respPort: port, peerPort: 0 });
     await until('every partition has a leader', 60_000, () => ringHost.ring.isJoined || undefined);
     return new LedNode(port, leaders, setting.asked, async () => {
-      door.finish();
-      await door.idle();
+      server.finish();
+      await server.idle();
       await member.node.close();
-      await door.close();
+      await server.close();
       await setting.close();
     });
   }

@@ -1,4 +1,4 @@
-/** A node's own leaders, with a test in between: it sees every command of the door, and may end one as it likes. */
+/** A node's own leaders, with a test in between: it sees every command of the server, and may end one as it likes. */
 import type { LeaderApi, LedCommand, LedOutcome } from '@torc/node/leader/led-command';
 
 /** Takes the place of `carry`, which runs the command as it should be. */

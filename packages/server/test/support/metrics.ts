@@ -6,8 +6,8 @@ export interface Answered {
   readonly text: string;
 }
 
-/** Asks the door whose address the process printed. */
-export async function askWatchDoor(torc: TorcProcess, path: string, method: string = 'GET'): Promise<Answered> {
+/** Asks the server whose address the process printed. */
+export async function askMetricsServer(torc: TorcProcess, path: string, method: string = 'GET'): Promise<Answered> {
   const base = /^torc metrics (http:\S+)\/metrics$/m.exec(torc.output)?.[1];
   if (base === undefined) throw new Error(`no line says where metrics are:\n${torc.output}`);
   const response = await fetch(`${base}${path}`, { method });
@@ -15,7 +15,7 @@ export async function askWatchDoor(torc: TorcProcess, path: string, method: stri
 }
 
 export async function scrape(torc: TorcProcess): Promise<string> {
-  const { status, text } = await askWatchDoor(torc, '/metrics');
+  const { status, text } = await askMetricsServer(torc, '/metrics');
   if (status !== 200) throw new Error(`the scrape was answered ${status}: ${text}`);
   return text;
 }

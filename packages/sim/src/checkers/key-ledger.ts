@@ -16,7 +16,7 @@ export interface Attempt {
 }
 
 /** `unknown`: a crash came before the answer; its batch number may be given to another write. */
-type Standing = 'open' | 'unknown' | 'promised' | 'void';
+type AttemptStatus = 'open' | 'unknown' | 'promised' | 'void';
 
 /** What a snapshot must show of a key, unless it answers nothing and may be forgotten. */
 export interface Promised {
@@ -32,25 +32,25 @@ export interface Shown {
 }
 
 export class KeyLedger {
-  readonly #attempts: { readonly attempt: Attempt; standing: Standing }[] = [];
+  readonly #attempts: { readonly attempt: Attempt; status: AttemptStatus }[] = [];
   /** The newest attempt that something promised; -1 when nothing did. */
   #floor = -1;
   /** The latest time by which anything was judged: what had expired then may have been forgotten, whatever time it is now. */
   #latestMs = 0;
 
   tried(attempt: Attempt): void {
-    this.#attempts.push({ attempt, standing: 'open' });
+    this.#attempts.push({ attempt, status: 'open' });
   }
 
   durable(batch: number): void {
     this.#attempts.forEach((entry, at) => {
-      if (entry.standing === 'open' && entry.attempt.batch <= batch) this.#promise(at);
+      if (entry.status === 'open' && entry.attempt.batch <= batch) this.#promise(at);
     });
   }
 
   refused(batch: number): void {
     for (const entry of this.#attempts) {
-      if (entry.standing === 'open' && entry.attempt.batch === batch) entry.standing = 'void';
+      if (entry.status === 'open' && entry.attempt.batch === batch) entry.status = 'void';
     }
   }
 
@@ -62,13 +62,13 @@ export class KeyLedger {
   }
 
   crashed(): void {
-    for (const entry of this.#attempts) if (entry.standing === 'open') entry.standing = 'unknown';
+    for (const entry of this.#attempts) if (entry.status === 'open') entry.status = 'unknown';
   }
 
   /** A live read: the newest attempt that is not void. `durable` says that the answer may leave. */
   observe(shown: Shown | undefined, wallMs: number, durable: boolean): string | undefined {
     this.#latestMs = Math.max(this.#latestMs, wallMs);
-    const newest = this.#attempts.findLastIndex(({ standing }) => standing !== 'void');
+    const newest = this.#attempts.findLastIndex(({ status }) => status !== 'void');
     const problem = this.#problem(shown, wallMs, newest);
     if (problem === undefined && durable && newest >= 0) this.#promise(newest);
     return problem;
@@ -81,7 +81,7 @@ export class KeyLedger {
     const at = shown === undefined ? this.#deadAt() : this.#indexOf(shown.stamp);
     for (let i = Math.max(at + 1, 0); i < this.#attempts.length; i += 1) {
       const entry = this.#attempts[i];
-      if (entry?.standing === 'unknown') entry.standing = 'void';
+      if (entry?.status === 'unknown') entry.status = 'void';
     }
     if (at >= 0) this.#promise(at);
     return problem;
@@ -89,7 +89,7 @@ export class KeyLedger {
 
   #promise(at: number): void {
     const entry = this.#attempts[at];
-    if (entry !== undefined && entry.standing !== 'void') entry.standing = 'promised';
+    if (entry !== undefined && entry.status !== 'void') entry.status = 'promised';
     this.#floor = Math.max(this.#floor, at);
   }
 
@@ -100,7 +100,7 @@ export class KeyLedger {
     const at = this.#indexOf(shown.stamp);
     const entry = this.#attempts[at];
     if (entry === undefined) return `it shows the stamp ${shown.stamp}, which nobody wrote`;
-    if (entry.standing === 'void') return `it shows ${this.#name(at)}, which was refused or lost before`;
+    if (entry.status === 'void') return `it shows ${this.#name(at)}, which was refused or lost before`;
     if (at < least) return `it shows ${this.#name(at)}, but ${this.#name(least)} was promised`;
     const { value, expiresAtMs } = entry.attempt;
     const expected = expiresAtMs !== 0 && expiresAtMs <= wallMs ? undefined : value;
@@ -110,8 +110,8 @@ export class KeyLedger {
 
   /** The first attempt from `from` on that answers nothing by now, or -1. */
   #deadAt(from: number = this.#floor): number {
-    return this.#attempts.findIndex(({ attempt, standing }, at) => {
-      return at >= from && standing !== 'void' && this.#isDead(attempt);
+    return this.#attempts.findIndex(({ attempt, status }, at) => {
+      return at >= from && status !== 'void' && this.#isDead(attempt);
     });
   }
 

@@ -2,7 +2,7 @@
 import { groupBy, type Moment } from '../checkers/history.ts';
 import { nameOf } from './buckets.ts';
 import type { ClusterWorld } from './cluster-world.ts';
-import type { Answer, SimRequest } from './sim-door.ts';
+import type { Answer, SimRequest } from './sim-server.ts';
 import type { SimMember } from './sim-member.ts';
 
 export interface Intent extends SimRequest {

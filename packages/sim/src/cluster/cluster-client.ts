@@ -8,7 +8,7 @@ import type { FaultRunner } from './fault-runner.ts';
 import type { DiskSample } from './on-disks.ts';
 import { scanBucket, type Scan } from './scans.ts';
 import type { ClientPlan, ClusterPlan } from './plan.ts';
-import type { Answer } from './sim-door.ts';
+import type { Answer } from './sim-server.ts';
 import type { SimMember } from './sim-member.ts';
 
 const HURRIED_MS = 50;

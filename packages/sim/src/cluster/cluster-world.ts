@@ -5,9 +5,9 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { partitionOf, positionOf } from '@torc/base/position';
 import { editsOf } from '@torc/cluster/placement/moves';
-import { planSeats } from '@torc/cluster/placement/plan';
+import { planReplicas } from '@torc/cluster/placement/plan';
 import { addMember, bootstrap, changeMember, type NewMember } from '@torc/cluster/topology/edits';
-import { changeSeats } from '@torc/cluster/topology/seat-edits';
+import { changeReplicas } from '@torc/cluster/topology/replica-edits';
 import type { Bucket, PlacementClass, Topology } from '@torc/cluster/topology/topology';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { SimClock } from '../clock.ts';
@@ -117,7 +117,7 @@ export class ClusterWorld {
     const { buckets, classes, partitionBits } = this.topology;
     const placed = classes.find(({ name }) => name === buckets.find((bucket) => bucket.db === db)?.placementClass);
     const placement = placed?.placements[partitionOf(positionOf(asciiBytes(key), 0, key.length), partitionBits)];
-    return placement?.seats.flatMap(({ actor }) => this.members.filter((member) => member.actor === actor)) ?? [];
+    return placement?.replicas.flatMap(({ actor }) => this.members.filter((member) => member.actor === actor)) ?? [];
   }
 
   #member(place: Pick<SimMember, 'id' | 'actor' | 'host' | 'rack' | 'dc'>, random: SimRandom): SimMember {
@@ -149,7 +149,7 @@ export interface ClusterShape {
   readonly buckets: readonly Bucket[];
 }
 
-/** The topology of such a cluster: all members active, all seats planned and full. */
+/** The topology of such a cluster: all members active, all replicas planned and full. */
 export function topologyOf({ members, partitionBits, classes, buckets }: ClusterShape): Topology {
   const [first, ...others] = members as readonly [NewMember, ...NewMember[]];
   let topology = bootstrap({ clusterId: 'sim', formatNumber: 1, partitionBits, member: first, classes, buckets });
@@ -157,5 +157,5 @@ export function topologyOf({ members, partitionBits, classes, buckets }: Cluster
     const actor = topology.nextActor;
     topology = changeMember(addMember(topology, member), actor, { state: 'active' });
   }
-  return changeSeats(topology, editsOf(topology, planSeats(topology)));
+  return changeReplicas(topology, editsOf(topology, planReplicas(topology)));
 }

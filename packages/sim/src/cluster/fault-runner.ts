@@ -177,7 +177,7 @@ export class FaultRunner {
 
   /**
    * One disk at a time, and only where every other node runs and knows of a start that the new disk does not: what only a
-   * node knows that is down goes unnoticed (`standing.ts`). Never where a bucket has one copy.
+   * node knows that is down goes unnoticed (`recovery-status.ts`). Never where a bucket has one copy.
    */
   #mayLose(member: SimMember, knownBoot: number): boolean {
     const { members } = this.#world;

@@ -28,7 +28,7 @@ export function unhealed(world: ClusterWorld, keys: readonly BucketKey[]): reado
 
 /** The node runs, trusts its disk, and knows of no replica that is being rebuilt. */
 export function isWhole(member: Member | undefined): boolean {
-  if (member?.standing.state !== 'sound' || member.ring.isFillingAnywhere) return false;
+  if (member?.recoveryStatus.state !== 'sound' || member.ring.isRebuildingAnywhere) return false;
   const reports = member.leaders.recovery.reports();
   return reports.length > 0 && reports.every(({ state, hasDamage }) => state === 'whole' && !hasDamage);
 }

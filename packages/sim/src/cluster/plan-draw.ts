@@ -97,7 +97,7 @@ function paceOf(name: PaceName, random: SimRandom, each: number, lastsMs: number
   return { pauseMs: DENSE_PAUSE_MS, burst: Math.ceil(each / bursts), everyMs: Math.floor(lastsMs / bursts) };
 }
 
-/** Levels at a majority of the homes, and some that promise less. */
+/** Levels at a majority of the replicas, and some that promise less. */
 const MIXED: readonly Level[] = ['quorum', 'strict', 'quorum', 'one', 'all'];
 const COUNTS: readonly Level[] = ['one', 'two', 'three', 1, 2, 'all'];
 const PLACES: readonly Level[] = ['local_one', 'local_quorum', 'local_quorum', 'each_quorum', 'quorum'];

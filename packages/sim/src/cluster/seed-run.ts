@@ -41,13 +41,13 @@ export async function runSeed(plan: ClusterPlan, options: SeedRunOptions = {}): 
     const result = await run(plan);
     const isTwice = runsTwice(plan.seed);
     const again = isTwice ? await (options.run?.(plan) ?? new ClusterRun({ plan, planted }).run()) : result;
-    return told(plan.seed, result, isTwice, again.hash);
+    return summarize(plan.seed, result, isTwice, again.hash);
   } catch (error) {
     return brokenRun(plan, error);
   }
 }
 
-function told(seed: number, result: ClusterRunResult, isTwice: boolean, again: string): SeedRun {
+function summarize(seed: number, result: ClusterRunResult, isTwice: boolean, again: string): SeedRun {
   const { violations, contended, hash } = result;
   const differs = again === hash ? [] : [`it ran twice and did not do the same: hash ${hash}, then ${again}`];
   return {

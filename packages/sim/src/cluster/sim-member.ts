@@ -18,7 +18,7 @@ import type { SimRandom } from '../random.ts';
 import { enginePorts } from '../runs/engine-setting.ts';
 import type { Scheduler } from '../scheduler.ts';
 import type { TimerSlack } from '../timer-slack.ts';
-import { SimDoor, type Answer, type SimRequest } from './sim-door.ts';
+import { SimServer, type Answer, type SimRequest } from './sim-server.ts';
 import { SimRunner } from './sim-runner.ts';
 
 const WALL_START_MS = 1_800_000_000_000;
@@ -59,7 +59,7 @@ export class SimMember {
   #clock: SimClock;
   #disk: SimDisk;
   #member: Member | undefined;
-  #door: SimDoor | undefined;
+  #server: SimServer | undefined;
   #lives = 0;
   #isStarting = false;
   #isRotten = false;
@@ -100,13 +100,13 @@ export class SimMember {
   }
 
   hasCopy(request: SimRequest): boolean {
-    return this.#member?.leaders.hasCopy((this.#door as SimDoor).partitionOf(request)) === true;
+    return this.#member?.leaders.hasCopy((this.#server as SimServer).partitionOf(request)) === true;
   }
 
   /** A client's request. */
   async ask(request: SimRequest, timeoutMs: number = TIMEOUT_MS): Promise<Answer> {
-    const door = this.#door as SimDoor;
-    const answer = await this.serve((deadlineMs) => door.ask(request, deadlineMs), timeoutMs);
+    const server = this.#server as SimServer;
+    const answer = await this.serve((deadlineMs) => server.ask(request, deadlineMs), timeoutMs);
     return answer ?? { outcome: 'silent', values: [] };
   }
 
@@ -142,10 +142,10 @@ export class SimMember {
     const transport: Membership['transport'] = (identity) => network.open({ host, clock, identity });
     this.#options.note(() => `${this.id} starts, life ${life}`);
     try {
-      let door: SimDoor | undefined;
+      let server: SimServer | undefined;
       const events: NodeListener = {
-        durable: (batch) => door?.onCommitted(batch),
-        abandoned: (above) => door?.onAbandoned(above),
+        durable: (batch) => server?.onCommitted(batch),
+        abandoned: (above) => server?.onAbandoned(above),
         refused: () => {},
         stopped: (error) => {
           this.#options.note(() => `${this.id} stops: ${error.message}`);
@@ -157,9 +157,9 @@ export class SimMember {
       const { member } = await disk.alive(composed);
       assert(member !== undefined, 'a node with a membership is a member');
       const runner = new SimRunner(member.node);
-      door = new SimDoor(member.leaders, runner);
+      server = new SimServer(member.leaders, runner);
       member.leaders.begin(runner);
-      if (life === this.#lives && disk.crashed === undefined) [this.#member, this.#door] = [member, door];
+      if (life === this.#lives && disk.crashed === undefined) [this.#member, this.#server] = [member, server];
     } catch (error) {
       this.#explain(error);
     } finally {

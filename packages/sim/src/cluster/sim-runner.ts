@@ -1,10 +1,10 @@
-/** Runs the commands of simulated clients on a node's records, as the RESP door runs those of real clients. */
+/** Runs the commands of simulated clients on a node's records, as the RESP server runs those of real clients. */
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
-import type { Clock as RecordClock } from '@torc/base/record/clock';
+import type { VersionVector } from '@torc/base/record/version-vector';
 import type { TorcRecord } from '@torc/base/record/record';
-import type { Coordinator } from '@torc/node/api/coordinator';
-import type { Carried, CommandRunner } from '@torc/node/leader/led-command';
+import type { Keyspace } from '@torc/node/api/keyspace';
+import type { CommandResult, CommandRunner } from '@torc/node/leader/led-command';
 import type { TorcNode } from '@torc/node/node';
 import { NextVersion, ReadView } from '@torc/node/replica/views';
 import { EngineKey } from '@torc/storage/key';
@@ -19,7 +19,7 @@ export interface SimCommand extends BucketKey {
   /** A write without a value deletes. */
   readonly value?: string | undefined;
   readonly expected?: string | undefined;
-  readonly context?: RecordClock | undefined;
+  readonly context?: VersionVector | undefined;
   readonly expiresAtMs?: number | undefined;
   /** A second key in the same slot. It is read and written together with the first, so both always hold the same. */
   readonly twin?: string | undefined;
@@ -28,7 +28,7 @@ export interface SimCommand extends BucketKey {
 export interface SimReply {
   /** The live values that were returned: at most one in a `latest` bucket. */
   readonly values: readonly string[];
-  readonly context?: RecordClock | undefined;
+  readonly context?: VersionVector | undefined;
   /** Why nothing was done. */
   readonly code?: string;
 }
@@ -47,7 +47,7 @@ export function valuesIn(db: number, record: TorcRecord | undefined): readonly s
 
 /** Reads a node's own copy of a key, blocking for the disk if need be. */
 export function recordAt(node: TorcNode, { db, key }: BucketKey): TorcRecord | undefined {
-  return node.withLoaded(() => node.coordinator.record(db, asciiBytes(key), 0, key.length));
+  return node.withLoaded(() => node.keyspace.record(db, asciiBytes(key), 0, key.length));
 }
 
 export class SimRunner implements CommandRunner {
@@ -66,7 +66,7 @@ export class SimRunner implements CommandRunner {
     return isPlain ? [new EngineKey().aim(db, asciiBytes(key), 0, key.length)] : undefined;
   }
 
-  run(body: Uint8Array, records: Coordinator = this.#node.coordinator): Carried | Promise<void> {
+  run(body: Uint8Array, records: Keyspace = this.#node.keyspace): CommandResult | Promise<void> {
     const node = this.#node;
     const command = JSON.parse(textOf(body)) as SimCommand;
     const keys = [command.key, command.twin ?? []].flat().map((key) => asciiBytes(key));
@@ -89,7 +89,7 @@ export class SimRunner implements CommandRunner {
     return { reply: asciiBytes(JSON.stringify(reply)), pendingBatch, isForeseen: command.kind === 'write' };
   }
 
-  #perform(records: Coordinator, command: SimCommand, keys: readonly Uint8Array[]): SimReply {
+  #perform(records: Keyspace, command: SimCommand, keys: readonly Uint8Array[]): SimReply {
     const { db, kind } = command;
     if (kind !== 'read') records.prepare();
     const found = keys.map((key) => this.#read(records, db, key));
@@ -98,7 +98,7 @@ export class SimRunner implements CommandRunner {
     const values = old === undefined ? [] : [old];
     if (kind === 'read') {
       const record = records.record(db, asciiBytes(command.key), 0, command.key.length);
-      return { values: db === SIBLINGS_DB ? valuesIn(db, record) : values, context: record?.clock };
+      return { values: db === SIBLINGS_DB ? valuesIn(db, record) : values, context: record?.vector };
     }
     if (kind === 'compare-and-set' && old !== command.expected) return { values: [], code: CONDITION_FAILED };
     const value = kind === 'increment' ? String(Number(old ?? 0) + 1) : command.value;
@@ -106,14 +106,14 @@ export class SimRunner implements CommandRunner {
     return { values: kind === 'increment' ? [String(value)] : kind === 'swap' ? values : [] };
   }
 
-  #read(records: Coordinator, db: number, key: Uint8Array): string | undefined {
+  #read(records: Keyspace, db: number, key: Uint8Array): string | undefined {
     const view = this.#view;
     const isLive = records.read(db, key, 0, key.length, view);
     this.#pendingBatch = Math.max(this.#pendingBatch, view.pendingBatch);
     return isLive ? textOf(view.bytes.subarray(view.valueStart, view.valueEnd)) : undefined;
   }
 
-  #write(records: Coordinator, { db, value, expiresAtMs = 0, context }: SimCommand, keys: readonly Uint8Array[]): void {
+  #write(records: Keyspace, { db, value, expiresAtMs = 0, context }: SimCommand, keys: readonly Uint8Array[]): void {
     const next = new NextVersion().deletion();
     if (value !== undefined) next.value(asciiBytes(value), 0, value.length, expiresAtMs);
     const write = (): void => {

@@ -106,8 +106,8 @@ export class EngineStore implements LeaderStore {
     return this.#copies.hints;
   }
 
-  beforeBatch(told: () => void): void {
-    this.#parts.engine.beforeBatch(told);
+  beforeBatch(listener: () => void): void {
+    this.#parts.engine.beforeBatch(listener);
   }
 
   next(isLost: boolean): Promise<LeaderStore> {
@@ -127,7 +127,7 @@ export class EngineStore implements LeaderStore {
   versionOf(partition: number, key: string): Version | undefined {
     const bytes = nameOf(partition, key);
     const engineKey = new EngineKey().aim(0, bytes, 0, bytes.length);
-    const record = this.#parts.engine.withLoaded(() => this.#parts.replica.recordBytes(engineKey));
+    const record = this.#parts.engine.withLoaded(() => this.#parts.recordStore.recordBytes(engineKey));
     return record === undefined || isAbsent(record, 0) ? undefined : versionIn(record);
   }
 
@@ -167,7 +167,7 @@ export class EngineStore implements LeaderStore {
       value === null ? { dot, tombstone: true as const, value: new Uint8Array(0) } : { dot, value: asciiBytes(value) };
     writer.record(
       keyOf(partition, key),
-      encodeRecord({ clock: [{ actor: ACTOR, since: 1, upto: stamp }], siblings: [sibling] }),
+      encodeRecord({ vector: [{ actor: ACTOR, since: 1, upto: stamp }], siblings: [sibling] }),
     );
     return writer.written.slice();
   }

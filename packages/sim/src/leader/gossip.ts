@@ -45,7 +45,7 @@ export class Gossip {
     const heard = this.#heard[to] as Map<number, number>;
     heard.set(from, Math.max(heard.get(from) ?? 0, stamp));
     const node = this.#nodes[to] as LeaderNode;
-    node.hear(stamp);
-    if (heard.size === this.#nodes.length - 1) node.leadership.hearSmallest(Math.min(...heard.values()));
+    node.observe(stamp);
+    if (heard.size === this.#nodes.length - 1) node.leadership.observeSmallest(Math.min(...heard.values()));
   }
 }

@@ -165,7 +165,7 @@ export class LeaderClients {
     const value = `v${this.#values}`;
     const request: Request = random.chance(0.7) ? { kind: 'write', value } : { kind: 'delete' };
     // What a reader there sees is older.
-    asked.hear(asked.newest(partition, key));
+    asked.observe(asked.newest(partition, key));
     return this.#named(asked, { partition, key, request, isStrict: false }, atMs);
   }
 

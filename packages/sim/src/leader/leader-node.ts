@@ -107,7 +107,7 @@ export class LeaderNode {
     return this.#stamp;
   };
 
-  hear(stamp: number): void {
+  observe(stamp: number): void {
     this.#stamp = Math.max(this.#stamp, stamp);
   }
 
@@ -115,7 +115,7 @@ export class LeaderNode {
   run(forwarded: Forwarded, isAgain: boolean, atMs: number): void {
     const { partition, key, request, operation, name, firstSent } = forwarded;
     const { leadership, store } = this;
-    this.hear(firstSent);
+    this.observe(firstSent);
     const before = store.versionOf(partition, key)?.[0] ?? undefined;
     if (!leadership.canRun(partition)) return;
     if (isAgain && request.kind !== 'read') {
@@ -125,7 +125,7 @@ export class LeaderNode {
     const value = valueAfter(request, before);
     if (value === undefined) return this.#read(forwarded, replyOf(request, before), atMs);
     const replaced = store.versionOf(partition, key)?.[1] ?? 0;
-    this.hear(replaced);
+    this.observe(replaced);
     // One write has one stamp, given where it was asked for, unless it replaces something newer.
     const stamp = firstSent > replaced ? firstSent : this.stamp();
     const changes = store.write(partition, key, [value.written ?? null, stamp]);
@@ -172,7 +172,7 @@ export class LeaderNode {
   }
 
   receive(from: number, message: Message, atMs: number): void {
-    if (message.type === 'frame') this.hear(message.stamp);
+    if (message.type === 'frame') this.observe(message.stamp);
     this.leadership.receive(from, message, this.ownMs(atMs));
   }
 

@@ -35,7 +35,7 @@ export interface LeaderStore extends Copies {
   /** What goes on in the background goes on. */
   rest?(): Promise<void>;
   /** `told` is called before a batch is written that nobody asked for. */
-  beforeBatch?(told: () => void): void;
+  beforeBatch?(listener: () => void): void;
 }
 
 /** A tombstone that counts as absent. */

@@ -59,5 +59,5 @@ export function writeOld(
       }
     }
   }
-  for (const node of nodes) node.hear((writes + 1) * 16);
+  for (const node of nodes) node.observe((writes + 1) * 16);
 }

@@ -31,9 +31,9 @@ function unanswered({ asked, history }: Healed): string[] {
 function different({ nodes, placements }: Healed): string[] {
   const wrong: string[] = [];
   for (const [partition, { replicas }] of placements.entries()) {
-    const holders = replicas.map(({ node }) => nodes[node] as LeaderNode);
-    const horizon = Math.max(...holders.map(({ leadership }) => leadership.horizonOf(partition)));
-    const copies = holders.map(({ node, store }) => [node, recordsText(store, partition, horizon)] as const);
+    const replicaNodes = replicas.map(({ node }) => nodes[node] as LeaderNode);
+    const horizon = Math.max(...replicaNodes.map(({ leadership }) => leadership.horizonOf(partition)));
+    const copies = replicaNodes.map(({ node, store }) => [node, recordsText(store, partition, horizon)] as const);
     if (new Set(copies.map(([, copy]) => copy)).size <= 1) continue;
     const listed = copies.map(([node, copy]) => `n${node}: ${copy}`).join('; ');
     wrong.push(`replicas of partition ${partition} differ: ${listed}`);

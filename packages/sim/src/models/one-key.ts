@@ -7,7 +7,7 @@
  * - `deliver`: one replica sends its record to another.
  * - `forget`: a replica comes back with nothing, or with what it had some time ago; its lineage floor is raised.
  */
-import { unionClocks, type Clock } from '@torc/base/record/clock';
+import { unionVectors, type VersionVector } from '@torc/base/record/version-vector';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
 import { writeRecord } from '@torc/base/record/write';
@@ -87,13 +87,13 @@ export class OneKeyModel {
     const dot = { actor: at.actor, stamp: this.#stamp };
     const kind = this.#random.pick(['blind', 'read', 'nothing'] as const);
     // A blind write's context is the local record, so its writer has seen what the replica has.
-    const context = kind === 'read' ? (readFrom.record?.clock ?? []) : [];
+    const context = kind === 'read' ? (readFrom.record?.vector ?? []) : [];
     const seen = kind === 'blind' ? at.seen : kind === 'read' ? readFrom.seen : NOTHING;
     this.history.wrote(dot, seen);
     const floor = this.#broken.plainCounters === true ? 0 : at.lineageFloor;
     const options = kind === 'blind' ? { lineageFloor: floor } : { lineageFloor: floor, context };
     const record = writeRecord(at.record, { value: new Uint8Array(0) }, dot, options);
-    at.record = this.#broken.plainCounters === true ? { ...record, clock: asCounters(record.clock) } : record;
+    at.record = this.#broken.plainCounters === true ? { ...record, vector: asCounters(record.vector) } : record;
     at.seen = new Set([...at.seen, ...this.history.closure([`${dot.actor}@${dot.stamp}`])]);
   }
 
@@ -120,11 +120,11 @@ export class OneKeyModel {
 }
 
 /** What a clock would say if it were one counter per actor. */
-function asCounters(clock: Clock): Clock {
-  return clock.reduce<Clock>((union, { actor, upto }) => unionClocks(union, [{ actor, since: 1, upto }]), []);
+function asCounters(vector: VersionVector): VersionVector {
+  return vector.reduce<VersionVector>((union, { actor, upto }) => unionVectors(union, [{ actor, since: 1, upto }]), []);
 }
 
 function newestOnly(record: TorcRecord): TorcRecord {
   const newest = record.siblings.reduce((a, b) => (b.dot.stamp > a.dot.stamp ? b : a));
-  return { clock: record.clock, siblings: [newest] };
+  return { vector: record.vector, siblings: [newest] };
 }

@@ -24,17 +24,17 @@ import { Pipe } from './pipe.ts';
 import { MESSAGE_OVERHEAD_BYTES, type NetworkSettings } from './settings.ts';
 
 /** What an end needs of the network and of its transport. */
-export interface ConnectionHome {
+export interface ConnectionOwner {
   readonly settings: NetworkSettings;
   readonly clock: SimClock;
   /** The words are made only if somebody listens. */
-  tell(text: () => string): void;
+  trace(text: () => string): void;
   /** The handler has heard its end: the transport forgets it. */
   forget(connection: SimConnection): void;
 }
 
 export interface ConnectionParts {
-  readonly home: ConnectionHome;
+  readonly owner: ConnectionOwner;
   readonly kind: ConnectionKind;
   /** For traces: unique in the network, and stable. */
   readonly name: string;
@@ -69,15 +69,15 @@ export class SimConnection implements Connection {
   #dialLimit: Timer | undefined;
 
   constructor(parts: ConnectionParts, handler?: ConnectionHandler) {
-    const { home, kind, random, out, back } = parts;
+    const { owner, kind, random, out, back } = parts;
     this.#parts = parts;
     this.kind = kind;
     this.#handler = handler;
-    this.#inbox = new Inbox(home.clock);
+    this.#inbox = new Inbox(owner.clock);
     this.#pipe = new Pipe({
       path: out,
       back,
-      settings: home.settings,
+      settings: owner.settings,
       random,
       ends: {
         isBulk: kind === 'bulk',
@@ -126,7 +126,7 @@ export class SimConnection implements Connection {
       Number.isInteger(start) && Number.isInteger(end) && start >= 0 && start <= end && end <= bytes.length,
       'connection.send: a range inside its buffer',
     );
-    const { limits } = this.#parts.home.settings;
+    const { limits } = this.#parts.owner.settings;
     const length = end - start;
     if (this.#state === 'closing' || this.#state === 'ended' || length > limits.messageBytes) return 'refused';
     if (this.#pipe.queuedBytes + length + MESSAGE_OVERHEAD_BYTES > limits.queueBytes) {
@@ -157,7 +157,7 @@ export class SimConnection implements Connection {
 
   /** The dialing end begins, and gives up if it is not open in time. */
   dial(): void {
-    const { clock, settings } = this.#parts.home;
+    const { clock, settings } = this.#parts.owner;
     this.#dialLimit = clock.setTimer(settings.limits.connectMs, () => this.break('timed-out'));
   }
 
@@ -188,13 +188,13 @@ export class SimConnection implements Connection {
   arrive(message: Uint8Array): boolean {
     if (this.#state === 'ended') return false;
     if (this.#state !== 'open') return true;
-    const { home, random } = this.#parts;
-    home.tell(() => `${this.name} got ${message.length}`);
+    const { owner, random } = this.#parts;
+    owner.trace(() => `${this.name} got ${message.length}`);
     this.#inbox.push(() => {
       if (this.#handler !== undefined) handOver(this.#handler, message);
     });
     // After it, never instead of it: what follows may still get here before the break does.
-    if (random.chance(home.settings.cruelty.resets)) this.strike();
+    if (random.chance(owner.settings.cruelty.resets)) this.strike();
     return true;
   }
 
@@ -203,7 +203,7 @@ export class SimConnection implements Connection {
     if (this.#state === 'ended') return;
     this.#leave();
     const heard = this.#isClosedHere ? 'closed' : reason;
-    this.#parts.home.tell(() => `${this.name} closed ${heard}`);
+    this.#parts.owner.trace(() => `${this.name} closed ${heard}`);
     this.#sayClosed(heard);
   }
 
@@ -216,13 +216,13 @@ export class SimConnection implements Connection {
 
   /** Something on the way breaks the connection: each side hears of it by itself, one of them perhaps late. */
   strike(): void {
-    const { random, home, out } = this.#parts;
+    const { random, owner, out } = this.#parts;
     const { other } = this;
-    const halfOpen = other !== undefined && random.chance(home.settings.cruelty.halfOpen);
+    const halfOpen = other !== undefined && random.chance(owner.settings.cruelty.halfOpen);
     const first = halfOpen && random.chance(0.5) ? other : this;
-    home.tell(() => `${first.name} struck${halfOpen ? ', half-open' : ''}`);
+    owner.trace(() => `${first.name} struck${halfOpen ? ', half-open' : ''}`);
     const soon = (end: SimConnection): void => {
-      const { scheduler } = home.clock;
+      const { scheduler } = owner.clock;
       scheduler.at(scheduler.nowMs() + out.latencyMs() * random.fraction(), () => {
         end.end('reset');
         end.other?.review();
@@ -261,14 +261,14 @@ export class SimConnection implements Connection {
     this.#doom?.timer.cancel();
     this.#doom = undefined;
     if (reason === undefined) return;
-    const { home, random } = this.#parts;
-    const { limits, probeMs, cruelty } = home.settings;
+    const { owner, random } = this.#parts;
+    const { limits, probeMs, cruelty } = owner.settings;
     const isLate = reason === 'reset' && random.chance(cruelty.halfOpen);
     const afterMs =
       reason === 'timed-out'
         ? limits.silenceMs * (1 + random.fraction() / 4)
         : (isLate ? limits.silenceMs : probeMs) * random.fraction();
-    const { scheduler } = home.clock;
+    const { scheduler } = owner.clock;
     this.#doom = { reason, timer: scheduler.at(scheduler.nowMs() + afterMs, () => this.break(reason)) };
   }
 
@@ -285,7 +285,7 @@ export class SimConnection implements Connection {
     this.#dialLimit?.cancel();
     this.#state = 'open';
     this.#peer = peer;
-    this.#parts.home.tell(() => `${this.name} open to ${peer.node} boot ${peer.boot}`);
+    this.#parts.owner.trace(() => `${this.name} open to ${peer.node} boot ${peer.boot}`);
     this.review();
     this.#flushSoon();
   }
@@ -301,7 +301,7 @@ export class SimConnection implements Connection {
   #sayClosed(reason: CloseReason): void {
     this.#inbox.push(() => {
       this.#isClosedHere = true;
-      this.#parts.home.forget(this);
+      this.#parts.owner.forget(this);
       this.#handler?.closed(reason);
     });
   }
@@ -310,14 +310,14 @@ export class SimConnection implements Connection {
   #flushSoon(): void {
     if (this.#isFlushing) return;
     this.#isFlushing = true;
-    this.#parts.home.clock.setTimer(0, () => {
+    this.#parts.owner.clock.setTimer(0, () => {
       this.#isFlushing = false;
       if (this.#state === 'open' || this.#state === 'closing') this.#pipe.flow();
     });
   }
 
   #flowed(): void {
-    const { highWaterBytes } = this.#parts.home.settings.limits;
+    const { highWaterBytes } = this.#parts.owner.settings.limits;
     if (!this.#owesDrained || this.#state !== 'open' || this.#pipe.queuedBytes > highWaterBytes / 2) return;
     this.#owesDrained = false;
     this.#inbox.push(() => this.#handler?.drained());

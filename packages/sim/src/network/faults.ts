@@ -12,7 +12,7 @@ export interface LastingFault {
 export interface FaultWorld {
   host(name: string): Host;
   path(from: Host, to: Host): Path;
-  tell(text: () => string): void;
+  trace(text: () => string): void;
   /** The way has changed: what was lost is sent again, and the ends look around. */
   changed(paths: readonly Path[]): void;
 }
@@ -70,12 +70,12 @@ export class NetworkFaults {
   /** Lays the same object on each path, until it is healed. */
   #last<T>(text: () => string, paths: readonly Path[], layer: (path: Path) => Set<T>, laid: T): LastingFault {
     const world = this.#world;
-    world.tell(text);
+    world.trace(text);
     for (const path of paths) layer(path).add(laid);
     const fault: LastingFault = {
       heal: () => {
         if (!this.#lasting.delete(fault)) return;
-        world.tell(() => `heal ${text()}`);
+        world.trace(() => `heal ${text()}`);
         for (const path of paths) layer(path).delete(laid);
         world.changed(paths);
       },

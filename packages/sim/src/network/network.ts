@@ -52,7 +52,7 @@ export class SimNetwork {
   readonly #hosts: Map<string, Host> = new Map();
   readonly #paths: Map<Host, Map<Host, Path>> = new Map();
   /** Also of processes that have died. */
-  readonly #homes: Map<string, Host> = new Map();
+  readonly #hostsByAddress: Map<string, Host> = new Map();
   readonly #processes: Map<string, SimTransport> = new Map();
   /** Those that closed, while their last messages leave. */
   readonly #leaving: Set<SimTransport> = new Set();
@@ -65,7 +65,7 @@ export class SimNetwork {
     this.#faults = new NetworkFaults({
       host: (name) => this.#host(name),
       path: (from, to) => this.#path(from, to),
-      tell: (text) => this.tell(text),
+      trace: (text) => this.trace(text),
       changed: (paths) => this.#changed(paths),
     });
   }
@@ -87,9 +87,9 @@ export class SimNetwork {
     const host = this.#host(name);
     assert(!this.#processes.has(address), `network: ${address} is taken`);
     const transport = new SimTransport({ switchboard: this, clock, host, address, identity });
-    this.#homes.set(address, host);
+    this.#hostsByAddress.set(address, host);
     this.#processes.set(address, transport);
-    this.tell(() => `start ${address} boot ${identity.boot} on ${name}`);
+    this.trace(() => `start ${address} boot ${identity.boot} on ${name}`);
     this.powerOn(name);
     return transport;
   }
@@ -97,7 +97,7 @@ export class SimNetwork {
   /** The process dies, its host does not: peers are told after `withinMs` at most, unless that is lost on the way. */
   kill(address: string, withinMs: number = 1): void {
     const dead = [...this.#transports()].filter((transport) => transport.address === address);
-    this.tell(() => `kill ${address}`);
+    this.trace(() => `kill ${address}`);
     for (const transport of dead) {
       for (const end of this.#bury(transport)) end.sayReset(this.#ports.random.fraction() * withinMs);
     }
@@ -108,7 +108,7 @@ export class SimNetwork {
   powerOff(name: string): void {
     const host = this.#host(name);
     if (host.isDark) return;
-    this.tell(() => `power off ${name}`);
+    this.trace(() => `power off ${name}`);
     host.isDark = true;
     for (const transport of this.#transports()) if (transport.host === host) this.#bury(transport);
     this.#reviewAll();
@@ -117,7 +117,7 @@ export class SimNetwork {
   powerOn(name: string): void {
     const host = this.#host(name);
     if (!host.isDark) return;
-    this.tell(() => `power on ${name}`);
+    this.trace(() => `power on ${name}`);
     host.isDark = false;
     this.#changed([...this.#allPaths()]);
   }
@@ -149,7 +149,7 @@ export class SimNetwork {
 
   /** Breaks each connection between the two sides, or those of one kind. What is under way arrives or is lost. */
   reset(one: readonly string[], other: readonly string[] = [...this.#hosts.keys()], kind?: ConnectionKind): void {
-    this.tell(() => `reset ${one.join(' ')} <> ${other.join(' ')}`);
+    this.trace(() => `reset ${one.join(' ')} <> ${other.join(' ')}`);
     for (const transport of this.#transports()) {
       if (!one.includes(transport.host.name)) continue;
       for (const end of transport.connections) {
@@ -160,7 +160,7 @@ export class SimNetwork {
   }
 
   /** For transports of this network. */
-  tell(text: () => string): void {
+  trace(text: () => string): void {
     this.#ports.trace?.event(this.#ports.scheduler.nowMs(), text());
   }
 
@@ -168,19 +168,19 @@ export class SimNetwork {
   release(transport: SimTransport): void {
     if (this.#processes.get(transport.address) === transport) this.#processes.delete(transport.address);
     if (transport.connections.size > 0) this.#leaving.add(transport);
-    this.tell(() => `stop ${transport.address}`);
+    this.trace(() => `stop ${transport.address}`);
   }
 
   /** For transports of this network. */
   dial(from: SimTransport, address: string, kind: ConnectionKind, handler: ConnectionHandler): SimConnection {
-    const home = this.#homes.get(address);
-    const [out, back] = [this.#path(from.host, home ?? from.host), this.#path(home ?? from.host, from.host)];
+    const owner = this.#hostsByAddress.get(address);
+    const [out, back] = [this.#path(from.host, owner ?? from.host), this.#path(owner ?? from.host, from.host)];
     const name = `${from.address}>${address} ${kind} #${++this.#dialed}`;
     // Were it looked up again later, the connection would stand on a path within the caller's own host.
-    const target = (): SimTransport | undefined => (home === undefined ? undefined : this.#processes.get(address));
+    const target = (): SimTransport | undefined => (owner === undefined ? undefined : this.#processes.get(address));
     const end: SimConnection = new SimConnection(
       {
-        home: from,
+        owner: from,
         kind,
         name,
         random: this.#ports.random.fork(`connection ${name}`),
@@ -198,7 +198,7 @@ export class SimNetwork {
       return end;
     }
     from.adopt(end);
-    this.tell(() => `${name} dials`);
+    this.trace(() => `${name} dials`);
     end.dial();
     // Not before the node's own time has come that far.
     from.clock.setTimer(0, () => knock(dialed));
@@ -215,7 +215,7 @@ export class SimNetwork {
       const name = `${end.name} taken`;
       const random = this.#ports.random.fork(`connection ${name}`);
       const greeted = (): void => end.open(there.identity);
-      const parts = { home: there, kind: end.kind, name, random, out: back, back: out, isDialer: false, greeted };
+      const parts = { owner: there, kind: end.kind, name, random, out: back, back: out, isDialer: false, greeted };
       const taken = new SimConnection(parts);
       there.adopt(taken);
       return taken;

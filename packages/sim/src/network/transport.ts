@@ -11,14 +11,14 @@ import type {
   TransportLimits,
 } from '@torc/base/ports/transport';
 import type { SimClock } from '../clock.ts';
-import type { ConnectionHome, SimConnection } from './connection.ts';
+import type { ConnectionOwner, SimConnection } from './connection.ts';
 import type { Host } from './path.ts';
 import type { NetworkSettings } from './settings.ts';
 
 /** What a transport asks of its network. */
 export interface Switchboard {
   readonly settings: NetworkSettings;
-  tell(text: () => string): void;
+  trace(text: () => string): void;
   dial(from: SimTransport, address: string, kind: ConnectionKind, handler: ConnectionHandler): SimConnection;
   /** The process has closed its transport: its address is free again. */
   release(transport: SimTransport): void;
@@ -32,7 +32,7 @@ export interface TransportParts {
   readonly identity: PeerIdentity;
 }
 
-export class SimTransport implements Transport, ConnectionHome {
+export class SimTransport implements Transport, ConnectionOwner {
   readonly limits: TransportLimits;
   readonly settings: NetworkSettings;
   readonly clock: SimClock;
@@ -104,8 +104,8 @@ export class SimTransport implements Transport, ConnectionHome {
     for (const resolve of this.#whenEmpty.splice(0)) resolve();
   }
 
-  tell(text: () => string): void {
-    this.#switchboard.tell(text);
+  trace(text: () => string): void {
+    this.#switchboard.trace(text);
   }
 
   /** The process is dead: no handler of it hears anything more, and no `close` settles. Gives the ends it had. */

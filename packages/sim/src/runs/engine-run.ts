@@ -11,7 +11,7 @@ import { CodecError, DamageError, DiskError } from '@torc/base/errors';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { decodeRecord, encodedBytes, encodeRecordInto } from '@torc/base/record/codec';
 import { isLive } from '@torc/base/record/fate';
-import { highestStamp } from '@torc/base/record/clock';
+import { highestStamp } from '@torc/base/record/version-vector';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
 import { writeRecord } from '@torc/base/record/write';
@@ -29,7 +29,7 @@ import { SimDisk } from '../disk/disk.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { Scheduler } from '../scheduler.ts';
-import type { Settle } from './as-a-door.ts';
+import type { Settle } from './retry-after-load.ts';
 import { drawEngineOptions, enginePorts } from './engine-setting.ts';
 
 export interface EngineRunOptions {
@@ -150,13 +150,13 @@ export class EngineRun {
     return true;
   }
 
-  /** A write of this home, a deletion, or a part: a version that another home wrote, having seen nothing or everything. */
+  /** A write of this replica, a deletion, or a part: a version that another replica wrote, having seen nothing or everything. */
   async #put(engine: Engine, random: SimRandom, settle: Settle): Promise<void> {
     const number = random.below(random.chance(0.5) ? 8 : KEYS);
     const key = engineKey(number);
     const before = await this.#read(engine, key, settle, true);
     if (before === 'damaged') return;
-    this.#stamp = Math.max(this.#stamp, highestStamp(before?.clock ?? [])) + 1;
+    this.#stamp = Math.max(this.#stamp, highestStamp(before?.vector ?? [])) + 1;
     const isPart = random.chance(0.4);
     const seen = !isPart || random.chance(0.3) ? before : undefined;
     const dot = { actor: isPart ? 2 + random.below(2) : SELF, stamp: this.#stamp };

@@ -1,5 +1,5 @@
 /**
- * The checkers of a node run: a ledger per key for durability, a history per key for causality, and a second home that is
+ * The checkers of a node run: a ledger per key for durability, a history per key for causality, and a second replica that is
  * sent records as a peer would be.
  */
 import { asciiBytes } from '@torc/base/bytes';
@@ -9,12 +9,12 @@ import type { TorcNode } from '@torc/node/node';
 import { ReadView } from '@torc/node/replica/views';
 import { CausalHistory, dotName } from '../checkers/causal-history.ts';
 import { KeyLedger, type Attempt, type Promised, type Shown } from '../checkers/key-ledger.ts';
-import { asADoor, type Settle } from './as-a-door.ts';
+import { retryAfterLoad, type Settle } from './retry-after-load.ts';
 
 interface KeyChecks {
   readonly ledger: KeyLedger;
   readonly history: CausalHistory;
-  /** The second home's record, and the truth of what it was sent. */
+  /** The second replica's record, and the truth of what it was sent. */
   witness: TorcRecord | undefined;
   witnessSeen: Set<string>;
 }
@@ -71,7 +71,7 @@ export class NodeLedger {
   crashed(): void {
     for (const { ledger } of this.#keys.values()) ledger.crashed();
     for (const [key, { history, witness, witnessSeen }] of this.#keys) {
-      history.judge(`the second home of key ${key}`, witnessSeen, witness?.siblings ?? []);
+      history.judge(`the second replica of key ${key}`, witnessSeen, witness?.siblings ?? []);
     }
   }
 
@@ -79,7 +79,7 @@ export class NodeLedger {
   async settle(node: TorcNode, settle: Settle): Promise<void> {
     const keys = [...this.#keys.keys()];
     // In one turn, so that nothing is forgotten between the keys and the count.
-    await asADoor(node, keys.map(keyBytes), settle, () => {
+    await retryAfterLoad(node, keys.map(keyBytes), settle, () => {
       const shown = keys.map((key) => this.#shown(node, key));
       const where = `after start ${node.identity.boot}`;
       for (const [at, key] of keys.entries()) {
@@ -93,7 +93,7 @@ export class NodeLedger {
   /** Judges how many values a running node counts. */
   async count(node: TorcNode, settle: Settle): Promise<void> {
     const keys = [...this.#keys.keys()];
-    await asADoor(node, keys.map(keyBytes), settle, () => {
+    await retryAfterLoad(node, keys.map(keyBytes), settle, () => {
       const shown = keys.map((key) => this.#shown(node, key));
       this.#judgeCount(node, shown, 'while it runs');
     });
@@ -102,7 +102,7 @@ export class NodeLedger {
   /** Judges one read of a running node. */
   async read(node: TorcNode, key: number, settle: Settle): Promise<void> {
     const checks = this.#checks(key);
-    await asADoor(node, [keyBytes(key)], settle, () => {
+    await retryAfterLoad(node, [keyBytes(key)], settle, () => {
       const shown = this.#shown(node, key);
       const durable = this.#view.pendingBatch === 0;
       const problem = checks.ledger.observe(shown, node.wallMs(), durable);
@@ -120,9 +120,9 @@ export class NodeLedger {
     return promised;
   }
 
-  /** Sends the key's whole record to the second home. */
+  /** Sends the key's whole record to the second replica. */
   ship(node: TorcNode, key: number): void {
-    const record = node.coordinator.record(0, keyBytes(key), 0, keyBytes(key).length);
+    const record = node.keyspace.record(0, keyBytes(key), 0, keyBytes(key).length);
     if (record === undefined) return;
     const checks = this.#checks(key);
     checks.witness = checks.witness === undefined ? record : mergeRecords(checks.witness, record);
@@ -133,9 +133,9 @@ export class NodeLedger {
 
   #shown(node: TorcNode, key: number): ShownRecord | undefined {
     const bytes = keyBytes(key);
-    const record = node.coordinator.record(0, bytes, 0, bytes.length);
+    const record = node.keyspace.record(0, bytes, 0, bytes.length);
     const view = this.#view;
-    const live = node.coordinator.read(0, bytes, 0, bytes.length, view);
+    const live = node.keyspace.read(0, bytes, 0, bytes.length, view);
     const winner = record?.siblings[0];
     if (winner === undefined) return undefined;
     const answer = live ? String.fromCharCode(...view.bytes.subarray(view.valueStart, view.valueEnd)) : undefined;

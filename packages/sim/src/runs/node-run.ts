@@ -1,6 +1,6 @@
 /**
  * One node on a simulated disk, through a script of writes, reads, restarts and faults, with crashes at chosen disk
- * operations. After every start everything it shows is judged (`key-ledger.ts`), and a second home that was sent records
+ * operations. After every start everything it shows is judged (`key-ledger.ts`), and a second replica that was sent records
  * now and then is judged too (`causal-history.ts`): durability, no invention, refusals, expiry, dots, causality.
  *
  * The verdict is a list of violations; empty is good. The same options give the same run.

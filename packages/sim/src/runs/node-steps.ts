@@ -1,14 +1,14 @@
 /** Carries out the steps of a script on a running node. */
 import { asciiBytes } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
-import { KEEP, WRITE, type Change } from '@torc/node/api/coordinator';
+import { KEEP, WRITE, type Change } from '@torc/node/api/keyspace';
 import type { TorcNode } from '@torc/node/node';
 import { NextVersion, ReadView } from '@torc/node/replica/views';
 import { Crash } from '../crash.ts';
 import type { SimDisk } from '../disk/disk.ts';
 import type { SimRandom } from '../random.ts';
 import type { Scheduler } from '../scheduler.ts';
-import { asADoor, type Settle } from './as-a-door.ts';
+import { retryAfterLoad, type Settle } from './retry-after-load.ts';
 import { keyBytes, type NodeLedger } from './node-ledger.ts';
 import { NodeWalk } from './node-walk.ts';
 import { burstKeys, type Step } from './script.ts';
@@ -34,7 +34,7 @@ export class NodeSteps {
 
   async run(step: Step, settle: Settle): Promise<void> {
     try {
-      await this.#carryOut(step, settle);
+      await this.#perform(step, settle);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
     }
@@ -42,7 +42,7 @@ export class NodeSteps {
     if (this.#disk.crashed !== undefined) throw this.#disk.crashed;
   }
 
-  async #carryOut(step: Step, settle: Settle): Promise<void> {
+  async #perform(step: Step, settle: Settle): Promise<void> {
     switch (step.kind) {
       case 'write':
         return this.#write(step.key, this.#value(step.valueBytes), step.ttlMs, settle);
@@ -58,7 +58,7 @@ export class NodeSteps {
       case 'read':
         return this.#ledger.read(this.#node, step.key, settle);
       case 'ship':
-        return asADoor(this.#node, [keyBytes(step.key)], settle, () => this.#ledger.ship(this.#node, step.key));
+        return retryAfterLoad(this.#node, [keyBytes(step.key)], settle, () => this.#ledger.ship(this.#node, step.key));
       case 'pass':
         return this.#scheduler.runFor(step.ms);
       case 'jump':
@@ -116,7 +116,7 @@ export class NodeSteps {
 
   #write(key: number, value: string | undefined, ttlMs: number, settle: Settle): Promise<void> {
     const keys = [keyBytes(key)];
-    return asADoor(this.#node, keys, settle, () => this.#writeNow(key, value, ttlMs));
+    return retryAfterLoad(this.#node, keys, settle, () => this.#writeNow(key, value, ttlMs));
   }
 
   #writeNow(key: number, value: string | undefined, ttlMs: number): void {
@@ -126,16 +126,16 @@ export class NodeSteps {
     const expiresAtMs = ttlMs === 0 ? 0 : node.wallMs() + ttlMs;
     if (value === undefined) next.deletion();
     else next.value(asciiBytes(value), 0, value.length, expiresAtMs);
-    node.coordinator.prepare();
-    const before = node.coordinator.record(0, bytes, 0, bytes.length);
-    node.coordinator.write(0, bytes, 0, bytes.length, next);
-    const stamp = node.coordinator.lastStamp;
+    node.keyspace.prepare();
+    const before = node.keyspace.record(0, bytes, 0, bytes.length);
+    node.keyspace.write(0, bytes, 0, bytes.length, next);
+    const stamp = node.keyspace.lastStamp;
     this.#ledger.wrote(key, { stamp, value, expiresAtMs, batch: node.openBatch }, node.identity.actor, before);
     this.#maybeShipEarly(key);
   }
 
   #update(key: number, wanted: 'absent' | 'present', value: string, settle: Settle): Promise<void> {
-    return asADoor(this.#node, [keyBytes(key)], settle, () => this.#updateNow(key, wanted, value));
+    return retryAfterLoad(this.#node, [keyBytes(key)], settle, () => this.#updateNow(key, wanted, value));
   }
 
   #updateNow(key: number, wanted: 'absent' | 'present', value: string): void {
@@ -148,10 +148,10 @@ export class NodeSteps {
         return WRITE;
       },
     };
-    node.coordinator.prepare();
-    const before = node.coordinator.record(0, bytes, 0, bytes.length);
-    if (!node.coordinator.update(0, bytes, 0, bytes.length, change, this.#view)) return;
-    const stamp = node.coordinator.record(0, bytes, 0, bytes.length)?.siblings[0]?.dot.stamp ?? 0;
+    node.keyspace.prepare();
+    const before = node.keyspace.record(0, bytes, 0, bytes.length);
+    if (!node.keyspace.update(0, bytes, 0, bytes.length, change, this.#view)) return;
+    const stamp = node.keyspace.record(0, bytes, 0, bytes.length)?.siblings[0]?.dot.stamp ?? 0;
     const attempt = { stamp, value, expiresAtMs: 0, batch: node.openBatch };
     this.#ledger.wrote(key, attempt, node.identity.actor, before);
   }

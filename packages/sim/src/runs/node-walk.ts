@@ -8,7 +8,7 @@ import { bucketRange } from '@torc/node/replica/ranges';
 import { RecordWalk } from '@torc/node/replica/record-walk';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import type { Promised } from '../checkers/key-ledger.ts';
-import type { Settle } from './as-a-door.ts';
+import type { Settle } from './retry-after-load.ts';
 
 /** What a snapshot should show, by the text of the key. */
 export type Expected = ReadonlyMap<string, Promised>;

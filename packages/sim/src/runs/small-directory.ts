@@ -14,7 +14,7 @@ import { SimDisk, type DiskImage } from '../disk/disk.ts';
 import { SimProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
 import { Scheduler } from '../scheduler.ts';
-import { asADoor } from './as-a-door.ts';
+import { retryAfterLoad } from './retry-after-load.ts';
 import { enginePorts } from './engine-setting.ts';
 import { keyBytes } from './node-ledger.ts';
 
@@ -74,7 +74,7 @@ export class SmallDirectory {
       }
       const key = this.#random.below(KEYS);
       const value = `${n}:${'v'.repeat(this.#random.below(60))}`;
-      await asADoor(
+      await retryAfterLoad(
         node,
         [keyBytes(key)],
         (work) => scheduler.settle(work),
@@ -91,7 +91,7 @@ export class SmallDirectory {
   #write(node: TorcNode, key: number, value: string): void {
     const bytes = keyBytes(key);
     const raw = Uint8Array.from(value, (c) => c.charCodeAt(0));
-    node.coordinator.write(0, bytes, 0, bytes.length, new NextVersion().value(raw, 0, raw.length, 0));
+    node.keyspace.write(0, bytes, 0, bytes.length, new NextVersion().value(raw, 0, raw.length, 0));
     const expected = this.#expected.get(key) ?? { values: [], mayMiss: 0 };
     expected.values.push(value);
     this.#expected.set(key, expected);
@@ -119,7 +119,7 @@ export class SmallDirectory {
   #compare(node: TorcNode, key: number, { values, mayMiss }: Expected, change: string): void {
     const bytes = keyBytes(key);
     const view = new ReadView();
-    const found = node.coordinator.read(0, bytes, 0, bytes.length, view);
+    const found = node.keyspace.read(0, bytes, 0, bytes.length, view);
     const answer = found ? String.fromCharCode(...view.bytes.subarray(view.valueStart, view.valueEnd)) : undefined;
     const allowed = values.slice(-1 - mayMiss);
     if (answer === undefined ? mayMiss >= values.length : allowed.includes(answer)) return;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { Elections } from '@torc/cluster/leader/elections';
 import { Leadership } from '@torc/cluster/leader/leadership';
-import { Coordinator } from '@torc/node/api/coordinator';
+import { Keyspace } from '@torc/node/api/keyspace';
 import { WeakCommand } from '@torc/node/hints/weak-command';
 import { HintRecords } from '@torc/node/leader/copies/hint-records';
 import { EngineCopies } from '@torc/node/leader/engine-copies';
@@ -45,8 +45,8 @@ const BUGS: readonly Bug[] = [
     verdict: /key 1.* misses .* over \(c/,
     levels: ['strict'],
     plant(mock) {
-      const write = Reflect.get(Coordinator.prototype, 'write');
-      mock.method(Coordinator.prototype, 'write', function (this: Coordinator, ...args: Parameters<typeof write>) {
+      const write = Reflect.get(Keyspace.prototype, 'write');
+      mock.method(Keyspace.prototype, 'write', function (this: Keyspace, ...args: Parameters<typeof write>) {
         args[5] &&= [];
         write.apply(this, args);
       });
@@ -57,7 +57,7 @@ const BUGS: readonly Bug[] = [
     verdict: /disks too early/,
     levels: ['all'],
     fault: ['slow-link', 900, 1000],
-    plant: (mock) => mock.method(Leadership.prototype, 'holdersOf', () => [1, 2, 3]),
+    plant: (mock) => mock.method(Leadership.prototype, 'replicasWith', () => [1, 2, 3]),
   },
   {
     name: 'a node that is cut off serves nothing',

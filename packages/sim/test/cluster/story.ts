@@ -8,7 +8,7 @@ import type { DcCopies } from '@torc/cluster/topology/topology';
 import type { Level } from '@torc/base/level';
 import type { Member } from '@torc/node/membership/member';
 import { ClusterWorld, topologyOf } from '../../src/cluster/cluster-world.ts';
-import type { Answer, SimRequest } from '../../src/cluster/sim-door.ts';
+import type { Answer, SimRequest } from '../../src/cluster/sim-server.ts';
 import { recordAt, valuesIn } from '../../src/cluster/sim-runner.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { SimProbe } from '../../src/probe.ts';

@@ -1,7 +1,7 @@
 /** Hints on whole members: the cases that random runs meet seldom. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Carrying, type Errand } from '@torc/node/routing/carrying';
+import { Execution, type Errand } from '@torc/node/routing/execution';
 import { recordAt } from '../../src/cluster/sim-runner.ts';
 import { LATEST, nodesOf, SIBLINGS, Story, valuesOf } from '../cluster/story.ts';
 
@@ -32,9 +32,9 @@ async function afterLateArrival(): Promise<readonly string[]> {
 
 test('a write that reaches its leader after it was answered as a hint replaces no later write', async (t) => {
   assert.deepEqual(await afterLateArrival(), ['later']);
-  const carry = Reflect.get(Carrying.prototype, 'carry');
-  t.mock.method(Carrying.prototype, 'carry', function (this: Carrying, errand: Errand, nowMs: number) {
-    carry.call(this, { ...errand, command: { ...errand.command, withinMs: Number.POSITIVE_INFINITY } }, nowMs);
+  const execute = Reflect.get(Execution.prototype, 'execute');
+  t.mock.method(Execution.prototype, 'execute', function (this: Execution, errand: Errand, nowMs: number) {
+    execute.call(this, { ...errand, command: { ...errand.command, withinMs: Number.POSITIVE_INFINITY } }, nowMs);
   });
   assert.deepEqual(await afterLateArrival(), ['late'], 'a leader that begins commands at any time loses the write');
 });
@@ -59,7 +59,7 @@ for (const db of [LATEST, SIBLINGS]) {
       await delivered(story);
     }
     assert.deepEqual(story.held(leader, 'hot', db), ['a4.29']);
-    assert.ok((recordAt(story.node(leader).node, { db, key: 'hot' })?.clock.length ?? 99) <= 8);
+    assert.ok((recordAt(story.node(leader).node, { db, key: 'hot' })?.vector.length ?? 99) <= 8);
   });
 }
 

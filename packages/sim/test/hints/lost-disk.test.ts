@@ -53,7 +53,7 @@ for (const [name, aheadMs, restarts] of [
     // a2 can hear of the stamp through the emptied a3 only.
     world.network.cut([ahead.host], [story.sim('a2').host], 'stall');
     await world.settle(Promise.all([story.sim('a2').start(), story.sim('a3').start()]));
-    await story.until(() => story.node('a2').ring.isFillingAnywhere);
+    await story.until(() => story.node('a2').ring.isRebuildingAnywhere);
     story.cutOff('a1');
     await world.pass(1200);
     assert.deepEqual([story.held('a2', 'k'), story.held('a3', 'k')], [[], []], 'the story wants both without it');

@@ -18,7 +18,7 @@ test(`the rules that ship lose nothing in ${SEEDS} interleavings`, () => {
   assert.equal(firstLoss({}), -1);
 });
 
-test('plain counters lose an acknowledged write when a coordinator forgets', () => {
+test('plain counters lose an acknowledged write when a writer forgets', () => {
   assert.notEqual(firstLoss({ plainCounters: true }), -1);
 });
 
@@ -26,6 +26,6 @@ test('deltas lose an acknowledged write', () => {
   assert.notEqual(firstLoss({ deltas: true }), -1);
 });
 
-test('a floor that is not raised lets a forgetful coordinator cover its own lost write', () => {
+test('a floor that is not raised lets a forgetful writer cover its own lost write', () => {
   assert.notEqual(firstLoss({ keepFloor: true }), -1);
 });

@@ -81,9 +81,9 @@ test('a hash tells times, texts and their order apart', () => {
 
 test('without a sink no text is made', () => {
   const world = new World(['a', 'b']);
-  world.network.tell(() => assert.fail('a text was made'));
+  world.network.trace(() => assert.fail('a text was made'));
   const heard: string[] = [];
   const told = new World(['a', 'b'], { trace: { event: (timeMs, text) => void heard.push(`${timeMs} ${text}`) } });
-  told.network.tell(() => 'something');
+  told.network.trace(() => 'something');
   assert.equal(heard.at(-1), '0 something');
 });

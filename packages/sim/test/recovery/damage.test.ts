@@ -145,7 +145,7 @@ test('a node that starts with damaged marks is rebuilt like a lost disk', async 
   const story = await startRing('marks at start');
   await damage(story, 'a2', bucketRange(LEADER_BUCKET));
   await restart(story, 'a2');
-  assert.equal(story.node('a2').standing.doubts, 1);
+  assert.equal(story.node('a2').recoveryStatus.doubts, 1);
   assertHeld(story, 'a2', 'a');
 });
 

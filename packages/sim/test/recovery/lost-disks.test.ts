@@ -36,7 +36,7 @@ test('a lost disk is rebuilt under one new placement number, and no request fail
   await story.world.pass(500);
   await underLoad(story, ['a1', 'a2'], async () => {
     await start(story, 'a3');
-    await story.until(() => story.node('a2').ring.isFillingAnywhere);
+    await story.until(() => story.node('a2').ring.isRebuildingAnywhere);
     await story.until(() => isLevel(story));
   });
   assertHeld(story, 'a3', 'a');
@@ -64,7 +64,7 @@ for (const how of ['lost', 'an old copy']) {
     if (how === 'lost') story.sim('a3').loseDisk();
     else story.sim('a3').restoreDisk(copy);
     await start(story, 'a1', 'a3');
-    await story.until(() => story.node('a3').standing.isCleared);
+    await story.until(() => story.node('a3').recoveryStatus.isCleared);
     assert.equal((await story.read('a1', 'key-0', 'strict')).outcome, 'rejected');
     await start(story, 'a2');
     await story.until(() => isLevel(story));
@@ -81,7 +81,7 @@ test('an old copy that began alone is found out before it votes', async () => {
   await start(story, 'a1', 'a3');
   await story.until(() => story.node('a3').leaders.hasCopy(0));
   cut.heal();
-  await story.until(() => story.node('a3').standing.isCleared);
+  await story.until(() => story.node('a3').recoveryStatus.isCleared);
   assert.equal(story.node('a3').leaders.hasCopy(0), false);
   assert.equal((await story.read('a1', 'key-0', 'strict')).outcome, 'rejected');
   await start(story, 'a2');
@@ -100,7 +100,7 @@ test('an old copy that crashes at any step of giving up its marks does not belie
     node.restoreDisk(copy);
     await start(story, 'a3');
     node.disk.armCrash({ operation: node.disk.operations + 1 + step, moment: 'during' });
-    await story.until(() => node.member?.standing.isCleared !== false);
+    await story.until(() => node.member?.recoveryStatus.isCleared !== false);
     hasCrashed = node.member === undefined;
     node.crash('random');
     await start(story, 'a3');
@@ -150,12 +150,12 @@ test('a lost disk waits for the authority without writing files, and is not susp
   await replaceDisks(story, 'a3');
   const created = t.mock.method(story.sim('a3').disk, 'create');
   await story.world.pass(30_000);
-  assert.equal(story.node('a3').standing.state, 'suspect');
+  assert.equal(story.node('a3').recoveryStatus.state, 'suspect');
   assert.ok(created.mock.callCount() <= 6, `${created.mock.callCount()} files`);
   await start(story, 'a1');
   await story.until(() => isLevel(story));
   await restart(story, 'a3');
-  assert.equal(story.node('a3').standing.doubts, 0);
+  assert.equal(story.node('a3').recoveryStatus.doubts, 0);
 });
 
 for (const [beforeHours, afterHours] of [
@@ -180,7 +180,7 @@ test('no placement number is given without a majority of the members', async () 
   const cut = story.cutOff('a1', 'a2');
   await replaceDisks(story, 'a2');
   await story.world.pass(5000);
-  assert.deepEqual([story.node('a1').ring.epoch, story.node('a2').standing.state], [epoch, 'suspect']);
+  assert.deepEqual([story.node('a1').ring.epoch, story.node('a2').recoveryStatus.state], [epoch, 'suspect']);
   cut.heal();
   await story.until(() => isLevel(story));
   assertHeld(story, 'a2', 'a');
@@ -195,7 +195,7 @@ test('an authority that lost its disk gives no number again that only a minority
   await story.until(() => story.node('a2').ring.epoch > epoch);
   const given = numbersAt(story, 'a2');
   await story.world.pass(5000);
-  assert.deepEqual([story.node('a1').ring.epoch, story.node('a2').standing.state], [epoch + 1, 'suspect']);
+  assert.deepEqual([story.node('a1').ring.epoch, story.node('a2').recoveryStatus.state], [epoch + 1, 'suspect']);
   for (const id of ['a1', 'a2', 'a3', 'a4', 'a5']) story.sim(id).crash('process');
   cut?.heal();
   await start(story, 'a3', 'a4');
@@ -203,7 +203,7 @@ test('an authority that lost its disk gives no number again that only a minority
   await story.world.pass(5000);
   assert.equal(story.node('a1').ring.epoch, epoch, 'two others are too few to ask');
   await start(story, 'a5');
-  await story.until(() => story.node('a1').standing.isCleared);
+  await story.until(() => story.node('a1').recoveryStatus.isCleared);
   assert.ok(numbersAt(story, 'a1').every((number, at) => number > (given[at] as number)));
   await start(story, 'a2');
   await story.until(() => isLevel(story));

@@ -12,7 +12,7 @@ test('a command writes nothing behind a refused batch, since no frame would have
   const { leaders, node } = story.node(leader);
   assert.ok(leaders.begins(0));
   leaders.refused();
-  assert.throws(() => node.withLoaded(() => node.coordinator.remove(0, asciiBytes('k'), 0, 1)), { code: 'disk-full' });
+  assert.throws(() => node.withLoaded(() => node.keyspace.remove(0, asciiBytes('k'), 0, 1)), { code: 'disk-full' });
   assert.equal(leaders.ran(0, false), false, 'the command goes to the next leader');
   assert.deepEqual(story.held(leader, 'k'), ['v']);
 });

@@ -38,7 +38,7 @@ export function assertHeld(story: Story, id: string, value: string): void {
 /** All nodes run, all partitions have leaders, and no replica is behind or shown as being rebuilt. */
 export function isLevel({ world }: Story): boolean {
   return world.members.every(({ member }) => {
-    if (member?.standing.state !== 'sound' || member.ring.isFillingAnywhere) return false;
+    if (member?.recoveryStatus.state !== 'sound' || member.ring.isRebuildingAnywhere) return false;
     return member.leaders.overview.leaderless === 0 && member.leaders.overview.behind.size === 0;
   });
 }

@@ -42,7 +42,7 @@ export class Freezer {
     this.#segmentsKept = hooks.segments;
     this.#dropsLog = ports.probe.planted('log-dropped-before-table-is-named');
     // What was frozen may be flushed then. Not in that call: a flush that ends just now would not see it.
-    log.tellsOfRolls(() => ports.clock.onTurnEnd(() => void runAside(ports.clock, parts.flusher.wake())));
+    log.onRoll(() => ports.clock.onTurnEnd(() => void runAside(ports.clock, parts.flusher.wake())));
   }
 
   /** Called when a batch is durable. */

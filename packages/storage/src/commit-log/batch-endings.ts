@@ -2,21 +2,21 @@
  * Who is told that the open batch is about to be written. It still takes entries: so what belongs to them can say so in the same batch.
  */
 export class BatchEndings {
-  readonly #told: (() => void)[] = [];
-  #isTelling = false;
+  readonly #listeners: (() => void)[] = [];
+  #isNotifying = false;
 
-  add(told: () => void): void {
-    this.#told.push(told);
+  add(listener: () => void): void {
+    this.#listeners.push(listener);
   }
 
-  tell(): void {
+  notify(): void {
     // One of them may write something that has to be durable at once. That goes without being told again.
-    if (this.#isTelling || this.#told.length === 0) return;
-    this.#isTelling = true;
+    if (this.#isNotifying || this.#listeners.length === 0) return;
+    this.#isNotifying = true;
     try {
-      for (const told of this.#told) told();
+      for (const listener of this.#listeners) listener();
     } finally {
-      this.#isTelling = false;
+      this.#isNotifying = false;
     }
   }
 }

@@ -77,9 +77,9 @@ export class RefTable {
     for (;;) {
       at = this.next(at);
       if ((pairs[at * 2 + 1] as number) === 0) break;
-      const home = (pairs[at * 2] as number) & this.#mask;
+      const ideal = (pairs[at * 2] as number) & this.#mask;
       // The pair may move back only if its home does not lie between the hole and where it stands.
-      if (((at - home) & this.#mask) >= ((at - hole) & this.#mask)) {
+      if (((at - ideal) & this.#mask) >= ((at - hole) & this.#mask)) {
         pairs[hole * 2] = pairs[at * 2] as number;
         pairs[hole * 2 + 1] = pairs[at * 2 + 1] as number;
         hole = at;

@@ -18,8 +18,8 @@ function value(actor: number, stamp: number, expiresAtMs?: number): Sibling {
 
 /** Siblings winner first, each by an actor of its own. */
 function recordWith(...siblings: Sibling[]): TorcRecord {
-  const clock = siblings.map(({ dot }) => ({ actor: dot.actor, since: dot.stamp, upto: dot.stamp }));
-  return { clock: clock.sort((a, b) => a.actor - b.actor), siblings };
+  const vector = siblings.map(({ dot }) => ({ actor: dot.actor, since: dot.stamp, upto: dot.stamp }));
+  return { vector: vector.sort((a, b) => a.actor - b.actor), siblings };
 }
 
 function forgets(...siblings: Sibling[]): boolean {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { RefTable } from '../../src/memtable/ref-table.ts';
 
-/** Few homes, so that runs grow long, wrap round the end, and share prefixes with other runs. */
+/** Few ideal places, so that runs grow long, wrap round the end, and share prefixes with other runs. */
 const hashes = fc.oneof(
   fc.constantFrom(0, 1, 14, 15, 16, 31, 0xffffffff, 0xfffffff0, 0x80000000, 0x7fffffff),
   fc.integer({ min: 0, max: 0xffffffff }),

@@ -64,8 +64,8 @@ test('what does not decode when it must, or has an unknown kind, is damage', () 
 });
 
 test('records that each claim to have superseded the other are damage, not a broken invariant', () => {
-  const clock = [{ actor: 1, since: 1, upto: 9 }];
-  const claim = (stamp: number): Uint8Array => encodeRecord({ ...recordOf(stamp, 'x'), clock });
+  const vector = [{ actor: 1, since: 1, upto: 9 }];
+  const claim = (stamp: number): Uint8Array => encodeRecord({ ...recordOf(stamp, 'x'), vector });
   const fold = new RecordFold();
   for (const stamp of [3, 4]) fold.add(ENTRY_PART, claim(stamp), 0, claim(stamp).length);
   assert.throws(() => fold.bytes, DamageError);

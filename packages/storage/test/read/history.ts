@@ -31,7 +31,7 @@ export function historyOf(seed: number): TorcRecord[] {
     if (local !== undefined && other !== undefined && random.chance(0.4)) {
       state = mergeRecords(local, other);
     } else {
-      const context = states.length > 0 && random.chance(0.6) ? { context: random.pick(states).clock } : {};
+      const context = states.length > 0 && random.chance(0.6) ? { context: random.pick(states).vector } : {};
       const options = { lineageFloor: random.chance(0.1) ? stamp : 0, ...context };
       state = writeRecord(local, versionAt(stamp, random), { actor: at + 1, stamp }, options);
     }

@@ -56,7 +56,7 @@ export function recordOf(stamp: number, value?: Uint8Array | string, expiresAtMs
   const dot = { actor: 1, stamp };
   const dead = value === undefined ? { tombstone: true as const } : {};
   const expiry = expiresAtMs === undefined ? {} : { expiresAtMs };
-  return { clock: [{ actor: 1, since: 1, upto: stamp }], siblings: [{ dot, ...dead, ...expiry, value: bytes }] };
+  return { vector: [{ actor: 1, since: 1, upto: stamp }], siblings: [{ dot, ...dead, ...expiry, value: bytes }] };
 }
 
 export interface Entry {

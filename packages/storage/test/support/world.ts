@@ -149,7 +149,7 @@ export function keyOf(bytes: Uint8Array | string, bucket = 0): EngineKey {
 export function recordOf(stamp: number, value?: Uint8Array | string, expiresAtMs?: number): TorcRecord {
   const bytes = typeof value === 'string' ? asciiBytes(value) : (value ?? new Uint8Array(0));
   return {
-    clock: [{ actor: 1, since: 1, upto: stamp }],
+    vector: [{ actor: 1, since: 1, upto: stamp }],
     siblings: [
       {
         dot: { actor: 1, stamp },

@@ -9,7 +9,7 @@ import { assert } from '@torc/base/assert';
 import { CodecError } from '@torc/base/errors';
 import { cutBytes } from '@torc/base/slab';
 import { beatForm } from './beat.ts';
-import { changeSeatsForm, seatsChangedForm } from './change-seats.ts';
+import { changeReplicasForm, replicasChangedForm } from './change-replicas.ts';
 import { fetchedForm, fetchForm } from './fetch.ts';
 import type { MessageForm } from './form.ts';
 import { greetedForm, greetForm } from './greet.ts';
@@ -39,8 +39,8 @@ const FORMS: { readonly [K in PeerMessage['kind']]: MessageForm<Extract<PeerMess
   'listed-keys': listedKeysForm,
   greet: greetForm,
   greeted: greetedForm,
-  'change-seats': changeSeatsForm,
-  'seats-changed': seatsChangedForm,
+  'change-replicas': changeReplicasForm,
+  'replicas-changed': replicasChangedForm,
   lead: leadForm,
   run: runForm,
 };

@@ -18,7 +18,7 @@ interface PeerLimits {
   /** Of one page of a scan. */
   readonly pageEntries: number;
   /** That one message says are filled. */
-  readonly seats: number;
+  readonly replicas: number;
 }
 
 export const PEER_LIMITS: PeerLimits = {
@@ -29,7 +29,7 @@ export const PEER_LIMITS: PeerLimits = {
   textBytes: 512,
   codeBytes: 64,
   pageEntries: 4096,
-  seats: 4096,
+  replicas: 4096,
 };
 
 export type PeerLimit = keyof PeerLimits;

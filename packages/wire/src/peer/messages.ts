@@ -71,10 +71,10 @@ export const PEER_REFUSAL_CODES = [
   'placement-changed',
   /** The request named a newer placement, or a bucket that the receiver does not know yet. */
   'placement-unknown',
-  /** The receiver holds no seat of the partition. */
-  'not-home',
-  /** The seat may lack something: it takes writes and answers no reads. */
-  'filling',
+  /** The receiver holds no replica of the partition. */
+  'not-replica',
+  /** The replica may lack something: it takes writes and answers no reads. */
+  'rebuilding',
   /** The deadline had passed before the work began. */
   'expired',
   'disk-full',
@@ -164,7 +164,7 @@ export interface Greeted extends Reply {
   readonly knows?: StartName;
 }
 
-export interface SeatName {
+export interface ReplicaName {
   /** 1 to 64 bytes of printable ASCII. */
   readonly placementClass: string;
   readonly partition: number;
@@ -172,16 +172,16 @@ export interface SeatName {
   readonly placement: number;
 }
 
-/** Of the sender's own seats, to the authority. */
-export interface ChangeSeats extends Request {
-  readonly kind: 'change-seats';
-  /** `filling`: these may lack something, or all when none is named. `filled`: these lack nothing any more. */
-  readonly change: 'filling' | 'filled';
-  readonly seats: readonly SeatName[];
+/** Of the sender's own replicas, to the authority. */
+export interface ChangeReplicas extends Request {
+  readonly kind: 'change-replicas';
+  /** `rebuilding`: these may lack something, or all when none is named. `filled`: these lack nothing any more. */
+  readonly change: 'rebuilding' | 'filled';
+  readonly replicas: readonly ReplicaName[];
 }
 
-export interface SeatsChanged extends Reply {
-  readonly kind: 'seats-changed';
+export interface ReplicasChanged extends Reply {
+  readonly kind: 'replicas-changed';
   /** The topology that holds now, encoded. */
   readonly document: Uint8Array;
 }
@@ -197,7 +197,7 @@ export type PeerMessage =
   | ListedKeys
   | Greet
   | Greeted
-  | ChangeSeats
-  | SeatsChanged
+  | ChangeReplicas
+  | ReplicasChanged
   | Lead
   | Run;

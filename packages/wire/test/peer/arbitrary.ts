@@ -62,13 +62,13 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
   'listed-keys': fields({ kind: only('listed-keys'), ...reply, next: u53, keys: fc.array(bytes, { maxLength: 5 }) }),
   greet: fields({ kind: only('greet'), ...request, ...start }, { after: fields(start) }),
   greeted: fields({ kind: only('greeted'), ...reply, epoch: u53 }, { knows: fields(start) }),
-  'change-seats': fields({
-    kind: only('change-seats'),
+  'change-replicas': fields({
+    kind: only('change-replicas'),
     ...request,
-    change: fc.constantFrom('filling' as const, 'filled' as const),
-    seats: fc.array(fields({ placementClass: code, partition: u16, placement: u32 }), { maxLength: 5 }),
+    change: fc.constantFrom('rebuilding' as const, 'filled' as const),
+    replicas: fc.array(fields({ placementClass: code, partition: u16, placement: u32 }), { maxLength: 5 }),
   }),
-  'seats-changed': fields({ kind: only('seats-changed'), ...reply, document: bytes }),
+  'replicas-changed': fields({ kind: only('replicas-changed'), ...reply, document: bytes }),
   lead: fields({ kind: only('lead'), stamp: u53, body: bytes }),
   run: fields({ kind: only('run'), stamp: u53, body: bytes }),
 };

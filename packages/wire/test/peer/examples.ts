@@ -35,13 +35,13 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
   'listed-keys': { kind: 'listed-keys', ...reply, next: 0, keys: [asciiBytes('b'), asciiBytes('c')] },
   greet: { kind: 'greet', ...request, boot: 3, life: 0x1f2e3d4c, after: { boot: 2, life: 0x0a0b0c0d } },
   greeted: { kind: 'greeted', ...reply, epoch: 5, knows: { boot: 4, life: 0x0e0f1011 } },
-  'change-seats': {
-    kind: 'change-seats',
+  'change-replicas': {
+    kind: 'change-replicas',
     ...request,
     change: 'filled',
-    seats: [{ placementClass: 'main', partition: 201, placement: 3 }],
+    replicas: [{ placementClass: 'main', partition: 201, placement: 3 }],
   },
-  'seats-changed': { kind: 'seats-changed', ...reply, document: asciiBytes('document') },
+  'replicas-changed': { kind: 'replicas-changed', ...reply, document: asciiBytes('document') },
   lead: { kind: 'lead', stamp: STAMP, body: asciiBytes('body') },
   run: { kind: 'run', stamp: STAMP, body: asciiBytes('body') },
 };

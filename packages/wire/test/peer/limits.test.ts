@@ -21,9 +21,9 @@ const BLOBS: readonly (readonly [string, PeerLimit, (field: Uint8Array) => PeerM
   [
     'refused.topology',
     'documentBytes',
-    (topology) => ({ kind: 'refused', ...REPLY, code: 'filling', text: '', topology }),
+    (topology) => ({ kind: 'refused', ...REPLY, code: 'rebuilding', text: '', topology }),
   ],
-  ['seats-changed.document', 'documentBytes', (document) => ({ kind: 'seats-changed', ...REPLY, document })],
+  ['replicas-changed.document', 'documentBytes', (document) => ({ kind: 'replicas-changed', ...REPLY, document })],
   ['topology.document', 'documentBytes', (document) => ({ kind: 'topology', stamp: 1, document })],
   ['listed-keys.key', 'keyBytes', (key) => page([key])],
 ];
@@ -86,17 +86,17 @@ test('whatever one record may be fits into a message', () => {
   assert.ok(documentBytes + textBytes + 100 <= messageBytes);
 });
 
-test('seats of a message', () => {
-  const seat = { placementClass: 'm', partition: 1, placement: 2 };
+test('replicas of a message', () => {
+  const replica = { placementClass: 'm', partition: 1, placement: 2 };
   const ask = (count: number): PeerMessage => ({
-    kind: 'change-seats',
+    kind: 'change-replicas',
     ...REQUEST,
     change: 'filled',
-    seats: Array.from({ length: count }, () => seat),
+    replicas: Array.from({ length: count }, () => replica),
   });
   const bytes = encodeMessage(ask(4096));
   assert.deepEqual(encodeMessage(decode(bytes)), bytes);
-  const beyond = codecError(/seats 4097; at most 4096/);
+  const beyond = codecError(/replicas 4097; at most 4096/);
   assert.throws(() => encodeMessage(ask(4097)), beyond);
   const longer = new Uint8Array(bytes.length + 8);
   longer.set(bytes);
@@ -122,8 +122,8 @@ test('keys of a page, listed or asked for', () => {
 
 test('texts and codes', () => {
   const withCode = (placementClass: string): PeerMessage => ({
-    ...EXAMPLES['change-seats'],
-    seats: [{ placementClass, partition: 1, placement: 2 }],
+    ...EXAMPLES['change-replicas'],
+    replicas: [{ placementClass, partition: 1, placement: 2 }],
   });
   const text = encodeMessage({ kind: 'refused', ...REPLY, code: 'damaged', text: 'a'.repeat(512) });
   const longer = Uint8Array.of(...text, 0x61);

@@ -22,7 +22,7 @@ function all(decoder: ReplyDecoder): Reply[] {
 const KINDS: readonly (readonly [string, Reply])[] = [
   ['+OK\r\n', 'OK'],
   ['+\r\n', ''],
-  ['-UNKNOWN id=a1 too few homes\r\n', new ErrorReply('UNKNOWN id=a1 too few homes')],
+  ['-UNKNOWN id=a1 too few replicas\r\n', new ErrorReply('UNKNOWN id=a1 too few replicas')],
   [':1234\r\n', 1234],
   [':-5\r\n', -5],
   [':9007199254740993\r\n', 9007199254740993n],

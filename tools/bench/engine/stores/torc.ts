@@ -1,6 +1,6 @@
 /**
- * Torc in the bench: a node composed in the process, below its doors. Writes are what a SET is, with stamp and clock;
- * they count when the listener says that their batch is durable. They are made as the RESP door makes them: what a turn has
+ * Torc in the bench: a node composed in the process, below its servers. Writes are what a SET is, with stamp and clock;
+ * they count when the listener says that their batch is durable. They are made as the RESP server makes them: what a turn has
  * no time for waits for the next one, and a key that may not be read in the turn is loaded first. Reads are synchronous and
  * checked in place; what is not in memory is read from the disk in the turn.
  */
@@ -23,10 +23,10 @@ import { torcCache, torcMemory, torcOptions } from './torc-options.ts';
 
 const db = 0;
 
-/** As the RESP door does: what is open above this is written before the turn ends. */
+/** As the RESP server does: what is open above this is written before the turn ends. */
 const commitBytes = 256 * 1024;
 
-/** So far the door looks ahead in a pipeline. */
+/** So far the server looks ahead in a pipeline. */
 const keysAhead = SCOUT_COMMANDS - 1;
 
 const NONE = new Uint32Array(0);
@@ -140,7 +140,7 @@ class TorcStore implements BenchStore {
   #check(number: number): void {
     const view = this.#view;
     this.#data.writeKey(number, this.#key, 0);
-    const found = this.#node.coordinator.read(db, this.#key, 0, keyBytes, view);
+    const found = this.#node.keyspace.read(db, this.#key, 0, keyBytes, view);
     this.#data.check(number, found ? view.bytes : undefined, view.valueStart, view.valueEnd);
   }
 
@@ -148,7 +148,7 @@ class TorcStore implements BenchStore {
     this.#data.writeKey(number, this.#key, 0);
     this.#data.writeValue(number, this.#value, 0);
     this.#next.value(this.#value, 0, this.#value.length, 0);
-    this.#node.coordinator.write(db, this.#key, 0, keyBytes, this.#next);
+    this.#node.keyspace.write(db, this.#key, 0, keyBytes, this.#next);
   }
 
   async #put(number: number): Promise<void> {

@@ -33,7 +33,7 @@ export interface FoundRecord {
 
 /** All that stands before a value. */
 const HEAD: Uint8Array = encodeRecord({
-  clock: [{ actor: NOBODY.actor, since: NOBODY.stamp, upto: NOBODY.stamp }],
+  vector: [{ actor: NOBODY.actor, since: NOBODY.stamp, upto: NOBODY.stamp }],
   siblings: [{ dot: NOBODY, value: new Uint8Array(0) }],
 }).slice();
 

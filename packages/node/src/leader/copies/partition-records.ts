@@ -114,12 +114,12 @@ export class PartitionRecords {
   }
 
   /** By record rules, with what is here. `writes` says what came of it. */
-  merge(changes: Changes, replica: RecordStore, writes: CommandWrites): Changes | 'had' | 'loading' {
+  merge(changes: Changes, recordStore: RecordStore, writes: CommandWrites): Changes | 'had' | 'loading' {
     const reader = new ChangeReader(changes);
     if (!reader.next()) return 'had';
     const { bytes, keyStart, keyEnd, end } = reader;
     const key = new EngineKey().aimAt(bytes, keyStart, keyEnd);
-    const merge = (): void => this.#merge(key, bytes, keyEnd, end, replica);
+    const merge = (): void => this.#merge(key, bytes, keyEnd, end, recordStore);
     writes.begin();
     try {
       const merged = this.#loads.answer(
@@ -144,14 +144,14 @@ export class PartitionRecords {
    * By record rules, with what is here, one record of a page after the other; waits for the disk. `changed` is given what came of each. False: there was no room
    * for the rest.
    */
-  gather(page: Changes, replica: RecordStore, writes: CommandWrites, changed: (changes: Changes) => void): boolean {
+  gather(page: Changes, recordStore: RecordStore, writes: CommandWrites, changed: (changes: Changes) => void): boolean {
     for (const reader = new ChangeReader(page); reader.next(); ) {
       if (reader.isRange || reader.isAbsent) continue;
       const { bytes, keyStart, keyEnd, end } = reader;
       writes.begin();
       try {
         this.#engine.withLoaded(() =>
-          this.#merge(new EngineKey().aimAt(bytes, keyStart, keyEnd), bytes, keyEnd, end, replica),
+          this.#merge(new EngineKey().aimAt(bytes, keyStart, keyEnd), bytes, keyEnd, end, recordStore),
         );
       } catch (error) {
         if (error instanceof Refusal || error instanceof DamageError) return false;
@@ -164,10 +164,10 @@ export class PartitionRecords {
     return true;
   }
 
-  #merge(key: EngineKey, bytes: Uint8Array, start: number, end: number, replica: RecordStore): void {
+  #merge(key: EngineKey, bytes: Uint8Array, start: number, end: number, recordStore: RecordStore): void {
     const isNone = this.#engine.read(key, this.#view) && isAbsent(this.#view.bytes, this.#view.start);
     if (isNone) this.#putter.put(key, bytes, start, end);
-    else replica.mergeBytes(key, bytes.subarray(start, end));
+    else recordStore.mergeBytes(key, bytes.subarray(start, end));
   }
 
   /** `ranges`: of the partition, in the order of their keys. */

@@ -66,14 +66,14 @@ export class DamageCare {
 
   async #giveUp(ranges: readonly KeyRange[]): Promise<void> {
     const { copies, node } = this.#parts;
-    const { engine, ports, replica } = node;
+    const { engine, ports, recordStore } = node;
     this.#isGivingUp = true;
     try {
       this.#look();
       // Older marks would show through the hole.
       if (ranges.some((range) => overlap(range, bucketRange(LEADER_BUCKET)))) copies.rewriteMarks();
       if (!copies.commit()) return;
-      replica.raiseLineageFloor();
+      recordStore.raiseLineageFloor();
       await giveUpDamage(engine, (range) => ranges.includes(range));
       ports.probe.reached('damage-given-up');
     } finally {
@@ -113,10 +113,10 @@ export class DamageCare {
     const partitions = this.#parts.partitions();
     const met = [...partitions.all()].filter(
       ({ partition, placement }) =>
-        placement.seats.some(({ actor }) => actor === this.#parts.node.identity.actor) &&
+        placement.replicas.some(({ actor }) => actor === this.#parts.node.identity.actor) &&
         partitions.rangesOf(partition).some((own) => overlap(own, range)),
     );
-    const isShared = met.every(({ placement }) => placement.seats.length > 1);
+    const isShared = met.every(({ placement }) => placement.replicas.length > 1);
     this.#partitionsOf.set(range, isShared ? met.map(({ partition }) => partition) : undefined);
     return this.#partitionsOf.get(range);
   }

@@ -1,5 +1,5 @@
 /**
- * Keeps the topology's `filling` flags of this node's replicas true, for operators. Safety does not rest on the flags:
+ * Keeps the topology's `rebuilding` flags of this node's replicas true, for operators. Safety does not rest on the flags:
  * the marks on the disk say whether a copy is whole. So a flag changes without a new term, and may be late.
  */
 import type { Clock } from '@torc/base/ports/clock';
@@ -7,7 +7,7 @@ import type { Probe } from '@torc/base/ports/probe';
 import type { ReplicaCare } from '@torc/cluster/leader/replica-care';
 import { runAside } from '@torc/storage/background/run-aside';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import type { ChangeSeats, SeatName } from '@torc/wire/peer/messages';
+import type { ChangeReplicas, ReplicaName } from '@torc/wire/peer/messages';
 import type { RingView } from '../../membership/ring-view.ts';
 import type { PlacementRequests } from '../../membership/placement-requests.ts';
 import type { Partitions } from '../partitions.ts';
@@ -34,19 +34,24 @@ export class RebuildFlags {
     if (nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + LOOK_MS;
     const { clock, ring } = this.#parts;
-    const wrong: Record<ChangeSeats['change'], SeatName[]> = { filling: [], filled: [] };
+    const wrong: Record<ChangeReplicas['change'], ReplicaName[]> = { rebuilding: [], filled: [] };
     for (const { partition, placement } of partitions.all()) {
-      const own = placement.seats.find(({ actor }) => actor === ring.actor);
+      const own = placement.replicas.find(({ actor }) => actor === ring.actor);
       const state = care.stateOf(partition);
-      if (own === undefined || state === undefined || state === 'old' || own.filling === (state !== 'whole')) continue;
+      if (own === undefined || state === undefined || state === 'old' || own.rebuilding === (state !== 'whole'))
+        continue;
       const { placementClass, index } = partitions.nameOf(partition);
-      wrong[own.filling ? 'filled' : 'filling'].push({ placementClass, partition: index, placement: placement.number });
+      wrong[own.rebuilding ? 'filled' : 'rebuilding'].push({
+        placementClass,
+        partition: index,
+        placement: placement.number,
+      });
     }
-    const change = wrong.filled.length > 0 ? 'filled' : 'filling';
-    if (wrong[change].length > 0) void runAside(clock, this.#ask(change, wrong[change].slice(0, PEER_LIMITS.seats)));
+    const change = wrong.filled.length > 0 ? 'filled' : 'rebuilding';
+    if (wrong[change].length > 0) void runAside(clock, this.#ask(change, wrong[change].slice(0, PEER_LIMITS.replicas)));
   }
 
-  async #ask(change: ChangeSeats['change'], replicas: readonly SeatName[]): Promise<void> {
+  async #ask(change: ChangeReplicas['change'], replicas: readonly ReplicaName[]): Promise<void> {
     const { clock, probe, requests } = this.#parts;
     this.#dueMs = Number.POSITIVE_INFINITY;
     try {

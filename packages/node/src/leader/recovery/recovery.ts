@@ -4,7 +4,7 @@ import { DISK_FULL, type Message, STOPPING } from '@torc/cluster/leader/messages
 import type { Leadership } from '@torc/cluster/leader/leadership';
 import type { RecoveryStep, ReplicaReport } from '@torc/cluster/leader/recovery-plan';
 import type { NodeParts } from '../../node.ts';
-import { SKEW_MS } from '../../peers/heard-message.ts';
+import { SKEW_MS } from '../../peers/receive-message.ts';
 import type { RecoveryStatus } from '../../replica/starts/recovery-status.ts';
 import type { EngineCopies } from '../engine-copies.ts';
 import type { Placing } from '../placing.ts';
@@ -16,7 +16,7 @@ const HAND_OVER_MS = 1500;
 const LOOK_MS = 5;
 
 export interface RecoveryParts extends RebuildFlagsParts {
-  readonly standing: RecoveryStatus;
+  readonly recoveryStatus: RecoveryStatus;
   readonly node: NodeParts;
   readonly copies: EngineCopies;
   readonly placing: Placing;
@@ -52,8 +52,8 @@ export class Recovery {
   }
 
   tick(nowMs: number): void {
-    const { copies, placing, ring, standing } = this.#parts;
-    if (placing.lacksMarks(copies)) standing.suspect('marks');
+    const { copies, placing, ring, recoveryStatus } = this.#parts;
+    if (placing.lacksMarks(copies)) recoveryStatus.suspect('marks');
     const { care } = this.#parts.leadership();
     care.setCondition(ring.actor, this.#condition);
     care.handOvers.tick();
@@ -63,10 +63,10 @@ export class Recovery {
 
   /** Gives a message to the protocol, if this node may take it. False: its stream has to end, since it has no holes. */
   receive(from: number, message: Message): boolean {
-    const { clock, copies, node, placing, standing } = this.#parts;
+    const { clock, copies, node, placing, recoveryStatus } = this.#parts;
     const leadership = this.#parts.leadership();
     // This peer may know that the disk is an old copy.
-    if (standing.state === 'sound' && !standing.isAcceptedBy(from)) return message.type !== 'frame';
+    if (recoveryStatus.state === 'sound' && !recoveryStatus.isAcceptedBy(from)) return message.type !== 'frame';
     if (message.type === 'frame' && node.engine.isOverrun) return false;
     if (message.type === 'ballot') placing.place(leadership, copies);
     if (message.type === 'frame' && message.entries.index.length + message.joins.length > 0)

@@ -7,13 +7,13 @@ import type { RecoveryStatus } from '../../replica/starts/recovery-status.ts';
 
 export class WaitingStreams {
   readonly #peers: Peers;
-  readonly #standing: RecoveryStatus;
+  readonly #recoveryStatus: RecoveryStatus;
   /** By node: not before then. */
   readonly #dueMs = new Map<number, number>();
 
-  constructor({ peers, standing }: { readonly peers: Peers; readonly standing: RecoveryStatus }) {
+  constructor({ peers, recoveryStatus }: { readonly peers: Peers; readonly recoveryStatus: RecoveryStatus }) {
     this.#peers = peers;
-    this.#standing = standing;
+    this.#recoveryStatus = recoveryStatus;
   }
 
   add(node: number, dueMs: number): void {
@@ -26,7 +26,7 @@ export class WaitingStreams {
 
   begin(leadership: Leadership, nowMs: number): void {
     for (const [node, dueMs] of this.#dueMs) {
-      if (nowMs < dueMs || !this.#standing.isAcceptedBy(node)) continue;
+      if (nowMs < dueMs || !this.#recoveryStatus.isAcceptedBy(node)) continue;
       this.#dueMs.delete(node);
       if (this.#peers.isConnected(node)) leadership.connected(node);
     }

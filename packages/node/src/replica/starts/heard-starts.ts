@@ -32,7 +32,7 @@ export class HeardStarts {
    * A peer has started. Settles with `undefined` when that is noted, durably; else with the start that is known and that
    * the peer has not said it knows of. `DiskError`: nobody can say whether it is noted.
    */
-  async hear(actor: number, start: StartName, after: StartName | undefined): Promise<StartName | undefined> {
+  async record(actor: number, start: StartName, after: StartName | undefined): Promise<StartName | undefined> {
     const known = this.#heard.get(actor);
     if (known !== undefined && !sameStart(known, start) && !sameStart(known, after)) return known;
     if (!sameStart(known, start)) {

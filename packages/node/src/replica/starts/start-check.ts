@@ -27,7 +27,7 @@ export interface StartCheckParts {
   readonly clock: Clock;
   readonly ring: RingView;
   readonly peers: Peers;
-  readonly standing: RecoveryStatus;
+  readonly recoveryStatus: RecoveryStatus;
   readonly heard: HeardStarts;
   readonly starts: OwnStarts;
   readonly requests: PlacementRequests;
@@ -91,7 +91,7 @@ export class StartCheck {
   async serve(from: number, { boot, life, after }: Greet): Promise<Answer> {
     const { heard, ring } = this.#parts;
     try {
-      const knows = await heard.hear(from, { boot, life }, after);
+      const knows = await heard.record(from, { boot, life }, after);
       return { kind: 'greeted', epoch: ring.epoch, ...(knows === undefined ? {} : { knows }) };
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
@@ -100,7 +100,7 @@ export class StartCheck {
   }
 
   async #greet(actor: number): Promise<void> {
-    const { peers, clock, start, standing, starts, marker } = this.#parts;
+    const { peers, clock, start, recoveryStatus, starts, marker } = this.#parts;
     const reached = this.#reached.get(actor);
     let after: StartName | undefined;
     for (;;) {
@@ -108,24 +108,24 @@ export class StartCheck {
       const reply = await peers.ask(actor, greet, clock.monotonicMs() + GREET_WITHIN_MS);
       if (this.#isClosed || typeof reply === 'string') return;
       // It has nothing against this start, and no room to note it: it is asked again, and nobody waits for that.
-      if (reply.kind === 'refused' && reply.code === 'disk-full') standing.met(actor);
+      if (reply.kind === 'refused' && reply.code === 'disk-full') recoveryStatus.met(actor);
       if (reply.kind !== 'greeted') return;
       this.#epoch = Math.max(this.#epoch, reply.epoch);
       const { knows } = reply;
       if (knows === undefined) {
         await starts.met();
         if (this.#reached.get(actor) === reached) this.#greeted.add(actor);
-        standing.met(actor);
+        recoveryStatus.met(actor);
         return;
       }
-      if (!starts.knows(knows) && standing.isCleared) {
+      if (!starts.knows(knows) && recoveryStatus.isCleared) {
         // The copies were given up in this very start; only this peer's stamps are news.
         if (!this.#parts.forgotDots()) return;
         await starts.add(knows);
       } else if (!starts.knows(knows)) {
         // It is told again and again while the authority is down, which may be for days.
         if (!this.#forgotten.some((start) => sameStart(start, knows))) this.#forgotten.push(knows);
-        standing.suspect('forgot');
+        recoveryStatus.suspect('forgot');
         // The next start may meet nobody who knows better.
         if (marker.read() === undefined) await marker.save(MARK);
         return;
@@ -135,14 +135,14 @@ export class StartCheck {
   }
 
   #lookLater(): void {
-    const { clock, ring, peers, standing } = this.#parts;
+    const { clock, ring, peers, recoveryStatus } = this.#parts;
     clock.setTimer(LOOK_MS, () => {
       if (this.#isClosed) return;
-      standing.look();
+      recoveryStatus.look();
       for (const { actor } of ring.topology.members) {
         if (actor !== ring.actor && peers.isConnected(actor)) this.#greetOnce(actor);
       }
-      if (standing.isSuspect && !this.#isClearing) {
+      if (recoveryStatus.isSuspect && !this.#isClearing) {
         this.#isClearing = true;
         void runAside(
           clock,
@@ -157,11 +157,11 @@ export class StartCheck {
 
   /** Has the placement numbers raised and gives up the copies. The marker goes last, so a crash repeats all of it. */
   async #clear(): Promise<void> {
-    const { ring, requests, standing, starts, marker } = this.#parts;
+    const { ring, requests, recoveryStatus, starts, marker } = this.#parts;
     // What changes the topology knows the newest one that was heard of.
     if (ring.epoch < this.#epoch) return;
     const forgotten = this.#forgotten;
-    this.#isRaised ||= await requests.make('filling', []);
+    this.#isRaised ||= await requests.make('rebuilding', []);
     if (!this.#isRaised || this.#isClosed || !this.#parts.forgotDots() || !this.#parts.forgetCopies()) return;
     for (const start of forgotten) await starts.add(start);
     // A peer that has told of another one meanwhile is not forgotten: it is greeted again.
@@ -169,6 +169,6 @@ export class StartCheck {
     this.#greeted.clear();
     marker.remove();
     this.#isRaised = false;
-    standing.cleared();
+    recoveryStatus.cleared();
   }
 }

@@ -3,7 +3,7 @@ import type { Session } from '../session.ts';
 
 export interface ClientFacts {
   readonly session: Session;
-  /** `address:port` of the client, and of the door as the client reached it. */
+  /** `address:port` of the client, and of the server as the client reached it. */
   readonly address: string;
   readonly localAddress: string;
   readonly ageSeconds: number;

@@ -1,11 +1,11 @@
-/** What a connection may ask of the door that has it. */
+/** What a connection may ask of the server that has it. */
 import type { Clock } from '@torc/base/ports/clock';
 import type { TorcNode } from '@torc/node/node';
 import type { RespLimits } from '@torc/wire/resp/limits';
 import type { ClientCut } from '../clients/client-cut.ts';
 import type { CommandTable } from '../table/command-table.ts';
 import type { Connection } from '../connection.ts';
-import type { DoorInfo } from '../door-info.ts';
+import type { ServerInfo } from '../server-info.ts';
 import type { HeldMemory } from './held-memory.ts';
 import type { RingHost } from '../ring/ring-host.ts';
 
@@ -21,9 +21,9 @@ export interface ConnectionHost {
   readonly unsent: HeldMemory<Connection>;
   /** Of commands that one connection keeps because their replies are not taken. */
   readonly mostWaitingBytes: number;
-  readonly info: DoorInfo;
+  readonly info: ServerInfo;
   /** The connection ends for the memory that it takes. */
-  tellCut(connection: Connection, why: ClientCut['why'], heldBytes: number): void;
+  onCut(connection: Connection, why: ClientCut['why'], heldBytes: number): void;
   /** The client sent all that may wait, and has taken no reply for a while: the connection ends. */
   stalled(connection: Connection): void;
   countCommand(): void;

@@ -8,10 +8,10 @@ import type { Session } from '../session.ts';
 const SCOUT = new KeyScout();
 
 /** Has the memory that the next commands of a pipeline need fetched side by side. Answers how many those are. */
-export function lookAhead(decoder: RespDecoder, { coordinator, db }: Session): number {
+export function lookAhead(decoder: RespDecoder, { keyspace, db }: Session): number {
   const found = decoder.scout(SCOUT);
   if (found < 2) return 1;
-  coordinator.foresee(db, SCOUT.bytes, SCOUT.starts, SCOUT.ends, found);
+  keyspace.foresee(db, SCOUT.bytes, SCOUT.starts, SCOUT.ends, found);
   return found;
 }
 

@@ -1,5 +1,5 @@
 /**
- * What the door counts of its commands: calls, time, failures, a histogram of times, errors by their code, the slow log, and
+ * What the server counts of its commands: calls, time, failures, a histogram of times, errors by their code, the slow log, and
  * events of the latency monitor. The time a command waits for the disk is not its own.
  */
 import { DurationHistogram } from '@torc/base/duration-histogram';
@@ -117,7 +117,7 @@ export class CommandStats {
   }
 
   /** The reply of a command that the leader of its keys ran: it took so long there. */
-  carried(command: Command, tookUs: number, reply: Uint8Array, begin: number, end: number, caller: Caller): void {
+  forwarded(command: Command, tookUs: number, reply: Uint8Array, begin: number, end: number, caller: Caller): void {
     this.#count(command, tookUs, reply, begin, end);
     this.#note(command, tookUs, caller);
   }

@@ -1,7 +1,7 @@
 /** The sections of INFO. Field names are Redis's where Redis has the thing; Torc's own stand under `# Torc`. */
 import type { NodeFigures, TorcNode } from '@torc/node/node';
 import type { CommandCounts } from './command-stats.ts';
-import type { DoorInfo } from '../door-info.ts';
+import type { ServerInfo } from '../server-info.ts';
 import { clusterFields } from '../ring/cluster-view.ts';
 import type { RingHost } from '../ring/ring-host.ts';
 
@@ -15,7 +15,7 @@ export interface InfoSection {
 /** Clients gate features on this, in INFO and in the answer to HELLO. */
 export const REDIS_VERSION = '7.0.15';
 
-export function infoSections(node: TorcNode, info: DoorInfo, host?: RingHost): readonly InfoSection[] {
+export function infoSections(node: TorcNode, info: ServerInfo, host?: RingHost): readonly InfoSection[] {
   const figures = node.figures();
   const uptimeSeconds = Math.max(0, Math.floor((node.wallMs() - info.startedWallMs) / 1000));
   const cpu = info.cpuSeconds();
@@ -77,7 +77,7 @@ export function dataInMemoryBytes({ engine: { memtableUsedBytes, memory } }: Nod
   return memtableUsedBytes + memory.recordCacheBytes + memory.blockCacheBytes;
 }
 
-function statsFields(info: DoorInfo): InfoSection['fields'] {
+function statsFields(info: ServerInfo): InfoSection['fields'] {
   return {
     total_connections_received: info.totalConnections(),
     total_commands_processed: info.totalCommands(),
@@ -88,7 +88,7 @@ function statsFields(info: DoorInfo): InfoSection['fields'] {
   };
 }
 
-function commandStats({ stats }: DoorInfo): Record<string, string> {
+function commandStats({ stats }: ServerInfo): Record<string, string> {
   const fields: Record<string, string> = {};
   for (const [{ name }, { calls, timeUs, failed, rejected }] of stats.counts) {
     const perCall = calls === 0 ? 0 : timeUs / calls;
@@ -99,7 +99,7 @@ function commandStats({ stats }: DoorInfo): Record<string, string> {
 }
 
 /** Bounds, from the histogram: so many microseconds at most. */
-function latencyStats({ stats }: DoorInfo): Record<string, string> {
+function latencyStats({ stats }: ServerInfo): Record<string, string> {
   const fields: Record<string, string> = {};
   for (const [{ name }, counts] of stats.counts) {
     if (counts.calls === 0) continue;
@@ -118,12 +118,17 @@ function percentileUs({ calls, histogram }: CommandCounts, percent: number): num
   return 2 ** histogram.length;
 }
 
-function errorStats({ stats }: DoorInfo): Record<string, string> {
+function errorStats({ stats }: ServerInfo): Record<string, string> {
   return Object.fromEntries([...stats.errors].map(([code, count]) => [`errorstat_${code}`, `count=${count}`]));
 }
 
 /** What Redis has no name for. */
-function torcSection(node: TorcNode, { engine }: NodeFigures, info: DoorInfo, host: RingHost | undefined): InfoSection {
+function torcSection(
+  node: TorcNode,
+  { engine }: NodeFigures,
+  info: ServerInfo,
+  host: RingHost | undefined,
+): InfoSection {
   return {
     title: 'Torc',
     fields: {

@@ -1,8 +1,8 @@
 /** What INFO says of the process. */
 import { cpuUsage, memoryUsage, pid } from 'node:process';
-import type { DoorInfo } from '../door-info.ts';
+import type { ServerInfo } from '../server-info.ts';
 
-export function processInfo(): Pick<DoorInfo, 'residentBytes' | 'usedBytes' | 'processId' | 'cpuSeconds'> {
+export function processInfo(): Pick<ServerInfo, 'residentBytes' | 'usedBytes' | 'processId' | 'cpuSeconds'> {
   return {
     residentBytes: () => memoryUsage.rss(),
     usedBytes: () => {

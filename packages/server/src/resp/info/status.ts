@@ -1,8 +1,8 @@
 /** What TORC.STATUS tells: one node, and the ring as it sees it. `torc status` and `torc ring` are made of it. */
 import type { RingStatus } from '@torc/node/api/ring-status';
 import type { TorcNode } from '@torc/node/node';
-import type { DoorInfo } from '../door-info.ts';
-import type { DoorPlace, RingHost } from '../ring/ring-host.ts';
+import type { ServerInfo } from '../server-info.ts';
+import type { MemberAddress, RingHost } from '../ring/ring-host.ts';
 
 /** Raised when a field changes its meaning. */
 const STATUS_VERSION = 1;
@@ -36,12 +36,12 @@ export interface Status {
   /** How far that clock is ahead of the machine's, which has been set back. */
   readonly clockAheadMs?: number;
   /** Where the members are, by their names; on a ring. */
-  readonly places?: Readonly<Record<string, DoorPlace>>;
+  readonly places?: Readonly<Record<string, MemberAddress>>;
   /** Not there on a node that is alone. */
   readonly ring?: RingStatus;
 }
 
-export function statusOf(node: TorcNode, info: DoorInfo, host: RingHost | undefined): Status {
+export function statusOf(node: TorcNode, info: ServerInfo, host: RingHost | undefined): Status {
   const { engine, keysByDb } = node.figures();
   const status = {
     statusVersion: STATUS_VERSION,
@@ -69,7 +69,7 @@ export function statusOf(node: TorcNode, info: DoorInfo, host: RingHost | undefi
   };
   if (host === undefined) return status;
   const ring = host.ring.status();
-  const places: Record<string, DoorPlace> = {};
+  const places: Record<string, MemberAddress> = {};
   for (const { node: name } of ring.members) {
     const place = host.placeOf(name);
     if (place !== undefined) {

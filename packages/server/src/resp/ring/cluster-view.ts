@@ -4,7 +4,7 @@
  */
 import type { SlotRange } from '@torc/node/api/ring-api';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
-import { servedSlots, slotsOf } from '../led/led-slots.ts';
+import { servedSlots, slotsOf } from '../forwarding/led-slots.ts';
 import type { Render } from './parked-replies.ts';
 import { redisNodeId, type RingHost } from './ring-host.ts';
 
@@ -19,23 +19,23 @@ export function slotsReply(host: RingHost, db: number, library: string): Render 
   const mostNodes = /^node-redis\b/.test(library) ? 1 : Infinity;
   return (reply) => {
     reply.array(ranges.length);
-    for (const { from, to, homes } of ranges) {
-      reply.value([from, to, ...homes.slice(0, mostNodes).map((actor) => [...addressOf(host, actor), []])]);
+    for (const { from, to, replicas } of ranges) {
+      reply.value([from, to, ...replicas.slice(0, mostNodes).map((actor) => [...addressOf(host, actor), []])]);
     }
   };
 }
 
-/** A shard is all slots with the same homes in the same order. */
+/** A shard is all slots with the same replicas in the same order. */
 export function shardsReply(host: RingHost, db: number): Render {
-  const byHomes = new Map<string, SlotRange[]>();
+  const byReplicas = new Map<string, SlotRange[]>();
   for (const range of slotsOf(host, db)) {
-    const key = range.homes.join();
-    byHomes.set(key, [...(byHomes.get(key) ?? []), range]);
+    const key = range.replicas.join();
+    byReplicas.set(key, [...(byReplicas.get(key) ?? []), range]);
   }
   return (reply) => {
-    reply.array(byHomes.size);
-    for (const shard of byHomes.values()) {
-      const nodes = (shard[0]?.homes ?? []).map((actor, at) =>
+    reply.array(byReplicas.size);
+    for (const shard of byReplicas.values()) {
+      const nodes = (shard[0]?.replicas ?? []).map((actor, at) =>
         shardNode(
           addressOf(host, actor),
           at === 0 ? 'master' : 'replica',
@@ -59,7 +59,7 @@ export function shardNode([ip, port, id]: Address, role: string, health: string)
   return { id, port, ip, endpoint: ip, role, 'replication-offset': 0, health };
 }
 
-/** Every node is a master of the slots whose first home it is. One that is first nowhere is a replica of the one whose slots it has most copies of. */
+/** Every node is a master of the slots whose first replica it is. One that is first nowhere is a replica of the one whose slots it has most copies of. */
 export function nodesText(host: RingHost, db: number): string {
   const { ring } = host;
   const ranges = slotsOf(host, db);
@@ -69,7 +69,7 @@ export function nodesText(host: RingHost, db: number): string {
     const role = master === undefined ? 'master' : 'slave';
     const flags = [...(actor === ring.actor ? ['myself'] : []), role, ...(ring.isDown(actor) ? ['fail?'] : [])];
     const masterId = master === undefined ? '-' : redisNodeId(ring, ring.nameOf(master));
-    const mine = ranges.filter(({ homes }) => homes[0] === actor);
+    const mine = ranges.filter(({ replicas }) => replicas[0] === actor);
     const slotTexts = mine.map(({ from, to }) => (from === to ? `${from}` : `${from}-${to}`));
     const address = `${place?.host ?? ''}:${place?.respPort ?? 0}@${place?.peerPort ?? 0}`;
     const state = ring.isDown(actor) ? 'disconnected' : 'connected';
@@ -81,10 +81,10 @@ export function nodesText(host: RingHost, db: number): string {
 /** The node that is first where this one has copies, if this one is first nowhere. */
 function masterOf(ranges: readonly SlotRange[], actor: number): number | undefined {
   const slots = new Map<number, number>();
-  for (const { from, homes, to } of ranges) {
-    const [first] = homes;
+  for (const { from, replicas, to } of ranges) {
+    const [first] = replicas;
     if (first === actor) return undefined;
-    if (first !== undefined && homes.includes(actor)) slots.set(first, (slots.get(first) ?? 0) + to - from + 1);
+    if (first !== undefined && replicas.includes(actor)) slots.set(first, (slots.get(first) ?? 0) + to - from + 1);
   }
   return [...slots].toSorted(([, a], [, b]) => b - a)[0]?.[0];
 }

@@ -19,7 +19,7 @@ export function askedLevel(
 export function askedMet(session: Session, arg: number): 'linearizable' | 'eventual' | undefined {
   const { count } = session.args;
   if ((count - arg) % 2 === 0 || !session.isWord(count - 1, 'met')) return undefined;
-  return session.coordinator.mayBeStale ? 'eventual' : 'linearizable';
+  return session.keyspace.mayBeStale ? 'eventual' : 'linearizable';
 }
 
 /** As `levelOf`, for the command that runs: a lone node refuses a level that needs more replicas. */

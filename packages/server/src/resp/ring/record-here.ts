@@ -5,7 +5,7 @@ import type { Session } from '../session.ts';
 
 /** The record of the key that argument 1 names; the reply waits for what it rests on. */
 export function recordHere(session: Session): TorcRecord | undefined {
-  const { args, coordinator, db } = session;
+  const { args, keyspace, db } = session;
   readKey(session, 1);
-  return coordinator.record(db, args.bytes, args.starts[1] as number, args.ends[1] as number);
+  return keyspace.record(db, args.bytes, args.starts[1] as number, args.ends[1] as number);
 }

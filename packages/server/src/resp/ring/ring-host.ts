@@ -1,11 +1,11 @@
-/** The ring as commands of a door see it: requests, and where the members' own doors are. */
+/** The ring as commands of a server see it: requests, and where the members' own servers are. */
 import { createHash } from 'node:crypto';
 import type { RingApi } from '@torc/node/api/ring-api';
 import { type LeaderApi, WITHOUT_MAJORITY, type WithoutMajority } from '@torc/node/leader/led-command';
 import type { ListedMember } from '../../join/peer-list.ts';
 
 /** A member as clients find it. */
-export interface DoorPlace {
+export interface MemberAddress {
   readonly host: string;
   readonly respPort: number;
   readonly peerPort: number;
@@ -29,7 +29,7 @@ export interface RingManners {
 export interface RingHost extends RingManners {
   readonly ring: RingApi;
   /** By the node's name; `undefined`: nobody told where that member is. */
-  placeOf(node: string): DoorPlace | undefined;
+  placeOf(node: string): MemberAddress | undefined;
   /** All members, as they were listed. */
   readonly listed: readonly ListedMember[];
   /** Leaders run every command that has keys. */

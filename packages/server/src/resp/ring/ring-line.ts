@@ -5,18 +5,18 @@
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '../command.ts';
 import { ringKeys } from '../table/command-keys.ts';
-import type { DoorInfo } from '../door-info.ts';
-import { askLeader } from '../led/ask-leader.ts';
-import { LedHere } from '../led/led-here.ts';
-import { isLed } from '../led/led-place.ts';
+import type { ServerInfo } from '../server-info.ts';
+import { askLeader } from '../forwarding/ask-leader.ts';
+import { LedHere } from '../forwarding/led-here.ts';
+import { isLed } from '../forwarding/led-place.ts';
 import { skipsReply } from '../connection/reply-mode.ts';
 import type { Session } from '../session.ts';
 import { thrown } from './outcomes.ts';
 import { holding, ParkedReplies, type Render } from './parked-replies.ts';
 
-/** What the door counts. */
+/** What the server counts. */
 interface RingLineHost {
-  readonly info: DoorInfo;
+  readonly info: ServerInfo;
   countCommand(): void;
   underWay(more: number): void;
 }
@@ -58,18 +58,18 @@ export class RingLine {
 
   #keysOf(command: Command): readonly number[] {
     const { args, db } = this.#session;
-    return this.isCarried(command) ? ringKeys(command, args, db) : [];
+    return this.isRouted(command) ? ringKeys(command, args, db) : [];
   }
 
   /** Whether the command goes to other nodes: its reply comes later. */
-  isCarried(command: Command): boolean {
+  isRouted(command: Command): boolean {
     const { host } = this.#session;
     return host !== undefined && (typeof command.onRing === 'function' || isLed(this.#session, command));
   }
 
-  /** As `isCarried`, but for keys that this node leads itself: their commands begin here and now. */
+  /** As `isRouted`, but for keys that this node leads itself: their commands begin here and now. */
   leaves(command: Command): boolean {
-    return this.isCarried(command) && (this.#replies.any || !this.here.begins(command));
+    return this.isRouted(command) && (this.#replies.any || !this.here.begins(command));
   }
 
   /** Begins a command that goes to other nodes; its reply takes its place among those that are parked. */
@@ -96,7 +96,7 @@ export class RingLine {
     this.#host.underWay(1);
     if (isLed(this.#session, command)) {
       return askLeader(session, host, command, (render, tookUs, caller) =>
-        settle(render, ({ bytes, end }, begin) => stats.carried(command, tookUs, bytes, begin, end, caller)),
+        settle(render, ({ bytes, end }, begin) => stats.forwarded(command, tookUs, bytes, begin, end, caller)),
       );
     }
     const { onRing } = command;

@@ -1,9 +1,9 @@
 /**
- * Every key of a bucket of the ring, page by page at the session's read level. It ends early when the connection does, or the door:
+ * Every key of a bucket of the ring, page by page at the session's read level. It ends early when the connection does, or the server:
  * a large ring takes long.
  */
 import { firstCursor, type Rejected, type RingApi } from '@torc/node/api/ring-api';
-import type { IsWanted } from '../led/key-scope.ts';
+import type { IsWanted } from '../forwarding/key-scope.ts';
 import type { Session } from '../session.ts';
 
 /** Keys asked for at once. */

@@ -21,7 +21,7 @@ export const bitop: Row = {
   complexity: 'O(N)',
   syntax: '<AND | OR | XOR | NOT> destkey:key key ...',
   run(session): void {
-    const { args, coordinator, next, reply } = session;
+    const { args, keyspace, next, reply } = session;
     const operation = OPERATIONS.find((word) => session.isWord(1, word));
     if (operation === undefined) return reply.error(SYNTAX_ERROR);
     if (operation === 'not' && args.count !== 4) {
@@ -34,7 +34,7 @@ export const bitop: Row = {
       removeKey(session, 2);
     } else {
       requireSizes(session, 2, result.length);
-      coordinator.together(() => {
+      keyspace.together(() => {
         next.value(result, 0, result.length, 0);
         writeKey(session, 2);
       });

@@ -1,4 +1,4 @@
-/** WAIT numreplicas timeout: how many other homes hold the last write of this connection. */
+/** WAIT numreplicas timeout: how many other replicas hold the last write of this connection. */
 import { NOT_AN_INTEGER } from '../../command.ts';
 import type { Session } from '../../session.ts';
 import type { Row } from '../../table/row.ts';
@@ -11,7 +11,7 @@ export const wait: Row = {
   categories: ['connection'],
   tips: ['request_policy:all_shards', 'response_policy:agg_min'],
   since: '3.0.0',
-  summary: 'Answers how many homes beside the first are known to hold what this client wrote last.',
+  summary: 'Answers how many replicas beside the first are known to hold what this client wrote last.',
   syntax: 'numreplicas:integer timeout:integer',
   comesAfterAll: true,
   /** A write on a ring is answered when its level is met: nothing is left to wait for. Alone there is nobody to wait for. */
@@ -22,12 +22,12 @@ export const wait: Row = {
     if (timeoutMs === undefined) return reply.error('ERR timeout is not an integer or out of range');
     if (timeoutMs < 0) return reply.error('ERR timeout is negative');
     if (session.host === undefined) session.waitForAll();
-    reply.integer(Math.max(0, homesOf(session) - 1));
+    reply.integer(Math.max(0, acknowledgedBy(session) - 1));
   },
 };
 
-function homesOf({ host, lastHomes, lastLedDb }: Session): number {
-  if (lastLedDb === undefined) return lastHomes;
-  const copies = host?.ring.slots(lastLedDb)[0]?.homes.length ?? 0;
+function acknowledgedBy({ host, lastReplicas, lastLedDb }: Session): number {
+  if (lastLedDb === undefined) return lastReplicas;
+  const copies = host?.ring.slots(lastLedDb)[0]?.replicas.length ?? 0;
   return Math.floor(copies / 2) + 1;
 }

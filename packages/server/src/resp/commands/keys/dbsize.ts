@@ -1,5 +1,5 @@
 /** DBSIZE. */
-import { keyScope } from '../../led/key-scope.ts';
+import { keyScope } from '../../forwarding/key-scope.ts';
 import { failure } from '../../ring/outcomes.ts';
 import { walkKeys } from '../../ring/walk-keys.ts';
 import type { Row } from '../../table/row.ts';

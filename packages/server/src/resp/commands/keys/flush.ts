@@ -1,7 +1,7 @@
 /** FLUSHDB and FLUSHALL: every key that is there when the command comes is deleted, page by page, beside other commands. */
 import { Refusal, reasonOf } from '@torc/base/errors';
 import { SYNTAX_ERROR } from '../../command.ts';
-import { removeLed } from '../../led/remove-keys.ts';
+import { removeLed } from '../../forwarding/remove-keys.ts';
 import { answerError, REJECTION_CODES } from '../../ring/outcomes.ts';
 import type { Render } from '../../ring/parked-replies.ts';
 import type { RingHost } from '../../ring/ring-host.ts';

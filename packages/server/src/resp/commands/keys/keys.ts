@@ -1,7 +1,7 @@
 /** KEYS pattern: every key that matches; SCAN is the better way. */
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { Glob } from '../../values/glob.ts';
-import { keyScope } from '../../led/key-scope.ts';
+import { keyScope } from '../../forwarding/key-scope.ts';
 import { failure } from '../../ring/outcomes.ts';
 import { walkKeys } from '../../ring/walk-keys.ts';
 import type { Session } from '../../session.ts';

@@ -1,7 +1,7 @@
 /** RANDOMKEY: a key near a random position. */
 import type { EngineKey } from '@torc/storage/key';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { keyScope } from '../../led/key-scope.ts';
+import { keyScope } from '../../forwarding/key-scope.ts';
 import { failure } from '../../ring/outcomes.ts';
 import { walkKeys } from '../../ring/walk-keys.ts';
 import type { Session } from '../../session.ts';

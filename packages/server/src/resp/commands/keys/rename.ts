@@ -141,7 +141,7 @@ function copyKey(session: Session, from: Place, to: Place, removes: boolean): bo
   const value = view.bytes.slice(view.valueStart, view.valueEnd);
   const { expiresAtMs } = view;
   requireSizes(session, to.arg, value.length);
-  session.coordinator.together(() => {
+  session.keyspace.together(() => {
     next.value(value, 0, value.length, expiresAtMs);
     writeKey(session, to.arg, to.db);
     if (removes) removeKey(session, from.arg, from.db);

@@ -3,7 +3,7 @@ import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR, NOT_AN_INTEGER } from '../../command.ts';
 import { Glob } from '../../values/glob.ts';
 import { clampToSafe } from '../../values/int64.ts';
-import { keyScope } from '../../led/key-scope.ts';
+import { keyScope } from '../../forwarding/key-scope.ts';
 import { answerError, failure } from '../../ring/outcomes.ts';
 import type { Session } from '../../session.ts';
 import type { Row } from '../../table/row.ts';

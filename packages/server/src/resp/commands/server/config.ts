@@ -1,6 +1,6 @@
 /** CONFIG: reads and changes settings. */
 import { asciiBytes } from '@torc/base/bytes';
-import { SETTINGS, type Setting } from '../../door-settings.ts';
+import { SETTINGS, type Setting } from '../../server-settings.ts';
 import { Glob } from '../../values/glob.ts';
 import { wrongArity } from '../../dispatch.ts';
 import { clampToSafe } from '../../values/int64.ts';

@@ -26,7 +26,7 @@ const mset: Row = {
 function writePairs(session: Session): void {
   const { args } = session;
   requirePairSizes(session);
-  session.coordinator.together(() => {
+  session.keyspace.together(() => {
     for (let at = 1; at < args.count; at += 2) writeArg(session, at, at + 1);
   });
 }

@@ -1,4 +1,4 @@
-/** TORC.EXPLAIN key [LEVEL level]: how a read of the key goes; on a ring also where it lives, and what each home holds. */
+/** TORC.EXPLAIN key [LEVEL level]: how a read of the key goes; on a ring also where it lives, and what each replica holds. */
 import { DamageError } from '@torc/base/errors';
 import type { TorcNode } from '@torc/node/node';
 import { EngineKey } from '@torc/storage/key';

@@ -1,5 +1,5 @@
 /** TORC.GET key [LEVEL level] [MET]: the values of a key, and the context for a write that supersedes them. */
-import { encodeClock } from '@torc/base/record/clock-codec';
+import { encodeVector } from '@torc/base/record/vector-codec';
 import { hexText } from '@torc/base/hex';
 import { askedLevel, askedMet } from '../../ring/level-of.ts';
 import { recordHere } from '../../ring/record-here.ts';
@@ -24,7 +24,7 @@ export const torcGet: Row = {
     const live = node.live(db, record);
     reply.array((met === undefined ? 1 : 2) + live.length);
     if (met !== undefined) reply.text(met);
-    reply.text(hexText(encodeClock(record?.clock ?? [])));
+    reply.text(hexText(encodeVector(record?.vector ?? [])));
     for (const { value } of live) reply.bulk(value, 0, value.length);
   },
 };

@@ -1,4 +1,4 @@
-/** TORC.LEVEL [READ level] [WRITE level]: how many homes the later commands of this connection ask for. */
+/** TORC.LEVEL [READ level] [WRITE level]: how many replicas the later commands of this connection ask for. */
 import { levelText, type Level } from '@torc/node/api/ring-api';
 import { SYNTAX_ERROR } from '../../command.ts';
 import { levelOf } from '../../ring/level-of.ts';

@@ -1,12 +1,12 @@
 /** TORC.PUT key value [CONTEXT hex] [ID id] [LEVEL level] [EX s | PX ms | EXAT s | PXAT ms] [MET]. */
 import { CodecError } from '@torc/base/errors';
-import { decodeClock } from '@torc/base/record/clock-codec';
+import { decodeVector } from '@torc/base/record/vector-codec';
 import { MAX_ID_BYTES } from '@torc/base/record/codec';
 import { type Dot, stampAt } from '@torc/base/record/dot';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { TorcNode } from '@torc/node/node';
 import type { Level } from '@torc/base/level';
-import { type Clock as VersionVector, highestStamp } from '@torc/base/record/clock';
+import { type VersionVector, highestStamp } from '@torc/base/record/version-vector';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../command.ts';
 import { expiryOption, expiryTime } from '../../values/expiry.ts';
 import { hexBytes } from '@torc/base/hex';
@@ -28,30 +28,36 @@ export const torcPut: Row = {
   group: 'string',
   since: '0.1.0',
   summary:
-    'Writes a value that supersedes what its context covers; answers its dot and the homes known to hold it; with MET also whether it is `linearizable` or `eventual`.',
+    'Writes a value that supersedes what its context covers; answers its dot and the replicas known to hold it; with MET also whether it is `linearizable` or `eventual`.',
   syntax:
     'key value [CONTEXT hex] [ID id] [LEVEL level] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time] [MET]',
   run(session): void {
-    const { args, coordinator, db, next, node, reply } = session;
+    const { args, keyspace, db, next, node, reply } = session;
     const met = askedMet(session, 3);
     const options = readOptions(session, args.count - (met === undefined ? 0 : 1));
     if ('problem' in options) return reply.error(options.problem);
     const { context, expiresAtMs, id } = options;
     next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, expiresAtMs).named(id);
-    coordinator.write(db, args.bytes, args.starts[1] as number, args.ends[1] as number, next, context);
+    keyspace.write(db, args.bytes, args.starts[1] as number, args.ends[1] as number, next, context);
     session.waitForWrite();
     const { actor } = node.identity;
-    const dot = { actor, stamp: coordinator.lastStamp };
+    const dot = { actor, stamp: keyspace.lastStamp };
     answer(reply, node, dot, [actor], met);
     session.heldBy = (later, actors) => answer(later, node, dot, actors, met);
   },
 };
 
-function answer(reply: ReplyBuffer, node: TorcNode, dot: Dot, homes: readonly number[], met: string | undefined): void {
+function answer(
+  reply: ReplyBuffer,
+  node: TorcNode,
+  dot: Dot,
+  replicas: readonly number[],
+  met: string | undefined,
+): void {
   reply.map(met === undefined ? 2 : 3);
   reply.text('dot');
   reply.text(dotText(node, dot));
-  writeReplicas(reply, node, homes);
+  writeReplicas(reply, node, replicas);
   if (met === undefined) return;
   reply.text('met');
   reply.text(met);
@@ -104,14 +110,14 @@ function readOption(session: Session, arg: number): Option {
 /** A write gets a stamp above its context, so a garbled context could use up all stamps of the node for good. */
 function isCredible(session: Session, stamp: number): boolean {
   if (stamp <= stampAt(session.node.wallMs() + MOST_AHEAD_MS)) return true;
-  return stamp <= highestStamp(recordHere(session)?.clock ?? []);
+  return stamp <= highestStamp(recordHere(session)?.vector ?? []);
 }
 
 function readContext(session: Session, arg: number): Option {
   const bytes = hexBytes(Buffer.from(session.copy(arg)).toString('latin1'));
   if (bytes !== undefined) {
     try {
-      const context = decodeClock(bytes);
+      const context = decodeVector(bytes);
       if (isCredible(session, highestStamp(context))) return { context };
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;

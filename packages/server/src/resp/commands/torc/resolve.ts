@@ -19,7 +19,7 @@ export const torcResolve: Row = {
   group: 'string',
   since: '0.1.0',
   summary:
-    'Answers whether a write is there: applied with its dot and homes, or not-seen, which is not the same as not applied.',
+    'Answers whether a write is there: applied with its dot and replicas, or not-seen, which is not the same as not applied.',
   syntax: 'key id [LEVEL level]',
   run(session): void {
     const { node, reply } = session;
@@ -28,25 +28,25 @@ export const torcResolve: Row = {
     const id = idBytes(session.copy(2));
     const found = recordHere(session)?.siblings.find((one) => one.id !== undefined && isSame(one.id, id));
     const result = { outcome: found === undefined ? 'not-seen' : 'applied', dot: found?.dot };
-    answer(reply, node, { ...result, homes: [node.identity.actor] });
-    session.heldBy = (later, homes) => answer(later, node, { ...result, homes });
+    answer(reply, node, { ...result, replicas: [node.identity.actor] });
+    session.heldBy = (later, replicas) => answer(later, node, { ...result, replicas });
   },
 };
 
 interface Found {
   readonly outcome: string;
   readonly dot?: Dot | undefined;
-  readonly homes: readonly number[];
+  readonly replicas: readonly number[];
 }
 
-function answer(reply: ReplyBuffer, node: TorcNode, { dot, homes, outcome }: Found): void {
+function answer(reply: ReplyBuffer, node: TorcNode, { dot, replicas, outcome }: Found): void {
   reply.map(3);
   reply.text('outcome');
   reply.text(outcome);
   reply.text('dot');
   if (dot === undefined) reply.null();
   else reply.text(dotText(node, dot));
-  writeReplicas(reply, node, homes);
+  writeReplicas(reply, node, replicas);
 }
 
 function isSame(a: Uint8Array, b: Uint8Array): boolean {

@@ -1,4 +1,4 @@
-/** TORC.SIBLINGS key [LEVEL level]: every version that the homes hold, those that lost included. */
+/** TORC.SIBLINGS key [LEVEL level]: every version that the replicas hold, those that lost included. */
 import type { Sibling } from '@torc/base/record/record';
 import type { TorcNode } from '@torc/node/node';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';

@@ -7,7 +7,7 @@ export const torcStatus: Row = {
   arity: 1,
   flags: ['stale'],
   since: '0.1.0',
-  summary: 'Answers figures of this node and, on a ring, members, seats and exchanges as it sees them; as JSON.',
+  summary: 'Answers figures of this node and, on a ring, members, replicas and exchanges as it sees them; as JSON.',
   complexity: 'O(M) with M members',
   run({ reply, node, info, host }): void {
     reply.verbatim(JSON.stringify(statusOf(node, info, host)));

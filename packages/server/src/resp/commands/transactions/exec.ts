@@ -19,7 +19,7 @@ export const exec: Row = {
     const { transaction, reply } = session;
     if (transaction?.isOpen !== true) return reply.error('ERR EXEC without MULTI');
     // First: it may have to sync, and a full disk then takes back what was open, watched keys among it.
-    if (transaction.queue.some(({ command }) => command.writes)) session.coordinator.prepare();
+    if (transaction.queue.some(({ command }) => command.writes)) session.keyspace.prepare();
     const isStale = !transaction.isSpoilt && transaction.isStale(session);
     endTransaction(session);
     if (transaction.isSpoilt) {
@@ -30,7 +30,7 @@ export const exec: Row = {
     const run = (): void => runQueue(session, queue);
     if (!queue.some(({ command }) => command.flags.includes('denyoom'))) return run();
     try {
-      session.coordinator.together(run);
+      session.keyspace.together(run);
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       reply.error(`EXECABORT Transaction discarded because of: ${refusalReply(error)}`);

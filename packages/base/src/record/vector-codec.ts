@@ -1,0 +1,56 @@
+/**
+ * The bytes of a vector: its intervals as they stand in a record (`docs/formats/record.md`), and a vector alone, as contexts
+ * and sessions travel (`docs/protocols/peer-messages.md`). Equal vectors have equal bytes.
+ */
+import { assert } from '../assert.ts';
+import { readU32, readU53, writeU32, writeU53 } from '../bytes.ts';
+import { CodecError } from '../errors.ts';
+import { checkVector, type VersionVector, type Interval } from './version-vector.ts';
+
+export const INTERVAL_BYTES = 20;
+export const MAX_INTERVALS = 0xffff;
+
+const VECTOR_FORMAT = 1;
+
+/** Writes 20 bytes per interval and returns where they end. */
+export function writeIntervals(vector: VersionVector, into: Uint8Array, start: number): number {
+  let at = start;
+  for (const entry of vector) {
+    writeU32(into, at, entry.actor);
+    writeU53(into, at + 4, entry.since);
+    writeU53(into, at + 12, entry.upto);
+    at += INTERVAL_BYTES;
+  }
+  return at;
+}
+
+/** The bytes must be there. Whether they are a vector is for `checkVector` to say. */
+export function readIntervals(bytes: Uint8Array, start: number, count: number): VersionVector {
+  const vector: Interval[] = [];
+  for (let n = 0, at = start; n < count; n += 1, at += INTERVAL_BYTES) {
+    vector.push({ actor: readU32(bytes, at), since: readU53(bytes, at + 4), upto: readU53(bytes, at + 12) });
+  }
+  return vector;
+}
+
+/** A vector alone: a version byte, then the intervals. Their number follows from the length. */
+export function encodeVector(vector: VersionVector): Uint8Array {
+  assert(vector.length <= MAX_INTERVALS, 'a vector has at most 65535 intervals');
+  const bytes = new Uint8Array(1 + vector.length * INTERVAL_BYTES);
+  bytes[0] = VECTOR_FORMAT;
+  writeIntervals(vector, bytes, 1);
+  return bytes;
+}
+
+/** Decodes exactly `[start, end)` and keeps nothing of it. Anything that is not a version vector is a `CodecError`. */
+export function decodeVector(bytes: Uint8Array, start = 0, end: number = bytes.length): VersionVector {
+  if (end <= start) throw new CodecError('not a version vector: it is empty');
+  if (bytes[start] !== VECTOR_FORMAT) throw new CodecError('not a version vector: unknown version');
+  const count = (end - start - 1) / INTERVAL_BYTES;
+  if (!Number.isInteger(count)) throw new CodecError('not a version vector: it ends inside an interval');
+  if (count > MAX_INTERVALS) throw new CodecError('not a version vector: too many intervals');
+  const vector = readIntervals(bytes, start + 1, count);
+  const wrong = checkVector(vector);
+  if (wrong !== undefined) throw new CodecError(`not a version vector: ${wrong}`);
+  return vector;
+}

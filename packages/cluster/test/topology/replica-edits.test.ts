@@ -1,0 +1,79 @@
+/** Edits of replicas: what they make of states and placement numbers, and what is refused. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { changeMember } from '../../src/topology/edits.ts';
+import { changeReplicas, type ReplicaEdit } from '../../src/topology/replica-edits.ts';
+import { TopologyError, type Placement, type Topology } from '../../src/topology/topology.ts';
+import { clusterOf, copies, member } from '../support/worlds.ts';
+
+const AT = { placementClass: 'class', partition: 1 } as const;
+
+/** Five members, two partitions; 1, 2 and 3 hold replicas of the second. */
+function five(): Topology {
+  const members = ['a', 'b', 'c', 'd', 'e'].map((id, at) => member(id, at + 1));
+  const replicas: ReplicaEdit[] = [1, 2, 3].map((to) => ({ ...AT, kind: 'add', to }));
+  return changeReplicas(clusterOf(members, 1, copies(3)), replicas);
+}
+
+function placementOf(topology: Topology, partition = 1): Placement | undefined {
+  return topology.classes[0]?.placements[partition];
+}
+
+function after(...edits: ReplicaEdit[]): { number: number | undefined; replicas: string } {
+  const placement = placementOf(changeReplicas(five(), edits));
+  const replicas = placement?.replicas.map(
+    ({ actor, rebuilding, counted }) => `${actor}${rebuilding ? '?' : ''}${counted ? '' : '+'}`,
+  );
+  return { number: placement?.number, replicas: replicas?.join(' ') ?? '' };
+}
+
+test('the first replicas of a partition are full: nothing was written to it yet', () => {
+  assert.deepEqual(placementOf(five()), {
+    number: 1,
+    replicas: [1, 2, 3].map((actor) => ({ actor, rebuilding: false, counted: true })),
+  });
+  assert.deepEqual(placementOf(five(), 0), { number: 0, replicas: [] });
+});
+
+test('each edit raises the number, and only a switch makes a full replica', () => {
+  assert.deepEqual(after({ ...AT, kind: 'switch', from: 2, to: 4 }), { number: 2, replicas: '1 4 3' });
+  assert.deepEqual(after({ ...AT, kind: 'replace', from: 2, to: 4 }), { number: 2, replicas: '1 4? 3' });
+  assert.deepEqual(after({ ...AT, kind: 'add', to: 4 }), { number: 2, replicas: '1 2 3 4?+' });
+  assert.deepEqual(after({ ...AT, kind: 'drop', from: 1 }), { number: 2, replicas: '2 3' });
+  assert.deepEqual(after({ ...AT, kind: 'rebuilding', actor: 3 }), { number: 2, replicas: '1 2 3?' });
+  assert.deepEqual(after({ ...AT, kind: 'order', actors: [3, 1, 2] }), { number: 2, replicas: '3 1 2' });
+});
+
+test('a switch of a rebuilding replica leaves it rebuilding, and filled ends it', () => {
+  const rebuilding: ReplicaEdit = { ...AT, kind: 'rebuilding', actor: 3 };
+  assert.deepEqual(after(rebuilding, { ...AT, kind: 'switch', from: 3, to: 5 }), { number: 2, replicas: '1 2 5?' });
+  assert.deepEqual(after(rebuilding, { ...AT, kind: 'filled', actor: 3 }), { number: 2, replicas: '1 2 3' });
+});
+
+test('many edits of one partition raise its number once, and the others’ not at all', () => {
+  const topology = changeReplicas(five(), [
+    { ...AT, kind: 'add', to: 4 },
+    { ...AT, kind: 'drop', from: 1 },
+  ]);
+  assert.equal(placementOf(topology)?.number, 2);
+  assert.equal(placementOf(topology, 0)?.number, 0);
+  assert.equal(topology.epoch, five().epoch + 1);
+});
+
+test('what cannot be is refused, with partition and reason', () => {
+  const refuses = (why: RegExp, ...edits: ReplicaEdit[]): void =>
+    assert.throws(
+      () => changeReplicas(five(), edits),
+      (error) => error instanceof TopologyError && why.test(error.message),
+    );
+  refuses(/class class, partition 1, drop: actor 5 holds no replica/, { ...AT, kind: 'drop', from: 5 });
+  refuses(/actor 9 is no member/, { ...AT, kind: 'add', to: 9 });
+  refuses(/no such partition/, { ...AT, partition: 2, kind: 'add', to: 4 });
+  refuses(/no placement class "other"/, { ...AT, placementClass: 'other', kind: 'add', to: 4 });
+  refuses(/does not name each replica once/, { ...AT, kind: 'order', actors: [1, 2, 2] });
+  refuses(/does not name each replica once/, { ...AT, kind: 'order', actors: [1, 2] });
+  refuses(/two replicas on host host-a/, { ...AT, kind: 'add', to: 1 });
+  refuses(/it is the last replica/, ...[1, 2, 3].map((from): ReplicaEdit => ({ ...AT, kind: 'drop', from })));
+  const leaving = changeMember(five(), 4, { state: 'leaving' });
+  assert.throws(() => changeReplicas(leaving, [{ ...AT, kind: 'add', to: 4 }]), /d is leaving and is given no replica/);
+});

@@ -1,0 +1,143 @@
+/**
+ * The calls through which a command sees its keys: on this node's own records, or on those that were gathered for a
+ * command that runs beside the leader.
+ *
+ * Calls are synchronous and answer at once; whether the answer may leave yet is told by batches: a write waits for the
+ * node's open batch, a read for its `pendingBatch`.
+ */
+import type { VersionVector } from '@torc/base/record/version-vector';
+import type { TorcRecord } from '@torc/base/record/record';
+import { EngineKey } from '@torc/storage/key';
+import type { RecordStore } from '../replica/record-store.ts';
+import { Foreseen } from './foreseen.ts';
+import { NextVersion, ReadView } from '../replica/views.ts';
+
+/** What a conditional operation does with what it found. */
+export const KEEP = 0;
+export const WRITE = 1;
+
+/**
+ * A conditional operation as data: it looks at the current value and says what becomes of it. One object per session, not
+ * per request; `decide` may be called more than once and changes nothing but `next`.
+ */
+export interface Change {
+  decide(current: ReadView, next: NextVersion): typeof KEEP | typeof WRITE;
+}
+
+type Reads = 'read' | 'stampOf' | 'record';
+type Writes = 'prepare' | 'requireSizes' | 'withRoom' | 'write' | 'writeSeen' | 'lastStamp';
+
+export interface Records extends Pick<RecordStore, Reads | Writes>, Partial<Pick<RecordStore, 'fetch' | 'forget'>> {
+  /** A key that is absent here may have a value elsewhere. */
+  readonly mayBeStale: boolean;
+}
+
+export class Keyspace {
+  readonly #recordStore: Records;
+  readonly #key = new EngineKey();
+  readonly #next = new NextVersion();
+  readonly #view = new ReadView();
+  readonly #foreseen = new Foreseen();
+
+  constructor(recordStore: Records) {
+    this.#recordStore = recordStore;
+  }
+
+  /**
+   * Tells of keys that will be asked for next, in this order: the memory that they need is fetched side by side, where one
+   * after the other would wait for each. The ranges stay as they are until `forget`.
+   */
+  foresee(db: number, bytes: Uint8Array, starts: Int32Array, ends: Int32Array, count: number): void {
+    this.#foreseen.take(db, bytes, starts, ends, count);
+    this.#recordStore.fetch?.(this.#foreseen.keys, count);
+  }
+
+  /** Whether the command runs beside the leader, on copies and hints. */
+  get mayBeStale(): boolean {
+    return this.#recordStore.mayBeStale;
+  }
+
+  /** The bytes that were told of may change. */
+  forget(): void {
+    this.#foreseen.clear();
+    this.#recordStore.forget?.();
+  }
+
+  /** A key that was foreseen is not hashed again. */
+  positionOf(db: number, bytes: Uint8Array, start: number, end: number): number {
+    return this.#aim(db, bytes, start, end).position;
+  }
+
+  #aim(db: number, bytes: Uint8Array, start: number, end: number): EngineKey {
+    return this.#foreseen.find(db, bytes, start, end) ?? this.#key.aim(db, bytes, start, end);
+  }
+
+  /** Comes before the writes of one command: what may have to wait for the disk does so here, not between two keys. */
+  prepare(): void {
+    this.#recordStore.prepare();
+  }
+
+  /** Reads the first value that the bucket answers. `into` points into the engine: use it before the next call. */
+  read(db: number, bytes: Uint8Array, start: number, end: number, into: ReadView): boolean {
+    return this.#recordStore.read(this.#aim(db, bytes, start, end), into);
+  }
+
+  /** Which version of the key there is, as a number: another one after every write. 0: none, not even a deleted one. */
+  stampOf(db: number, bytes: Uint8Array, start: number, end: number): number {
+    return this.#recordStore.stampOf(this.#aim(db, bytes, start, end));
+  }
+
+  /** All siblings with their version vector, copied out: what a context is made from. */
+  record(db: number, bytes: Uint8Array, start: number, end: number): TorcRecord | undefined {
+    return this.#recordStore.record(this.#aim(db, bytes, start, end));
+  }
+
+  /** The stamp of the newest write, right after it. */
+  get lastStamp(): number {
+    return this.#recordStore.lastStamp;
+  }
+
+  /** A write; blind without a `context`. Throws a `Refusal`. */
+  write(db: number, bytes: Uint8Array, start: number, end: number, next: NextVersion, context?: VersionVector): void {
+    const key = this.#aim(db, bytes, start, end);
+    if (context === undefined) this.#recordStore.write(key, next);
+    else this.#recordStore.writeSeen(key, next, context);
+  }
+
+  /**
+   * A conditional operation, atomic: nothing comes between the read and the write. Returns whether it
+   * wrote; `seen` tells what it found.
+   */
+  update(db: number, bytes: Uint8Array, start: number, end: number, change: Change, seen: ReadView): boolean {
+    const key = this.#aim(db, bytes, start, end);
+    this.#recordStore.read(key, seen);
+    if (change.decide(seen, this.#next) === KEEP) return false;
+    this.#recordStore.write(key, this.#next);
+    return true;
+  }
+
+  /** Whether a key and a value of these sizes may be written: throws a `Refusal`. For checks before the first of several. */
+  requireSizes(keyBytes: number, valueBytes: number): void {
+    this.#recordStore.requireSizes(keyBytes, valueBytes);
+  }
+
+  /**
+   * Runs `work`, the reads and writes of one operation over several keys: all or nothing, where it checks before it writes.
+   * It runs in one turn; `prepare` came first, so all its writes are in one batch, which becomes durable
+   * as a whole; and room is asked for here, once. What is left to the caller: to have read every key, and checked every size.
+   */
+  together<T>(work: () => T): T {
+    return this.#recordStore.withRoom(work);
+  }
+
+  /**
+   * A delete without a context: it reads at its own level and supersedes what it found. Returns whether there was a live
+   * value; a key that answers nothing is left as it is. `seen.pendingBatch` tells whether even that rests on an unsynced write.
+   */
+  remove(db: number, bytes: Uint8Array, start: number, end: number, seen: ReadView = this.#view): boolean {
+    const key = this.#aim(db, bytes, start, end);
+    const isLive = this.#recordStore.read(key, seen);
+    if (isLive || this.#recordStore.mayBeStale) this.#recordStore.write(key, this.#next.deletion());
+    return isLive;
+  }
+}

@@ -1,0 +1,230 @@
+/**
+ * Commands at the node that leads their partition: run on its own records, answered when the protocol allows it.
+ *
+ * 1. A command runs in one turn, and all that it changed is one entry.
+ * 2. A command that was sent before runs only if its name is new here: so it is done once, whatever became of the
+ *    leader that had it first. A small reply has come here with its changes, and is given once more.
+ * 3. A command does not begin when its time is up, nor when it was sent before this node began to lead: its sender may
+ *    have had it run elsewhere since. A sender that still wants it sends it again.
+ * 4. A command that finds an expired value deletes it, and is answered when that is committed. So the value stays gone
+ *    under the next leader's clock.
+ */
+import { nameText } from '@torc/cluster/leader/command-names';
+import type { Leadership } from '@torc/cluster/leader/leadership';
+import type { CommandName } from '@torc/cluster/leader/messages';
+import { isConfirmed, isMet, type Quorum } from '@torc/cluster/quorum/demand';
+import { runAside } from '@torc/storage/background/run-aside';
+import type { EngineKey } from '@torc/storage/key';
+import type { EngineCopies } from '../leader/engine-copies.ts';
+import type { FrameBatches } from '../leader/frame-batches.ts';
+import type { CommandResult, CommandRunner } from '../leader/led-command.ts';
+import type { NodeParts } from '../node.ts';
+import { buryExpired } from '../replica/bury-expired.ts';
+import type { CommandEnd, SentCommand } from './command-codec.ts';
+import type { Routes } from './routes.ts';
+
+/** A command where it is to run. */
+export interface Errand {
+  readonly command: SentCommand;
+  readonly name: CommandName;
+  /** A time that this node's monotonic clock had passed when the command was sent. */
+  readonly sentMs: number;
+  /** Called once, unless the node goes down or the sender's time is up. */
+  onEnd(command: SentCommand, end: CommandEnd): void;
+}
+
+export interface ExecutionParts {
+  readonly node: NodeParts;
+  readonly copies: Pick<EngineCopies, 'batch' | 'begin' | 'written'>;
+  readonly frames: FrameBatches;
+  readonly routes: Pick<Routes, 'demandOf' | 'hasMajority' | 'isReachable'>;
+  runner(): CommandRunner;
+  /** Undefined: its knowledge is void for now, and nothing runs here. */
+  leadership(): Leadership | undefined;
+  /** The turn of the protocol is to end with that of the event loop. */
+  wake(): void;
+}
+
+interface Waiting {
+  readonly errand: Errand;
+  readonly end: CommandEnd;
+  /** The frame that has its changes. */
+  readonly number: number | undefined;
+  readonly heldBy: CommandResult['heldBy'];
+}
+
+const NO_BYTES = new Uint8Array(0);
+const NONE: readonly Quorum[] = [];
+const BARRIER: CommandResult = { reply: NO_BYTES, pendingBatch: 0, isForeseen: false };
+
+export function endWithout(what: CommandEnd['what'], leader = 0): CommandEnd {
+  return { what, reply: NO_BYTES, leader };
+}
+
+export class Execution {
+  readonly #parts: ExecutionParts;
+  /** By the token that the protocol gives back. */
+  readonly #waiting = new Map<number, Waiting>();
+  /** Committed, and not yet on as many disks as their levels ask for. */
+  #beyond: Waiting[] = [];
+  /** By partition that is led here. */
+  readonly #servedSinceMs = new Map<number, number>();
+  /** Commands whose keys are being loaded, by name. A later attempt takes the place of an earlier one. */
+  readonly #loading = new Map<string, Errand>();
+  #tokens = 0;
+
+  constructor(parts: ExecutionParts) {
+    this.#parts = parts;
+  }
+
+  /** This node begins to lead a partition. */
+  serves(partition: number, nowMs: number): void {
+    this.#servedSinceMs.set(partition, Math.floor(nowMs));
+  }
+
+  /** This node leads a partition no more. */
+  steppedDown(partition: number): void {
+    this.#servedSinceMs.delete(partition);
+  }
+
+  execute(errand: Errand, nowMs: number): void {
+    const { command, sentMs } = errand;
+    const { partition } = command;
+    const leadership = this.#parts.leadership();
+    if (this.#loading.size > 0) this.#loading.delete(nameText(errand.name));
+    const sinceMs = this.#servedSinceMs.get(partition) ?? Number.POSITIVE_INFINITY;
+    const isInTime = sentMs >= sinceMs && nowMs <= sentMs + command.withinMs;
+    if (leadership?.canRun(partition) !== true || !isInTime || !this.#parts.routes.hasMajority(partition)) {
+      return errand.onEnd(errand.command, endWithout('elsewhere', leadership?.leaderOf(partition)));
+    }
+    if (command.writes && command.isAgain && !this.#isNew(leadership, errand)) return;
+    for (const quorum of this.#beyondOf(command)) {
+      const level = leadership.replicasWith(partition, 0).filter((node) => this.#parts.routes.isReachable(node));
+      if (!isMet(quorum, level)) return errand.onEnd(errand.command, endWithout('short'));
+    }
+    this.#run(leadership, errand);
+  }
+
+  /** The frame that this command waited for is on the disks of a majority. */
+  committed(token: number): void {
+    const waiting = this.#take(token);
+    if (waiting !== undefined) this.#answer(waiting);
+  }
+
+  /** More followers may have acknowledged. */
+  endTurn(nowMs: number): void {
+    if (this.#beyond.length === 0) return;
+    const beyond = this.#beyond;
+    this.#beyond = [];
+    for (const waiting of beyond) {
+      const { errand } = waiting;
+      if (nowMs <= errand.sentMs + errand.command.withinMs) this.#answer(waiting);
+    }
+  }
+
+  /** This node stopped leading before the command was committed. */
+  left(token: number): void {
+    const errand = this.#take(token)?.errand;
+    errand?.onEnd(errand.command, endWithout('left'));
+  }
+
+  /** All that waits goes to the next leader. */
+  leaveAll(): void {
+    this.#servedSinceMs.clear();
+    for (const token of this.#waiting.keys()) this.left(token);
+  }
+
+  #run(leadership: Leadership, errand: Errand): void {
+    const { copies, frames, node } = this.#parts;
+    const { body, firstSent, level, partition } = errand.command;
+    const { clock } = node.ports;
+    copies.begin();
+    node.recordStore.led.begin(firstSent);
+    const result = body.length === 0 ? BARRIER : this.#parts.runner().run(body);
+    const expired = node.recordStore.led.end();
+    const changes = copies.written();
+    if (result instanceof Promise) return this.#executeAfter(result, errand);
+    const { heldBy, reply } = result;
+    const end: CommandEnd = { what: 'answered', reply, leader: 0 };
+    if (changes === undefined) {
+      // It met a damaged block: the next leader answers.
+      if (!leadership.canRun(partition)) return errand.onEnd(errand.command, endWithout('elsewhere'));
+      const seen = Math.max(frames.frameOf(result.pendingBatch), this.#bury(leadership, partition, expired));
+      const token = this.#token({ errand, end, number: undefined, heldBy });
+      return leadership.whenRead(partition, seen, token, isConfirmed(level), clock.monotonicMs());
+    }
+    const written = leadership.wrote(partition, changes, errand.name, result.isForeseen ? undefined : reply);
+    frames.wrote(copies.batch, written);
+    const number = Math.max(written, this.#bury(leadership, partition, expired));
+    leadership.whenWritten(partition, number, this.#token({ errand, end, number, heldBy }));
+  }
+
+  /** Deletes the expired values that a command found. Answers the frame that has that; 0: none. */
+  #bury(leadership: Leadership, partition: number, expired: readonly EngineKey[]): number {
+    const { copies, frames, node } = this.#parts;
+    let number = 0;
+    for (const key of expired) {
+      copies.begin();
+      buryExpired(node, key);
+      const changes = copies.written();
+      if (changes === undefined) continue;
+      number = leadership.wrote(partition, changes);
+      frames.wrote(copies.batch, number);
+    }
+    return number;
+  }
+
+  #executeAfter(loaded: Promise<void>, errand: Errand): void {
+    const { clock } = this.#parts.node.ports;
+    const name = nameText(errand.name);
+    this.#loading.set(name, errand);
+    const execute = (): void => {
+      if (this.#loading.get(name) !== errand) return;
+      this.execute(errand, clock.monotonicMs());
+      this.#parts.wake();
+    };
+    void runAside(clock, loaded.then(execute));
+  }
+
+  #answer(waiting: Waiting): void {
+    const { errand, end, heldBy, number } = waiting;
+    const { partition } = errand.command;
+    const beyond = number === undefined ? NONE : this.#beyondOf(errand.command);
+    if (heldBy === undefined && beyond.length === 0) return errand.onEnd(errand.command, end);
+    const nodes = this.#parts.leadership()?.replicasWith(partition, number) ?? [];
+    // The next leader leads already: it can tell which disks have the write.
+    if (nodes.length === 0) return errand.onEnd(errand.command, beyond.length === 0 ? end : endWithout('left'));
+    if (!beyond.every((quorum) => isMet(quorum, nodes))) this.#beyond.push(waiting);
+    else errand.onEnd(errand.command, heldBy === undefined ? end : { ...end, reply: heldBy(nodes) });
+  }
+
+  #beyondOf({ level, partition, writes }: SentCommand): readonly Quorum[] {
+    if (!writes || level === 'quorum') return NONE;
+    const demand = this.#parts.routes.demandOf(partition, level);
+    return 'impossible' in demand ? NONE : demand.beyond;
+  }
+
+  /** False: it has run, or nobody can tell, and is answered so. */
+  #isNew(leadership: Leadership, errand: Errand): boolean {
+    const { firstSent, partition } = errand.command;
+    const { was, number, reply } = leadership.earlier(partition, errand.name, firstSent);
+    if (was === 'new') return true;
+    const end: CommandEnd = reply.length === 0 ? endWithout('done') : { what: 'answered', reply, leader: 0 };
+    if (was === 'done')
+      leadership.whenWritten(partition, number, this.#token({ errand, end, number, heldBy: undefined }));
+    else errand.onEnd(errand.command, endWithout('unknown'));
+    return false;
+  }
+
+  #token(waiting: Waiting): number {
+    this.#tokens += 1;
+    this.#waiting.set(this.#tokens, waiting);
+    return this.#tokens;
+  }
+
+  #take(token: number): Waiting | undefined {
+    const waiting = this.#waiting.get(token);
+    this.#waiting.delete(token);
+    return waiting;
+  }
+}

@@ -1,0 +1,390 @@
+/**
+ * The RESP server: listens, keeps its connections, and tells those that hold replies when batches end.
+ */
+import type { Clock } from '@torc/base/ports/clock';
+import { createServer, type Server, type Socket } from 'node:net';
+import type { NodeListener, TorcNode } from '@torc/node/node';
+import type { CommandRunner } from '@torc/node/leader/led-command';
+import type { RespLimits } from '@torc/wire/resp/limits';
+import { diskUse } from '../directory/disk-use.ts';
+import { ClientPause } from './clients/client-pause.ts';
+import type { ClientCut } from './clients/client-cut.ts';
+import type { ClientFacts } from './clients/clients.ts';
+import { CommandStats } from './info/command-stats.ts';
+import type { CommandTable } from './table/command-table.ts';
+import { COMMANDS } from './commands/table.ts';
+import { Connection } from './connection.ts';
+import type { ConnectionHost } from './connection/connection-host.ts';
+import type { ServerInfo } from './server-info.ts';
+import { endSlowly } from './connection/end-slowly.ts';
+import { HeldMemory } from './connection/held-memory.ts';
+import { LedRunner } from './forwarding/runner.ts';
+import type { RingHost } from './ring/ring-host.ts';
+import { processInfo } from './info/process-info.ts';
+import { TurnQueue } from './connection/turn-queue.ts';
+import { readInPlace } from '../net/read-in-place.ts';
+import { Saves, type SavePorts } from './commands/server/saves.ts';
+import { ScanCursors } from './commands/keys/scan-cursors.ts';
+
+export interface RespServerOptions {
+  readonly host: string;
+  /** 0 picks a free port. */
+  readonly port: number;
+  readonly maxConnections: number;
+  /** How many of them the system has room for just now. */
+  readonly roomForClients?: () => number;
+  readonly limits: RespLimits;
+  readonly version: string;
+  readonly runId: string;
+  readonly directory: string;
+  readonly sync: 'always' | 'everysec';
+  readonly debugAllowed: boolean;
+  /** Copies that SAVE made: in the data directory. */
+  readonly saves: Pick<SavePorts, 'list' | 'remove'>;
+  random(): number;
+  shutdown(): void;
+  /** Whether the data are still this node's: asked once a turn, before replies leave. */
+  readonly mayAnswer?: () => boolean;
+  /** The engine's budget: what connections hold beside it is bounded by a share of it. */
+  readonly memoryBytes: number;
+  /** A connection ends for the memory that it takes. */
+  readonly cut?: (cut: ClientCut) => void;
+  /** Of a node of a ring. */
+  readonly ringHost?: RingHost;
+}
+
+/** How long commands that are under way when the server closes may take to end. */
+const IDLE_MS = 5000;
+
+/** How long connections may take to end when the server closes; then they are cut. */
+const CLOSE_MS = 2000;
+
+/** Clients that are told at a time that there is no room for them. */
+const MOST_TOLD = 16;
+
+/** A client that has gone without a word is found out by probes after so long a silence. */
+const KEEP_ALIVE_MS = 300_000;
+
+/** Of all connections together, beyond which those that stand still are cut. Of commands it is half of the memory budget, in these bounds. */
+const LEAST_UNFINISHED_BYTES: number = 64 * 1024 * 1024;
+const MOST_UNFINISHED_BYTES: number = 256 * 1024 * 1024;
+const MOST_UNSENT_BYTES: number = 48 * 1024 * 1024;
+
+/** One connection may keep this share of that in commands that wait because their replies are not taken. */
+const WAITING_SHARE = 0.25;
+
+/** Replies gathered by all connections before they are sent without waiting for the end of the turn: clients go on meanwhile. */
+const FLUSH_BYTES = 64 * 1024;
+
+const TAKEN_SO = {
+  allowHalfOpen: true,
+  pauseOnConnect: true,
+  keepAlive: true,
+  keepAliveInitialDelay: KEEP_ALIVE_MS,
+};
+
+export class RespServer implements NodeListener, ConnectionHost {
+  readonly node: TorcNode;
+  readonly ringHost: RingHost | undefined;
+  readonly table: CommandTable = COMMANDS;
+  readonly limits: RespLimits;
+  readonly unfinished: HeldMemory<Connection>;
+  readonly unsent: HeldMemory<Connection> = new HeldMemory(MOST_UNSENT_BYTES, (one) => one.dropOutput());
+  readonly info: ServerInfo;
+  readonly #options: RespServerOptions;
+  readonly #server: Server;
+  readonly #connections = new Map<number, Connection>();
+  readonly clock: Clock;
+  readonly mostWaitingBytes: number;
+  readonly #waiting: Connection[] = [];
+  readonly #parked = new TurnQueue<Connection>();
+  #resumeIsSet = false;
+  readonly #resume = (): void => {
+    this.#resumeIsSet = false;
+    const { turnWork } = this.node;
+    // An answer since the last turn's end does not wait for those that go on now.
+    this.#flushNow();
+    const areAll = this.#parked.run(
+      (connection) => connection.resume(),
+      () => !turnWork.isOver,
+      () => this.#flushNow(),
+    );
+    // They had their share; what arrives now has its own.
+    if (turnWork.isOver) turnWork.beginShare();
+    if (!areAll) this.#resumeLater();
+  };
+  #dirty: Connection[] = [];
+  #spare: Connection[] = [];
+  #dirtyBytes = 0;
+  readonly #turnEnd = (): void => {
+    this.#flushIsSet = false;
+    this.#flushNow();
+  };
+  #flushIsSet = false;
+  #accepted = 0;
+  #turnedAway = 0;
+  #commands = 0;
+  #refusedBatches = 0;
+  #runner: CommandRunner | undefined;
+  #underWay = 0;
+  #whenIdle: (() => void)[] = [];
+  /** Sockets that the server gave and that have not closed: it counts none that is read in place. */
+  #open = 0;
+  /** Called when none is left. */
+  #whenEmpty: () => void = () => {};
+
+  constructor(node: TorcNode, clock: Clock, options: RespServerOptions) {
+    this.node = node;
+    this.clock = clock;
+    this.limits = options.limits;
+    this.ringHost = options.ringHost;
+    this.#options = options;
+    const half = Math.max(LEAST_UNFINISHED_BYTES, options.memoryBytes / 2);
+    this.unfinished = new HeldMemory(Math.min(half, MOST_UNFINISHED_BYTES), (one) => one.dropInput());
+    this.mostWaitingBytes = this.unfinished.mostBytes * WAITING_SHARE;
+    this.#server = createServer(TAKEN_SO, (given) => {
+      const socket = readInPlace(given);
+      this.#open += 1;
+      socket.once('close', () => {
+        this.#open -= 1;
+        if (this.#open === 0) this.#whenEmpty();
+      });
+      this.accept(socket);
+    });
+    this.info = {
+      ...processInfo(),
+      diskBytes: () => diskUse(options.directory),
+      startedWallMs: node.wallMs(),
+      port: options.port,
+      host: options.host,
+      version: options.version,
+      runId: options.runId,
+      directory: options.directory,
+      databases: node.buckets.length,
+      maxConnections: options.maxConnections,
+      maxBulkBytes: options.limits.bulkBytes,
+      maxCommandBytes: options.limits.commandBytes,
+      sync: options.sync,
+      debugAllowed: options.debugAllowed,
+      stats: new CommandStats(
+        () => clock.monotonicMs(),
+        () => node.wallMs(),
+      ),
+      pauses: new ClientPause(() => clock.monotonicMs()),
+      saves: new Saves({ ...options.saves, checkpoint: (name) => node.checkpoint(name), wallMs: () => node.wallMs() }),
+      scanCursors: new ScanCursors(node.identity.boot),
+      random: () => options.random(),
+      shutdown: () => options.shutdown(),
+      refusedBatches: () => this.#refusedBatches,
+      connections: () => this.#connections.size,
+      totalConnections: () => this.#accepted,
+      refusedConnections: () => this.#turnedAway,
+      brokenInput: 0,
+      unfinished: this.unfinished,
+      unsent: this.unsent,
+      totalCommands: () => this.#commands,
+      traffic: { inputBytes: 0, outputBytes: 0 },
+      clients: () => [...this.#connections.values()].map((connection) => this.#factsOf(connection)),
+      kill: (id) => this.#kill(id),
+    };
+  }
+
+  /** Carries out what is brought to the leader that this node is. */
+  get runner(): CommandRunner {
+    this.#runner ??= new LedRunner(this);
+    return this.#runner;
+  }
+
+  /** Listens; resolves with the port. Rejects with the system's error, `EADDRINUSE` when the port is taken. */
+  listen(): Promise<number> {
+    const { host, port } = this.#options;
+    return new Promise((resolve, reject) => {
+      this.#server.once('error', reject);
+      this.#server.listen({ host, port, backlog: 511 }, () => {
+        this.#server.off('error', reject);
+        const address = this.#server.address();
+        const bound = typeof address === 'object' && address !== null ? address.port : port;
+        Object.assign(this.info, { port: bound });
+        resolve(bound);
+      });
+    });
+  }
+
+  /** Only sends what may leave now: this is called from within the log, where no command may run. */
+  durable(batch: number): void {
+    let kept = 0;
+    for (const connection of this.#waiting) {
+      connection.release(batch);
+      if (connection.holds) this.#waiting[kept++] = connection;
+      else connection.waiting = false;
+    }
+    this.#waiting.length = kept;
+    this.#resumeLater();
+  }
+
+  refused(batch: number): void {
+    this.#refusedBatches += 1;
+    for (const connection of this.#waiting) connection.refuse(batch, false);
+    this.#resumeLater();
+  }
+
+  /** What stands above this batch may be undone: this node has stopped leading. */
+  abandoned(above: number): void {
+    for (const connection of this.#waiting) connection.refuse(above, true);
+    this.#resumeLater();
+  }
+
+  /** Nothing more can be promised: no answer leaves, every connection is cut. */
+  stopped(): void {
+    for (const connection of this.#connections.values()) connection.socket.destroy();
+    this.#server.close();
+  }
+
+  parked(connection: Connection): void {
+    this.#parked.add(connection, false);
+  }
+
+  parkedForTurn(connection: Connection, hadShare: boolean): void {
+    this.#parked.add(connection, hadShare);
+    this.#resumeLater();
+  }
+
+  waits(connection: Connection): void {
+    if (connection.waiting) return;
+    connection.waiting = true;
+    this.#waiting.push(connection);
+  }
+
+  sendLater(connection: Connection): void {
+    if (this.node.openBytes >= this.node.engine.log.pace.limits.earlyBytes) this.node.commitSoon();
+    if (connection.dirty) return;
+    connection.dirty = true;
+    if (!this.#flushIsSet) {
+      this.#flushIsSet = true;
+      this.clock.onTurnEnd(this.#turnEnd);
+    }
+    this.#dirty.push(connection);
+    this.#dirtyBytes += connection.replyBytes;
+    if (this.#dirtyBytes >= FLUSH_BYTES) this.#flushNow();
+  }
+
+  gone(connection: Connection): void {
+    this.#connections.delete(connection.session.id);
+    this.#parked.delete(connection);
+  }
+
+  onCut(connection: Connection, why: ClientCut['why'], heldBytes: number): void {
+    this.#options.cut?.({ client: addressOf(connection.socket), why, heldBytes });
+  }
+
+  stalled(connection: Connection): void {
+    this.onCut(connection, 'sends-without-reading', connection.inputBytes + connection.unsentBytes);
+    this.unsent.cutOff += 1;
+    connection.socket.destroy();
+  }
+
+  countCommand(): void {
+    this.#commands += 1;
+  }
+
+  /** Takes no new connection and no further command. */
+  finish(): void {
+    this.#server.close();
+    for (const connection of this.#connections.values()) connection.finish();
+  }
+
+  underWay(more: number): void {
+    this.#underWay += more;
+    if (this.#underWay === 0) for (const resolve of this.#whenIdle.splice(0)) resolve();
+  }
+
+  /** Settles when no command is under way any more, in the ring or with the disk; when one takes too long, without it. */
+  async idle(): Promise<void> {
+    if (this.#underWay === 0) return;
+    await new Promise<void>((resolve) => {
+      const late = this.clock.setTimer(IDLE_MS, resolve);
+      this.#whenIdle.push(() => {
+        late.cancel();
+        resolve();
+      });
+    });
+  }
+
+  /** Waits for the connections to end, and cuts those that do not. */
+  async close(): Promise<void> {
+    const closed = new Promise<void>((resolve) => {
+      this.#server.close(() => resolve());
+    });
+    const empty = new Promise<void>((resolve) => {
+      this.#whenEmpty = resolve;
+      if (this.#open === 0) resolve();
+    });
+    const cut = setTimeout(() => {
+      for (const connection of this.#connections.values()) connection.socket.destroy();
+    }, CLOSE_MS);
+    for (const connection of this.#connections.values()) connection.socket.end();
+    await Promise.all([closed, empty]);
+    clearTimeout(cut);
+  }
+
+  #resumeLater(): void {
+    if (this.#resumeIsSet || this.#parked.isEmpty) return;
+    this.#resumeIsSet = true;
+    this.clock.onTurnEnd(this.#resume);
+  }
+
+  #flushNow(): void {
+    if (this.#options.mayAnswer?.() === false) return;
+    const dirty = this.#dirty;
+    this.#dirty = this.#spare;
+    this.#spare = dirty;
+    this.#dirtyBytes = 0;
+    for (let i = 0; i < dirty.length; i += 1) {
+      const connection = dirty[i] as Connection;
+      connection.dirty = false;
+      connection.flush();
+    }
+    dirty.length = 0;
+  }
+
+  /** Takes a connection: those that come in, and in tests whatever behaves as a socket. */
+  accept(socket: Socket): void {
+    const room = this.#options.roomForClients?.() ?? Number.POSITIVE_INFINITY;
+    if (this.#connections.size >= Math.min(this.#options.maxConnections, room)) {
+      this.#turnedAway += 1;
+      // Each has a file open until it has closed: where those are short, not all are told.
+      if (this.#open > room + MOST_TOLD) return void socket.destroy();
+      socket.on('error', () => socket.destroy());
+      socket.write('-ERR max number of clients reached\r\n');
+      return endSlowly(socket);
+    }
+    this.#accepted += 1;
+    const connection = new Connection(this, socket, this.#accepted);
+    connection.session.openedMs = this.clock.monotonicMs();
+    connection.session.lastInputMs = connection.session.openedMs;
+    this.#connections.set(connection.session.id, connection);
+  }
+
+  #factsOf(connection: Connection): ClientFacts {
+    const { socket, session } = connection;
+    const nowMs = this.clock.monotonicMs();
+    return {
+      session,
+      address: addressOf(socket),
+      localAddress: `${socket.localAddress ?? ''}:${socket.localPort ?? 0}`,
+      ageSeconds: Math.floor((nowMs - session.openedMs) / 1000),
+      idleSeconds: Math.floor((nowMs - session.lastInputMs) / 1000),
+      inputBytes: connection.inputBytes,
+      outputBytes: connection.replyBytes,
+      unsentBytes: connection.unsentBytes,
+    };
+  }
+
+  #kill(id: number): void {
+    this.#connections.get(id)?.socket.destroy();
+  }
+}
+
+function addressOf({ remoteAddress, remotePort }: Socket): string {
+  return `${remoteAddress ?? ''}:${remotePort ?? 0}`;
+}

@@ -1,0 +1,67 @@
+/** What the commands that describe and steer the server may ask of it. */
+import type { ClientPause } from './clients/client-pause.ts';
+import type { ClientFacts } from './clients/clients.ts';
+import type { CommandStats } from './info/command-stats.ts';
+import type { Saves } from './commands/server/saves.ts';
+import type { ScanCursors } from './commands/keys/scan-cursors.ts';
+
+export interface Traffic {
+  inputBytes: number;
+  outputBytes: number;
+}
+
+/** What all connections hold, up to what, and how many were cut for it. */
+export interface HeldFigures {
+  readonly bytes: number;
+  readonly mostBytes: number;
+  readonly cutOff: number;
+}
+
+export interface ServerInfo {
+  readonly startedWallMs: number;
+  readonly port: number;
+  readonly host: string;
+  readonly version: string;
+  readonly runId: string;
+  readonly directory: string;
+  readonly databases: number;
+  readonly maxConnections: number;
+  readonly maxBulkBytes: number;
+  readonly maxCommandBytes: number;
+  /** When writes are synced, in Redis's words. */
+  readonly sync: 'always' | 'everysec';
+  readonly debugAllowed: boolean;
+  readonly stats: CommandStats;
+  readonly pauses: ClientPause;
+  readonly saves: Saves;
+  readonly scanCursors: ScanCursors;
+  /** A number from 0 up to, not including, 1. */
+  random(): number;
+  /** Asks for the end of the process, as a signal does. */
+  shutdown(): void;
+  /** Batches that the full disk refused so far: what was in them was not done. */
+  refusedBatches(): number;
+  connections(): number;
+  totalConnections(): number;
+  refusedConnections(): number;
+  /** Connections that were ended because what came could not be followed, or was over a limit. */
+  brokenInput: number;
+  readonly unfinished: HeldFigures;
+  readonly unsent: HeldFigures;
+  totalCommands(): number;
+  /** Bytes that went over client connections since the start: counted by chunk, not by command. */
+  readonly traffic: Traffic;
+  /** Resident memory of the process, in bytes. */
+  residentBytes(): number;
+  /** The room that the data directory takes on the disk. */
+  diskBytes(): number;
+  /** Bytes of the JavaScript heap and of what it holds outside, buffers among them. */
+  usedBytes(): number;
+  processId(): number;
+  /** Whole seconds of CPU time, user and system. */
+  cpuSeconds(): { readonly user: number; readonly system: number };
+  /** Clients in the order in which they came. */
+  clients(): readonly ClientFacts[];
+  /** Ends a connection: at once, or for the one that asks when it has been answered. */
+  kill(id: number): void;
+}

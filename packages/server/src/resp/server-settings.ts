@@ -1,0 +1,61 @@
+/** What CONFIG GET tells: Redis's names for what means something here. A few can be set while the node runs. */
+import { MOST_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
+import type { ServerInfo } from './server-info.ts';
+import { MOST_SLOW_ENTRIES } from './info/slow-log.ts';
+
+export interface Setting {
+  readonly name: string;
+  value(info: ServerInfo): string | number;
+  /** Takes another value: a whole number in these bounds. */
+  readonly change?: {
+    readonly least: number;
+    readonly most: number;
+    set(info: ServerInfo, value: number): void;
+  };
+}
+
+export const SETTINGS: readonly Setting[] = [
+  { name: 'appendfsync', value: (info) => info.sync },
+  { name: 'appendonly', value: () => 'yes' },
+  { name: 'bind', value: (info) => info.host },
+  // One connection's; a reply that would be longer is answered with an error, and the connection goes on.
+  { name: 'client-output-buffer-limit', value: () => `normal ${MOST_REPLY_BYTES} 0 0` },
+  { name: 'client-query-buffer-limit', value: (info) => info.maxCommandBytes },
+  { name: 'cluster-enabled', value: () => 'no' },
+  { name: 'databases', value: (info) => info.databases },
+  { name: 'dir', value: (info) => info.directory },
+  { name: 'enable-debug-command', value: (info) => (info.debugAllowed ? 'yes' : 'no') },
+  {
+    name: 'latency-monitor-threshold',
+    value: (info) => info.stats.latency.thresholdMs,
+    change: {
+      least: 0,
+      most: Number.MAX_SAFE_INTEGER,
+      set: (info, value) => (info.stats.latency.thresholdMs = value),
+    },
+  },
+  { name: 'maxclients', value: (info) => info.maxConnections },
+  { name: 'maxmemory', value: () => 0 },
+  // Of replies that were not taken, all connections.
+  { name: 'maxmemory-clients', value: (info) => info.unsent.mostBytes },
+  { name: 'maxmemory-policy', value: () => 'noeviction' },
+  { name: 'port', value: (info) => info.port },
+  { name: 'proto-max-bulk-len', value: (info) => info.maxBulkBytes },
+  { name: 'requirepass', value: () => '' },
+  { name: 'save', value: () => '' },
+  {
+    name: 'slowlog-log-slower-than',
+    value: (info) => info.stats.slowLog.thresholdUs,
+    change: {
+      least: -1,
+      most: Number.MAX_SAFE_INTEGER,
+      set: (info, value) => (info.stats.slowLog.thresholdUs = value),
+    },
+  },
+  {
+    name: 'slowlog-max-len',
+    value: (info) => info.stats.slowLog.maxLength,
+    change: { least: 0, most: MOST_SLOW_ENTRIES, set: (info, value) => (info.stats.slowLog.maxLength = value) },
+  },
+  { name: 'timeout', value: () => 0 },
+];

@@ -1,0 +1,28 @@
+/** The memory of what a client has half sent is needed by others while a key of it is loaded. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { valueOf } from './cold-keys.ts';
+import { RespWorld } from './resp-world.ts';
+import { PlainClient } from './plain-client.ts';
+
+test('a connection that is cut for its input while a command loads its key is closed', async () => {
+  const world = await RespWorld.open({
+    cruelty: 1,
+    engine: { blockBytes: 256 },
+    disk: { faults: { laterMs: [50, 50] } },
+  });
+  const client = new PlainClient(world);
+  client.send(...Array.from({ length: 40 }, (_, n) => `SET k${n} ${valueOf(n)}`));
+  await world.scheduler.runFor(5000);
+  await world.scheduler.settle(world.node.flush());
+  const one = new PlainClient(world);
+  one.send('GET k1', ...Array.from({ length: 40 }, () => `ECHO ${'x'.repeat(1000)}`));
+  await world.scheduler.runFor(10);
+  assert.equal(one.replies.length, 0, 'its key is on the way');
+  // Others hold all there is.
+  const others = { session: { noEvict: false } } as never;
+  world.server.unfinished.changed(others, 0, 300 * 1024 * 1024, true);
+  world.server.unfinished.changed(others, 300 * 1024 * 1024, 0, true);
+  await world.scheduler.runFor(10_000);
+  assert.ok(one.socket.ended, 'the node has closed its side');
+});

@@ -1,0 +1,59 @@
+/**
+ * A hundred thousand mutated frames through the server, in process: whatever throws there, breaks an invariant or stops the node ends
+ * the test. Each client gets whole replies, and another, beside them all the time, gets the right ones at once.
+ *
+ * `TORC_SEED=N` repeats the frames.
+ */
+import assert from 'node:assert/strict';
+import process from 'node:process';
+import { randomInt } from 'node:crypto';
+import { test } from 'node:test';
+import { SimRandom } from '@torc/sim/random';
+import { garbageFrame } from '../support/garbage.ts';
+import { RespWorld } from './resp-world.ts';
+import { PlainClient } from './plain-client.ts';
+
+const FRAMES = 100_000;
+const SHARE = 20;
+/** A well-behaved client waits in the world's own time, which passes only where something is waited for. */
+const SOON_MS = 100;
+
+test(`${FRAMES} mutated frames harm neither the node nor a client beside them`, async () => {
+  const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
+  const random = new SimRandom(seed).fork('garbage');
+  const world = await RespWorld.open({ seed });
+  const other = new PlainClient(world);
+  let last = 'nothing';
+  let broken = 0;
+  for (let sent = 0; sent < FRAMES; ) {
+    const at = `TORC_SEED=${seed}, behind ${sent} frames`;
+    const clients = Array.from({ length: SHARE }, () => new PlainClient(world));
+    for (const { socket } of clients) {
+      const count = 1 + random.below(2 * SHARE);
+      const bytes = Buffer.concat(Array.from({ length: count }, () => garbageFrame(random)));
+      sent += count;
+      // In two pieces, as a network would cut it.
+      const cut = random.below(bytes.length + 1);
+      socket.push(bytes.subarray(0, cut));
+      socket.push(bytes.subarray(cut));
+    }
+    const value = `behind-${sent}`;
+    other.replies.length = 0;
+    other.send('GET kept', `SET kept ${value}`, 'GET kept');
+    await world.scheduler.runUntil(() => other.replies.length === 3, SOON_MS);
+    assert.deepEqual(other.replies, [last, 'OK', value], at);
+    last = value;
+    await world.scheduler.runFor(1);
+    for (const client of clients) {
+      assert.equal(client.unreadBytes, 0, `${at}: half a reply`);
+      if (client.replies.some((reply) => reply.startsWith('ERR Protocol error'))) broken += 1;
+      client.socket.destroy();
+    }
+    await world.scheduler.runFor(1);
+    assert.equal(world.stopped, undefined, at);
+    assert.equal(world.server.info.connections(), 1, at);
+  }
+  assert.ok(broken > FRAMES / 100, `only ${broken} connections were broken: the frames are too tame`);
+  assert.equal(world.server.info.brokenInput, broken);
+  assert.equal(world.server.info.unfinished.bytes + world.server.info.unsent.bytes, 0, 'nothing is left of them');
+});

@@ -1,0 +1,22 @@
+/** A command that leaves a value as it was writes nothing: a bit of a large value that is set once more would bring all of it to the log again. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { RespWorld } from './resp-world.ts';
+import { PlainClient } from './plain-client.ts';
+
+test('bits that are as they were do not bring the value to the log again', async () => {
+  const world = await RespWorld.open();
+  const client = new PlainClient(world);
+  const written = async (command: string): Promise<number> => {
+    const { logBytes } = world.node.figures().engine;
+    const answers = client.replies.length + 1;
+    client.send(command);
+    assert.ok(await world.scheduler.runUntil(() => client.replies.length === answers, 60_000));
+    return world.node.figures().engine.logBytes - logBytes;
+  };
+  assert.ok((await written('SETBIT k 80000 1')) > 10_000);
+  for (const command of ['SETBIT k 80000 1', 'SETBIT k 7 0', 'BITFIELD k SET u8 0 0']) {
+    assert.ok((await written(command)) < 1000, command);
+  }
+  assert.ok((await written('SETBIT k 7 1')) > 10_000);
+});

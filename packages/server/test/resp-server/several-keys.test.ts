@@ -1,0 +1,120 @@
+/**
+ * Commands over several keys, and transactions, where the keys lie on the disk: all is loaded before anything is done, other
+ * clients are served meanwhile, and nothing comes between.
+ */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LEAST_TABLE_DATA, valueOf } from './cold-keys.ts';
+import { RespWorld } from './resp-world.ts';
+import { PlainClient } from './plain-client.ts';
+
+const KEYS = 40;
+const LOAD_MS = 50;
+
+/** `k0`, `k1`, … in one table, none in memory; every read of it takes its time on the pool. */
+async function coldWorld(): Promise<RespWorld> {
+  const world = await RespWorld.open({
+    cruelty: 1,
+    engine: { blockBytes: 256 },
+    disk: { faults: { laterMs: [LOAD_MS, LOAD_MS] } },
+  });
+  const client = new PlainClient(world);
+  client.send(...Array.from({ length: KEYS }, (_, n) => `SET k${n} ${valueOf(n)}`));
+  await until(world, client, KEYS);
+  await world.scheduler.settle(world.node.flush());
+  assert.equal(world.node.isInMemory, false);
+  return world;
+}
+
+async function until(world: RespWorld, client: PlainClient, count: number): Promise<string[]> {
+  const came = await world.scheduler.runUntil(() => client.replies.length >= count, 60_000);
+  assert.ok(came, `${client.replies.length} of ${count} replies: ${client.replies.at(-1)?.slice(0, 80)}`);
+  return client.replies.slice(-count);
+}
+
+/** The reply to one command of words. */
+async function ask(world: RespWorld, client: PlainClient, command: string): Promise<string> {
+  const before = client.replies.length;
+  client.send(command);
+  await until(world, client, before + 1);
+  return client.replies.at(-1) as string;
+}
+
+test('every command over several cold keys does the whole of it', async () => {
+  const world = await coldWorld();
+  const client = new PlainClient(world);
+  for (const [command, reply] of [
+    ['MGET k0 nothing k1', `[${valueOf(0)}, null, ${valueOf(1)}]`],
+    ['RENAME k2 k3', 'OK'],
+    ['MGET k2 k3', `[null, ${valueOf(2)}]`],
+    ['RENAMENX k4 k5', '0'],
+    ['COPY k6 k7 REPLACE', '1'],
+    ['COPY k8 k9 DB 1', '1'],
+    ['MOVE k10 1', '1'],
+    ['MSETNX new 1 k11 2', '0'],
+    ['MSET k12 a k13 b', 'OK'],
+    ['BITOP NOT inverse k14', String(valueOf(14).length)],
+    ['LCS k15 k15 LEN', String(valueOf(15).length)],
+    ['UNLINK k16 k17 nothing', '2'],
+    ['MGET k7 k10 k12 k13 k16', `[${valueOf(6)}, null, a, b, null]`],
+    ['SELECT 1', 'OK'],
+    ['MGET k9 k10', `[${valueOf(8)}, ${valueOf(10)}]`],
+  ] as const) {
+    assert.equal(await ask(world, client, command), reply, command);
+  }
+});
+
+test('a transaction over cold keys stops its own connection only, and runs in one turn', async () => {
+  const world = await coldWorld();
+  const [client, other] = [new PlainClient(world), new PlainClient(world)];
+  client.send(
+    'MULTI',
+    'APPEND k0 -x',
+    'STRLEN k1',
+    'SELECT 1',
+    'SET k0 one',
+    'SELECT 0',
+    'GETDEL k2',
+    'INCR k3',
+    'EXEC',
+  );
+  await world.scheduler.runFor(1);
+  assert.equal(client.replies.length, 8, 'EXEC waits for the disk');
+  other.send('PING');
+  await world.scheduler.runFor(1);
+  assert.deepEqual(other.replies, ['PONG']);
+  const [exec] = await until(world, client, 9).then((replies) => replies.slice(-1));
+  const notNumber = 'ERR value is not an integer or out of range';
+  const [length0, length1] = [valueOf(0).length + 2, valueOf(1).length];
+  assert.equal(exec, `[${length0}, ${length1}, OK, OK, OK, ${valueOf(2)}, ${notNumber}]`);
+});
+
+test('a watched cold key that another client wrote while EXEC waited for the disk keeps it from running', async () => {
+  const world = await coldWorld();
+  const [client, other] = [new PlainClient(world), new PlainClient(world)];
+  for (const [changed, result] of [
+    ['k20', 'null'],
+    ['k30', '[OK, 1]'],
+  ] as const) {
+    assert.equal(await ask(world, client, 'WATCH k20 k21'), 'OK');
+    client.send('MULTI', 'SET k22 done', 'EXISTS k23', 'EXEC');
+    await world.scheduler.runFor(1);
+    other.send(`SET ${changed} other`);
+    const before = client.replies.length;
+    await world.scheduler.runUntil(() => client.replies.length > before, 60_000);
+    const reply = client.replies.at(-1);
+    assert.equal(reply === 'nothing' ? 'null' : reply, result, changed);
+  }
+});
+
+test('damage under one of the keys is the answer, and nothing of the transaction was done', async () => {
+  const world = await coldWorld();
+  const client = new PlainClient(world);
+  const table = world.disk.list('').find((name) => name.startsWith('table-')) as string;
+  world.disk.flipBit(table, LEAST_TABLE_DATA, 3);
+  client.send('MULTI', ...Array.from({ length: KEYS }, (_, n) => `SET k${n} new`), 'SET fresh 1', 'EXEC', 'GET fresh');
+  const replies = await until(world, client, KEYS + 4);
+  assert.match(replies.at(-2) as string, /^DAMAGED /);
+  assert.equal(replies.at(-1), 'nothing');
+  assert.match(await ask(world, client, 'EXEC'), /^ERR EXEC without MULTI/);
+});

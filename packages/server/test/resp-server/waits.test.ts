@@ -1,0 +1,73 @@
+/**
+ * No reply leaves before the sync that it rests on, for every command of the table that has keys: run in the turn in which its
+ * keys were written, it has to wait for that batch, whether it reads or writes, and whatever it answers.
+ */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { NextVersion } from '@torc/node/replica/views';
+import { RespDecoder } from '@torc/wire/resp/decoder';
+import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
+import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import type { Command } from '../../src/resp/command.ts';
+import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { arityFits } from '../../src/resp/dispatch.ts';
+import { Session } from '../../src/resp/session.ts';
+import { KEYS, makeCommand } from '../differential/arguments.ts';
+import { Seeded } from '../differential/random.ts';
+import { encode } from '../support/raw-client.ts';
+import { RespWorld } from './resp-world.ts';
+
+/** Many made-up commands are wrong on purpose: they answer before they look at a key. */
+const MOST_TRIES = 500;
+const ANSWERS = 20;
+const DASH = 0x2d;
+
+/**
+ * WATCH answers OK whatever the key is: EXEC is what rests on it. TORC.EXPLAIN tells of what is there, durable or not. OBJECT
+ * FREQ has nothing but an error for a key that is there.
+ */
+const RESTS_ON_NOTHING: ReadonlySet<string> = new Set('watch torc.explain object|freq'.split(' '));
+
+const ROWS = COMMANDS.rows
+  .flatMap((row) => row.subcommands ?? [row])
+  .filter(({ keys, name }) => keys[0] > 0 && !RESTS_ON_NOTHING.has(name));
+
+for (const row of ROWS) {
+  test(`${row.name} waits for what it rests on`, async () => {
+    const world = await RespWorld.open();
+    const random = new Seeded(11);
+    let answered = 0;
+    for (let n = 0; n < MOST_TRIES && answered < ANSWERS; n += 1) {
+      const { session, isError } = runFresh(world, row, makeCommand(row, random));
+      await world.scheduler.runFor(5);
+      if (isError || session === undefined) continue;
+      answered += 1;
+      assert.equal(session.waitBatch, session.openBatch, `try ${n}`);
+    }
+    assert.equal(answered, ANSWERS, `of ${MOST_TRIES} only so many were no errors`);
+  });
+}
+
+interface Run {
+  readonly session: { readonly waitBatch: number; readonly openBatch: number } | undefined;
+  readonly isError: boolean;
+}
+
+/** Writes or deletes every key and runs the command, in one turn. */
+function runFresh(world: RespWorld, row: Command, words: Buffer[]): Run {
+  const { node, server } = world;
+  const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
+  decoder.feed(encode(words));
+  decoder.next();
+  if (!arityFits(row, decoder.count)) return { session: undefined, isError: true };
+  const next = new NextVersion();
+  const value = Buffer.from('7');
+  for (const key of KEYS) {
+    const bytes = Buffer.from(key, 'latin1');
+    node.keyspace.write(0, bytes, 0, bytes.length, next.value(value, 0, 1, 0));
+  }
+  const reply = new ReplyBuffer();
+  const session = new Session(1, node, decoder, reply, server.info);
+  row.run(session);
+  return { session: { waitBatch: session.waitBatch, openBatch: node.openBatch }, isError: reply.bytes[0] === DASH };
+}

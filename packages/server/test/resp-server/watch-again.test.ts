@@ -1,0 +1,24 @@
+/** WATCH of a key that is watched already. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { RespWorld } from './resp-world.ts';
+import { PlainClient } from './plain-client.ts';
+
+test('one key may be watched again and again', async () => {
+  const world = await RespWorld.open();
+  const client = new PlainClient(world);
+  // A client that looks at a key under WATCH and finds nothing to do, 70,000 times.
+  for (let n = 0; n < 70; n += 1) {
+    client.send(...Array.from({ length: 1000 }, () => 'WATCH k'));
+    await world.scheduler.runFor(100);
+  }
+  const wrong = client.replies.findIndex((reply) => reply !== 'OK');
+  assert.equal(wrong, -1, `reply ${wrong + 1}: ${client.replies[wrong]}`);
+  const other = new PlainClient(world);
+  other.send('SET k 1');
+  await world.scheduler.runFor(100);
+  client.replies.length = 0;
+  client.send('MULTI', 'GET k', 'EXEC');
+  await world.scheduler.runFor(100);
+  assert.deepEqual(client.replies, ['OK', 'QUEUED', 'nothing']);
+});

@@ -1,0 +1,70 @@
+/** A leader whose keys lie on its disk: what a command needs is loaded off the turn, and until then nothing of it is done. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { CommandResult } from '@torc/node/leader/led-command';
+import { argsFrom, commandBody, transactionBody } from '../../../src/resp/forwarding/body.ts';
+import { replyOf } from '../../../src/resp/forwarding/runner.ts';
+import { valueOf } from '../../resp-server/cold-keys.ts';
+import { RespWorld } from '../../resp-server/resp-world.ts';
+import { PlainClient } from '../../resp-server/plain-client.ts';
+
+const KEYS = 40;
+
+/** `k0`, `k1`, … in one table, none in memory; every read of it takes its time on the pool. */
+async function coldWorld(): Promise<RespWorld> {
+  const world = await RespWorld.open({
+    cruelty: 1,
+    engine: { blockBytes: 256 },
+    disk: { faults: { laterMs: [50, 50] } },
+  });
+  const client = new PlainClient(world);
+  client.send(...Array.from({ length: KEYS }, (_, n) => `SET k${n} ${valueOf(n)}`));
+  assert.ok(await world.scheduler.runUntil(() => client.replies.length === KEYS, 60_000));
+  await world.scheduler.settle(world.node.flush());
+  assert.equal(world.node.isInMemory, false);
+  return world;
+}
+
+function words(text: string): ReturnType<typeof argsFrom> {
+  return argsFrom(text.split(' ').map((word) => Buffer.from(word)));
+}
+
+/** The reply, and how often something had to be loaded before. */
+async function carry(world: RespWorld, body: Uint8Array): Promise<{ readonly reply: string; readonly loads: number }> {
+  for (let loads = 0; ; loads += 1) {
+    const result: CommandResult | Promise<void> = world.server.runner.run(body);
+    if (!(result instanceof Promise)) return { reply: Buffer.from(replyOf(result.reply)).toString(), loads };
+    await world.scheduler.settle(result);
+  }
+}
+
+test('commands and transactions run when their keys are loaded', async () => {
+  const world = await coldWorld();
+  const value = valueOf(7);
+  const got = await carry(world, commandBody(words('GET k7'), 0, 2));
+  assert.deepEqual(got, { reply: `$${value.length}\r\n${value}\r\n`, loads: 1 });
+  const appended = await carry(world, commandBody(words('APPEND k8 x'), 0, 2));
+  assert.deepEqual(appended, { reply: `:${valueOf(8).length + 1}\r\n`, loads: 1 });
+  const watched = await carry(world, commandBody(words('WATCH k9 none'), 0, 2));
+  assert.match(watched.reply, /^\*2\r\n:\d+\r\n:0\r\n$/);
+  const commands = ['APPEND k10 x', 'STRLEN k11'].map((text) => ({ args: words(text), db: 0 }));
+  const done = await carry(world, transactionBody([], commands, 2));
+  assert.deepEqual(done, { reply: `*2\r\n:${valueOf(10).length + 1}\r\n:${valueOf(11).length}\r\n`, loads: 1 });
+});
+
+test('a body that this version does not know is answered, and does nothing', async () => {
+  const world = await coldWorld();
+  const sound = commandBody(words('SET k1 changed'), 0, 2);
+  const strange = [
+    new Uint8Array(0),
+    Uint8Array.from([9, ...sound.slice(1)]),
+    Uint8Array.from([1, 7, ...sound.slice(2)]),
+  ];
+  for (const body of [...strange, ...Array.from({ length: sound.length - 1 }, (_, end) => sound.slice(0, end))]) {
+    assert.match((await carry(world, body)).reply, /^-ERR the leader did not take what the node that was asked sent: /);
+  }
+  assert.match(
+    (await carry(world, commandBody(words('STRLEN k1'), 0, 2))).reply,
+    new RegExp(`^:${valueOf(1).length}\r`),
+  );
+});
