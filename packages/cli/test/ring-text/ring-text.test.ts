@@ -91,7 +91,7 @@ test('balance is what is held beside what the weight asks for', () => {
   );
   assert.match(
     ringText(ringOf()),
-    /B {2}n2 {4}active {2}dc1 {2}rack1 {2}n2 {9}2 {5}64 {2}33\.3 % {2}#{8} 67 % +32 {6}- {8}0\n/,
+    /B {2}n2 {4}active {2}dc1 {2}rack1 {2}n2 {9}2 {8}64 {2}33\.3 % {2}#{8} 67 % +32 {6}- {11}0\n/,
   );
 });
 
@@ -118,7 +118,7 @@ describe('a ring with leaders', () => {
     const text = ringText(ring);
     assert.match(text, /the leader of each partition/);
     assert.match(text, /B {2}n2 .* 32 {5}31 {11}0\n/);
-    assert.match(text, /C {2}n3 .* 0 {6}0 {8}0\n/);
+    assert.match(text, /C {2}n3 .* 0 {6}0 {11}0\n/);
     assert.match(text, /\. A A A/);
   });
 
