@@ -137,14 +137,14 @@ async function lookAtIt(port: number): Promise<void> {
   });
   assert.match(well.out, /^n1 +up +127\.0\.0\.1:\d+ +dc1\/rack1 +256 .*\nn2 +up .*\nn3 +up .*\n\nall is well\n$/m);
   const { ring } = JSON.parse(torc('ring', '--json', '--port', String(port + 1)).out) as {
-    ring: { node: string; members: { replicas: number }[]; classes: { replicas: number[][] }[] };
+    ring: { node: string; members: { seats: number }[]; classes: { seats: number[][] }[] };
   };
   assert.equal(ring.node, 'n2');
   assert.deepEqual(
-    ring.members.map(({ replicas }) => replicas),
+    ring.members.map(({ seats }) => seats),
     [256, 256, 256],
   );
-  assert.ok(ring.classes[0]?.replicas.every((replicas) => new Set(replicas).size === 3));
+  assert.ok(ring.classes[0]?.seats.every((seats) => new Set(seats).size === 3));
   assert.match(torc('ring', '--port', String(port)).out, /B {2}n2 +active +dc1 +rack1 +n2 +1 +256 +33\.3 %/);
 
   process.kill(pids()[1] as number, 'SIGKILL');
