@@ -1,5 +1,5 @@
 /** The machine under a bench: a number without it means nothing. */
-import { execFileSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { closeSync, fdatasyncSync, openSync, readFileSync, realpathSync, unlinkSync, writeSync } from 'node:fs';
 import { cpus, loadavg, release, totalmem } from 'node:os';
 import { join } from 'node:path';
@@ -37,21 +37,17 @@ export function describeMachine(dataRoot: string): Machine {
     memoryGiB: Math.round(totalmem() / 2 ** 30),
     kernel: release(),
     runtime: `Node ${process.version}`,
-    redis: redisVersion(),
+    redis: versionOf('redis-server') ?? 'not installed',
     filesystem: filesystemOf(dataRoot),
     fdatasync: measureSync(dataRoot),
     loadBefore: loadavg()[0] ?? 0,
   };
 }
 
-/** Most benches run without Redis. */
-function redisVersion(): string {
-  try {
-    return /v=(\S+)/.exec(execFileSync('redis-server', ['--version'], { encoding: 'utf8' }))?.[1] ?? 'unknown';
-  } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return 'not installed';
-    throw error;
-  }
+/** `undefined`: the program is not installed. */
+export function versionOf(program: string): string | undefined {
+  const { status, stdout } = spawnSync(program, ['--version'], { encoding: 'utf8' });
+  return status === 0 ? /\d+(?:\.\d+)*/.exec(stdout)?.[0] : undefined;
 }
 
 /** Throws for a filesystem in memory: a sync costs nothing there, and every durable number would be a lie. */

@@ -6,8 +6,6 @@
  */
 import { benchAbuse } from './abuse/abuse.ts';
 import { abuseHelp, parseAbuseOptions } from './abuse/options.ts';
-import { benchEmbed } from './embed/embed.ts';
-import { embedHelp, parseEmbedOptions } from './embed/options.ts';
 import { benchCluster } from './cluster/cluster.ts';
 import { clusterHelp, parseClusterOptions } from './cluster/options.ts';
 import { benchEngine } from './engine/engine.ts';
@@ -16,19 +14,18 @@ import { benchFailover } from './failover/failover.ts';
 import { failoverHelp, parseFailoverOptions } from './failover/options.ts';
 import { benchOpen } from './open/open.ts';
 import { openHelp, parseOpenOptions } from './open/options.ts';
-import { parsePlannerOptions, plannerHelp } from './planner/options.ts';
-import { benchPlanner } from './planner/planner.ts';
-import { benchResp } from './resp.ts';
-import { parseRespOptions, respHelp } from './resp-options.ts';
+import { parsePausesOptions, pausesHelp } from './pauses/options.ts';
+import { benchPauses } from './pauses/pauses.ts';
+import { parseRespOptions, respHelp } from './resp/options.ts';
+import { benchResp } from './resp/resp.ts';
 
 const help = `npm run bench -- NAME [options]
 
   resp      one node over RESP beside redis-server and the floor of the runtime
-  cluster   three nodes beside Redis with two replicas
+  cluster   three nodes beside three of Redis, etcd, Cassandra and an earlier Torc
   engine    the engine beside other stores that a program embeds: classic-level, lmdb, better-sqlite3
   open      opening a large store, cleanly and after kill -9; memory and amplification while it is used
-  planner   who holds which partition: plans for a large cluster, and what changes of it move
-  embed     a whole cluster in this process: how long until it serves, and where that time goes
+  pauses    garbage collections and stalls of the event loop in a ring under load
   abuse     how long others wait while clients ask for much and do not read; memory
   failover  how long clients wait when the leader of their keys is killed
 
@@ -48,8 +45,7 @@ const benches: Readonly<Record<string, (args: readonly string[]) => Promise<void
   cluster: (args) => run(parseClusterOptions(args), clusterHelp, benchCluster),
   engine: (args) => run(parseEngineOptions(args), engineHelp, benchEngine),
   open: (args) => run(parseOpenOptions(args), openHelp, benchOpen),
-  planner: (args) => run(parsePlannerOptions(args), plannerHelp, benchPlanner),
-  embed: (args) => run(parseEmbedOptions(args), embedHelp, benchEmbed),
+  pauses: (args) => run(parsePausesOptions(args), pausesHelp, benchPauses),
   abuse: (args) => run(parseAbuseOptions(args), abuseHelp, benchAbuse),
   failover: (args) => run(parseFailoverOptions(args), failoverHelp, benchFailover),
 };
@@ -74,6 +70,7 @@ if (bench === undefined) {
     await bench(args);
   } catch (error) {
     process.stderr.write(`bench: ${error instanceof Error ? error.message : String(error)}\n`);
-    process.exitCode = 1;
+    // Servers that still run would keep this process alive.
+    process.exit(1);
   }
 }

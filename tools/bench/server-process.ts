@@ -14,6 +14,7 @@ export interface Program {
   readonly ready: RegExp;
   /** Where the port is given to the program and not chosen by it. */
   readonly port?: number;
+  readonly readyLimitMs?: number;
 }
 
 export interface ServerProcess {
@@ -26,7 +27,6 @@ export interface ServerProcess {
   kill(): Promise<void>;
 }
 
-const readyLimitMs = 60_000;
 const stopLimitMs = 10_000;
 const running = new Set<ChildProcess>();
 
@@ -35,6 +35,7 @@ process.on('exit', () => {
 });
 
 export async function startServer(program: Program): Promise<ServerProcess> {
+  const { readyLimitMs = 60_000 } = program;
   const child = spawn(program.file, program.args, { stdio: ['ignore', 'pipe', 'pipe'] });
   running.add(child);
   child.on('exit', () => running.delete(child));
@@ -97,4 +98,9 @@ export async function freePort(): Promise<number> {
   server.close();
   await once(server, 'close');
   return port;
+}
+
+/** So many different ones. */
+export function freePorts(count: number): Promise<number[]> {
+  return Promise.all(Array.from({ length: count }, freePort));
 }

@@ -1,83 +1,66 @@
 /**
- * The load over gRPC: etcd's Put and Range, each a call of its own, so many at a time on one connection. A Range that does not say
- * "serializable" is linearizable.
- *
- * Of etcd's messages only what is sent and looked at is written out here, by hand (field numbers: `api/etcdserverpb/rpc.proto` of etcd):
+ * The load over gRPC: etcd's Put and Range, each a stream of HTTP/2, a pipeline of them at a time on one connection. A
+ * Range is linearizable by default. The fields in use are written out here to keep the load cheap (their numbers are
+ * from `api/etcdserverpb/rpc.proto` of etcd):
  *
  *     message PutRequest    { bytes key = 1; bytes value = 2; }
  *     message RangeRequest  { bytes key = 1; }
- *     message RangeResponse { ...; int64 count = 4; }
+ *     message RangeResponse { ...; repeated KeyValue kvs = 2; int64 count = 4; }
+ *     message KeyValue      { ...; bytes value = 5; }
  */
-import { Client, credentials } from '@grpc/grpc-js';
-import { ANSWER_MS, nameOf, type ClusterCommand, type Lane, type OpenLane } from './lane.ts';
+import { once } from 'node:events';
+import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
+import { ANSWER_MS, nameOf, type OpenLane, valueOf } from './lane.ts';
 
-const PUT = '/etcdserverpb.KV/Put';
-const RANGE = '/etcdserverpb.KV/Range';
-
-/** Field 1 and 2 with a length, field 4 as a number. */
-const KEY = 0x0a;
-const VALUE = 0x12;
-const COUNT = 0x20;
+const COUNT_IS_ONE = Buffer.of(4 << 3, 1);
+const HEADERS = { ':method': 'POST', 'content-type': 'application/grpc', te: 'trailers' };
+/** Before a message: a flag for compression, and its length. */
+const PREFIX_BYTES = 5;
 
 export const etcdLanes: OpenLane = async (port, valueBytes) => {
-  // A pool of its own, or all clients of one address would share a connection.
-  const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure(), { 'grpc.use_local_subchannel_pool': 1 });
-  await new Promise<void>((resolve, reject) => {
-    client.waitForReady(Date.now() + ANSWER_MS, (error) => {
-      if (error === undefined) resolve();
-      else reject(error);
-    });
-  });
-  return new EtcdLane(client, Buffer.alloc(valueBytes, 'x'));
+  const session = connect(`http://127.0.0.1:${port}`);
+  await once(session, 'connect');
+  // The calls under way fail with the same error.
+  session.on('error', () => {});
+  session.setTimeout(ANSWER_MS, () => session.destroy(new Error(`etcd did not answer within ${ANSWER_MS} ms`)));
+  const put = async (key: number): Promise<boolean> =>
+    (await call(session, 'Put', [field(1, nameOf(key)), field(2, valueOf(key, valueBytes))])) !== undefined;
+  const get = async (key: number): Promise<boolean> => {
+    // Fields come in their order, so the value and the count are last.
+    const end = Buffer.concat([field(5, valueOf(key, valueBytes)), COUNT_IS_ONE]);
+    const reply = await call(session, 'Range', [field(1, nameOf(key))]);
+    return reply?.subarray(-end.length).equals(end) === true;
+  };
+  return {
+    exchange: async (command, keys) =>
+      (await Promise.all(keys.map(command === 'SET' ? put : get))).filter((isRight) => !isRight).length,
+    close: () => session.close(),
+  };
 };
 
-class EtcdLane implements Lane {
-  readonly #client: Client;
-  readonly #value: Buffer;
-
-  constructor(client: Client, value: Buffer) {
-    this.#client = client;
-    this.#value = value;
-  }
-
-  async exchange(command: ClusterCommand, keys: readonly number[]): Promise<number> {
-    const answered = await Promise.all(keys.map((key) => this.#call(command, Buffer.from(nameOf(key), 'latin1'))));
-    return answered.filter((isSuccess) => !isSuccess).length;
-  }
-
-  close(): void {
-    this.#client.close();
-  }
-
-  #call(command: ClusterCommand, key: Buffer): Promise<boolean> {
-    const isPut = command === 'SET';
-    const request = isPut ? Buffer.concat([field(KEY, key), field(VALUE, this.#value)]) : field(KEY, key);
-    return new Promise((resolve) => {
-      this.#client.makeUnaryRequest(
-        isPut ? PUT : RANGE,
-        same,
-        same,
-        request,
-        { deadline: Date.now() + ANSWER_MS },
-        (error, answer) => resolve(error === null && answer !== undefined && (isPut || hasOne(answer))),
-      );
-    });
-  }
+/** The reply; `undefined` if its status is not OK. */
+function call(session: ClientHttp2Session, method: string, fields: readonly Buffer[]): Promise<Buffer | undefined> {
+  const message = Buffer.concat([Buffer.alloc(PREFIX_BYTES), ...fields]);
+  message.writeUInt32BE(message.length - PREFIX_BYTES, 1);
+  return new Promise((resolve, reject) => {
+    const chunks: Buffer[] = [];
+    let isOk = false;
+    session
+      .request({ ':path': `/etcdserverpb.KV/${method}`, ...HEADERS })
+      .on('data', (chunk: Buffer) => chunks.push(chunk))
+      .on('trailers', (trailers: IncomingHttpHeaders) => {
+        isOk = trailers['grpc-status'] === '0';
+      })
+      .on('error', reject)
+      .on('close', () => resolve(isOk ? Buffer.concat(chunks) : undefined))
+      .end(message);
+  });
 }
 
-function same(bytes: Buffer): Buffer {
-  return bytes;
-}
-
-function field(tag: number, bytes: Buffer): Buffer {
-  return Buffer.concat([Buffer.from([tag, ...varint(bytes.length)]), bytes]);
+function field(number: number, text: string): Buffer {
+  return Buffer.concat([Buffer.from([(number << 3) | 2, ...varint(text.length)]), Buffer.from(text, 'latin1')]);
 }
 
 function varint(value: number): readonly number[] {
   return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...varint(value >>> 7)];
-}
-
-/** Fields come in their order, so the count is last: `20 01` for a key that is there. */
-function hasOne(answer: Buffer): boolean {
-  return answer.at(-2) === COUNT && answer.at(-1) === 1;
 }

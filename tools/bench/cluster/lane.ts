@@ -18,3 +18,8 @@ const KEY_DIGITS = 12;
 export function nameOf(key: number): string {
   return `key:${String(key).padStart(KEY_DIGITS, '0')}`;
 }
+
+/** A value begins with the name of its key, so the value of another key is a wrong reply. */
+export function valueOf(key: number, valueBytes: number): string {
+  return nameOf(key).padEnd(valueBytes, 'x');
+}

@@ -1,21 +1,22 @@
 /**
- * The load of the bench of clusters: connections that each send a pipeline and wait for all of its answers. redis-benchmark
- * cannot send a WAIT behind its SETs, and a ratio has to be of one load; so all sides get this one, and redis-benchmark runs
- * beside it. It costs the machine more than redis-benchmark does, and over gRPC more than over RESP: what this process took is
- * measured, too, because a rate that the client sets says nothing of a server.
- *
- * Every answer is looked at: errors are counted, and are no operations.
+ * The load on a cluster: connections that each send a pipeline and wait for all of its replies. All contenders get this
+ * one, because redis-benchmark can neither send a WAIT behind its SETs nor check a reply. Wrong replies are counted
+ * apart from operations. The load measures its own cost, because a rate that the client sets says nothing of a server.
  */
-import { percentile } from '../spread.ts';
-import { type ClusterCommand, nameOf, type OpenLane } from './lane.ts';
-import { keysByLeader } from './leaders.ts';
+import { createHistogram } from 'node:perf_hooks';
+import type { ClusterCommand, Lane, OpenLane } from './lane.ts';
+
+export const VALUE_BYTES = 100;
+const FILL_TRIES = 10;
+
+/** Connections go to the leaders of their keys, or all to the first node. */
+export const CLIENTS = ['leader', 'one-node'] as const;
+
+export type Clients = (typeof CLIENTS)[number];
 
 export interface ClusterLoad {
   readonly command: ClusterCommand;
   readonly pipeline: number;
-  readonly valueBytes: number;
-  readonly connections: number;
-  readonly keys: number;
   readonly seconds: number;
 }
 
@@ -24,87 +25,97 @@ export interface LoadTarget {
   /** Connections are shared out over these. */
   readonly ports: readonly number[];
   readonly open: OpenLane;
-  /** Each connection asks its node only for keys that the node leads, as clients of Redis Cluster do. */
-  readonly findsLeaders?: boolean;
+  /** For each port, the keys that its node leads. Without it all ports are equally good for a key. */
+  keysByLeader?(keys: readonly number[]): Promise<readonly (readonly number[])[]>;
 }
 
 export interface LoadResult {
   readonly operations: number;
-  /** Answered with an error. */
+  /** Answered with an error or a wrong value. */
   readonly errors: number;
   readonly opsPerSec: number;
   /** From the sending of a pipeline to its last answer. */
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** Processor time of this process for one operation. It has one thread: a million of these microseconds a second is all it can do. */
+  /** Processor time of this process for one operation. */
   readonly clientMicros: number;
 }
 
-/** A node, and the keys that it is asked for. */
+/** An open connection, and the keys that it asks for. */
 export interface Share {
-  readonly port: number;
+  readonly lane: Lane;
   readonly keys: readonly number[];
 }
 
-/** The share of each connection. A node gets connections in proportion to its keys. */
-export async function sharesOf({ findsLeaders, ports }: LoadTarget, load: ClusterLoad): Promise<readonly Share[]> {
-  const all = Array.from({ length: load.keys }, (_, key) => key);
-  const led = findsLeaders === true ? await keysByLeader(ports, all.map(nameOf)) : ports.map(() => all);
-  const byKey = led.flatMap((keys, at) => keys.map((): Share => ({ port: ports[at] as number, keys })));
-  const step = byKey.length / load.connections;
-  return Array.from({ length: load.connections }, (_, n) => byKey[Math.floor(n * step)] as Share);
+/** Opens the connections, outside the measured time. A node gets connections in proportion to its keys. */
+export async function sharesOf(
+  target: LoadTarget,
+  clients: Clients,
+  size: { readonly keys: number; readonly connections: number },
+): Promise<readonly Share[]> {
+  const { ports, open } = target;
+  const all = Array.from({ length: size.keys }, (_, key) => key);
+  const led = clients === 'one-node' ? [all] : ((await target.keysByLeader?.(all)) ?? ports.map(() => all));
+  const nodeByKey = led.flatMap((keys, node) => keys.map(() => node));
+  const shares = Array.from({ length: size.connections }, async (_, n): Promise<Share> => {
+    const node = nodeByKey[Math.floor((n * nodeByKey.length) / size.connections)] as number;
+    return { lane: await open(ports[node] as number, VALUE_BYTES), keys: led[node] as number[] };
+  });
+  return Promise.all(shares);
 }
 
-export async function runClusterLoad(open: OpenLane, shares: readonly Share[], load: ClusterLoad): Promise<LoadResult> {
-  const lanes = await Promise.all(shares.map(({ port }) => open(port, load.valueBytes)));
+/** Closes the connections at its end. */
+export async function runClusterLoad(shares: readonly Share[], load: ClusterLoad): Promise<LoadResult> {
   const began = performance.now();
   const cpuBefore = process.cpuUsage();
   const until = began + load.seconds * 1000;
-  const latencies: number[] = [];
-  const draw = { state: 12_345 };
+  const latencyMicros = createHistogram();
+  // Readers must not follow the trail of writers, where every key is in the memtable.
+  const draw = { state: load.command === 'SET' ? 12_345 : 54_321 };
   let errors = 0;
   try {
     await Promise.all(
-      lanes.map(async (lane, at) => {
-        const own = (shares[at] as Share).keys;
+      shares.map(async ({ lane, keys: own }) => {
         const keys = Array.from({ length: load.pipeline }, () => 0);
-        while (performance.now() < until) {
+        for (let sent = performance.now(); sent < until; ) {
           for (let i = 0; i < keys.length; i += 1) keys[i] = own[next(draw) % own.length] as number;
-          const sent = performance.now();
           const failed = await lane.exchange(load.command, keys);
           errors += failed;
-          latencies.push(performance.now() - sent);
+          const now = performance.now();
+          latencyMicros.record(Math.ceil((now - sent) * 1000));
+          sent = now;
         }
       }),
     );
   } finally {
-    for (const lane of lanes) lane.close();
+    for (const { lane } of shares) lane.close();
   }
-  const operations = latencies.length * load.pipeline - errors;
+  const operations = latencyMicros.count * load.pipeline - errors;
   const seconds = (performance.now() - began) / 1000;
   const { user, system } = process.cpuUsage(cpuBefore);
   return {
     operations,
     errors,
     opsPerSec: operations / seconds,
-    p50Ms: percentile(latencies, 0.5),
-    p99Ms: percentile(latencies, 0.99),
+    p50Ms: latencyMicros.percentile(50) / 1000,
+    p99Ms: latencyMicros.percentile(99) / 1000,
     clientMicros: (user + system) / operations,
   };
 }
 
 /** Sets every key, so that each GET finds a value. */
-export async function fillCluster({ ports, open }: LoadTarget, keys: number, valueBytes: number): Promise<void> {
+export async function fillCluster({ ports, open }: LoadTarget, keys: number): Promise<void> {
   const pipeline = 100;
   let first = 0;
   const fill = async (port: number): Promise<void> => {
-    const lane = await open(port, valueBytes);
+    const lane = await open(port, VALUE_BYTES);
     for (let from = first; from < keys; from = first) {
       first += pipeline;
-      await lane.exchange(
-        'SET',
-        Array.from({ length: Math.min(pipeline, keys - from) }, (_, i) => from + i),
-      );
+      const batch = Array.from({ length: Math.min(pipeline, keys - from) }, (_, i) => from + i);
+      // A cluster that has just started may time out.
+      for (let tries = 1; (await lane.exchange('SET', batch)) > 0; tries += 1) {
+        if (tries === FILL_TRIES) throw new Error(`the node at port ${port} refused the same SETs ${tries} times`);
+      }
     }
     lane.close();
   };

@@ -4,37 +4,41 @@ import { parseArgs } from 'node:util';
 import { root } from '../../root.ts';
 import { chosen, list, whole } from '../arguments.ts';
 import { runArguments, runOptions, text, type RunOptions } from '../run-options.ts';
-import { clusterMeaning, clusterNames, type ClusterName } from './contenders.ts';
-import type { ClusterCommand } from './lane.ts';
+import { mainFileOf } from '../ring.ts';
+import type { ContenderOptions } from './contenders/contender.ts';
+import { type ClusterName, clusterNames, contenders } from './contenders/table.ts';
+import { CLIENTS } from './load.ts';
+import type { ClusterRow } from './rows.ts';
 
-export interface ClusterOptions extends RunOptions {
-  readonly commands: readonly ClusterCommand[];
-  readonly findsLeaders: boolean;
-  readonly pipelines: readonly number[];
+export interface ClusterOptions extends RunOptions, ContenderOptions {
+  readonly rows: readonly ClusterRow[];
   readonly connections: number;
+  readonly keys: number;
+  readonly warmSeconds: number;
   readonly servers: readonly ClusterName[];
-  readonly isQuick: boolean;
-  readonly torcMain: string;
-  readonly profileFolder: string | undefined;
 }
 
+const FIRST_RELEASE = 'ec3adf9';
 const full = { rounds: 3, seconds: 3 };
 const quick = { rounds: 1, seconds: 1.5 };
 
 export const clusterHelp = `npm run bench -- cluster [options]
 
-Three Torc nodes beside Redis with two replicas and three etcd nodes: SET and GET, 50 connections, values of 100 bytes, 100000
-keys drawn at random, in alternating rounds. Needs redis-server and redis-benchmark, and Linux; etcd takes part where it is
-installed.
+Three Torc nodes beside three of Redis, etcd, Cassandra and an earlier Torc: SET and GET of random keys with values of
+100 bytes, in alternating rounds. Needs Linux. A server that is not installed is skipped, with a line on how to get it.
 
   --rounds N        rounds (${full.rounds})
   --seconds S       length of one measurement (${full.seconds})
   --quick           ${quick.rounds} round of ${quick.seconds} s: to see that it runs, not to quote
   --pipelines LIST  commands sent before waiting for their replies (1,16,100)
   --commands LIST   SET, GET or both (both)
-  --any-node        clients ask any node of Torc, which forwards; without it they go to the leader of each key
+  --clients LIST    leader: connections go to the leaders of their keys; one-node: all go to the first node (both)
+  --keys N          so many (100000)
+  --warm S          the warm-up counts operations, but ends after so many seconds a row (50)
   --connections N   so many (50)
   --servers LIST    who takes part (all of them)
+  --commit NAME     the commit of the server "earlier" (${FIRST_RELEASE})
+  --jars FOLDER     Cassandra's jars (build/bench/cassandra)
   --profile FOLDER  each Torc node writes a .cpuprofile there when it stops
   --json FILE       where the numbers go (build/bench/cluster.json)
   --dir FOLDER      where the servers keep their data, on a real disk (build/bench)
@@ -42,7 +46,7 @@ installed.
   --help            this
 
 Servers:
-${clusterNames.map((name) => `  ${name.padEnd(12)} ${clusterMeaning[name]}`).join('\n')}
+${clusterNames.map((name) => `  ${name.padEnd(12)} ${contenders[name].meaning}`).join('\n')}
 `;
 
 /** Undefined when help was asked for. Throws an error that a user can read. */
@@ -52,7 +56,11 @@ export function parseClusterOptions(args: readonly string[]): ClusterOptions | u
     options: {
       ...runArguments,
       commands: text,
-      'any-node': { type: 'boolean' },
+      clients: text,
+      keys: text,
+      warm: text,
+      commit: text,
+      jars: text,
       pipelines: text,
       connections: text,
       servers: text,
@@ -61,15 +69,20 @@ export function parseClusterOptions(args: readonly string[]): ClusterOptions | u
     },
   });
   if (values.help) return undefined;
+  const commands = chosen('--commands', values.commands, ['SET', 'GET'] as const);
+  const pipelines = list(values.pipelines ?? '1,16,100').map((item) => whole('--pipelines', item, 1, 1000));
   return {
     ...runOptions('cluster', values, values.quick ? quick : full),
-    commands: chosen('--commands', values.commands, ['SET', 'GET'] as const),
-    isQuick: values.quick,
-    findsLeaders: values['any-node'] !== true,
-    pipelines: list(values.pipelines ?? '1,16,100').map((item) => whole('--pipelines', item, 1, 1000)),
+    rows: chosen('--clients', values.clients, CLIENTS).flatMap((clients) =>
+      commands.flatMap((command) => pipelines.map((pipeline) => ({ command, pipeline, clients }))),
+    ),
+    keys: whole('--keys', values.keys ?? '100000', 1000, 10_000_000),
+    warmSeconds: whole('--warm', values.warm ?? (values.quick ? '2' : '50'), 0, 3600),
+    commit: values.commit ?? FIRST_RELEASE,
+    cassandraJars: resolve(values.jars ?? join(root, 'build', 'bench', 'cassandra')),
     connections: whole('--connections', values.connections ?? '50', 1, 1000),
     servers: chosen('--servers', values.servers, clusterNames),
-    torcMain: resolve(values.torc ?? join(root, 'packages', 'cli', 'src', 'main.ts')),
+    torcMain: resolve(values.torc ?? mainFileOf()),
     profileFolder: values.profile === undefined ? undefined : resolve(values.profile),
   };
 }

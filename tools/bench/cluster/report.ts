@@ -1,32 +1,24 @@
 /** The report of the bench of clusters. Pure text. */
-import type { Machine } from '../machine.ts';
 import { ratioSpread, spreadOf, type Spread } from '../spread.ts';
-import { aimTable, machineText, rate, ratio, spread, table, type Verdict } from '../text.ts';
-import type { ClusterMeasured, ClusterResult } from './cluster.ts';
-import type { ClusterName } from './contenders.ts';
-import type { ClusterCommand } from './lane.ts';
+import { aimTable, rate, ratio, spread, table, type Verdict } from '../text.ts';
+import type { ClusterName } from './contenders/table.ts';
+import { type ClusterMeasured, type ClusterResult, type ClusterRow, rowName } from './rows.ts';
 
 type Peer = Exclude<ClusterName, 'torc'>;
 
-interface Aim {
+interface Aim extends Omit<ClusterRow, 'pipeline'> {
   readonly against: Peer;
-  readonly command: ClusterCommand;
-  readonly pipeline: number;
-  readonly atLeast: number;
+  readonly byPipeline: Readonly<Record<number, number>>;
 }
 
 /** The aims: the peer's processor time for an operation, divided by Torc's. */
 const AIMS: readonly Aim[] = [
-  { against: 'redis-wait', command: 'SET', pipeline: 1, atLeast: 1 },
-  { against: 'redis-wait', command: 'SET', pipeline: 16, atLeast: 1.5 },
-  { against: 'redis-wait', command: 'SET', pipeline: 100, atLeast: 2 },
-  { against: 'redis-wait', command: 'GET', pipeline: 1, atLeast: 0.9 },
-  { against: 'redis-wait', command: 'GET', pipeline: 16, atLeast: 1 },
-  { against: 'redis-wait', command: 'GET', pipeline: 100, atLeast: 1.2 },
-  { against: 'etcd', command: 'SET', pipeline: 1, atLeast: 6 },
-  { against: 'etcd', command: 'SET', pipeline: 16, atLeast: 20 },
-  { against: 'etcd', command: 'GET', pipeline: 1, atLeast: 6 },
-  { against: 'etcd', command: 'GET', pipeline: 16, atLeast: 20 },
+  { against: 'redis-wait', clients: 'leader', command: 'SET', byPipeline: { 1: 1, 16: 1.5, 100: 2 } },
+  { against: 'redis-wait', clients: 'leader', command: 'GET', byPipeline: { 1: 0.9, 16: 1, 100: 1.2 } },
+  { against: 'redis-wait', clients: 'one-node', command: 'SET', byPipeline: { 1: 0.7, 16: 1, 100: 1 } },
+  { against: 'redis-wait', clients: 'one-node', command: 'GET', byPipeline: { 1: 0.7, 16: 1, 100: 1 } },
+  { against: 'etcd', clients: 'leader', command: 'SET', byPipeline: { 1: 6, 16: 20 } },
+  { against: 'etcd', clients: 'leader', command: 'GET', byPipeline: { 1: 6, 16: 20 } },
 ];
 
 /** With so much of a core the load is what sets a rate: the rest goes into waking up. */
@@ -37,13 +29,12 @@ export interface ClusterHeading {
   readonly seconds: number;
   readonly connections: number;
   readonly servers: readonly ClusterName[];
+  readonly warmOperations: Readonly<Partial<Record<ClusterName, number>>>;
 }
 
 export function clusterReport(
-  { rounds, seconds, connections, servers }: ClusterHeading,
-  machine: Machine,
+  { rounds, seconds, connections, servers, warmOperations }: ClusterHeading,
   results: readonly ClusterResult[],
-  etcd: string | undefined,
 ): string {
   const parts = [
     `Three nodes: ${connections} connections, ${rounds} rounds of ${seconds} s each. Operations a second: median (least - most)\n\n`,
@@ -53,16 +44,14 @@ export function clusterReport(
     errorText(servers, results),
     clientText(servers, results),
     ratioText(servers, results),
-    etcd === undefined ? '\netcd did not take part: it is not installed (Debian: etcd-server)\n' : '',
-    `\n${machineText(machine, `${machine.runtime} for Torc, redis-server ${machine.redis}, etcd ${etcd ?? 'not installed'}`)}`,
+    `\nOperations of the warm-up: ${servers.map((name) => `${name} ${rate(warmOperations[name] ?? 0)}`).join(', ')}\n`,
   ];
   return parts.join('');
 }
 
 function rateTable(servers: readonly ClusterName[], results: readonly ClusterResult[]): string {
-  const hasTorc = results.some((result) => underRedisBenchmark(result) !== undefined);
   return table(
-    ['row', ...servers, ...(hasTorc ? ['torc, redis-benchmark on one node'] : [])],
+    ['row', ...servers],
     results.map((result) => [
       rowName(result),
       ...servers.map((name) =>
@@ -71,15 +60,8 @@ function rateTable(servers: readonly ClusterName[], results: readonly ClusterRes
           rate,
         ),
       ),
-      ...(hasTorc ? [spread(underRedisBenchmark(result), rate)] : []),
     ]),
   );
-}
-
-/** Of the rounds in which it came to its end. */
-function underRedisBenchmark({ servers }: ClusterResult): Spread | undefined {
-  const rates = (servers.torc ?? []).flatMap(({ redisBenchmark }) => redisBenchmark ?? []);
-  return rates.length === 0 ? undefined : spreadOf(rates);
 }
 
 function costTable(servers: readonly ClusterName[], results: readonly ClusterResult[]): string {
@@ -104,7 +86,7 @@ function errorText(servers: readonly ClusterName[], results: readonly ClusterRes
       const errors = (result.servers[name] ?? []).reduce((sum, one) => sum + one.errors, 0);
       return errors === 0
         ? []
-        : [`Beware: ${errors} operations of ${name} in ${rowName(result)} were answered with an error\n`];
+        : [`Beware: ${errors} operations of ${name} in ${rowName(result)} were answered wrongly\n`];
     }),
   );
   return lines.length === 0 ? '' : `\n${lines.join('')}`;
@@ -117,11 +99,13 @@ function clientText(servers: readonly ClusterName[], results: readonly ClusterRe
     ...servers.map((name) => {
       const micros = of(result, name, (one) => one.clientMicros)?.median ?? 0;
       const share = of(result, name, (one) => (one.clientMicros * one.opsPerSec) / 1e6)?.median ?? 0;
-      return `${micros.toFixed(0)} us, ${(share * 100).toFixed(0)} % of a core${share >= FULL ? ' !' : ''}`;
+      const cost = of(result, name, (one) => one.clientMicros / one.cpuMicros)?.median ?? 0;
+      return `${micros.toFixed(1)} / ${ratio(cost)} / ${ratio(share)}${share >= FULL || cost >= 1 ? ' !' : ''}`;
     }),
   ]);
   const heading =
-    "The load: its processor time for one operation. It has one thread; with a ! that was the slower side, and the rate is the load's own";
+    "The load's processor time: us for one operation / over the servers' time / share of a core\n" +
+    'With a ! it cost more than the servers or filled its thread: trust processor time there, not the rate';
   return `\n${heading}\n\n${table(['row', ...servers], rows)}`;
 }
 
@@ -139,22 +123,22 @@ function ratioText(servers: readonly ClusterName[], results: readonly ClusterRes
   return `\nRatios, one a round: median (least - most)\n\n${ratios}\nAims, by processor time\n\n${aimTable(verdictsOf(results))}`;
 }
 
-function rowName({ command, pipeline }: ClusterResult): string {
-  return `${command} P${pipeline}`;
-}
-
 function of(result: ClusterResult, name: ClusterName, value: (one: ClusterMeasured) => number): Spread | undefined {
   const measured = result.servers[name];
   return measured === undefined ? undefined : spreadOf(measured.map(value));
 }
 
 function verdictsOf(results: readonly ClusterResult[]): readonly Verdict[] {
-  return AIMS.flatMap(({ against, command, pipeline, atLeast }) => {
-    const result = results.find((one) => one.command === command && one.pipeline === pipeline);
-    const over = result === undefined ? undefined : ratioOf(result, against, byTime);
-    if (result === undefined || over === undefined) return [];
-    return [{ met: over.median >= atLeast, row: rowName(result), against, atLeast, ratio: over }];
-  });
+  return AIMS.flatMap(({ against, clients, command, byPipeline }) =>
+    results
+      .filter((result) => result.clients === clients && result.command === command)
+      .flatMap((result) => {
+        const atLeast = byPipeline[result.pipeline];
+        const over = ratioOf(result, against, byTime);
+        if (atLeast === undefined || over === undefined) return [];
+        return [{ met: over.median >= atLeast, row: rowName(result), against, atLeast, ratio: over }];
+      }),
+  );
 }
 
 type Worth = (one: ClusterMeasured) => number;

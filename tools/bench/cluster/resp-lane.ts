@@ -4,64 +4,84 @@
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { ANSWER_MS, nameOf, type ClusterCommand, type Lane, type OpenLane } from './lane.ts';
+import { ANSWER_MS, nameOf, type ClusterCommand, type Lane, type OpenLane, valueOf } from './lane.ts';
 
 const WAIT = '*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$1\r\n0\r\n';
 /** One replica has it, or both. */
 const WAITED = [':1\r\n', ':2\r\n'];
-const KEY_DIGITS = 9;
+/** The four digits of each number below 10,000, as one word. */
+const DIGITS = Int32Array.from({ length: 10_000 }, (_, n) => Buffer.from(String(n).padStart(4, '0')).readInt32LE());
 const READ = Buffer.alloc(256 * 1024);
 
 /** `waits`: each pipeline of SETs ends with WAIT 1 0. */
 export function respLanes(waits: boolean): OpenLane {
   return async (port, valueBytes) => {
-    const lane = new RespLane(port, 'x'.repeat(valueBytes), waits);
+    const lane = new RespLane(port, valueBytes, waits);
     await once(lane.socket, 'connect');
     return lane;
   };
 }
 
+/** One text many times over, and a last one. Each copy names a key of its own where the text names key 0. */
+class Repeated {
+  readonly bytes: Buffer;
+  readonly #view: DataView;
+  readonly #stepBytes: number;
+  readonly #nameEnds: readonly number[];
+
+  constructor(text: string, times: number, last: string) {
+    this.bytes = Buffer.from(text.repeat(times) + last);
+    this.#view = new DataView(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length);
+    this.#stepBytes = text.length;
+    this.#nameEnds = [...text.matchAll(new RegExp(nameOf(0), 'g'))].map((name) => name.index + name[0].length);
+  }
+
+  /** Keys have eight digits at most. */
+  name(keys: readonly number[]): void {
+    for (let end of this.#nameEnds) {
+      for (const key of keys) {
+        this.#view.setInt32(end - 8, DIGITS[(key / 10_000) | 0] as number, true);
+        this.#view.setInt32(end - 4, DIGITS[key % 10_000] as number, true);
+        end += this.#stepBytes;
+      }
+    }
+  }
+
+  textAt(copy: number): string {
+    return this.bytes.toString('latin1', copy * this.#stepBytes, (copy + 1) * this.#stepBytes);
+  }
+}
+
 export class Pipeline {
   readonly command: ClusterCommand;
   readonly length: number;
-  readonly #request: Buffer;
-  readonly #commandBytes: number;
-  readonly #keyEnd: number;
-  readonly #reply: string;
+  readonly #request: Repeated;
   readonly #isWaited: boolean;
   /** All replies together, in each form that is right. */
-  readonly #right: readonly Buffer[];
+  readonly #right: readonly Repeated[];
 
-  constructor(command: ClusterCommand, length: number, value: string, waits: boolean) {
-    const bulk = `$${value.length}\r\n${value}\r\n`;
+  constructor(command: ClusterCommand, length: number, valueBytes: number, waits: boolean) {
+    const bulk = `$${valueBytes}\r\n${valueOf(0, valueBytes)}\r\n`;
     const head = `*${command === 'SET' ? 3 : 2}\r\n$3\r\n${command}\r\n$16\r\n${nameOf(0)}`;
     const text = `${head}\r\n${command === 'SET' ? bulk : ''}`;
     this.command = command;
     this.length = length;
     this.#isWaited = waits && command === 'SET';
-    this.#request = Buffer.from(text.repeat(length) + (this.#isWaited ? WAIT : ''));
-    this.#commandBytes = text.length;
-    this.#keyEnd = head.length;
-    this.#reply = command === 'SET' ? '+OK\r\n' : bulk;
-    this.#right = (this.#isWaited ? WAITED : ['']).map((last) => Buffer.from(this.#reply.repeat(length) + last));
+    this.#request = new Repeated(text, length, this.#isWaited ? WAIT : '');
+    const reply = command === 'SET' ? '+OK\r\n' : bulk;
+    this.#right = (this.#isWaited ? WAITED : ['']).map((last) => new Repeated(reply, length, last));
   }
 
   /** Valid until the next call. */
   requestFor(keys: readonly number[]): Buffer {
-    for (let i = 0; i < keys.length; i += 1) {
-      const end = i * this.#commandBytes + this.#keyEnd;
-      let rest = keys[i] as number;
-      for (let at = end - 1; at >= end - KEY_DIGITS; at -= 1) {
-        this.#request[at] = 0x30 + (rest % 10);
-        rest = (rest / 10) | 0;
-      }
-    }
-    return this.#request;
+    this.#request.name(keys);
+    for (const right of this.#right) right.name(keys);
+    return this.#request.bytes;
   }
 
   /** How many commands were answered wrongly; undefined: more bytes are to come. */
   failuresIn(bytes: Buffer, length: number): number | undefined {
-    for (const right of this.#right) {
+    for (const { bytes: right } of this.#right) {
       if (length <= right.length && right.compare(bytes, 0, length, 0, length) === 0)
         return length === right.length ? 0 : undefined;
     }
@@ -69,13 +89,13 @@ export class Pipeline {
     const replies = bytes.toString('latin1', 0, length).match(/(?:\$\d+\r\n|(?!\$\d))[^\r]*\r\n/gy) ?? [];
     if (replies.length < this.length + (this.#isWaited ? 1 : 0)) return undefined;
     if (this.#isWaited && !WAITED.includes(replies.pop() as string)) return this.length;
-    return replies.filter((reply) => reply !== this.#reply).length;
+    return replies.filter((reply, at) => reply !== this.#right[0]?.textAt(at)).length;
   }
 }
 
 class RespLane implements Lane {
   readonly socket: Socket;
-  readonly #value: string;
+  readonly #valueBytes: number;
   readonly #waits: boolean;
   readonly #watch: NodeJS.Timeout;
   #pipeline: Pipeline | undefined;
@@ -85,12 +105,12 @@ class RespLane implements Lane {
   #resolve: (failures: number) => void = () => {};
   #reject: (error: Error) => void = () => {};
 
-  constructor(port: number, value: string, waits: boolean) {
+  constructor(port: number, valueBytes: number, waits: boolean) {
     const onread = { buffer: READ, callback: (length: number): boolean => this.#read(length) };
     this.socket = connect({ host: '127.0.0.1', port, noDelay: true, onread });
     this.socket.on('error', (error) => this.#reject(error));
     this.socket.on('end', () => this.#reject(new Error('the server closed the connection')));
-    this.#value = value;
+    this.#valueBytes = valueBytes;
     this.#waits = waits;
     this.#watch = setInterval(() => {
       if (!this.#hasRead) this.#reject(new Error(`no answer within ${ANSWER_MS} ms`));
@@ -100,7 +120,7 @@ class RespLane implements Lane {
 
   exchange(command: ClusterCommand, keys: readonly number[]): Promise<number> {
     if (this.#pipeline?.command !== command || this.#pipeline.length !== keys.length)
-      this.#pipeline = new Pipeline(command, keys.length, this.#value, this.#waits);
+      this.#pipeline = new Pipeline(command, keys.length, this.#valueBytes, this.#waits);
     this.socket.write(this.#pipeline.requestFor(keys));
     return new Promise((resolve, reject) => {
       this.#resolve = resolve;

@@ -1,20 +1,17 @@
 /**
  * `npm run bench -- failover`: how long clients wait when the leader of their keys is killed, and whether anything was lost or done twice.
  */
-import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { Progress } from '../../progress.ts';
-import { root } from '../../root.ts';
 import { keysByLeader } from '../cluster/leaders.ts';
 import { describeMachine } from '../machine.ts';
+import { mainFileOf, ringPrograms } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
-import { freePort, startServer, type Program, type ServerProcess } from '../server-process.ts';
+import { startServer, type Program, type ServerProcess } from '../server-process.ts';
 import { spreadOf } from '../spread.ts';
 import { machineText } from '../text.ts';
 import { Counter } from './counter.ts';
 import type { FailoverBenchOptions } from './options.ts';
 
-const NODES = 3;
 /** Between two kills, and behind one until its worst wait is over. */
 const CALM_MS = 700;
 /** The aim of the median. */
@@ -23,7 +20,7 @@ const AIM_MS = 200;
 export async function benchFailover(options: FailoverBenchOptions): Promise<void> {
   const dataRoot = makeDataRoot(options.dataFolder);
   const machine = describeMachine(dataRoot);
-  const programs = await programsIn(dataRoot);
+  const programs = await ringPrograms(dataRoot, mainFileOf());
   const nodes = await Promise.all(programs.map((program) => startServer(program)));
   const ports = nodes.map(({ port }) => port);
   const keys = Array.from({ length: options.clients }, (_, n) => `counter-${n}`);
@@ -64,21 +61,6 @@ export async function benchFailover(options: FailoverBenchOptions): Promise<void
   process.stdout.write(`${lines.join('\n')}\n`);
   writeResult(options.jsonFile, { bench: 'failover', machine, aimMs: AIM_MS, pausesMs, ...counted, wrong });
   if (wrong.length > 0) process.exitCode = 1;
-}
-
-async function programsIn(dataRoot: string): Promise<Program[]> {
-  const names = Array.from({ length: NODES }, (_, i) => `n${i + 1}`);
-  const ports = await Promise.all(names.map(() => freePort()));
-  const peers = await Promise.all(names.map(() => freePort()));
-  const list = names.map((name, i) => `${name}=127.0.0.1:${peers[i]}/resp=${ports[i]}`).join(',');
-  const main = join(root, 'packages', 'cli', 'src', 'main.ts');
-  return names.map((name, i) => {
-    const data = join(dataRoot, name);
-    mkdirSync(data, { recursive: true });
-    const flags = ['start', '--bootstrap', '--node', name, '--peers', list, '--data', data];
-    const args = ['--conditions=torc-src', main, ...flags];
-    return { file: process.execPath, args, ready: /^torc joined/m, port: ports[i] as number };
-  });
 }
 
 /** Kills a node, and gives the longest that a client waited for a reply meanwhile. */

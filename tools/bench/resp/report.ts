@@ -1,8 +1,8 @@
 /** The report that a person reads: operations a second, ratios, aims, and the machine. Pure text. */
 import type { ContenderName } from './contenders.ts';
-import type { Machine } from './machine.ts';
+import type { Machine } from '../machine.ts';
 import { comparedWith, type AimVerdict, type RowSummary } from './summary.ts';
-import { aimTable, machineText, rate, ratio, spread, table } from './text.ts';
+import { aimTable, machineText, rate, ratio, spread, table } from '../text.ts';
 
 export interface Heading {
   readonly connections: number;
@@ -20,10 +20,6 @@ export function report(
 ): string {
   const { connections, keys, rounds, seconds } = heading;
   const compared = comparedWith.filter((name) => rows.some((row) => row.torcOver[name] !== undefined));
-  const bare = rows.some(({ bareOver }) => bareOver !== undefined) ? ['bare / redis-always'] : [];
-  const thrifty = (['torc', 'bare'] as const).filter((name) =>
-    rows.some((row) => row.lessCpuThanRedis[name] !== undefined),
-  );
   const parts = [
     `One node over RESP: ${connections} connections, ${keys} keys, ${rounds} rounds of ${seconds} s each\n`,
     'Operations a second: median (least - most of the rounds)\n',
@@ -35,11 +31,11 @@ export function report(
   parts.push(
     '\nThe servers’ own processor time for an operation, in us: median (least - most)\n',
     table(
-      ['row', ...heading.servers, ...thrifty.map((name) => `redis-always / ${name}`)],
+      ['row', ...heading.servers, 'redis-always / torc'],
       rows.map((row) => [
         rowName(row),
         ...heading.servers.map((name) => spread(row.cpuUsPerOp[name], ratio)),
-        ...thrifty.map((name) => spread(row.lessCpuThanRedis[name], ratio)),
+        spread(row.lessCpuThanRedis, ratio),
       ]),
     ),
   );
@@ -47,12 +43,8 @@ export function report(
     parts.push(
       '\nRatios, one a round: median (least - most)\n',
       table(
-        ['row', ...compared.map((name) => `torc / ${name}`), ...bare],
-        rows.map((row) => [
-          rowName(row),
-          ...compared.map((name) => spread(row.torcOver[name], ratio)),
-          ...bare.map(() => spread(row.bareOver, ratio)),
-        ]),
+        ['row', ...compared.map((name) => `torc / ${name}`)],
+        rows.map((row) => [rowName(row), ...compared.map((name) => spread(row.torcOver[name], ratio))]),
       ),
     );
   }

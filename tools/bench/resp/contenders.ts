@@ -6,22 +6,17 @@
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../root.ts';
-import { freePort, startServer, type ServerProcess } from './server-process.ts';
+import { freePort, startServer, type ServerProcess } from '../server-process.ts';
 
-export const contenderNames = ['redis-always', 'redis-everysec', 'redis-off', 'torc', 'bare', 'floor'] as const;
+export const contenderNames = ['redis-always', 'redis-everysec', 'redis-off', 'torc', 'floor'] as const;
 
 export type ContenderName = (typeof contenderNames)[number];
-
-/** Those who take part unless something else is asked for. */
-export const usualContenders: readonly ContenderName[] = contenderNames.filter((name) => name !== 'bare');
 
 export const contenderMeaning: Readonly<Record<ContenderName, string>> = {
   'redis-everysec': 'redis-server, appendonly yes, appendfsync everysec',
   'redis-off': 'redis-server, appendonly no: memory only',
   'redis-always': 'redis-server, appendonly yes, appendfsync always: as durable as Torc',
   torc: 'one Torc node with its defaults: durable before the acknowledgement',
-  bare: 'the bare prototype: bytes in an arena, one append and sync a turn, nothing else (--bare)',
   floor: 'a server in the same runtime that only parses and answers',
 };
 
@@ -30,8 +25,8 @@ export const contenderMeaning: Readonly<Record<ContenderName, string>> = {
  * row, so that the two sides of a ratio are measured one right after the other.
  */
 export const roundOrder: Readonly<Record<'SET' | 'GET', readonly ContenderName[]>> = {
-  SET: ['redis-everysec', 'redis-off', 'redis-always', 'torc', 'bare', 'floor'],
-  GET: ['redis-everysec', 'redis-always', 'redis-off', 'torc', 'bare', 'floor'],
+  SET: ['redis-everysec', 'redis-off', 'redis-always', 'torc', 'floor'],
+  GET: ['redis-everysec', 'redis-always', 'redis-off', 'torc', 'floor'],
 };
 
 export interface StartOptions {
@@ -48,15 +43,13 @@ export async function startContender(options: StartOptions): Promise<ServerProce
   const folder = join(options.dataRoot, name);
   mkdirSync(folder, { recursive: true });
   if (name === 'torc') return startTorc(options.torcMain, folder);
-  if (name === 'floor') return startOwn('floor', String(valueBytes));
-  if (name === 'bare') return startOwn('bare', folder);
+  if (name === 'floor') return startFloor(valueBytes);
   return startRedis(name, folder);
 }
 
-/** A server of the bench's own, in the same runtime. */
-function startOwn(name: 'floor' | 'bare', argument: string): Promise<ServerProcess> {
-  const file = join(root, 'tools', 'bench', `${name}-server.ts`);
-  return startServer({ file: process.execPath, args: [file, argument], ready: /(?:floor|bare) ready port=(\d+)/ });
+function startFloor(valueBytes: number): Promise<ServerProcess> {
+  const file = join(import.meta.dirname, 'floor-server.ts');
+  return startServer({ file: process.execPath, args: [file, String(valueBytes)], ready: /floor ready port=(\d+)/ });
 }
 
 const neverRewrite = ['--save', '', '--auto-aof-rewrite-percentage', '0'];

@@ -4,11 +4,11 @@
  */
 import { join } from 'node:path';
 import { aimedAt } from './aims.ts';
-import { describeMachine } from './machine.ts';
+import { describeMachine } from '../machine.ts';
 import { report } from './report.ts';
-import type { RespOptions } from './resp-options.ts';
+import type { RespOptions } from './options.ts';
 import { measureRows, type RowResult } from './rounds.ts';
-import { makeDataRoot, writeResult } from './run-folder.ts';
+import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { judge, summarise } from './summary.ts';
 
 const keys = 100_000;

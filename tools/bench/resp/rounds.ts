@@ -3,10 +3,10 @@
  * row one right after the other, and every other round the order is reversed, so that neither a slow minute of the
  * machine nor a place in the order favours one of them. Servers that wait use no processor.
  */
-import { progressText } from '../progress.ts';
+import { progressText } from '../../progress.ts';
 import { roundOrder, startContender, type ContenderName } from './contenders.ts';
 import { fill, runLoad, type Measured } from './load.ts';
-import type { ServerProcess } from './server-process.ts';
+import type { ServerProcess } from '../server-process.ts';
 
 export const commandNames = ['SET', 'GET'] as const;
 

@@ -1,11 +1,11 @@
 /** What can be asked of `npm run bench -- resp`, and the help that says so. */
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { root } from '../root.ts';
-import { chosen, list, whole } from './arguments.ts';
+import { root } from '../../root.ts';
+import { chosen, list, whole } from '../arguments.ts';
 import { commandNames, type CommandName } from './rounds.ts';
-import { contenderMeaning, contenderNames, usualContenders, type ContenderName } from './contenders.ts';
-import { runArguments, type RunOptions, runOptions, text } from './run-options.ts';
+import { contenderMeaning, contenderNames, type ContenderName } from './contenders.ts';
+import { runArguments, type RunOptions, runOptions, text } from '../run-options.ts';
 
 /** The number of requests is sized to `seconds`. */
 export interface RespOptions extends RunOptions {
@@ -30,8 +30,7 @@ One Torc node over RESP beside redis-server and the floor of the runtime, driven
   --sizes LIST      sizes of the value in bytes, each a run of its own (100)
   --pipelines LIST  commands sent before waiting for their replies (1,16,100)
   --commands LIST   SET, GET or both (both)
-  --servers LIST    who takes part (all of them but bare)
-  --bare            the bare prototype takes part, too
+  --servers LIST    who takes part (all of them)
   --json FILE       where the numbers go (build/bench/resp.json)
   --dir FOLDER      where the servers keep their data, on a real disk (build/bench)
   --torc FILE       Torc's main file, to measure what was built (packages/cli/src/main.ts)
@@ -51,22 +50,16 @@ export function parseRespOptions(args: readonly string[]): RespOptions | undefin
       pipelines: text,
       commands: text,
       servers: text,
-      bare: { type: 'boolean', default: false },
       torc: text,
     },
   });
   if (values.help) return undefined;
-  const servers = values.servers === undefined ? usualContenders : chosen('--servers', values.servers, contenderNames);
   return {
     ...runOptions('resp', values, values.quick ? quick : full),
     sizes: list(values.sizes ?? '100').map((item) => whole('--sizes', item, 1, 1024 * 1024)),
     pipelines: list(values.pipelines ?? '1,16,100').map((item) => whole('--pipelines', item, 1, 10_000)),
     commands: chosen('--commands', values.commands?.toUpperCase(), commandNames),
-    servers: values.bare ? withBare(servers) : servers,
+    servers: chosen('--servers', values.servers, contenderNames),
     torcMain: resolve(values.torc ?? join(root, 'packages', 'cli', 'src', 'main.ts')),
   };
-}
-
-function withBare(servers: readonly ContenderName[]): readonly ContenderName[] {
-  return contenderNames.filter((name) => name === 'bare' || servers.includes(name));
 }

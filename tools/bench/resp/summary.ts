@@ -2,7 +2,7 @@
 import { aims, aimedAt, type Aim } from './aims.ts';
 import type { ContenderName } from './contenders.ts';
 import type { RowResult } from './rounds.ts';
-import { ratioSpread, spreadOf, type Spread } from './spread.ts';
+import { ratioSpread, spreadOf, type Spread } from '../spread.ts';
 
 export interface RowSummary {
   readonly name: string;
@@ -12,12 +12,10 @@ export interface RowSummary {
   readonly opsPerSec: Readonly<Partial<Record<ContenderName, Spread>>>;
   /** The servers' own processor time for an operation. */
   readonly cpuUsPerOp: Readonly<Partial<Record<ContenderName, Spread>>>;
-  /** The same of processor time, turned: above 1 Torc, or the bare prototype, takes less of it than Redis. */
-  readonly lessCpuThanRedis: Readonly<Partial<Record<'torc' | 'bare', Spread>>>;
+  /** The processor time of `redis-always` divided by Torc's. */
+  readonly lessCpuThanRedis: Spread | undefined;
   /** Torc divided by each of these; absent where one of the two did not take part. */
   readonly torcOver: Readonly<Partial<Record<ContenderName, Spread>>>;
-  /** The bare prototype divided by Redis at the same durability: what could be. */
-  readonly bareOver: Spread | undefined;
 }
 
 export interface AimVerdict extends Aim {
@@ -27,7 +25,7 @@ export interface AimVerdict extends Aim {
 }
 
 /** The ratios that are always shown. */
-export const comparedWith: readonly ContenderName[] = ['redis-always', 'redis-off', 'bare', 'floor'];
+export const comparedWith: readonly ContenderName[] = ['redis-always', 'redis-off', 'floor'];
 
 export function summarise(results: readonly RowResult[]): readonly RowSummary[] {
   return results.map((result) => ({
@@ -45,10 +43,6 @@ export function summarise(results: readonly RowResult[]): readonly RowSummary[] 
         : ratioSpread(rates(result, 'torc'), rates(result, name)),
     ),
     lessCpuThanRedis: lessCpu(result),
-    bareOver:
-      result.servers.bare === undefined || result.servers['redis-always'] === undefined
-        ? undefined
-        : ratioSpread(rates(result, 'bare'), rates(result, 'redis-always')),
   }));
 }
 
@@ -69,15 +63,10 @@ function rates(result: RowResult, name: ContenderName): readonly number[] {
   return (result.servers[name] ?? []).map(({ opsPerSec }) => opsPerSec);
 }
 
-function lessCpu({ servers }: RowResult): Partial<Record<'torc' | 'bare', Spread>> {
+function lessCpu({ servers }: RowResult): Spread | undefined {
   const redis = servers['redis-always']?.map(({ cpuUsPerOp }) => cpuUsPerOp);
-  const ratios = (['torc', 'bare'] as const).flatMap((name) => {
-    const own = servers[name]?.map(({ cpuUsPerOp }) => cpuUsPerOp);
-    return redis === undefined || own === undefined || own.includes(0)
-      ? []
-      : [[name, ratioSpread(redis, own)] as const];
-  });
-  return Object.fromEntries(ratios);
+  const torc = servers.torc?.map(({ cpuUsPerOp }) => cpuUsPerOp);
+  return redis === undefined || torc === undefined || torc.includes(0) ? undefined : ratioSpread(redis, torc);
 }
 
 function mapServers(

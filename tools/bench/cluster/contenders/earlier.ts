@@ -1,0 +1,37 @@
+/** The ring of another commit. It runs on this checkout's Node, from a worktree that is kept for the next run. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { root } from '../../../root.ts';
+import { mainFileOf, ringPrograms } from '../../ring.ts';
+import type { Contender } from './contender.ts';
+import { startRing, torc } from './torc.ts';
+
+export const earlier: Contender = {
+  meaning: 'Torc at --commit, from a worktree in build/bench/commits',
+  warmOperations: torc.warmOperations,
+  find({ commit }) {
+    const hash = hashOf(commit);
+    if (hash !== '') return { software: `earlier: Torc at ${hash}` };
+    return { missing: `git finds no commit ${commit} here; run git fetch --unshallow, or name another with --commit` };
+  },
+  start: async (folder, { commit }) => startRing(await ringPrograms(folder, mainFileOf(worktreeOf(hashOf(commit))))),
+};
+
+/** Empty if there is no such commit. */
+function hashOf(commit: string): string {
+  const args = ['rev-parse', '--verify', '--short', '--end-of-options', `${commit}^{commit}`];
+  const { status, stdout } = spawnSync('git', args, { cwd: root, encoding: 'utf8' });
+  return status === 0 ? stdout.trim() : '';
+}
+
+function worktreeOf(hash: string): string {
+  const folder = join(root, 'build', 'bench', 'commits', hash);
+  // Forced, because git remembers a worktree whose folder was deleted.
+  if (!existsSync(folder))
+    execFileSync('git', ['worktree', 'add', '--quiet', '--force', '--detach', folder, hash], { cwd: root });
+  // npm writes this file last, so an interrupted install is repeated.
+  if (!existsSync(join(folder, 'node_modules', '.package-lock.json')))
+    execFileSync('npm', ['ci', '--omit=dev', '--ignore-scripts', '--no-audit', '--loglevel=error'], { cwd: folder });
+  return folder;
+}

@@ -1,0 +1,19 @@
+/** The contenders in the order of the report. Each acknowledges a SET when two of its three replicas have it. */
+import { cassandra } from './cassandra.ts';
+import type { Contender } from './contender.ts';
+import { earlier } from './earlier.ts';
+import { etcd } from './etcd.ts';
+import { redis } from './redis.ts';
+import { torc } from './torc.ts';
+
+export const clusterNames = ['torc', 'redis-wait', 'etcd', 'cassandra', 'earlier'] as const;
+
+export type ClusterName = (typeof clusterNames)[number];
+
+export const contenders: Readonly<Record<ClusterName, Contender>> = {
+  torc,
+  'redis-wait': redis,
+  etcd,
+  cassandra,
+  earlier,
+};

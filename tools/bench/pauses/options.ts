@@ -1,0 +1,51 @@
+/** The options of `npm run bench -- pauses`, and their help. */
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { root } from '../../root.ts';
+import { number, whole } from '../arguments.ts';
+import { text } from '../run-options.ts';
+
+export interface PausesOptions {
+  readonly minutes: number;
+  readonly keys: number;
+  readonly pipeline: number;
+  readonly connections: number;
+  readonly profileFolder: string | undefined;
+  readonly jsonFile: string;
+  readonly dataFolder: string;
+}
+
+export const pausesHelp = `npm run bench -- pauses [options]
+
+Three nodes are filled with keys. Then half of the connections overwrite them and half read them, as fast as the ring
+answers, so that memtables are flushed and tables compacted. Reports each node's longest garbage collection and the
+longest stalls of its event loop, with waits for a processor and for the disk set apart. Needs Linux.
+
+  --minutes M       length of the load (10)
+  --keys N          so many, with values of 100 bytes (1000000)
+  --pipeline N      commands sent before waiting for their replies (16)
+  --connections N   so many (50)
+  --profile FOLDER  each node writes a .cpuprofile there when it stops
+  --json FILE       where the numbers go (build/bench/pauses.json)
+  --dir FOLDER      where the nodes keep their data, on a real disk (build/bench)
+  --help            this
+`;
+
+/** Undefined when help was asked for. Throws an error that a user can read. */
+export function parsePausesOptions(args: readonly string[]): PausesOptions | undefined {
+  const load = { minutes: text, keys: text, pipeline: text, connections: text };
+  const { values } = parseArgs({
+    args: [...args],
+    options: { ...load, profile: text, json: text, dir: text, help: { type: 'boolean', default: false } },
+  });
+  if (values.help) return undefined;
+  return {
+    minutes: number('--minutes', values.minutes ?? '10', 0.1, 120),
+    keys: whole('--keys', values.keys ?? '1000000', 1000, 10_000_000),
+    pipeline: whole('--pipeline', values.pipeline ?? '16', 1, 1000),
+    connections: whole('--connections', values.connections ?? '50', 2, 1000),
+    profileFolder: values.profile === undefined ? undefined : resolve(values.profile),
+    jsonFile: resolve(values.json ?? join(root, 'build', 'bench', 'pauses.json')),
+    dataFolder: resolve(values.dir ?? join(root, 'build', 'bench')),
+  };
+}

@@ -1,0 +1,65 @@
+/** The pauses that the probe records in a node, and their summary. Pure. */
+export const AIM_MS = 20;
+/** Shorter stalls are not recorded. */
+export const LEAST_STALL_MS = 10;
+export const WRITE_EVERY_MS = 1000;
+
+interface Collection {
+  readonly kind: 'collection';
+  readonly atMs: number;
+  readonly ms: number;
+}
+
+/** The time between two runs of a timer. */
+export interface Stall {
+  readonly kind: 'stall';
+  readonly atMs: number;
+  readonly ms: number;
+  /** On a processor; exact to a tick of the kernel, usually 4 ms. */
+  readonly ranMs: number;
+  /** Ready, but waiting for a processor. */
+  readonly processorMs: number;
+  /** Asleep, as far as calls of the file system can account for it. */
+  readonly diskMs: number;
+}
+
+export type Pause = Collection | Stall;
+
+export interface ExplainedStall extends Stall {
+  /** Without the waits for a processor and the disk. Waits for other threads, or for a hypervisor, stay in it. */
+  readonly ownMs: number;
+  /** All collections within it, by the clock. */
+  readonly collectingMs: number;
+}
+
+export interface PauseSummary {
+  readonly collections: number;
+  readonly longestCollectionMs: number;
+  /** An upper bound: a collection has no more own time than the stall around it. */
+  readonly longestOwnCollectionMs: number;
+  /** The most own time first. */
+  readonly stalls: readonly ExplainedStall[];
+}
+
+/** Each kind of pause comes in the order of time. */
+export function summarise(pauses: readonly Pause[]): PauseSummary {
+  const collections = pauses.filter((pause) => pause.kind === 'collection');
+  const stalls = pauses
+    .filter((pause) => pause.kind === 'stall')
+    .map((stall) => ({ ...stall, ownMs: stall.ms - stall.processorMs - stall.diskMs, collectingMs: 0 }));
+  let longestOwnCollectionMs = 0;
+  let at = 0;
+  for (const { atMs, ms } of collections) {
+    while ((stalls[at + 1]?.atMs ?? Infinity) <= atMs) at += 1;
+    const stall = stalls[at];
+    const isWithin = stall !== undefined && stall.atMs <= atMs && atMs < stall.atMs + stall.ms;
+    if (isWithin) stall.collectingMs += ms;
+    longestOwnCollectionMs = Math.max(longestOwnCollectionMs, isWithin ? Math.min(ms, stall.ownMs) : ms);
+  }
+  return {
+    collections: collections.length,
+    longestCollectionMs: collections.reduce((most, { ms }) => Math.max(most, ms), 0),
+    longestOwnCollectionMs,
+    stalls: stalls.toSorted((a, b) => b.ownMs - a.ownMs),
+  };
+}

@@ -1,0 +1,91 @@
+/** `npm run bench -- pauses`: how long the nodes of a busy ring stand still, and why. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Progress } from '../../progress.ts';
+import { startRing } from '../cluster/contenders/torc.ts';
+import { fillCluster, runClusterLoad, type Share, sharesOf } from '../cluster/load.ts';
+import { describeMachine } from '../machine.ts';
+import { mainFileOf, NODE_NAMES, profileFlags, ringPrograms } from '../ring.ts';
+import { makeDataRoot, writeResult } from '../run-folder.ts';
+import { freePorts } from '../server-process.ts';
+import { machineText } from '../text.ts';
+import type { PausesOptions } from './options.ts';
+import { type Pause, summarise, WRITE_EVERY_MS } from './pause.ts';
+import { type Loads, type NodePauses, pausesReport, type Work } from './report.ts';
+
+const WARM_SECONDS = 5;
+
+export async function benchPauses(options: PausesOptions): Promise<void> {
+  const dataRoot = makeDataRoot(options.dataFolder);
+  const machine = describeMachine(dataRoot);
+  const probe = new URL('./probe.ts', import.meta.url);
+  probe.searchParams.set('folder', dataRoot);
+  const programs = await ringPrograms(dataRoot, mainFileOf(), [
+    '--import',
+    probe.href,
+    ...profileFlags(options.profileFolder),
+  ]);
+  const metricsPorts = await freePorts(programs.length);
+  const ring = await startRing(
+    programs.map((program, i) => ({ ...program, args: [...program.args, `--metrics-port=${metricsPorts[i]}`] })),
+  );
+  process.stderr.write(`filling the ring with ${options.keys} keys\n`);
+  await fillCluster(ring, options.keys);
+  await runMixedLoad(await sharesOf(ring, 'leader', options), options.pipeline, WARM_SECONDS);
+  const before = await Promise.all(metricsPorts.map(metricsAt));
+  const shares = await sharesOf(ring, 'leader', options);
+
+  const beganMs = Date.now();
+  const lengthMs = options.minutes * 60_000;
+  const progress = new Progress('pauses', lengthMs);
+  const timer = setInterval(() => progress.at(Date.now() - beganMs), 1000);
+  const loads = await runMixedLoad(shares, options.pipeline, lengthMs / 1000);
+  clearInterval(timer);
+
+  await sleep(2 * WRITE_EVERY_MS);
+  const after = await Promise.all(metricsPorts.map(metricsAt));
+  await Promise.all(ring.servers.map((server) => server.stop()));
+  const nodes = ring.servers.map(
+    ({ pid }, i): NodePauses => ({
+      name: NODE_NAMES[i] as string,
+      ...workBetween(before[i] as string, after[i] as string),
+      ...summarise(pausesIn(join(dataRoot, `${pid}.jsonl`), beganMs, lengthMs)),
+    }),
+  );
+  process.stdout.write(`${pausesReport(options, loads, nodes)}\n${machineText(machine, machine.runtime)}`);
+  writeResult(options.jsonFile, { bench: 'pauses', machine, options, loads, nodes });
+}
+
+async function runMixedLoad(shares: readonly Share[], pipeline: number, seconds: number): Promise<Loads> {
+  const half = (parity: number): Share[] => shares.filter((_, at) => at % 2 === parity);
+  const [SET, GET] = await Promise.all([
+    runClusterLoad(half(0), { command: 'SET', pipeline, seconds }),
+    runClusterLoad(half(1), { command: 'GET', pipeline, seconds }),
+  ]);
+  return { SET, GET };
+}
+
+async function metricsAt(port: number): Promise<string> {
+  return (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+}
+
+function workBetween(before: string, after: string): Work {
+  const growth = (series: RegExp): number =>
+    Number(series.exec(after)?.[1] ?? 0) - Number(series.exec(before)?.[1] ?? 0);
+  return {
+    flushes: growth(/^torc_job_duration_seconds_count\{kind="flush"\} (\d+)/m),
+    compactions: growth(/^torc_compaction_steps_total (\d+)/m),
+    terms: growth(/^torc_leader_terms_total (\d+)/m),
+  };
+}
+
+/** The pauses during the load, with times counted from its beginning. */
+function pausesIn(file: string, beganMs: number, lengthMs: number): readonly Pause[] {
+  return readFileSync(file, 'utf8')
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => JSON.parse(line) as Pause)
+    .map((pause) => ({ ...pause, atMs: pause.atMs - beganMs }))
+    .filter(({ atMs }) => atMs >= 0 && atMs < lengthMs);
+}

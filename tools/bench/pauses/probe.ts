@@ -1,0 +1,82 @@
+/**
+ * Loaded into a node with `--import`: records the stalls of its event loop and its garbage collections as lines of
+ * JSON. The URL's parameter `folder` says where; the file is named after the process id.
+ */
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { join } from 'node:path';
+import { PerformanceObserver } from 'node:perf_hooks';
+import { isMainThread } from 'node:worker_threads';
+import { LEAST_STALL_MS, type Pause, WRITE_EVERY_MS } from './pause.ts';
+
+const TICK_MS = 2;
+const { readSync } = fs;
+const accountBytes = Buffer.alloc(128);
+let fileCallsMs = 0;
+let lines = '';
+
+if (isMainThread) {
+  const folder = new URL(import.meta.url).searchParams.get('folder') ?? '.';
+  const file = fs.createWriteStream(join(folder, `${process.pid}.jsonl`));
+  setInterval(() => {
+    file.write(lines);
+    lines = '';
+  }, WRITE_EVERY_MS).unref();
+  timeFileCalls();
+  watchStalls();
+  new PerformanceObserver((list) => {
+    for (const { startTime, duration } of list.getEntries())
+      record({ kind: 'collection', atMs: performance.timeOrigin + startTime, ms: duration });
+  }).observe({ entryTypes: ['gc'] });
+}
+
+function record(pause: Pause): void {
+  lines += `${JSON.stringify(pause)}\n`;
+}
+
+/** The kernel does not say why a thread slept, so the calls that can wait for the disk are timed. */
+function timeFileCalls(): void {
+  for (const [name, call] of Object.entries(fs)) {
+    if (!name.endsWith('Sync') || typeof call !== 'function') continue;
+    const timed = (...args: unknown[]): unknown => {
+      // Set, not added to: one of these calls may be made of others.
+      const baseMs = fileCallsMs - performance.now();
+      try {
+        return Reflect.apply(call, fs, args);
+      } finally {
+        fileCallsMs = baseMs + performance.now();
+      }
+    };
+    Reflect.set(fs, name, Object.assign(timed, call));
+  }
+  syncBuiltinESMExports();
+}
+
+function watchStalls(): void {
+  const account = fs.openSync(`/proc/self/task/${process.pid}/schedstat`, 'r');
+  let last = readAccount(account);
+  setInterval(() => {
+    const now = readAccount(account);
+    const ms = now.atMs - last.atMs;
+    if (ms >= LEAST_STALL_MS) {
+      const ranMs = now.ranMs - last.ranMs;
+      const processorMs = now.waitedMs - last.waitedMs;
+      const diskMs = Math.min(fileCallsMs, Math.max(0, ms - ranMs - processorMs));
+      record({ kind: 'stall', atMs: performance.timeOrigin + last.atMs, ms, ranMs, processorMs, diskMs });
+    }
+    fileCallsMs = 0;
+    last = now;
+  }, TICK_MS).unref();
+}
+
+/** The kernel's account of this thread: how long it has run, and how long it was ready without a processor. */
+function readAccount(account: number): Readonly<Record<'atMs' | 'ranMs' | 'waitedMs', number>> {
+  for (;;) {
+    const atMs = performance.now();
+    const length = readSync(account, accountBytes, 0, accountBytes.length, 0);
+    // If the thread lost its processor in between, clock and account would put that wait into different stalls.
+    if (performance.now() - atMs > 1) continue;
+    const [ran = 0, waited = 0] = accountBytes.toString('latin1', 0, length).split(' ').map(Number);
+    return { atMs, ranMs: ran / 1e6, waitedMs: waited / 1e6 };
+  }
+}

@@ -1,0 +1,77 @@
+/** The report of the bench of pauses. Pure text. */
+import type { ClusterCommand } from '../cluster/lane.ts';
+import type { LoadResult } from '../cluster/load.ts';
+import { rate, table } from '../text.ts';
+import type { PausesOptions } from './options.ts';
+import { AIM_MS, type ExplainedStall, LEAST_STALL_MS, type PauseSummary } from './pause.ts';
+
+export type Loads = Readonly<Record<ClusterCommand, LoadResult>>;
+
+/** A node's background work during the load. */
+export type Work = Readonly<Record<'flushes' | 'compactions' | 'terms', number>>;
+
+export interface NodePauses extends Work, PauseSummary {
+  readonly name: string;
+}
+
+type Part = Exclude<keyof ExplainedStall, 'kind'>;
+
+const SHOWN_STALLS = 4;
+
+const FIGURES: Readonly<Record<string, (node: NodePauses) => number>> = {
+  flushes: (node) => node.flushes,
+  compactions: (node) => node.compactions,
+  'new terms': (node) => node.terms,
+  'garbage collections': (node) => node.collections,
+  'longest collection': (node) => node.longestCollectionMs,
+  '  by own time, at most': (node) => node.longestOwnCollectionMs,
+  'longest stall': (node) => longest(node, 'ms'),
+  '  by waits for a processor': (node) => longest(node, 'processorMs'),
+  '  by waits for the disk': (node) => longest(node, 'diskMs'),
+  '  by time on a processor': (node) => longest(node, 'ranMs'),
+  '  by own time': (node) => longest(node, 'ownMs'),
+  [`stalls over ${AIM_MS} ms`]: (node) => node.stalls.filter(({ ms }) => ms > AIM_MS).length,
+  '  of own time': (node) => node.stalls.filter(({ ownMs }) => ownMs > AIM_MS).length,
+};
+
+export function pausesReport(options: PausesOptions, loads: Loads, nodes: readonly NodePauses[]): string {
+  const { minutes, keys, connections, pipeline } = options;
+  const parts: readonly Part[] = ['atMs', 'ms', 'processorMs', 'diskMs', 'ownMs', 'ranMs', 'collectingMs'];
+  return [
+    `Three nodes for ${minutes} min: ${keys} keys, ${connections} connections, pipelines of ${pipeline}. Times in ms\n`,
+    table(
+      ['', 'a second', 'p50', 'p99', 'wrong replies'],
+      Object.entries(loads).map(([name, load]) => [
+        name,
+        rate(load.opsPerSec),
+        ...[load.p50Ms, load.p99Ms, load.errors].map(shown),
+      ]),
+    ),
+    `Own time is without waits for a processor and for the disk. Stalls below ${LEAST_STALL_MS} ms count as 0\n`,
+    table(
+      ['', ...nodes.map(({ name }) => name)],
+      Object.entries(FIGURES).map(([name, figure]) => [name, ...nodes.map(figure).map(shown)]),
+    ),
+    'The stalls with the most own time\n',
+    table(
+      ['node', 'began at', 'stall', 'processor wait', 'disk wait', 'own', 'on a processor', 'in collections'],
+      nodes.flatMap(({ name, stalls }) =>
+        stalls.slice(0, SHOWN_STALLS).map((stall) => [name, ...parts.map((part) => shown(stall[part]))]),
+      ),
+    ),
+    `Aim, no stall with more than ${AIM_MS} ms of own time: ${verdictOf(nodes)}\n`,
+  ].join('\n');
+}
+
+function verdictOf(nodes: readonly NodePauses[]): string {
+  if (nodes.some((node) => longest(node, 'ownMs') > AIM_MS)) return 'MISSED';
+  return nodes.every(({ compactions }) => compactions > 0) ? 'met' : 'not shown, because a node did not compact';
+}
+
+function longest({ stalls }: NodePauses, part: Part): number {
+  return stalls.reduce((most, stall) => Math.max(most, stall[part]), 0);
+}
+
+function shown(value: number): string {
+  return Number.isInteger(value) ? String(value) : value.toFixed(1);
+}

@@ -1,0 +1,33 @@
+/** Three Torc nodes with their defaults, as every bench of a ring starts them. */
+import { join } from 'node:path';
+import { root } from '../root.ts';
+import { freePorts, type Program } from './server-process.ts';
+
+export const NODE_NAMES: readonly string[] = ['n1', 'n2', 'n3'];
+
+export function mainFileOf(checkout: string = root): string {
+  return join(checkout, 'packages', 'cli', 'src', 'main.ts');
+}
+
+/** Flags that make Node write a `.cpuprofile` into the folder, if there is one. */
+export function profileFlags(folder: string | undefined): readonly string[] {
+  return folder === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${folder}`];
+}
+
+/** A `main` that ends in `.ts` runs from source. */
+export async function ringPrograms(
+  folder: string,
+  main: string,
+  runtimeFlags: readonly string[] = [],
+): Promise<readonly Program[]> {
+  const ports = await freePorts(2 * NODE_NAMES.length);
+  const peerPorts = ports.splice(NODE_NAMES.length);
+  const peers = NODE_NAMES.map((name, i) => `${name}=127.0.0.1:${peerPorts[i]}/resp=${ports[i]}`).join(',');
+  const runtime = [...(main.endsWith('.ts') ? ['--conditions=torc-src'] : []), ...runtimeFlags];
+  return NODE_NAMES.map((name, i) => ({
+    file: process.execPath,
+    args: [...runtime, main, 'start', '--bootstrap', '--node', name, '--peers', peers, '--data', join(folder, name)],
+    ready: /^torc joined/m,
+    port: ports[i] as number,
+  }));
+}
