@@ -8,9 +8,10 @@ import { tokenize } from '../source/tokens.ts';
 import type { Finding, Rule, SourceFile } from '../tidy/rule.ts';
 import { isTypeScript } from '../tidy/scope.ts';
 import { layerNamed, packageName, testImports } from './allowed.ts';
+import { checkCircles } from './circles.ts';
 import { diagram, withDiagram } from './diagram.ts';
 import { lintConfig } from './lint-config.ts';
-import { layers, type Layer } from './table.ts';
+import { layers, toleratedCircles, type Layer } from './table.ts';
 
 const tablePath = 'tools/layers/table.ts';
 
@@ -34,6 +35,7 @@ export const layering: Rule = {
         return [...checkImports(layer, files), ...checkManifests(layer, files, byPath)];
       }),
       ...checkOrder(),
+      ...checkCircles(files, toleratedCircles),
       ...checkGenerated(byPath, present),
     ];
   },

@@ -51,7 +51,7 @@ export const layers: readonly Layer[] = [
     imports: ['node', 'storage', 'wire', 'base'],
     testsMay: ['sim', 'client', 'cluster'],
     pure: false,
-    entries: ['ports/executor-worker-entry.ts', 'ports/engine-jobs.ts'],
+    entries: ['ports/executor-worker-entry.ts', 'engine-jobs.ts'],
   },
   {
     name: 'sim',
@@ -109,4 +109,19 @@ export const layers: readonly Layer[] = [
     pure: true,
     entries: [],
   },
+];
+
+export type FolderPair = readonly [string, string];
+
+/** Folders below `packages` that may import each other (`circles.ts`): six pairs at most. */
+export const toleratedCircles: readonly FolderPair[] = [
+  // The leader's shell owns the router, which runs commands on the leader's copies.
+  ['node/src/leader', 'node/src/routing'],
+  // The topology names the peers, and travels over their connections.
+  ['node/src/membership', 'node/src/peers'],
+  // Commands on all keys ask leaders; a forwarded transaction runs commands.
+  ['server/src/resp/commands', 'server/src/resp/forwarding'],
+  // Replies from the ring are queued in their connection's order.
+  ['server/src/resp/connection', 'server/src/resp/ring'],
+  ['server/src/resp/forwarding', 'server/src/resp/ring'],
 ];

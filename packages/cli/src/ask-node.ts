@@ -4,7 +4,7 @@ import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/
 import { MACHINE } from '@torc/client/socket';
 import { AskError } from '@torc/server/net/ask-server';
 import { isLoopback } from '@torc/server/net/loopback';
-import type { Status } from '@torc/server/resp/info/status';
+import type { Status } from '@torc/server/status';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
-import { startProblem } from '../src/commands/start-problem.ts';
+import { startProblem } from '../src/settings/start-problem.ts';
 import { torc } from './data-directory.ts';
 
 test('fsck names each file of a member that a start refuses', async (context) => {

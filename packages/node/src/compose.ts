@@ -19,13 +19,13 @@ import {
   STATE_STAMP_CEILING,
   STATE_WALL_MS,
 } from '@torc/storage/state-names';
-import { Keyspace } from './api/keyspace.ts';
+import { Keyspace } from './replica/keyspace.ts';
 import { TorcNode, type NodeListener, type NodeParts } from './node.ts';
 import { ExpiryClock } from './time/expiry-clock.ts';
 import { RecordStore } from './replica/record-store.ts';
 import { StampSource, type CeilingStore } from './time/stamp-source.ts';
 import { openClusterFiles } from './membership/cluster-files.ts';
-import { joinRing, type Member, type Membership } from './membership/member.ts';
+import { joinRing, type Member, type Membership } from './member.ts';
 
 export type NodePorts = EnginePorts;
 

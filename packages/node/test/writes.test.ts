@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Refusal, type RefusalCode } from '@torc/base/errors';
 import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import { KEEP, WRITE, type Change } from '../src/api/keyspace.ts';
+import { KEEP, WRITE, type Change } from '../src/replica/keyspace.ts';
 import { requireFewSiblings } from '../src/replica/few-siblings.ts';
 import { ReadView } from '../src/replica/views.ts';
 import { asBytes, NodeWorld, OPTIONS } from './support/node-world.ts';

@@ -13,7 +13,7 @@ import { SystemClock } from './ports/clock-system.ts';
 import { NativeCompressor } from './ports/compressor-native.ts';
 import { DirectoryLock } from './directory/directory-lock.ts';
 import { FsDisk } from './ports/disk-fs.ts';
-import type { EngineJobSettings } from './ports/engine-jobs.ts';
+import type { EngineJobSettings } from './engine-jobs.ts';
 import { moduleBeside, WorkerExecutor } from './ports/executor-worker.ts';
 import { FileRoom } from './process/file-room.ts';
 import { JobWatch } from './log/job-watch.ts';
@@ -73,7 +73,7 @@ export class NodeRuntime {
     this.jobs = new JobWatch(log);
     this.options = nodeOptions(options);
     const settings: EngineJobSettings = { root: options.dataDirectory, lockNonce: tenure.nonce };
-    const jobs = { module: moduleBeside(import.meta.url, 'ports/engine-jobs'), settings };
+    const jobs = { module: moduleBeside(import.meta.url, 'engine-jobs'), settings };
     this.ports = {
       clock: new SystemClock(),
       random: new SystemRandom(),

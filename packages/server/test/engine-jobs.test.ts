@@ -5,14 +5,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ExecutorError } from '@torc/base/errors';
-import type { EngineJobSettings } from '../src/ports/engine-jobs.ts';
+import type { EngineJobSettings } from '../src/engine-jobs.ts';
 import { moduleBeside, WorkerExecutor } from '../src/ports/executor-worker.ts';
 
 test('the engine jobs load in a worker, with a disk of their own', async (context) => {
   const directory = mkdtempSync(join(tmpdir(), 'torc-jobs-'));
   context.after(() => rmSync(directory, { recursive: true }));
   const settings: EngineJobSettings = { root: join(directory, 'data') };
-  const module = moduleBeside(import.meta.resolve('../src/ports/executor-worker.ts'), 'engine-jobs');
+  const module = moduleBeside(import.meta.resolve('../src/runtime.ts'), 'engine-jobs');
   const executor = new WorkerExecutor({ module, settings, threads: 1 });
   // A module that did not load would end its worker, and say so.
   await assert.rejects(executor.run('no such job', new Uint8Array(0)), (error: unknown) => {

@@ -8,7 +8,7 @@ import type { Probe } from '@torc/base/ports/probe';
 import { Compactor } from './background/compactor.ts';
 import { Flusher } from './background/flusher.ts';
 import { JobControl } from './background/job-control.ts';
-import { runAside } from './background/run-aside.ts';
+import { runAside } from './run-aside.ts';
 import { Scrubber } from './background/scrubber.ts';
 import type { TablesContext } from './background/tables-context.ts';
 import { BlockCache } from './cache/block-cache.ts';

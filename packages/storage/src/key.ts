@@ -5,7 +5,7 @@
  * `EngineKey` names a key without building those bytes: one reusable object per caller, aimed at a range of bytes that
  * must stay as they are until the call that uses them returns.
  */
-import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
+import { compareBytes, readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
 
 export const KEY_PREFIX_BYTES = 6;
@@ -51,4 +51,14 @@ export function writeKeyPrefix(into: Uint8Array, at: number, bucket: number, pos
   into[at] = bucket >>> 8;
   into[at + 1] = bucket;
   writeU32BigEndian(into, at + 2, position);
+}
+
+/** A range of engine's keys, `from` inclusive, `to` exclusive; an absent `to` means the end. */
+export interface KeyRange {
+  readonly from: Uint8Array;
+  readonly to?: Uint8Array;
+}
+
+export function compareKeys(a: Uint8Array, b: Uint8Array): number {
+  return compareBytes(a, 0, a.length, b, 0, b.length);
 }

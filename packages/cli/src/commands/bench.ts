@@ -8,12 +8,12 @@ import { benchJson, benchText, type BenchResult } from '../bench/bench-text.ts';
 import { Figures } from '../bench/figures.ts';
 import { Load, type LoadOptions } from '../bench/load.ts';
 import { Pace } from '../bench/pace.ts';
-import { addDataOptions, levelOption, type DataFlags } from '../keys/data-flags.ts';
+import { addDataOptions, levelOption, type DataFlags } from '../flags/data-flags.ts';
 import { connectTo, FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { teach } from '../teach.ts';
 import { statusLine, type StatusLine } from '../terminal.ts';
-import { parseDuration, parseSize, parseWhole } from './flag-values.ts';
+import { parseDuration, parseSize, parseWhole } from '../flags/flag-values.ts';
 
 interface BenchFlags extends DataFlags, Omit<LoadOptions, 'reads'> {
   /** In percent. */

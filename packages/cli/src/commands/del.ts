@@ -2,7 +2,7 @@
 import process from 'node:process';
 import type { BatchResult } from '@torc/client/api/store';
 import { Command } from 'commander';
-import { addKeyOptions, keyOf, type KeyFlags } from '../keys/data-flags.ts';
+import { addKeyOptions, keyOf, type KeyFlags } from '../flags/data-flags.ts';
 import { jsonBytes, quoted } from '../keys/shown-bytes.ts';
 import { errorLine, FAILED, withStore } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';

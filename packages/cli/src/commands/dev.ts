@@ -12,7 +12,7 @@ import { Command, Option } from 'commander';
 import { DevCluster, type DevFlags } from '../dev/dev-cluster.ts';
 import { setExitCode } from '../exit.ts';
 import { teach } from '../teach.ts';
-import { parseWhole } from './flag-values.ts';
+import { parseWhole } from '../flags/flag-values.ts';
 
 const MOST_NODES = 16;
 /** Where `npm start` kept the data of its one node, before it started three. */

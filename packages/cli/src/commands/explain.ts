@@ -3,7 +3,7 @@ import process from 'node:process';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { Command } from 'commander';
 import { ask } from '../ask-node.ts';
-import { addKeyOptions, keyOf, type KeyFlags } from '../keys/data-flags.ts';
+import { addKeyOptions, keyOf, type KeyFlags } from '../flags/data-flags.ts';
 import { jsonBytes } from '../keys/shown-bytes.ts';
 import { FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';

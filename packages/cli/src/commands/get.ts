@@ -2,7 +2,7 @@
 import process from 'node:process';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
-import { addKeyOptions, keyOf, type KeyFlags } from '../keys/data-flags.ts';
+import { addKeyOptions, keyOf, type KeyFlags } from '../flags/data-flags.ts';
 import { jsonBytes, quoted } from '../keys/shown-bytes.ts';
 import { shownReading } from '../keys/shown-reading.ts';
 import { liveOf, versionsOf, type Version } from '../keys/versions.ts';

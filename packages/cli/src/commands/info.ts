@@ -4,7 +4,7 @@ import { ErrorReply } from '@torc/wire/resp/reply';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { ask } from '../ask-node.ts';
-import { addDataOptions, type DataFlags } from '../keys/data-flags.ts';
+import { addDataOptions, type DataFlags } from '../flags/data-flags.ts';
 import { FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { teach } from '../teach.ts';

@@ -5,12 +5,12 @@ import { Context } from '@torc/client/api/context';
 import type { PutOptions } from '@torc/client/api/store';
 import { LARGEST_VALUE_BYTES } from '@torc/server/serve-defaults';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { addKeyOptions, keyOf, type KeyFlags } from '../keys/data-flags.ts';
+import { addKeyOptions, keyOf, type KeyFlags } from '../flags/data-flags.ts';
 import { jsonBytes } from '../keys/shown-bytes.ts';
 import { withStore } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { teach } from '../teach.ts';
-import { parseDuration, sizeText } from './flag-values.ts';
+import { parseDuration, sizeText } from '../flags/flag-values.ts';
 
 interface PutFlags extends KeyFlags {
   readonly ttl?: number;

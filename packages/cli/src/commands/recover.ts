@@ -8,7 +8,7 @@ import { askStatus } from '../ask-node.ts';
 import { setExitCode } from '../exit.ts';
 import { printJson } from '../print-json.ts';
 import { teach } from '../teach.ts';
-import { nodeOptions, NOT_ASKED, type NodeFlags } from './node-flags.ts';
+import { nodeOptions, NOT_ASKED, type NodeFlags } from '../flags/node-flags.ts';
 
 interface RecoverFlags extends NodeFlags {
   readonly acceptLoss: boolean;

@@ -8,7 +8,7 @@ import { printJson } from '../print-json.ts';
 import { viewFrom, withLeaders } from '../ring-text/cluster-view.ts';
 import { balanceOf, ringText } from '../ring-text/ring-text.ts';
 import { teach } from '../teach.ts';
-import { nodeOptions, NOT_ASKED, type NodeFlags } from './node-flags.ts';
+import { nodeOptions, NOT_ASKED, type NodeFlags } from '../flags/node-flags.ts';
 
 interface RingFlags extends NodeFlags {
   readonly json: boolean;

@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import process from 'node:process';
 import { Glob } from '@torc/server/resp/values/glob';
 import { Command, Option } from 'commander';
-import { addDataOptions, levelOption, keyOf, type KeyFlags } from '../keys/data-flags.ts';
+import { addDataOptions, levelOption, keyOf, type KeyFlags } from '../flags/data-flags.ts';
 import { jsonBytes, printable } from '../keys/shown-bytes.ts';
 import { FAILED, withStore } from '../keys/with-store.ts';
 import { teach } from '../teach.ts';
-import { parseWhole } from './flag-values.ts';
+import { parseWhole } from '../flags/flag-values.ts';
 
 interface ScanFlags extends KeyFlags {
   readonly prefix?: string;

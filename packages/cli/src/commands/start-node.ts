@@ -10,7 +10,7 @@ import { LostDirectoryError } from '@torc/server/directory/tenure';
 import { ownPlace } from '@torc/server/join/peering';
 import { setExitCode } from '../exit.ts';
 import type { Forming } from '../settings/forming.ts';
-import { startProblem } from './start-problem.ts';
+import { startProblem } from '../settings/start-problem.ts';
 
 /** `forming`: it first waits until all members have found each other, unless the directory knows them. */
 export async function startNode(options: ServeOptions, forming: Forming | undefined): Promise<void> {

@@ -8,7 +8,7 @@ import { printJson } from '../print-json.ts';
 import { problemsOf, viewFrom } from '../ring-text/cluster-view.ts';
 import { aloneProblems, aloneText, statusText } from '../ring-text/status-text.ts';
 import { teach } from '../teach.ts';
-import { nodeOptions, NOT_ASKED, type NodeFlags } from './node-flags.ts';
+import { nodeOptions, NOT_ASKED, type NodeFlags } from '../flags/node-flags.ts';
 
 const WELL = 0;
 const NOT_WELL = 1;

@@ -1,8 +1,8 @@
 /** Keys, ranges and entries for people. */
 import { printableText } from '@torc/base/bytes';
-import type { KeyRange } from '@torc/storage/manifest/edit';
 import type { ShownEntry } from '@torc/storage/inspect/shown-entry';
 import { keyText } from '@torc/storage/inspect/key-text';
+import type { KeyRange } from '@torc/storage/key';
 import { renderTable } from '../table.ts';
 
 export { keyText };

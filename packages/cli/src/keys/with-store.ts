@@ -7,7 +7,7 @@ import { MACHINE } from '@torc/client/socket';
 import { InvalidArgumentError } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { addressOf, nobodyAt, type Asked } from '../ask-node.ts';
-import { NOT_ASKED } from '../commands/node-flags.ts';
+import { NOT_ASKED } from '../flags/node-flags.ts';
 import { setExitCode } from '../exit.ts';
 
 export const FAILED = 1;

@@ -1,7 +1,7 @@
 /** The words of `torc status` on clocks: members that judge expiry by different times, and a node whose time is ahead of its machine's. */
 import { certainlyAheadMs, CLOCKS_DIFFER_MS } from '@torc/base/clock-reading';
 import { AskError } from '@torc/server/net/ask-server';
-import type { Status } from '@torc/server/resp/info/status';
+import type { Status } from '@torc/server/status';
 import type { AskedStatus } from '../ask-node.ts';
 
 const MORE = 'docs/operating/running.md, Clocks';

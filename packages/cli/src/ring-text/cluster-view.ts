@@ -1,6 +1,6 @@
 /** All members of a ring, each asked for itself, and what is not well by that. */
-import type { Status } from '@torc/server/resp/info/status';
 import { AskError } from '@torc/server/net/ask-server';
+import type { Status } from '@torc/server/status';
 import { askStatus, type AskedStatus } from '../ask-node.ts';
 import { clockProblem, setBackProblem } from './clock-text.ts';
 

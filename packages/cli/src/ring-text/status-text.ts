@@ -1,6 +1,6 @@
 /** `torc status` for people: a table of the members, and below it what is not well. */
-import type { Status } from '@torc/server/resp/info/status';
 import { AskError } from '@torc/server/net/ask-server';
+import type { Status } from '@torc/server/status';
 import { countText, renderTable, sizeText } from '../table.ts';
 import { paint } from '../terminal.ts';
 import { setBackProblem } from './clock-text.ts';

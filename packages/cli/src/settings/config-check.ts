@@ -15,7 +15,7 @@ import { SystemRandom } from '@torc/server/ports/random-system';
 import { MembershipError } from '@torc/server/join/peering';
 import { requireOpens } from '@torc/storage/inspect/would-open';
 import { DEFAULT_ENGINE_OPTIONS } from '@torc/storage/options';
-import { startProblem } from '../commands/start-problem.ts';
+import { startProblem } from './start-problem.ts';
 import { ReadOnlyDisk } from '../read-only-disk.ts';
 import { SettingsError } from './settings-error.ts';
 import type { StartPlan } from './start-plan.ts';

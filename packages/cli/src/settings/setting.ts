@@ -8,7 +8,7 @@ import type { ServeOptions } from '@torc/server/server';
 import type { Peering } from '@torc/server/join/peering';
 import type { EngineOptions } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
-import { parseShare, parseSize, parseWhole, sizeText } from '../commands/flag-values.ts';
+import { parseShare, parseSize, parseWhole, sizeText } from '../flags/flag-values.ts';
 
 import type { FormingSettings } from './forming.ts';
 

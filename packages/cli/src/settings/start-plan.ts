@@ -2,7 +2,7 @@
 import { nodeLogger } from '@torc/server/log/logger';
 import type { ServeOptions } from '@torc/server/server';
 import { isLoopback } from '@torc/server/net/loopback';
-import { sizeText } from '../commands/flag-values.ts';
+import { sizeText } from '../flags/flag-values.ts';
 import { formingOf, type Forming } from './forming.ts';
 import { SettingsError } from './settings-error.ts';
 import type { StartOptions } from './setting.ts';

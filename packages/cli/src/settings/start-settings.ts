@@ -15,7 +15,7 @@ import {
 } from '@torc/server/serve-defaults';
 import { DEFAULT_ENGINE_OPTIONS as USUAL } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
-import { sizeText } from '../commands/flag-values.ts';
+import { sizeText } from '../flags/flag-values.ts';
 import { endpointOf } from './forming.ts';
 import {
   choice,

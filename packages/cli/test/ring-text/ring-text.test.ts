@@ -1,8 +1,8 @@
 /** What `torc ring` and `torc status` make of a ring: the circle, the balance, and what is not well. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { Status } from '@torc/server/resp/info/status';
 import { AskError } from '@torc/server/net/ask-server';
+import type { Status } from '@torc/server/status';
 import type { AskedStatus } from '../../src/ask-node.ts';
 import { problemsOf, withLeaders, type ClusterView, type Ring } from '../../src/ring-text/cluster-view.ts';
 import { ringPicture } from '../../src/ring-text/ring-picture.ts';

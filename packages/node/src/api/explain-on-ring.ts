@@ -11,7 +11,7 @@ import { demandOf, isMet } from '@torc/cluster/quorum/demand';
 import { levelText, NAMED_LEVELS, type Level } from '@torc/base/level';
 import type { PlacedReplica } from '@torc/cluster/topology/topology';
 import { fetchRecord } from '../peers/fetch-record.ts';
-import type { Member } from '../membership/member.ts';
+import type { Member } from '../member.ts';
 import type { KeyLocation } from '../membership/ring-view.ts';
 import { confirmLeader } from '../scan/key-lister.ts';
 

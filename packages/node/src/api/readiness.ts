@@ -1,6 +1,6 @@
 /** When a member that has started can serve. */
 import type { PlacedReplica } from '@torc/cluster/topology/topology';
-import type { Member } from '../membership/member.ts';
+import type { Member } from '../member.ts';
 import { canElect } from '../peers/reachable.ts';
 
 /** Whether its peers accept its disk, and commands can go to a leader in every partition that can have one. */

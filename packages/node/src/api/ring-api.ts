@@ -4,14 +4,14 @@
 import type { Clock } from '@torc/base/ports/clock';
 import { levelText, LevelError, parseLevel, type Level } from '@torc/base/level';
 import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
-import type { Member } from '../membership/member.ts';
-import type { Rejected } from './outcome.ts';
+import type { Member } from '../member.ts';
+import type { Rejected } from '../outcome.ts';
 import type { LinkFigures } from '../peers/peer-link.ts';
 import { canServe, hasMet, isBalanced } from './readiness.ts';
 import type { RequestCounts } from '../routing/request-counts.ts';
 import { firstCursor } from '../scan/cursor.ts';
 import type { ScannedKeys } from '../scan/ring-scan.ts';
-import type { RecoveryState } from '../replica/starts/recovery-status.ts';
+import type { RecoveryState } from '../replica/recovery-status.ts';
 import { explainOnRing } from './explain-on-ring.ts';
 import {
   leaderStatus,

@@ -5,7 +5,7 @@
  */
 import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { LeaderRing } from '../leader/leader-ring.ts';
-import type { Member } from '../membership/member.ts';
+import type { Member } from '../member.ts';
 
 export interface MemberStatus {
   readonly node: string;

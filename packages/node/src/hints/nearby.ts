@@ -1,6 +1,6 @@
 /** This node's own answer to a read beside the leader: its copy, if that is whole, merged with its hints. */
 import { DamageError, DiskError } from '@torc/base/errors';
-import { runAside } from '@torc/storage/background/run-aside';
+import { runAside } from '@torc/storage/run-aside';
 import type { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';

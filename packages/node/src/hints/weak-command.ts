@@ -12,7 +12,7 @@ import type { Hints } from '@torc/cluster/leader/hints';
 import type { CommandName } from '@torc/cluster/leader/messages';
 import { isMet, type WeakDemand } from '@torc/cluster/quorum/demand';
 import type { EngineKey } from '@torc/storage/key';
-import { Keyspace } from '../api/keyspace.ts';
+import { Keyspace } from '../replica/keyspace.ts';
 import {
   type CommandResult,
   type CommandRunner,
@@ -21,7 +21,7 @@ import {
   unknownOutcome,
 } from '../leader/led-command.ts';
 import type { NodeParts } from '../node.ts';
-import { rejected } from '../api/outcome.ts';
+import { rejected } from '../outcome.ts';
 import { Gathered, listOf } from './gathered.ts';
 import type { HintMaker } from './hint-maker.ts';
 import type { Nearby } from './nearby.ts';

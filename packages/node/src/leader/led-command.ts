@@ -3,8 +3,8 @@
  */
 import type { Level } from '@torc/base/level';
 import type { EngineKey } from '@torc/storage/key';
-import type { Keyspace } from '../api/keyspace.ts';
-import type { Rejected } from '../api/outcome.ts';
+import type { Keyspace } from '../replica/keyspace.ts';
+import type { Rejected } from '../outcome.ts';
 import type { Recovery } from './recovery/recovery.ts';
 
 /** Whether plain commands at `quorum` are served by copies and hints while no majority can be reached. */

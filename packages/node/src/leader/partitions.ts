@@ -4,7 +4,7 @@
 import { assert } from '@torc/base/assert';
 import { partitionOf } from '@torc/base/position';
 import type { Topology } from '@torc/cluster/topology/topology';
-import type { KeyRange } from '@torc/storage/manifest/edit';
+import type { KeyRange } from '@torc/storage/key';
 import { positionRange } from '../replica/ranges.ts';
 
 /** More than a class ever has. */

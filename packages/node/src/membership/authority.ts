@@ -17,7 +17,7 @@ import type { StampSource } from '../time/stamp-source.ts';
 import type { Answer } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { RingView } from './ring-view.ts';
-import type { RecoveryStatus } from '../replica/starts/recovery-status.ts';
+import type { RecoveryStatus } from '../replica/recovery-status.ts';
 
 /** How long a majority has to confirm a topology, and how often a member that lacks it is asked again. */
 const CONFIRM_MS = 1000;

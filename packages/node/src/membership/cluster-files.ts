@@ -10,8 +10,8 @@ import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { encodeTopology } from '@torc/cluster/topology/codec';
 import type { Topology } from '@torc/cluster/topology/topology';
-import { HeardStarts } from '../replica/starts/heard-starts.ts';
-import { OwnStarts } from '../replica/starts/own-starts.ts';
+import { HeardStarts } from './heard-starts.ts';
+import { OwnStarts } from './own-starts.ts';
 import { AtomicFile } from './atomic-file.ts';
 import { storedTopology } from './topology-file.ts';
 

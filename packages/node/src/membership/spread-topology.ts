@@ -2,7 +2,7 @@
  * How a newer topology gets from node to node: a beat names the epoch; who is behind asks, and is sent the document.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import { runAside } from '@torc/storage/background/run-aside';
+import { runAside } from '@torc/storage/run-aside';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { Peers } from '../peers/peers.ts';

@@ -9,7 +9,7 @@ import type { Random } from '@torc/base/ports/random';
 import type { Connection, ConnectionHandler, Transport } from '@torc/base/ports/transport';
 import { CodecError } from '@torc/base/errors';
 import type { Detector } from '@torc/cluster/failure/detector';
-import { runAside } from '@torc/storage/background/run-aside';
+import { runAside } from '@torc/storage/run-aside';
 import { encodeMessageInto, messageBytes } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { StampSource } from '../time/stamp-source.ts';

@@ -4,8 +4,7 @@
  */
 import { isLive } from '@torc/base/record/fate';
 import type { Engine } from '@torc/storage/engine';
-import { EngineKey } from '@torc/storage/key';
-import type { KeyRange } from '@torc/storage/manifest/edit';
+import { EngineKey, type KeyRange } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import { RecordWalk } from './record-walk.ts';
 import type { RecordStore } from './record-store.ts';

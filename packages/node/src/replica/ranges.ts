@@ -1,7 +1,6 @@
 /** Ranges of engine's keys, as scans and drops name them. */
 import { compareBytes } from '@torc/base/bytes';
-import { KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
-import type { KeyRange } from '@torc/storage/manifest/edit';
+import { KEY_PREFIX_BYTES, type KeyRange, writeKeyPrefix } from '@torc/storage/key';
 
 const LAST_POSITION = 0xffffffff;
 

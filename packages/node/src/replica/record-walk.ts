@@ -5,9 +5,8 @@ import { decodeRecord } from '@torc/base/record/codec';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { Engine } from '@torc/storage/engine';
 import type { Snapshot } from '@torc/storage/read/snapshot';
-import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
-import type { KeyRange } from '@torc/storage/manifest/edit';
-import { AT_ENTRY, NEEDS_DISK, type Cursor, type CursorCode } from '@torc/storage/read/cursor';
+import { EngineKey, KEY_PREFIX_BYTES, type KeyRange, writeKeyPrefix } from '@torc/storage/key';
+import { AT_ENTRY, NEEDS_DISK, type Cursor, type CursorCode } from '@torc/storage/cursor';
 
 /** Where a scan goes on: behind this key of this position. */
 export interface ScanPlace {

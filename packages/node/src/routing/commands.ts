@@ -15,7 +15,7 @@ import type { CommandName } from '@torc/cluster/leader/messages';
 import type { WeakCommand } from '../hints/weak-command.ts';
 import { type LedCommand, type LedOutcome, unknownOutcome } from '../leader/led-command.ts';
 import type { Deadlines } from '../time/deadlines.ts';
-import { rejected } from '../api/outcome.ts';
+import { rejected } from '../outcome.ts';
 import type { EndedHow, RequestCounts } from './request-counts.ts';
 import { Asked } from './asked.ts';
 import type { CommandEnd, SentCommand } from './command-codec.ts';

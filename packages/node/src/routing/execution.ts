@@ -13,7 +13,7 @@ import { nameText } from '@torc/cluster/leader/command-names';
 import type { Leadership } from '@torc/cluster/leader/leadership';
 import type { CommandName } from '@torc/cluster/leader/messages';
 import { isConfirmed, isMet, type Quorum } from '@torc/cluster/quorum/demand';
-import { runAside } from '@torc/storage/background/run-aside';
+import { runAside } from '@torc/storage/run-aside';
 import type { EngineKey } from '@torc/storage/key';
 import type { EngineCopies } from '../leader/engine-copies.ts';
 import type { FrameBatches } from '../leader/frame-batches.ts';

@@ -2,7 +2,7 @@
  * What this node did for requests on single keys since its start. Each key of a batch is one, and a delete is a read and, where
  * there was something, a write. An attempt that was made again elsewhere was carried twice, and ended once.
  */
-import type { RejectionCode } from '../api/outcome.ts';
+import type { RejectionCode } from '../outcome.ts';
 
 export type RequestKind = 'read' | 'write';
 

@@ -19,7 +19,7 @@ import { SKEW_MS } from '../peers/receive-message.ts';
 import type { Peers } from '../peers/peers.ts';
 import { RequestCounts } from './request-counts.ts';
 import type { RingView } from '../membership/ring-view.ts';
-import type { RecoveryStatus } from '../replica/starts/recovery-status.ts';
+import type { RecoveryStatus } from '../replica/recovery-status.ts';
 import type { Asked } from './asked.ts';
 import { Execution, endWithout, type Errand } from './execution.ts';
 import { type CommandsMessage, decodeCommandMessage, type SentCommand } from './command-codec.ts';

@@ -7,7 +7,7 @@ import type { Level } from '@torc/base/level';
 import { EngineKey } from '@torc/storage/key';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { PositionRange } from '@torc/wire/peer/messages';
-import { noBucket, rejected, type Rejected } from '../api/outcome.ts';
+import { noBucket, rejected, type Rejected } from '../outcome.ts';
 import type { Answer, NoReply } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
 import { canElect, reachableReplicas } from '../peers/reachable.ts';

@@ -18,17 +18,9 @@ import { DiskError } from '@torc/base/errors';
 import { Reserve } from '@torc/storage/reserve';
 import { asDiskError } from '../ports/disk-fs-file.ts';
 import { FsDisk, makeDurably } from '../ports/disk-fs.ts';
+import { codeOf } from '../process/error-code.ts';
 import { guarded, guardText, readText, removeGuard } from './lock-guard.ts';
-import {
-  codeOf,
-  type Holder,
-  holderText,
-  LOCK_NAME,
-  nameOf,
-  parseHolder,
-  stateOf,
-  thisProcess,
-} from './lock-holder.ts';
+import { type Holder, holderText, LOCK_NAME, nameOf, parseHolder, stateOf, thisProcess } from './lock-holder.ts';
 import { BEAT_MS, sightHolder, type Sighting, type Watched } from './lock-watch.ts';
 import { keepSpareFiles, withSpareFiles } from '../process/spare-files.ts';
 import { Tenure } from './tenure.ts';

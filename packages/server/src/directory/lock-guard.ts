@@ -11,7 +11,8 @@
  */
 import { mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { codeOf, type Holder, holderText, LOCK_NAME, parseHolder } from './lock-holder.ts';
+import { codeOf } from '../process/error-code.ts';
+import { type Holder, holderText, LOCK_NAME, parseHolder } from './lock-holder.ts';
 import { withSpareFiles } from '../process/spare-files.ts';
 
 const GUARD_NAME = `${LOCK_NAME}.takeover`;

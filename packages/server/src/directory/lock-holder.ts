@@ -10,6 +10,7 @@
 import { readFileSync, readlinkSync, statfsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { codeOf } from '../process/error-code.ts';
 
 export const LOCK_NAME = 'LOCK';
 
@@ -72,11 +73,6 @@ export function stateOf(holder: Holder, directory: string): HolderState {
 export function nameOf({ pid, host, pidNamespace: space, bootId: boot }: Holder): string {
   const isHere = host === '' || (space === pidNamespace() && boot === bootId());
   return isHere ? `process ${pid}` : `process ${pid} in another container or machine, ${JSON.stringify(host)}`;
-}
-
-/** The code of an error of the system, like `ENOENT`; empty for any other error. */
-export function codeOf(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : '';
 }
 
 /** The whole file. Releases that knew no counter read the first four fields. */

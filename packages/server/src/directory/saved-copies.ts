@@ -3,7 +3,7 @@ import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DiskError } from '@torc/base/errors';
 import { CHECKPOINTS } from '@torc/storage/care/checkpoint';
-import type { SavePorts } from '../resp/commands/server/saves.ts';
+import type { SavePorts } from './saves.ts';
 
 export function savedCopies(dataDirectory: string): Pick<SavePorts, 'list' | 'remove'> {
   const folder = join(dataDirectory, CHECKPOINTS);

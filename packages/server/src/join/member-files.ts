@@ -7,7 +7,7 @@ import type { Disk } from '@torc/base/ports/disk';
 import { IDENTITY_FILE, readIdentity } from '@torc/node/membership/identity-file';
 import { readSmallFile } from '@torc/node/membership/small-file';
 import { readTopology } from '@torc/node/membership/topology-file';
-import { decodeStarts } from '@torc/node/replica/starts/start-list';
+import { decodeStarts } from '@torc/node/membership/start-list';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { MEMBERS_FILE, readMembers } from './members-file.ts';
 

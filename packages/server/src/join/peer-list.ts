@@ -6,7 +6,6 @@ import { createHash } from 'node:crypto';
 import { DEFAULT_BUCKETS, type Bucket } from '@torc/node/bucket';
 import type { Expected } from '@torc/node/membership/enrol';
 import { isLoopback } from '../net/loopback.ts';
-import type { MemberAddress } from '../resp/ring/ring-host.ts';
 import { bucketText } from './bucket-text.ts';
 
 /** A peer port is so far above the RESP port, unless the list says where that is. */
@@ -127,4 +126,11 @@ function parseWeight(text: string, node: string): number {
   const weight = Number(text);
   if (/^\d{1,5}$/.test(text) && weight >= 1 && weight <= 65_535) return weight;
   throw new PeerListError(`${node} has the weight ${text}; weights are whole numbers from 1 to 65535`);
+}
+
+/** A member as clients find it. */
+export interface MemberAddress {
+  readonly host: string;
+  readonly respPort: number;
+  readonly peerPort: number;
 }

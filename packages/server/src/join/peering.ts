@@ -1,7 +1,7 @@
 /** The place of a server in a ring: its port for peers, and the addresses of the other members. */
 import type { Bucket } from '@torc/node/bucket';
 import { enrol, MembershipError } from '@torc/node/membership/enrol';
-import type { Membership } from '@torc/node/membership/member';
+import type { Membership } from '@torc/node/member';
 import type { NodePorts } from '@torc/node/compose';
 import type { NodeLog } from '../log/node-log.ts';
 import { PeerRefusals } from '../log/peer-refusals.ts';

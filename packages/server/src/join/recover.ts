@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { NamedReport } from '@torc/node/leader/recovery/recovery';
 import { type StuckPartition, stuckPartitions } from '@torc/node/leader/recovery/stuck-partitions';
 import { AskError, askServer } from '../net/ask-server.ts';
-import type { Status } from '../resp/info/status.ts';
+import type { Status } from '../status.ts';
 
 export type { StuckPartition };
 

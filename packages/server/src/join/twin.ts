@@ -7,7 +7,7 @@
  */
 import { MembershipError } from '@torc/node/membership/enrol';
 import { askServer, AskError, type Endpoint } from '../net/ask-server.ts';
-import type { Status } from '../resp/info/status.ts';
+import type { Status } from '../status.ts';
 import type { ListedMember } from './peer-list.ts';
 
 const WAIT_MS = 1000;

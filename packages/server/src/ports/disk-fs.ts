@@ -26,8 +26,8 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import { assert } from '@torc/base/assert';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
+import { codeOf } from '../process/error-code.ts';
 import { asDiskError, asLinkError, FsFile } from './disk-fs-file.ts';
-import { codeOf } from '../directory/lock-holder.ts';
 import { keepSpareFiles, withSpareFiles } from '../process/spare-files.ts';
 
 const MODE = 0o644;

@@ -3,7 +3,7 @@
  * itself comes first: a client that is turned away comes again, a log that cannot open its next segment stands still.
  */
 import { readdirSync, readFileSync } from 'node:fs';
-import { codeOf } from '../directory/lock-holder.ts';
+import { codeOf } from './error-code.ts';
 import { withSpareFiles } from './spare-files.ts';
 
 /** For logs, flushes, compactions, metrics, and clients that are being turned away. */

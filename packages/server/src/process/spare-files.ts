@@ -3,7 +3,7 @@
  * all that there may be. A full table of open files says nothing of the disk, and must not end what writes to it.
  */
 import { closeSync, openSync } from 'node:fs';
-import { codeOf } from '../directory/lock-holder.ts';
+import { codeOf } from './error-code.ts';
 
 /** Of each thread. */
 export const SPARE_FILES = 8;

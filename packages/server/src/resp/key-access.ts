@@ -2,7 +2,7 @@
  * Reads and writes of the key that an argument names, with what the reply waits for noted: a command that goes through here
  * cannot answer before the sync that it rests on.
  */
-import { KEEP, WRITE, type Change } from '@torc/node/api/keyspace';
+import { KEEP, WRITE, type Change } from '@torc/node/replica/keyspace';
 import type { NextVersion, ReadView } from '@torc/node/replica/views';
 import { showRead } from './ring/read-there.ts';
 import type { Session } from './session.ts';

@@ -23,7 +23,7 @@ import type { RingHost } from './ring/ring-host.ts';
 import { processInfo } from './info/process-info.ts';
 import { TurnQueue } from './connection/turn-queue.ts';
 import { readInPlace } from '../net/read-in-place.ts';
-import { Saves, type SavePorts } from './commands/server/saves.ts';
+import { Saves, type SavePorts } from '../directory/saves.ts';
 import { ScanCursors } from './commands/keys/scan-cursors.ts';
 
 export interface RespServerOptions {

@@ -2,7 +2,7 @@
 import type { ClientPause } from './clients/client-pause.ts';
 import type { ClientFacts } from './clients/clients.ts';
 import type { CommandStats } from './info/command-stats.ts';
-import type { Saves } from './commands/server/saves.ts';
+import type { Saves } from '../directory/saves.ts';
 import type { ScanCursors } from './commands/keys/scan-cursors.ts';
 
 export interface Traffic {

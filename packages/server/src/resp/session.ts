@@ -3,7 +3,7 @@
  */
 import { cutCopy } from '@torc/base/slab';
 import type { TorcNode } from '@torc/node/node';
-import type { Keyspace } from '@torc/node/api/keyspace';
+import type { Keyspace } from '@torc/node/replica/keyspace';
 import { NextVersion, ReadView } from '@torc/node/replica/views';
 import type { Level } from '@torc/node/api/ring-api';
 import { printableText } from '@torc/base/bytes';

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import type { Status } from '../../src/resp/info/status.ts';
+import type { Status } from '../../src/status.ts';
 import { freePorts } from '../support/free-ports.ts';
 import { torcOnly } from '../support/launch.ts';
 import { RawClient } from '../support/raw-client.ts';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { writeIdentity } from '@torc/node/membership/identity-file';
-import { encodeStarts } from '@torc/node/replica/starts/start-list';
+import { encodeStarts } from '@torc/node/membership/start-list';
 import { FsDisk } from '../../src/ports/disk-fs.ts';
 import { damagedMemberFiles } from '../../src/join/member-files.ts';
 

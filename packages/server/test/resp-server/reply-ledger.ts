@@ -5,7 +5,7 @@
  * number of their SET, so that what is shown names who wrote it. A key is deleted by one connection only: then its n-th
  * DEL to run is its n-th DEL sent.
  */
-import type { Keyspace } from '@torc/node/api/keyspace';
+import type { Keyspace } from '@torc/node/replica/keyspace';
 import type { TorcNode } from '@torc/node/node';
 import { ReadView } from '@torc/node/replica/views';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';

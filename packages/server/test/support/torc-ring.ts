@@ -1,5 +1,5 @@
 /** A ring of Torc processes on free ports of this machine: one that can be killed and started again in the middle. */
-import type { Status } from '../../src/resp/info/status.ts';
+import type { Status } from '../../src/status.ts';
 import { freePorts } from './free-ports.ts';
 import { RawClient } from './raw-client.ts';
 import { cliLine } from './redis-cli.ts';

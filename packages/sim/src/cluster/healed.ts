@@ -1,6 +1,6 @@
 /** The state that a ring must reach by itself once all faults have ended. */
 import { DamageError } from '@torc/base/errors';
-import type { Member } from '@torc/node/membership/member';
+import type { Member } from '@torc/node/member';
 import { nameOf, type BucketKey } from './buckets.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { SimMember } from './sim-member.ts';

@@ -6,7 +6,7 @@ import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { NodeOptions } from '@torc/node/options';
 import type { NodeListener } from '@torc/node/node';
 import { compose } from '@torc/node/compose';
-import type { Member, Membership } from '@torc/node/membership/member';
+import type { Member, Membership } from '@torc/node/member';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { SimClock } from '../clock.ts';
 import { Crash } from '../crash.ts';

@@ -3,7 +3,7 @@ import { asciiBytes } from '@torc/base/bytes';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import type { TorcRecord } from '@torc/base/record/record';
-import type { Keyspace } from '@torc/node/api/keyspace';
+import type { Keyspace } from '@torc/node/replica/keyspace';
 import type { CommandResult, CommandRunner } from '@torc/node/leader/led-command';
 import type { TorcNode } from '@torc/node/node';
 import { NextVersion, ReadView } from '@torc/node/replica/views';

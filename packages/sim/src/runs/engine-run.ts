@@ -20,7 +20,7 @@ import { Engine } from '@torc/storage/engine';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import type { EngineOptions } from '@torc/storage/options';
-import { AT_END, NEEDS_DISK, type Cursor } from '@torc/storage/read/cursor';
+import { AT_END, NEEDS_DISK, type Cursor } from '@torc/storage/cursor';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
 import { SimClock } from '../clock.ts';

@@ -1,7 +1,7 @@
 /** Carries out the steps of a script on a running node. */
 import { asciiBytes } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
-import { KEEP, WRITE, type Change } from '@torc/node/api/keyspace';
+import { KEEP, WRITE, type Change } from '@torc/node/replica/keyspace';
 import type { TorcNode } from '@torc/node/node';
 import { NextVersion, ReadView } from '@torc/node/replica/views';
 import { Crash } from '../crash.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { Elections } from '@torc/cluster/leader/elections';
 import { Leadership } from '@torc/cluster/leader/leadership';
-import { Keyspace } from '@torc/node/api/keyspace';
+import { Keyspace } from '@torc/node/replica/keyspace';
 import { WeakCommand } from '@torc/node/hints/weak-command';
 import { HintRecords } from '@torc/node/leader/copies/hint-records';
 import { EngineCopies } from '@torc/node/leader/engine-copies';

@@ -6,7 +6,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import type { NewMember } from '@torc/cluster/topology/edits';
 import type { DcCopies } from '@torc/cluster/topology/topology';
 import type { Level } from '@torc/base/level';
-import type { Member } from '@torc/node/membership/member';
+import type { Member } from '@torc/node/member';
 import { ClusterWorld, topologyOf } from '../../src/cluster/cluster-world.ts';
 import type { Answer, SimRequest } from '../../src/cluster/sim-server.ts';
 import { recordAt, valuesIn } from '../../src/cluster/sim-runner.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { asciiBytes } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
 import { overlap, positionRange } from '@torc/node/replica/ranges';
-import type { KeyRange } from '@torc/storage/manifest/edit';
+import type { KeyRange } from '@torc/storage/key';
 import { tableBlocks } from '@torc/storage/sstable/table-blocks';
 import { BLOCK_DATA } from '@torc/storage/sstable/table-format';
 import { SimCompressor } from '../../src/compressor.ts';

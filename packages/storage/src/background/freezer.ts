@@ -9,7 +9,7 @@ import type { EngineParts, EnginePorts } from '../engine-parts.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 import type { HeldMemtable } from '../memtable/memtable-set.ts';
 import type { EngineOptions } from '../options.ts';
-import { runAside } from './run-aside.ts';
+import { runAside } from '../run-aside.ts';
 
 /** So many small segments (each start begins one) are worth a flush of their own. */
 const MAX_SEGMENTS = 64;

@@ -7,8 +7,9 @@
  */
 import { DamageError, DiskError, ExecutorError, Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
-import type { DamagedBlock, ScrubJob, ScrubResult } from '../jobs/job-codec.ts';
-import type { KeyRange } from '../manifest/edit.ts';
+import type { DamagedBlock } from '../inspect/table-check.ts';
+import type { ScrubJob, ScrubResult } from '../jobs/job-codec.ts';
+import type { KeyRange } from '../key.ts';
 import { rangeOfTable } from '../sstable/table-blocks.ts';
 import type { LiveTable } from '../version/version.ts';
 import { isKnownDamage } from '../version/key-ranges.ts';

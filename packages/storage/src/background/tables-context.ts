@@ -5,7 +5,7 @@ import type { Probe } from '@torc/base/ports/probe';
 import type { DroppedCount } from '../compaction/count-dropped.ts';
 import type { CompactionPlan } from '../compaction/planner.ts';
 import type { ForgetRule } from '../compaction/forget-rule.ts';
-import type { KeyRange } from '../manifest/edit.ts';
+import type { KeyRange } from '../key.ts';
 import type { Manifest } from '../manifest/manifest.ts';
 import type { MemtableSet } from '../memtable/memtable-set.ts';
 import type { EngineOptions } from '../options.ts';

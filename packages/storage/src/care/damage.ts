@@ -6,7 +6,8 @@
  */
 import type { DamageError } from '@torc/base/errors';
 import type { Engine } from '../engine.ts';
-import type { KeyRange, PlacedTable } from '../manifest/edit.ts';
+import type { KeyRange } from '../key.ts';
+import type { PlacedTable } from '../manifest/edit.ts';
 import { coversAll, withRange } from '../version/key-ranges.ts';
 
 /** Marks the keys that a damaged block may hold. False when it cannot be told which those are. */

@@ -5,9 +5,10 @@
 import { Refusal } from '@torc/base/errors';
 import { winnerIsTombstone } from '@torc/base/record/single';
 import type { Engine } from '../engine.ts';
-import type { KeyRange, PlacedTable, VersionEdit } from '../manifest/edit.ts';
+import type { KeyRange } from '../key.ts';
+import type { PlacedTable, VersionEdit } from '../manifest/edit.ts';
 import type { HeldMemtable } from '../memtable/memtable-set.ts';
-import { AT_END, NEEDS_DISK, type Cursor } from '../read/cursor.ts';
+import { AT_END, NEEDS_DISK, type Cursor } from '../cursor.ts';
 import { addCounts, hasNewer } from '../compaction/count-dropped.ts';
 import { coversAll, meets, withRange } from '../version/key-ranges.ts';
 

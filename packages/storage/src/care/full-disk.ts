@@ -4,7 +4,7 @@
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
-import { runAside } from '../background/run-aside.ts';
+import { runAside } from '../run-aside.ts';
 import type { Reserve } from '../reserve.ts';
 
 /** How often a full disk is tried again. */

@@ -5,7 +5,7 @@
  */
 import { readU32 } from '@torc/base/bytes';
 import { DiskError } from '@torc/base/errors';
-import { runAside } from '../background/run-aside.ts';
+import { runAside } from '../run-aside.ts';
 import type { BatchBuffer } from './batch-buffer.ts';
 import type { CleanEnd } from './clean-end.ts';
 import {

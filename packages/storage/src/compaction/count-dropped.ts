@@ -7,7 +7,7 @@ import { EngineKey, KEY_PREFIX_BYTES } from '../key.ts';
 import { keyHash } from '../key-hash.ts';
 import type { Manifest } from '../manifest/manifest.ts';
 import type { MemtableSet } from '../memtable/memtable-set.ts';
-import type { BlockWant } from '../read/cursor.ts';
+import type { BlockWant } from '../cursor.ts';
 import type { BlockStore } from '../read/block-store.ts';
 import { NEEDS_DISK, NOT_HERE, TableLookup } from '../sstable/table-lookup.ts';
 import type { ValueCounts } from '../value-counts.ts';

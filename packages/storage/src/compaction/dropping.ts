@@ -4,9 +4,8 @@
  * key waits, for one edit of the manifest.
  */
 import { Refusal } from '@torc/base/errors';
-import type { KeyRange } from '../manifest/edit.ts';
 import { isInRanges } from '../version/version.ts';
-import { KEY_PREFIX_BYTES, writeKeyPrefix, type EngineKey } from '../key.ts';
+import { type EngineKey, KEY_PREFIX_BYTES, type KeyRange, writeKeyPrefix } from '../key.ts';
 
 export class Dropping {
   readonly #keys = new Set<string>();

@@ -10,7 +10,7 @@ import { DamageError } from '@torc/base/errors';
 import { winnerIsTombstone } from '@torc/base/record/single';
 import { ENTRY_WHOLE } from '../commit-log/entry.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
-import { AT_END, NEEDS_DISK, type Cursor, type CursorCode } from '../read/cursor.ts';
+import { AT_END, NEEDS_DISK, type Cursor, type CursorCode } from '../cursor.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { isForgettable, type ForgetRule } from './forget-rule.ts';
 

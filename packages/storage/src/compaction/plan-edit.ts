@@ -2,7 +2,8 @@
  * What a finished compaction step changes: its outputs come; an input goes when nothing of it is left outside the range,
  * else it gets the range as a hole.
  */
-import type { KeyRange, PlacedTable, VersionEdit } from '../manifest/edit.ts';
+import type { KeyRange } from '../key.ts';
+import type { PlacedTable, VersionEdit } from '../manifest/edit.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { coversAll, withRange } from '../version/key-ranges.ts';
 import type { CompactionPlan } from './planner.ts';

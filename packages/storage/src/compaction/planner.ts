@@ -10,7 +10,7 @@
  *
  * Invariant: the inputs of a step are neighbours in age. What is newer than them stays above the output, what is older below.
  */
-import type { KeyRange } from '../manifest/edit.ts';
+import type { KeyRange } from '../key.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { coversAll, meets } from '../version/key-ranges.ts';
 import { sumOf, type Run } from '../version/version.ts';

@@ -2,10 +2,10 @@
  * Slices of the key space, the steps of a sweep: each takes whole tables of the bottom, and what lies above them. Where there is no
  * table of the bottom, before the first sweep or between two of them, a slice may end anywhere.
  */
-import type { KeyRange } from '../manifest/edit.ts';
+import { compareKeys, type KeyRange } from '../key.ts';
 import { firstOutside, rangeOf } from '../version/key-ranges.ts';
 import { behind } from '../sstable/separators.ts';
-import { compareKeys, sumOf, type LiveTable, type Run } from '../version/version.ts';
+import { type LiveTable, type Run, sumOf } from '../version/version.ts';
 import { bytesWithin, cutsFrom } from './spread.ts';
 
 export interface Slice {

@@ -2,7 +2,7 @@
  * How the bytes of tables are spread over their keys, as finely as top indexes say it without a read: by partitions of at most
  * 4 Ki entries or 2 MiB. A range that ends within a partition is taken to have half of it.
  */
-import type { KeyRange } from '../manifest/edit.ts';
+import { compareKeys, type KeyRange } from '../key.ts';
 import {
   handleBytes,
   handleOffset,
@@ -13,7 +13,7 @@ import {
   TOP_INDEX_HANDLE,
 } from '../sstable/index-block.ts';
 import { separatorAt } from '../sstable/separators.ts';
-import { compareKeys, type LiveTable, type Run } from '../version/version.ts';
+import type { LiveTable, Run } from '../version/version.ts';
 
 const NO_KEY = new Uint8Array(0);
 

@@ -2,8 +2,7 @@
 import { printableText, readU32BigEndian } from '@torc/base/bytes';
 import { hexText } from '@torc/base/hex';
 import { positionOf } from '@torc/base/position';
-import { KEY_PREFIX_BYTES } from '../key.ts';
-import type { KeyRange } from '../manifest/edit.ts';
+import { KEY_PREFIX_BYTES, type KeyRange } from '../key.ts';
 
 const SHOWN_BYTES = 40;
 

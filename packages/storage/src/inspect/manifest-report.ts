@@ -2,10 +2,10 @@
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { manifestName } from '../commit-log/names.ts';
+import { compareKeys } from '../key.ts';
 import { applyEdit, emptyContents } from '../manifest/contents.ts';
 import type { ManifestContents, PlacedTable } from '../manifest/edit.ts';
 import { readManifest, type ManifestReading } from '../manifest/read-manifest.ts';
-import { compareKeys } from '../version/version.ts';
 import { MAX_LOG_FILE_BYTES, placedFaultText, sizeOf } from './files.ts';
 
 export interface RunReport {

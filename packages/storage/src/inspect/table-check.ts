@@ -9,10 +9,8 @@ import { compareBytes } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import { filterIsSound, filterMayContain } from '../filter/bloom.ts';
-import type { DamagedBlock } from '../jobs/job-codec.ts';
-import { KEY_PREFIX_BYTES } from '../key.ts';
+import { KEY_PREFIX_BYTES, type KeyRange } from '../key.ts';
 import { keyHash } from '../key-hash.ts';
-import type { KeyRange } from '../manifest/edit.ts';
 import { readBlockNow } from '../sstable/block-io.ts';
 import { rangeOfTable, tableBlocks, type TableBlock } from '../sstable/table-blocks.ts';
 import { addFacts, noFacts, type TableFacts } from '../sstable/table-facts.ts';
@@ -22,6 +20,13 @@ import type { Table } from '../sstable/table.ts';
 import { faultText } from './files.ts';
 import { decodeOrSay } from './shown-entry.ts';
 import { StrictBlock } from './strict-block.ts';
+
+/** A block that did not check out, and the keys that it may have held. */
+export interface DamagedBlock {
+  readonly offset: number;
+  readonly detail: string;
+  readonly range: KeyRange;
+}
 
 export type HashKeys = Pick<TableSettings, 'hashKey0' | 'hashKey1'>;
 

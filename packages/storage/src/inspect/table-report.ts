@@ -1,6 +1,5 @@
 /** One table, looked at offline: what it says of itself, how its blocks are stored, how good its filters are. */
 import { DamageError, DiskError } from '@torc/base/errors';
-import type { DamagedBlock } from '../jobs/job-codec.ts';
 import { readBlockNow } from '../sstable/block-io.ts';
 import { tableName } from '../sstable/names.ts';
 import { tableBlocks, type TableBlock } from '../sstable/table-blocks.ts';
@@ -12,7 +11,7 @@ import { reportFilters, type FilterReport } from './filter-report.ts';
 import type { InspectOptions, InspectPorts } from './inspect-ports.ts';
 import { showEntry, type ShownEntry } from './shown-entry.ts';
 import { StrictBlock } from './strict-block.ts';
-import { describeDamage, type HashKeys } from './table-check.ts';
+import { type DamagedBlock, describeDamage, type HashKeys } from './table-check.ts';
 
 export interface CodecShare {
   readonly codec: number;

@@ -5,7 +5,7 @@ import { assert } from '@torc/base/assert';
 import { DiskError } from '@torc/base/errors';
 import { MergeCursor } from '../read/merge-cursor.ts';
 import { BoundedCursor } from '../read/bounded-cursor.ts';
-import type { Cursor } from '../read/cursor.ts';
+import type { Cursor } from '../cursor.ts';
 import { RecordFold } from '../read/fold.ts';
 import { RunCursor } from '../read/run-cursor.ts';
 import { SplitOutput, TableMerge } from '../compaction/merge-tables.ts';

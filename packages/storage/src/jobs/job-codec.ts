@@ -4,7 +4,8 @@
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { hexBytes, hexText } from '@torc/base/hex';
-import type { KeyRange } from '../manifest/edit.ts';
+import type { DamagedBlock } from '../inspect/table-check.ts';
+import type { KeyRange } from '../key.ts';
 import type { TableMeta, TableSettings } from '../sstable/table-meta.ts';
 
 /** Words of the control buffer, the first of a job's shared buffers: the engine writes, the worker looks now and then. */
@@ -88,13 +89,6 @@ export interface ScrubResult {
   readonly damaged: readonly DamagedBlock[];
   /** Blocks that the disk did not give. */
   readonly unreadable: number;
-}
-
-/** A block that did not check out, and the keys that it may have held. */
-export interface DamagedBlock {
-  readonly offset: number;
-  readonly detail: string;
-  readonly range: KeyRange;
 }
 
 export function encodeJob(job: unknown): Uint8Array {

@@ -8,9 +8,10 @@
 import { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
 import { CodecError } from '@torc/base/errors';
+import type { KeyRange } from '../key.ts';
 import { META_NUMBERS, type MetaNumbers } from '../sstable/table-meta.ts';
 import { splitState, stateWithEnd } from './clean-end-state.ts';
-import type { KeyRange, PlacedTable, VersionEdit } from './edit.ts';
+import type { PlacedTable, VersionEdit } from './edit.ts';
 
 export const TAG_HASH_KEYS = 1;
 export const TAG_PUT = 2;

@@ -3,13 +3,8 @@
  * the manifest: all of it counts or none.
  */
 import type { CleanEnd } from '../commit-log/clean-end.ts';
+import type { KeyRange } from '../key.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
-
-/** A range of engine's keys, `from` inclusive, `to` exclusive; an absent `to` means the end. */
-export interface KeyRange {
-  readonly from: Uint8Array;
-  readonly to?: Uint8Array;
-}
 
 /**
  * A table and its place. Tables of one rank are one run: sorted, disjoint. A higher rank is newer. Rank 0 is the bottom.

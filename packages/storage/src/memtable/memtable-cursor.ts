@@ -7,7 +7,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, AT_ENTRY, type BlockWant, type Cursor, type CursorCode } from '../read/cursor.ts';
+import { AT_END, AT_ENTRY, type BlockWant, type Cursor, type CursorCode } from '../cursor.ts';
 import { MEMTABLE_PARTS, type Memtable } from './memtable.ts';
 
 const NO_BYTES = new Uint8Array(0);

@@ -16,7 +16,7 @@ import { BlockRoom, readBlockInto, readBlockLater, readBlockNow } from '../sstab
 import type { BlockHandle, BlockOwner, BlockSource } from '../sstable/block-source.ts';
 import type { Table } from '../sstable/table.ts';
 import { TurnPace } from '../turn-pace.ts';
-import type { BlockWant } from './cursor.ts';
+import type { BlockWant } from '../cursor.ts';
 
 export interface BlockStorePorts {
   readonly clock: Clock;

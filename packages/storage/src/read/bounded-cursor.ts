@@ -3,8 +3,8 @@
  * into windows, the ranges that are seen. From one window to the next it seeks: what lies between is never stepped through.
  */
 import { compareBytes } from '@torc/base/bytes';
-import type { KeyRange } from '../manifest/edit.ts';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from './cursor.ts';
+import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from '../cursor.ts';
+import type { KeyRange } from '../key.ts';
 import type { KeyBuffer } from './key-buffer.ts';
 import { FINISHED, Unfinished } from './unfinished.ts';
 

@@ -20,7 +20,7 @@ import type { BlockHandle, BlockOwner, BlockSource } from '../sstable/block-sour
 import { TableLookup } from '../sstable/table-lookup.ts';
 import type { TableShelf, Version } from '../version/table-shelf.ts';
 import { isInRanges, tableFor, type LiveTable, type Run } from '../version/version.ts';
-import type { BlockWant } from './cursor.ts';
+import type { BlockWant } from '../cursor.ts';
 import { RecordFold } from './fold.ts';
 import type { ReadTrace } from './read-trace.ts';
 import {

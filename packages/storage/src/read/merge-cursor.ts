@@ -13,7 +13,7 @@
  */
 import { compareBytes } from '@torc/base/bytes';
 import { KEY_PREFIX_BYTES } from '../key.ts';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from './cursor.ts';
+import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from '../cursor.ts';
 import { RecordFold } from './fold.ts';
 import type { KeyBuffer } from './key-buffer.ts';
 import { FINISHED, Unfinished } from './unfinished.ts';

@@ -6,7 +6,7 @@ import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { EngineParts } from '../engine-parts.ts';
 import type { EngineKey } from '../key.ts';
-import type { BlockWant, Cursor } from './cursor.ts';
+import type { BlockWant, Cursor } from '../cursor.ts';
 import { ABSENT, FOUND, NEEDS_DISK } from './lookup.ts';
 import { NEEDS_LOAD } from './needs-disk.ts';
 import type { ReadTrace } from './read-trace.ts';

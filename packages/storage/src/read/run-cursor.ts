@@ -3,7 +3,7 @@
  * time, so that a run of a thousand tables costs no more than the one in use.
  */
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from './cursor.ts';
+import { AT_END, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from '../cursor.ts';
 import type { KeyBuffer } from './key-buffer.ts';
 import { FINISHED, Unfinished } from './unfinished.ts';
 import { MergeCursor } from './merge-cursor.ts';

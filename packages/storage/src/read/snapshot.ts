@@ -3,12 +3,12 @@
  * tables and memtables that it reads from going away, and holds no lock.
  */
 import { assert } from '@torc/base/assert';
+import type { KeyRange } from '../key.ts';
 import { BoundedCursor } from './bounded-cursor.ts';
-import type { Cursor } from './cursor.ts';
+import type { Cursor } from '../cursor.ts';
 import { MergeCursor } from './merge-cursor.ts';
 import { RunCursor } from './run-cursor.ts';
 import type { EngineParts } from '../engine-parts.ts';
-import type { KeyRange } from '../manifest/edit.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 import { MemtableCursor } from '../memtable/memtable-cursor.ts';
 import type { HeldMemtable } from '../memtable/memtable-set.ts';

@@ -2,8 +2,7 @@
  * Which blocks of a table lie in a hole as a whole: a walk passes them over and never reads them. That matters where the
  * hole is there because the block is damaged; elsewhere it saves reading.
  */
-import type { KeyRange } from '../manifest/edit.ts';
-import { compareKeys } from '../version/version.ts';
+import { compareKeys, type KeyRange } from '../key.ts';
 import { INDEX_ENTRY_BYTES, indexCount, TOP_ENTRY_BYTES } from './index-block.ts';
 import { behind, separatorAt } from './separators.ts';
 import type { Table } from './table.ts';

@@ -8,7 +8,7 @@
 import { compareBytes, equalBytes } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
-import type { KeyRange } from '../manifest/edit.ts';
+import type { KeyRange } from '../key.ts';
 import { readBlockNow, type TypedHandle } from './block-io.ts';
 import {
   handleBytes,

@@ -8,8 +8,8 @@
  */
 import { assert } from '@torc/base/assert';
 import { DamageError } from '@torc/base/errors';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from '../read/cursor.ts';
-import type { KeyRange } from '../manifest/edit.ts';
+import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from '../cursor.ts';
+import type { KeyRange } from '../key.ts';
 import { BlockCursor } from './block-cursor.ts';
 import { BlockHoles } from './block-holes.ts';
 import type { BlockSource } from './block-source.ts';

@@ -1,10 +1,10 @@
 /** A point lookup in a table: what is asked, what came out, and how. One object serves many lookups, one after another. */
-import type { BlockWant } from '../read/cursor.ts';
+import type { BlockWant } from '../cursor.ts';
 
 export const NOT_HERE = 0;
 export const FOUND = 1;
 /** As the cursors' `NEEDS_DISK`. */
-export { NEEDS_DISK } from '../read/cursor.ts';
+export { NEEDS_DISK } from '../cursor.ts';
 
 export type FindCode = 0 | 1 | 2;
 

@@ -1,6 +1,6 @@
 /** Lists of ranges of engine's keys: sorted, disjoint, none empty. */
-import type { KeyRange, PlacedTable } from '../manifest/edit.ts';
-import { compareKeys } from './version.ts';
+import { compareKeys, type KeyRange } from '../key.ts';
+import type { PlacedTable } from '../manifest/edit.ts';
 
 /** The list with one range more; ranges that overlap or touch become one. */
 export function withRange(ranges: readonly KeyRange[], added: KeyRange): KeyRange[] {

@@ -5,7 +5,8 @@
  * rank) is newer.
  */
 import { compareBytes } from '@torc/base/bytes';
-import type { KeyRange, PlacedTable } from '../manifest/edit.ts';
+import { compareKeys, type KeyRange } from '../key.ts';
+import type { PlacedTable } from '../manifest/edit.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import type { Table } from '../sstable/table.ts';
 
@@ -66,8 +67,4 @@ export function isInRanges(ranges: readonly KeyRange[], key: Uint8Array, start: 
     if (to === undefined || compareBytes(key, start, end, to, 0, to.length) < 0) return true;
   }
   return false;
-}
-
-export function compareKeys(a: Uint8Array, b: Uint8Array): number {
-  return compareBytes(a, 0, a.length, b, 0, b.length);
 }

@@ -9,7 +9,7 @@ import type { TablesContext } from '../../src/background/tables-context.ts';
 import { decodeJob, type ScrubJob } from '../../src/jobs/job-codec.ts';
 import { KnownKeys } from '../../src/filter/known-keys.ts';
 import { storageJobs } from '../../src/jobs.ts';
-import type { KeyRange } from '../../src/manifest/edit.ts';
+import type { KeyRange } from '../../src/key.ts';
 import { DEFAULT_ENGINE_OPTIONS } from '../../src/options.ts';
 import { TableShelf } from '../../src/version/table-shelf.ts';
 import { withRange } from '../../src/version/key-ranges.ts';

@@ -5,7 +5,7 @@ import { LogFile } from '../../src/commit-log/log-file.ts';
 import { logName } from '../../src/commit-log/names.ts';
 import type { Engine } from '../../src/engine.ts';
 import { KEY_PREFIX_BYTES } from '../../src/key.ts';
-import { AT_ENTRY } from '../../src/read/cursor.ts';
+import { AT_ENTRY } from '../../src/cursor.ts';
 import { keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
 
 /** The directory of a node whose next batch has this number. */

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import type { Engine } from '../../src/engine.ts';
-import type { KeyRange } from '../../src/manifest/edit.ts';
+import type { KeyRange } from '../../src/key.ts';
 import { NEEDS_LOAD } from '../../src/read/needs-disk.ts';
 import { keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
 

@@ -11,7 +11,7 @@ import { writeKeyPrefix } from '../../src/key.ts';
 import { CHUNK_BYTES, ChunkPool } from '../../src/memtable/chunk-pool.ts';
 import { Memtable } from '../../src/memtable/memtable.ts';
 import { MemtableCursor, MemtableOrder } from '../../src/memtable/memtable-cursor.ts';
-import { AT_END, AT_ENTRY, type CursorCode } from '../../src/read/cursor.ts';
+import { AT_END, AT_ENTRY, type CursorCode } from '../../src/cursor.ts';
 import { keyOf } from '../support/world.ts';
 
 const LONG = 3000;

@@ -1,6 +1,6 @@
 /** A cursor over entries that are in memory anyway, as objects: few of them, or none. Never needs the disk. */
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, AT_ENTRY, type BlockWant, type Cursor, type CursorCode } from '../../src/read/cursor.ts';
+import { AT_END, AT_ENTRY, type BlockWant, type Cursor, type CursorCode } from '../../src/cursor.ts';
 
 export interface ArrayEntry {
   readonly key: Uint8Array;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { KeyRange } from '../../src/manifest/edit.ts';
+import type { KeyRange } from '../../src/key.ts';
 import type { ArrayEntry } from './array-cursor.ts';
 import { BoundedCursor } from '../../src/read/bounded-cursor.ts';
 import { ALWAYS, allOf, delaysOf, FlakyCursor, NEVER } from './flaky-cursor.ts';

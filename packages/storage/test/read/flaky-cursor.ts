@@ -8,7 +8,7 @@
  */
 import assert from 'node:assert/strict';
 import { ArrayCursor, type ArrayEntry } from './array-cursor.ts';
-import { AT_ENTRY, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from '../../src/read/cursor.ts';
+import { AT_ENTRY, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from '../../src/cursor.ts';
 
 /** How many times a call answers `NEEDS_DISK` before it goes on. */
 export type Delays = () => number;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AT_ENTRY } from '../../src/read/cursor.ts';
+import { AT_ENTRY } from '../../src/cursor.ts';
 import { KeyBuffer } from '../../src/read/key-buffer.ts';
 import { MergeCursor } from '../../src/read/merge-cursor.ts';
 import { ALWAYS, entryAt, FlakyCursor, settled } from './flaky-cursor.ts';

@@ -4,7 +4,7 @@ import { DamageError } from '@torc/base/errors';
 import { InvariantError } from '@torc/base/assert';
 import fc from 'fast-check';
 import { ENTRY_PART, ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
-import { AT_END, AT_ENTRY, NEEDS_DISK } from '../../src/read/cursor.ts';
+import { AT_END, AT_ENTRY, NEEDS_DISK } from '../../src/cursor.ts';
 import { RecordFold } from '../../src/read/fold.ts';
 import { MergeCursor } from '../../src/read/merge-cursor.ts';
 import { ALWAYS, delaysOf, entryAt, FlakyCursor, NEVER, settled, type Delays } from './flaky-cursor.ts';

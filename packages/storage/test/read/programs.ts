@@ -9,7 +9,7 @@ import { mergeRecords } from '@torc/base/record/merge';
 import fc from 'fast-check';
 import { ENTRY_PART, ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
 import { ArrayCursor, type ArrayEntry } from './array-cursor.ts';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type Cursor, type CursorCode } from '../../src/read/cursor.ts';
+import { AT_END, AT_ENTRY, NEEDS_DISK, type Cursor, type CursorCode } from '../../src/cursor.ts';
 import { blockOf, entryAt, settled } from './flaky-cursor.ts';
 import { historyOf } from './history.ts';
 

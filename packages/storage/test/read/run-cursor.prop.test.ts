@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import type { ArrayEntry } from './array-cursor.ts';
-import { AT_END, AT_ENTRY } from '../../src/read/cursor.ts';
+import { AT_END, AT_ENTRY } from '../../src/cursor.ts';
 import { RunCursor, type RunTable } from '../../src/read/run-cursor.ts';
 import { ALWAYS, delaysOf, FlakyCursor, NEVER, type Delays } from './flaky-cursor.ts';
 import { anyDelays, anyEntries, anyProgram, KEYS, runProgram } from './programs.ts';

@@ -13,7 +13,7 @@ import { Scheduler } from '@torc/sim/scheduler';
 import { ENTRY_PART, ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
 import { keyHash } from '../../src/key-hash.ts';
 import { KEY_PREFIX_BYTES, writeKeyPrefix } from '../../src/key.ts';
-import { NEEDS_DISK, type BlockWant } from '../../src/read/cursor.ts';
+import { NEEDS_DISK, type BlockWant } from '../../src/cursor.ts';
 import { readBlockNow } from '../../src/sstable/block-io.ts';
 import type { BlockHandle, BlockOwner, BlockSource } from '../../src/sstable/block-source.ts';
 import type { PartitionLimits } from '../../src/sstable/limits.ts';

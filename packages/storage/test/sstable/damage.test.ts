@@ -6,7 +6,7 @@ import { DamageError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import { SimRandom } from '@torc/sim/random';
 import { BoundedCursor } from '../../src/read/bounded-cursor.ts';
-import { AT_END, NEEDS_DISK } from '../../src/read/cursor.ts';
+import { AT_END, NEEDS_DISK } from '../../src/cursor.ts';
 import { checkBlock } from '../../src/sstable/block-io.ts';
 import type { BlockHandle, BlockOwner, BlockSource } from '../../src/sstable/block-source.ts';
 import { MAX_RAW_BLOCK_BYTES } from '../../src/sstable/limits.ts';

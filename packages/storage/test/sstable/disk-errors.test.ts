@@ -8,7 +8,7 @@ import { SimRandom } from '@torc/sim/random';
 import { readBlockLater } from '../../src/sstable/block-io.ts';
 import { WRITE_PIECE_BYTES } from '../../src/sstable/limits.ts';
 import { tableName, tableNumbers } from '../../src/sstable/names.ts';
-import type { BlockWant } from '../../src/read/cursor.ts';
+import type { BlockWant } from '../../src/cursor.ts';
 import { TableLookup } from '../../src/sstable/table-lookup.ts';
 import { TableWriter } from '../../src/sstable/table-writer.ts';
 import {

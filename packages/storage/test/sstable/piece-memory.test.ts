@@ -6,7 +6,7 @@ import { SILENT_PROBE } from '@torc/base/ports/probe';
 import { SimRandom } from '@torc/sim/random';
 import { ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
 import { ReadAhead } from '../../src/jobs/read-ahead.ts';
-import { AT_END } from '../../src/read/cursor.ts';
+import { AT_END } from '../../src/cursor.ts';
 import { PIECE_BYTES, PieceMemory } from '../../src/sstable/piece-memory.ts';
 import { TableCursor } from '../../src/sstable/table-cursor.ts';
 import { TableWriter } from '../../src/sstable/table-writer.ts';

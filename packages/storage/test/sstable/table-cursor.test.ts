@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { AT_END, AT_ENTRY, NEEDS_DISK } from '../../src/read/cursor.ts';
+import { AT_END, AT_ENTRY, NEEDS_DISK } from '../../src/cursor.ts';
 import { TableCursor } from '../../src/sstable/table-cursor.ts';
 import {
   type Entry,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type CursorCode } from '../../src/read/cursor.ts';
+import { AT_END, AT_ENTRY, NEEDS_DISK, type CursorCode } from '../../src/cursor.ts';
 import { PARTITION_LIMITS } from '../../src/sstable/limits.ts';
 import { TableCursor } from '../../src/sstable/table-cursor.ts';
 import type { TableMeta, TableSettings } from '../../src/sstable/table-meta.ts';

@@ -9,7 +9,7 @@ import { LOSS_MODES } from '@torc/sim/disk/loss';
 import { SimRandom } from '@torc/sim/random';
 import type { Engine } from '../../src/engine.ts';
 import type { EngineOptions } from '../../src/options.ts';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type Cursor, type CursorCode } from '../../src/read/cursor.ts';
+import { AT_END, AT_ENTRY, NEEDS_DISK, type Cursor, type CursorCode } from '../../src/cursor.ts';
 import { NEEDS_LOAD } from '../../src/read/needs-disk.ts';
 import { RecordView } from '../../src/read/record-view.ts';
 import type { Snapshot } from '../../src/read/snapshot.ts';

@@ -37,7 +37,7 @@ export async function openTorc(options: OpenOptions): Promise<BenchStore> {
   const clock = new SystemClock();
   const durability = new Durability();
   // As a server has it: flush and compaction run in one worker.
-  const jobs = { module: import.meta.resolve('@torc/server/ports/engine-jobs'), settings: { root: options.folder } };
+  const jobs = { module: import.meta.resolve('@torc/server/engine-jobs'), settings: { root: options.folder } };
   const executor = new WorkerExecutor({ ...jobs, threads: 1 });
   const files = { disk, compressor: new NativeCompressor(), executor };
   const ports = { clock, random: new SystemRandom(), probe: SILENT_PROBE, ...files };

@@ -4,10 +4,10 @@
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
-import { runAside } from '@torc/storage/background/run-aside';
+import type { KeyRange } from '@torc/storage/key';
+import { runAside } from '@torc/storage/run-aside';
 import type { Engine } from '@torc/storage/engine';
-import type { KeyRange } from '@torc/storage/manifest/edit';
-import { AT_END } from '@torc/storage/read/cursor';
+import { AT_END } from '@torc/storage/cursor';
 import { currentCursor } from '@torc/storage/read/snapshot';
 
 const RETRY_MS = 5000;

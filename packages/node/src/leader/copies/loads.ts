@@ -1,7 +1,7 @@
 /** What has to come from the disk before an answer can be given: asked for once, and there at a later call, for all that ask in its turn. */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
-import { runAside } from '@torc/storage/background/run-aside';
+import { runAside } from '@torc/storage/run-aside';
 import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
 
 export class Loads {

@@ -8,7 +8,7 @@ import { RecordWalk } from '../../replica/record-walk.ts';
 import { isAbsent } from '../../replica/record-putter.ts';
 import { bucketRange } from '../../replica/ranges.ts';
 import type { Engine } from '@torc/storage/engine';
-import type { Cursor } from '@torc/storage/read/cursor';
+import type { Cursor } from '@torc/storage/cursor';
 import type { Partitions } from '../partitions.ts';
 
 /** So many records are read before others have their turn. */

@@ -6,8 +6,8 @@
  */
 import type { Page } from '@torc/cluster/leader/changes';
 import type { Engine } from '@torc/storage/engine';
-import type { KeyRange } from '@torc/storage/manifest/edit';
-import { AT_END, type BlockWant, type Cursor, NEEDS_DISK } from '@torc/storage/read/cursor';
+import { AT_END, type BlockWant, type Cursor, NEEDS_DISK } from '@torc/storage/cursor';
+import type { KeyRange } from '@torc/storage/key';
 import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
 import { currentCursor } from '@torc/storage/read/snapshot';
 import { isAbsent } from '../../replica/record-putter.ts';

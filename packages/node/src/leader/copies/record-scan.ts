@@ -1,7 +1,7 @@
 /** Walks over records as they are at this moment, what is not durable yet included, within one turn. */
 import type { Engine } from '@torc/storage/engine';
-import type { KeyRange } from '@torc/storage/manifest/edit';
-import { AT_ENTRY, type BlockWant, type Cursor, NEEDS_DISK } from '@torc/storage/read/cursor';
+import { AT_ENTRY, type BlockWant, type Cursor, NEEDS_DISK } from '@torc/storage/cursor';
+import type { KeyRange } from '@torc/storage/key';
 import { currentCursor } from '@torc/storage/read/snapshot';
 
 /** Hands every record of a range to `visit`, tombstones too, and waits for the disk where it has to. Nothing is to be written meanwhile. */

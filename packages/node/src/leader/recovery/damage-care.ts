@@ -9,9 +9,9 @@
  */
 import { type DamageError, DiskError } from '@torc/base/errors';
 import type { ReplicaCare } from '@torc/cluster/leader/replica-care';
-import { runAside } from '@torc/storage/background/run-aside';
+import type { KeyRange } from '@torc/storage/key';
+import { runAside } from '@torc/storage/run-aside';
 import { damagedRanges, giveUpDamage, markDamage } from '@torc/storage/care/damage';
-import type { KeyRange } from '@torc/storage/manifest/edit';
 import type { NodeParts } from '../../node.ts';
 import { bucketRange, overlap } from '../../replica/ranges.ts';
 import { LEADER_BUCKET } from '../copies/mark-records.ts';

@@ -5,7 +5,7 @@ import type { Leadership } from '@torc/cluster/leader/leadership';
 import type { RecoveryStep, ReplicaReport } from '@torc/cluster/leader/recovery-plan';
 import type { NodeParts } from '../../node.ts';
 import { SKEW_MS } from '../../peers/receive-message.ts';
-import type { RecoveryStatus } from '../../replica/starts/recovery-status.ts';
+import type { RecoveryStatus } from '../../replica/recovery-status.ts';
 import type { EngineCopies } from '../engine-copies.ts';
 import type { Placing } from '../placing.ts';
 import { DamageCare } from './damage-care.ts';

@@ -3,7 +3,7 @@
  */
 import type { Leadership } from '@torc/cluster/leader/leadership';
 import type { Peers } from '../../peers/peers.ts';
-import type { RecoveryStatus } from '../../replica/starts/recovery-status.ts';
+import type { RecoveryStatus } from '../../replica/recovery-status.ts';
 
 export class WaitingStreams {
   readonly #peers: Peers;

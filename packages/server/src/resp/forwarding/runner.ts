@@ -7,7 +7,7 @@
 import { copyBytes, readU32, writeU32 } from '@torc/base/bytes';
 import { CodecError, DamageError, DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
-import type { Keyspace } from '@torc/node/api/keyspace';
+import type { Keyspace } from '@torc/node/replica/keyspace';
 import type { CommandResult, CommandRunner } from '@torc/node/leader/led-command';
 import type { TorcNode } from '@torc/node/node';
 import type { EngineKey } from '@torc/storage/key';

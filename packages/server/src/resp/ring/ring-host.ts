@@ -2,14 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { RingApi } from '@torc/node/api/ring-api';
 import { type LeaderApi, WITHOUT_MAJORITY, type WithoutMajority } from '@torc/node/leader/led-command';
-import type { ListedMember } from '../../join/peer-list.ts';
-
-/** A member as clients find it. */
-export interface MemberAddress {
-  readonly host: string;
-  readonly respPort: number;
-  readonly peerPort: number;
-}
+import type { ListedMember, MemberAddress } from '../../join/peer-list.ts';
 
 /** What becomes of a MULTI whose keys are in several slots, where every command may be done by itself. */
 export const MULTI_OVER_SLOTS = ['each', 'refuse'] as const;

@@ -1,11 +1,11 @@
 /** Who answers what a peer says. */
-import type { StampSource } from '../time/stamp-source.ts';
-import type { PlacementAuthority } from '../membership/authority.ts';
-import { fetchRecord } from './fetch-record.ts';
-import type { PeerListener, Peers } from './peers.ts';
-import { listKeys, type ScanParts } from '../scan/key-lister.ts';
-import { spreadTopology } from '../membership/spread-topology.ts';
-import type { StartCheck } from '../replica/starts/start-check.ts';
+import type { StampSource } from './time/stamp-source.ts';
+import type { PlacementAuthority } from './membership/authority.ts';
+import { fetchRecord } from './peers/fetch-record.ts';
+import type { PeerListener, Peers } from './peers/peers.ts';
+import { listKeys, type ScanParts } from './scan/key-lister.ts';
+import { spreadTopology } from './membership/spread-topology.ts';
+import type { StartCheck } from './membership/start-check.ts';
 
 export interface Listening extends ScanParts {
   readonly stamps: StampSource;

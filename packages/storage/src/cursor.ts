@@ -11,7 +11,7 @@
  * A cursor over other cursors forwards the fields by getters of its own, though they repeat: getters in a base class, which
  * met every kind of cursor at one place, cost a walk about a tenth more of the processor.
  */
-import type { BlockHandle, BlockOwner } from '../sstable/block-source.ts';
+import type { BlockHandle, BlockOwner } from './sstable/block-source.ts';
 
 export const AT_END = 0;
 export const AT_ENTRY = 1;

@@ -3,8 +3,8 @@ import { existsSync, lstatSync, readdirSync, readlinkSync, statSync } from 'node
 import { join } from 'node:path';
 import process from 'node:process';
 import { DamageError, DiskError } from '@torc/base/errors';
+import { codeOf } from '@torc/server/process/error-code';
 import { FileLimitError } from '@torc/server/process/file-room';
-import { codeOf } from '@torc/server/directory/lock-holder';
 import { UnsafeBindError } from '@torc/server/net/loopback';
 import { JoinRefusal } from '@torc/server/join/join-answer';
 import { memberFileCure } from '@torc/server/join/member-files';

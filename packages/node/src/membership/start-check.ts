@@ -6,18 +6,18 @@
  */
 import { DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
-import { runAside } from '@torc/storage/background/run-aside';
+import { runAside } from '@torc/storage/run-aside';
 import type { Greet, StartName } from '@torc/wire/peer/messages';
-import type { AtomicFile } from '../../membership/atomic-file.ts';
-import { MARK } from '../../membership/cluster-files.ts';
-import type { Answer } from '../../peers/peer-request.ts';
-import type { Peers } from '../../peers/peers.ts';
-import type { RingView } from '../../membership/ring-view.ts';
-import type { PlacementRequests } from '../../membership/placement-requests.ts';
+import type { AtomicFile } from './atomic-file.ts';
+import { MARK } from './cluster-files.ts';
+import type { Answer } from '../peers/peer-request.ts';
+import type { Peers } from '../peers/peers.ts';
+import type { RingView } from './ring-view.ts';
+import type { PlacementRequests } from './placement-requests.ts';
 import type { HeardStarts } from './heard-starts.ts';
 import type { OwnStarts } from './own-starts.ts';
 import { sameStart } from './start-list.ts';
-import type { RecoveryStatus } from './recovery-status.ts';
+import type { RecoveryStatus } from '../replica/recovery-status.ts';
 
 /** How often it is looked who was not greeted yet. */
 const LOOK_MS = 250;

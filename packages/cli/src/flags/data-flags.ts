@@ -3,8 +3,8 @@ import { NAMED_LEVELS, type Level } from '@torc/base/level';
 import { checkLevel } from '@torc/client/api/levels';
 import { TorcError } from '@torc/client/api/errors';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { NODE_GROUP, nodeOptions, type NodeFlags } from '../commands/node-flags.ts';
-import { parseWhole } from '../commands/flag-values.ts';
+import { NODE_GROUP, nodeOptions, type NodeFlags } from './node-flags.ts';
+import { parseWhole } from './flag-values.ts';
 
 export interface DataFlags extends NodeFlags {
   readonly db: number;

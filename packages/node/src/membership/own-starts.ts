@@ -2,7 +2,7 @@
  * The starts that this disk has seen, newest last. A peer that knows of another one knows of a disk that this one is not.
  */
 import type { StartName } from '@torc/wire/peer/messages';
-import type { AtomicFile } from '../../membership/atomic-file.ts';
+import type { AtomicFile } from './atomic-file.ts';
 import { decodeStarts, encodeStarts, sameStart, type NamedStart } from './start-list.ts';
 
 /** Older ones are forgotten; a peer that knows one of them is believed to be behind. */

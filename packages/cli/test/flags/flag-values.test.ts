@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvalidArgumentError } from 'commander';
-import { parseShare, parseSize, parseWhole, sizeText } from '../../src/commands/flag-values.ts';
+import { parseShare, parseSize, parseWhole, sizeText } from '../../src/flags/flag-values.ts';
 
 const MIB = 1024 * 1024;
 

@@ -8,9 +8,9 @@
 import type { VersionVector } from '@torc/base/record/version-vector';
 import type { TorcRecord } from '@torc/base/record/record';
 import { EngineKey } from '@torc/storage/key';
-import type { RecordStore } from '../replica/record-store.ts';
+import type { RecordStore } from './record-store.ts';
 import { Foreseen } from './foreseen.ts';
-import { NextVersion, ReadView } from '../replica/views.ts';
+import { NextVersion, ReadView } from './views.ts';
 
 /** What a conditional operation does with what it found. */
 export const KEEP = 0;

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { after, test } from 'node:test';
 import { asDiskError } from '@torc/server/ports/disk-fs-file';
-import { startProblem } from '../../src/commands/start-problem.ts';
+import { startProblem } from '../../src/settings/start-problem.ts';
 import { Place } from '../running-torc.ts';
 
 const place = new Place();

@@ -5,7 +5,7 @@
  * known here is never written over by a disk that has forgotten it, however often that starts.
  */
 import type { StartName } from '@torc/wire/peer/messages';
-import type { AtomicFile } from '../../membership/atomic-file.ts';
+import type { AtomicFile } from './atomic-file.ts';
 import { decodeStarts, encodeStarts, sameStart } from './start-list.ts';
 
 export class HeardStarts {

@@ -1,0 +1,38 @@
+/** Circles of imports between folders: planted ones, and near misses. */
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import type { SourceFile } from '../tidy/rule.ts';
+import { checkCircles } from './circles.ts';
+import { layering } from './rule.ts';
+import { toleratedCircles } from './table.ts';
+
+function file(path: string, imported: string): SourceFile {
+  return { path: `packages/base/${path}`, text: `import type { A } from '${imported}';` };
+}
+
+const forth = file('src/a/deep/one.ts', '../../b/one.ts');
+const back = file('src/b/two.ts', '../a/two.ts');
+
+it('the layering rule finds a planted circle, at both of its ends', () => {
+  const found = layering.check([forth, back]).filter(({ message }) => message.includes('each other'));
+  assert.deepEqual(found, [
+    { path: forth.path, line: 1, message: 'base/src/a and base/src/b import each other' },
+    { path: back.path, line: 1, message: 'base/src/b and base/src/a import each other' },
+  ]);
+});
+
+it('one direction, a subfolder and tests make no circle', () => {
+  const nested = [file('src/a/top.ts', './deep/one.ts'), file('src/a/deep/two.ts', '../top.ts')];
+  const tests = [file('test/a/one.ts', '../b/one.ts'), file('test/b/two.ts', '../a/two.ts')];
+  assert.deepEqual(checkCircles([forth, ...nested, ...tests], []), []);
+});
+
+it('a tolerated circle passes, and its entry has to go with it', () => {
+  const tolerated = [['base/src/b', 'base/src/a']] as const;
+  assert.deepEqual(checkCircles([forth, back], tolerated), []);
+  assert.match(checkCircles([forth], tolerated)[0]?.message ?? '', /are no circle/);
+});
+
+it('at most six circles are tolerated', () => {
+  assert.ok(toleratedCircles.length <= 6);
+});
