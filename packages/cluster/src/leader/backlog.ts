@@ -8,7 +8,7 @@
  * 4. Keys are copied into chunks, which are used again. An object for each entry would keep the collector busy.
  */
 import { assert } from '@torc/base/assert';
-import { readU32, readU53, writeU32, writeU53 } from '@torc/base/bytes';
+import { readF64, readU32, wordsOf } from '@torc/base/bytes';
 import type { Changes, Copies, Keys } from './changes.ts';
 import { comparePositions, type Position } from './position.ts';
 import { compareTerms, type Term } from './term.ts';
@@ -20,7 +20,7 @@ export interface BacklogEntry {
 
 export type KeyCopier = Pick<Copies, 'copyKeys'>;
 
-/** Before the keys of an entry: the number of its frame as u64, the size of its changes and its own end as u32. */
+/** Before the keys of an entry: the number of its frame as f64, the size of its changes and its own end as u32. */
 const SIZE_AT = 8;
 const END_AT = 12;
 const HEAD_BYTES = 16;
@@ -32,6 +32,7 @@ const MOST_SPARE = 3;
 class Chunk {
   readonly term: Term;
   readonly bytes: Uint8Array;
+  readonly words: DataView;
   start = 0;
   end = 0;
   /** Of its last entry. */
@@ -41,6 +42,7 @@ class Chunk {
   constructor(term: Term, bytes: Uint8Array) {
     this.term = term;
     this.bytes = bytes;
+    this.words = wordsOf(bytes);
   }
 
   /** Where its entries begin that come after a position. */
@@ -49,7 +51,7 @@ class Chunk {
     const last = compareTerms(this.term, position.term) > 0 ? -1 : position.number;
     if (comparePositions(this, position) <= 0) return starts;
     for (let at = this.start; at < this.end; at = readU32(this.bytes, at + END_AT)) {
-      if (readU53(this.bytes, at) > last) starts.push(at);
+      if (readF64(this.bytes, at) > last) starts.push(at);
     }
     return starts;
   }
@@ -62,11 +64,13 @@ export class Backlog {
   #open: Chunk | undefined;
   readonly #spare: Uint8Array[] = [];
   #since: Position;
+  #term: Term;
   #sizeBytes = 0;
 
   constructor(copier: KeyCopier, since: Position, entries: readonly BacklogEntry[] = []) {
     this.#copier = copier;
     this.#since = since;
+    this.#term = since.term;
     for (const { at, changes } of entries) this.add(at, changes);
   }
 
@@ -79,34 +83,42 @@ export class Backlog {
   }
 
   add({ term, number }: Position, changes: Changes): void {
-    this.addRange(term, number, changes, 0, changes.length);
+    this.goOnIn(term);
+    this.addRange(number, wordsOf(changes), 0, changes.length);
+  }
+
+  /** Names the term of the next entries. */
+  goOnIn(term: Term): void {
+    const last = this.#chunks.at(-1);
+    const order = last === undefined ? -1 : compareTerms(last.term, term);
+    assert(order <= 0, 'a backlog grows at its end');
+    this.#open = order === 0 ? last : undefined;
+    this.#term = term;
   }
 
   /** As `add`, of a range of a frame's changes. */
-  addRange(term: Term, number: number, changes: Changes, start: number, end: number): void {
-    let chunk = this.#open;
-    const order = chunk === undefined ? -1 : compareTerms(chunk.term, term);
-    assert((order || (chunk as Chunk).number - number) <= 0, 'a backlog grows at its end');
-    if (chunk === undefined || order !== 0) chunk = this.#nextChunk(term, 0);
-    let keysEnd = this.#copier.copyKeys(changes, start, end, chunk.bytes, chunk.end + HEAD_BYTES);
-    if (keysEnd > chunk.bytes.length) {
+  addRange(number: number, changes: DataView, start: number, end: number): void {
+    let chunk = this.#open ?? this.#nextChunk(0);
+    assert(chunk.number <= number, 'a backlog grows at its end');
+    let keysEnd = this.#copier.copyKeys(changes, start, end, chunk.words, chunk.end + HEAD_BYTES);
+    if (keysEnd > chunk.words.byteLength) {
       if (chunk.end === 0) this.#chunks.pop();
-      chunk = this.#nextChunk(term, keysEnd - chunk.end);
-      keysEnd = this.#copier.copyKeys(changes, start, end, chunk.bytes, HEAD_BYTES);
+      chunk = this.#nextChunk(keysEnd - chunk.end);
+      keysEnd = this.#copier.copyKeys(changes, start, end, chunk.words, HEAD_BYTES);
     }
-    writeU53(chunk.bytes, chunk.end, number);
-    writeU32(chunk.bytes, chunk.end + SIZE_AT, end - start);
-    writeU32(chunk.bytes, chunk.end + END_AT, keysEnd);
+    chunk.words.setFloat64(chunk.end, number, true);
+    chunk.words.setUint32(chunk.end + SIZE_AT, end - start, true);
+    chunk.words.setUint32(chunk.end + END_AT, keysEnd, true);
     chunk.end = keysEnd;
     chunk.number = number;
     chunk.sizeBytes += end - start;
     this.#sizeBytes += end - start;
   }
 
-  #nextChunk(term: Term, leastBytes: number): Chunk {
+  #nextChunk(leastBytes: number): Chunk {
     const roomBytes = Math.min(Math.max(this.#sizeBytes >> 2, CHUNK_BYTES.least), CHUNK_BYTES.most);
     const spare = leastBytes <= CHUNK_BYTES.most ? this.#spare.pop() : undefined;
-    this.#open = new Chunk(term, spare ?? new Uint8Array(Math.max(leastBytes, roomBytes)));
+    this.#open = new Chunk(this.#term, spare ?? new Uint8Array(Math.max(leastBytes, roomBytes)));
     this.#chunks.push(this.#open);
     return this.#open;
   }
@@ -138,7 +150,7 @@ export class Backlog {
       }
     }
     this.#chunks = this.#chunks.filter(({ start, end }) => start < end);
-    this.#open = this.#chunks.at(-1);
+    this.goOnIn(at.term);
     if (changes.length > 0) this.add(at, changes);
   }
 
@@ -153,7 +165,7 @@ export class Backlog {
       const { bytes, sizeBytes, start, term } = first;
       // A chunk that is a small part of the backlog goes as a whole, without being read.
       const isWhole = sizeBytes <= keepBytes / 4 && comparePositions(first, commit) <= 0;
-      const at = { term, number: isWhole ? first.number : readU53(bytes, start) };
+      const at = { term, number: isWhole ? first.number : readF64(bytes, start) };
       if (comparePositions(at, commit) > 0) return;
       this.#shrink(first, isWhole ? sizeBytes : readU32(bytes, start + SIZE_AT));
       first.start = isWhole ? first.end : readU32(bytes, start + END_AT);

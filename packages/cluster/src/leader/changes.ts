@@ -1,6 +1,7 @@
 /**
  * What the protocol carries without looking at it, and the port through which it reaches the records of a partition.
  */
+import { wordsOf } from '@torc/base/bytes';
 import type { Entries } from './entries.ts';
 import type { PartitionMark, StreamMark } from './marks.ts';
 import type { CommandName, Hint } from './messages.ts';
@@ -8,6 +9,21 @@ import type { Position } from './position.ts';
 
 /** Whole records of a partition, as bytes of the log; applied together or not at all. Also says which keys are absent. */
 export type Changes = Uint8Array;
+
+/** Changes where they stand, among others: the hot path makes no array for each entry. */
+export interface ChangeRange {
+  readonly words: DataView;
+  readonly start: number;
+  readonly end: number;
+}
+
+export function rangeOf(changes: Changes): ChangeRange {
+  return { words: wordsOf(changes), start: 0, end: changes.length };
+}
+
+export function changesIn({ words, start, end }: ChangeRange): Changes {
+  return new Uint8Array(words.buffer, words.byteOffset + start, end - start);
+}
 
 /** A list of keys. */
 export type Keys = Uint8Array;
@@ -31,7 +47,7 @@ export interface Copies {
   /** As `put` for each entry. */
   putAll(entries: Entries, positionIn: (partition: number) => Position): void;
   /** Writes the keys of the changes in `[start, end)` from `at` on, as far as they fit. Answers where they would end. */
-  copyKeys(changes: Changes, start: number, end: number, into: Uint8Array, at: number): number;
+  copyKeys(changes: DataView, start: number, end: number, into: DataView, at: number): number;
   /** The keys of several lists, each once. */
   keysOf(lists: readonly Keys[]): Keys;
   /** The same, in a list for each key. */

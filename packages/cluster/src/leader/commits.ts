@@ -22,11 +22,14 @@ export class Group {
   /** When `committed` last rose. */
   advancedMs = 0;
   touched = 0;
+  /** At this time or later a majority promised to vote for nobody else. */
+  confirmedMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(key: string, followers: readonly Outgoing[], majority: number) {
     this.key = key;
     this.followers = followers;
     this.majority = majority;
+    this.confirm();
   }
 
   /** The highest number that a majority has. */
@@ -45,16 +48,15 @@ export class Group {
     return having;
   }
 
-  /** How long ago, at most, a majority said that it votes for nobody else. */
-  confirmedMs(): number {
+  confirm(): void {
     let confirmedMs = this.majority === 1 ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY;
-    // Asked for each command, of a few followers: so nothing is sorted.
+    // Asked for each acknowledgement, of a few followers: so nothing is sorted.
     for (const { ackedSentMs } of this.followers) {
       let since = 1;
       for (const other of this.followers) if (other.ackedSentMs >= ackedSentMs) since += 1;
       if (since >= this.majority && ackedSentMs > confirmedMs) confirmedMs = ackedSentMs;
     }
-    return confirmedMs;
+    this.confirmedMs = confirmedMs;
   }
 }
 
@@ -97,6 +99,11 @@ export class Commits {
     group.busy.delete(led);
     if (group.partitions.size === 0) this.#groups.delete(group.key);
     led.group = undefined;
+  }
+
+  /** A follower has renewed its lease. */
+  confirm(): void {
+    for (const group of this.#groups.values()) group.confirm();
   }
 
   /** Counts again after an acknowledgement or a sync of this node, and gives the groups that got further. */

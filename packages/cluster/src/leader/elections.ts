@@ -202,7 +202,7 @@ export class Elections {
     const { flaws, graceEndMs, nowMs } = this.#context;
     if (flaws.leaseIgnored) return 0;
     // A leader that is asked while a majority follows it goes on leading.
-    const ownMs = role.state === 'leads' ? this.#leading.leaseLeftMs(role.led) : 0;
+    const ownMs = role.state === 'leads' ? Math.min(this.#leading.leaseEndMs(role.led) - nowMs, options.leaseMs) : 0;
     const leaseMs = lease === undefined || lease.from === claimant ? 0 : lease.leaseEndMs - nowMs;
     return Math.max(ownMs, leaseMs, graceEndMs - nowMs, 0);
   }

@@ -3,8 +3,8 @@
  * second, and an object for each cost more than storing it.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
-import { readU32 } from '@torc/base/bytes';
-import type { Changes } from './changes.ts';
+import { readU32, writeU32 } from '@torc/base/bytes';
+import { type ChangeRange, type Changes, changesIn, rangeOf } from './changes.ts';
 
 export interface Entries {
   /** For each entry two u32: its partition, and where its changes end. */
@@ -22,6 +22,8 @@ export interface Entry {
 export const INDEX_BYTES = 8;
 export const NO_ENTRIES: Entries = { index: new Uint8Array(0), changes: new Uint8Array(0) };
 
+const NO_RANGE = rangeOf(NO_ENTRIES.changes);
+
 /** A writer that has grown beyond this is not used again. */
 const KEEP_BYTES = 2 * 1024 * 1024;
 
@@ -31,22 +33,38 @@ export class EntriesWriter {
   /** Where the entries begin that were not taken yet. */
   #indexAt = 0;
   #changesAt = 0;
+  /** The newest changes, not copied yet. Those of a turn follow each other in the log's batch, and are one range. */
+  readonly #run = { ...NO_RANGE };
 
   get isEmpty(): boolean {
     return this.#index.end === this.#indexAt;
   }
 
-  add(partition: number, changes: Changes): void {
-    this.#changes.raw(changes);
-    this.#index.u32(partition);
-    this.#index.u32(this.#changes.end - this.#changesAt);
+  /** The bytes stay as they are until the entries were taken and used. */
+  add(partition: number, { words, start, end }: ChangeRange): void {
+    const run = this.#run;
+    if (words !== run.words || start !== run.end) {
+      if (run.end > run.start) this.#changes.raw(changesIn(run));
+      run.words = words;
+      run.start = start;
+    }
+    run.end = end;
+    const at = this.#index.grow(INDEX_BYTES);
+    writeU32(this.#index.bytes, at, partition);
+    writeU32(this.#index.bytes, at + 4, this.#changes.end - this.#changesAt + end - run.start);
   }
 
   /** The entries since the last call, in place. */
   take(): Entries {
     if (this.isEmpty) return NO_ENTRIES;
     const index = this.#index.bytes.subarray(this.#indexAt, this.#index.end);
-    const changes = this.#changes.bytes.subarray(this.#changesAt, this.#changes.end);
+    let changes = changesIn(this.#run);
+    if (this.#changes.end > this.#changesAt) {
+      this.#changes.raw(changes);
+      changes = this.#changes.bytes.subarray(this.#changesAt, this.#changes.end);
+    }
+    this.#run.start = this.#run.end;
+    this.#run.words = NO_RANGE.words;
     this.#indexAt = this.#index.end;
     this.#changesAt = this.#changes.end;
     return { index, changes };
@@ -57,7 +75,7 @@ export class EntriesWriter {
     const [indexAt, changesAt] = [this.#indexAt, this.#changesAt];
     const kept = unpack(this.take()).filter((entry) => entry.partition !== partition);
     this.#goBack(indexAt, changesAt);
-    for (const entry of kept) this.add(entry.partition, entry.changes);
+    for (const entry of kept) this.add(entry.partition, rangeOf(entry.changes));
   }
 
   /** All entries were taken, and the next `add` may write over them. */
@@ -87,6 +105,6 @@ export function unpack({ index, changes }: Entries): Entry[] {
 
 export function pack(entries: readonly Entry[]): Entries {
   const writer = new EntriesWriter();
-  for (const { partition, changes } of entries) writer.add(partition, changes);
+  for (const { partition, changes } of entries) writer.add(partition, rangeOf(changes));
   return writer.take();
 }

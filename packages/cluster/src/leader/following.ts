@@ -6,7 +6,7 @@
  * 3. Nothing of a term below the promised one is taken. Its partitions are named in every acknowledgement until the sender has reacted.
  * 4. A newer stream from a node ends the older one: what that still brings is ignored.
  */
-import { readU32 } from '@torc/base/bytes';
+import { readU32, wordsOf } from '@torc/base/bytes';
 import { Backlog } from './backlog.ts';
 import type { Changes } from './changes.ts';
 import type { Context } from './context.ts';
@@ -149,18 +149,18 @@ export class Following {
   #changes(incoming: Incoming, { commands, entries, number, stamp }: Frame): void {
     const { copies, options, replicas } = this.#context;
     const { changes, index } = entries;
+    const words = wordsOf(changes);
     let areAll = true;
     for (let at = 0, start = 0; at < index.length; at += INDEX_BYTES) {
       const partition = readU32(index, at);
       const end = readU32(index, at + 4);
-      const replica = replicas.get(partition);
-      const term = joinedTerm(replica, incoming);
-      if (replica === undefined || term === undefined) {
+      const backlog = incoming.joined.get(partition);
+      if (backlog === undefined) {
         areAll = false;
         this.#beforeJoin(incoming, { partition, changes: changes.subarray(start, end) }, number);
       } else {
-        replica.backlog.addRange(term, number, changes, start, end);
-        replica.trim(options);
+        backlog.addRange(number, words, start, end);
+        if (backlog.isOver(options.backlogBytes)) replicas.get(partition)?.trim(options);
       }
       start = end;
     }

@@ -11,6 +11,7 @@
  * 6. A command that became a hint is answered as one, whatever a leader says of it later: a `DEL` that found nothing
  *    left no trace there, and the hint is still to come.
  */
+import { rangeOf } from './changes.ts';
 import { nameText } from './command-names.ts';
 import type { Context } from './context.ts';
 import type { Leading } from './leading.ts';
@@ -215,7 +216,7 @@ export class Hints {
     const changes = isIn ? 'had' : copies.merge(partition, hint.changes, this.#leading.nextNumber());
     if (changes === 'loading') return;
     // The write that replaced it may not be committed yet.
-    const number = changes === 'had' ? led.touched : this.#leading.wrote(led, changes, name);
+    const number = changes === 'had' ? led.touched : this.#leading.wrote(led, rangeOf(changes), name);
     const say = (): void => {
       const taken: Taken = { name, at: { term: led.term, number } };
       if (from === this.#context.node) this.#took(taken);

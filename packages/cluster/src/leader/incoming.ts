@@ -1,6 +1,8 @@
 /**
  * The stream of frames from one leader, as the follower sees it.
  */
+import { PartitionMap } from '../ring/partition-map.ts';
+import type { Backlog } from './backlog.ts';
 import type { StreamMark, StreamName } from './marks.ts';
 import type { Ack, Inventory, Offer, Question } from './messages.ts';
 import { split } from './portions.ts';
@@ -19,6 +21,8 @@ export class Incoming {
   leaseEndMs = 0;
   /** Partitions of this stream that are not followed: every acknowledgement names them, until the leader has drawn the consequence. */
   readonly apart: Set<number> = new Set();
+  /** The backlogs of the replicas that follow this stream and have joined it. `Replica.role` keeps it up to date. */
+  readonly joined: PartitionMap<Backlog> = new PartitionMap();
   #echoMs = 0;
   readonly #due: Due[] = [];
   readonly #offers: { readonly batch: number; readonly offer: Offer }[] = [];

@@ -9,7 +9,7 @@
  * 4. Before the pieces the leader sends once more what it does not know to be committed. So the follower can name its own tail when the last piece is
  *    there, even if that is too much for the join that ends the pieces: however much there is, every frame is small enough.
  */
-import type { Changes } from './changes.ts';
+import { type Changes, rangeOf } from './changes.ts';
 import { isCommitted } from './commits.ts';
 import type { Context } from './context.ts';
 import type { Led } from './led.ts';
@@ -148,7 +148,7 @@ export class Joining {
         const changes = copies.valuesOf(partition, [key]);
         if (changes === undefined || (stream.sizeBytes > 0 && stream.sizeBytes + changes.length > options.messageBytes))
           break;
-        stream.addEntry(partition, changes);
+        stream.addEntry(partition, rangeOf(changes));
         stream.enter(partition, { ...stage, number: this.#next() });
         tail.pop();
       }

@@ -6,7 +6,7 @@
  *
  * This is a state machine: no clock, no timer, no I/O. Its host
  *
- * - may use the bytes of changes again once `receive` or `wrote` has returned;
+ * - may use the bytes of changes again once `receive` has returned; those of `wrote` once the turn's messages are sent;
  * - calls `receive`, `connected` and `disconnected` as the network has it, and `tick` every few milliseconds;
  * - runs commands where `canRun` says so, gives `wrote` what each changed, and answers when the tokens of `whenWritten` and `whenRead` come back;
  * - ends each turn with `flush`, and at once encodes and sends what `takeMessages` has, in order for each peer, and looks at `takeNotices`;
@@ -14,7 +14,7 @@
  *   a change and lose where it stands.
  */
 import { assert } from '@torc/base/assert';
-import type { Changes } from './changes.ts';
+import type { ChangeRange } from './changes.ts';
 import { Context, type ContextParts } from './context.ts';
 import { Backlog, type BacklogEntry } from './backlog.ts';
 import { type Earlier, NO_REPLY } from './command-names.ts';
@@ -237,7 +237,7 @@ export class Leadership {
     const led = this.#ledAt(partition);
     if (led?.runsCommands !== true) return false;
     const { nowMs, options, patience } = this.#context;
-    const confirmedMs = led.group?.confirmedMs() ?? Number.NEGATIVE_INFINITY;
+    const confirmedMs = led.group?.confirmedMs ?? Number.NEGATIVE_INFINITY;
     return nowMs - confirmedMs < options.leaseMs + patience.extraMs;
   }
 
@@ -245,7 +245,7 @@ export class Leadership {
    * A command changed records of a partition. Gives the number of its frame. `reply`, for a command that has a name: the next leader gives it back where this
    * one dies first, unless it is too large. It is kept as it is.
    */
-  wrote(partition: number, changes: Changes, name?: CommandName, reply?: KeptReply): number {
+  wrote(partition: number, changes: ChangeRange, name?: CommandName, reply?: KeptReply): number {
     return this.#leading.wrote(this.#mustLead(partition), changes, name, reply);
   }
 
@@ -276,16 +276,14 @@ export class Leadership {
   whenRead(partition: number, number: number, token: number, isStrict: boolean, nowMs: number): void {
     this.#context.nowMs = nowMs;
     const led = this.#mustLead(partition);
-    if (!isStrict) this.#leading.readMs = nowMs;
-    const isSure = this.#context.flaws.readsUnconfirmed || (!isStrict && this.#leading.leaseLeftMs(led) > 0);
+    const isSure = this.#context.flaws.readsUnconfirmed || (!isStrict && this.#leading.hasLease(led, nowMs));
     this.#leading.wait(led, isSure ? number : Math.max(number, this.#leading.confirm(led)), token);
   }
 
-  /** Whether leases say that this node still leads: for a read, to be asked after the value was taken. */
-  isSure(partition: number, nowMs: number): boolean {
-    this.#context.nowMs = nowMs;
-    this.#leading.readMs = nowMs;
-    return this.#context.flaws.readsUnconfirmed || this.#leading.leaseLeftMs(this.#mustLead(partition)) > 0;
+  /** Whether commands run here, and leases say that this node led at `askedMs`: any time since the read arrived. */
+  isSure(partition: number, askedMs: number): boolean {
+    const led = this.#ledAt(partition);
+    return led?.runsCommands === true && (this.#leading.hasLease(led, askedMs) || this.#context.flaws.readsUnconfirmed);
   }
 
   /** The nodes that are known to have a committed frame of a partition that is led here; without a number, all that is committed. */
@@ -349,8 +347,7 @@ export class Leadership {
   }
 
   #ledAt(partition: number): Led | undefined {
-    const role = this.#context.replicas.get(partition)?.role;
-    return role?.state === 'leads' ? role.led : undefined;
+    return this.#leading.byPartition.get(partition);
   }
 
   #mustLead(partition: number): Led {

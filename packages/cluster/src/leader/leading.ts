@@ -8,7 +8,8 @@
  *    committed" would seem to speak of it, too.
  */
 import { assert } from '@torc/base/assert';
-import type { Changes } from './changes.ts';
+import { PartitionMap } from '../ring/partition-map.ts';
+import type { ChangeRange } from './changes.ts';
 import { NO_REPLY } from './command-names.ts';
 import { Commits, isCommitted } from './commits.ts';
 import type { Context } from './context.ts';
@@ -32,8 +33,9 @@ interface Written {
 }
 
 export class Leading {
+  readonly byPartition: PartitionMap<Led> = new PartitionMap();
   /** When a read last rested on leases. */
-  readMs: number = Number.NEGATIVE_INFINITY;
+  #readMs: number = Number.NEGATIVE_INFINITY;
   readonly #context: Context;
   readonly #commits: Commits;
   readonly #joining: Joining;
@@ -105,6 +107,7 @@ export class Leading {
     copies.markPartition(partition, replica.mark);
     const led = new Led(replica, term, first, nowMs);
     this.#led.add(led);
+    this.byPartition.set(partition, led);
     replica.role = { state: 'leads', led };
     for (const stream of this.#streams) {
       if (stream.to === node || !replica.holds(stream.to)) continue;
@@ -115,21 +118,22 @@ export class Leading {
   }
 
   /** A command changed something. The answer has to wait for this frame. */
-  wrote(led: Led, changes: Changes, name: CommandName | undefined, reply: KeptReply = NO_REPLY): number {
-    const { partition, replica, term, group } = led;
+  wrote(led: Led, changes: ChangeRange, name?: CommandName, reply: KeptReply = NO_REPLY): number {
+    const { backlog, partition, replica, term, group } = led;
+    const { words, start, end } = changes;
     const { options } = this.#context;
     const { messageBytes } = options;
     assert(group !== undefined, 'a partition that is led is in a group');
-    assert(changes.length <= messageBytes, 'what a command changes fits into a frame');
+    assert(end - start <= messageBytes, 'what a command changes fits into a frame');
     // A turn has one frame, or several where that would be too large.
-    this.#makeRoom(messageBytes - changes.length);
+    this.#makeRoom(messageBytes - (end - start));
     const number = this.#next();
     this.#isDirty = true;
-    if (led.waits.length === 0 && isCommitted(led, led.touched)) led.waitingSinceMs = this.#context.nowMs;
+    if (isCommitted(led, led.touched) && led.waits.length === 0) led.waitingSinceMs = this.#context.nowMs;
     led.touched = number;
     group.touched = number;
-    replica.backlog.add({ term, number }, changes);
-    replica.trim(options);
+    backlog.addRange(number, words, start, end);
+    if (backlog.isOver(options.backlogBytes)) replica.trim(options);
     const command = name && { partition, name, reply: reply.length > LEADER_LIMITS.replyBytes ? NO_REPLY : reply };
     if (command !== undefined) replica.remember(command, { term, number }, this.#context.stamp(), options);
     for (const stream of this.#streams) if (stream.carries(partition)) stream.addEntry(partition, changes, command);
@@ -154,14 +158,15 @@ export class Leading {
     return this.#next();
   }
 
-  /**
-   * For how long, at most one lease, no majority can have voted for somebody else. For a read this is to be asked after the value was taken. A tenth is
-   * left for clocks that run at different speeds.
-   */
-  leaseLeftMs({ group }: Led): number {
-    const { leaseMs } = this.#context.options;
-    const endMs = (group?.confirmedMs() ?? Number.NEGATIVE_INFINITY) + 0.9 * leaseMs;
-    return Math.min(Math.max(endMs - this.#context.nowMs, 0), leaseMs);
+  /** Whether a read may rest on leases. `askedMs`: any time since it arrived. */
+  hasLease(led: Led, askedMs: number): boolean {
+    this.#readMs = askedMs;
+    return askedMs < this.leaseEndMs(led);
+  }
+
+  /** Until then no majority can have voted for another node. A tenth is left for clocks that run at different speeds. */
+  leaseEndMs({ group }: Led): number {
+    return (group?.confirmedMs ?? Number.NEGATIVE_INFINITY) + 0.9 * this.#context.options.leaseMs;
   }
 
   /** The nodes whose disks are known to have everything up to this frame, as far as it is committed. */
@@ -175,14 +180,15 @@ export class Leading {
     const stream = this.streamTo(from);
     if (stream === undefined || compareStreams(stream.name, ack.stream) !== 0) return;
     const level = stream.ack(ack.number, ack.echoMs);
+    this.#commits.confirm();
     for (const question of ack.apart) this.#parted(stream, question, ack.number);
     for (const { partition, term, has } of ack.inventories) {
-      const led = this.#ledAt(partition);
+      const led = this.byPartition.get(partition);
       if (led === undefined || compareTerms(led.term, term) !== 0) continue;
       if (stream.stageOf(partition)?.at === 'asked') stream.enter(partition, { at: 'known', has });
     }
     for (const offer of ack.offers) {
-      const led = this.#ledAt(offer.partition);
+      const led = this.byPartition.get(offer.partition);
       if (led !== undefined) this.#oldCopies.took(stream, led, offer);
     }
     for (const partition of level) {
@@ -205,7 +211,7 @@ export class Leading {
     if (this.#hasNumber) this.#number(row.number);
     for (const group of this.#commits.advance(this.#synced)) {
       group.advancedMs = this.#context.nowMs;
-      this.#context.patience.observe(group.advancedMs - group.confirmedMs());
+      this.#context.patience.observe(group.advancedMs - group.confirmedMs);
       for (const led of group.busy) this.#settle(led);
     }
     for (const led of this.#waiting) if (led.waits.length > 0) this.#settle(led);
@@ -265,6 +271,7 @@ export class Leading {
     if (led.touched > led.first && !isCommitted(led, led.touched)) this.#hasAbandoned = true;
     this.#commits.remove(led);
     this.#led.delete(led);
+    this.byPartition.set(partition, undefined);
     for (const { token } of led.waits.splice(0))
       if (typeof token === 'number') outbox.notify({ type: 'unknown', token });
     for (const stream of this.#streams) {
@@ -306,7 +313,7 @@ export class Leading {
     const committed = this.#commits.upTo(this.#lastSent());
     for (const stream of this.#streams) {
       const isQuiet = nowMs - stream.sentMs >= options.leaseMs / 4;
-      if (isQuiet && (stream.saidCommitted < committed || stream.sentMs < this.readMs)) stream.isWanted = true;
+      if (isQuiet && (stream.saidCommitted < committed || stream.sentMs < this.#readMs)) stream.isWanted = true;
     }
   }
 
@@ -336,7 +343,7 @@ export class Leading {
 
   /** The follower does not follow in this partition. */
   #parted(stream: Outgoing, { partition, term }: Question, acked: number): void {
-    const led = this.#ledAt(partition);
+    const led = this.byPartition.get(partition);
     const stage = stream.stageOf(partition);
     if (led === undefined || stage === undefined || this.#context.flaws.apartUnnamed) return;
     led.replica.heard(term);
@@ -350,17 +357,12 @@ export class Leading {
   }
 
   #regroup(partition: number): void {
-    const led = this.#ledAt(partition);
+    const led = this.byPartition.get(partition);
     if (led === undefined) return;
     const before = led.group;
     this.#commits.regroup(led, this.#streams, this.#synced);
     if (led.group !== undefined && led.group !== before) led.group.advancedMs ||= this.#context.nowMs;
     this.#settle(led);
-  }
-
-  #ledAt(partition: number): Led | undefined {
-    const role = this.#context.replicas.get(partition)?.role;
-    return role?.state === 'leads' ? role.led : undefined;
   }
 
   /** When this node's own disk has the frame of this turn. */

@@ -1,6 +1,7 @@
 /**
  * A partition that this node leads: its term, and what waits for a commit.
  */
+import type { Backlog } from './backlog.ts';
 import type { Group } from './commits.ts';
 import type { Replica } from './replica.ts';
 import type { Term } from './term.ts';
@@ -13,6 +14,9 @@ export interface Wait {
 
 export class Led {
   readonly replica: Replica;
+  /** Of the replica; at hand here, since each write needs them. */
+  readonly partition: number;
+  readonly backlog: Backlog;
   readonly term: Term;
   /** The frame with which the term began. When that is committed, so is all that earlier terms acknowledged. */
   readonly first: number;
@@ -42,14 +46,12 @@ export class Led {
 
   constructor(replica: Replica, term: Term, first: number, sinceMs: number) {
     this.replica = replica;
+    this.partition = replica.partition;
+    this.backlog = replica.backlog;
     this.progressMs = sinceMs;
     this.term = term;
     this.first = first;
     this.touched = first;
-  }
-
-  get partition(): number {
-    return this.replica.partition;
   }
 
   get runsCommands(): boolean {

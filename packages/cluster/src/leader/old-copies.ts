@@ -7,6 +7,7 @@
  * 3. A copy stays old until everything that it had is committed: whatever breaks off before begins again, and nothing was taken away. `settled` says so, at
  *    the latest with the first change that a command made. So what an old copy offers is never a write that was undone elsewhere.
  */
+import { rangeOf } from './changes.ts';
 import type { Context } from './context.ts';
 import type { Led } from './led.ts';
 import type { Leading } from './leading.ts';
@@ -67,7 +68,7 @@ export class OldCopies {
     if (stage?.at !== 'offers' || compareTerms(led.term, term) !== 0) return;
     const isAll = copies.gather(partition, changes, (change) => {
       probe.reached('leader: an old copy had more');
-      return this.#leading.wrote(led, change, undefined);
+      return this.#leading.wrote(led, rangeOf(change));
     });
     // It is asked for again.
     if (!isAll) return;

@@ -4,7 +4,8 @@
  * A partition on it goes through these stages: `unknown` (what does the follower have?), `asked`, `known`, then either `joined` or, where too much
  * differs, `copied` piece by piece and then `joined`. It counts for majorities once the number of its join is acknowledged.
  */
-import type { Changes, Keys } from './changes.ts';
+import { PartitionMap } from '../ring/partition-map.ts';
+import type { ChangeRange, Keys } from './changes.ts';
 import { EntriesWriter } from './entries.ts';
 import type { StreamName } from './marks.ts';
 import type { Frame, FrameCommand, Inquiry, Inventory, Join, Piece, Question } from './messages.ts';
@@ -65,7 +66,7 @@ export class Outgoing {
   readonly #unfinished = new Set<number>();
   /** Partitions whose join is not acknowledged yet. */
   readonly #joining = new Set<number>();
-  readonly #carried = new Set<number>();
+  readonly #carried = new PartitionMap<boolean>();
   #saidCommitted = 0;
   #saidHorizon = 0;
   /** Of what has gathered since the last frame. */
@@ -102,8 +103,7 @@ export class Outgoing {
 
   enter(partition: number, stage: Stage): void {
     this.#stages.set(partition, stage);
-    if (stage.at === 'joined' || stage.at === 'copied') this.#carried.add(partition);
-    else this.#carried.delete(partition);
+    this.#carried.set(partition, stage.at === 'joined' || stage.at === 'copied');
     if (stage.at === 'joined') {
       this.#unfinished.delete(partition);
       this.#joining.add(partition);
@@ -117,7 +117,7 @@ export class Outgoing {
   leave(partition: number): boolean {
     this.#unfinished.delete(partition);
     this.#joining.delete(partition);
-    this.#carried.delete(partition);
+    this.#carried.set(partition, false);
     const isOf = (item: { readonly partition: number }): boolean => item.partition !== partition;
     this.#entries.remove(partition);
     this.#commands = this.#commands.filter(isOf);
@@ -136,7 +136,7 @@ export class Outgoing {
 
   /** Whether changes of this partition travel on it. */
   carries(partition: number): boolean {
-    return this.#carried.has(partition);
+    return this.#carried.get(partition) === true;
   }
 
   /** Takes an acknowledgement, and gives the partitions that are level now. */
@@ -153,8 +153,8 @@ export class Outgoing {
     return this.#sizeBytes;
   }
 
-  addEntry(partition: number, changes: Changes, command?: FrameCommand): void {
-    this.#sizeBytes += ITEM_BYTES + changes.length;
+  addEntry(partition: number, changes: ChangeRange, command?: FrameCommand): void {
+    this.#sizeBytes += ITEM_BYTES + changes.end - changes.start;
     this.#entries.add(partition, changes);
     if (command === undefined) return;
     this.#sizeBytes += ITEM_BYTES + command.reply.length;

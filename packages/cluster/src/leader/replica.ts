@@ -63,9 +63,10 @@ export class Replica {
    * 0: that is not known.
    */
   base = 0;
+  /** Replaced only while the replica neither leads nor has joined a leader. */
   backlog: Backlog;
   readonly commands: CommandNames;
-  role: Role = { state: 'alone', dueMs: Number.POSITIVE_INFINITY };
+  #role: Role = { state: 'alone', dueMs: Number.POSITIVE_INFINITY };
   /** Would a majority vote for this node? Nothing is promised yet, and the node goes on with its role meanwhile. */
   poll: { readonly term: Term; readonly votes: Set<number> } | undefined;
   /** It should not lead, and has let the other replicas try first. */
@@ -83,6 +84,19 @@ export class Replica {
     this.commands = new CommandNames(stamp);
     this.partition = partition;
     this.placement = placement;
+  }
+
+  get role(): Role {
+    return this.#role;
+  }
+
+  set role(role: Role) {
+    if (this.#role.state === 'follows') this.#role.incoming.joined.set(this.partition, undefined);
+    this.#role = role;
+    if (role.state === 'leads') this.backlog.goOnIn(role.led.term);
+    if (role.state !== 'follows' || role.copying !== undefined) return;
+    this.backlog.goOnIn(role.term);
+    role.incoming.joined.set(this.partition, this.backlog);
   }
 
   restore(mark: PartitionMark, backlog: readonly BacklogEntry[]): void {

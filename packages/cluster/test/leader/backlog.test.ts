@@ -1,6 +1,7 @@
 /** What a copy remembers of its changes, and what may be let go of. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { copyWords } from '@torc/base/bytes';
 import { Backlog, type KeyCopier } from '../../src/leader/backlog.ts';
 import type { Position } from '../../src/leader/position.ts';
 
@@ -12,9 +13,9 @@ function at(count: number, number: number): Position {
 function copierOf(keyBytes: number): KeyCopier {
   return {
     copyKeys(changes, start, end, into, to) {
-      const keys = changes.subarray(start, Math.min(end, start + keyBytes));
-      if (to + keys.length <= into.length) into.set(keys, to);
-      return to + keys.length;
+      const length = Math.min(end - start, keyBytes);
+      if (to + length <= into.byteLength) copyWords(changes, start, start + length, into, to);
+      return to + length;
     },
   };
 }

@@ -1,6 +1,7 @@
 /** Frames as a stream gathers them, and acknowledgements that ride on them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { rangeOf } from '../../src/leader/changes.ts';
 import { unpack } from '../../src/leader/entries.ts';
 import { type Ack, type Frame, STOPPING } from '../../src/leader/messages.ts';
 import { Outbox, plainAck } from '../../src/leader/outbox.ts';
@@ -51,7 +52,7 @@ test('a partition that is left goes out of the frame that gathers, and not out o
   const stream = new Outgoing(2, STREAM);
   const entries = [1, 2, 1, 3].map((partition, n) => ({ partition, changes: new Uint8Array(90 * n + 1).fill(n) }));
   const frames = [9, 1].map((left) => {
-    for (const { partition, changes } of entries) stream.addEntry(partition, changes);
+    for (const { partition, changes } of entries) stream.addEntry(partition, rangeOf(changes));
     stream.leave(left);
     return stream.frame(HEAD) as Frame;
   });

@@ -133,7 +133,7 @@ export class EngineCopies implements Copies {
     if (!this.#records.put(entries.changes)) this.spoiled.push(...unpack(entries).map(({ partition }) => partition));
   }
 
-  copyKeys(changes: Changes, start: number, end: number, into: Uint8Array, at: number): number {
+  copyKeys(changes: DataView, start: number, end: number, into: DataView, at: number): number {
     return copyKeys(changes, start, end, into, at);
   }
 

@@ -193,7 +193,7 @@ export class EngineStore implements LeaderStore {
     this.#copies.putAll(entries);
   }
 
-  copyKeys(changes: Changes, start: number, end: number, into: Uint8Array, at: number): number {
+  copyKeys(changes: DataView, start: number, end: number, into: DataView, at: number): number {
     return this.#copies.copyKeys(changes, start, end, into, at);
   }
 

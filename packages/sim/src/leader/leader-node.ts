@@ -1,6 +1,7 @@
 /**
  * One node of a simulated ring of leaders: the protocol as it is shipped, a store, a clock of its own, and commands that wait for their answers.
  */
+import { rangeOf } from '@torc/cluster/leader/changes';
 import { type EarlierCommand, type Found, Leadership } from '@torc/cluster/leader/leadership';
 import { LEADER_OPTIONS, type LeaderOptions } from '@torc/cluster/leader/context';
 import type { CommandName, Message } from '@torc/cluster/leader/messages';
@@ -130,7 +131,7 @@ export class LeaderNode {
     const stamp = firstSent > replaced ? firstSent : this.stamp();
     const changes = store.write(partition, key, [value.written ?? null, stamp]);
     const reply = replyOf(request, before);
-    const number = leadership.wrote(partition, changes, name, isPlain(request) ? undefined : bytesOf(reply));
+    const number = leadership.wrote(partition, rangeOf(changes), name, isPlain(request) ? undefined : bytesOf(reply));
     store.touched.set(`${partition}/${key}`, number);
     leadership.whenWritten(partition, number, this.#token({ operation, reply }));
   }

@@ -8,6 +8,7 @@ import type { Found } from '@torc/cluster/leader/leadership';
 import { horizonOf, type PartitionMark, type StreamMark } from '@torc/cluster/leader/marks';
 import type { CommandName, Hint } from '@torc/cluster/leader/messages';
 import { comparePositions, type Position } from '@torc/cluster/leader/position';
+import { copyWords } from '@torc/base/bytes';
 import { hash32 } from '@torc/base/hash';
 import { isForgotten, KEYS, type LeaderStore, recordsText, type Version } from './leader-store.ts';
 
@@ -113,8 +114,8 @@ export class SmallStore implements LeaderStore {
   }
 
   /** Here a list of keys has values, too, which nobody reads. */
-  copyKeys(changes: Changes, start: number, end: number, into: Uint8Array, at: number): number {
-    if (at + end - start <= into.length) into.set(changes.subarray(start, end), at);
+  copyKeys(changes: DataView, start: number, end: number, into: DataView, at: number): number {
+    if (at + end - start <= into.byteLength) copyWords(changes, start, end, into, at);
     return at + end - start;
   }
 

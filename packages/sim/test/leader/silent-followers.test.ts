@@ -1,6 +1,7 @@
 /** A leader that no majority follows any more stops, also when nobody asked for a notice of what was written. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { rangeOf } from '@torc/cluster/leader/changes';
 import { Transcript } from './transcript.ts';
 
 test('a write that nobody asked about ends the leading of a node whose followers are silent', () => {
@@ -13,7 +14,7 @@ test('a write that nobody asked about ends the leading of a node whose followers
   assert.equal(leader.leadership.takeAbandoned(), false);
   story.kill(1);
   story.kill(2);
-  leader.leadership.wrote(0, leader.store.write(0, 'a', ['2', leader.stamp()]));
+  leader.leadership.wrote(0, rangeOf(leader.store.write(0, 'a', ['2', leader.stamp()])));
   story.pass(2000);
   assert.equal(leader.leadership.canRun(0), false);
   assert.equal(leader.leadership.takeAbandoned(), true);
@@ -27,7 +28,7 @@ test('a frame that still gathers is not committed by a tick that finds nothing i
   // A strict read opens the frame, and a write follows in it.
   leadership.whenRead(0, 0, 1, true, 150);
   leadership.tick(150);
-  const number = leadership.wrote(0, store.write(0, 'a', ['1', leader.stamp()]));
+  const number = leadership.wrote(0, rangeOf(store.write(0, 'a', ['1', leader.stamp()])));
   leadership.flush(150);
   assert.ok(leadership.committed < number, 'no follower has the write');
 });

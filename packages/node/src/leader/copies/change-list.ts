@@ -4,7 +4,7 @@
  * 1. A key without a record is absent. A list of keys is a list of such entries.
  * 2. A range, from its key up to what stands in the place of the record: nothing is there but what follows in the list.
  */
-import { copyBytes, readU32, writeU32 } from '@torc/base/bytes';
+import { copyWords, readU32 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { ENTRY_HEADER_BYTES, ENTRY_WHOLE, SAME_VALUES, writeEntryHeader } from '@torc/storage/commit-log/entry';
@@ -97,16 +97,16 @@ export function keyList(keys: readonly Uint8Array[]): Uint8Array {
 }
 
 /** As `Copies.copyKeys`. */
-export function copyKeys(changes: Uint8Array, start: number, end: number, into: Uint8Array, at: number): number {
+export function copyKeys(changes: DataView, start: number, end: number, into: DataView, at: number): number {
   let to = at;
   for (let from = start; from < end; ) {
-    const length = ENTRY_HEADER_BYTES + (readU32(changes, from) & 0xffffff);
-    if (to + length <= into.length) {
-      copyBytes(changes, from, from + length, into, to);
-      writeU32(into, to + 4, 0);
+    const length = ENTRY_HEADER_BYTES + (changes.getUint32(from, true) & 0xffffff);
+    if (to + length <= into.byteLength) {
+      copyWords(changes, from, from + length, into, to);
+      into.setUint32(to + 4, 0);
     }
     to += length;
-    from += length + readU32(changes, from + 4);
+    from += length + changes.getUint32(from + 4, true);
   }
   return to;
 }
