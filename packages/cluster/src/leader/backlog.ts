@@ -33,6 +33,7 @@ class Chunk {
   readonly term: Term;
   readonly bytes: Uint8Array;
   readonly words: DataView;
+  readonly roomBytes: number;
   start = 0;
   end = 0;
   /** Of its last entry. */
@@ -43,6 +44,7 @@ class Chunk {
     this.term = term;
     this.bytes = bytes;
     this.words = wordsOf(bytes);
+    this.roomBytes = bytes.length;
   }
 
   /** Where its entries begin that come after a position. */
@@ -100,11 +102,11 @@ export class Backlog {
   addRange(number: number, changes: DataView, start: number, end: number): void {
     let chunk = this.#open ?? this.#nextChunk(0);
     assert(chunk.number <= number, 'a backlog grows at its end');
-    let keysEnd = this.#copier.copyKeys(changes, start, end, chunk.words, chunk.end + HEAD_BYTES);
-    if (keysEnd > chunk.words.byteLength) {
+    let keysEnd = this.#copier.copyKeys(changes, start, end, chunk, chunk.end + HEAD_BYTES);
+    if (keysEnd > chunk.roomBytes) {
       if (chunk.end === 0) this.#chunks.pop();
       chunk = this.#nextChunk(keysEnd - chunk.end);
-      keysEnd = this.#copier.copyKeys(changes, start, end, chunk.words, HEAD_BYTES);
+      keysEnd = this.#copier.copyKeys(changes, start, end, chunk, HEAD_BYTES);
     }
     chunk.words.setFloat64(chunk.end, number, true);
     chunk.words.setUint32(chunk.end + SIZE_AT, end - start, true);

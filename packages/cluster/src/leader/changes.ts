@@ -28,6 +28,12 @@ export function changesIn({ words, start, end }: ChangeRange): Changes {
 /** A list of keys. */
 export type Keys = Uint8Array;
 
+/** Memory for keys. Its size stands beside it, since `byteLength` is a call into the runtime. */
+export interface KeyRoom {
+  readonly words: DataView;
+  readonly roomBytes: number;
+}
+
 export interface Page {
   /** Replaces everything in a range of the partition. */
   readonly changes: Changes;
@@ -47,7 +53,7 @@ export interface Copies {
   /** As `put` for each entry. */
   putAll(entries: Entries, positionIn: (partition: number) => Position): void;
   /** Writes the keys of the changes in `[start, end)` from `at` on, as far as they fit. Answers where they would end. */
-  copyKeys(changes: DataView, start: number, end: number, into: DataView, at: number): number;
+  copyKeys(changes: DataView, start: number, end: number, into: KeyRoom, at: number): number;
   /** The keys of several lists, each once. */
   keysOf(lists: readonly Keys[]): Keys;
   /** The same, in a list for each key. */

@@ -199,7 +199,7 @@ export class Elections {
 
   /** How long a leader other than this claimant may still count on this node. */
   #leaseLeftMs({ lease, role }: Replica, claimant: number): number {
-    const { flaws, graceEndMs, nowMs } = this.#context;
+    const { flaws, graceEndMs, nowMs, options } = this.#context;
     if (flaws.leaseIgnored) return 0;
     // A leader that is asked while a majority follows it goes on leading.
     const ownMs = role.state === 'leads' ? Math.min(this.#leading.leaseEndMs(role.led) - nowMs, options.leaseMs) : 0;

@@ -14,7 +14,7 @@ function copierOf(keyBytes: number): KeyCopier {
   return {
     copyKeys(changes, start, end, into, to) {
       const length = Math.min(end - start, keyBytes);
-      if (to + length <= into.byteLength) copyWords(changes, start, start + length, into, to);
+      if (to + length <= into.roomBytes) copyWords(changes, start, start + length, into.words, to);
       return to + length;
     },
   };

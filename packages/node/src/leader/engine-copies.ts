@@ -7,7 +7,7 @@
  * - calls `refused` when the engine has taken a batch back, and then asks anew for what it finds.
  */
 import { DamageError } from '@torc/base/errors';
-import type { Changes, Copies, Keys, Page } from '@torc/cluster/leader/changes';
+import type { ChangeRange, Changes, Copies, KeyRoom, Keys, Page } from '@torc/cluster/leader/changes';
 import { type Entries, unpack } from '@torc/cluster/leader/entries';
 import type { Found } from '@torc/cluster/leader/leadership';
 import type { PartitionMark, StreamMark } from '@torc/cluster/leader/marks';
@@ -17,7 +17,6 @@ import { EMPTY_COPY } from '@torc/cluster/leader/replica';
 import type { NodeParts } from '../node.ts';
 import { RecordPutter } from '../replica/record-putter.ts';
 import { copyKeys, keyList, keysIn } from './copies/change-list.ts';
-import { CommandWrites } from './copies/command-writes.ts';
 import { DroppedPartitions } from './copies/dropped-partitions.ts';
 import { HintRecords } from './copies/hint-records.ts';
 import { Loads } from './copies/loads.ts';
@@ -38,7 +37,6 @@ export class EngineCopies implements Copies {
   readonly #partitions: () => Partitions;
   readonly #putter: RecordPutter;
   readonly #records: PartitionRecords;
-  readonly #writes: CommandWrites;
   readonly #dropped: DroppedPartitions;
   #marks: Marks;
   #hints: HintRecords;
@@ -51,7 +49,7 @@ export class EngineCopies implements Copies {
     this.#partitions = partitions;
     this.#putter = new RecordPutter(engine);
     this.#records = new PartitionRecords(engine, this.#putter, new Loads(ports.clock));
-    this.#writes = new CommandWrites(engine);
+    parts.recordStore.running.onCut = () => this.#marks.writes();
     this.#dropped = new DroppedPartitions(engine, ports.clock, {
       holds: (partition) => this.#marks.holds(partition),
       isGone: (partition) => this.#marks.forget(partition),
@@ -78,14 +76,14 @@ export class EngineCopies implements Copies {
   }
 
   /** Where the writes of a command begin. */
-  begin(): void {
+  begin(sentStamp = 0): void {
     this.#marks.writes();
-    this.#writes.begin();
+    this.#parts.recordStore.running.begin(sentStamp);
   }
 
   /** What was written since `begin`: whole records of clients' buckets. Undefined: nothing. */
-  written(): Changes | undefined {
-    return this.#writes.written();
+  written(): ChangeRange | undefined {
+    return this.#parts.recordStore.running.end();
   }
 
   /** Whether a partition has records from before there were leaders, or may have: nothing is written down of it, or just that. */
@@ -133,7 +131,7 @@ export class EngineCopies implements Copies {
     if (!this.#records.put(entries.changes)) this.spoiled.push(...unpack(entries).map(({ partition }) => partition));
   }
 
-  copyKeys(changes: DataView, start: number, end: number, into: DataView, at: number): number {
+  copyKeys(changes: DataView, start: number, end: number, into: KeyRoom, at: number): number {
     return copyKeys(changes, start, end, into, at);
   }
 
@@ -176,14 +174,12 @@ export class EngineCopies implements Copies {
 
   gather(_partition: number, page: Changes, changed: (changes: Changes) => number): boolean {
     this.#marks.writes();
-    return this.#records.gather(page, this.#parts.recordStore, this.#writes, (changes) =>
-      this.onMerged(changed(changes)),
-    );
+    return this.#records.gather(page, this.#parts.recordStore, (changes) => this.onMerged(changed(changes)));
   }
 
   merge(_partition: number, changes: Changes, number = 0): Changes | 'had' | 'loading' {
     this.#marks.writes();
-    const merged = this.#records.merge(changes, this.#parts.recordStore, this.#writes);
+    const merged = this.#records.merge(changes, this.#parts.recordStore);
     if (typeof merged !== 'string') this.onMerged(number);
     return merged;
   }

@@ -9,18 +9,15 @@ interface Framed {
 }
 
 export class FrameBatches {
+  /** Records of batches up to this one may be shown at once. Every read looks at it. */
+  agreedBatch: number;
   /** In order; those that are committed are gone. */
   readonly #framed: Framed[] = [];
   #durableBatch: number;
 
   constructor(durableBatch: number) {
     this.#durableBatch = durableBatch;
-  }
-
-  /** Records of batches up to this one may be shown at once. */
-  get agreedBatch(): number {
-    if (this.#framed.length === 0) return this.#durableBatch;
-    return Math.min(this.#durableBatch, (this.#framed[0] as Framed).batch - 1);
+    this.agreedBatch = durableBatch;
   }
 
   /** Changes of a command are in this batch, and leave with this frame. */
@@ -28,6 +25,7 @@ export class FrameBatches {
     const last = this.#framed.at(-1);
     if (last?.batch === batch) last.number = number;
     else this.#framed.push({ batch, number });
+    this.#agree();
   }
 
   /**
@@ -44,6 +42,7 @@ export class FrameBatches {
 
   durable(batch: number): void {
     this.#durableBatch = batch;
+    this.#agree();
   }
 
   /** Everything up to this frame is committed, in all partitions that are led here. */
@@ -51,10 +50,17 @@ export class FrameBatches {
     let done = 0;
     while (done < this.#framed.length && (this.#framed[done] as Framed).number <= number) done += 1;
     if (done > 0) this.#framed.splice(0, done);
+    this.#agree();
   }
 
   /** Nothing is led here any more. */
   clear(): void {
     this.#framed.length = 0;
+    this.#agree();
+  }
+
+  #agree(): void {
+    const first = this.#framed.at(0);
+    this.agreedBatch = first === undefined || first.batch > this.#durableBatch ? this.#durableBatch : first.batch - 1;
   }
 }

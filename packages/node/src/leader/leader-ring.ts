@@ -71,6 +71,7 @@ export class LeaderRing implements LeaderApi {
   readonly #copies: EngineCopies;
   readonly #frames: FrameBatches;
   readonly router: Router;
+  readonly local: Router['local'];
   /** How often this node began to lead a partition. */
   terms = 0;
   /** How often replicas here came level with a leader, by outcome. */
@@ -117,6 +118,8 @@ export class LeaderRing implements LeaderApi {
       node,
       copies: this.#copies,
       frames: this.#frames,
+      placing: this.#placing,
+      hasCopy: (partition) => this.hasCopy(partition),
       runner: () => {
         assert(this.#runner !== undefined, 'no command runs before the protocol has begun');
         return this.#runner;
@@ -125,6 +128,8 @@ export class LeaderRing implements LeaderApi {
       leadership: () => (this.#isBehindDisk ? undefined : this.#leadership),
       wake: () => this.#turnSoon(),
     });
+    this.local = this.router.local;
+    this.local.use(this.#leadership);
   }
 
   get counts(): RequestCounts {
@@ -183,18 +188,6 @@ export class LeaderRing implements LeaderApi {
     return this.#leadership.hints.has(partition);
   }
 
-  begins(partition: number): boolean {
-    return this.router.begins(partition);
-  }
-
-  ran(partition: number, isConfirmed: boolean): boolean {
-    return this.router.ran(partition, isConfirmed);
-  }
-
-  waits(): void {
-    this.router.waits();
-  }
-
   run(command: LedCommand, deadlineMs: number, ended: (outcome: LedOutcome) => void): void {
     this.router.run(command, deadlineMs, ended);
   }
@@ -214,7 +207,8 @@ export class LeaderRing implements LeaderApi {
   refused(): void {
     if (this.#isBehindDisk || this.#isClosed) return;
     this.#isBehindDisk = true;
-    this.#node.recordStore.led.isHalted = true;
+    this.#node.recordStore.running.isHalted = true;
+    this.local.use(undefined);
     this.#parts.clock.setTimer(AGAIN_MS, () => this.#beginAgain());
   }
 
@@ -292,6 +286,7 @@ export class LeaderRing implements LeaderApi {
     this.#leadership = this.#makeLeadership();
     this.#placing.again();
     this.#isBehindDisk = false;
+    this.local.use(this.#leadership);
     peers.speaking.cut();
     for (const { actor } of ring.topology.members) if (peers.isConnected(actor)) this.reached(actor);
     this.#streams.begin(this.#leadership, this.#parts.clock.monotonicMs());

@@ -5,6 +5,7 @@ import type { Level } from '@torc/base/level';
 import type { EngineKey } from '@torc/storage/key';
 import type { Keyspace } from '../replica/keyspace.ts';
 import type { Rejected } from '../outcome.ts';
+import type { LocalCommands } from '../routing/local-commands.ts';
 import type { Recovery } from './recovery/recovery.ts';
 
 /** Whether plain commands at `quorum` are served by copies and hints while no majority can be reached. */
@@ -66,19 +67,8 @@ export interface LeaderApi {
   partitionAt(db: number, position: number): number | undefined;
   /** Brings a command to the leader. `ended` is called once, unless the node is going down. */
   run(command: LedCommand, deadlineMs: number, ended: (outcome: LedOutcome) => void): void;
-  /**
-   * Whether this node leads the partition and may run a command there now. Then the server runs it in this turn, on this node's records, and says `ran`. False:
-   * by way of `run`.
-   */
-  begins(partition: number): boolean;
-  /** The command that began here has run: its reply may leave when its batch is agreed on. False: it changed nothing, and a majority has to confirm what it saw. */
-  ran(partition: number, isConfirmed: boolean): boolean;
-  /** The command that began here needs something that has to be loaded first, and did nothing. */
-  waits(): void;
-  /** Whether this node has a whole copy of the partition: it may be a little old, and may show what is never committed. */
-  hasCopy(partition: number): boolean;
-  /** Whether this node holds hints of the partition: then its copy alone does not show all that was written here. */
-  hasHints(partition: number): boolean;
+  /** For commands that need not go by way of `run`. */
+  readonly local: Pick<LocalCommands, 'begin' | 'end' | 'cancel' | 'readsCopy'>;
   /** The actor of the node that leads a partition, as far as this node knows. */
   leaderOf(partition: number): number | undefined;
 }

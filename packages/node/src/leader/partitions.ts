@@ -2,13 +2,14 @@
  * The partitions of a ring as the protocol of leaders numbers them: one row for all placement classes, since each class has leaders of its own.
  */
 import { assert } from '@torc/base/assert';
-import { partitionOf } from '@torc/base/position';
+import { CLASS_SHIFT } from '@torc/cluster/ring/partition-map';
+import { PartitionNumbers } from '@torc/cluster/topology/partition-numbers';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { KeyRange } from '@torc/storage/key';
 import { positionRange } from '../replica/ranges.ts';
 
 /** More than a class ever has. */
-const PER_CLASS = 65_536;
+const PER_CLASS = 1 << CLASS_SHIFT;
 
 /** A partition as the disk knows it. */
 export interface PartitionName {
@@ -18,19 +19,16 @@ export interface PartitionName {
   readonly index: number;
 }
 
-export class Partitions {
+export class Partitions extends PartitionNumbers {
   readonly #topology: Topology;
-  /** By bucket: the number of its class's first partition. */
-  readonly #firsts: ReadonlyMap<number, number>;
 
   constructor(topology: Topology) {
+    super(topology);
     this.#topology = topology;
-    const classes = new Map(topology.classes.map(({ name }, i) => [name, i * PER_CLASS]));
-    this.#firsts = new Map(topology.buckets.map(({ db, placementClass }) => [db, classes.get(placementClass) ?? 0]));
   }
 
   get buckets(): Iterable<number> {
-    return this.#firsts.keys();
+    return this.#topology.buckets.map(({ db }) => db);
   }
 
   /** Every partition of every class, with who has replicas of it. */
@@ -39,12 +37,6 @@ export class Partitions {
       for (const [partition, placement] of placements.entries())
         yield { partition: i * PER_CLASS + partition, placement };
     }
-  }
-
-  /** Undefined: there is no such bucket. */
-  at(db: number, position: number): number | undefined {
-    const first = this.#firsts.get(db);
-    return first === undefined ? undefined : first + partitionOf(position, this.#topology.partitionBits);
   }
 
   /** What does not change when other classes come or go. */

@@ -9,7 +9,6 @@ import type { VersionVector } from '@torc/base/record/version-vector';
 import type { TorcRecord } from '@torc/base/record/record';
 import { EngineKey } from '@torc/storage/key';
 import type { RecordStore } from './record-store.ts';
-import { Foreseen } from './foreseen.ts';
 import { NextVersion, ReadView } from './views.ts';
 
 /** What a conditional operation does with what it found. */
@@ -37,7 +36,10 @@ export class Keyspace {
   readonly #key = new EngineKey();
   readonly #next = new NextVersion();
   readonly #view = new ReadView();
-  readonly #foreseen = new Foreseen();
+  /** Keys that were announced, hashed once. Commands ask for them in order, so finding one is one comparison. */
+  readonly #foreseen: EngineKey[] = [];
+  #foreseenCount = 0;
+  #nextForeseen = 0;
 
   constructor(recordStore: Records) {
     this.#recordStore = recordStore;
@@ -48,8 +50,12 @@ export class Keyspace {
    * after the other would wait for each. The ranges stay as they are until `forget`.
    */
   foresee(db: number, bytes: Uint8Array, starts: Int32Array, ends: Int32Array, count: number): void {
-    this.#foreseen.take(db, bytes, starts, ends, count);
-    this.#recordStore.fetch?.(this.#foreseen.keys, count);
+    for (let i = 0; i < count; i += 1) {
+      (this.#foreseen[i] ??= new EngineKey()).aim(db, bytes, starts[i] as number, ends[i] as number);
+    }
+    this.#foreseenCount = count;
+    this.#nextForeseen = 0;
+    this.#recordStore.fetch?.(this.#foreseen, count);
   }
 
   /** Whether the command runs beside the leader, on copies and hints. */
@@ -59,7 +65,7 @@ export class Keyspace {
 
   /** The bytes that were told of may change. */
   forget(): void {
-    this.#foreseen.clear();
+    this.#foreseenCount = 0;
     this.#recordStore.forget?.();
   }
 
@@ -69,7 +75,12 @@ export class Keyspace {
   }
 
   #aim(db: number, bytes: Uint8Array, start: number, end: number): EngineKey {
-    return this.#foreseen.find(db, bytes, start, end) ?? this.#key.aim(db, bytes, start, end);
+    for (; this.#nextForeseen < this.#foreseenCount; this.#nextForeseen += 1) {
+      const key = this.#foreseen[this.#nextForeseen] as EngineKey;
+      if (key.bytes !== bytes || key.start > start) break;
+      if (key.start === start && key.end === end && key.bucket === db) return key;
+    }
+    return this.#key.aim(db, bytes, start, end);
   }
 
   /** Comes before the writes of one command: what may have to wait for the disk does so here, not between two keys. */

@@ -39,11 +39,10 @@ import { liveSiblings } from '@torc/base/record/fate';
 import type { NodeLimits } from '../options.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { requireFewSiblings } from './few-siblings.ts';
-import { LedWork } from './led-work.ts';
+import { RunningCommand } from './running-command.ts';
 import { orderStampIn } from './order-stamp.ts';
 import type { StampSource } from '../time/stamp-source.ts';
-import { ValueCopier } from './value-copier.ts';
-import type { NextVersion, ReadView } from './views.ts';
+import { type NextVersion, type ReadView, ValueCopier } from './views.ts';
 import type { Bucket } from '../bucket.ts';
 
 export interface RecordStoreIdentity {
@@ -75,7 +74,7 @@ export class RecordStore {
   readonly #view = new RecordView();
   /** Whether room was asked for, and found, for all writes of the operation that runs. */
   #hasRoom = false;
-  readonly led: LedWork = new LedWork();
+  readonly running: RunningCommand;
   readonly mayBeStale = false;
   readonly #values = new ValueCopier();
   readonly #seen = new SeenClock();
@@ -83,6 +82,7 @@ export class RecordStore {
   constructor(parts: RecordStoreParts, identity: RecordStoreIdentity) {
     this.#identity = identity;
     this.#engine = parts.engine;
+    this.running = new RunningCommand(parts.engine);
     this.#stamps = parts.stamps;
     this.#clock = parts.clock;
     this.#limits = parts.limits;
@@ -121,7 +121,7 @@ export class RecordStore {
     const words = view.from === FROM_ACTIVE ? this.#engine.memtable.wordsOf(view.ref) : undefined;
     const expiresAtMs = words === undefined ? winnerExpiresAtMs(bytes, start) : winnerExpiresIn(words, start);
     if (expiresAtMs !== 0 && expiresAtMs <= this.#clock.wallMs()) {
-      this.led.foundExpired(key);
+      this.running.foundExpired(key);
       return this.#readBehindWinner(key, into);
     }
     into.live = true;
@@ -243,8 +243,8 @@ export class RecordStore {
   /** Publishes what stands at `ref`. */
   #publish(ref: number, key: EngineKey, old: RecordView, change: number): void {
     const engine = this.#engine;
-    const { led } = this;
-    if (led.isOn) led.wrote(key.end - key.start + engine.memtable.recordBytes(ref));
+    const { running } = this;
+    if (running.isOn) running.wrote(key.end - key.start + engine.memtable.recordBytes(ref));
     engine.publish(ref, key, old, change);
   }
 
@@ -252,7 +252,7 @@ export class RecordStore {
   #aim(next: NextVersion, oldAt: number): BlindVersion {
     const version = this.#version;
     version.stamp = this.#stamps.next(this.#seen);
-    const { sentStamp } = this.led;
+    const { sentStamp } = this.running;
     version.firstStamp =
       sentStamp === 0 ? 0 : orderStampFor(sentStamp, version.stamp, winnerOrderStamp(this.#view.bytes, oldAt));
     version.tombstone = next.tombstone;
@@ -316,14 +316,14 @@ export class RecordStore {
 
   #admit(key: EngineKey, next: NextVersion): void {
     this.#requireSizes(key.end - key.start, next.valueEnd - next.valueStart);
-    if (this.led.isOn) this.led.requireRoom(next.valueEnd - next.valueStart);
+    if (this.running.isOn) this.running.requireRoom(next.valueEnd - next.valueStart);
     if (!this.#hasRoom) this.#engine.admit(next.tombstone);
   }
 
   /** Whether a key and a value of these sizes may be written: throws a `Refusal`. */
   requireSizes(keyBytes: number, valueBytes: number): void {
     this.#requireSizes(keyBytes, valueBytes);
-    this.led.announce(keyBytes + valueBytes);
+    this.running.announce(keyBytes + valueBytes);
   }
 
   #requireSizes(keyBytes: number, valueBytes: number): void {
@@ -359,11 +359,11 @@ export class RecordStore {
     // A durable write may have taken back what was found.
     const local = this.#stamps.prepare(seen) ? this.record(key) : before;
     const dot = { actor: this.#identity.actor, stamp: this.#stamps.next(seen) };
-    const place = orderStampIn(local, this.led.sentStamp, dot.stamp, options.context);
+    const place = orderStampIn(local, this.running.sentStamp, dot.stamp, options.context);
     const record = writeRecord(local, next.version(place), dot, options);
     const size = encodedBytes(record);
     requireFewSiblings(record, size, this.#limits.siblings);
-    this.led.requireRoom(size);
+    this.running.requireRoom(size);
     const change = changeOf(isValue(local), isValue(record));
     const ref = this.#engine.stage(key, view, size, false);
     encodeRecordInto(record, this.#engine.memtable.bytesOf(ref), this.#engine.memtable.recordAt(ref));

@@ -1,9 +1,12 @@
 /**
  * The two reusable shapes that go in and out of the hot path, so that no object is made per request.
  */
+import { copyBytes, copyWords, wordsOf } from '@torc/base/bytes';
 import type { NewVersion } from '@torc/base/record/write';
 
 const NO_BYTES = new Uint8Array(0);
+/** One read of a socket. */
+const KEEP_BYTES = 64 * 1024;
 
 /** What a read found. Ranges point into the engine's memory: copy them out before the engine is called again. */
 export class ReadView {
@@ -76,5 +79,32 @@ export class NextVersion {
   named(id: Uint8Array | undefined): this {
     this.id = id;
     return this;
+  }
+}
+
+/**
+ * Copies the values of `NextVersion`s into their records. Consecutive values usually share one array, which is then read
+ * as words. A view costs more than it saves for a single value, so the first one out of an array goes without.
+ */
+export class ValueCopier {
+  #from: Uint8Array = NO_BYTES;
+  #words: DataView | undefined;
+
+  /** `words` shows the bytes of `into`. */
+  copy({ bytes, valueStart, valueEnd }: NextVersion, into: Uint8Array, words: DataView, at: number): void {
+    if (bytes !== this.#from) {
+      this.#from = bytes;
+      this.#words = undefined;
+      return copyBytes(bytes, valueStart, valueEnd, into, at);
+    }
+    this.#words ??= wordsOf(bytes);
+    copyWords(this.#words, valueStart, valueEnd, words, at);
+  }
+
+  /** A large array may go. One that clients are read into will come again. */
+  forget(): void {
+    if (this.#from.length <= KEEP_BYTES) return;
+    this.#from = NO_BYTES;
+    this.#words = undefined;
   }
 }

@@ -56,7 +56,7 @@ export class Commands {
   /** All that have no end yet, by their count, oldest first. */
   readonly #open = new Map<number, Asked>();
   /** By partition, in order: those that wait for a leader. */
-  readonly #held = new Map<number, Asked[]>();
+  readonly held: Map<number, Asked[]> = new Map();
   readonly #weak = new Set<WeakCommand>();
   readonly #silence = new Silence();
   readonly #onExpired = (asked: Asked): void =>
@@ -78,7 +78,7 @@ export class Commands {
 
   /** Commands of this partition wait for a leader: others go behind them. */
   holds(partition: number): boolean {
-    return this.#held.size > 0 && this.#held.has(partition);
+    return this.held.size > 0 && this.held.has(partition);
   }
 
   nextName(): CommandName {
@@ -158,7 +158,7 @@ export class Commands {
   tick(nowMs: number): void {
     const { node, routes } = this.#parts;
     this.#silence.tick(nowMs);
-    if (this.#open.size === 0 && this.#held.size === 0) return;
+    if (this.#open.size === 0 && this.held.size === 0) return;
     const silent = new Set<number>();
     for (const asked of this.#open.values()) {
       const { at, command, sentMs, weak } = asked;
@@ -171,7 +171,7 @@ export class Commands {
       if (isReplaced || !routes.isReachable(at)) this.#takeBack(asked);
     }
     // Those that cannot go on are held again meanwhile.
-    const partitions = [...this.#held.keys()];
+    const partitions = [...this.held.keys()];
     for (const partition of partitions) {
       this.#sift(partition, (asked, isFirst) => this.#doWithout(asked) || (isFirst && this.#go(asked)));
     }
@@ -189,8 +189,8 @@ export class Commands {
 
   /** Holds on to those commands of a partition that `leaves` does not take. `isFirst`: none before it stays. */
   #sift(partition: number, leaves: (asked: Asked, isFirst: boolean) => boolean): void {
-    const held = this.#held.get(partition) ?? [];
-    this.#held.delete(partition);
+    const held = this.held.get(partition) ?? [];
+    this.held.delete(partition);
     for (const asked of held) if (!asked.isOver && !leaves(asked, !this.holds(partition))) this.#hold(asked);
   }
 
@@ -260,8 +260,8 @@ export class Commands {
 
   #hold(asked: Asked): void {
     const { partition } = asked.command;
-    const held = this.#held.get(partition) ?? [];
-    this.#held.set(partition, held);
+    const held = this.held.get(partition) ?? [];
+    this.held.set(partition, held);
     asked.at = undefined;
     let at = held.length;
     while (at > 0 && (held[at - 1] as Asked).name.count > asked.name.count) at -= 1;

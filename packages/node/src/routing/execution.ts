@@ -138,10 +138,9 @@ export class Execution {
     const { copies, frames, node } = this.#parts;
     const { body, firstSent, level, partition } = errand.command;
     const { clock } = node.ports;
-    copies.begin();
-    node.recordStore.led.begin(firstSent);
+    copies.begin(firstSent);
     const result = body.length === 0 ? BARRIER : this.#parts.runner().run(body);
-    const expired = node.recordStore.led.end();
+    const { expired } = node.recordStore.running;
     const changes = copies.written();
     if (result instanceof Promise) return this.#executeAfter(result, errand);
     const { heldBy, reply } = result;
@@ -160,7 +159,7 @@ export class Execution {
   }
 
   /** Deletes the expired values that a command found. Answers the frame that has that; 0: none. */
-  #bury(leadership: Leadership, partition: number, expired: readonly EngineKey[]): number {
+  #bury(leadership: Leadership, partition: number, expired: readonly EngineKey[] = []): number {
     const { copies, frames, node } = this.#parts;
     let number = 0;
     for (const key of expired) {

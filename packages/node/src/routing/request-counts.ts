@@ -25,9 +25,9 @@ export class RequestCounts {
     write: { here: 0, forwarded: 0, 'for-peer': 0 },
   };
 
-  /** Of `ranHere`, what is not counted among the others yet. */
-  #reads = 0;
-  #writes = 0;
+  /** Commands that ran at once, as most do, and are not counted among the others yet. */
+  localReads = 0;
+  localWrites = 0;
 
   get ends(): Readonly<Record<RequestKind, ReadonlyMap<EndedHow, number>>> {
     this.#addUp();
@@ -37,12 +37,6 @@ export class RequestCounts {
   get routes(): Readonly<Record<RequestKind, Readonly<Record<RoutedWhere, number>>>> {
     this.#addUp();
     return this.#routes;
-  }
-
-  /** A command of a client ran on this node's own records, as most do: this costs one addition. */
-  ranHere(wrote: boolean): void {
-    if (wrote) this.#writes += 1;
-    else this.#reads += 1;
   }
 
   routed(kind: RequestKind, where: RoutedWhere): void {
@@ -56,9 +50,9 @@ export class RequestCounts {
   }
 
   #addUp(): void {
-    const [reads, writes] = [this.#reads, this.#writes];
-    this.#reads = 0;
-    this.#writes = 0;
+    const [reads, writes] = [this.localReads, this.localWrites];
+    this.localReads = 0;
+    this.localWrites = 0;
     this.#routes.read.here += reads;
     this.#routes.write.here += writes;
     if (reads > 0) this.endedSo('read', 'answered', reads);

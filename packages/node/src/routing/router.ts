@@ -25,9 +25,10 @@ import { Execution, endWithout, type Errand } from './execution.ts';
 import { type CommandsMessage, decodeCommandMessage, type SentCommand } from './command-codec.ts';
 import { Commands } from './commands.ts';
 import { Forwarding } from './forwarding.ts';
+import { LocalCommands, type LocalParts } from './local-commands.ts';
 import { Routes } from './routes.ts';
 
-export interface RouterParts {
+export interface RouterParts extends Pick<LocalParts, 'placing' | 'hasCopy'> {
   readonly node: NodeParts;
   readonly ring: RingView;
   readonly peers: Peers;
@@ -64,6 +65,7 @@ const FETCH = {
 
 export class Router {
   readonly routes: Routes;
+  readonly local: LocalCommands;
   /** Commands of clients; one that several leaders had a part of is several. */
   readonly counts: RequestCounts = new RequestCounts();
   /** Commands that wanted a leader, and were served without. */
@@ -105,6 +107,18 @@ export class Router {
       weaken: (asked, onWeakEnd) => this.#weaken(asked, onWeakEnd),
       suspect: (partition) => parts.leadership()?.suspect(partition, clock.monotonicMs()),
     });
+    this.local = new LocalCommands({
+      engine: parts.node.engine,
+      running: parts.node.recordStore.running,
+      placing: parts.placing,
+      held: this.#commands.held,
+      counts: this.counts,
+      hasCopy: (partition) => parts.hasCopy(partition),
+      onFrame: (batch, number) => {
+        parts.frames.wrote(batch, number);
+        parts.wake();
+      },
+    });
   }
 
   /** Commands of this node's clients that have no answer yet, but for those that ran on their own connection. */
@@ -123,42 +137,6 @@ export class Router {
     if (refusal !== undefined) return onEnd(refusal);
     this.#commands.run(command, deadlineMs, onEnd);
     this.#parts.wake();
-  }
-
-  /**
-   * As `LeaderApi.begins`. A command that runs so has no name, and cannot be sent again or become a hint: so only while
-   * followers answer.
-   */
-  begins(partition: number): boolean {
-    const leadership = this.#parts.leadership();
-    if (leadership?.isFollowed(partition) !== true || this.#commands.holds(partition)) return false;
-    if (!leadership.hints.areDelivered(partition, Number.POSITIVE_INFINITY)) return false;
-    this.#parts.copies.begin();
-    this.#parts.node.recordStore.led.begin(0);
-    return true;
-  }
-
-  ran(partition: number, isConfirmed: boolean): boolean {
-    const { copies, frames, node } = this.#parts;
-    const leadership = this.#parts.leadership();
-    const expired = node.recordStore.led.end();
-    const changes = copies.written();
-    if (changes === undefined) {
-      if (isConfirmed || expired.length > 0) return false;
-      if (leadership?.canRun(partition) !== true || !leadership.isSure(partition, node.ports.clock.monotonicMs()))
-        return false;
-    } else {
-      // Without a frame the reply waits until the protocol begins anew, and is unknown then.
-      frames.wrote(copies.batch, leadership?.wrote(partition, changes) ?? Number.POSITIVE_INFINITY);
-      this.#parts.wake();
-    }
-    this.counts.ranHere(changes !== undefined);
-    return true;
-  }
-
-  waits(): void {
-    this.#parts.node.recordStore.led.end();
-    this.#parts.copies.written();
   }
 
   /** A peer said something, whatever it was. */

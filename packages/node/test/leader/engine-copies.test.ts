@@ -1,6 +1,7 @@
 /** Records of one engine put in place on another: as they are there, whatever is here, with the counts right and nothing old coming back. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { changesIn } from '@torc/cluster/leader/changes';
 import { asciiBytes } from '@torc/base/bytes';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
 import { ChangeReader, ChangeWriter } from '../../src/leader/copies/change-list.ts';
@@ -53,7 +54,7 @@ test('a batch that is written in the middle of a command takes nothing away from
   write('a');
   parts.engine.commitNow();
   write('b');
-  assert.deepEqual(keysIn(copies.written()), ['a', 'b']);
+  assert.deepEqual(keysIn(changesIn(copies.written() ?? assert.fail())), ['a', 'b']);
 });
 
 test('the leader is right, also where its record is the older one', async () => {

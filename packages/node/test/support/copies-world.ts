@@ -12,6 +12,7 @@ import { SimRandom } from '@torc/sim/random';
 import { enginePorts } from '@torc/sim/runs/engine-setting';
 import { Scheduler } from '@torc/sim/scheduler';
 import { composeParts } from '../../src/compose.ts';
+import { changesIn } from '@torc/cluster/leader/changes';
 import { EngineCopies } from '../../src/leader/engine-copies.ts';
 import { Partitions } from '../../src/leader/partitions.ts';
 import { TorcNode, type NodeParts } from '../../src/node.ts';
@@ -94,7 +95,8 @@ export class CopiesWorld {
     this.copies.begin();
     this.parts.keyspace.prepare();
     this.parts.keyspace.write(db, bytes, 0, bytes.length, next);
-    return this.copies.written() ?? new Uint8Array(0);
+    const range = this.copies.written();
+    return range === undefined ? new Uint8Array(0) : changesIn(range);
   }
 
   value(key: string, db = 0): string | undefined {

@@ -68,6 +68,8 @@ export interface Command {
   readonly flags: readonly CommandFlag[];
   /** Which arguments are keys, as Redis numbers them: first, last (negative counts from the end), step; 0 for none. */
   readonly keys: readonly [number, number, number];
+  /** It always has exactly one key, and the level of its connection: no call of it has to be examined for either. */
+  readonly isSimple: boolean;
   readonly keySpecs?: readonly KeySpec[] | undefined;
   readonly group: CommandGroup;
   readonly categories?: readonly AclCategory[] | undefined;

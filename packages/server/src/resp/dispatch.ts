@@ -1,10 +1,11 @@
 /**
- * From arguments to the row that is to be run: subcommands, the arity, and MULTI, which keeps commands for later.
- * Errors are answered here, in Redis's words and order.
+ * From arguments to the call of a row: subcommands, the arity, MULTI, which keeps commands for later, and whether a
+ * member may run the command at once. Errors are answered here, in Redis's words and order.
  */
+import type { LeaderApi } from '@torc/node/leader/led-command';
 import type { Command } from './command.ts';
 import type { CommandTable } from './table/command-table.ts';
-import { unknownCommand, unknownSubcommand } from './refusals.ts';
+import { failureText, unknownCommand, unknownSubcommand } from './refusals.ts';
 import type { Session } from './session.ts';
 import { endTransaction, queued } from './transaction.ts';
 import { commandLevel } from './forwarding/command-level.ts';
@@ -33,6 +34,46 @@ export function dispatch(session: Session, table: CommandTable): Command | undef
   else reply.error(unknownSubcommand(session, base));
   session.info.stats.rejected(command, reply.bytes, session.replyBegin);
   return undefined;
+}
+
+/** Whether a member runs a command with one key at once. Then `endLocal` or `local.cancel` follows. */
+export function beginLocal(session: Session, { keys, writes }: Command, local: LeaderApi['local']): boolean {
+  const { args, db, keyspace } = session;
+  const position = keyspace.positionOf(db, args.bytes, args.starts[keys[0]] as number, args.ends[keys[0]] as number);
+  const readLevel = session.readsCopies ? 'one' : session.readLevel;
+  if (!local.begin(db, position, writes, writes ? session.writeLevel : readLevel)) return false;
+  if (writes) session.lastLedDb = db;
+  return true;
+}
+
+/** False: the command has to go by way of a majority after all. It changed nothing, and its reply is taken back. */
+export function endLocal(session: Session, local: LeaderApi['local']): boolean {
+  if (local.readsCopy) session.waitBatch = 0;
+  if (local.end(session.lastInputMs)) return true;
+  session.reply.end = session.replyBegin;
+  return false;
+}
+
+/**
+ * Runs a command that has all that it needs. An error that it throws replaces its reply. `several`: it is about several
+ * keys. `failure`: the reason why its `begin` failed.
+ */
+export function callCommand(session: Session, command: Command, several: boolean, failure?: Error): void {
+  const { node, reply } = session;
+  try {
+    if (failure !== undefined && command.begin !== undefined) throw failure;
+    // A command over several keys must not stop in the middle: first see that all of them can be had.
+    if (several) session.touch(command);
+    if (command.writes) session.keyspace.prepare();
+    if (several) node.withLoaded(command.run.bind(command, session));
+    else command.run(session);
+  } catch (error) {
+    reply.end = session.replyBegin;
+    const text = failureText(error);
+    if (text === undefined) throw error;
+    reply.error(text);
+    command.failed?.(session);
+  }
 }
 
 /** On a lone node: answers a command on keys whose connection asks for more replicas than one. */

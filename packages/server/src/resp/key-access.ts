@@ -11,12 +11,22 @@ export { KEEP, WRITE };
 
 export type Decide = (current: ReadView, next: NextVersion) => typeof KEEP | typeof WRITE;
 
+/** The reply rests on something written just now. */
+export function waitForWrite(session: Session): void {
+  session.waitBatch = session.node.engine.openBatch;
+}
+
+/** The reply rests on the read in `session.view`. */
+export function waitForRead(session: Session): void {
+  if (session.view.pendingBatch > session.waitBatch) session.waitBatch = session.view.pendingBatch;
+}
+
 /** Whether there is a value; `session.view` has it until the next call. */
 export function readKey(session: Session, arg: number, db: number = session.db): boolean {
   const { args, view } = session;
   if (session.reads !== undefined) return showRead(session.reads, arg, view);
   const found = session.keyspace.read(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, view);
-  session.waitForRead();
+  waitForRead(session);
   return found;
 }
 
@@ -37,7 +47,7 @@ export function copyValue(session: Session, arg: number): Uint8Array | undefined
 export function writeKey(session: Session, arg: number, db: number = session.db): void {
   const { args, next } = session;
   session.keyspace.write(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, next);
-  session.waitForWrite();
+  waitForWrite(session);
 }
 
 /** Writes an argument as the value. */
@@ -52,8 +62,8 @@ export function removeKey(session: Session, arg: number, db: number = session.db
   const { args, view } = session;
   const start = args.starts[arg] as number;
   const removed = session.keyspace.remove(db, args.bytes, start, args.ends[arg] as number, view);
-  if (removed) session.waitForWrite();
-  else session.waitForRead();
+  if (removed) waitForWrite(session);
+  else waitForRead(session);
   return removed;
 }
 
@@ -77,8 +87,8 @@ export function updateKey(session: Session, arg: number, decide: Decide): boolea
   decision.by = decide;
   const start = args.starts[arg] as number;
   const wrote = session.keyspace.update(session.db, args.bytes, start, args.ends[arg] as number, decision, view);
-  if (wrote) session.waitForWrite();
-  else session.waitForRead();
+  if (wrote) waitForWrite(session);
+  else waitForRead(session);
   return wrote;
 }
 

@@ -123,7 +123,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   #flushIsSet = false;
   #accepted = 0;
   #turnedAway = 0;
-  #commands = 0;
+  commands = 0;
   #refusedBatches = 0;
   #runner: CommandRunner | undefined;
   #underWay = 0;
@@ -182,7 +182,7 @@ export class RespServer implements NodeListener, ConnectionHost {
       brokenInput: 0,
       unfinished: this.unfinished,
       unsent: this.unsent,
-      totalCommands: () => this.#commands,
+      totalCommands: () => this.commands,
       traffic: { inputBytes: 0, outputBytes: 0 },
       clients: () => [...this.#connections.values()].map((connection) => this.#factsOf(connection)),
       kill: (id) => this.#kill(id),
@@ -281,10 +281,6 @@ export class RespServer implements NodeListener, ConnectionHost {
     this.onCut(connection, 'sends-without-reading', connection.inputBytes + connection.unsentBytes);
     this.unsent.cutOff += 1;
     connection.socket.destroy();
-  }
-
-  countCommand(): void {
-    this.#commands += 1;
   }
 
   /** Takes no new connection and no further command. */

@@ -52,7 +52,7 @@ export class Session {
   libraryVersion = '';
   /** The name of the last command, for CLIENT LIST. */
   command = '';
-  /** When it came, and when bytes came last, by the monotonic clock. */
+  /** When it came, and when it last began to run the commands that had arrived, by the monotonic clock. */
   openedMs = 0;
   lastInputMs = 0;
   /** Where the reply of the command that runs begins in `reply`; moves when what stands before it is sent or rewritten. */
@@ -95,16 +95,6 @@ export class Session {
   /** Where the client is, for the slow log. */
   address(): string {
     return this.info.clients().find(({ session }) => session === this)?.address ?? '';
-  }
-
-  /** The reply rests on something written just now. */
-  waitForWrite(): void {
-    this.waitBatch = this.node.openBatch;
-  }
-
-  /** The reply rests on what `view` says. */
-  waitForRead(): void {
-    if (this.view.pendingBatch > this.waitBatch) this.waitBatch = this.view.pendingBatch;
   }
 
   /** The reply rests on everything written so far, by anybody. */

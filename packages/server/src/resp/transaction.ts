@@ -9,6 +9,7 @@ import type { EngineKey } from '@torc/storage/key';
 import type { Command } from './command.ts';
 import { copyArgs, type CommandArgs } from './command-args.ts';
 import { commandKeys } from './table/command-keys.ts';
+import { waitForRead } from './key-access.ts';
 import type { Session } from './session.ts';
 
 /** What one connection may queue, and watch. Published in `docs/operating/limits.md`. */
@@ -86,7 +87,7 @@ export class Transaction {
   isStale(session: Session): boolean {
     for (const { key, stamp, wasLive } of this.#watched) {
       const now = look(session, key);
-      session.waitForRead();
+      waitForRead(session);
       if (now.stamp !== stamp || now.wasLive !== wasLive) return true;
     }
     return false;

@@ -5,6 +5,8 @@
 export interface ByteLink {
   /** From now on `events` hears. Called once, first of all. */
   begin(events: LinkEvents): void;
+  /** Sends as many of the first `length` bytes as can go out at once, and answers how many. */
+  writeNow?(bytes: Uint8Array, length: number): number;
   /** Takes the chunks in order. `done` when the last has gone out; until then they belong to the link. */
   write(chunks: readonly Uint8Array[], done: () => void): void;
   /** Ends it once all that was written has gone out. */

@@ -3,6 +3,7 @@
  * system and a small message makes no buffer of its own.
  */
 import { HEADER_BYTES, writeFrame, type FrameKind } from '@torc/wire/frame/frame';
+import type { ByteLink } from './link.ts';
 
 /** A frame that is longer gets a chunk of its own. */
 const CHUNK_BYTES = 128 * 1024;
@@ -13,6 +14,8 @@ const SPARE_CHUNKS = 4;
 
 interface Chunk {
   readonly bytes: Uint8Array;
+  /** So much has gone out. */
+  start: number;
   end: number;
   /** How much of it counts for its sender. */
   countedBytes: number;
@@ -57,19 +60,33 @@ export class OutQueue {
       count += 1;
     }
     this.#flying = this.#waiting.splice(0, count);
-    return this.#flying.map((chunk) => chunk.bytes.subarray(0, chunk.end));
+    return this.#flying.map((chunk) => chunk.bytes.subarray(chunk.start, chunk.end));
   }
 
   /** What was taken has gone out. */
   sent(): void {
-    for (const chunk of this.#flying) {
-      this.#countedBytes -= chunk.countedBytes;
-      if (chunk.bytes.length !== CHUNK_BYTES || this.#spare.length === SPARE_CHUNKS) continue;
-      chunk.end = 0;
-      chunk.countedBytes = 0;
-      this.#spare.push(chunk);
-    }
+    for (const chunk of this.#flying) this.#release(chunk);
     this.#flying = [];
+  }
+
+  /** Sends as much as the link takes at once. False: some is left, and `take` has to follow. */
+  sendNow(link: ByteLink): boolean {
+    for (let chunk = this.#waiting.at(0); chunk !== undefined; chunk = this.#waiting.at(0)) {
+      chunk.start = link.writeNow?.(chunk.bytes, chunk.end) ?? 0;
+      if (chunk.start < chunk.end) return false;
+      this.#waiting.shift();
+      this.#release(chunk);
+    }
+    return true;
+  }
+
+  #release(chunk: Chunk): void {
+    this.#countedBytes -= chunk.countedBytes;
+    if (chunk.bytes.length !== CHUNK_BYTES || this.#spare.length === SPARE_CHUNKS) return;
+    chunk.start = 0;
+    chunk.end = 0;
+    chunk.countedBytes = 0;
+    this.#spare.push(chunk);
   }
 
   clear(): void {
@@ -85,7 +102,7 @@ export class OutQueue {
     const isLong = frameBytes > CHUNK_BYTES;
     const spare = isLong ? undefined : this.#spare.pop();
     const bytes = isLong ? frameBytes : CHUNK_BYTES;
-    const chunk = spare ?? { bytes: new Uint8Array(bytes), end: 0, countedBytes: 0 };
+    const chunk = spare ?? { bytes: new Uint8Array(bytes), start: 0, end: 0, countedBytes: 0 };
     this.#waiting.push(chunk);
     return chunk;
   }

@@ -282,11 +282,14 @@ export class PeerConnection implements Connection, LinkEvents {
   };
 
   #goOut(): void {
-    if (this.#isWriting || this.#state === 'ended') return;
-    const chunks = this.#queue.take();
-    if (chunks.length === 0) return;
+    if (this.#isWriting || this.#state === 'ended' || this.#queue.isEmpty) return;
+    // A sender that waits for room is called back from the link's callback, never from within its own call.
+    if (!this.#owesDrained && this.#queue.sendNow(this.#link)) {
+      this.#spokeMs = this.#owner.clock.monotonicMs();
+      return;
+    }
     this.#isWriting = true;
-    this.#link.write(chunks, this.#wrote);
+    this.#link.write(this.#queue.take(), this.#wrote);
   }
 
   readonly #wrote = (): void => {

@@ -2,6 +2,7 @@
 import type { Clock } from '@torc/base/ports/clock';
 import { connect, type Socket } from 'node:net';
 import { sharedReads } from '../net/read-in-place.ts';
+import { writeNow } from '../net/write-now.ts';
 import type { ByteLink, LinkEnd, LinkEvents } from './link.ts';
 
 /** How long the other side may take to let go once this one has finished. */
@@ -39,6 +40,10 @@ export class TcpLink implements ByteLink {
     this.#events = events;
     if (this.#socket !== undefined) this.#attach(this.#socket);
     else this.#clock.onTurnEnd(() => this.#begin());
+  }
+
+  writeNow(bytes: Uint8Array, length: number): number {
+    return this.#socket === undefined ? 0 : writeNow(this.#socket, bytes, length);
   }
 
   write(chunks: readonly Uint8Array[], done: () => void): void {

@@ -20,10 +20,11 @@ interface Turns {
 /** From now on commands take their time, and are counted by turn. */
 function watchTurns({ server, clock }: RespWorld): Turns {
   const counts: number[] = [];
-  const countCommand = server.countCommand.bind(server);
+  const { stats } = server.info;
+  const count = stats.ran.bind(stats);
   let ran = 0;
-  server.countCommand = (): void => {
-    countCommand();
+  stats.ran = (...args): void => {
+    count(...args);
     clock.block(COMMAND_MS);
     if (ran === 0)
       clock.onTurnEnd(() => {

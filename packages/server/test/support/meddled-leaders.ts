@@ -16,12 +16,8 @@ export function meddled(real: LeaderApi, actor: number): MeddledLeaders {
     run: (command, deadlineMs, ended) => leaders.meddling(command, ended, () => real.run(command, deadlineMs, ended)),
     partitionAt: (db, position) => real.partitionAt(db, position),
     leaderOf: (partition) => real.leaderOf(partition),
-    hasHints: (partition) => real.hasHints(partition),
     // Every command goes by way of `run`.
-    begins: () => false,
-    hasCopy: () => false,
-    ran: () => true,
-    waits: () => {},
+    local: { begin: () => false, end: () => true, cancel: () => {}, readsCopy: false },
   };
   return leaders;
 }

@@ -157,7 +157,7 @@ export class SimMember {
       const { member } = await disk.alive(composed);
       assert(member !== undefined, 'a node with a membership is a member');
       const runner = new SimRunner(member.node);
-      server = new SimServer(member.leaders, runner);
+      server = new SimServer(member.leaders, runner, ports.clock);
       member.leaders.begin(runner);
       if (life === this.#lives && disk.crashed === undefined) [this.#member, this.#server] = [member, server];
     } catch (error) {

@@ -3,6 +3,7 @@
  * if this node leads its partition, and is forwarded otherwise.
  */
 import { asciiBytes } from '@torc/base/bytes';
+import type { Clock } from '@torc/base/ports/clock';
 import { positionOf } from '@torc/base/position';
 import type { Level } from '@torc/base/level';
 import type { LeaderApi, LedCommand, LedOutcome } from '@torc/node/leader/led-command';
@@ -26,11 +27,13 @@ const ABANDONED: Answer = { ...UNKNOWN, code: 'abandoned' };
 
 export class SimServer {
   readonly #leaders: LeaderApi;
+  readonly #clock: Clock;
   readonly #runner: SimRunner;
   /** Answers to commands that ran at once, until their batches are committed. */
   readonly #parked = new Set<{ batch: number; answer: Answer; send(answer: Answer): void }>();
 
-  constructor(leaders: LeaderApi, runner: SimRunner) {
+  constructor(leaders: LeaderApi, runner: SimRunner, clock: Clock) {
+    this.#clock = clock;
     this.#leaders = leaders;
     this.#runner = runner;
   }
@@ -48,7 +51,7 @@ export class SimServer {
       level,
     };
     return new Promise((send) => {
-      if (level === 'quorum' && twin === undefined && this.#runsHere(command, send)) return;
+      if (level === 'quorum' && twin === undefined && this.#runsHere(request, command, send)) return;
       this.#leaders.run(command, deadlineMs, (outcome) => send(answerOf(request, outcome)));
     });
   }
@@ -62,16 +65,18 @@ export class SimServer {
     for (const parked of this.#parked) if (parked.batch > above && this.#parked.delete(parked)) parked.send(ABANDONED);
   }
 
-  #runsHere({ partition, body }: LedCommand, send: (answer: Answer) => void): boolean {
-    if (!this.#leaders.begins(partition)) return false;
+  #runsHere({ db, key }: BucketKey, { body, level, writes }: LedCommand, send: (answer: Answer) => void): boolean {
+    const { local } = this.#leaders;
+    const askedMs = this.#clock.monotonicMs();
+    if (!local.begin(db, positionOf(asciiBytes(key), 0, key.length), writes, level)) return false;
     const ran = this.#runner.run(body);
     if (ran instanceof Promise) {
-      this.#leaders.waits();
+      local.cancel();
       // The command meets the same failure when it runs again.
       ran.catch(() => {});
       return false;
     }
-    if (!this.#leaders.ran(partition, false)) return false;
+    if (!local.end(askedMs)) return false;
     const answer = answerIn(ran.reply);
     if (ran.pendingBatch === 0) send(answer);
     else this.#parked.add({ batch: ran.pendingBatch, answer, send });

@@ -6,7 +6,7 @@ import { assert } from '@torc/base/assert';
 import { asciiBytes } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
-import type { Changes, Keys, Page } from '@torc/cluster/leader/changes';
+import { type Changes, changesIn, type KeyRoom, type Keys, type Page } from '@torc/cluster/leader/changes';
 import type { Entries } from '@torc/cluster/leader/entries';
 import type { Found } from '@torc/cluster/leader/leadership';
 import type { PartitionMark, StreamMark } from '@torc/cluster/leader/marks';
@@ -157,7 +157,7 @@ export class EngineStore implements LeaderStore {
     this.#parts.engine.withLoaded(() => this.#putter.put(engineKey, changes, reader.keyEnd, reader.end));
     const written = this.#copies.written();
     assert(written !== undefined, 'what was written is in the log');
-    return written;
+    return changesIn(written);
   }
 
   recordOf(partition: number, key: string, [value, stamp]: Version): Changes {
@@ -193,7 +193,7 @@ export class EngineStore implements LeaderStore {
     this.#copies.putAll(entries);
   }
 
-  copyKeys(changes: DataView, start: number, end: number, into: DataView, at: number): number {
+  copyKeys(changes: DataView, start: number, end: number, into: KeyRoom, at: number): number {
     return this.#copies.copyKeys(changes, start, end, into, at);
   }
 

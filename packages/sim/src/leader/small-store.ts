@@ -2,7 +2,7 @@
  * A disk with a few keys for each partition, behind the port through which the protocol of leaders reaches records. A crash takes back all batches that
  * were not synced, whole.
  */
-import type { Changes, Keys, Page } from '@torc/cluster/leader/changes';
+import type { Changes, KeyRoom, Keys, Page } from '@torc/cluster/leader/changes';
 import { type Entries, unpack } from '@torc/cluster/leader/entries';
 import type { Found } from '@torc/cluster/leader/leadership';
 import { horizonOf, type PartitionMark, type StreamMark } from '@torc/cluster/leader/marks';
@@ -114,8 +114,8 @@ export class SmallStore implements LeaderStore {
   }
 
   /** Here a list of keys has values, too, which nobody reads. */
-  copyKeys(changes: DataView, start: number, end: number, into: DataView, at: number): number {
-    if (at + end - start <= into.byteLength) copyWords(changes, start, end, into, at);
+  copyKeys(changes: DataView, start: number, end: number, into: KeyRoom, at: number): number {
+    if (at + end - start <= into.roomBytes) copyWords(changes, start, end, into.words, at);
     return at + end - start;
   }
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { CommandNames } from '@torc/cluster/leader/command-names';
 import { HintMaker } from '@torc/node/hints/hint-maker';
-import { LedWork } from '@torc/node/replica/led-work';
+import { RunningCommand } from '@torc/node/replica/running-command';
 import { CallLog, type Call, type Intent } from '../../src/cluster/calls.ts';
 import { judgeMixed } from '../../src/cluster/mixed-keys.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
@@ -90,7 +90,7 @@ test('a value that was seen expired stays gone under a leader whose clock is beh
     story.sim(leader).crash('process');
   };
   assert.equal(judgeRegister(await play(script)).verdict, 'legal');
-  t.mock.method(LedWork.prototype, 'foundExpired', () => {});
+  t.mock.method(RunningCommand.prototype, 'foundExpired', () => {});
   assert.equal(judgeRegister(await play(script)).verdict, 'illegal');
 });
 

@@ -10,9 +10,9 @@ test('a command writes nothing behind a refused batch, since no frame would have
   await story.write('a1', 'k', 'v', 'all');
   const leader = story.leader('k') as string;
   const { leaders, node } = story.node(leader);
-  assert.ok(leaders.begins(0));
+  assert.ok(leaders.local.begin(0, 0, true, 'quorum'));
   leaders.refused();
   assert.throws(() => node.withLoaded(() => node.keyspace.remove(0, asciiBytes('k'), 0, 1)), { code: 'disk-full' });
-  assert.equal(leaders.ran(0, false), false, 'the command goes to the next leader');
+  assert.equal(leaders.local.end(0), false, 'the command goes to the next leader');
   assert.deepEqual(story.held(leader, 'k'), ['v']);
 });

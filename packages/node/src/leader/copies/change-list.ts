@@ -7,6 +7,7 @@
 import { copyWords, readU32 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { ByteWriter } from '@torc/base/byte-writer';
+import type { KeyRoom } from '@torc/cluster/leader/changes';
 import { ENTRY_HEADER_BYTES, ENTRY_WHOLE, SAME_VALUES, writeEntryHeader } from '@torc/storage/commit-log/entry';
 
 /** Never in a log. */
@@ -97,13 +98,13 @@ export function keyList(keys: readonly Uint8Array[]): Uint8Array {
 }
 
 /** As `Copies.copyKeys`. */
-export function copyKeys(changes: DataView, start: number, end: number, into: DataView, at: number): number {
+export function copyKeys(changes: DataView, start: number, end: number, into: KeyRoom, at: number): number {
   let to = at;
   for (let from = start; from < end; ) {
     const length = ENTRY_HEADER_BYTES + (changes.getUint32(from, true) & 0xffffff);
-    if (to + length <= into.byteLength) {
-      copyWords(changes, from, from + length, into, to);
-      into.setUint32(to + 4, 0);
+    if (to + length <= into.roomBytes) {
+      copyWords(changes, from, from + length, into.words, to);
+      into.words.setUint32(to + 4, 0);
     }
     to += length;
     from += length + changes.getUint32(from + 4, true);

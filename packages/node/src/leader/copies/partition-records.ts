@@ -3,7 +3,7 @@
  */
 import { compareBytes } from '@torc/base/bytes';
 import { DamageError, Refusal } from '@torc/base/errors';
-import type { Changes, Keys, Page } from '@torc/cluster/leader/changes';
+import { type Changes, changesIn, type Keys, type Page } from '@torc/cluster/leader/changes';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey, type KeyRange } from '@torc/storage/key';
 import { FETCH_KEYS } from '@torc/storage/memtable/memtable';
@@ -11,7 +11,6 @@ import { RecordView } from '@torc/storage/read/record-view';
 import { isAbsent, type RecordPutter } from '../../replica/record-putter.ts';
 import type { RecordStore } from '../../replica/record-store.ts';
 import { ChangeReader, ChangeWriter, keyList, keysIn, keyText } from './change-list.ts';
-import type { CommandWrites } from './command-writes.ts';
 import type { Loads } from './loads.ts';
 import { PageWalk } from './page-walk.ts';
 import { eachRecordNow } from './record-scan.ts';
@@ -112,14 +111,14 @@ export class PartitionRecords {
     return writer.written;
   }
 
-  /** By record rules, with what is here. `writes` says what came of it. */
-  merge(changes: Changes, recordStore: RecordStore, writes: CommandWrites): Changes | 'had' | 'loading' {
+  /** By record rules, with what is here. */
+  merge(changes: Changes, recordStore: RecordStore): Changes | 'had' | 'loading' {
     const reader = new ChangeReader(changes);
     if (!reader.next()) return 'had';
     const { bytes, keyStart, keyEnd, end } = reader;
     const key = new EngineKey().aimAt(bytes, keyStart, keyEnd);
     const merge = (): void => this.#merge(key, bytes, keyEnd, end, recordStore);
-    writes.begin();
+    recordStore.running.begin(0);
     try {
       const merged = this.#loads.answer(
         `hint for ${keyText(bytes, keyStart, keyEnd)}`,
@@ -130,9 +129,10 @@ export class PartitionRecords {
         },
         () => this.#engine.load([key], new RecordView()),
       );
-      const written = writes.written();
-      return merged === undefined ? 'loading' : (written ?? 'had');
+      const written = recordStore.running.end();
+      return merged === undefined ? 'loading' : ((written && changesIn(written)) ?? 'had');
     } catch (error) {
+      recordStore.running.end();
       // There is no room for it now.
       if (error instanceof Refusal) return 'loading';
       throw error;
@@ -143,11 +143,11 @@ export class PartitionRecords {
    * By record rules, with what is here, one record of a page after the other; waits for the disk. `changed` is given what came of each. False: there was no room
    * for the rest.
    */
-  gather(page: Changes, recordStore: RecordStore, writes: CommandWrites, changed: (changes: Changes) => void): boolean {
+  gather(page: Changes, recordStore: RecordStore, changed: (changes: Changes) => void): boolean {
     for (const reader = new ChangeReader(page); reader.next(); ) {
       if (reader.isRange || reader.isAbsent) continue;
       const { bytes, keyStart, keyEnd, end } = reader;
-      writes.begin();
+      recordStore.running.begin(0);
       try {
         this.#engine.withLoaded(() =>
           this.#merge(new EngineKey().aimAt(bytes, keyStart, keyEnd), bytes, keyEnd, end, recordStore),
@@ -156,8 +156,8 @@ export class PartitionRecords {
         if (error instanceof Refusal || error instanceof DamageError) return false;
         throw error;
       } finally {
-        const written = writes.written();
-        if (written !== undefined) changed(written);
+        const written = recordStore.running.end();
+        if (written !== undefined) changed(changesIn(written));
       }
     }
     return true;

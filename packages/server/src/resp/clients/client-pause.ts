@@ -8,7 +8,7 @@ const MOST_TIMER_MS = 0x7fff_ffff;
 const MAY_WRITE: ReadonlySet<string> = new Set(['exec']);
 
 export class ClientPause {
-  #isOn = false;
+  isOn = false;
   #writesOnly = true;
   #endsMs = 0;
   #timer: NodeJS.Timeout | undefined;
@@ -22,7 +22,7 @@ export class ClientPause {
 
   /** What a command has to wait for; `undefined` when it may run. */
   waitFor(command: Command): Promise<void> | undefined {
-    if (!this.#isOn) return undefined;
+    if (!this.isOn) return undefined;
     if (this.#writesOnly && !command.writes && !MAY_WRITE.has(command.name)) return undefined;
     return this.#ended;
   }
@@ -30,8 +30,8 @@ export class ClientPause {
   /** The later end and the stricter kind of two pauses hold. */
   pause(forMs: number, writesOnly: boolean): void {
     const endsMs = this.#nowMs() + forMs;
-    if (!this.#isOn) {
-      this.#isOn = true;
+    if (!this.isOn) {
+      this.isOn = true;
       this.#writesOnly = writesOnly;
       this.#endsMs = endsMs;
       this.#ended = new Promise((resolve) => (this.#end = resolve));
@@ -44,7 +44,7 @@ export class ClientPause {
 
   unpause(): void {
     clearTimeout(this.#timer);
-    this.#isOn = false;
+    this.isOn = false;
     this.#end();
   }
 

@@ -30,15 +30,18 @@ export class HeldReplies {
     return this.any ? (this.#from[this.#first] as number) : end;
   }
 
+  /** As `hold`, of a reply that waits no longer than the one before it, as most of a pipeline. False: it does. */
+  joins(batch: number, replies: 0 | 1): boolean {
+    const last = this.#end - 1;
+    if (last < this.#first) return batch === 0;
+    if (batch > (this.#batch[last] as number)) return false;
+    this.#replies[last] = (this.#replies[last] as number) + replies;
+    return true;
+  }
+
   /** A reply that begins at `from` waits for `batch`; 0 means for nothing of its own. `replies`: 0 for a command without one. */
   hold(batch: number, from: number, replies: 0 | 1 = 1): void {
-    const last = this.#end - 1;
-    if (last < this.#first) {
-      if (batch === 0) return;
-    } else if (batch <= (this.#batch[last] as number)) {
-      this.#replies[last] = (this.#replies[last] as number) + replies;
-      return;
-    }
+    if (this.joins(batch, replies)) return;
     this.#batch[this.#end] = batch;
     this.#from[this.#end] = from;
     this.#replies[this.#end] = replies;

@@ -1,6 +1,7 @@
 /** The replies of one connection on their way out: which of them wait for a sync, what the socket has, and whether the client takes any. */
 import type { Socket } from 'node:net';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { writeNow } from '../../net/write-now.ts';
 import type { Connection } from '../connection.ts';
 import type { ConnectionHost } from './connection-host.ts';
 import { HeldShare } from './held-memory.ts';
@@ -16,7 +17,7 @@ export class ReplyOutput {
   readonly reply: ReplyBuffer = new ReplyBuffer();
   /** The client does not read fast enough: its replies wait until the socket drains. */
   isBlocked = false;
-  readonly #held = new HeldReplies();
+  readonly held: HeldReplies = new HeldReplies();
   readonly #host: ConnectionHost;
   readonly #socket: Socket;
   readonly #connection: Connection;
@@ -31,7 +32,7 @@ export class ReplyOutput {
 
   /** Some wait for a sync. */
   get holds(): boolean {
-    return this.#held.any;
+    return this.held.any;
   }
 
   /** A client that takes nothing has as many replies here as it may, for so many bytes of commands that wait. */
@@ -42,14 +43,14 @@ export class ReplyOutput {
   /** The reply that the session wrote last waits for `batch`; 0 for none. */
   hold(batch: number, replies: 0 | 1): void {
     const { session } = this.#connection;
-    this.#held.hold(batch > this.#host.node.agreedBatch ? batch : 0, session.replyBegin, replies);
+    this.held.hold(batch > this.#host.node.agreedBatch ? batch : 0, session.replyBegin, replies);
     // At once: the batch may end before this turn does.
-    if (this.#held.any) this.#host.waits(this.#connection);
+    if (this.held.any) this.#host.waits(this.#connection);
   }
 
   /** Every batch up to this one is durable. Returns whether that freed anything. */
   release(batch: number): boolean {
-    return this.#held.release(batch);
+    return this.held.release(batch);
   }
 
   /**
@@ -57,7 +58,7 @@ export class ReplyOutput {
    * what becomes of them.
    */
   refuse(batch: number, isAbove: boolean): boolean {
-    const voided = isAbove ? this.#held.refuseAbove(batch) : this.#held.refuse(batch);
+    const voided = isAbove ? this.held.refuseAbove(batch) : this.held.refuse(batch);
     if (voided === undefined) return false;
     this.reply.end = voided.from;
     for (let i = 0; i < voided.replies; i += 1) this.reply.error(isAbove ? LEFT : DISK_FULL);
@@ -67,17 +68,18 @@ export class ReplyOutput {
 
   /** Gives the socket what may leave. */
   send(): void {
-    const bytes = this.#held.freeBytes(this.reply.end);
+    const bytes = this.held.freeBytes(this.reply.end);
     if (bytes === 0) return;
     const socket = this.#socket;
-    socket.write(this.reply.bytes.subarray(0, bytes));
+    const sentBytes = writeNow(socket, this.reply.bytes, bytes);
+    if (sentBytes < bytes) socket.write(this.reply.bytes.subarray(sentBytes, bytes));
     this.#host.info.traffic.outputBytes += bytes;
-    const isLent = socket.writableLength > 0;
+    const isLent = sentBytes < bytes && socket.writableLength > 0;
     // When the kernel took it all at once the array is ours again.
     this.reply.discard(bytes, isLent);
-    this.#held.shift(bytes);
+    this.held.shift(bytes);
     this.#connection.session.replyBegin -= bytes;
-    this.isBlocked = socket.writableNeedDrain;
+    this.isBlocked = sentBytes < bytes && socket.writableNeedDrain;
     if (isLent || this.#unsent.bytes > 0) this.count(!isLent);
   }
 

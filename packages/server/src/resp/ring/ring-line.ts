@@ -4,10 +4,9 @@
  */
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '../command.ts';
-import { ringKeys } from '../table/command-keys.ts';
+import { hasSeveralKeys, ringKeys } from '../table/command-keys.ts';
 import type { ServerInfo } from '../server-info.ts';
 import { askLeader } from '../forwarding/ask-leader.ts';
-import { LedHere } from '../forwarding/led-here.ts';
 import { isLed } from '../forwarding/led-place.ts';
 import { skipsReply } from '../connection/reply-mode.ts';
 import type { Session } from '../session.ts';
@@ -17,14 +16,15 @@ import { holding, ParkedReplies, type Render } from './parked-replies.ts';
 /** What the server counts. */
 interface RingLineHost {
   readonly info: ServerInfo;
-  countCommand(): void;
+  commands: number;
   underWay(more: number): void;
 }
 
 export class RingLine {
   /** The next command waits for one that is under way. */
   isWaiting = false;
-  readonly here: LedHere;
+  /** Replies are still to come. */
+  any = false;
   readonly #session: Session;
   readonly #host: RingLineHost;
   readonly #answered: () => void;
@@ -33,14 +33,8 @@ export class RingLine {
   /** `answered`: a reply is there that was not. */
   constructor(session: Session, host: RingLineHost, answered: () => void) {
     this.#session = session;
-    this.here = new LedHere(session);
     this.#host = host;
     this.#answered = answered;
-  }
-
-  /** Replies are still to come. */
-  get any(): boolean {
-    return this.#replies.any;
   }
 
   /** Whether no command may begin now, whatever it is. */
@@ -67,9 +61,10 @@ export class RingLine {
     return host !== undefined && (typeof command.onRing === 'function' || isLed(this.#session, command));
   }
 
-  /** As `isRouted`, but for keys that this node leads itself: their commands begin here and now. */
-  leaves(command: Command): boolean {
-    return this.isRouted(command) && (this.#replies.any || !this.here.begins(command));
+  /** Whether this call of a command is like one of a simple command. Torc's own name levels, and tell of replicas. */
+  isSimple(command: Command): boolean {
+    if (command.keys[0] === 0 || command.name.startsWith('torc.')) return false;
+    return isLed(this.#session, command) && !hasSeveralKeys(command, this.#session.args);
   }
 
   /** Begins a command that goes to other nodes; its reply takes its place among those that are parked. */
@@ -79,6 +74,7 @@ export class RingLine {
     const { host } = session;
     if (host === undefined) return;
     const slot = this.#replies.begin(this.#keysOf(command), command.writes, command.comesAfterAll === true);
+    this.any = true;
     const isSkipped = session.replies !== 'on' && skipsReply(session);
     const settle = (render: Render, count: (reply: ReplyBuffer, begin: number) => void): void => {
       const write: Render = (reply) => {
@@ -92,7 +88,7 @@ export class RingLine {
       this.#host.underWay(-1);
       this.#answered();
     };
-    this.#host.countCommand();
+    this.#host.commands += 1;
     this.#host.underWay(1);
     if (isLed(this.#session, command)) {
       return askLeader(session, host, command, (render, tookUs, caller) =>
@@ -118,7 +114,9 @@ export class RingLine {
 
   /** Writes the replies that are next in order and there, until `enoughBytes` wait to be sent. `true`: there are more. */
   drain(enoughBytes: number = Infinity): boolean {
-    return this.#replies.drain(this.#session.reply, enoughBytes);
+    const isMore = this.#replies.drain(this.#session.reply, enoughBytes);
+    this.any = this.#replies.any;
+    return isMore;
   }
 
   /** Of replies that are there and have not left. */

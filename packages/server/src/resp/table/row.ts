@@ -4,7 +4,7 @@ import { wrongArity } from '../dispatch.ts';
 import { answerHelp } from './command-help.ts';
 
 type Description = Pick<Command, 'name' | 'arity' | 'since' | 'summary'> &
-  Partial<Omit<Command, 'keys' | 'subcommands'>>;
+  Partial<Omit<Command, 'keys' | 'isSimple' | 'subcommands'>>;
 
 export type Row = Description & Pick<Command, 'run'>;
 
@@ -55,12 +55,14 @@ function container(row: Container, group: CommandGroup): Command {
  * a field that stands elsewhere in every row costs a search each time.
  */
 function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]): Command {
+  const keys = keyRange(row.keySpecs ?? []);
   return {
     name: row.name,
     writes: row.writes ?? false,
     arity: row.arity,
     flags: row.flags ?? [],
-    keys: keyRange(row.keySpecs ?? []),
+    keys,
+    isSimple: keys[0] > 0 && keys[0] === keys[1] && row.places === undefined && !row.name.startsWith('torc.'),
     keySpecs: row.keySpecs,
     group,
     categories: row.categories ?? GROUP_CATEGORIES[group],

@@ -12,6 +12,7 @@ import { expiryOption, expiryTime } from '../../values/expiry.ts';
 import { hexBytes } from '@torc/base/hex';
 import { askedMet, possibleLevelOf } from '../../ring/level-of.ts';
 import type { Session } from '../../session.ts';
+import { waitForWrite } from '../../key-access.ts';
 import type { Row } from '../../table/row.ts';
 import { dotText, writeReplicas } from './names.ts';
 import { recordHere } from '../../ring/record-here.ts';
@@ -39,7 +40,7 @@ export const torcPut: Row = {
     const { context, expiresAtMs, id } = options;
     next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, expiresAtMs).named(id);
     keyspace.write(db, args.bytes, args.starts[1] as number, args.ends[1] as number, next, context);
-    session.waitForWrite();
+    waitForWrite(session);
     const { actor } = node.identity;
     const dot = { actor, stamp: keyspace.lastStamp };
     answer(reply, node, dot, [actor], met);

@@ -1,0 +1,132 @@
+/**
+ * The command that a leader runs on its records just now: the limits that hold beyond those of a lone node, and its
+ * changes. Those are a range of the log's open batch, which has them anyway.
+ */
+import { ByteWriter } from '@torc/base/byte-writer';
+import { Refusal } from '@torc/base/errors';
+import { type ChangeRange, changesIn, rangeOf } from '@torc/cluster/leader/changes';
+import { LEADER_LIMITS } from '@torc/cluster/leader/limits';
+import { ENTRY_HEADER_BYTES, ENTRY_WHOLE } from '@torc/storage/commit-log/entry';
+import type { Engine } from '@torc/storage/engine';
+import { EngineKey, FIRST_SYSTEM_BUCKET, KEY_PREFIX_BYTES } from '@torc/storage/key';
+
+/** A record takes about so much in the log beside its key and value. */
+const RECORD_BYTES = 256;
+
+/** The rest of an entry's room is for a version vector that is longer than that. */
+const MOST_BYTES: number = LEADER_LIMITS.changesBytes - 512 * 1024;
+
+export class RunningCommand {
+  /** The stamp with which the command was sent here, and at which its writes stand; 0: none. */
+  sentStamp = 0;
+  isOn = false;
+  /** The disk refused a batch while the command ran: no frame would have its further writes. */
+  isHalted = false;
+  /** The keys whose values the last command found expired. */
+  expired: EngineKey[] | undefined;
+  /** A batch is about to be written in the middle of the command. */
+  onCut: () => void = () => {};
+  readonly #engine: Engine;
+  readonly #range = { ...rangeOf(new Uint8Array(0)) };
+  /** The batch, and how many bytes it had, when the command began or was cut last. */
+  #batch = 0;
+  #fromBytes = 0;
+  /** The changes, where they are not one range. */
+  #copied: ByteWriter | undefined;
+  #writtenBytes = 0;
+  #announcedBytes = 0;
+
+  constructor(engine: Engine) {
+    this.#engine = engine;
+    engine.beforeBatch(() => {
+      if (!this.isOn) return;
+      this.onCut();
+      this.#copy(this.#take());
+    });
+  }
+
+  begin(sentStamp: number): void {
+    this.sentStamp = sentStamp;
+    this.isOn = true;
+    this.isHalted = false;
+    this.expired = undefined;
+    this.#copied = undefined;
+    this.#batch = this.#engine.openBatch;
+    this.#fromBytes = this.#engine.openBytes;
+    this.#writtenBytes = 0;
+    this.#announcedBytes = 0;
+  }
+
+  /**
+   * Gives the whole records that the command wrote to clients' buckets, if any. The range is valid until the next
+   * command, and its bytes until the open batch is written.
+   */
+  end(): ChangeRange | undefined {
+    this.sentStamp = 0;
+    this.isOn = false;
+    const range = this.#take();
+    const { words, start, end } = range;
+    let at = start;
+    while (at < end && isOfClient(words, at)) at = entryEnd(words, at);
+    if (at < end || this.#copied !== undefined) this.#copy(range);
+    else if (start < end) return range;
+    return this.#copied && rangeOf(this.#copied.written);
+  }
+
+  foundExpired({ bucket, bytes, start, end }: EngineKey): void {
+    if (!this.isOn) return;
+    this.expired ??= [];
+    this.expired.push(new EngineKey().aim(bucket, bytes.slice(start, end), 0, end - start));
+  }
+
+  /** One of several writes that are checked before the first is made. Throws a `Refusal`. */
+  announce(bytes: number): void {
+    if (!this.isOn) return;
+    this.#announcedBytes += bytes + RECORD_BYTES;
+    this.requireRoom(this.#announcedBytes);
+  }
+
+  /** All changes of a command travel in one frame. Throws a `Refusal`. */
+  requireRoom(bytes: number): void {
+    if (this.isOn && this.isHalted) throw new Refusal('disk-full', 'the disk is full: nothing was written');
+    if (!this.isOn || this.#writtenBytes + bytes <= MOST_BYTES) return;
+    this.#announcedBytes = 0;
+    const text = `on a ring one command or transaction changes at most ${MOST_BYTES} bytes; nothing was written`;
+    throw new Refusal('value-too-long', text);
+  }
+
+  wrote(bytes: number): void {
+    this.#writtenBytes += ENTRY_HEADER_BYTES + KEY_PREFIX_BYTES + bytes;
+    this.#announcedBytes = 0;
+  }
+
+  /** The entries that the open batch has gained. */
+  #take(): ChangeRange {
+    const { words, end, payloadBytes } = this.#engine.log.open;
+    const range = this.#range;
+    if (range.words !== words) range.words = words;
+    range.start = end - payloadBytes + (this.#engine.openBatch === this.#batch ? this.#fromBytes : 0);
+    range.end = end;
+    this.#batch = this.#engine.openBatch;
+    this.#fromBytes = payloadBytes;
+    return range;
+  }
+
+  #copy({ words, start, end }: ChangeRange): void {
+    for (let at = start; at < end; at = entryEnd(words, at)) {
+      if (!isOfClient(words, at)) continue;
+      this.#copied ??= new ByteWriter();
+      this.#copied.raw(changesIn({ words, start: at, end: entryEnd(words, at) }));
+    }
+  }
+}
+
+/** False for the engine's own numbers, and for records of system buckets. */
+function isOfClient(words: DataView, at: number): boolean {
+  const kind = words.getUint8(at + 3) & 0x0f;
+  return kind === ENTRY_WHOLE && words.getUint16(at + ENTRY_HEADER_BYTES) < FIRST_SYSTEM_BUCKET;
+}
+
+function entryEnd(words: DataView, at: number): number {
+  return at + ENTRY_HEADER_BYTES + (words.getInt32(at, true) & 0xffffff) + words.getInt32(at + 4, true);
+}
