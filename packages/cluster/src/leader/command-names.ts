@@ -7,18 +7,19 @@
  *    after `since`, and is not here, was never carried out.
  * 3. What was never committed is no longer here once a join has replaced it, nor is what it answered.
  * 4. Small replies are kept with the names, the newest up to a limit for all of them: only what clients still wait for is ever asked for.
+ * 5. A node keeps up to a million names, so they are rows of numbers: as objects they made collections pause it.
  */
+import { ByteWriter } from '@torc/base/byte-writer';
 import type { CommandName, KeptReply, NamedCommand } from './messages.ts';
 import { comparePositions, type Position } from './position.ts';
+import type { Term } from './term.ts';
 
 export const NO_REPLY: KeptReply = new Uint8Array(0);
 
-interface Seen {
-  readonly name: CommandName;
-  readonly stamp: number;
-  readonly at: Position;
-  reply: KeptReply;
-}
+/** The fields of a row. `REPLY_AT` counts the bytes of all replies before this one. */
+const [NODE, BOOT, COUNT, STAMP, NUMBER, REPLY_AT] = [0, 1, 2, 3, 4, 5] as const;
+const FIELDS = 6;
+const NO_ROWS = new Float64Array(0);
 
 /** `new`: it was never carried out. `done`: at this position, and with this reply. `lost`: nobody can tell any more. */
 export type Earlier =
@@ -26,12 +27,17 @@ export type Earlier =
   | { readonly was: 'done'; readonly at: Position; readonly reply: KeptReply };
 
 export class CommandNames {
-  #seen: Seen[] = [];
-  /** Made when it is first asked for: that happens after failovers only. */
-  #byName: Map<string, Seen> | undefined;
+  #rows = NO_ROWS;
+  #count = 0;
+  /** The first row of each term. */
+  #terms: { readonly term: Term; readonly row: number }[] = [];
+  /** By `boot`: no row has a higher count. Nearly every hint has, and needs no search. */
+  readonly #highest = new Map<number, number>();
   #since: number;
-  #replyBytes = 0;
-  /** Those before this one have no reply any more. */
+  readonly #replies = new ByteWriter(NO_REPLY);
+  /** Bytes of replies that stood before those in `#replies`. */
+  #droppedBytes = 0;
+  /** Rows before this one have no reply any more. */
   #firstReply = 0;
 
   constructor(since: number) {
@@ -43,64 +49,105 @@ export class CommandNames {
   }
 
   get replyBytes(): number {
-    return this.#replyBytes;
+    return this.#replies.end - this.#replyAt(this.#firstReply);
   }
 
-  /** `reply` is kept as it is: it must not be a part of something large. */
-  add(name: CommandName, at: Position, stamp: number, reply: KeptReply): void {
-    const seen = { name, at, stamp, reply };
-    this.#seen.push(seen);
-    this.#replyBytes += reply.length;
-    this.#byName?.set(nameText(name), seen);
+  add({ node, boot, count }: CommandName, { term, number }: Position, stamp: number, reply: KeptReply): void {
+    const at = this.#count * FIELDS;
+    if (at === this.#rows.length) {
+      const larger = new Float64Array((this.#count + (this.#count >> 2) + 16) * FIELDS);
+      larger.set(this.#rows);
+      this.#rows = larger;
+    }
+    if (this.#terms.at(-1)?.term !== term) this.#terms.push({ term, row: this.#count });
+    const rows = this.#rows;
+    rows[at + NODE] = node;
+    rows[at + BOOT] = boot;
+    rows[at + COUNT] = count;
+    rows[at + STAMP] = stamp;
+    rows[at + NUMBER] = number;
+    rows[at + REPLY_AT] = this.#droppedBytes + this.#replies.end;
+    if (reply.length > 0) this.#replies.raw(reply);
+    if (count > (this.#highest.get(boot) ?? -1)) this.#highest.set(boot, count);
+    this.#count += 1;
   }
 
-  /** What was carried out after a position. */
+  /** The commands that ran after a position. */
   after(position: Position): NamedCommand[] {
-    let from = this.#seen.length;
-    while (from > 0 && comparePositions((this.#seen[from - 1] as Seen).at, position) > 0) from -= 1;
-    return this.#seen.slice(from).map(({ name, stamp, reply }) => ({ name, stamp, reply }));
+    const commands: NamedCommand[] = [];
+    for (let row = this.#firstAfter(position); row < this.#count; row += 1) {
+      const name = { node: this.#field(row, NODE), boot: this.#field(row, BOOT), count: this.#field(row, COUNT) };
+      commands.push({ name, stamp: this.#field(row, STAMP), reply: this.#replyOf(row) });
+    }
+    return commands;
   }
 
-  /** The leader's commands take the place of those after a commit. `since`: what the leader itself can say. */
+  /** The leader's commands take the place of those after a commit. `since`: that of the leader. */
   rejoin(commit: Position, at: Position, commands: readonly NamedCommand[], since: number): void {
-    const kept = this.#seen.filter((seen) => comparePositions(seen.at, commit) <= 0);
-    for (const { name, stamp, reply } of commands) kept.push({ name, stamp, reply: copyOf(reply), at });
+    const kept = this.#firstAfter(commit);
+    const endBytes = this.#replyAt(kept);
+    this.#replies.end = Math.max(endBytes, 0);
+    this.#droppedBytes += Math.min(endBytes, 0);
+    this.#count = kept;
+    this.#firstReply = Math.min(this.#firstReply, kept);
+    this.#terms = this.#terms.filter(({ row }) => row < kept);
+    for (const { name, stamp, reply } of commands) this.add(name, at, stamp, reply);
     this.#since = Math.max(this.#since, since);
-    this.#replace(kept);
   }
 
-  find(name: CommandName, firstSent: number): Earlier {
-    this.#byName ??= new Map(this.#seen.map((seen) => [nameText(seen.name), seen]));
-    const seen = this.#byName.get(nameText(name));
-    if (seen !== undefined) return { was: 'done', at: seen.at, reply: seen.reply };
+  find({ node, boot, count }: CommandName, firstSent: number): Earlier {
+    const rows = this.#rows;
+    const last = count > (this.#highest.get(boot) ?? -1) ? -1 : this.#count - 1;
+    for (let row = last, at = row * FIELDS; row >= 0; row -= 1, at -= FIELDS) {
+      if (rows[at + COUNT] !== count || rows[at + NODE] !== node || rows[at + BOOT] !== boot) continue;
+      return { was: 'done', at: this.#positionOf(row), reply: this.#replyOf(row) };
+    }
     return { was: firstSent > this.#since ? 'new' : 'lost' };
   }
 
   /** Lets go of the oldest names, down to so many, and of the oldest replies, down to so many bytes. */
   trim(most: number, replyBytes: number): void {
-    for (; this.#replyBytes > replyBytes; this.#firstReply += 1) {
-      const seen = this.#seen[this.#firstReply] as Seen;
-      this.#replyBytes -= seen.reply.length;
-      seen.reply = NO_REPLY;
+    while (this.replyBytes > replyBytes) this.#firstReply += 1;
+    // Memory moves in one go, now and then: each time costs as much as all that stays.
+    const unusedBytes = this.#replyAt(this.#firstReply);
+    if (unusedBytes > replyBytes / 4) {
+      this.#replies.bytes.copyWithin(0, unusedBytes, this.#replies.end);
+      this.#replies.end -= unusedBytes;
+      this.#droppedBytes += unusedBytes;
     }
-    const surplus = this.#seen.length - most;
-    // In one go, now and then: each time it costs as much as all that stays.
-    if (surplus < most / 4) return;
-    for (const { stamp } of this.#seen.splice(0, surplus)) this.#since = Math.max(this.#since, stamp);
-    this.#replace(this.#seen);
+    if (this.#count - most >= most / 4) this.#drop(this.#count - most);
   }
 
-  #replace(seen: Seen[]): void {
-    this.#seen = seen;
-    this.#byName = undefined;
-    this.#firstReply = 0;
-    this.#replyBytes = seen.reduce((bytes, { reply }) => bytes + reply.length, 0);
+  #drop(count: number): void {
+    for (let row = 0; row < count; row += 1) this.#since = Math.max(this.#since, this.#field(row, STAMP));
+    this.#rows.copyWithin(0, count * FIELDS, this.#count * FIELDS);
+    this.#count -= count;
+    this.#firstReply = Math.max(this.#firstReply - count, 0);
+    const first = this.#terms.findLastIndex(({ row }) => row <= count);
+    this.#terms = this.#terms.slice(first).map(({ term, row }) => ({ term, row: Math.max(row - count, 0) }));
   }
-}
 
-/** Of a reply in a message: a part of that would keep all of it. */
-export function copyOf(reply: KeptReply): KeptReply {
-  return reply.length === 0 ? NO_REPLY : reply.slice();
+  #firstAfter(position: Position): number {
+    let row = this.#count;
+    while (row > 0 && comparePositions(this.#positionOf(row - 1), position) > 0) row -= 1;
+    return row;
+  }
+
+  #positionOf(row: number): Position {
+    return { term: this.#terms.findLast((first) => first.row <= row)?.term as Term, number: this.#field(row, NUMBER) };
+  }
+
+  #replyOf(row: number): KeptReply {
+    return row < this.#firstReply ? NO_REPLY : this.#replies.bytes.slice(this.#replyAt(row), this.#replyAt(row + 1));
+  }
+
+  #replyAt(row: number): number {
+    return row < this.#count ? this.#field(row, REPLY_AT) - this.#droppedBytes : this.#replies.end;
+  }
+
+  #field(row: number, field: number): number {
+    return this.#rows[row * FIELDS + field] as number;
+  }
 }
 
 export function nameText({ node, boot, count }: CommandName): string {

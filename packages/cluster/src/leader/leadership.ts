@@ -243,7 +243,7 @@ export class Leadership {
 
   /**
    * A command changed records of a partition. Gives the number of its frame. `reply`, for a command that has a name: the next leader gives it back where this
-   * one dies first, unless it is too large. It is kept as it is.
+   * one dies first, unless it is too large.
    */
   wrote(partition: number, changes: ChangeRange, name?: CommandName, reply?: KeptReply): number {
     return this.#leading.wrote(this.#mustLead(partition), changes, name, reply);
