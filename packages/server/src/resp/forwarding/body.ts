@@ -8,8 +8,10 @@
  *     a transaction  watched keys: how many, and of each: database | stamp, 0 for none | 1 where it had a value, else 0 | length | its bytes
  *                    commands: how many, and each as above
  */
+import { ByteReader } from '@torc/base/byte-reader';
+import { ByteWriter } from '@torc/base/byte-writer';
 import { copyBytes } from '@torc/base/bytes';
-import { CodecError } from '@torc/base/errors';
+import { cutBytes } from '@torc/base/slab';
 import { EngineKey } from '@torc/storage/key';
 import type { CommandArgs } from '../command-args.ts';
 import type { WatchedKey } from '../transaction.ts';
@@ -25,8 +27,6 @@ const RESP3 = 0x80;
 const NUMBER_BYTES = 8;
 const HEAD_BYTES: number = 2 + 2 * NUMBER_BYTES;
 
-const SEVEN_BITS = 128;
-
 /** Arguments of a body, as ranges of its bytes. One object is used again and again. */
 export class BodyArgs implements CommandArgs {
   bytes: Uint8Array = new Uint8Array(0);
@@ -38,9 +38,9 @@ export class BodyArgs implements CommandArgs {
 /** A command that a node was asked for. `picks`: only these of its arguments. */
 export function commandBody(args: CommandArgs, db: number, protocol: 2 | 3, picks?: readonly number[]): Uint8Array {
   const writer = new BodyWriter(HEAD_BYTES + argsBytes(args, picks), COMMAND, protocol);
-  writer.number(db);
+  writer.varint(db);
   writer.args(args, picks);
-  return writer.done();
+  return writer.written;
 }
 
 /** A command of a transaction, and where it runs. */
@@ -60,20 +60,20 @@ export function transactionBody(
   for (const { key } of watched) mostBytes += key.end - key.start + 4 * NUMBER_BYTES;
   for (const { args, picks } of commands) mostBytes += argsBytes(args, picks) + 2 * NUMBER_BYTES;
   const writer = new BodyWriter(mostBytes, TRANSACTION, protocol);
-  writer.number(watched.length);
+  writer.varint(watched.length);
   for (const { key, stamp, wasLive } of watched) {
-    writer.number(key.bucket);
-    writer.number(stamp);
-    writer.number(wasLive ? 1 : 0);
-    writer.number(key.end - key.start);
+    writer.varint(key.bucket);
+    writer.varint(stamp);
+    writer.varint(wasLive ? 1 : 0);
+    writer.varint(key.end - key.start);
     writer.range(key.bytes, key.start, key.end);
   }
-  writer.number(commands.length);
+  writer.varint(commands.length);
   for (const { args, db, picks } of commands) {
-    writer.number(db);
+    writer.varint(db);
     writer.args(args, picks);
   }
-  return writer.done();
+  return writer.written;
 }
 
 /** At most so many bytes are needed for them. */
@@ -88,33 +88,20 @@ function argsBytes(args: CommandArgs, picks: readonly number[] | undefined): num
   return bytes;
 }
 
-class BodyWriter {
-  readonly #bytes: Uint8Array;
-  #at = 2;
-
+class BodyWriter extends ByteWriter {
   constructor(mostBytes: number, what: number, protocol: 2 | 3) {
-    this.#bytes = new Uint8Array(mostBytes);
-    this.#bytes[0] = VERSION;
-    this.#bytes[1] = protocol === 3 ? what | RESP3 : what;
-  }
-
-  number(value: number): void {
-    let rest = value;
-    for (; rest >= SEVEN_BITS; rest = Math.floor(rest / SEVEN_BITS)) {
-      this.#bytes[this.#at] = (rest % SEVEN_BITS) | SEVEN_BITS;
-      this.#at += 1;
-    }
-    this.#bytes[this.#at] = rest;
-    this.#at += 1;
+    super(cutBytes(mostBytes));
+    this.u8(VERSION);
+    this.u8(protocol === 3 ? what | RESP3 : what);
   }
 
   args(args: CommandArgs, picks: readonly number[] | undefined): void {
     const { bytes, starts, ends } = args;
     const count = picks?.length ?? args.count;
-    this.number(count);
+    this.varint(count);
     for (let i = 0; i < count; i += 1) {
       const arg = picks === undefined ? i : (picks[i] as number);
-      this.number((ends[arg] as number) - (starts[arg] as number));
+      this.varint((ends[arg] as number) - (starts[arg] as number));
     }
     for (let i = 0; i < count; i += 1) {
       const arg = picks === undefined ? i : (picks[i] as number);
@@ -123,77 +110,49 @@ class BodyWriter {
   }
 
   range(bytes: Uint8Array, start: number, end: number): void {
-    copyBytes(bytes, start, end, this.#bytes, this.#at);
-    this.#at += end - start;
-  }
-
-  done(): Uint8Array {
-    return this.#bytes.subarray(0, this.#at);
+    const at = this.grow(end - start);
+    copyBytes(bytes, start, end, this.bytes, at);
   }
 }
 
 /** Reads a body from its beginning. Throws a `CodecError` where it is none that this version knows. */
-export class BodyReader {
-  what = 0;
-  protocol: 2 | 3 = 2;
-  #bytes: Uint8Array = new Uint8Array(0);
-  #at = 0;
+export class BodyReader extends ByteReader {
+  readonly what: number;
+  readonly protocol: 2 | 3;
 
-  begin(bytes: Uint8Array): void {
-    this.#bytes = bytes;
-    this.#at = 2;
-    if (bytes.length < 2 || bytes[0] !== VERSION)
-      throw new CodecError('the command has a format that is not known here');
-    const head = bytes[1] as number;
+  constructor(bytes: Uint8Array) {
+    super('a forwarded command', bytes);
+    if (bytes.length < 2 || this.u8() !== VERSION) throw this.error('a format that is not known here');
+    const head = this.u8();
     this.protocol = head >= RESP3 ? 3 : 2;
     this.what = head & ~RESP3;
   }
 
-  number(): number {
-    let value = 0;
-    for (let scale = 1; ; scale *= SEVEN_BITS) {
-      if (this.#at >= this.#bytes.length || scale > Number.MAX_SAFE_INTEGER) throw cutOff();
-      const byte = this.#bytes[this.#at] as number;
-      this.#at += 1;
-      value += (byte % SEVEN_BITS) * scale;
-      if (byte < SEVEN_BITS) return value;
-    }
-  }
-
   watched(): WatchedKey {
-    const db = this.number();
-    const stamp = this.number();
-    const wasLive = this.number() === 1;
-    const length = this.number();
-    if (length > this.#bytes.length - this.#at) throw cutOff();
-    const bytes = this.#bytes.slice(this.#at, this.#at + length);
-    const key = new EngineKey().aim(db, bytes, 0, length);
-    this.#at += length;
-    return { key, stamp, wasLive };
+    const db = this.varint();
+    const stamp = this.varint();
+    const wasLive = this.varint() === 1;
+    const bytes = this.raw(this.varint()).slice();
+    return { key: new EngineKey().aim(db, bytes, 0, bytes.length), stamp, wasLive };
   }
 
   args(into: BodyArgs): void {
-    const count = this.number();
-    if (count > this.#bytes.length - this.#at) throw cutOff();
+    const count = this.varint();
+    this.need(count);
     if (count > into.starts.length) {
       into.starts = new Int32Array(count * 2);
       into.ends = new Int32Array(count * 2);
     }
-    into.bytes = this.#bytes;
+    into.bytes = this.bytes;
     into.count = count;
     // First as lengths: where the bytes begin is only known behind the last of them.
-    for (let i = 0; i < count; i += 1) into.ends[i] = Math.min(this.number(), this.#bytes.length + 1);
+    for (let i = 0; i < count; i += 1) into.ends[i] = Math.min(this.varint(), this.bytes.length + 1);
     for (let i = 0; i < count; i += 1) {
-      into.starts[i] = this.#at;
-      this.#at += into.ends[i] as number;
-      into.ends[i] = this.#at;
+      into.starts[i] = this.at;
+      this.take(into.ends[i] as number);
+      into.ends[i] = this.at;
     }
-    if (this.#at > this.#bytes.length) throw cutOff();
   }
-}
-
-function cutOff(): CodecError {
-  return new CodecError('the command is cut off');
 }
 
 /** Arguments that a node makes up itself. */
@@ -214,10 +173,9 @@ export function argsFrom(words: readonly Uint8Array[]): CommandArgs {
 
 /** The arguments of a command's body, for the node that made it. */
 export function argsOf(body: Uint8Array): CommandArgs {
-  const reader = new BodyReader();
+  const reader = new BodyReader(body);
   const args = new BodyArgs();
-  reader.begin(body);
-  reader.number();
+  reader.varint();
   reader.args(args);
   return args;
 }

@@ -7,6 +7,7 @@
 import { copyBytes, readU32, writeU32 } from '@torc/base/bytes';
 import { CodecError, DamageError, DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
+import { cutBytes } from '@torc/base/slab';
 import type { Keyspace } from '@torc/node/replica/keyspace';
 import type { CommandResult, CommandRunner } from '@torc/node/leader/led-command';
 import type { TorcNode } from '@torc/node/node';
@@ -45,7 +46,6 @@ interface RunnerHost {
 
 export class LedRunner implements CommandRunner {
   readonly #host: RunnerHost;
-  readonly #body = new BodyReader();
   readonly #args = new BodyArgs();
   #session: Session;
   /** Commands whose keys were loaded: what is missing after all they read in the turn. */
@@ -107,12 +107,12 @@ export class LedRunner implements CommandRunner {
   #commandIn(body: Uint8Array): Command | undefined {
     const session = this.#session;
     try {
-      this.#body.begin(body);
-      session.reply.protocol = this.#body.protocol;
-      if (this.#body.what === TRANSACTION) return this.#transaction();
-      if (this.#body.what !== COMMAND) throw new CodecError('the command is of a kind that is not known here');
-      session.db = this.#body.number();
-      this.#body.args(this.#args);
+      const reader = new BodyReader(body);
+      session.reply.protocol = reader.protocol;
+      if (reader.what === TRANSACTION) return this.#transaction(reader);
+      if (reader.what !== COMMAND) throw new CodecError('the command is of a kind that is not known here');
+      session.db = reader.varint();
+      reader.args(this.#args);
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       session.reply.error(`ERR the leader did not take what the node that was asked sent: ${error.message}`);
@@ -122,18 +122,18 @@ export class LedRunner implements CommandRunner {
   }
 
   /** Queues what a client's MULTI had queued, for EXEC to run. */
-  #transaction(): Command | undefined {
+  #transaction(reader: BodyReader): Command | undefined {
     const session = this.#session;
     const { table } = this.#host;
     const transaction = new Transaction();
     transaction.isOpen = true;
-    for (let left = this.#body.number(); left > 0; left -= 1) {
-      const { key, ...version } = this.#body.watched();
+    for (let left = reader.varint(); left > 0; left -= 1) {
+      const { key, ...version } = reader.watched();
       transaction.remember(key, () => version);
     }
-    for (let left = this.#body.number(); left > 0; left -= 1) {
-      const db = this.#body.number();
-      this.#body.args(this.#args);
+    for (let left = reader.varint(); left > 0; left -= 1) {
+      const db = reader.varint();
+      reader.args(this.#args);
       const command = dispatch(session, table);
       if (command === undefined) return undefined;
       transaction.enqueue(command, this.#args, db);
@@ -174,7 +174,7 @@ function requireReadFailure(error: unknown): void {
 }
 
 function withTime({ bytes: written, end }: ReplyBuffer, tookUs: number): Uint8Array {
-  const bytes = new Uint8Array(end + TIME_BYTES);
+  const bytes = cutBytes(end + TIME_BYTES);
   copyBytes(written, 0, end, bytes, 0);
   writeU32(bytes, end, Math.min(tookUs, 0xffff_ffff));
   return bytes;
