@@ -11,4 +11,12 @@ export interface Allowed {
   readonly reason: string;
 }
 
-export const allowed: readonly Allowed[] = [];
+export const allowed: readonly Allowed[] = [
+  {
+    rule: 'file-length',
+    path: 'packages/server/src/resp/connection.ts',
+    subject: 'file',
+    reason:
+      'The loop over commands and every reason to stop it share their state; its other parts are in `connection/`.',
+  },
+];

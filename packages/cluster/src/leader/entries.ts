@@ -75,7 +75,9 @@ export class EntriesWriter {
     const [indexAt, changesAt] = [this.#indexAt, this.#changesAt];
     const kept = unpack(this.take()).filter((entry) => entry.partition !== partition);
     this.#goBack(indexAt, changesAt);
-    for (const entry of kept) this.add(entry.partition, rangeOf(entry.changes));
+    // Copies, since the next entries write over the memory that these are in.
+    const copies = kept.map((entry) => ({ ...entry, changes: entry.changes.slice() }));
+    for (const entry of copies) this.add(entry.partition, rangeOf(entry.changes));
   }
 
   /** All entries were taken, and the next `add` may write over them. */

@@ -7,16 +7,17 @@
  * - calls `refused` when the engine has taken a batch back, and then asks anew for what it finds.
  */
 import { DamageError } from '@torc/base/errors';
-import type { ChangeRange, Changes, Copies, KeyRoom, Keys, Page } from '@torc/cluster/leader/changes';
+import type { ChangeRange, Changes, Copies, Keys, Page } from '@torc/cluster/leader/changes';
 import { type Entries, unpack } from '@torc/cluster/leader/entries';
 import type { Found } from '@torc/cluster/leader/leadership';
 import type { PartitionMark, StreamMark } from '@torc/cluster/leader/marks';
 import type { CommandName, Hint } from '@torc/cluster/leader/messages';
 import type { Position } from '@torc/cluster/leader/position';
 import { EMPTY_COPY } from '@torc/cluster/leader/replica';
+import { copyKeys } from '@torc/storage/commit-log/entry-keys';
 import type { NodeParts } from '../node.ts';
 import { RecordPutter } from '../replica/record-putter.ts';
-import { copyKeys, keyList, keysIn } from './copies/change-list.ts';
+import { keyList, keysIn } from './copies/change-list.ts';
 import { DroppedPartitions } from './copies/dropped-partitions.ts';
 import { HintRecords } from './copies/hint-records.ts';
 import { Loads } from './copies/loads.ts';
@@ -27,6 +28,7 @@ import { PartitionRecords } from './copies/partition-records.ts';
 import type { Partitions } from './partitions.ts';
 
 export class EngineCopies implements Copies {
+  readonly copyKeys: Copies['copyKeys'] = copyKeys;
   /** A record that no command wrote leaves with this frame: its readers have to wait for that. */
   onMerged: (number: number) => void = () => {};
   /** Partitions in which a damaged block kept a piece from being put in place. The host discards their copies. */
@@ -129,10 +131,6 @@ export class EngineCopies implements Copies {
   putAll(entries: Entries): void {
     this.#marks.putsEntries();
     if (!this.#records.put(entries.changes)) this.spoiled.push(...unpack(entries).map(({ partition }) => partition));
-  }
-
-  copyKeys(changes: DataView, start: number, end: number, into: KeyRoom, at: number): number {
-    return copyKeys(changes, start, end, into, at);
   }
 
   eachKey(lists: readonly Keys[]): Keys[] {

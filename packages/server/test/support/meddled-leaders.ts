@@ -6,12 +6,15 @@ export type Meddling = (command: LedCommand, ended: (outcome: LedOutcome) => voi
 
 export interface MeddledLeaders extends LeaderApi {
   meddling: Meddling;
+  /** New connections run commands at once where they can, as in production. */
+  stepAside(): void;
   leads(partition: number): boolean;
 }
 
 export function meddled(real: LeaderApi, actor: number): MeddledLeaders {
   const leaders: MeddledLeaders = {
     meddling: (_command, _ended, carry) => carry(),
+    stepAside: () => void Object.assign(leaders, { local: real.local }),
     leads: (partition) => real.leaderOf(partition) === actor,
     run: (command, deadlineMs, ended) => leaders.meddling(command, ended, () => real.run(command, deadlineMs, ended)),
     partitionAt: (db, position) => real.partitionAt(db, position),

@@ -157,7 +157,8 @@ export class EngineStore implements LeaderStore {
     this.#parts.engine.withLoaded(() => this.#putter.put(engineKey, changes, reader.keyEnd, reader.end));
     const written = this.#copies.written();
     assert(written !== undefined, 'what was written is in the log');
-    return changesIn(written);
+    // Unlike a node, this run lets the engine write a batch before the protocol's turn has ended.
+    return changesIn(written).slice();
   }
 
   recordOf(partition: number, key: string, [value, stamp]: Version): Changes {

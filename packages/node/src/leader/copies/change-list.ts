@@ -4,10 +4,9 @@
  * 1. A key without a record is absent. A list of keys is a list of such entries.
  * 2. A range, from its key up to what stands in the place of the record: nothing is there but what follows in the list.
  */
-import { copyWords, readU32 } from '@torc/base/bytes';
+import { readU32 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { ByteWriter } from '@torc/base/byte-writer';
-import type { KeyRoom } from '@torc/cluster/leader/changes';
 import { ENTRY_HEADER_BYTES, ENTRY_WHOLE, SAME_VALUES, writeEntryHeader } from '@torc/storage/commit-log/entry';
 
 /** Never in a log. */
@@ -95,21 +94,6 @@ export function keyList(keys: readonly Uint8Array[]): Uint8Array {
   const writer = new ChangeWriter();
   for (const key of keys) writer.absent(key);
   return writer.written;
-}
-
-/** As `Copies.copyKeys`. */
-export function copyKeys(changes: DataView, start: number, end: number, into: KeyRoom, at: number): number {
-  let to = at;
-  for (let from = start; from < end; ) {
-    const length = ENTRY_HEADER_BYTES + (changes.getUint32(from, true) & 0xffffff);
-    if (to + length <= into.roomBytes) {
-      copyWords(changes, from, from + length, into.words, to);
-      into.words.setUint32(to + 4, 0);
-    }
-    to += length;
-    from += length + changes.getUint32(from + 4, true);
-  }
-  return to;
 }
 
 /** For sets of keys. */
