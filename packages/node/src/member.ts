@@ -5,7 +5,7 @@ import { SilenceDetector } from '@torc/cluster/failure/detector';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { StartName } from '@torc/wire/peer/messages';
 import { LeaderRing } from './leader/leader-ring.ts';
-import type { WithoutMajority } from './leader/led-command.ts';
+import type { LeaderPlacement, WithoutMajority } from './leader/led-command.ts';
 import type { RecordStore } from './replica/record-store.ts';
 import type { StampSource } from './time/stamp-source.ts';
 import type { NodeListener, NodeParts, TorcNode } from './node.ts';
@@ -33,6 +33,7 @@ export interface Membership {
   /** The number of this start is at least this: where it is also kept beside the engine. */
   readonly boot?: number;
   readonly withoutMajority?: WithoutMajority | undefined;
+  readonly leaderPlacement?: LeaderPlacement | undefined;
   /** Opens the connections of this start. The node closes them. */
   transport(identity: PeerIdentity): Transport;
 }
@@ -93,10 +94,13 @@ export function joinRing({ node, parts, files, start, listener, random }: Opened
   const forgotDots = forgetting(stamps, recordStore);
   const forgetCopies = (): boolean => leaders.recovery.forgetCopies();
   const startCheck = new StartCheck({ ...shared, ...files, requests, start, forgotDots, forgetCopies });
-  const { withoutMajority = 'serve' } = membership;
+  const { withoutMajority = 'serve', leaderPlacement = 'follow-clients' } = membership;
   const agreed = (batch: number): void => listener.durable(batch);
   const abandoned = (above: number): void => listener.abandoned?.(above);
-  const leaders = new LeaderRing({ ...shared, requests, life, withoutMajority, agreed, abandoned }, parts);
+  const leaders = new LeaderRing(
+    { ...shared, requests, life, withoutMajority, leaderPlacement, agreed, abandoned },
+    parts,
+  );
   const cursors = new Cursors(clusterId);
   const listening = { ...shared, stamps, node, cursors, authority, startCheck, leaders };
   peers.begin();

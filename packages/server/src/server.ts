@@ -84,6 +84,8 @@ export class TorcServer {
   /** Recovers the directory and serves. Everything taken is let go of again when it rejects. */
   static async start(options: ServeOptions): Promise<TorcServer> {
     const { logger, peering, withoutMajority } = options;
+    // Clients that add up the keys of all masters need each master to be the leader.
+    const leaderPlacement = options.keyScope === 'node' ? 'spread' : options.leaderPlacement;
     const own = peering && ownPlace(peering);
     const { host = options.host, respPort: port = options.port } = own ?? {};
     requireLoopback(host);
@@ -101,7 +103,7 @@ export class TorcServer {
       runtime.starting(options.version);
       const { ports } = runtime;
       const membership = peering &&
-        peerPort && { ...(await membershipOf(peering, peerPort, ports, log)), withoutMajority };
+        peerPort && { ...(await membershipOf(peering, peerPort, ports, log)), withoutMajority, leaderPlacement };
       if (membership === undefined) requireLone(ports.disk);
       // Before there is a node: with room for no client there is to be none.
       const serving = respOptions({ ...options, host, port }, runtime);

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { LOG_FORMATS, LOG_LEVELS } from '@torc/server/log/logger';
 import { parseBucketList } from '@torc/server/join/bucket-list';
 import { MOST_MEMBERS, parsePeerList, PeerListError } from '@torc/server/join/peer-list';
-import { KEY_SCOPES, MULTI_OVER_SLOTS, WITHOUT_MAJORITY } from '@torc/server/resp/ring/ring-host';
+import { KEY_SCOPES, LEADER_PLACEMENTS, MULTI_OVER_SLOTS, WITHOUT_MAJORITY } from '@torc/server/resp/ring/ring-host';
 import {
   DEFAULT_MAX_CONNECTIONS,
   DEFAULT_PORT,
@@ -158,6 +158,13 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         'serve',
         WITHOUT_MAJORITY,
         option('withoutMajority'),
+      ),
+      choice(
+        'leader-placement',
+        'where partitions are led: at the node that takes nearly all commands, while there is one, or always spread over the ring',
+        'follow-clients',
+        LEADER_PLACEMENTS,
+        option('leaderPlacement'),
       ),
       choice(
         'multi-over-slots',

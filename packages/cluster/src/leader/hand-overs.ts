@@ -4,7 +4,8 @@
  * 1. It has to go when its node stops or its copy is damaged.
  * 2. It has room on its disk exactly if a majority has. Otherwise a full replica leads, which refuses writes before they
  *    run and answers reads.
- * 3. A preferred replica gets its partitions back when it has been level for a while, a few at a time.
+ * 3. A preferred replica gets its partitions back when it has been level for a while, a few at a time. A node that
+ *    takes nearly all commands comes before it (`gathering.ts`).
  * 4. A successor first acknowledges a fresh frame, since an idle leader cannot tell a silent follower from a level one.
  */
 import type { Context } from './context.ts';
@@ -29,6 +30,8 @@ interface Attempt {
 }
 
 export class HandOvers {
+  /** As `Gathering.favourite`; the host sets it. */
+  favourite: number | undefined;
   readonly #context: Context;
   readonly #leading: Leading;
   readonly #attempts = new Map<Led, Attempt>();
@@ -106,11 +109,12 @@ export class HandOvers {
     if (stream === undefined || !led.serves || led.successor !== undefined) return false;
     const triedMs = this.#triedMs.get(led);
     if (this.#mustGo(led)) return triedMs === undefined || nowMs - triedMs >= AGAIN_MS || this.#has(node, STOPPING);
+    if (stream.to === this.favourite) return triedMs === undefined || nowMs - triedMs >= AGAIN_MS;
     // The nodes of a new ring start one after the other, so its first leaders are a matter of chance.
     const isFirstLeader = led.replica.copy.commit.term.count === 0;
     if (isFirstLeader && triedMs === undefined && led.replica.rank(stream.to) === 0) return true;
     const known = this.#preferred.get(led);
-    if (known?.stream === stream) return nowMs - known.sinceMs >= LEVEL_MS;
+    if (known?.stream === stream) return nowMs - known.sinceMs >= LEVEL_MS && this.favourite !== node;
     this.#preferred.set(led, { stream, sinceMs: nowMs });
     return false;
   }
@@ -124,11 +128,12 @@ export class HandOvers {
   #successors(led: Led): Outgoing[] {
     const { isDamaged, node } = this.#context;
     const { group, partition, replica } = led;
-    if (!this.#mustGo(led) && replica.rank(node) === 0) return [];
+    const rank = (other: number): number => (other === this.favourite && other !== node ? -1 : replica.rank(other));
+    if (!this.#mustGo(led) && rank(node) === 0 && (this.favourite ?? node) === node) return [];
     const staying = (group?.followers ?? []).filter(({ to }) => !this.#has(to, STOPPING));
-    staying.sort((a, b) => replica.rank(a.to) - replica.rank(b.to));
+    staying.sort((a, b) => rank(a.to) - rank(b.to));
     const suited = staying.filter(({ to }) => this.#suits(led, to));
-    if (!this.#mustGo(led)) return suited.filter(({ to }) => replica.rank(to) < replica.rank(node)).slice(0, 1);
+    if (!this.#mustGo(led)) return suited.filter(({ to }) => rank(to) < rank(node)).slice(0, 1);
     return suited.length === 0 && (this.#has(node, STOPPING) || isDamaged(partition)) ? staying : suited;
   }
 

@@ -12,6 +12,7 @@ import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
 import { decodeLeader, encodeLeader } from '@torc/cluster/leader/codec';
 import { LEADER_OPTIONS } from '@torc/cluster/leader/context';
+import type { LeaderPlacement } from '@torc/cluster/leader/gathering';
 import { Leadership } from '@torc/cluster/leader/leadership';
 import type { Message } from '@torc/cluster/leader/messages';
 import { NO_OVERVIEW, type Overview } from '@torc/cluster/leader/overview';
@@ -58,6 +59,7 @@ export interface LeaderRingParts {
   /** Names this start. */
   readonly life: number;
   readonly withoutMajority: WithoutMajority;
+  readonly leaderPlacement: LeaderPlacement;
   /** Everything up to this batch may be answered: a majority has it. */
   agreed(batch: number): void;
   /** What stands above this batch and is not answered may be undone: this node has stopped leading. */
@@ -138,6 +140,10 @@ export class LeaderRing implements LeaderApi {
 
   get withoutMajority(): WithoutMajority {
     return this.#parts.withoutMajority;
+  }
+
+  get gatheredAt(): number | undefined {
+    return this.router.gathering.at;
   }
 
   get hintCount(): number {

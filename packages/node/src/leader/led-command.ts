@@ -8,6 +8,8 @@ import type { Rejected } from '../outcome.ts';
 import type { LocalCommands } from '../routing/local-commands.ts';
 import type { Recovery } from './recovery/recovery.ts';
 
+export { LEADER_PLACEMENTS, type LeaderPlacement } from '@torc/cluster/leader/gathering';
+
 /** Whether plain commands at `quorum` are served by copies and hints while no majority can be reached. */
 export const WITHOUT_MAJORITY = ['serve', 'refuse'] as const;
 export type WithoutMajority = (typeof WITHOUT_MAJORITY)[number];
@@ -67,6 +69,8 @@ export interface LeaderApi {
   partitionAt(db: number, position: number): number | undefined;
   /** Brings a command to the leader. `ended` is called once, unless the node is going down. */
   run(command: LedCommand, deadlineMs: number, ended: (outcome: LedOutcome) => void): void;
+  /** The node that leads more than its share for now, because nearly all clients ask there. */
+  readonly gatheredAt?: number | undefined;
   /** For commands that need not go by way of `run`. */
   readonly local: Pick<LocalCommands, 'begin' | 'end' | 'cancel' | 'readsCopy'>;
   /** The actor of the node that leads a partition, as far as this node knows. */

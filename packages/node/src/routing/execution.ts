@@ -51,6 +51,8 @@ interface Waiting {
   /** The frame that has its changes. */
   readonly number: number | undefined;
   readonly heldBy: CommandResult['heldBy'];
+  /** Until when it waits for more than a majority. `Errand.sentMs` would not do: it falls behind on an idle link. */
+  untilMs?: number;
 }
 
 const NO_BYTES = new Uint8Array(0);
@@ -75,6 +77,10 @@ export class Execution {
 
   constructor(parts: ExecutionParts) {
     this.#parts = parts;
+  }
+
+  get servesAny(): boolean {
+    return this.#servedSinceMs.size > 0;
   }
 
   /** This node begins to lead a partition. */
@@ -117,8 +123,8 @@ export class Execution {
     const beyond = this.#beyond;
     this.#beyond = [];
     for (const waiting of beyond) {
-      const { errand } = waiting;
-      if (nowMs <= errand.sentMs + errand.command.withinMs) this.#answer(waiting);
+      waiting.untilMs ??= nowMs + waiting.errand.command.withinMs;
+      if (nowMs <= waiting.untilMs) this.#answer(waiting);
     }
   }
 

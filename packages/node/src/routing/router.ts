@@ -2,6 +2,7 @@
  * Where commands run: on a client's own connection where this node leads their keys, at another leader, or beside the
  * leader. Both ends of forwarding meet here.
  */
+import { Gathering, type LeaderPlacement } from '@torc/cluster/leader/gathering';
 import type { Leadership } from '@torc/cluster/leader/leadership';
 import { LEADER_LIMITS } from '@torc/cluster/leader/limits';
 import type { Notice } from '@torc/cluster/leader/outbox';
@@ -39,6 +40,7 @@ export interface RouterParts extends Pick<LocalParts, 'placing' | 'hasCopy'> {
   /** Names this start. The number of starts would not do: it begins anew with a lost disk. */
   readonly life: number;
   readonly withoutMajority: WithoutMajority;
+  readonly leaderPlacement: LeaderPlacement;
   runner(): CommandRunner;
   partitions(): Partitions;
   /** Undefined: its knowledge is void for now. */
@@ -65,6 +67,7 @@ const FETCH = {
 
 export class Router {
   readonly routes: Routes;
+  readonly gathering: Gathering;
   readonly local: LocalCommands;
   /** Commands of clients; one that several leaders had a part of is several. */
   readonly counts: RequestCounts = new RequestCounts();
@@ -84,6 +87,7 @@ export class Router {
     const onEnd: Errand['onEnd'] = (command, end) => this.#commands.took(node, command, end);
     this.#parts = parts;
     this.routes = routes;
+    this.gathering = new Gathering(node);
     this.#execution = new Execution({ ...parts, routes });
     this.#forwarding = new Forwarding({ ...parts, clock, stamps });
     this.#weakHost = this.#makeWeakHost();
@@ -184,6 +188,12 @@ export class Router {
   tick(nowMs: number): void {
     this.routes.look(nowMs);
     this.#commands.tick(nowMs);
+    const leadership = this.#parts.leadership();
+    if (leadership === undefined || this.#parts.leaderPlacement === 'spread' || !this.gathering.isDue(nowMs)) return;
+    const { read, write } = this.counts.routes;
+    const forwarded = read.forwarded + write.forwarded;
+    this.gathering.review(nowMs, { own: read.here + write.here + forwarded, forwarded }, this.#execution.servesAny);
+    leadership.care.handOvers.favourite = this.gathering.favourite;
   }
 
   endTurn(nowMs: number): void {
@@ -194,6 +204,7 @@ export class Router {
 
   #serve(from: number, { commands, life, sentMs }: CommandsMessage, nowMs: number): void {
     const { onEnd, sinceMs } = this.#callerOf(from, nowMs);
+    this.gathering.served(from, commands.length);
     for (const command of commands) {
       const { count, partition } = command;
       if (command.isFetch) {

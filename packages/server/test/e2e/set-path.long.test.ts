@@ -18,7 +18,7 @@ const AT_LEADER = [
   'server/src/resp/commands/strings/set.ts',
   'server/src/resp/key-access.ts',
   'node/src/replica/views.ts',
-  'node/src/api/keyspace.ts',
+  'node/src/replica/keyspace.ts',
   'node/src/replica/record-store.ts',
   'node/src/time/stamp-source.ts',
   'node/src/replica/running-command.ts',

@@ -63,7 +63,12 @@ export async function replaceDisks(story: Story, ...ids: readonly string[]): Pro
 }
 
 /** Runs `during` while clients of these nodes increment counters. No request may fail. Gives the longest wait. */
-export async function underLoad(story: Story, ids: readonly string[], during: () => Promise<void>): Promise<number> {
+export async function underLoad(
+  story: Story,
+  ids: readonly string[],
+  during: () => Promise<void>,
+  each = 4,
+): Promise<number> {
   const { world } = story;
   const load = { isOver: false, longestMs: 0, failed: [] as string[] };
   const count = async (id: string, key: string): Promise<void> => {
@@ -75,7 +80,7 @@ export async function underLoad(story: Story, ids: readonly string[], during: ()
       await world.sleep(3);
     }
   };
-  const clients = ids.flatMap((id) => [1, 2, 3, 4].map((n) => count(id, `${n} counter of ${id}`)));
+  const clients = ids.flatMap((id) => Array.from({ length: each }, (_, n) => count(id, `${n + 1} counter of ${id}`)));
   await world.pass(20);
   await during();
   load.isOver = true;

@@ -14,7 +14,10 @@ export function slotsOf({ leaders, ring }: RingHost, db: number): readonly SlotR
       const partition = leaders.partitionAt(db, slot * POSITIONS_PER_SLOT);
       const isNew = slot === from || partition !== last;
       last = partition;
-      if (isNew && partition !== undefined) take(found, slot, to, led(replicas, leaders.leaderOf(partition)));
+      if (!isNew || partition === undefined) continue;
+      const leader = leaders.leaderOf(partition);
+      // Clients that all went to gathered leaders would keep them gathered. They spread, and the leaders follow.
+      take(found, slot, to, led(replicas, leader === leaders.gatheredAt ? undefined : leader));
     }
   }
   return found;

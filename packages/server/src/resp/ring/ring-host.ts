@@ -1,7 +1,13 @@
 /** The ring as commands of a server see it: requests, and where the members' own servers are. */
 import { createHash } from 'node:crypto';
 import type { RingApi } from '@torc/node/api/ring-api';
-import { type LeaderApi, WITHOUT_MAJORITY, type WithoutMajority } from '@torc/node/leader/led-command';
+import {
+  LEADER_PLACEMENTS,
+  type LeaderApi,
+  type LeaderPlacement,
+  WITHOUT_MAJORITY,
+  type WithoutMajority,
+} from '@torc/node/leader/led-command';
 import type { ListedMember, MemberAddress } from '../../join/peer-list.ts';
 
 /** What becomes of a MULTI whose keys are in several slots, where every command may be done by itself. */
@@ -10,12 +16,13 @@ export const MULTI_OVER_SLOTS = ['each', 'refuse'] as const;
 /** Whose keys a command about all keys is for. `node`: those that the asked node leads, so that what all masters answer adds up. */
 export const KEY_SCOPES = ['ring', 'node'] as const;
 
-export { WITHOUT_MAJORITY };
+export { LEADER_PLACEMENTS, WITHOUT_MAJORITY };
 
 /** How an operator wants a ring to answer. */
 export interface RingManners {
   readonly multiOverSlots?: (typeof MULTI_OVER_SLOTS)[number];
   readonly withoutMajority?: WithoutMajority;
+  readonly leaderPlacement?: LeaderPlacement;
   readonly keyScope?: (typeof KEY_SCOPES)[number];
 }
 
