@@ -46,6 +46,13 @@ export interface Disk {
   syncDirectoryLater(path: string): Promise<void>;
 }
 
+/**
+ * Marks a write as the new end of a log. The disk may then write whole blocks: up to 4 KiB behind the range become
+ * zeros, and the file may grow by them. With `direct` a `syncNow` follows at once, so the write may wait for the device
+ * and bypass the page cache. Neither makes anything durable, and a disk may ignore both.
+ */
+export type AppendMode = 'cached' | 'direct';
+
 export interface DiskFile {
   readonly path: string;
   sizeBytes(): number;
@@ -55,7 +62,7 @@ export interface DiskFile {
   readNow(into: Uint8Array, start: number, length: number, position: number): number;
   readLater(into: Uint8Array, start: number, length: number, position: number): Promise<number>;
   /** Returns how many bytes were written: at least 1, possibly fewer than `length`. */
-  writeNow(from: Uint8Array, start: number, length: number, position: number): number;
+  writeNow(from: Uint8Array, start: number, length: number, position: number, append?: AppendMode): number;
   writeLater(from: Uint8Array, start: number, length: number, position: number): Promise<number>;
   /** Makes the file's bytes and length durable (`fdatasync`). */
   syncNow(): void;

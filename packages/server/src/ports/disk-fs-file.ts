@@ -18,8 +18,9 @@ import {
 } from 'node:fs';
 import { InvariantError } from '@torc/base/assert';
 import { DiskError, type DiskErrorCode } from '@torc/base/errors';
-import type { DiskFile } from '@torc/base/ports/disk';
+import type { AppendMode, DiskFile } from '@torc/base/ports/disk';
 import { keepSpareFiles } from '../process/spare-files.ts';
+import { BlockAppender } from './block-appender.ts';
 
 const MAX_CALL_BYTES = 1 << 30;
 
@@ -28,6 +29,7 @@ export class FsFile implements DiskFile {
   readonly #descriptor: number;
   readonly #onClose: () => void;
   readonly #mayChange: () => void;
+  #appender: BlockAppender | undefined;
   #underWay = 0;
   #closed = false;
 
@@ -87,11 +89,17 @@ export class FsFile implements DiskFile {
     });
   }
 
-  writeNow(from: Uint8Array, start: number, length: number, position: number): number {
+  writeNow(from: Uint8Array, start: number, length: number, position: number, append?: AppendMode): number {
     this.#needRange(from, start, length, position, 1);
     this.#mayChange();
     let written: number;
     try {
+      if (append !== undefined) {
+        this.#appender ??= new BlockAppender(this.#descriptor);
+        written = this.#appender.write(from, start, length, position, append);
+        if (written > 0) return written;
+      }
+      this.#appender?.invalidate();
       written = writeSync(this.#descriptor, from, start, Math.min(length, MAX_CALL_BYTES), position);
     } catch (error: unknown) {
       throw asDiskError(error, this.path);
@@ -105,6 +113,7 @@ export class FsFile implements DiskFile {
     return this.#pooled((settle) => {
       const refused = this.#refusal();
       if (refused !== null) return settle(refused, 0);
+      this.#appender?.invalidate();
       write(this.#descriptor, from, start, Math.min(length, MAX_CALL_BYTES), position, (error, written) => {
         settle(error === null && written === 0 ? nothingWritten(this.path) : error, written);
       });
@@ -133,6 +142,7 @@ export class FsFile implements DiskFile {
     if (!Number.isSafeInteger(sizeBytes) || sizeBytes < 0) throw new InvariantError(`truncate to ${sizeBytes} bytes`);
     this.#mayChange();
     try {
+      this.#appender?.invalidate();
       ftruncateSync(this.#descriptor, sizeBytes);
     } catch (error: unknown) {
       throw asDiskError(error, this.path);
@@ -147,6 +157,7 @@ export class FsFile implements DiskFile {
   }
 
   #letGo(): void {
+    this.#appender?.close();
     closeSync(this.#descriptor);
     keepSpareFiles();
   }

@@ -5,7 +5,7 @@
  * header (frame.ts, invariant 1), and whatever was put behind the header before `publish` is durable with it.
  */
 import { DiskError } from '@torc/base/errors';
-import type { Disk, DiskFile } from '@torc/base/ports/disk';
+import type { AppendMode, Disk, DiskFile } from '@torc/base/ports/disk';
 import type { Probe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
 import { encodeFileHeader, END_MARK_BYTES, FILE_HEADER_BYTES, FRAME_HEADER_BYTES, type FileHeader } from './frame.ts';
@@ -22,7 +22,7 @@ type NewFileHeader = Omit<FileHeader, 'olderBytes'>;
 
 /** Frames up to this are written into room made ahead; larger ones pay for their own. */
 const SMALL_FRAME_BYTES = 64 * 1024;
-const ZEROS = new Uint8Array(64 * 1024);
+const ZEROS = new Uint8Array(512 * 1024);
 
 export class LogFile {
   readonly path: string;
@@ -108,12 +108,12 @@ export class LogFile {
    * Writes all of the range behind what is there. On a `DiskError` part of it may stand in the file: `cutBack`. The array goes on with
    * `END_MARK_BYTES` zeros, which end the frames where bytes of a former life follow.
    */
-  append(bytes: Uint8Array, start: number, end: number): void {
+  append(bytes: Uint8Array, start: number, end: number, mode: AppendMode = 'cached'): void {
     const room = this.#olderBytes - (this.#endBytes + end - start);
     const stop = end + Math.max(0, Math.min(END_MARK_BYTES, room));
     let at = start;
     while (at < stop) {
-      const written = this.#file.writeNow(bytes, at, stop - at, this.#endBytes + at - start);
+      const written = this.#file.writeNow(bytes, at, stop - at, this.#endBytes + at - start, mode);
       at = this.#continueShortWrites ? at + written : stop;
     }
     this.#endBytes += end - start;
@@ -123,13 +123,13 @@ export class LogFile {
    * Writes zeros ahead of small frames, so that their syncs need not change the file's length: on a journalling file system
    * that nearly halves them. A disk without room for it is no matter.
    */
-  extendAhead(nextBytes: number, aheadBytes: number, limitBytes: number): void {
+  extendAhead(nextBytes: number, aheadBytes: number, limitBytes: number, mode: AppendMode): void {
     if (this.#isShortOfRoom || nextBytes > SMALL_FRAME_BYTES || this.#endBytes + nextBytes <= this.#allocatedBytes)
       return;
     const end = Math.min(this.#endBytes + aheadBytes, limitBytes);
-    let at = Math.max(this.#allocatedBytes, this.#endBytes);
+    let at = this.#endBytes;
     try {
-      while (at < end) at += this.#file.writeNow(ZEROS, 0, Math.min(ZEROS.length, end - at), at);
+      while (at < end) at += this.#file.writeNow(ZEROS, 0, Math.min(ZEROS.length, end - at), at, mode);
       this.#allocatedBytes = Math.max(this.#allocatedBytes, end);
     } catch (error) {
       if (!(error instanceof DiskError) || error.code !== 'full') throw error;
@@ -140,7 +140,7 @@ export class LogFile {
 
   /** Gives back what was written ahead. */
   trim(): void {
-    if (this.#allocatedBytes > this.#endBytes) this.cutBack();
+    if (this.#file.sizeBytes() > this.#endBytes) this.cutBack();
   }
 
   /** Removes what a failed `append` left behind the last whole one. */

@@ -6,6 +6,7 @@
 import { readU32 } from '@torc/base/bytes';
 import { DiskError } from '@torc/base/errors';
 import { runAside } from '../run-aside.ts';
+import type { AppendMode } from '@torc/base/ports/disk';
 import type { BatchBuffer } from './batch-buffer.ts';
 import type { CleanEnd } from './clean-end.ts';
 import {
@@ -15,6 +16,7 @@ import {
   FRAME_ENTRIES,
   FRAME_HEADER_BYTES,
   frameBytes,
+  type FrameFields,
   sealFrame,
 } from './frame.ts';
 import type { LogFile } from './log-file.ts';
@@ -102,16 +104,16 @@ export class SegmentWriter {
   }
 
   /** Puts a batch behind what is there. On a `DiskError` part of it may stand there: `cutBack`. */
-  write(batch: BatchBuffer): void {
+  write(batch: BatchBuffer, mode: AppendMode): void {
     const bytes = frameBytes(batch.payloadBytes);
-    this.#file.extendAhead(bytes, this.#sizes.aheadBytes, this.#sizes.segmentBytes);
+    this.#file.extendAhead(bytes, this.#sizes.aheadBytes, this.#sizes.segmentBytes, mode);
     const { entries, payloadBytes } = batch;
-    const fields = { type: FRAME_ENTRIES, entries, payloadBytes, synced: this.#syncedBytes };
+    const fields = { type: FRAME_ENTRIES, entries, payloadBytes, synced: this.#syncedBytes, batch: this.nextFrame };
     try {
-      this.#append(batch.bytes, fields);
+      this.#append(batch.bytes, fields, mode);
     } catch (error) {
       if (!mayTryAgain(error, this.#ports)) throw error;
-      this.#append(batch.bytes, fields);
+      this.#append(batch.bytes, fields, mode);
     }
     this.nextFrame += 1;
   }
@@ -201,7 +203,13 @@ export class SegmentWriter {
     if (!this.mayWrite) return undefined;
     let end: CleanEnd | undefined;
     try {
-      const fields = { type: FRAME_CLOSED, entries: 0, payloadBytes: 0, synced: this.#file.endBytes };
+      const fields = {
+        type: FRAME_CLOSED,
+        entries: 0,
+        payloadBytes: 0,
+        synced: this.#file.endBytes,
+        batch: this.nextFrame,
+      };
       const bytes = new Uint8Array(FRAME_HEADER_BYTES + END_MARK_BYTES);
       this.#append(bytes, fields);
       const { number: segment, endBytes } = this.#file;
@@ -220,10 +228,10 @@ export class SegmentWriter {
     }
   }
 
-  #append(bytes: Uint8Array, fields: Omit<Parameters<typeof sealFrame>[2], 'batch'>): void {
-    const end = sealFrame(bytes, 0, { ...fields, batch: this.nextFrame }, this.#file.seed, this.#cover);
+  #append(bytes: Uint8Array, fields: FrameFields, mode?: AppendMode): void {
+    const end = sealFrame(bytes, 0, fields, this.#file.seed, this.#cover);
     bytes.fill(0, end, end + END_MARK_BYTES);
-    this.#file.append(bytes, 0, end);
+    this.#file.append(bytes, 0, end, mode);
     this.#writtenBytes += end;
   }
 }

@@ -22,7 +22,7 @@ const EAGER: SyncLimits = { fastMs: { p90: 1, p99: 4 }, inTurnBytes: 16 * 1024, 
  * For a server whose every batch also costs messages, and a sync at each follower. While it waits for its disk, commands
  * and frames gather for one larger batch. The price: a read may wait for a sync of a few ms.
  */
-export const REPLICATED: SyncLimits = { fastMs: { p90: 5, p99: 12 }, inTurnBytes: 128 * 1024, earlyBytes: 512 * 1024 };
+export const REPLICATED: SyncLimits = { fastMs: { p90: 5, p99: 12 }, inTurnBytes: 768 * 1024, earlyBytes: 512 * 1024 };
 
 export class SyncPace {
   /** Of all syncs that a batch waited for, in us; a segment that ends is synced with its roll, which is not among them. */

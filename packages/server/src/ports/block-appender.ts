@@ -1,0 +1,101 @@
+/**
+ * Appends to a log in whole blocks, past the page cache (`O_DIRECT`) where that is asked for and possible. A running
+ * node does not read its log, and copying it into the cache and writing it back costs more than the write itself.
+ *
+ * Cached writes are whole blocks too: after a direct write the kernel would have to read a block to change part of it.
+ */
+import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs';
+import type { AppendMode } from '@torc/base/ports/disk';
+import { codeOf } from '../directory/lock-holder.ts';
+
+const BLOCK_BYTES = 4096;
+const WINDOW_BYTES = 1024 * 1024;
+
+/** Node 20 has resizable buffers; the types of ES2023 do not. */
+const ResizableBuffer = ArrayBuffer as unknown as new (
+  length: number,
+  options: { maxByteLength: number },
+) => ArrayBuffer & { resize(length: number): void };
+
+export class BlockAppender {
+  readonly #cached: number;
+  /** The same file with `O_DIRECT`; undefined where the system refuses that. */
+  #direct: number | undefined;
+  /** Direct writes need aligned memory, and V8 maps a resizable buffer as pages of its own. */
+  readonly #memory = new ResizableBuffer(WINDOW_BYTES, { maxByteLength: WINDOW_BYTES });
+  /** The last write, which is the file's `[#windowAt, #windowEnd)`. The next one begins in one of its blocks. */
+  readonly #window = new Uint8Array(this.#memory, 0, WINDOW_BYTES);
+  #windowAt = 0;
+  #windowEnd = 0;
+
+  constructor(descriptor: number) {
+    this.#cached = descriptor;
+    this.#direct = reopenDirect(descriptor);
+  }
+
+  /** Returns how many bytes of the range were written, possibly none. Errors are those of node:fs. */
+  write(from: Uint8Array, start: number, length: number, position: number, mode: AppendMode): number {
+    const headBytes = position % BLOCK_BYTES;
+    const blockAt = position - headBytes;
+    const taken = Math.min(length, WINDOW_BYTES - headBytes);
+    const padded = (headBytes + taken + BLOCK_BYTES - 1) & -BLOCK_BYTES;
+    const hasHead = this.#loadHead(blockAt, headBytes);
+    this.invalidate();
+    if (!hasHead) return 0;
+    this.#window.set(from.subarray(start, start + taken), headBytes);
+    this.#window.fill(0, headBytes + taken, padded);
+    const written = this.#writeWindow(padded, blockAt, mode);
+    this.#windowAt = blockAt;
+    this.#windowEnd = blockAt + written;
+    return Math.max(0, Math.min(taken, written - headBytes));
+  }
+
+  /** To be called when the file is changed in any other way. */
+  invalidate(): void {
+    this.#windowEnd = 0;
+  }
+
+  close(): void {
+    this.#closeDirect();
+    this.#memory.resize(0);
+  }
+
+  /** Brings the first bytes of a block to the front of the window; `false` if the file does not have them all. */
+  #loadHead(blockAt: number, headBytes: number): boolean {
+    const at = blockAt - this.#windowAt;
+    if (at < 0 || blockAt + headBytes > this.#windowEnd) {
+      return readSync(this.#cached, this.#window, 0, headBytes, blockAt) === headBytes;
+    }
+    if (at > 0) this.#window.copyWithin(0, at, at + headBytes);
+    return true;
+  }
+
+  #writeWindow(length: number, position: number, mode: AppendMode): number {
+    if (mode === 'direct' && this.#direct !== undefined) {
+      try {
+        return writeSync(this.#direct, this.#window, 0, length, position);
+      } catch (error: unknown) {
+        // The file system wants another alignment, and has written nothing.
+        if (codeOf(error) !== 'EINVAL') throw error;
+        this.#closeDirect();
+      }
+    }
+    return writeSync(this.#cached, this.#window, 0, length, position);
+  }
+
+  #closeDirect(): void {
+    if (this.#direct !== undefined) closeSync(this.#direct);
+    this.#direct = undefined;
+  }
+}
+
+/** By its descriptor, since the file may have been renamed. */
+function reopenDirect(descriptor: number): number | undefined {
+  if (process.platform !== 'linux') return undefined;
+  try {
+    return openSync(`/proc/self/fd/${descriptor}`, constants.O_WRONLY | constants.O_DIRECT);
+  } catch (error: unknown) {
+    if (codeOf(error) === '') throw error;
+    return undefined;
+  }
+}

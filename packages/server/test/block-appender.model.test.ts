@@ -1,0 +1,53 @@
+/** Appends in whole blocks on the real disk, among other changes of the file, against an array of bytes. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { FsDisk } from '../src/ports/disk-fs.ts';
+
+const BLOCK_BYTES = 4096;
+
+const step = fc.record({
+  kind: fc.constantFrom('direct', 'direct', 'cached', 'plain', 'truncate'),
+  /** From the end of the step before: the log writes over its end marks and zeros. */
+  shift: fc.constantFrom(0, 0, -32, -5000, -2_000_000, 100),
+  length: fc.oneof(fc.integer({ min: 1, max: 9000 }), fc.constantFrom(1, 32, BLOCK_BYTES, BLOCK_BYTES, 1_100_000)),
+});
+
+test('an append changes no byte before it, and leaves only zeros in the rest of its block', (t) => {
+  const root = mkdtempSync(join(tmpdir(), 'torc-append-'));
+  const disk = new FsDisk(root);
+  t.after(() => rmSync(root, { recursive: true }));
+  const property = fc.property(fc.array(step, { minLength: 8, maxLength: 16 }), (steps) => {
+    const file = disk.create('log.tmp');
+    disk.rename('log.tmp', 'log');
+    let model = Buffer.alloc(0);
+    for (const { kind, shift, length } of steps) {
+      const position = Math.max(0, model.length + shift);
+      if (kind === 'truncate' || kind === 'plain' || shift < -32) file.truncate(position);
+      const bytes = randomBytes(kind === 'truncate' ? 0 : Math.max(length, shift === -32 ? 32 : 1));
+      const mode = kind === 'direct' || kind === 'cached' ? kind : undefined;
+      for (let at = 0; at < bytes.length; ) at += file.writeNow(bytes, at, bytes.length - at, position + at, mode);
+      model = Buffer.concat([Buffer.concat([model], position), bytes]);
+    }
+    file.close();
+    const found = readFileSync(join(root, 'log'));
+    assert.ok(found.length >= model.length && found.length < model.length + BLOCK_BYTES);
+    assert.ok(found.equals(Buffer.concat([model], found.length)));
+  });
+  fc.assert(property, { numRuns: 40 });
+});
+
+test('an append keeps the bytes that a plain write put into its block', (t) => {
+  const root = mkdtempSync(join(tmpdir(), 'torc-append-'));
+  t.after(() => rmSync(root, { recursive: true }));
+  const file = new FsDisk(root).create('log');
+  file.writeNow(Buffer.from('aaaa'), 0, 4, 0, 'direct');
+  file.writeNow(Buffer.from('b'), 0, 1, 1);
+  file.writeNow(Buffer.from('c'), 0, 1, 3, 'direct');
+  file.close();
+  assert.equal(readFileSync(join(root, 'log'), 'latin1').slice(0, 5), 'abac\0');
+});
