@@ -46,12 +46,12 @@ test('two threads run two jobs at the same time', async () => {
   await executor.close();
 });
 
-test('an input that owns its buffer is moved, a part of one is not', async () => {
+test('inputs are copied, so that no buffer is detached', async () => {
   const executor = new WorkerExecutor({ module, threads: 1 });
   const whole = new Uint8Array(100);
   const part = new Uint8Array(100).subarray(10, 20);
   await Promise.all([executor.run('where', whole), executor.run('where', part)]);
-  assert.equal(whole.byteLength, 0);
+  assert.equal(whole.byteLength, 100);
   assert.equal(part.byteLength, 10);
   await executor.close();
 });

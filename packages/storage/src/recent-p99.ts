@@ -1,9 +1,7 @@
 /** The 99th percentile of the durations observed last, so that a disk is judged by how it is now. */
 export class RecentP99 {
-  /** As of the last judgement; 0 before the first. */
-  ms = 0;
-  /** The 90th, likewise. */
-  p90Ms = 0;
+  /** The window as of the last judgement. */
+  #judged = new Float64Array(0);
   readonly #recentMs: Float64Array;
   readonly #judgeEvery: number;
   #count = 0;
@@ -14,19 +12,31 @@ export class RecentP99 {
     this.#judgeEvery = judgeEvery;
   }
 
-  forget(): void {
-    this.#count = 0;
-    this.ms = 0;
-    this.p90Ms = 0;
+  /** As of the last judgement; 0 before the first. */
+  get ms(): number {
+    return this.#judged.sort()[Math.floor(this.#judged.length * 0.99)] ?? 0;
   }
 
-  observe(durationMs: number): void {
+  /** Whether that quantile was below the limit. It counts, because sorting would cost every sync a microsecond. */
+  isBelow(quantile: number, limitMs: number): boolean {
+    let below = 0;
+    for (const ms of this.#judged) if (ms < limitMs) below += 1;
+    return below > Math.floor(this.#judged.length * quantile);
+  }
+
+  forget(): void {
+    this.#count = 0;
+    this.#judged = new Float64Array(0);
+  }
+
+  /** Returns whether it judged anew. */
+  observe(durationMs: number): boolean {
     const recent = this.#recentMs;
     recent[this.#count % recent.length] = durationMs;
     this.#count += 1;
-    if (this.#count % this.#judgeEvery !== 0) return;
-    const sorted = recent.slice(0, Math.min(this.#count, recent.length)).sort();
-    this.p90Ms = sorted[Math.floor(sorted.length * 0.9)] as number;
-    this.ms = sorted[Math.floor(sorted.length * 0.99)] as number;
+    if (this.#count % this.#judgeEvery !== 0) return false;
+    if (this.#judged.length === recent.length) this.#judged.set(recent);
+    else this.#judged = recent.slice(0, this.#count);
+    return true;
   }
 }

@@ -30,6 +30,7 @@ export class TurnPace {
   /** Since the last try; and how many were fast, one after the other. */
   #passed = 0;
   #fastInARow = 0;
+  #isFast = true;
 
   constructor(fast: FastMs) {
     this.#fast = fast;
@@ -49,17 +50,16 @@ export class TurnPace {
     return true;
   }
 
-  get #isFast(): boolean {
-    return this.#recent.p90Ms < this.#fast.p90 && this.#recent.ms < this.#fast.p99;
-  }
-
   /** One that was done in the turn took so long. */
   observe(durationMs: number): void {
-    this.#recent.observe(durationMs);
+    if (this.#recent.observe(durationMs)) {
+      this.#isFast = this.#recent.isBelow(0.9, this.#fast.p90) && this.#recent.isBelow(0.99, this.#fast.p99);
+    }
     if (this.#isFast) return;
     this.#fastInARow = durationMs < this.#fast.p90 ? this.#fastInARow + 1 : 0;
     if (this.#fastInARow < FAST_IN_A_ROW) return;
     this.#fastInARow = 0;
+    this.#isFast = true;
     this.#recent.forget();
   }
 }

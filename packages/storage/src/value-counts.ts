@@ -2,47 +2,52 @@
  * How many keys of each bucket have a value (their winner is no tombstone; expired ones count until they are forgotten).
  * Exact without reading anything: every write reads the record that it replaces, and says in the log what it changed.
  */
-import { ADDS_VALUE, REMOVES_VALUE } from './commit-log/entry.ts';
+import { ADDS_VALUE, SAME_VALUES } from './commit-log/entry.ts';
+
+interface Count {
+  values: number;
+  /** The last batch that changed it, and by how much: a refused batch is taken back. */
+  batch: number;
+  byBatch: number;
+}
 
 export class ValueCounts {
-  readonly #counts = new Map<number, number>();
-  /** What the open batch changed, to take it back. */
-  readonly #open = new Map<number, number>();
-  #openBatch = -1;
+  readonly #counts = new Map<number, Count>();
 
   reset(counts: ReadonlyMap<number, number>): void {
     this.#counts.clear();
-    for (const [bucket, count] of counts) this.#counts.set(bucket, count);
+    for (const [bucket, values] of counts) this.add(bucket, values);
   }
 
   of(bucket: number): number {
-    return this.#counts.get(bucket) ?? 0;
+    return this.#counts.get(bucket)?.values ?? 0;
   }
 
   /** A copy of all of them. */
   all(): Map<number, number> {
-    return new Map(this.#counts);
+    return new Map(Array.from(this.#counts, ([bucket, { values }]) => [bucket, values]));
   }
 
   /** `change` as the log names it (`commit-log/entry.ts`). */
   count(bucket: number, change: number, batch: number): void {
-    const by = change === ADDS_VALUE ? 1 : change === REMOVES_VALUE ? -1 : 0;
-    if (by === 0) return;
-    if (this.#openBatch !== batch) {
-      this.#openBatch = batch;
-      this.#open.clear();
-    }
-    this.#open.set(bucket, (this.#open.get(bucket) ?? 0) + by);
-    this.add(bucket, by);
+    if (change === SAME_VALUES) return;
+    const by = change === ADDS_VALUE ? 1 : -1;
+    const count = this.add(bucket, by);
+    count.byBatch = count.batch === batch ? count.byBatch + by : by;
+    count.batch = batch;
   }
 
-  add(bucket: number, by: number): void {
-    this.#counts.set(bucket, Math.max(0, this.of(bucket) + by));
+  add(bucket: number, by: number): Count {
+    let count = this.#counts.get(bucket);
+    if (count === undefined) this.#counts.set(bucket, (count = { values: 0, batch: -1, byBatch: 0 }));
+    count.values = Math.max(0, count.values + by);
+    return count;
   }
 
   undoBatch(batch: number): void {
-    if (this.#openBatch !== batch) return;
-    for (const [bucket, by] of this.#open) this.add(bucket, -by);
-    this.#open.clear();
+    for (const [bucket, count] of this.#counts) {
+      if (count.batch === batch) this.add(bucket, -count.byBatch);
+      count.byBatch = 0;
+    }
   }
 }

@@ -4,7 +4,7 @@
  *
  * `words` shows the bytes of the record, which begins at `at`. `in-place.prop.test.ts` holds this to `single.ts`.
  */
-import { INTERVAL_BYTES, RECORD_VERSION, WINNER_BYTES } from './codec.ts';
+import { FLAG_TOMBSTONE, INTERVAL_BYTES, RECORD_VERSION, WINNER_BYTES } from './codec.ts';
 import { blindFlags, type BlindVersion } from './single.ts';
 
 const TWO_32 = 4294967296;
@@ -58,6 +58,10 @@ export function rewriteBlindRecord(words: DataView, at: number, own: number, ver
   words.setUint32(own + 12, low, true);
   words.setUint32(own + 16, high, true);
   return at + vectorEnd(words, at);
+}
+
+export function isTombstoneIn(words: DataView, at: number): boolean {
+  return (words.getUint8(at + 1) & FLAG_TOMBSTONE) !== 0;
 }
 
 /** When the winner expires, in ms since 1970; 0 means never. */

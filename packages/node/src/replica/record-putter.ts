@@ -8,7 +8,7 @@ import { DamageError } from '@torc/base/errors';
 import { encodeRecord } from '@torc/base/record/codec';
 import { winnerIsTombstone, winnerStamp } from '@torc/base/record/single';
 import type { Engine } from '@torc/storage/engine';
-import type { EngineKey } from '@torc/storage/key';
+import { type EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { FROM_ACTIVE, RecordView } from '@torc/storage/read/record-view';
 import { changeOf } from './record-store.ts';
 
@@ -39,15 +39,17 @@ export class RecordPutter {
   /** The record `[start, end)` is the key's from now on. Throws `NEEDS_LOAD` where `Engine.read` does: so within `withLoaded`. */
   put(key: EngineKey, from: Uint8Array, start: number, end: number): void {
     const engine = this.#engine;
+    if (from !== this.#from) {
+      this.#from = from;
+      this.#words = wordsOf(from);
+    }
+    const isLogEntry = key.bytes === from && key.end === start && key.start >= KEY_PREFIX_BYTES;
+    if (isLogEntry && engine.overwrite(key, this.#words, end)) return;
     const view = this.#view;
     const found = this.#find(key) === true;
     const change = this.#changeOf(key, found, !winnerIsTombstone(from, start));
     const ref = engine.stage(key, view, end - start, view.from === FROM_ACTIVE);
     const { memtable } = engine;
-    if (from !== this.#from) {
-      this.#from = from;
-      this.#words = wordsOf(from);
-    }
     copyWords(this.#words, start, end, memtable.wordsOf(ref), memtable.recordAt(ref));
     engine.publish(ref, key, view, change);
   }

@@ -6,7 +6,7 @@
  */
 import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs';
 import type { AppendMode } from '@torc/base/ports/disk';
-import { codeOf } from '../directory/lock-holder.ts';
+import { codeOf } from '../process/error-code.ts';
 
 const BLOCK_BYTES = 4096;
 const WINDOW_BYTES = 1024 * 1024;

@@ -1,9 +1,4 @@
-/**
- * What the worker executor and its worker say to each other, and how bytes cross.
- *
- * 1. An array that owns its whole buffer is moved and not copied; any other is copied first: moving it would take its
- *    neighbours along. An empty one is never moved: callers keep one for all their empty inputs.
- */
+/** The messages between the worker executor and its worker. */
 import type { JobFailure } from '@torc/base/ports/executor';
 
 export interface WorkerSettings {
@@ -22,10 +17,3 @@ export interface JobRequest {
 export type JobReply =
   | { readonly id: number; readonly output: Uint8Array }
   | { readonly id: number; readonly failure: JobFailure };
-
-/** The same bytes in an array that may be moved to another thread. */
-export function movable(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
-  const { buffer } = bytes;
-  const owned = buffer instanceof ArrayBuffer && bytes.byteLength > 0 && bytes.byteLength === buffer.byteLength;
-  return owned ? new Uint8Array(buffer) : new Uint8Array(bytes);
-}

@@ -8,7 +8,7 @@ import { getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert } from '@torc/base/assert';
 import { describeFailure, type Job } from '@torc/base/ports/executor';
-import { type JobReply, type JobRequest, movable, type WorkerSettings } from './executor-messages.ts';
+import { type JobReply, type JobRequest, type WorkerSettings } from './executor-messages.ts';
 
 interface JobModule {
   createJobs(settings: unknown): Readonly<Record<string, Job>> | Promise<Readonly<Record<string, Job>>>;
@@ -26,9 +26,7 @@ const loaded = (await import(module)) as JobModule;
 const jobs = await loaded.createJobs(settings);
 
 port.on('message', (request: JobRequest) => {
-  void answer(request).then((reply) => {
-    port.postMessage(reply, 'output' in reply ? [reply.output.buffer as ArrayBuffer] : []);
-  });
+  void answer(request).then((reply) => port.postMessage(reply));
 });
 
 /** On Linux a thread has a priority of its own; elsewhere this would be the whole process. Where it may not be set things work all the same. */
@@ -44,7 +42,7 @@ async function answer({ id, kind, input, shared }: JobRequest): Promise<JobReply
   const job = Object.hasOwn(jobs, kind) ? jobs[kind] : undefined;
   if (job === undefined) return { id, failure: { name: 'ExecutorError', detail: `no job of kind ${kind}` } };
   try {
-    return { id, output: movable(await job(input, shared)) };
+    return { id, output: new Uint8Array(await job(input, shared)) };
   } catch (error: unknown) {
     return { id, failure: describeFailure(kind, error) };
   }

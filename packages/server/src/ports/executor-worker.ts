@@ -6,6 +6,8 @@
  * 3. An idle executor does not keep the process alive; one with jobs does.
  * 4. A worker's young generation is small: jobs leave hardly an object alive, but arrays whose bytes the collector does not
  *    count. With the runtime's own limit it grows to 48 MiB and more, and the jobs are no faster.
+ * 5. Messages are copied, never transferred. With a thread's first detached buffer V8 discards all compiled code that
+ *    uses typed arrays, and checks every access from then on.
  *
  * A worker's files are found by `moduleBeside`: a build renames them, and rewrites no URL.
  */
@@ -13,7 +15,7 @@ import { Worker } from 'node:worker_threads';
 import { assert } from '@torc/base/assert';
 import { ExecutorError } from '@torc/base/errors';
 import { type Executor, rebuildFailure } from '@torc/base/ports/executor';
-import { type JobReply, type JobRequest, movable, type WorkerSettings } from './executor-messages.ts';
+import { type JobReply, type JobRequest, type WorkerSettings } from './executor-messages.ts';
 
 /** The URL of a module in the folder of `importer`, a file URL too, with its extension: `.ts` in sources, `.js` built. */
 export function moduleBeside(importer: string, name: string): string {
@@ -121,8 +123,9 @@ class JobThread {
   run(kind: string, input: Uint8Array, shared: readonly SharedArrayBuffer[] | undefined): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const id = this.#nextId++;
-      const request: JobRequest = { id, kind, input: movable(input), shared };
-      this.#worker.postMessage(request, [request.input.buffer as ArrayBuffer]);
+      // A view would be sent with its whole buffer.
+      const request: JobRequest = { id, kind, input: new Uint8Array(input), shared };
+      this.#worker.postMessage(request);
       if (this.#waiting.size === 0) this.#worker.ref();
       this.#waiting.set(id, { resolve, reject });
     });

@@ -15,7 +15,7 @@ import { highestStamp } from '@torc/base/record/version-vector';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
 import { writeRecord } from '@torc/base/record/write';
-import { ADDS_VALUE, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log/entry';
+import { ADDS_VALUE, ENTRY_PART, ENTRY_WHOLE, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log/entry';
 import { Engine } from '@torc/storage/engine';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
@@ -175,8 +175,7 @@ export class EngineRun {
     const stored = staysPart ? record : after;
     const ref = engine.stage(key, this.#view, encodedBytes(stored), false);
     encodeRecordInto(stored, engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref));
-    if (staysPart) engine.publishPart(ref, key, this.#view, change);
-    else engine.publish(ref, key, this.#view, change);
+    engine.publish(ref, key, this.#view, change, staysPart ? ENTRY_PART : ENTRY_WHOLE);
     engine.commitNow();
     const old = this.#model.get(number);
     this.#model.set(number, isPart && old !== undefined ? mergeRecords(old, record) : record);

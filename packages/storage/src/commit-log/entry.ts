@@ -26,6 +26,11 @@ export const SAME_VALUES = 0;
 
 const STATE_ENTRY_BYTES = ENTRY_HEADER_BYTES + 9;
 
+/** The first word of an entry. */
+export function entryHead(kind: number, change: number, keyBytes: number): number {
+  return keyBytes | (kind << 24) | (change << 28);
+}
+
 export function writeEntryHeader(
   into: Uint8Array,
   at: number,
@@ -34,7 +39,7 @@ export function writeEntryHeader(
   keyBytes: number,
   recordBytes: number,
 ): void {
-  writeU32(into, at, keyBytes | (kind << 24) | (change << 28));
+  writeU32(into, at, entryHead(kind, change, keyBytes));
   writeU32(into, at + 4, recordBytes);
 }
 

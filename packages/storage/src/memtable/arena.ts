@@ -13,6 +13,9 @@ const OFFSET_BITS = 17;
 const OFFSET_MASK = (1 << OFFSET_BITS) - 1;
 const MAX_CHUNKS = 1 << (32 - OFFSET_BITS);
 
+/** A line of the processor's cache. */
+const LINE_BYTES = 64;
+
 export class Arena {
   readonly #pool: ChunkPool;
   readonly #chunks: Uint8Array<SharedArrayBuffer>[] = [];
@@ -59,6 +62,22 @@ export class Arena {
 
   offsetOf(ref: number): number {
     return (ref & OFFSET_MASK) * ENTRY_ALIGNMENT;
+  }
+
+  /**
+   * Loads three lines' worth from the start of each entry, which covers a value of a hundred bytes. The bytes end up in
+   * `refs`, so that the compiler keeps the loads. Every chunk is longer than that.
+   */
+  prefetch(refs: Int32Array, count: number): void {
+    const chunks = this.#words;
+    for (let i = 0; i < count; i += 1) {
+      const ref = refs[i] as number;
+      if (ref === 0) continue;
+      const words = chunks[ref >>> OFFSET_BITS] as DataView;
+      const at = Math.min(this.offsetOf(ref), CHUNK_BYTES - 3 * LINE_BYTES);
+      const front = words.getInt8(at) ^ words.getInt8(at + LINE_BYTES);
+      refs[i] = front ^ words.getInt8(at + 2 * LINE_BYTES) ^ words.getInt8(at + 3 * LINE_BYTES - 1);
+    }
   }
 
   /** Every chunk with how far it is filled; the first entry of each is at `FIRST_OFFSET`. */

@@ -1,22 +1,22 @@
 /**
- * What takes the open batch back when a full disk refuses it: which entries it linked, and which it wrote over. What stood there is
- * saved once per key and batch where the disk may be short of room; else the log has it, and to copy every record that is replaced
- * would cost a SET in a long pipeline a tenth of its time. One reused buffer; nothing is allocated per write.
+ * Undo log of the open batch, for when a full disk refuses it: the entries that it linked, and those it wrote over.
+ * Their old records are saved only while the disk is short of room. Otherwise they come back from the commit log,
+ * because copying each would cost a SET in a long pipeline a tenth of its time.
  */
-import { copyBytes, copyWords, readU32, wordsOf } from '@torc/base/bytes';
+import { ByteWriter } from '@torc/base/byte-writer';
 
 const FIRST_STEPS = 1024;
-const FIRST_BYTES = 256 * 1024;
 
 /** A buffer that grew beyond this for one large batch is let go afterwards. */
 const KEEP_BYTES = 4 * 1024 * 1024;
 
-const SAVED_HEAD_BYTES = 8;
+/** A step: its kind, the entry's ref, and the batch and length of the record that was written over. */
+const STEP_WORDS = 4;
+const LINKED = 0;
+const SAVED = 1;
+const IN_LOG = 2;
 
-/** On the saved length: the record itself is not there. */
-const IN_LOG = 0x80000000;
-
-/** What the memtable does for an undo. */
+/** The memtable's part in an undo. */
 export interface Undoable {
   unlink(ref: number): void;
   /** The record was so long, and written by this batch; its bytes are for the caller to bring back. */
@@ -25,60 +25,40 @@ export interface Undoable {
 }
 
 export class BatchUndo {
-  /** Pairs: ref, and where its saved record begins, plus 1; 0 when the entry was linked. */
-  #steps = new Uint32Array(FIRST_STEPS * 2);
-  #count = 0;
-  /** u32 batch, u32 length with `IN_LOG`, the record unless that is set. */
-  #saved = new Uint8Array(FIRST_BYTES);
-  /** The same bytes. */
-  #words = wordsOf(this.#saved);
+  #steps = new Uint32Array(FIRST_STEPS * STEP_WORDS);
   #end = 0;
+  /** The records of the `SAVED` steps, one after the other. */
+  #saved = new ByteWriter();
 
   linked(ref: number): void {
-    this.#step(ref, 0);
+    this.#step(LINKED, ref, 0, 0);
   }
 
-  /** Keeps the record `[start, end)` of an entry that is about to be written over. */
-  rewrites(ref: number, batch: number, words: DataView, start: number, end: number): void {
-    const at = this.#end;
-    const needed = at + SAVED_HEAD_BYTES + end - start;
-    if (needed > this.#saved.length) this.#grow(needed);
-    this.#words.setUint32(at, batch, true);
-    this.#words.setUint32(at + 4, end - start, true);
-    copyWords(words, start, end, this.#words, at + SAVED_HEAD_BYTES);
-    this.#end = needed;
-    this.#step(ref, at + 1);
+  /** Keeps the record of an entry that is about to be written over. */
+  rewrites(ref: number, batch: number, record: Uint8Array): void {
+    this.#saved.raw(record);
+    this.#step(SAVED, ref, batch, record.length);
   }
 
   /** Notes that the record of an entry is about to be written over; the log has it. */
   rewritesLogged(ref: number, batch: number, recordBytes: number): void {
-    const at = this.#end;
-    const needed = at + SAVED_HEAD_BYTES;
-    if (needed > this.#saved.length) this.#grow(needed);
-    this.#words.setUint32(at, batch, true);
-    this.#words.setUint32(at + 4, (recordBytes | IN_LOG) >>> 0, true);
-    this.#end = needed;
-    this.#step(ref, at + 1);
+    this.#step(IN_LOG, ref, batch, recordBytes);
   }
 
   /** Takes everything back, newest first. Answers the entries whose records have to be brought back from the log. */
   undo(table: Undoable): number[] {
     const inLog: number[] = [];
-    for (let i = this.#count - 1; i >= 0; i -= 1) {
-      const ref = this.#steps[i * 2] as number;
-      const saved = this.#steps[i * 2 + 1] as number;
-      if (saved === 0) {
+    const saved = this.#saved;
+    for (let at = this.#end - STEP_WORDS; at >= 0; at -= STEP_WORDS) {
+      const [kind, ref = 0, batch = 0, length = 0] = this.#steps.subarray(at, at + STEP_WORDS);
+      if (kind === LINKED) {
         table.unlink(ref);
+      } else if (kind === SAVED) {
+        table.restore(ref, batch, saved.bytes, saved.end - length, saved.end);
+        saved.end -= length;
       } else {
-        const start = saved - 1 + SAVED_HEAD_BYTES;
-        const batch = readU32(this.#saved, saved - 1);
-        const length = readU32(this.#saved, saved + 3);
-        if (length >= IN_LOG) {
-          table.resize(ref, batch, length - IN_LOG);
-          inLog.push(ref);
-        } else {
-          table.restore(ref, batch, this.#saved, start, start + length);
-        }
+        table.resize(ref, batch, length);
+        inLog.push(ref);
       }
     }
     this.clear();
@@ -86,30 +66,25 @@ export class BatchUndo {
   }
 
   clear(): void {
-    this.#count = 0;
     this.#end = 0;
-    if (this.#saved.length > KEEP_BYTES) this.#keepIn(new Uint8Array(FIRST_BYTES));
+    this.#saved.end = 0;
+    if (this.#saved.bytes.length > KEEP_BYTES) this.#saved = new ByteWriter();
   }
 
-  #keepIn(bytes: Uint8Array<ArrayBuffer>): void {
-    this.#saved = bytes;
-    this.#words = wordsOf(bytes);
+  #step(kind: number, ref: number, batch: number, recordBytes: number): void {
+    const at = this.#end;
+    if (at === this.#steps.length) this.#grow();
+    const steps = this.#steps;
+    steps[at] = kind;
+    steps[at + 1] = ref;
+    steps[at + 2] = batch;
+    steps[at + 3] = recordBytes;
+    this.#end = at + STEP_WORDS;
   }
 
-  #step(ref: number, saved: number): void {
-    if (this.#count * 2 === this.#steps.length) {
-      const larger = new Uint32Array(this.#steps.length * 2);
-      larger.set(this.#steps);
-      this.#steps = larger;
-    }
-    this.#steps[this.#count * 2] = ref;
-    this.#steps[this.#count * 2 + 1] = saved;
-    this.#count += 1;
-  }
-
-  #grow(needed: number): void {
-    const larger = new Uint8Array(Math.max(needed, this.#saved.length * 2));
-    copyBytes(this.#saved, 0, this.#end, larger, 0);
-    this.#keepIn(larger);
+  #grow(): void {
+    const larger = new Uint32Array(this.#steps.length * 2);
+    larger.set(this.#steps);
+    this.#steps = larger;
   }
 }

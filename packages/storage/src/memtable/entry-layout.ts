@@ -33,6 +33,16 @@ export function entryBytes(bytes: Uint8Array, at: number): number {
   return paddedBytes(ENTRY_HEAD_BYTES + entryKeyBytes(bytes, at) + entryRecordBytes(bytes, at));
 }
 
+/** Compares words: with its prefix a key has more than four bytes. */
+export function entryHasKey(words: DataView, at: number, key: DataView, keyStart: number, keyBytes: number): boolean {
+  if ((words.getInt32(at + 8, true) & KEY_LENGTH_MASK) !== keyBytes) return false;
+  const start = at + ENTRY_HEAD_BYTES;
+  const last = keyBytes - 4;
+  let differs = words.getInt32(start + last, true) ^ key.getInt32(keyStart + last, true);
+  for (let i = 0; i < last; i += 4) differs |= words.getInt32(start + i, true) ^ key.getInt32(keyStart + i, true);
+  return differs === 0;
+}
+
 export function entryIsDead(bytes: Uint8Array, at: number): boolean {
   return ((bytes[at + 11] as number) & DEAD_BIT) !== 0;
 }

@@ -14,27 +14,32 @@
  * 3. A frozen memtable never changes. Every entry in it is durable in the log.
  */
 import { assert } from '@torc/base/assert';
-import { copyBytes, equalBytes, readU32BigEndian } from '@torc/base/bytes';
+import { copyBytes, copyWords, equalBytes } from '@torc/base/bytes';
+import { isTombstoneIn } from '@torc/base/record/in-place';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
 import { keyHash } from '../key-hash.ts';
 import { Arena, paddedBytes } from './arena.ts';
 import { BatchUndo, type Undoable } from './batch-undo.ts';
 import type { ChunkPool } from './chunk-pool.ts';
-import { DEAD_BIT, ENTRY_HEAD_BYTES, entryKind, KEY_LENGTH_MASK, PART_BIT } from './entry-layout.ts';
+import { DEAD_BIT, ENTRY_HEAD_BYTES, entryHasKey, entryKind, KEY_LENGTH_MASK, PART_BIT } from './entry-layout.ts';
 import { RefTable } from './ref-table.ts';
-import { ENTRY_PART } from '../commit-log/entry.ts';
+import { ENTRY_PART, ENTRY_WHOLE } from '../commit-log/entry.ts';
+import type { PendingBatches } from '../commit-log/pending-batches.ts';
+import type { RecordView } from '../read/record-view.ts';
 
 const TABLE_BITS = 6;
 const PART_BITS = 8;
 
 /** So many keys at most are fetched in one call. */
-export const FETCH_KEYS = 16;
-
-/** What the processor fetches at once. An entry with a value of a hundred bytes has three such lines. */
-const LINE_BYTES = 64;
+export const FETCH_KEYS = 64;
 
 /** Part n has the positions whose first byte is n. */
 export const MEMTABLE_PARTS: number = 1 << PART_BITS;
+
+/** Scratch of `fetch`. V8 builds the addresses of module constants into the code, which keeps its loops short. */
+const HASHES = new Int32Array(FETCH_KEYS);
+const TABLES = new Uint8Array(FETCH_KEYS);
+const REFS = new Int32Array(FETCH_KEYS);
 
 export class Memtable implements Undoable {
   /** Whether what is written over is saved. Where it is not, the log must have it since this memtable began. */
@@ -46,7 +51,7 @@ export class Memtable implements Undoable {
   readonly #key1: number;
   readonly #scratch = new EngineKey();
   #buckets: readonly number[] = [];
-  readonly #fetched = new Uint32Array(FETCH_KEYS + 1);
+
   #count = 0;
   #undoBatch = -1;
   /** The low 32 bits of the newest batch that an open snapshot sees; -1: none. */
@@ -115,29 +120,52 @@ export class Memtable implements Undoable {
    * the loads it would leave no room for others.
    */
   fetch(keys: readonly EngineKey[], count: number): void {
-    const refs = this.#fetched;
-    let seen = 0;
-    for (let i = 0; i < count; i += 1) refs[i] = this.#hash(keys[i] as EngineKey);
+    const tables = this.#tables;
     for (let i = 0; i < count; i += 1) {
-      const table = this.#tableOf((keys[i] as EngineKey).position);
-      seen ^= table.refAt(table.first(refs[i] as number));
+      const key = keys[i] as EngineKey;
+      HASHES[i] = this.#hash(key);
+      TABLES[i] = key.position >>> (32 - TABLE_BITS);
+    }
+    for (let i = 0; i < count; i += 1) {
+      const table = tables[TABLES[i] as number] as RefTable;
+      REFS[i] = table.refAt(table.first(HASHES[i] as number));
     }
     // A quarter of the keys are not in their first place.
     for (let i = 0; i < count; i += 1)
-      refs[i] = this.#tableOf((keys[i] as EngineKey).position).firstWith(refs[i] as number);
-    for (let i = 0; i < count; i += 1) {
-      const ref = refs[i] as number;
-      if (ref === 0) continue;
-      const bytes = this.#arena.bytesOf(ref);
-      const at = this.#arena.offsetOf(ref);
-      seen ^= bytes[at] as number;
-      // The end of the chunk is nearer than that for few.
-      if (at + 3 * LINE_BYTES >= bytes.length) continue;
-      seen ^= (bytes[at + LINE_BYTES] as number) ^ (bytes[at + 2 * LINE_BYTES] as number);
-      seen ^= bytes[at + 3 * LINE_BYTES] as number;
-    }
-    // Kept, so that nobody finds that the loads are for nothing.
-    this.#fetched[FETCH_KEYS] = seen;
+      REFS[i] = (tables[TABLES[i] as number] as RefTable).firstWith(HASHES[i] as number);
+    this.#arena.prefetch(REFS, count);
+  }
+
+  /** Aims the view at an entry's record. Returns the entry's kind. */
+  show(ref: number, view: RecordView, pending: PendingBatches): number {
+    const words = this.#arena.wordsOf(ref);
+    const at = this.#arena.offsetOf(ref);
+    const lengthAndFlags = words.getInt32(at + 8, true);
+    view.ref = ref;
+    view.pendingBatch = pending.of(words.getUint32(at + 4, true));
+    view.bytes = this.#arena.bytesOf(ref);
+    view.start = at + ENTRY_HEAD_BYTES + (lengthAndFlags & KEY_LENGTH_MASK);
+    view.end = view.start + words.getInt32(at + 12, true);
+    return ((lengthAndFlags >>> 24) & PART_BIT) === 0 ? ENTRY_WHOLE : ENTRY_PART;
+  }
+
+  /**
+   * `find`, `stage` and `publish` in one step, for a value over a value of the same room. `from` shows the key's bytes:
+   * its prefix stands before it, and the record behind it up to `end`. `false`: another case, and nothing has changed.
+   */
+  overwrite(key: EngineKey, from: DataView, end: number, batch: number): boolean {
+    const ref = this.#tableOf(key.position).firstWith(this.#hash(key));
+    if (ref === 0) return false;
+    const words = this.#arena.wordsOf(ref);
+    const at = this.#arena.offsetOf(ref);
+    const keyStart = key.start - KEY_PREFIX_BYTES;
+    const keyBytes = key.end - keyStart;
+    if (!entryHasKey(words, at, from, keyStart, keyBytes)) return false;
+    const recordAt = at + ENTRY_HEAD_BYTES + keyBytes;
+    if (isTombstoneIn(words, recordAt) || isTombstoneIn(from, key.end)) return false;
+    if (!this.#claim(ref, words, at, end - key.end, batch >>> 0)) return false;
+    copyWords(from, key.end, end, words, recordAt);
+    return true;
   }
 
   /** The newest entry, from this one back, that a snapshot at `batch` sees, or 0. */
@@ -161,10 +189,9 @@ export class Memtable implements Undoable {
    * where it goes. The record goes to `recordAt(ref)`; then `publish`, in the same turn.
    */
   stage(key: EngineKey, found: number, recordBytes: number, batch: number, sameShape: boolean): number {
-    if (found !== 0 && sameShape && this.#mayRewrite(found, recordBytes)) {
-      this.#saveFor(found, batch >>> 0);
-      this.#arena.wordsOf(found).setUint32(this.#arena.offsetOf(found) + 12, recordBytes, true);
-      return found;
+    if (found !== 0 && sameShape) {
+      const arena = this.#arena;
+      if (this.#claim(found, arena.wordsOf(found), arena.offsetOf(found), recordBytes, batch >>> 0)) return found;
     }
     const keyBytes = KEY_PREFIX_BYTES + key.end - key.start;
     const ref = this.#arena.allocate(ENTRY_HEAD_BYTES + keyBytes + recordBytes);
@@ -181,11 +208,11 @@ export class Memtable implements Undoable {
 
   /** Makes a staged entry the key's newest; `found` is what `stage` was given. */
   publish(ref: number, key: EngineKey, found: number, batch: number, kind: number): void {
+    // An entry that is written over in place was whole and alive, and stays so.
+    if (ref === found) return;
     const words = this.#arena.wordsOf(ref);
     const offset = this.#arena.offsetOf(ref);
     words.setUint32(offset + 4, batch, true);
-    // What is written over in place was whole, alive, and stays so.
-    if (ref === found) return;
     words.setUint8(offset + 11, (words.getUint8(offset + 11) & 0x0f) | (kind === ENTRY_PART ? PART_BIT : 0));
     this.#beginUndo(batch >>> 0);
     this.#undo.linked(ref);
@@ -275,15 +302,7 @@ export class Memtable implements Undoable {
   }
 
   keyOf(ref: number, into: EngineKey): EngineKey {
-    const bytes = this.bytesOf(ref);
-    const at = this.keyAt(ref);
-    into.bucket = ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
-    into.position = readU32BigEndian(bytes, at + 2);
-    into.bytes = bytes;
-    into.start = at + KEY_PREFIX_BYTES;
-    into.end = this.recordAt(ref);
-    into.hash = -1;
-    return into;
+    return into.aimAt(this.bytesOf(ref), this.keyAt(ref), this.recordAt(ref));
   }
 
   /** Gives the memory back. Nobody may hold a ref any more. */
@@ -292,27 +311,24 @@ export class Memtable implements Undoable {
     this.#tables.length = 0;
   }
 
-  #mayRewrite(ref: number, recordBytes: number): boolean {
-    const words = this.#arena.wordsOf(ref);
-    const at = this.#arena.offsetOf(ref);
-    const lengthAndFlags = words.getUint32(at + 8, true);
+  /** Gives the entry to the batch for a record of this size, if invariant 1 allows it. */
+  #claim(ref: number, words: DataView, at: number, recordBytes: number, batch: number): boolean {
+    const before = words.getUint32(at + 4, true);
+    const lengthAndFlags = words.getInt32(at + 8, true);
+    const oldBytes = words.getInt32(at + 12, true);
     if (lengthAndFlags >>> 24 === PART_BIT) return false;
     const fixed = ENTRY_HEAD_BYTES + (lengthAndFlags & KEY_LENGTH_MASK);
-    if (paddedBytes(fixed + recordBytes) !== paddedBytes(fixed + words.getUint32(at + 12, true))) return false;
-    return this.#protectedBatch < 0 || isAbove(words.getUint32(at + 4, true), this.#protectedBatch);
-  }
-
-  #saveFor(ref: number, batch: number): void {
-    const words = this.#arena.wordsOf(ref);
-    const at = this.#arena.offsetOf(ref);
-    const before = words.getUint32(at + 4, true);
-    // What this very batch wrote is taken back with the step that wrote it.
-    if (before === batch && this.#undoBatch === batch) return;
-    this.#beginUndo(batch);
-    const recordBytes = words.getUint32(at + 12, true);
-    if (!this.savesReplaced) return this.#undo.rewritesLogged(ref, before, recordBytes);
-    const recordAt = at + ENTRY_HEAD_BYTES + (words.getUint32(at + 8, true) & KEY_LENGTH_MASK);
-    this.#undo.rewrites(ref, before, words, recordAt, recordAt + recordBytes);
+    if (recordBytes !== oldBytes && paddedBytes(fixed + recordBytes) !== paddedBytes(fixed + oldBytes)) return false;
+    if (this.#protectedBatch >= 0 && !isAbove(before, this.#protectedBatch)) return false;
+    // A record of this very batch is taken back with the step that wrote it.
+    if (before !== batch || this.#undoBatch !== batch) {
+      this.#beginUndo(batch);
+      if (!this.savesReplaced) this.#undo.rewritesLogged(ref, before, oldBytes);
+      else this.#undo.rewrites(ref, before, this.bytesOf(ref).subarray(at + fixed, at + fixed + oldBytes));
+    }
+    words.setUint32(at + 4, batch, true);
+    words.setInt32(at + 12, recordBytes, true);
+    return true;
   }
 
   #beginUndo(batch: number): void {
@@ -337,19 +353,18 @@ export class Memtable implements Undoable {
     return this.#tables[position >>> (32 - TABLE_BITS)] as RefTable;
   }
 
+  /** With a sign: V8 allocates for larger numbers that pass between functions. */
   #hash(key: EngineKey): number {
     if (key.hash < 0) key.hash = keyHash(key.bucket, key.bytes, key.start, key.end, this.#key0, this.#key1);
-    return key.hash;
+    return key.hash | 0;
   }
 
   /** The key's place in its table, or -1. */
   #place(table: RefTable, key: EngineKey, hash: number): number {
-    // Compared as 32 bits with a sign: without, they are compared as floating-point numbers.
-    const bits = hash | 0;
-    for (let at = table.first(bits); ; at = table.next(at)) {
+    for (let at = table.first(hash); ; at = table.next(at)) {
       const ref = table.refAt(at);
       if (ref === 0) return -1;
-      if ((table.hashAt(at) | 0) === bits && this.#holds(ref, key)) return at;
+      if ((table.hashAt(at) | 0) === hash && this.#holds(ref, key)) return at;
     }
   }
 

@@ -15,7 +15,7 @@ import type { PendingBatches } from '../commit-log/pending-batches.ts';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
 import { keyHash } from '../key-hash.ts';
 import type { Memtable } from '../memtable/memtable.ts';
-import type { MemtableSet } from '../memtable/memtable-set.ts';
+import type { HeldMemtable, MemtableSet } from '../memtable/memtable-set.ts';
 import type { BlockHandle, BlockOwner, BlockSource } from '../sstable/block-source.ts';
 import { TableLookup } from '../sstable/table-lookup.ts';
 import type { TableShelf, Version } from '../version/table-shelf.ts';
@@ -74,13 +74,8 @@ export class Lookup {
     const { memtable } = active;
     const ref = memtable.find(key);
     if (ref !== 0) {
-      view.ref = ref;
-      view.pendingBatch = this.#parts.pending.of(memtable.batchOf(ref));
-      view.bytes = memtable.bytesOf(ref);
-      view.start = memtable.recordAt(ref);
-      view.end = view.start + memtable.recordBytes(ref);
       view.from = FROM_ACTIVE;
-      const whole = memtable.kindOf(ref) === ENTRY_WHOLE;
+      const whole = memtable.show(ref, view, this.#parts.pending) === ENTRY_WHOLE;
       trace?.memtable(0, whole ? 'whole' : 'part');
       if (whole) return FOUND;
       return this.#below(key, view, true, trace);
@@ -97,7 +92,8 @@ export class Lookup {
     fold.reset();
     view.pendingBatch = Math.max(view.pendingBatch, this.#parts.pending.below);
     if (hasPart) fold.add(2, view.bytes, view.start, view.end);
-    for (const [at, { memtable }] of memtables.frozen.entries()) {
+    for (let at = 0; at < memtables.frozen.length; at += 1) {
+      const { memtable } = memtables.frozen[at] as HeldMemtable;
       const ref = memtable.find(key);
       const kind = ref === 0 ? 0 : memtable.kindOf(ref);
       trace?.memtable(at + 1, kind === 0 ? 'absent' : kind === ENTRY_WHOLE ? 'whole' : 'part');

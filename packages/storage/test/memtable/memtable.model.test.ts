@@ -4,10 +4,11 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { asciiBytes, compareBytes } from '@torc/base/bytes';
+import { asciiBytes, compareBytes, wordsOf } from '@torc/base/bytes';
+import { FLAG_TOMBSTONE } from '@torc/base/record/codec';
 import { SimRandom } from '@torc/sim/random';
 import { ENTRY_PART, ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
-import { writeKeyPrefix } from '../../src/key.ts';
+import { EngineKey, writeKeyPrefix } from '../../src/key.ts';
 import { CHUNK_BYTES, ChunkPool } from '../../src/memtable/chunk-pool.ts';
 import { Memtable } from '../../src/memtable/memtable.ts';
 import { MemtableCursor, MemtableOrder } from '../../src/memtable/memtable-cursor.ts';
@@ -94,11 +95,18 @@ class Run {
     const table = this.#table;
     const found = table.find(key);
     assert.equal(found !== 0, this.#model.has(name));
+    const held = { key: engineKey(bucket, KEYS[at] as Uint8Array), kind, record };
+    this.#model.set(name, held);
+    table.fetch([key], 1);
+    const triesShortWay = kind === ENTRY_WHOLE && record.length > 1 && this.#random.chance(0.5);
+    if (triesShortWay && overwrite(table, held.key, record, this.#batch)) {
+      this.inPlace += 1;
+      return;
+    }
     const ref = table.stage(key, found, record.length, this.#batch, kind === ENTRY_WHOLE);
     if (ref === found) this.inPlace += 1;
     table.bytesOf(ref).set(record, table.recordAt(ref));
     table.publish(ref, key, found, this.#batch, kind);
-    this.#model.set(name, { key: engineKey(bucket, KEYS[at] as Uint8Array), kind, record });
   }
 
   #recordBytes(): number {
@@ -303,4 +311,26 @@ test('a key that is undone is gone when nothing was there, and its bucket shows 
   table.undoBatch(1);
   assert.deepEqual([table.find(keyOf('k')), table.count], [0, 0]);
   assert.equal(new MemtableCursor(table, new MemtableOrder(table)).seek(NO_KEY, 0, 0), AT_END);
+});
+
+function overwrite(table: Memtable, key: Uint8Array, record: Uint8Array, batch: number, hash = -1): boolean {
+  const entry = Buffer.concat([key, record]);
+  const aimed = new EngineKey().aimAt(entry, 0, key.length);
+  aimed.hash = hash;
+  return table.overwrite(aimed, wordsOf(entry), entry.length, batch);
+}
+
+test('overwrite takes neither another key with the same hash, nor a write that changes the number of values', () => {
+  const table = new Memtable(11, 22, new ChunkPool());
+  const key = keyOf('{tag}abcd');
+  const ref = table.stage(key, 0, 2, 1, false);
+  table.publish(ref, key, 0, 1, ENTRY_WHOLE);
+  const [value, tombstone] = [Uint8Array.of(1, 0), Uint8Array.of(1, FLAG_TOMBSTONE)];
+  const takes = (name: string, record: Uint8Array): boolean =>
+    overwrite(table, engineKey(key.bucket, asciiBytes(name)), record, 2, key.hash);
+  for (const other of ['{tag}xbcd', '{tag}abcx', '{tag}abc']) assert.ok(!takes(other, value), other);
+  assert.ok(!takes('{tag}abcd', tombstone));
+  assert.ok(takes('{tag}abcd', value));
+  table.bytesOf(ref).set(tombstone, table.recordAt(ref));
+  assert.ok(!takes('{tag}abcd', value));
 });

@@ -17,7 +17,7 @@ import { SimProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
 import type { LogListener } from '../../src/commit-log/commit-log.ts';
-import { ADDS_VALUE, REMOVES_VALUE, SAME_VALUES } from '../../src/commit-log/entry.ts';
+import { ADDS_VALUE, ENTRY_PART, ENTRY_WHOLE, REMOVES_VALUE, SAME_VALUES } from '../../src/commit-log/entry.ts';
 import { Engine } from '../../src/engine.ts';
 import type { EnginePorts } from '../../src/engine-parts.ts';
 import { storageJobs } from '../../src/jobs.ts';
@@ -181,8 +181,7 @@ export function put(engine: Engine, key: EngineKey, record: TorcRecord, { part =
     const ref = engine.stage(key, view, bytes.length, found && !isPart);
     engine.memtable.bytesOf(ref).set(bytes, engine.memtable.recordAt(ref));
     const change = had === has ? SAME_VALUES : has ? ADDS_VALUE : REMOVES_VALUE;
-    if (isPart) engine.publishPart(ref, key, view, change);
-    else engine.publish(ref, key, view, change);
+    engine.publish(ref, key, view, change, isPart ? ENTRY_PART : ENTRY_WHOLE);
     return ref;
   });
 }
