@@ -11,9 +11,10 @@ const HEADER_BYTES = 9;
 const OPCODE = { error: 0, startup: 1, query: 7, result: 8, prepare: 9, execute: 10 };
 const CONSISTENCY = { quorum: 4, all: 5 };
 const WITH_VALUES_WITHOUT_METADATA = Buffer.of(0x03);
-/** Bodies of results: the kind "void"; the kind "rows", without metadata, of one column and one row. */
-const VOID = int(1);
-const ONE_CELL = Buffer.concat([int(2), int(4), int(1), int(1)]);
+/** A result begins with its kind. Rows go on with flags, and the numbers of columns and of rows. */
+const KIND = { SET: 1, GET: 2 };
+const COUNTS_AT = 8;
+const ONE_CELL = Buffer.concat([int(1), int(1)]);
 
 interface Reply {
   readonly opcode: number;
@@ -35,8 +36,12 @@ export const cqlLanes: OpenLane = async (port, valueBytes) => {
       });
       const replies = await connection.send(OPCODE.execute, requests);
       return keys.filter((key, at) => {
-        const right = command === 'SET' ? VOID : Buffer.concat([ONE_CELL, longString(valueOf(key, valueBytes))]);
-        return replies[at]?.opcode !== OPCODE.result || !right.equals(replies[at].body);
+        const { opcode, body } = replies[at] as Reply;
+        if (opcode !== OPCODE.result || body.readInt32BE() !== KIND[command]) return true;
+        return (
+          command === 'GET' &&
+          !body.subarray(COUNTS_AT).equals(Buffer.concat([ONE_CELL, longString(valueOf(key, valueBytes))]))
+        );
       }).length;
     },
     close: () => connection.close(),

@@ -39,7 +39,7 @@ export function clusterReport(
   const parts = [
     `Three nodes: ${connections} connections, ${rounds} rounds of ${seconds} s each. Operations a second: median (least - most)\n\n`,
     rateTable(servers, results),
-    '\nLatency of a pipeline, p50 / p99 in ms; for one operation: processor time of all three in us, bytes written by all three (to the disk)\n\n',
+    '\nLatency of a pipeline, p50 / p99 in ms; for one operation: processor time of all three in us, bytes in their write calls (bytes to the disk)\n\n',
     costTable(servers, results),
     errorText(servers, results),
     clientText(servers, results),

@@ -6,7 +6,7 @@ const TICKS_PER_SECOND = 100;
 
 export interface Usage {
   readonly cpuSeconds: number;
-  /** To files and sockets, as it was handed to the kernel. */
+  /** To files and sockets, by `write` and its kin: Linux counts neither `send` nor mapped files here. */
   readonly writtenBytes: number;
   /** Of that, what was to reach the disk. */
   readonly diskBytes: number;
