@@ -1,0 +1,106 @@
+/** The bytes between nodes in words, read with the nodes' own decoders. */
+import { decodeRecord } from '@torc/base/record/codec';
+import { decodeLeader } from '@torc/cluster/leader/codec';
+import { unpack } from '@torc/cluster/leader/entries';
+import type { Ballot, Frame, HintMessage, Inventory, Message } from '@torc/cluster/leader/messages';
+import type { Position } from '@torc/cluster/leader/position';
+import type { Term } from '@torc/cluster/leader/term';
+import { ChangeReader } from '@torc/node/leader/copies/change-list';
+import { decodeCommandMessage, type SentCommand } from '@torc/node/routing/command-codec';
+import { KEY_PREFIX_BYTES } from '@torc/storage/key';
+import { decodeMessage } from '@torc/wire/peer/codec';
+import { argsOf } from '../../src/resp/forwarding/body.ts';
+import { ReplyReader, textOf } from '../support/reply-reader.ts';
+
+const MOST_LISTED = 3;
+
+/** No line for heartbeats, greetings and topologies. */
+export function messageLines(bytes: Uint8Array): readonly string[] {
+  const message = decodeMessage(bytes, 0, bytes.length);
+  if (message.kind === 'lead') return leaderLines(decodeLeader(message.body));
+  if (message.kind !== 'run') return [];
+  const run = decodeCommandMessage(message.body);
+  if (run.type === 'commands') return run.commands.map(commandText);
+  return run.results.map(
+    ({ what, reply }) => `result: ${what === 'answered' && reply.length > 0 ? replyText(reply) : what}`,
+  );
+}
+
+export function replyText(bytes: Uint8Array): string {
+  const reader = new ReplyReader();
+  reader.push(Buffer.from(bytes));
+  return textOf(reader.next());
+}
+
+function commandText({ body, isAgain, isFetch }: SentCommand): string {
+  if (isFetch) return `fetch ${changesText(body)}`;
+  if (body.length === 0) return 'do you lead?';
+  const { bytes, starts, ends, count } = argsOf(body);
+  const words = Array.from({ length: count }, (_, i) => text(bytes.subarray(starts[i], ends[i])));
+  return `forward ${words.join(' ')}${isAgain ? ' (may have run)' : ''}`;
+}
+
+function leaderLines(message: Message): readonly string[] {
+  if (message.type === 'frame') return [frameText(message)];
+  if (message.type === 'ballot') return ballotLines(message);
+  if (message.type === 'hints') return hintLines(message);
+  return [[`ack #${message.number}`, ...message.inventories.map(({ has }) => inventoryText(has))].join('; ')];
+}
+
+function frameText(frame: Frame): string {
+  return [
+    `frame #${frame.number}, committed to #${frame.committed}`,
+    ...unpack(frame.entries).map(({ changes }) => changesText(changes)),
+    ...frame.commands.filter(({ reply }) => reply.length > 0).map(({ reply }) => `its reply is ${replyText(reply)}`),
+    ...frame.questions.map(() => 'how far is your copy?'),
+    ...frame.pieces.map(({ changes, isFirst }) => (isFirst ? 'a full copy begins' : `piece ${changesText(changes)}`)),
+    ...frame.joins.map(({ changes }) => `join ${changesText(changes)}`),
+  ].join('; ');
+}
+
+function ballotLines({ claims, votes, refusals }: Ballot): readonly string[] {
+  return [
+    ...claims.map(
+      ({ asks, term, position }) =>
+        `${asks ? 'pre-vote' : 'vote'} for me in ${termText(term)}? I have ${positionText(position)}`,
+    ),
+    ...votes.map(({ inventory }) => (inventory === undefined ? 'yes' : `yes; ${inventoryText(inventory)}`)),
+    ...refusals.map(({ reason }) => `no: ${reason}`),
+  ];
+}
+
+function hintLines({ keep, kept, give, taken }: HintMessage): readonly string[] {
+  return [
+    ...keep.map(({ changes }) => `keep the hint ${changesText(changes)}`),
+    ...kept.map(() => 'the hint is on my disk'),
+    ...give.map(({ changes }) => `take the hint ${changesText(changes)}`),
+    ...taken.map(({ at }) => `the hint is committed, at ${positionText(at)}`),
+  ];
+}
+
+function inventoryText({ commit, tail }: Inventory): string {
+  return `committed to ${positionText(commit)}, tail ${changesText(tail)}`;
+}
+
+function changesText(changes: Uint8Array): string {
+  const items: string[] = [];
+  for (const reader = new ChangeReader(changes); reader.next(); ) {
+    if (reader.isRange) continue;
+    const key = text(changes.subarray(reader.keyStart + KEY_PREFIX_BYTES, reader.keyEnd));
+    const version = reader.isAbsent ? undefined : decodeRecord(changes, reader.keyEnd, reader.end).siblings[0];
+    items.push(version === undefined ? key : `${key}=${text(version.value)}`);
+  }
+  return `{${items.length > MOST_LISTED ? `${items.length} records` : items.join(', ')}}`;
+}
+
+function positionText({ term, number }: Position): string {
+  return `#${number} of ${termText(term)}`;
+}
+
+function termText({ count }: Term): string {
+  return `term ${count}`;
+}
+
+function text(bytes: Uint8Array): string {
+  return new TextDecoder().decode(bytes);
+}

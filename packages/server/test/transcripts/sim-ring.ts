@@ -1,0 +1,184 @@
+/**
+ * Three whole nodes with their RESP servers in the simulator, and a transcript of everything that they send. The ring
+ * has one partition, and its network has no jitter, so that the transcript stays short and regular.
+ */
+import assert from 'node:assert/strict';
+import { RingApi } from '@torc/node/api/ring-api';
+import { compose, type NodePorts } from '@torc/node/compose';
+import type { NodeListener, TorcNode } from '@torc/node/node';
+import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
+import { SimClock } from '@torc/sim/clock';
+import { topologyOf } from '@torc/sim/cluster/cluster-world';
+import { SimDisk } from '@torc/sim/disk/disk';
+import { SimNetwork } from '@torc/sim/network/network';
+import { SimProbe } from '@torc/sim/probe';
+import { SimRandom } from '@torc/sim/random';
+import { enginePorts } from '@torc/sim/runs/engine-setting';
+import { Scheduler } from '@torc/sim/scheduler';
+import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
+import { RespServer } from '../../src/resp/resp-server.ts';
+import { FakeSocket } from '../resp-server/fake-socket.ts';
+import { messageLines, replyText } from './message-text.ts';
+import { tapped } from './tapped-transport.ts';
+
+const NAMES = ['n1', 'n2', 'n3'] as const;
+const LATENCY = { baseMs: 1, jitterMs: 0, tailShare: 0, tailMs: 0 };
+const PLANNED = topologyOf({
+  members: NAMES.map((id) => ({ id, host: id, rack: 'rack', dc: 'dc', weight: 100 })),
+  partitionBits: 0,
+  classes: [{ name: 'main', copies: 3, copiesByDc: [] }],
+  buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'main' }],
+});
+/** With `n1` as the preferred leader. */
+const TOPOLOGY = {
+  ...PLANNED,
+  classes: PLANNED.classes.map((placed) => ({
+    ...placed,
+    placements: placed.placements.map((one) => ({
+      ...one,
+      replicas: one.replicas.toSorted((a, b) => a.actor - b.actor),
+    })),
+  })),
+};
+const OPTIONS = {
+  ...DEFAULT_NODE_OPTIONS,
+  buckets: TOPOLOGY.buckets,
+  engine: { ...DEFAULT_NODE_OPTIONS.engine, segmentBytes: 256 * 1024, reserveBytes: 64 * 1024 },
+};
+
+type Name = (typeof NAMES)[number];
+
+interface Process {
+  readonly clock: SimClock;
+  readonly disk: SimDisk;
+  server?: RespServer;
+}
+
+/** Sends an inline command on one connection, and lets time pass until its reply is there. */
+type Client = (command: string) => Promise<string>;
+
+export class SimRing {
+  readonly #scheduler = new Scheduler();
+  readonly #random = new SimRandom('transcripts');
+  readonly network: SimNetwork = new SimNetwork(
+    { scheduler: this.#scheduler, random: this.#random.fork('network') },
+    { distances: { host: LATENCY, rack: LATENCY, dc: LATENCY, world: LATENCY } },
+  );
+  readonly #processes = new Map<Name, Process>();
+  readonly #lines: string[] = [];
+  #beganMs: number | undefined;
+  #isShown = false;
+  #starts = 0;
+
+  /** Resolves when the first election is long over. */
+  static async start(): Promise<SimRing> {
+    const ring = new SimRing();
+    for (const name of NAMES) ring.network.addHost({ name });
+    for (const name of NAMES) await ring.startNode(name);
+    await ring.pass(3000);
+    return ring;
+  }
+
+  get transcript(): string {
+    return this.#lines.join('\n').trim();
+  }
+
+  /** Only the messages during `action` go into the transcript, below the comment. */
+  async show(comment: string, action: () => Promise<unknown>): Promise<void> {
+    this.#beganMs ??= this.#scheduler.nowMs();
+    this.#lines.push('', `# ${comment}`);
+    this.#isShown = true;
+    await action();
+    this.#isShown = false;
+  }
+
+  pass(ms: number): Promise<void> {
+    return this.#scheduler.runFor(ms);
+  }
+
+  connect(name: Name): Client {
+    let onReply = (_: string): void => {};
+    const socket = new FakeSocket({ highWaterMark: 65_536, onSent: (bytes) => onReply(replyText(bytes)) });
+    this.#processes.get(name)?.server?.accept(socket.asSocket());
+    return async (command) => {
+      this.#note('client', name, command);
+      const replied = new Promise<string>((resolve) => {
+        onReply = resolve;
+      });
+      socket.push(Buffer.from(`${command}\r\n`));
+      const reply = await this.#scheduler.settle(replied);
+      this.#note(name, 'client', reply);
+      return reply;
+    };
+  }
+
+  killAfter(ms: number, name: Name): void {
+    this.#scheduler.at(this.#scheduler.nowMs() + ms, () => {
+      const { clock, disk } = this.#processes.get(name) as Process;
+      this.#note(name, undefined, 'is killed');
+      disk.crash('killed');
+      clock.kill();
+      this.network.kill(name, 0);
+    });
+  }
+
+  async startNode(name: Name): Promise<void> {
+    this.#starts += 1;
+    const label = `start ${this.#starts}`;
+    const random = this.#random.fork(label);
+    const clock = new SimClock(this.#scheduler, { wallStartMs: 1_800_000_000_000 });
+    const disk =
+      this.#processes.get(name)?.disk.restartProcess({ label, clock }) ??
+      new SimDisk({ clock, random: random.fork('disk') });
+    disk.faults.set({ laterMs: [0, 0] });
+    const process: Process = { clock, disk };
+    this.#processes.set(name, process);
+    const listener: NodeListener = {
+      durable: (batch) => process.server?.durable(batch),
+      abandoned: (above) => process.server?.abandoned(above),
+      refused: () => assert.fail('the disk is full'),
+      stopped: (error) => assert.fail(error),
+    };
+    const onSend = (to: string, bytes: Uint8Array): void => {
+      if (this.#isShown) for (const line of messageLines(bytes)) this.#note(name, to, line);
+    };
+    const ports = enginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
+    const composed = compose(ports, listener, OPTIONS, {
+      actor: NAMES.indexOf(name) + 1,
+      topology: TOPOLOGY,
+      transport: (identity) => tapped(this.network.open({ host: name, clock, identity }), onSend),
+    });
+    process.server = serve(await this.#scheduler.settle(composed), ports);
+  }
+
+  #note(from: string, to: string | undefined, text: string): void {
+    if (!this.#isShown) return;
+    const ms = (this.#scheduler.nowMs() - (this.#beganMs ?? 0)).toFixed(0);
+    this.#lines.push(
+      `${ms.padStart(5)}  ${from.padStart(6)} ${(to === undefined ? '' : `-> ${to}`).padEnd(10)} ${text}`,
+    );
+  }
+}
+
+function serve(node: TorcNode, { clock }: NodePorts): RespServer {
+  const { member } = node;
+  assert(member !== undefined);
+  const server = new RespServer(node, clock, {
+    host: 'nowhere',
+    port: 0,
+    maxConnections: 100,
+    limits: DEFAULT_RESP_LIMITS,
+    version: '0',
+    runId: '0',
+    directory: 'nowhere',
+    sync: 'always',
+    debugAllowed: false,
+    saves: { list: () => Promise.resolve([]), remove: () => Promise.resolve() },
+    random: () => 0.5,
+    shutdown: () => {},
+    memoryBytes: OPTIONS.engine.memoryBytes,
+    ringHost: { ring: new RingApi(member, clock), placeOf: () => undefined, listed: [], leaders: member.leaders },
+  });
+  member.leaders.begin(server.runner);
+  return server;
+}

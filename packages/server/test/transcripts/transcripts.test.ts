@@ -1,0 +1,106 @@
+/**
+ * Holds each transcript of `docs/concepts/transcripts.md` to a simulated run. `TORC_WRITE_PAGES=1` writes them anew:
+ * read the difference like code, and check the words around it.
+ */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { SimRing } from './sim-ring.ts';
+
+const PAGE = new URL('../../../../docs/concepts/transcripts.md', import.meta.url);
+
+/** The transcript is the first block of text below its heading. */
+function transcript(heading: string, run: (ring: SimRing) => Promise<void>): void {
+  test(`the transcript "${heading}" is that of a run`, async () => {
+    const ring = await SimRing.start();
+    await run(ring);
+    const block = new RegExp(`(\n## ${heading}\n.*?\`{3}text\n)(.*?)(?=\n\`{3})`, 's');
+    if (process.env['TORC_WRITE_PAGES'] === '1') {
+      const page = readFileSync(PAGE, 'utf8').replace(block, (_, before: string) => before + ring.transcript);
+      writeFileSync(PAGE, page);
+    }
+    assert.equal(ring.transcript, block.exec(readFileSync(PAGE, 'utf8'))?.[2]);
+  });
+}
+
+transcript('SET', async (ring) => {
+  await ring.show('The client asks the leader.', async () =>
+    assert.equal(await ring.connect('n1')('SET colour red'), 'OK'),
+  );
+  await ring.show('No further write comes, so the commit is announced by itself.', () => ring.pass(200));
+});
+
+transcript('GET', async (ring) => {
+  const ask = ring.connect('n1');
+  const get = async (): Promise<void> => assert.equal(await ask('GET colour'), 'red');
+  await ask('SET colour red');
+  await ring.pass(1000);
+  await ring.show('The ring was idle, and the lease has run out.', get);
+  await ring.show('Now the lease runs.', get);
+  await ask('TORC.LEVEL READ strict');
+  await ring.show('After TORC.LEVEL READ strict, no lease is trusted.', get);
+});
+
+transcript('INCR', async (ring) => {
+  const ask = ring.connect('n3');
+  await ask('SET visits 41');
+  await ring.pass(200);
+  await ring.show('The client asks a follower.', async () => assert.equal(await ask('INCR visits'), '42'));
+});
+
+transcript('A transaction', async (ring) => {
+  const ask = ring.connect('n1');
+  await ask('SET {bank}ann 100');
+  await ring.pass(200);
+  await ring.show('Ann has 100, and gives 30 to Bob.', async () => {
+    for (const command of ['MULTI', 'DECRBY {bank}ann 30', 'INCRBY {bank}bob 30']) await ask(command);
+    assert.equal(await ask('EXEC'), '[70, 30]');
+  });
+});
+
+transcript('A failover', async (ring) => {
+  const ask = ring.connect('n3');
+  await ask('SET visits 41');
+  await ring.pass(200);
+  ring.killAfter(2.4, 'n1');
+  await ring.show('The leader dies between its frame and its reply.', async () =>
+    assert.equal(await ask('INCR visits'), '42'),
+  );
+  assert.equal(await ask('GET visits'), '42');
+});
+
+transcript('A hint is handed over', async (ring) => {
+  const cut = ring.network.isolate(['n3'], 'refuse');
+  ring.network.reset(['n3']);
+  await ring.pass(100);
+  await ring.show('n3 is cut off from the others.', async () =>
+    assert.equal(await ring.connect('n3')('SET colour blue'), 'OK'),
+  );
+  assert.equal(await ring.connect('n1')('EXISTS colour'), '0');
+  await ring.pass(200);
+  cut.heal();
+  await ring.show('The network is whole again.', () => ring.pass(3000));
+  assert.equal(await ring.connect('n1')('GET colour'), 'blue');
+});
+
+transcript('A replica returns soon', (ring) => absence(ring, 0, 'n3 starts again. It has missed one write.'));
+
+transcript('A replica returns after a long absence', (ring) =>
+  absence(ring, 700, 'n3 starts again. It has missed 701 writes, with 700 kB of keys.'),
+);
+
+async function absence(ring: SimRing, longKeys: number, comment: string): Promise<void> {
+  const ask = ring.connect('n1');
+  await ask('SET shape round');
+  await ring.pass(200);
+  ring.killAfter(0, 'n3');
+  await ring.pass(200);
+  await ask('SET colour green');
+  for (let n = 0; n < longKeys; n += 1) await ask(`SET ${String(n).padStart(1000, 'k')} 1`);
+  await ring.pass(200);
+  await ring.show(comment, () => ring.startNode('n3').then(() => ring.pass(3000)));
+  ring.network.isolate(['n3']);
+  const askOwnCopy = ring.connect('n3');
+  await askOwnCopy('READONLY');
+  assert.equal(await askOwnCopy('GET colour'), 'green');
+}
