@@ -6,7 +6,7 @@ export interface ExitRow {
   readonly means: readonly [done: string, failed: string, notTried: string];
 }
 
-const NOT_ASKED = 'the command was not understood, or nobody could be asked';
+const NOT_ASKED = 'the command was not understood, or no node was reached';
 
 export const EXIT_CODES: readonly ExitRow[] = [
   {
@@ -31,7 +31,7 @@ export const EXIT_CODES: readonly ExitRow[] = [
   },
   {
     commands: ['ring'],
-    means: ['shown', '–', 'the command was not understood, nobody could be asked, or the node is alone, on no ring'],
+    means: ['shown', '–', 'the command was not understood, no node was reached, or the node is alone, on no ring'],
   },
   {
     commands: ['inspect', 'fsck'],
@@ -42,7 +42,7 @@ export const EXIT_CODES: readonly ExitRow[] = [
 
 /** For the help of all commands. */
 export const EXIT_SUMMARY =
-  'Exit codes: 0 done; 1 absent, failed or not well; 2 not understood, or nobody could be asked.';
+  'Exit codes: 0 done; 1 absent, failed or not well; 2 not understood, or no node was reached.';
 
 /** For the help of one. */
 export function exitText(command: string): string {

@@ -1,4 +1,4 @@
-/** What `import … from 'torc/client'` gives: the client for a ring that runs somewhere else. It loads no engine. */
+/** The module `torc/client`: the client for a ring that runs somewhere else. It loads no engine. */
 import type { Store } from '@torc/client/api/store';
 import { connectWith, type ConnectOptions } from '@torc/client/connect';
 import { MACHINE } from '@torc/client/socket';

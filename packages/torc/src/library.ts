@@ -1,5 +1,5 @@
 /**
- * What `import … from 'torc'` gives: a node inside a program, and a whole cluster inside a test. The client for a ring
+ * The module `torc` offers a node inside a program, and a whole cluster inside a test. The client for a ring
  * somewhere else is `torc/client`.
  */
 import { Cluster, cluster, type ClusterOptions, type ClusterStart } from './cluster/cluster.ts';

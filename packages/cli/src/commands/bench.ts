@@ -74,7 +74,7 @@ function loadOptions(): readonly Option[] {
     whole('--connections <number>', 'to each node', 4, 1, MOST_CONNECTIONS),
     whole('--pipeline <number>', 'requests under way at a time for each connection', 16, 1, MOST_PIPELINE),
     levelOption(),
-    new Option('--prefix <text>', 'what keys begin with').default('torc-bench:'),
+    new Option('--prefix <text>', 'prefix of the keys').default('torc-bench:'),
     new Option('--fill', 'write every key once before it begins, so that reads find something').default(false),
     new Option('--verify', 'check that values belong to their keys, are whole, and do not vanish').default(false),
     whole('--seed <number>', 'another one draws other keys', 1, 0, 2 ** 31),

@@ -16,7 +16,7 @@ const SCRIPTS: Readonly<Record<'bash' | 'zsh' | 'fish', (commands: readonly Comp
 export function completionCommand(program: Command): Command {
   const command = new Command('completion')
     .summary('let your shell complete all of this')
-    .description('Print what lets your shell complete commands, options and their values.')
+    .description('Print a script for your shell to complete commands, options and their values.')
     .addArgument(new Argument('<shell>').choices(Object.keys(SCRIPTS)));
   teach(command, {
     examples: [

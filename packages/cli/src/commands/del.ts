@@ -16,7 +16,7 @@ const BATCH_MS = 30_000;
 export function delCommand(): Command {
   const command = new Command('del')
     .summary('delete keys')
-    .description('Delete keys. Each is done by itself: one that fails does not keep the others.')
+    .description('Delete keys. Each is deleted by itself: a failure does not stop the others.')
     .argument('<keys...>');
   addKeyOptions(command);
   teach(command, {

@@ -27,7 +27,7 @@ export function fsckCommand(): Command {
     .description('Check everything in a data directory, down to each record. Nothing is written.')
     .argument('<directory>', 'data directory of a stopped node, or a copy of one')
     .option('--json', 'print the report as JSON', false)
-    .option('--no-progress', 'no line on standard error that says how far it has come')
+    .option('--no-progress', 'no progress line on standard error')
     .option(
       '--force',
       'check although a node uses the directory: what it changes meanwhile may look like damage',

@@ -33,7 +33,7 @@ export function recoverCommand(): Command {
     examples: [
       ['torc recover', 'only looks'],
       ['torc recover --json | jq .partitions', ''],
-      ['torc recover --accept-loss', 'what is left is all there is'],
+      ['torc recover --accept-loss', 'goes on without the lost writes'],
     ],
   });
   return command.action((flags: RecoverFlags) => recover(flags));

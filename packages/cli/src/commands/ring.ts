@@ -18,7 +18,7 @@ export function ringCommand(): Command {
   const command = new Command('ring')
     .summary('who holds which part of the keys')
     .description(
-      'Who holds which replicas: the ring as a picture, and replicas, weights, balance, racks and data centres as a table.',
+      'Show the replicas of each node: the ring as a picture, and replicas, weights, balance, racks and data centres as a table.',
     );
   for (const option of nodeOptions()) command.addOption(option);
   command.addOption(
@@ -33,7 +33,7 @@ export function ringCommand(): Command {
       ["torc ring --json | jq '.ring.members[] | {node, seats}'", ''],
     ],
     notes: [
-      'A replica is one copy of one of the partitions that keys fall into; who holds the first replica of a partition is asked first about its keys.',
+      'A replica is one copy of one of the partitions that keys fall into; the first replica of a partition is its preferred leader.',
     ],
   });
   return command.action((flags: RingFlags) => ring(flags));

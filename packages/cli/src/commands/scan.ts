@@ -21,7 +21,7 @@ const NO_LIMIT = Number.MAX_SAFE_INTEGER;
 export function scanCommand(): Command {
   const command = new Command('scan')
     .summary('list keys')
-    .description('List keys, one a line, in no order. What comes or goes meanwhile is shown or not.')
+    .description('List keys, one a line, in no order. Keys that come or go meanwhile may be left out.')
     .option('--prefix <text>', 'only keys that begin so')
     .addOption(
       new Option(

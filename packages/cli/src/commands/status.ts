@@ -16,7 +16,7 @@ const NOT_WELL = 1;
 export function statusCommand(): Command {
   const command = new Command('status')
     .summary('how the nodes are, and what is not well')
-    .description('How each member of a ring is: up or down, replicas, keys, disk, exchanges; and what is not well.');
+    .description('Show each member of a ring: up or down, replicas, keys, disk, exchanges; and any problems.');
   for (const option of nodeOptions()) command.addOption(option);
   command.addOption(new Option('--json', 'print it as JSON').default(false));
   teach(command, {

@@ -39,7 +39,7 @@ export function addKeyOptions(command: Command): void {
 }
 
 export function levelOption(): Option {
-  return new Option('--level <level>', 'how many replicas it asks for, a number or a name; quorum without')
+  return new Option('--level <level>', 'how many replicas it asks for, a number or a name; quorum by default')
     .choices(NAMED_LEVELS)
     .argParser(parseLevel);
 }

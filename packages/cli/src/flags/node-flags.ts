@@ -3,7 +3,7 @@ import { DEFAULT_PORT } from '@torc/server/serve-defaults';
 import { Option } from 'commander';
 import { parseWhole } from './flag-values.ts';
 
-/** Exit code: nobody could be asked. */
+/** Exit code: no node was reached. */
 export const NOT_ASKED = 2;
 
 export interface NodeFlags {

@@ -4,17 +4,17 @@ import { EXIT_CODES } from '../../src/exit-codes.ts';
 
 const BEGIN = `# The command line
 
-What \`torc --help\` and the help of each command say, and what their exit codes mean. This page is made from the commands themselves, and a test
+The help of each command, and its exit codes. This page is made from the commands themselves, and a test
 holds it to that. From a checkout: \`npm run torc -- get greeting\`.
 
 Commands that ask a node ask the one on port 7379 of this machine, or that of \`--port\` or \`TORC_PORT\`. On a ring any node will do: keys are sent
-to their replicas.
+to their leaders.
 
-**Bytes.** Keys and values are bytes. In a pipe a value is what it is, with nothing added; on a terminal what is no text stands in quotes, with
+**Bytes.** Keys and values are bytes. In a pipe a value is written byte for byte; on a terminal binary data stands in quotes, with
 \`\\xNN\` for what cannot be shown. In JSON bytes that are UTF-8 are a string, others are \`{"hex": "00ff"}\`. Keys that no shell takes are given, and
 listed, with \`--hex\`. A pipe is given one value or none ([why](running.md#why)).
 
-**Colours** and lines that say how far something has come are for terminals only; \`NO_COLOR\` turns colours off.
+**Colours** and progress lines are for terminals only; \`NO_COLOR\` turns colours off.
 
 **Completion** for bash, zsh and fish: \`torc completion --help\`.
 

@@ -7,7 +7,7 @@ import { ALL_SETTINGS, START_SETTINGS } from '../../src/settings/start-settings.
 const BEGIN = `# Configuration
 
 Every setting of \`torc start\`. This page is made from the table of settings, the one that the command runs on
-(\`packages/cli/src/settings/start-settings.ts\`), and a test holds it to that. What those of the engine do, and when to change them:
+(\`packages/cli/src/settings/start-settings.ts\`), and a test holds it to that. Advice on the settings of the engine:
 [limits](limits.md#settings-of-the-engine).
 
 A setting has one name in three places:

@@ -1,8 +1,10 @@
 /** A page that is made from the code, and held to it. `TORC_WRITE_PAGES=1` writes it. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { wrapPage } from '../../../../tools/source/wrap.ts';
 
-export function holdPage(name: string, made: string): void {
+export function holdPage(name: string, text: string): void {
+  const made = wrapPage(text);
   const page = new URL(`../../../../docs/operating/${name}`, import.meta.url);
   if (process.env['TORC_WRITE_PAGES'] === '1') writeFileSync(page, made);
   assert.equal(readFileSync(page, 'utf8'), made, 'TORC_WRITE_PAGES=1 writes it anew');

@@ -9,7 +9,7 @@ import type { Context } from './context.ts';
  */
 export type Met = 'linearizable' | 'eventual';
 
-/** What a read answers. */
+/** The result of a read. */
 export interface Reading {
   /** None, one, or all siblings where the bucket answers them; the winner by time first. */
   readonly values: readonly NodeBuffer[];
@@ -19,7 +19,7 @@ export interface Reading {
   readonly met?: Met;
 }
 
-/** What is known of a write that was applied. */
+/** The result of a write that was applied. */
 export interface Applied {
   /** Who wrote it, and when: `node:stamp`. */
   readonly dot: string;
@@ -29,7 +29,7 @@ export interface Applied {
   readonly met?: Met;
 }
 
-/** What became of a write, as far as can be seen. `not-seen` is never "not applied". */
+/** The outcome of a write, as far as it is known. `not-seen` is never "not applied". */
 export type Resolution = 'applied' | 'not-seen';
 
 export interface WriteHow {

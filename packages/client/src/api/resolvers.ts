@@ -11,7 +11,7 @@ export type Resolver = (values: readonly [NodeBuffer, ...NodeBuffer[]]) => Uint8
 export const latest: Resolver = ([first]) => first;
 
 /**
- * Values are JSON arrays of strings; the answer is their union, sorted. What one writer took out comes back when another one
+ * Values are JSON arrays of strings; the answer is their union, sorted. An item that one writer removed comes back when another
  * still had it: a set that only grows is merged without loss, and nothing else is.
  */
 export const unionOfSets: Resolver = (values) => {

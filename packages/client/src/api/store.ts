@@ -40,7 +40,7 @@ export type BatchOperation =
   | ({ readonly do: 'put'; readonly key: Bytes; readonly value: Bytes } & Omit<PutOptions, keyof CallOptions>)
   | { readonly do: 'delete'; readonly key: Bytes };
 
-/** What became of one of a batch: each has an outcome of its own, and none is undone because another one failed. */
+/** The outcome of one operation of a batch. None is undone because another one failed. */
 export type BatchResult =
   | { readonly do: 'get'; readonly value: NodeBuffer | undefined }
   | { readonly do: 'put'; readonly applied: Applied }

@@ -32,13 +32,13 @@ export const EVENTS = {
       tables: 'that live',
       keys: 'that came from the log',
       batches: 'that were replayed',
-      cutBytes: 'torn tail that a crash left and nobody was promised',
+      cutBytes: 'torn tail that a crash left; it was never acknowledged',
       tookMs: '',
     },
   },
   'range-given-up': {
     level: 'error',
-    text: 'salvage gave up a damaged range: what stood there is lost',
+    text: 'salvage gave up a damaged range: its data are lost',
     fields: {
       path: 'the file, which stays as salvaged-…',
       fromBytes: '',
@@ -101,7 +101,7 @@ export const EVENTS = {
   },
   'peer-lost': {
     level: 'warn',
-    text: 'a member is held down: it was silent for a second, or refuses connections',
+    text: 'a member counts as down: it was silent for a second, or refuses connections',
     fields: { peer: 'its name' },
   },
   'peer-back': { level: 'info', text: 'a member is up again', fields: { peer: 'its name', downMs: '' } },
@@ -127,21 +127,21 @@ export const EVENTS = {
   },
   'standing-changed': {
     level: 'info',
-    text: 'the node thinks otherwise of itself',
+    text: 'the recovery status has changed',
     fields: {
       from: 'new, sound or suspect',
-      to: 'the same; a suspect node does not vote until its replicas are filled',
+      to: 'the same; a suspect node does not vote until its replicas are rebuilt',
     },
   },
   'seats-filling': {
     level: 'warn',
-    text: 'replicas of this node may lack something: the other replicas fill them, and they do not vote until then',
+    text: 'replicas of this node may lack data: their leaders rebuild them, and they do not vote until then',
     fields: { seats: 'that are rebuilding' },
   },
-  'seats-filled': { level: 'info', text: 'every replica of this node is filled and votes', fields: { tookMs: '' } },
+  'seats-filled': { level: 'info', text: 'every replica of this node is rebuilt and votes', fields: { tookMs: '' } },
   'no-leader': {
     level: 'warn',
-    text: 'partitions have no leader: commands on their keys wait, and fail when none is there in time',
+    text: 'partitions have no leader: commands that need one wait, and fail at their deadline',
     fields: { partitions: 'of which this node has a copy, and knows no leader' },
   },
   'leaders-found': {
@@ -215,8 +215,8 @@ export const EVENTS = {
     text: 'work in the background succeeds again',
     fields: { job: 'flush, compact, scrub or remove', failures: 'in a row until now' },
   },
-  'shutdown-asked': { level: 'info', text: 'a client asked for the end with SHUTDOWN', fields: {} },
-  stopping: { level: 'info', text: 'the node stops: it answers what is under way', fields: { connections: '' } },
+  'shutdown-asked': { level: 'info', text: 'a client sent SHUTDOWN', fields: {} },
+  stopping: { level: 'info', text: 'the node stops: it answers open commands', fields: { connections: '' } },
   stopped: { level: 'info', text: 'the node has stopped: everything is durable', fields: { tookMs: '' } },
 } as const;
 

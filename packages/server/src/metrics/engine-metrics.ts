@@ -65,7 +65,7 @@ export const ENGINE_METRICS: readonly Metric[] = [
   {
     name: 'torc_log_written_bytes_total',
     type: 'counter',
-    help: 'Bytes written to the commit log: what clients wrote, and little more. What writing costs is this, the flushed and the compacted bytes, over this.',
+    help: 'Bytes written to the commit log: client data, and little more. Write amplification is the sum of these, flushed and compacted bytes, divided by these.',
     read: ({ engine }) => engine.logBytes,
   },
   {
@@ -139,7 +139,7 @@ export const ENGINE_METRICS: readonly Metric[] = [
   {
     name: 'torc_cache_bytes',
     type: 'gauge',
-    help: 'What the cache holds.',
+    help: 'Bytes in the cache now. Near its limit it evicts.',
     labels: ['cache'],
     read: ({ engine: { memory } }) => [
       [{ cache: 'record' }, memory.recordCacheBytes],
@@ -149,7 +149,7 @@ export const ENGINE_METRICS: readonly Metric[] = [
   {
     name: 'torc_cache_limit_bytes',
     type: 'gauge',
-    help: 'What the cache may hold: its part of the budget, less when memtables or indexes need it.',
+    help: 'Capacity of the cache: its part of the budget, less when memtables or indexes need it.',
     labels: ['cache'],
     read: ({ engine: { memory } }) => [
       [{ cache: 'record' }, memory.recordCacheLimitBytes],

@@ -49,7 +49,7 @@ export const PROCESS_METRICS: readonly Metric[] = [
   {
     name: 'torc_event_loop_lag_seconds',
     type: 'histogram',
-    help: 'How late the event loop was, at twenty looks a second. What is late here, every client waits for.',
+    help: 'How late the event loop was, at twenty looks a second. Every client waits that long.',
     read: ({ lags }) => [[{}, lags]],
   },
   {

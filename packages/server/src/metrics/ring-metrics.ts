@@ -45,7 +45,7 @@ export const RING_METRICS: readonly Metric[] = [
   {
     name: 'torc_ring_standing',
     type: 'gauge',
-    help: '1 for what this node thinks of itself. new: it has not met the others, suspect: it may lack what it acknowledged. Only a sound one votes.',
+    help: '1 for the recovery status of this node. new: it has not met the others, suspect: it may lack what it acknowledged. Only a sound one votes.',
     labels: ['standing'],
     read: of(({ recoveryStatus }) => RECOVERY_STATES.map((one) => [{ standing: one }, Number(one === recoveryStatus)])),
   },
@@ -70,7 +70,7 @@ export const RING_METRICS: readonly Metric[] = [
   {
     name: 'torc_leader_partitions',
     type: 'gauge',
-    help: 'Partitions of which this node has a copy, by what it is to them: it leads, it follows, or it knows of no leader (none). Commands on keys of the last wait.',
+    help: 'Partitions of which this node has a copy, by its role: it leads, it follows, or it knows of no leader (none). Commands on keys of the last wait.',
     labels: ['role'],
     read: led(({ leads, follows, leaderless }) => [
       [{ role: 'leads' }, leads],
@@ -109,7 +109,7 @@ export const RING_METRICS: readonly Metric[] = [
   {
     name: 'torc_ring_requests_total',
     type: 'counter',
-    help: 'Requests on single keys by clients of this node, by outcome: answered and applied are good, unknown may or may not have been written, anything else is why it was rejected. A delete is a read and a write. With leaders, what one leader does of a command is one request.',
+    help: 'Requests on single keys by clients of this node, by outcome: answered and applied are good, unknown may or may not have been written, anything else is why it was rejected. A command is one request for each leader that it involves.',
     labels: ['request', 'outcome'],
     read: of(({ requests }) =>
       KINDS.flatMap((request) =>

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { wrapPage } from '../../../../tools/source/wrap.ts';
 import { EVENTS } from '../../src/log/events.ts';
 import { eventsPage } from './events-page.ts';
 
@@ -9,7 +10,7 @@ const page = new URL('../../../../docs/operating/events.md', import.meta.url);
 const sources = new URL('../../src/', import.meta.url);
 
 test('docs/operating/events.md is made from the table of events', () => {
-  const made = eventsPage();
+  const made = wrapPage(eventsPage());
   if (process.env['TORC_WRITE_PAGES'] === '1') writeFileSync(page, made);
   assert.equal(readFileSync(page, 'utf8'), made, 'TORC_WRITE_PAGES=1 writes it anew');
 });

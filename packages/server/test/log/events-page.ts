@@ -13,10 +13,10 @@ not change between versions, \`msg\`, and the fields below, with their units las
 not known is left out. Keys and values of clients are never in a line.
 
 \`\`\`
-{"level":"warn","time":"2026-01-01T12:30:00.123Z","node":"n1","event":"peer-lost","peer":"n2","msg":"a member is held down: …"}
+{"level":"warn","time":"2026-01-01T12:30:00.123Z","node":"n1","event":"peer-lost","peer":"n2","msg":"a member counts as down: …"}
 \`\`\`
 
-This page is made from the table that the code logs by (\`packages/server/src/log/events.ts\`), and a test holds it to that. What to do about a line:
+This page is made from the table that the code logs by (\`packages/server/src/log/events.ts\`), and a test holds it to that. For cures, see
 the [runbook](runbook.md). A start that fails says why in one line of text, which begins with \`torc:\`.
 
 | event | level | | fields |

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { wrapPage } from '../../../../tools/source/wrap.ts';
 import { fileURLToPath } from 'node:url';
 import { ERROR_CODES } from '../../src/metrics/resp-metrics.ts';
 import { METRICS } from '../../src/metrics/metric-table.ts';
@@ -14,7 +15,7 @@ const errors = new URL('../../../../docs/operating/errors.md', import.meta.url);
 const metrics = METRICS.flatMap(([, some]) => some);
 
 test('docs/operating/metrics.md is made from the tables of metrics', () => {
-  const made = metricsPage();
+  const made = wrapPage(metricsPage());
   if (process.env['TORC_WRITE_PAGES'] === '1') writeFileSync(page, made);
   assert.equal(readFileSync(page, 'utf8'), made, 'TORC_WRITE_PAGES=1 writes it anew');
 });

@@ -12,7 +12,7 @@ const INTRODUCTION = `# Metrics
 | path | |
 |---|---|
 | \`/metrics\` | for Prometheus; the metrics below |
-| \`/health\` | 200 while the process can answer at all. A start that replays a long log answers nothing until it is through: give a probe that kills time for that |
+| \`/health\` | 200 while the process can answer at all. A start that replays a long log answers nothing until it is through: give a liveness probe time for that |
 | \`/ready\` | 200 when clients may be sent here, 503 before. In a ring: when the members that it reaches have taken it in. It stays so when another member dies, since this one goes on |
 
 Port 0 picks a free one; a line \`torc metrics http://…\` on standard output names it. Without the flag there is none.

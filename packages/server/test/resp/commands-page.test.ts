@@ -2,13 +2,14 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { wrapPage } from '../../../../tools/source/wrap.ts';
 import { COMMANDS } from '../../src/resp/commands/table.ts';
 import { commandsPage } from './commands-page.ts';
 
 const page = new URL('../../../../docs/concepts/commands.md', import.meta.url);
 
 test('docs/concepts/commands.md is made from the command table', () => {
-  const made = commandsPage();
+  const made = wrapPage(commandsPage());
   if (process.env['TORC_WRITE_PAGES'] === '1') writeFileSync(page, made);
   assert.equal(readFileSync(page, 'utf8'), made, 'TORC_WRITE_PAGES=1 writes it anew');
 });

@@ -21,10 +21,10 @@ export function commandsPage(): string {
   const parts = [
     '# Commands',
     `Every command of the RESP server: ${rows.length}. This page is made from the command table, the one that the server runs
-(\`packages/server/src/resp/commands/table.ts\`), and a test holds it to that. What is not here is answered with Redis's own
-\`ERR unknown command\`, and for what is often asked with what to use instead. How replies, transactions, SCAN and limits work:
+(\`packages/server/src/resp/commands/table.ts\`), and a test holds it to that. Any other command is answered with Redis's own
+\`ERR unknown command\`, and a common one also with an alternative. How replies, transactions, SCAN and limits work:
 [the RESP server](resp.md).`,
-    'They answer as Redis 7.0 does, byte for byte in RESP2 and RESP3: a test sends the same commands to both. What is meant to differ, or\ncannot be the same on two servers, is listed at the end.',
+    'They answer as Redis 7.0 does, byte for byte in RESP2 and RESP3: a test sends the same commands to both. Intended and unavoidable differences are listed at the end.',
     'Behind each table an example of every command in it, as redis-cli prints the replies; each begins without any keys, and `…` stands for what\ndiffers from call to call. A test runs them.',
     'Every command works on any node of a ring. The column `ring` says where it runs: `leader` at the leader of its keys, `all` is about\nthe whole ring, `here` about the node or the connection that is asked.',
   ];
@@ -59,10 +59,10 @@ function differences(): string {
     ['`HELP` of any command', 'the text is made from the table, and tells what Torc has'],
     ['expiry beyond 2^53 ms', '`ERR invalid expire time`: times are kept as safe integers'],
     ['values beyond the limit', '`ERR a value has at most …`: 1 MiB unless the node was told otherwise'],
-    ['`WAIT`', 'answers 0 at once: there are no replicas to wait for'],
+    ['`WAIT`', 'answers at once, because a write has met its level before its reply; 0 on a lone node'],
     [
       '`CLUSTER`',
-      'answers for a cluster of one node, except `INFO`; a Redis without cluster support refuses all of it, and `READONLY` and `READWRITE`',
+      'a lone node answers as a cluster of one, except `INFO`; a Redis without cluster support refuses all of it, and `READONLY` and `READWRITE`',
     ],
     [
       '`SCAN KEYS RANDOMKEY FLUSHDB FLUSHALL SAVE`, `DEBUG SLEEP` inside `MULTI`',
