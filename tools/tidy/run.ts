@@ -12,6 +12,9 @@ import { fileLength } from './rules/file-length.ts';
 import { fileName } from './rules/file-name.ts';
 import { functionLength } from './rules/function-length.ts';
 import { header } from './rules/header.ts';
+import { lineWidth } from './rules/line-width.ts';
+import { namedNoun } from './rules/named-noun.ts';
+import { replacedWord } from './rules/replaced-word.ts';
 import { silencedTest } from './rules/silenced-test.ts';
 import { typeEscape } from './rules/type-escape.ts';
 import { unfinished } from './rules/unfinished.ts';
@@ -28,6 +31,9 @@ export const rules: readonly Rule[] = [
   functionLength,
   header,
   layering,
+  lineWidth,
+  namedNoun,
+  replacedWord,
   silencedTest,
   typeEscape,
   unfinished,

@@ -14,6 +14,9 @@ import { fileLength } from './rules/file-length.ts';
 import { fileName } from './rules/file-name.ts';
 import { functionLength } from './rules/function-length.ts';
 import { header } from './rules/header.ts';
+import { lineWidth } from './rules/line-width.ts';
+import { namedNoun } from './rules/named-noun.ts';
+import { replacedWord } from './rules/replaced-word.ts';
 import { silencedTest } from './rules/silenced-test.ts';
 import { typeEscape } from './rules/type-escape.ts';
 import { unfinished } from './rules/unfinished.ts';
@@ -158,6 +161,7 @@ const cases: readonly Case[] = [
       'see `gone.ts`',
       'see [why](../formats/log.md#gone)',
       'see [why](#gone)',
+      'see [why](#comment)\n```sh\n# comment\n```',
       'see `../formats/gone.md`',
       'see [the log](../formats/gone.md)',
       'see [the log](../formats/gone.md#header)',
@@ -253,6 +257,69 @@ const cases: readonly Case[] = [
       "import { a } from './a.ts';\nexport const b = a;",
       '',
     ],
+  },
+  {
+    rule: lineWidth,
+    path: 'README.md',
+    sins: [`a ${'b'.repeat(119)}`, `- ${'word '.repeat(30)}`],
+    nearMisses: [
+      `ä ${'b'.repeat(118)}`,
+      '| cell '.repeat(30),
+      `~~~\n${'a '.repeat(70)}\n~~~`,
+      `[a b](${'c'.repeat(130)})`,
+    ],
+  },
+  {
+    rule: namedNoun,
+    path: 'README.md',
+    sins: [
+      'What is left stays.',
+      'It ends. Whoever\nasks waits. Why?',
+      '- **Who leads** answers',
+      '| What failed | why? |',
+    ],
+    nearMisses: [
+      'What is in\n`a.b`?',
+      '## What it does',
+      'It says\nwhat is left.',
+      'Whole records travel.',
+      '~~~\nWhat is left.\n~~~',
+    ],
+  },
+  {
+    rule: replacedWord,
+    path: 'README.md',
+    sins: [
+      'The door listens.',
+      'Seats move.',
+      'its first home',
+      'the coordinator',
+      'upkeep',
+      "a record's clock",
+      'its standing',
+      'a filling replica',
+    ],
+    nearMisses: [
+      '`torc_ring_seats` and `homes`',
+      '### TorcSeatsFilling',
+      'indoors',
+      'standing still',
+      'filling the disk',
+      'the wall clock',
+    ],
+  },
+  {
+    rule: replacedWord,
+    path: pure,
+    sins: [
+      'class RespDoor {}',
+      'const MOST_SEATS = 1;',
+      '// all homes',
+      'let greeter;',
+      'new NodeSetting();',
+      'this.#tells();',
+    ],
+    nearMisses: ['status.fillingSeats;', "emit('seats-filled');", '// it tells the leader', 'env.HOME;'],
   },
   {
     rule: words,

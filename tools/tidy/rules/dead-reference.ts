@@ -4,6 +4,7 @@
  * link, and as inline code that looks like a path. Blocks of code are left alone, they show commands and output.
  */
 import { posix } from 'node:path';
+import { proseOf } from '../../source/prose.ts';
 import type { Finding, Rule, SourceFile } from '../rule.ts';
 import { isDocument } from '../scope.ts';
 
@@ -28,11 +29,7 @@ export const deadReference: Rule = {
 
 function checkDocument({ path, text }: SourceFile, tree: Tree): readonly Finding[] {
   const found: Finding[] = [];
-  let fenced = false;
-  text.split('\n').forEach((row, index) => {
-    if (/^\s*(```|~~~)/.test(row)) fenced = !fenced;
-    if (fenced) return;
-    const line = index + 1;
+  for (const { row, line } of proseOf(text)) {
     for (const match of row.matchAll(/\]\(([^)\s]+)[^)]*\)/g)) {
       const target = match[1] ?? '';
       if (linkIsDead(path, target, tree)) found.push({ path, line, message: `the link to ${target} leads nowhere` });
@@ -41,7 +38,7 @@ function checkDocument({ path, text }: SourceFile, tree: Tree): readonly Finding
       const name = match[1] ?? '';
       if (codeIsDead(path, name, tree)) found.push({ path, line, message: `\`${name}\` does not exist` });
     }
-  });
+  }
   return found;
 }
 
@@ -54,7 +51,10 @@ function linkIsDead(from: string, target: string, tree: Tree): boolean {
 
 /** Anchors as GitHub makes them. */
 function sectionsOf({ path, text }: SourceFile): readonly string[] {
-  return [...text.matchAll(/^#+ (.+)$/gm)].map(([, title = '']) => {
+  const prose = proseOf(text)
+    .map(({ row }) => row)
+    .join('\n');
+  return [...prose.matchAll(/^#+ (.+)$/gm)].map(([, title = '']) => {
     const words = title.toLowerCase().replaceAll(/[^\p{L}\p{N}_ -]/gu, '');
     return `${path}#${words.replaceAll(' ', '-')}`;
   });

@@ -1,0 +1,15 @@
+/** The lines of a document that are prose: all but blocks of code. */
+export interface ProseLine {
+  readonly row: string;
+  readonly line: number;
+}
+
+/** Lines of code come back empty, so that they end a paragraph. */
+export function proseOf(text: string): readonly ProseLine[] {
+  let isFenced = false;
+  return text.split('\n').map((row, index) => {
+    const isFence = /^\s*(```|~~~)/.test(row);
+    if (isFence) isFenced = !isFenced;
+    return { row: isFence || isFenced ? '' : row, line: index + 1 };
+  });
+}
