@@ -33,7 +33,7 @@ describe('every row', () => {
     type Exports = Record<string, Partial<Command> | Partial<Command>[]>;
     const modules = await Promise.all(files.map((file) => import(new URL(file, folder).href) as Promise<Exports>));
     const exported = modules.flatMap((module) => Object.values(module).flat());
-    const names = exported.filter(({ arity }) => arity !== undefined).map(({ name = '' }) => name.split('|')[0]);
+    const names = exported.filter(({ since }) => since !== undefined).map(({ name }) => name);
     assert.deepEqual(new Set(names), new Set(COMMANDS.rows.map(({ name }) => name)));
   });
 

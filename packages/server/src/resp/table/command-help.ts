@@ -1,16 +1,17 @@
 /** The HELP of a command with subcommands, from its rows: lines as Redis lays them out. */
+import { type ReplyValue, StatusLine } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '../command.ts';
-import type { Session } from '../session.ts';
 
-export function answerHelp({ reply }: Session, container: Command): void {
-  const subcommands = container.subcommands ?? [];
-  const lines = [`${container.name.toUpperCase()} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:`];
+export function helpLines(
+  container: string,
+  subcommands: readonly Pick<Command, 'name' | 'syntax' | 'summary'>[],
+): ReplyValue {
+  const lines = [`${container.toUpperCase()} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:`];
   for (const { name, syntax, summary } of subcommands) {
-    const word = name.slice(container.name.length + 1).toUpperCase();
+    const word = name.slice(container.length + 1).toUpperCase();
     lines.push(`${word} ${withoutTypes(syntax)}`.trimEnd(), `    ${summary}`);
   }
-  reply.array(lines.length);
-  for (const line of lines) reply.status(line);
+  return lines.map((line) => new StatusLine(line));
 }
 
 /** Syntax for people: without the types that are for COMMAND DOCS. */

@@ -31,6 +31,21 @@ export function parseSyntax(syntax: string): readonly SyntaxArgument[] {
   return parser.sequence();
 }
 
+/** The number of words in a call, as Redis announces it: negative if that is only the minimum. */
+export function arityOf(syntax: string): number {
+  const call = block(parseSyntax(syntax));
+  const least = wordsOf(call, Math.min);
+  return least === wordsOf(call, Math.max) ? least : -least;
+}
+
+function wordsOf(argument: SyntaxArgument, pick: (...counts: number[]) => number): number {
+  const { type, token, isOptional, isMultiple } = argument;
+  const parts = argument.arguments.map((part) => wordsOf(part, pick));
+  const own = Number(token !== undefined) + Number(parts.length === 0 && type !== 'pure-token');
+  const once = own + (type === 'oneof' ? pick(...parts) : parts.reduce((sum, words) => sum + words, 0));
+  return pick(isOptional ? 0 : once, isMultiple ? Infinity : once);
+}
+
 class Parser {
   readonly #tokens: readonly string[];
   #at = 0;

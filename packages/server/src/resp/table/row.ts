@@ -1,16 +1,27 @@
 /** A command as its file writes it: without defaults, and without what follows from its other fields or its family. */
 import type { AclCategory, Command, CommandGroup, KeySpec } from '../command.ts';
 import { wrongArity } from '../dispatch.ts';
-import { answerHelp } from './command-help.ts';
+import { helpLines } from './command-help.ts';
+import { arityOf } from './command-syntax.ts';
 
-type Description = Pick<Command, 'name' | 'arity' | 'since' | 'summary'> &
-  Partial<Omit<Command, 'keys' | 'isSimple' | 'subcommands'>>;
+/** `arity` is given only where Redis announces another one than the syntax implies. */
+interface Description extends Partial<Omit<Command, 'name' | 'keys' | 'isSimple' | 'keySpecs' | 'subcommands'>> {
+  readonly summary: string;
+  /** By default a range is argument 1 alone. */
+  readonly keySpecs?: readonly (Pick<KeySpec, 'flags'> & Partial<KeySpec>)[];
+}
 
-export type Row = Description & Pick<Command, 'run'>;
+export type Subcommand = Description & Pick<Command, 'run'>;
 
-/** A command with subcommands, which inherit its group and categories. Its HELP is made from their rows. */
+export type Row = Subcommand & Pick<Command, 'name' | 'since'>;
+
+/** A command with subcommands, which inherit its version, group and categories. Its HELP is made from their rows. */
 export interface Container extends Description {
-  readonly subcommands: readonly Row[];
+  readonly name: string;
+  readonly since: string;
+  readonly subcommands: Readonly<Record<string, Subcommand>>;
+  /** Further defaults for the subcommands. */
+  readonly shared?: Partial<Description>;
   /** The version of Redis that brought its HELP. */
   readonly helpSince: string;
 }
@@ -34,20 +45,20 @@ export function family(group: CommandGroup, rows: readonly (Row | Container)[]):
 }
 
 function container(row: Container, group: CommandGroup): Command {
+  const { name, since, categories, shared } = row;
   const help: Row = {
-    name: `${row.name}|help`,
-    arity: 2,
+    name: 'help',
     flags: ['loading', 'stale'],
     since: row.helpSince,
     summary: 'Lists the subcommands.',
-    run: (session) => answerHelp(session, whole),
+    run: ({ reply }) => reply.value(helpLines(name, subcommands)),
   };
-  const subcommands = [...row.subcommands, help]
-    .map((subcommand) => command({ categories: row.categories, ...subcommand }, group))
+  const rows = Object.entries(row.subcommands).map(([word, one]) => ({ name: word, since, ...shared, ...one }));
+  const subcommands: Command[] = [...rows, help]
+    .map((one) => command({ categories, ...one, name: `${name}|${one.name}` }, group))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   const run: Row['run'] = ({ reply }) => reply.error(wrongArity(row));
-  const whole = command({ categories: [], complexity: 'Depends on subcommand', run, ...row }, group, subcommands);
-  return whole;
+  return command({ arity: -2, categories: [], complexity: 'Depends on subcommand', run, ...row }, group, subcommands);
 }
 
 /**
@@ -55,15 +66,16 @@ function container(row: Container, group: CommandGroup): Command {
  * a field that stands elsewhere in every row costs a search each time.
  */
 function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]): Command {
-  const keys = keyRange(row.keySpecs ?? []);
+  const keySpecs = row.keySpecs?.map((spec) => ({ first: 1, last: 0, step: 1, ...spec }));
+  const keys = keyRange(keySpecs ?? []);
   return {
     name: row.name,
     writes: row.writes ?? false,
-    arity: row.arity,
+    arity: row.arity ?? arityOf(`${row.name.replace('|', ' ')} ${row.syntax ?? ''}`),
     flags: row.flags ?? [],
     keys,
     isSimple: keys[0] > 0 && keys[0] === keys[1] && row.places === undefined && !row.name.startsWith('torc.'),
-    keySpecs: row.keySpecs,
+    keySpecs,
     group,
     categories: row.categories ?? GROUP_CATEGORIES[group],
     tips: row.tips,

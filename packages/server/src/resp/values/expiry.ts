@@ -1,6 +1,5 @@
 /** Times to live on the wire: relative or absolute, seconds or milliseconds, never past what a number holds. */
 import { INT64_MIN, type Int64 } from './int64.ts';
-import { readKey } from '../key-access.ts';
 import type { Session } from '../session.ts';
 
 export type ExpiryOption = 'ex' | 'px' | 'exat' | 'pxat';
@@ -37,16 +36,4 @@ export function expiryTime(option: ExpiryOption, amount: Int64, wallMs: number):
 
 export function badExpiry(command: string): string {
   return `ERR invalid expire time in '${command}' command`;
-}
-
-/** What is left of argument 1's life: ms, -1 for ever, -2 when it is not there. */
-export function remainingMs(session: Session): number {
-  const expiresAtMs = expiresAt(session);
-  return expiresAtMs < 0 ? expiresAtMs : Math.max(0, expiresAtMs - session.node.wallMs());
-}
-
-/** When argument 1 expires: ms since 1970, -1 for never, -2 when it is not there. */
-export function expiresAt(session: Session): number {
-  if (!readKey(session, 1)) return -2;
-  return session.view.expiresAtMs === 0 ? -1 : session.view.expiresAtMs;
 }

@@ -1,17 +1,16 @@
 /** Single bits of a value: read, set, counted and searched. */
-import { copyBytes } from '@torc/base/bytes';
 import { bitAt, bitOffset, countBits, askedRange, bitRange, findBit } from '../../values/bits.ts';
 import { SYNTAX_ERROR, NOT_AN_INTEGER } from '../../command.ts';
-import { readKey, updateKey, requireSizes, KEEP, WRITE } from '../../key-access.ts';
+import { readKey } from '../../key-access.ts';
 import type { Row } from '../../table/row.ts';
+import { paddedCopy, readLength, rewrite } from '../../values/rewrite.ts';
 
 const getbit: Row = {
   name: 'getbit',
-  arity: 3,
   flags: ['readonly', 'fast'],
-  keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['RO', 'access'] }],
   since: '2.2.0',
-  summary: 'Answers a bit of a value.',
+  summary: 'Returns a bit of a value.',
   syntax: 'key offset:integer',
   run(session): void {
     const { reply, view } = session;
@@ -24,34 +23,25 @@ const getbit: Row = {
 const setbit: Row = {
   name: 'setbit',
   writes: true,
-  arity: 4,
   flags: ['denyoom'],
-  keySpecs: [{ flags: ['RW', 'access', 'update'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['RW', 'access', 'update'] }],
   since: '2.2.0',
-  summary: 'Sets a bit of a value and answers what it was.',
+  summary: 'Sets a bit of a value and returns the old bit.',
   syntax: 'key offset:integer value:integer',
   run(session): void {
-    const { reply } = session;
+    const { reply, view } = session;
     const bit = bitOffset(session, 2);
     if (bit === undefined) return reply.error('ERR bit offset is not an integer or out of range');
     const on = session.int64(3);
     if (on !== 0 && on !== 1) return reply.error('ERR bit is not an integer or out of range');
     const at = Math.floor(bit / 8);
-    const mask = 0x80 >>> (bit % 8);
-    let old = 0;
-    updateKey(session, 1, (current, next) => {
-      const before = current.live ? current.valueEnd - current.valueStart : 0;
-      old = at < before ? (((current.bytes[current.valueStart + at] as number) & mask) === 0 ? 0 : 1) : 0;
-      // A bit that is so already is no change: not for WATCH, and not for the log.
-      if (at < before && old === on) return KEEP;
-      const length = Math.max(before, at + 1);
-      requireSizes(session, 1, length);
-      const value = new Uint8Array(length);
-      if (before > 0) copyBytes(current.bytes, current.valueStart, current.valueEnd, value, 0);
-      value[at] = on === 1 ? (value[at] as number) | mask : (value[at] as number) & ~mask;
-      next.value(value, 0, length, current.live ? current.expiresAtMs : 0);
-      return WRITE;
-    });
+    const before = readLength(session);
+    const old = at < before ? bitAt(view.bytes, view.valueStart, view.valueEnd, bit) : 0;
+    // An unchanged bit is no write, neither for WATCH nor for the log.
+    if (at < before && old === on) return reply.integer(old);
+    const value = paddedCopy(session, Math.max(before, at + 1));
+    if (old !== on) value[at] = (value[at] as number) ^ (0x80 >>> (bit % 8));
+    rewrite(session, value);
     reply.integer(old);
   },
 };
@@ -60,11 +50,10 @@ const ALL = { start: 0, end: -1, inBits: false };
 
 const bitcount: Row = {
   name: 'bitcount',
-  arity: -2,
   flags: ['readonly'],
-  keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['RO', 'access'] }],
   since: '2.6.0',
-  summary: 'Answers how many bits of a value, or of a part, are one.',
+  summary: 'Counts the set bits of a value, or of a range of it.',
   complexity: 'O(N)',
   syntax: 'key [start:integer end:integer [BYTE | BIT]]',
   run(session): void {
@@ -83,11 +72,10 @@ const bitcount: Row = {
 
 const bitpos: Row = {
   name: 'bitpos',
-  arity: -3,
   flags: ['readonly'],
-  keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['RO', 'access'] }],
   since: '2.8.7',
-  summary: 'Answers where the first bit is that is one, or zero.',
+  summary: 'Returns the position of the first set or clear bit.',
   complexity: 'O(N)',
   syntax: 'key bit:integer [start:integer [end:integer [BYTE | BIT]]]',
   run(session): void {

@@ -1,54 +1,37 @@
 /** BITFIELD and BITFIELD_RO: whole numbers of any width inside a value. */
-import { copyBytes } from '@torc/base/bytes';
-import { parseSteps, bytesWritten, runSteps, type FieldAnswers } from '../../values/bit-field.ts';
-import { copyValue, updateKey, requireSizes, KEEP, WRITE } from '../../key-access.ts';
+import { bytesWritten, parseSteps, runSteps } from '../../values/bit-field.ts';
+import { copyValue } from '../../key-access.ts';
 import type { Session } from '../../session.ts';
 import type { Row } from '../../table/row.ts';
+import { paddedCopy, readLength, rewrite } from '../../values/rewrite.ts';
 
 const bitfield: Row = {
   name: 'bitfield',
   writes: true,
-  arity: -2,
   flags: ['denyoom'],
   keySpecs: [
     {
       flags: ['RW', 'access', 'update', 'variable_flags'],
-      first: 1,
-      last: 0,
-      step: 1,
       notes: 'This command allows both access and modification of the key',
     },
   ],
   since: '3.2.0',
-  summary: 'Reads, sets and counts whole numbers of any width in a value.',
+  summary: 'Reads, sets and increments integers of any width in a value.',
   syntax:
     'key [<GET encoding offset:integer | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset:integer value:integer | INCRBY encoding offset:integer increment:integer>> ...]',
-  run(session): void {
-    const { reply } = session;
-    const steps = parseSteps(session, false);
-    if (typeof steps === 'string') return reply.error(steps);
-    const length = bytesWritten(steps);
-    let answers: FieldAnswers['answers'] = [];
-    if (length === 0) {
-      ({ answers } = runSteps(copyValue(session, 1) ?? new Uint8Array(0), steps));
-    } else {
-      updateKey(session, 1, (current, next) => {
-        const before = current.live ? current.valueEnd - current.valueStart : 0;
-        requireSizes(session, 1, Math.max(before, length));
-        const value = new Uint8Array(Math.max(before, length));
-        if (before > 0) copyBytes(current.bytes, current.valueStart, current.valueEnd, value, 0);
-        const ran = runSteps(value, steps);
-        ({ answers } = ran);
-        if (!ran.isChanged && before === value.length) return KEEP;
-        next.value(value, 0, value.length, current.live ? current.expiresAtMs : 0);
-        return WRITE;
-      });
-    }
-    answerSteps(session, answers);
-  },
+  run: (session) => runFields(session, false),
 };
 
-function answerSteps({ reply }: Session, answers: readonly (bigint | undefined)[]): void {
+function runFields(session: Session, isReadOnly: boolean): void {
+  const { reply } = session;
+  const steps = parseSteps(session, isReadOnly);
+  if (typeof steps === 'string') return reply.error(steps);
+  const length = bytesWritten(steps);
+  const before = length === 0 ? 0 : readLength(session);
+  const value =
+    length === 0 ? (copyValue(session, 1) ?? new Uint8Array(0)) : paddedCopy(session, Math.max(before, length));
+  const { answers, isChanged } = runSteps(value, steps);
+  if (isChanged || length > before) rewrite(session, value);
   reply.array(answers.length);
   for (const answer of answers) {
     if (answer === undefined) reply.null();
@@ -58,17 +41,12 @@ function answerSteps({ reply }: Session, answers: readonly (bigint | undefined)[
 
 const bitfieldRo: Row = {
   name: 'bitfield_ro',
-  arity: -2,
   flags: ['readonly', 'fast'],
-  keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['RO', 'access'] }],
   since: '6.0.0',
-  summary: 'Reads whole numbers of any width in a value.',
+  summary: 'Reads integers of any width in a value.',
   syntax: 'key [{GET encoding offset:integer} ...]',
-  run(session): void {
-    const steps = parseSteps(session, true);
-    if (typeof steps === 'string') return session.reply.error(steps);
-    answerSteps(session, runSteps(copyValue(session, 1) ?? new Uint8Array(0), steps).answers);
-  },
+  run: (session) => runFields(session, true),
 };
 
 export const BITFIELD_ROWS: readonly Row[] = [bitfield, bitfieldRo];

@@ -10,14 +10,13 @@ const NOTHING = new Uint8Array(0);
 export const bitop: Row = {
   name: 'bitop',
   writes: true,
-  arity: -4,
   flags: ['denyoom'],
   keySpecs: [
-    { flags: ['OW', 'update'], first: 2, last: 0, step: 1 },
-    { flags: ['RO', 'access'], first: 3, last: -1, step: 1 },
+    { flags: ['OW', 'update'], first: 2 },
+    { flags: ['RO', 'access'], first: 3, last: -1 },
   ],
   since: '2.6.0',
-  summary: 'Combines values bit by bit into another key and answers its length.',
+  summary: 'Combines values bit by bit into another key and returns its length.',
   complexity: 'O(N)',
   syntax: '<AND | OR | XOR | NOT> destkey:key key ...',
   run(session): void {
@@ -34,10 +33,8 @@ export const bitop: Row = {
       removeKey(session, 2);
     } else {
       requireSizes(session, 2, result.length);
-      keyspace.together(() => {
-        next.value(result, 0, result.length, 0);
-        writeKey(session, 2);
-      });
+      next.value(result, 0, result.length, 0);
+      keyspace.together(() => writeKey(session, 2));
     }
     reply.integer(result.length);
   },

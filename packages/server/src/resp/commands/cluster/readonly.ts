@@ -4,11 +4,10 @@ import type { Row } from '../../table/row.ts';
 /** READONLY: from now on this node answers reads of keys of which it has a copy, and does not ask their leader. */
 const readonly: Row = {
   name: 'readonly',
-  arity: 1,
   flags: ['loading', 'stale', 'fast'],
   categories: ['connection'],
   since: '3.0.0',
-  summary: 'Lets followers answer reads on a ring: what they answer may be a little old.',
+  summary: 'Lets followers serve reads on a ring; their replies may be stale.',
   run(session): void {
     session.readsCopies = true;
     session.reply.ok();
@@ -18,8 +17,7 @@ const readonly: Row = {
 const readwrite: Row = {
   ...readonly,
   name: 'readwrite',
-  since: '3.0.0',
-  summary: 'Takes back READONLY.',
+  summary: 'Cancels READONLY.',
   run(session): void {
     session.readsCopies = false;
     session.reply.ok();
@@ -29,11 +27,10 @@ const readwrite: Row = {
 /** ASKING: clients send it before a command that a node told them to ask of another one. */
 const asking: Row = {
   name: 'asking',
-  arity: 1,
   flags: ['fast'],
   categories: ['connection'],
   since: '3.0.0',
-  summary: 'Changes nothing: no node sends a client elsewhere for a slot that moves.',
+  summary: 'Does nothing: Torc sends no ASK redirections.',
   run: ({ reply }) => reply.ok(),
 };
 

@@ -2,16 +2,14 @@
 import { type ClientFacts, clientType } from '../../clients/clients.ts';
 import { SYNTAX_ERROR } from '../../command.ts';
 import type { Session } from '../../session.ts';
-import type { Row } from '../../table/row.ts';
+import type { Subcommand } from '../../table/row.ts';
 
 type Filter = (client: ClientFacts) => boolean;
 
-export const clientKill: Row = {
-  name: 'client|kill',
+export const clientKill: Subcommand = {
   arity: -3,
   flags: ['admin', 'noscript', 'loading', 'stale'],
-  since: '2.4.0',
-  summary: 'Ends connections.',
+  summary: 'Closes connections.',
   complexity: 'O(N)',
   syntax:
     '<ip:port | <[ID client-id:integer] | [TYPE <NORMAL | MASTER | SLAVE | REPLICA | PUBSUB>] | [USER username] | [ADDR ip:port] | [LADDR ip:port] | [SKIPME yes/no]> ...>',

@@ -7,7 +7,6 @@ import type { Row } from '../../table/row.ts';
 
 const hello: Row = {
   name: 'hello',
-  arity: -1,
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
   since: '6.0.0',
   comesAfterAll: true,
@@ -59,10 +58,9 @@ const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disa
 
 const auth: Row = {
   name: 'auth',
-  arity: -2,
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
   since: '1.0.0',
-  summary: 'Names the user of the connection: there are no passwords.',
+  summary: 'Accepts the user `default`: Torc has no passwords.',
   complexity: 'O(N)',
   syntax: '[username] password',
   run(session): void {

@@ -4,11 +4,10 @@ import type { Row } from '../../table/row.ts';
 
 const ping: Row = {
   name: 'ping',
-  arity: -1,
   flags: ['fast'],
   tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
   since: '1.0.0',
-  summary: 'Answers PONG, or the message.',
+  summary: 'Returns PONG, or the message.',
   syntax: '[message]',
   run(session): void {
     const { args, reply } = session;
@@ -20,10 +19,9 @@ const ping: Row = {
 
 const echo: Row = {
   name: 'echo',
-  arity: 2,
   flags: ['loading', 'stale', 'fast'],
   since: '1.0.0',
-  summary: 'Answers the message.',
+  summary: 'Returns the message.',
   syntax: 'message',
   run(session): void {
     const { args, reply } = session;

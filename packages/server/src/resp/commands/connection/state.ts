@@ -4,7 +4,6 @@ import type { Row } from '../../table/row.ts';
 
 const select: Row = {
   name: 'select',
-  arity: 2,
   flags: ['loading', 'stale', 'fast'],
   since: '1.0.0',
   summary: 'Picks the bucket that later commands use.',
@@ -19,10 +18,9 @@ const select: Row = {
 
 const reset: Row = {
   name: 'reset',
-  arity: 1,
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
   since: '6.2.0',
-  summary: 'Forgets the state of the connection: transaction, bucket, protocol, name.',
+  summary: 'Resets the connection: transaction, bucket, protocol, name.',
   comesAfterAll: true,
   run(session): void {
     session.transaction = undefined;
@@ -42,7 +40,7 @@ const quit: Row = {
   arity: -1,
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
   since: '1.0.0',
-  summary: 'Closes the connection when everything before it has been answered.',
+  summary: 'Closes the connection after all pending replies.',
   run(session): void {
     session.reply.ok();
     session.closing = true;

@@ -5,13 +5,12 @@ import type { Row } from '../../table/row.ts';
 
 export const wait: Row = {
   name: 'wait',
-  arity: 3,
   flags: ['noscript'],
   group: 'generic',
   categories: ['connection'],
   tips: ['request_policy:all_shards', 'response_policy:agg_min'],
   since: '3.0.0',
-  summary: 'Answers how many replicas beside the first are known to hold what this client wrote last.',
+  summary: 'Returns how many followers are known to hold the last write of this connection.',
   syntax: 'numreplicas:integer timeout:integer',
   comesAfterAll: true,
   /** A write on a ring is answered when its level is met: nothing is left to wait for. Alone there is nobody to wait for. */

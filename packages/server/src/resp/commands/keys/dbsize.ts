@@ -1,32 +1,27 @@
 /** DBSIZE. */
-import { keyScope } from '../../forwarding/key-scope.ts';
-import { failure } from '../../ring/outcomes.ts';
-import { walkKeys } from '../../ring/walk-keys.ts';
 import type { Row } from '../../table/row.ts';
+import { eachKey } from './walk.ts';
 
 export const dbsize: Row = {
   name: 'dbsize',
-  arity: 1,
   flags: ['readonly', 'fast'],
   group: 'server',
   categories: ['keyspace'],
   tips: ['request_policy:all_shards', 'response_policy:agg_sum'],
   since: '1.0.0',
-  summary:
-    'Answers how many keys the bucket has. Alone, expired ones count until they are forgotten; on a ring every key is walked.',
+  summary: 'Counts the keys of the bucket. A lone node includes expired keys until compaction; a ring scans all keys.',
   run(session): void {
     session.waitForAll();
     session.reply.integer(session.node.engine.valueCount(session.db));
   },
   comesAfterAll: true,
   /** Every key is walked: a count of what each node holds would count copies, and what it lacks. */
-  async onRing(session, ring, host) {
+  async onRing(session) {
     let count = 0;
-    const take = (keys: readonly Uint8Array[]): boolean => {
-      count += keys.length;
+    const failed = await eachKey(session, {}, () => {
+      count += 1;
       return false;
-    };
-    const failed = await walkKeys(session, ring, { db: session.db, isWanted: keyScope(host, session.db), take });
-    return failed === undefined ? (reply) => reply.integer(count) : failure(failed);
+    });
+    return failed ?? ((reply) => reply.integer(count));
   },
 };

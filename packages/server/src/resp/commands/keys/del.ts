@@ -5,11 +5,10 @@ import type { Row } from '../../table/row.ts';
 const del: Row = {
   name: 'del',
   writes: true,
-  arity: -2,
-  keySpecs: [{ flags: ['RM', 'delete'], first: 1, last: -1, step: 1 }],
+  keySpecs: [{ flags: ['RM', 'delete'], last: -1 }],
   tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
   since: '1.0.0',
-  summary: 'Deletes keys and answers how many there were.',
+  summary: 'Deletes keys and returns how many existed.',
   complexity: 'O(N)',
   syntax: 'key ...',
   run(session): void {

@@ -4,12 +4,11 @@ import type { Row } from '../../table/row.ts';
 
 const exists: Row = {
   name: 'exists',
-  arity: -2,
   flags: ['readonly', 'fast'],
-  keySpecs: [{ flags: ['RO'], first: 1, last: -1, step: 1 }],
+  keySpecs: [{ flags: ['RO'], last: -1 }],
   tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
   since: '1.0.0',
-  summary: 'Answers how many of the keys are there; a key named twice counts twice.',
+  summary: 'Counts the given keys that exist; a key named twice counts twice.',
   complexity: 'O(N)',
   syntax: 'key ...',
   run(session): void {
@@ -23,16 +22,15 @@ const touch: Row = {
   ...exists,
   name: 'touch',
   since: '3.2.1',
-  summary: 'Answers how many of the keys are there: nothing is noted of a read.',
+  summary: 'Counts the given keys that exist; access times are not tracked.',
 };
 
 const type: Row = {
   name: 'type',
-  arity: 2,
   flags: ['readonly', 'fast'],
-  keySpecs: [{ flags: ['RO'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['RO'] }],
   since: '1.0.0',
-  summary: 'Answers `string`, or `none` when there is no value.',
+  summary: 'Returns `string`, or `none` when there is no value.',
   syntax: 'key',
   run(session): void {
     session.reply.status(readKey(session, 1) ? 'string' : 'none');

@@ -1,66 +1,39 @@
 /** EXPIRE and its kin: one rule, four ways to name the moment. PERSIST takes it back. */
 import { NOT_AN_INTEGER } from '../../command.ts';
-import { updateKey, KEEP, WRITE } from '../../key-access.ts';
+import { readKey, removeKey } from '../../key-access.ts';
 import { badExpiry, momentOf, type ExpiryOption } from '../../values/expiry.ts';
 import type { Session } from '../../session.ts';
 import type { Row } from '../../table/row.ts';
+import { rewrite } from '../../values/rewrite.ts';
 
-const expire: Row = {
-  name: 'expire',
-  writes: true,
-  arity: -3,
-  flags: ['fast'],
-  keySpecs: [{ flags: ['RW', 'update'], first: 1, last: 0, step: 1 }],
-  since: '1.0.0',
-  summary: 'Lets a key expire in so many seconds.',
-  syntax: 'key seconds:integer [NX | XX | GT | LT]',
-  run: (session) => expireKey(session, 'ex', 'expire'),
-};
-
-const pexpire: Row = {
-  ...expire,
-  name: 'pexpire',
-  since: '2.6.0',
-  summary: 'Lets a key expire in so many milliseconds.',
-  syntax: 'key milliseconds:integer [NX | XX | GT | LT]',
-  run: (session) => expireKey(session, 'px', 'pexpire'),
-};
-
-const expireat: Row = {
-  ...expire,
-  name: 'expireat',
-  since: '1.2.0',
-  summary: 'Lets a key expire at a second of Unix time.',
-  syntax: 'key unix-time-seconds:unix-time [NX | XX | GT | LT]',
-  run: (session) => expireKey(session, 'exat', 'expireat'),
-};
-
-const pexpireat: Row = {
-  ...expire,
-  name: 'pexpireat',
-  since: '2.6.0',
-  summary: 'Lets a key expire at a millisecond of Unix time.',
-  syntax: 'key unix-time-milliseconds:unix-time [NX | XX | GT | LT]',
-  run: (session) => expireKey(session, 'pxat', 'pexpireat'),
-};
+function expireRow(name: string, since: string, option: ExpiryOption): Row {
+  const unit = option.startsWith('p') ? 'milliseconds' : 'seconds';
+  const isAbsolute = option.endsWith('at');
+  return {
+    name,
+    writes: true,
+    flags: ['fast'],
+    keySpecs: [{ flags: ['RW', 'update'] }],
+    since,
+    summary: `Sets the ${isAbsolute ? 'Unix time at which a key expires' : 'time to live of a key'}, in ${unit}.`,
+    syntax: `key ${isAbsolute ? `unix-time-${unit}:unix-time` : `${unit}:integer`} [NX | XX | GT | LT]`,
+    run: (session) => expireKey(session, option, name),
+  };
+}
 
 const persist: Row = {
   name: 'persist',
   writes: true,
-  arity: 2,
   flags: ['fast'],
-  keySpecs: [{ flags: ['RW', 'update'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['RW', 'update'] }],
   since: '2.2.0',
-  summary: 'Ends the expiry of a key.',
+  summary: 'Removes the expiry of a key.',
   syntax: 'key',
   run(session): void {
-    const wrote = updateKey(session, 1, (current, next) => {
-      if (!current.live || current.expiresAtMs === 0) return KEEP;
-      const value = current.bytes.slice(current.valueStart, current.valueEnd);
-      next.value(value, 0, value.length, 0);
-      return WRITE;
-    });
-    session.reply.integer(wrote ? 1 : 0);
+    const { reply, view } = session;
+    if (!readKey(session, 1) || view.expiresAtMs === 0) return reply.integer(0);
+    rewrite(session, view.bytes.slice(view.valueStart, view.valueEnd), 0);
+    reply.integer(1);
   },
 };
 
@@ -74,7 +47,7 @@ interface Conditions {
 
 /** Sets when argument 1 expires, to argument 2; 1 when it was set, 0 when not. A moment that has passed deletes the key. */
 function expireKey(session: Session, option: ExpiryOption, command: string): void {
-  const { reply } = session;
+  const { reply, view } = session;
   const conditions = parse(session);
   if (typeof conditions === 'string') return reply.error(conditions);
   const amount = session.int64(2);
@@ -82,19 +55,10 @@ function expireKey(session: Session, option: ExpiryOption, command: string): voi
   const wallMs = session.node.wallMs();
   const moment = momentOf(option, amount, wallMs);
   if (moment === undefined) return reply.error(badExpiry(command));
-  let applies = false;
-  updateKey(session, 1, (current, next) => {
-    applies = current.live && holds(conditions, current.expiresAtMs, moment);
-    if (!applies) return KEEP;
-    if (moment <= wallMs) {
-      next.deletion();
-    } else {
-      const value = current.bytes.slice(current.valueStart, current.valueEnd);
-      next.value(value, 0, value.length, moment);
-    }
-    return WRITE;
-  });
-  reply.integer(applies ? 1 : 0);
+  if (!readKey(session, 1) || !holds(conditions, view.expiresAtMs, moment)) return reply.integer(0);
+  if (moment <= wallMs) removeKey(session, 1);
+  else rewrite(session, view.bytes.slice(view.valueStart, view.valueEnd), moment);
+  reply.integer(1);
 }
 
 /** Without an expiry a key lives for ever: longer than any moment. */
@@ -120,4 +84,10 @@ function parse(session: Session): Conditions | string {
   return found.gt && found.lt ? 'ERR GT and LT options at the same time are not compatible' : found;
 }
 
-export const EXPIRE_ROWS: readonly Row[] = [expire, pexpire, expireat, pexpireat, persist];
+export const EXPIRE_ROWS: readonly Row[] = [
+  expireRow('expire', '1.0.0', 'ex'),
+  expireRow('pexpire', '2.6.0', 'px'),
+  expireRow('expireat', '1.2.0', 'exat'),
+  expireRow('pexpireat', '2.6.0', 'pxat'),
+  persist,
+];

@@ -12,7 +12,6 @@ import type { Row } from '../../table/row.ts';
 const flushdb: Row = {
   name: 'flushdb',
   writes: true,
-  arity: -1,
   group: 'server',
   categories: ['keyspace', 'dangerous'],
   tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
@@ -34,7 +33,6 @@ const flushdb: Row = {
 const flushall: Row = {
   ...flushdb,
   name: 'flushall',
-  since: '1.0.0',
   summary: 'Deletes every key of every bucket.',
   begin: (session) =>
     flush(

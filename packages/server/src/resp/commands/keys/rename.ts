@@ -11,17 +11,12 @@ import type { Row } from '../../table/row.ts';
 const rename: Row = {
   name: 'rename',
   writes: true,
-  arity: 3,
-  keySpecs: [
-    { flags: ['RW', 'access', 'delete'], first: 1, last: 0, step: 1 },
-    { flags: ['OW', 'update'], first: 2, last: 0, step: 1 },
-  ],
+  keySpecs: [{ flags: ['RW', 'access', 'delete'] }, { flags: ['OW', 'update'], first: 2 }],
   since: '1.0.0',
-  summary: 'Gives a value another key, whatever that one had.',
+  summary: 'Renames a key, overwriting the destination.',
   syntax: 'key newkey:key',
   run(session): void {
-    const { reply } = session;
-    const { db } = session;
+    const { db, reply } = session;
     const isSame = isSameKey(session, 1, 2);
     const found = isSame ? readKey(session, 1) : copyKey(session, { arg: 1, db }, { arg: 2, db }, true);
     if (found) reply.ok();
@@ -30,17 +25,11 @@ const rename: Row = {
 };
 
 const renamenx: Row = {
+  ...rename,
   name: 'renamenx',
-  writes: true,
-  arity: 3,
   flags: ['fast'],
-  keySpecs: [
-    { flags: ['RW', 'access', 'delete'], first: 1, last: 0, step: 1 },
-    { flags: ['OW', 'insert'], first: 2, last: 0, step: 1 },
-  ],
-  since: '1.0.0',
-  summary: 'Gives a value another key, if that one has none.',
-  syntax: 'key newkey:key',
+  keySpecs: [{ flags: ['RW', 'access', 'delete'] }, { flags: ['OW', 'insert'], first: 2 }],
+  summary: 'Renames a key if the destination does not exist.',
   run(session): void {
     const { db, reply } = session;
     if (!readKey(session, 1)) return reply.error('ERR no such key');
@@ -53,12 +42,8 @@ const renamenx: Row = {
 const copy: Row = {
   name: 'copy',
   writes: true,
-  arity: -3,
   flags: ['denyoom'],
-  keySpecs: [
-    { flags: ['RO', 'access'], first: 1, last: 0, step: 1 },
-    { flags: ['OW', 'update'], first: 2, last: 0, step: 1 },
-  ],
+  keySpecs: [{ flags: ['RO', 'access'] }, { flags: ['OW', 'update'], first: 2 }],
   since: '6.2.0',
   summary: 'Copies a value and its expiry to another key.',
   complexity: 'O(N)',
@@ -101,9 +86,8 @@ function parse(session: Session): { readonly db: number; readonly replaces: bool
 const move: Row = {
   name: 'move',
   writes: true,
-  arity: 3,
   flags: ['fast'],
-  keySpecs: [{ flags: ['RW', 'access', 'update'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['RW', 'access', 'update'] }],
   since: '1.0.0',
   summary: 'Moves a value and its expiry to another bucket.',
   syntax: 'key db:integer',

@@ -1,17 +1,13 @@
 /** SCAN cursor [MATCH pattern] [COUNT n] [TYPE name]: a page of keys, and where the next one begins. */
-import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR, NOT_AN_INTEGER } from '../../command.ts';
+import type { Render } from '../../ring/parked-replies.ts';
 import { Glob } from '../../values/glob.ts';
 import { clampToSafe } from '../../values/int64.ts';
 import { keyScope } from '../../forwarding/key-scope.ts';
 import { answerError, failure } from '../../ring/outcomes.ts';
 import type { Session } from '../../session.ts';
 import type { Row } from '../../table/row.ts';
-
-interface Page {
-  readonly cursor: number;
-  readonly keys: readonly Uint8Array[];
-}
+import { deferred, LAST_POSITION } from './walk.ts';
 
 interface Asked {
   readonly cursor: number;
@@ -19,8 +15,6 @@ interface Asked {
   glob: Glob | undefined;
   isStrings: boolean;
 }
-
-const LAST_POSITION = 0xffff_ffff;
 
 const DEFAULT_COUNT = 10;
 
@@ -32,50 +26,37 @@ const MOST_BYTES: number = 1024 * 1024;
 
 export const scan: Row = {
   name: 'scan',
-  arity: -2,
   flags: ['readonly'],
   tips: ['nondeterministic_output', 'request_policy:special'],
   since: '2.8.0',
-  summary: 'Answers a page of the keys of the bucket and the cursor of the next.',
+  summary: 'Returns a page of the keys of the bucket and the cursor of the next.',
   syntax: 'cursor:integer [MATCH pattern:pattern] [COUNT count:integer] [TYPE type]',
-  begin(session): Promise<Page | string> {
-    const asked = parse(session);
-    return typeof asked === 'string' ? Promise.resolve(asked) : page(session, asked);
-  },
-  run(session): void {
-    answer(session.reply, session.brought as Page | string);
-  },
-  comesAfterAll: true,
-  async onRing(session, ring, host) {
+  ...deferred(async (session) => {
     const asked = parse(session);
     if (typeof asked === 'string') return answerError(asked);
-    const { count, cursor } = asked;
-    // Beyond 2^53 no cursor was given: they are behind the end.
-    if (!Number.isSafeInteger(cursor)) return (reply) => answer(reply, { cursor: 0, keys: [] });
-    const isInScope = keyScope(host, session.db);
-    const scanned = await ring.scan(session.db, cursor, count, session.readLevel, isInScope);
+    // No cursor beyond 2^53 was ever issued: such a one is behind the end.
+    if (!Number.isSafeInteger(asked.cursor)) return page(0, []);
+    const { db, host, readLevel } = session;
+    if (host === undefined) return localPage(session, asked);
+    const scanned = await host.ring.scan(db, asked.cursor, asked.count, readLevel, keyScope(host, db));
     if (scanned.outcome === 'rejected') return failure(scanned);
     const keys = scanned.keys.filter((key) => isWanted(asked, key, 0, key.length));
-    return (reply) => answer(reply, { cursor: scanned.cursor, keys });
-  },
+    return page(scanned.cursor, keys);
+  }),
 };
 
-function answer(reply: ReplyBuffer, page: Page | string): void {
-  if (typeof page === 'string') return reply.error(page);
-  reply.array(2);
-  reply.text(String(page.cursor));
-  reply.array(page.keys.length);
-  for (const key of page.keys) reply.bulk(key, 0, key.length);
+function page(cursor: number, keys: Uint8Array[]): Render {
+  return (reply) => reply.value([String(cursor), keys]);
 }
 
 function isWanted({ glob, isStrings }: Asked, bytes: Uint8Array, start: number, end: number): boolean {
   return isStrings && (glob === undefined || glob.matches(bytes, start, end));
 }
 
-async function page({ db, node, info }: Session, asked: Asked): Promise<Page> {
+async function localPage({ db, node, info }: Session, asked: Asked): Promise<Render> {
   const keys: Uint8Array[] = [];
   const start = info.scanCursors.start(db, asked.cursor);
-  if (start === undefined) return { cursor: 0, keys };
+  if (start === undefined) return page(0, keys);
   const range = { from: start.position, to: LAST_POSITION, behind: start.behind, most: asked.count };
   let foundBytes = 0;
   const end = await node.keys(db, range, ({ bytes, start: from, end: to }) => {
@@ -84,10 +65,10 @@ async function page({ db, node, info }: Session, asked: Asked): Promise<Page> {
     foundBytes += to - from;
     return foundBytes >= MOST_BYTES;
   });
-  if (end === undefined) return { cursor: 0, keys };
+  if (end === undefined) return page(0, keys);
   const { scanCursors } = info;
   const cursor = 'place' in end ? scanCursors.atPlace(db, end.place) : scanCursors.atPosition(end.nextPosition);
-  return { cursor, keys };
+  return page(cursor, keys);
 }
 
 /** What is asked for, or what is wrong with it. */
@@ -118,7 +99,7 @@ function parse(session: Session): Asked | string {
   return asked;
 }
 
-/** Any number of 64 bits is a cursor: one that was never given, too. Beyond 2^53 none was given; they are behind the end. */
+/** Any number of 64 bits is a cursor: one that was never given, too. */
 function cursorAt(session: Session): number | undefined {
   const text = session.text(1);
   if (!/^[+-]?\d{1,20}$/.test(text)) return undefined;

@@ -1,51 +1,30 @@
 /** TTL and its kin: when a key expires. */
-import { expiresAt, remainingMs } from '../../values/expiry.ts';
+import { readKey } from '../../key-access.ts';
 import type { Row } from '../../table/row.ts';
 
-const expiretime: Row = {
-  name: 'expiretime',
-  arity: 2,
-  flags: ['readonly', 'fast'],
-  keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 0, step: 1 }],
-  since: '7.0.0',
-  summary: 'Answers the second of Unix time at which a key expires: -1 for never, -2 when it is not there.',
-  syntax: 'key',
-  run(session): void {
-    const atMs = expiresAt(session);
-    session.reply.integer(atMs < 0 ? atMs : Math.round(atMs / 1000));
-  },
-};
+function ttlRow(name: string, since: string, unit: 'seconds' | 'milliseconds', origin: 'now' | 'epoch'): Row {
+  const what = origin === 'now' ? 'time to live of a key' : 'Unix time at which a key expires';
+  return {
+    name,
+    flags: ['readonly', 'fast'],
+    keySpecs: [{ flags: ['RO', 'access'] }],
+    tips: origin === 'now' ? ['nondeterministic_output'] : undefined,
+    since,
+    summary: `Returns the ${what}, in ${unit}: -1 if it has no expiry, -2 if it does not exist.`,
+    syntax: 'key',
+    run(session): void {
+      const { node, reply, view } = session;
+      if (!readKey(session, 1)) return reply.integer(-2);
+      if (view.expiresAtMs === 0) return reply.integer(-1);
+      const ms = origin === 'now' ? Math.max(0, view.expiresAtMs - node.wallMs()) : view.expiresAtMs;
+      reply.integer(unit === 'seconds' ? Math.round(ms / 1000) : ms);
+    },
+  };
+}
 
-const pexpiretime: Row = {
-  ...expiretime,
-  name: 'pexpiretime',
-  since: '7.0.0',
-  summary: 'Answers the millisecond of Unix time at which a key expires: -1 for never, -2 when it is not there.',
-  run(session): void {
-    session.reply.integer(expiresAt(session));
-  },
-};
-
-const ttl: Row = {
-  ...expiretime,
-  name: 'ttl',
-  tips: ['nondeterministic_output'],
-  since: '1.0.0',
-  summary: 'Answers the seconds until a key expires: -1 for never, -2 when it is not there.',
-  run(session): void {
-    const leftMs = remainingMs(session);
-    session.reply.integer(leftMs < 0 ? leftMs : Math.round(leftMs / 1000));
-  },
-};
-
-const pttl: Row = {
-  ...ttl,
-  name: 'pttl',
-  since: '2.6.0',
-  summary: 'Answers the milliseconds until a key expires: -1 for never, -2 when it is not there.',
-  run(session): void {
-    session.reply.integer(remainingMs(session));
-  },
-};
-
-export const TTL_ROWS: readonly Row[] = [expiretime, pexpiretime, ttl, pttl];
+export const TTL_ROWS: readonly Row[] = [
+  ttlRow('ttl', '1.0.0', 'seconds', 'now'),
+  ttlRow('pttl', '2.6.0', 'milliseconds', 'now'),
+  ttlRow('expiretime', '7.0.0', 'seconds', 'epoch'),
+  ttlRow('pexpiretime', '7.0.0', 'milliseconds', 'epoch'),
+];

@@ -6,123 +6,7 @@ import { documentCommand, describeCommand, categoriesOf, statuses } from '../../
 import type { Session } from '../../session.ts';
 import { Glob } from '../../values/glob.ts';
 import { arityFits } from '../../dispatch.ts';
-import type { Row, Container } from '../../table/row.ts';
-
-const commandCount: Row = {
-  name: 'command|count',
-  arity: 2,
-  flags: ['loading', 'stale'],
-  since: '2.8.13',
-  summary: 'Answers how many commands there are.',
-  run(session): void {
-    session.reply.integer(COMMANDS.rows.length);
-  },
-};
-
-/** COMMAND DOCS [name …]: names that do not exist are left out. */
-const commandDocs: Row = {
-  name: 'command|docs',
-  arity: -2,
-  flags: ['loading', 'stale'],
-  tips: ['nondeterministic_output_order'],
-  since: '7.0.0',
-  summary: 'Documents commands for people and their tools.',
-  complexity: 'O(N)',
-  syntax: '[command-name ...]',
-  run(session): void {
-    const { reply } = session;
-    const rows = askedRows(session).filter((row) => row !== undefined);
-    reply.map(rows.length);
-    for (const row of rows) {
-      reply.text(row.name);
-      reply.value(documentCommand(row));
-    }
-  },
-};
-
-const commandGetkeys: Row = {
-  name: 'command|getkeys',
-  arity: -4,
-  flags: ['loading', 'stale'],
-  since: '2.8.13',
-  summary: 'Answers which arguments of a command are keys.',
-  complexity: 'O(N)',
-  run(session): void {
-    const found = askedKeys(session);
-    if (typeof found === 'string') return session.reply.error(found);
-    session.reply.value(found.map(({ arg }) => session.copy(arg)));
-  },
-};
-
-const commandGetkeysandflags: Row = {
-  ...commandGetkeys,
-  name: 'command|getkeysandflags',
-  since: '7.0.0',
-  summary: 'Answers which arguments of a command are keys, and what it does with them.',
-  run(session): void {
-    const found = askedKeys(session);
-    if (typeof found === 'string') return session.reply.error(found);
-    session.reply.value(found.map(({ arg, flags }) => [session.copy(arg), statuses(flags)]));
-  },
-};
-
-const commandInfo: Row = {
-  name: 'command|info',
-  arity: -2,
-  flags: ['loading', 'stale'],
-  tips: ['nondeterministic_output_order'],
-  since: '2.8.13',
-  summary: 'Describes commands for client libraries.',
-  complexity: 'O(N)',
-  syntax: '[command-name ...]',
-  run(session): void {
-    session.reply.value(askedRows(session).map((row) => (row === undefined ? null : describeCommand(row))));
-  },
-};
-
-function askedRows({ args }: Session): readonly (Command | undefined)[] {
-  if (args.count === 2) return COMMANDS.rows;
-  const rows: (Command | undefined)[] = [];
-  for (let at = 2; at < args.count; at += 1) {
-    rows.push(COMMANDS.full(printableText(args.bytes, args.starts[at], args.ends[at])));
-  }
-  return rows;
-}
-
-const commandList: Row = {
-  name: 'command|list',
-  arity: -2,
-  flags: ['loading', 'stale'],
-  tips: ['nondeterministic_output_order'],
-  since: '7.0.0',
-  summary: 'Answers the names of the commands.',
-  complexity: 'O(N)',
-  syntax: '[FILTERBY <MODULE module-name | ACLCAT category | PATTERN pattern:pattern>]',
-  run(session): void {
-    const { args, reply } = session;
-    const filter = args.count === 2 ? (): boolean => true : parse(session);
-    if (filter === undefined) return reply.error(SYNTAX_ERROR);
-    const names = everyRow()
-      .filter((row) => filter(row))
-      .map(({ name }) => name);
-    reply.value(names);
-  },
-};
-
-function everyRow(): Command[] {
-  return COMMANDS.rows.flatMap((row) => [row, ...(row.subcommands ?? [])]);
-}
-
-function parse(session: Session): ((row: Command) => boolean) | undefined {
-  const { args } = session;
-  if (args.count !== 5 || !session.isWord(2, 'filterby')) return undefined;
-  const text = session.text(4).toLowerCase();
-  if (session.isWord(3, 'module')) return () => false;
-  if (session.isWord(3, 'aclcat')) return (row) => categoriesOf(row).includes(text);
-  if (!session.isWord(3, 'pattern')) return undefined;
-  const glob = new Glob(asciiBytes(text));
-  return ({ name }) => glob.matches(asciiBytes(name), 0, name.length);
-}
+import type { Container } from '../../table/row.ts';
 
 export const command: Container = {
   name: 'command',
@@ -134,15 +18,74 @@ export const command: Container = {
   summary: 'Describes the commands.',
   complexity: 'O(N)',
   helpSince: '5.0.0',
-  subcommands: [
-    commandCount,
-    commandDocs,
-    commandGetkeys,
-    commandGetkeysandflags,
-
-    commandInfo,
-    commandList,
-  ],
+  shared: { flags: ['loading', 'stale'] },
+  subcommands: {
+    count: {
+      summary: 'Returns the number of commands.',
+      run(session): void {
+        session.reply.integer(COMMANDS.rows.length);
+      },
+    },
+    /** COMMAND DOCS [name …]: names that do not exist are left out. */
+    docs: {
+      tips: ['nondeterministic_output_order'],
+      since: '7.0.0',
+      summary: 'Returns the documentation of commands.',
+      complexity: 'O(N)',
+      syntax: '[command-name ...]',
+      run(session): void {
+        const rows = askedRows(session).filter((row) => row !== undefined);
+        session.reply.map(rows.length);
+        for (const item of rows.flatMap((row) => [row.name, documentCommand(row)])) session.reply.value(item);
+      },
+    },
+    getkeys: {
+      arity: -4,
+      summary: 'Extracts the keys of a command.',
+      complexity: 'O(N)',
+      run(session): void {
+        const found = askedKeys(session);
+        if (typeof found === 'string') return session.reply.error(found);
+        session.reply.value(found.map(({ arg }) => session.copy(arg)));
+      },
+    },
+    getkeysandflags: {
+      arity: -4,
+      complexity: 'O(N)',
+      since: '7.0.0',
+      summary: 'Extracts the keys of a command, with their access flags.',
+      run(session): void {
+        const found = askedKeys(session);
+        if (typeof found === 'string') return session.reply.error(found);
+        session.reply.value(found.map(({ arg, flags }) => [session.copy(arg), statuses(flags)]));
+      },
+    },
+    info: {
+      tips: ['nondeterministic_output_order'],
+      summary: 'Describes commands for client libraries.',
+      complexity: 'O(N)',
+      syntax: '[command-name ...]',
+      run(session): void {
+        session.reply.value(askedRows(session).map((row) => (row === undefined ? null : describeCommand(row))));
+      },
+    },
+    list: {
+      tips: ['nondeterministic_output_order'],
+      since: '7.0.0',
+      summary: 'Returns the names of the commands.',
+      complexity: 'O(N)',
+      syntax: '[FILTERBY <MODULE module-name | ACLCAT category | PATTERN pattern:pattern>]',
+      run(session): void {
+        const { args, reply } = session;
+        const filter = args.count === 2 ? (): boolean => true : parse(session);
+        if (filter === undefined) return reply.error(SYNTAX_ERROR);
+        const names = everyRow()
+          .filter((row) => filter(row))
+          .map(({ name }) => name);
+        reply.value(names);
+      },
+    },
+  },
   run(session): void {
     session.reply.value(COMMANDS.rows.map(describeCommand));
   },
@@ -174,4 +117,28 @@ function keysOf(command: Command, count: number): AskedKey[] {
     for (let arg = first; arg <= end && arg < count; arg += step) found.push({ arg: arg + 2, flags });
   }
   return found;
+}
+
+function askedRows({ args }: Session): readonly (Command | undefined)[] {
+  if (args.count === 2) return COMMANDS.rows;
+  const rows: (Command | undefined)[] = [];
+  for (let at = 2; at < args.count; at += 1) {
+    rows.push(COMMANDS.full(printableText(args.bytes, args.starts[at], args.ends[at])));
+  }
+  return rows;
+}
+
+function everyRow(): Command[] {
+  return COMMANDS.rows.flatMap((row) => [row, ...(row.subcommands ?? [])]);
+}
+
+function parse(session: Session): ((row: Command) => boolean) | undefined {
+  const { args } = session;
+  if (args.count !== 5 || !session.isWord(2, 'filterby')) return undefined;
+  const text = session.text(4).toLowerCase();
+  if (session.isWord(3, 'module')) return () => false;
+  if (session.isWord(3, 'aclcat')) return (row) => categoriesOf(row).includes(text);
+  if (!session.isWord(3, 'pattern')) return undefined;
+  const glob = new Glob(asciiBytes(text));
+  return ({ name }) => glob.matches(asciiBytes(name), 0, name.length);
 }

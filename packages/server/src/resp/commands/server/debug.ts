@@ -1,29 +1,25 @@
 /** DEBUG SLEEP seconds | ERROR text | PROTOCOL kind: for tests; off unless the node was started with it. */
 import { badSubcommand } from '../../refusals.ts';
+import { helpLines } from '../../table/command-help.ts';
 import type { Row } from '../../table/row.ts';
 
 const NOT_ALLOWED =
   'ERR DEBUG command not allowed. If the enable-debug-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.';
 
-const HELP = [
-  'DEBUG <subcommand> [<arg> [value] [opt] ...]. Subcommands are:',
-  'ERROR <string>',
-  '    Answer with an error of that text.',
-  'SLEEP <seconds>',
-  '    Let this connection wait, and no other.',
-  'HELP',
-  '    Print this help.',
-];
+const HELP = helpLines('debug', [
+  { name: 'debug|error', syntax: '<string>', summary: 'Answer with an error of that text.' },
+  { name: 'debug|sleep', syntax: '<seconds>', summary: 'Let this connection wait, and no other.' },
+  { name: 'debug|help', syntax: '', summary: 'Print this help.' },
+]);
 
 /** Longer is not for tests. */
 const MOST_SLEEP_MS = 3_600_000;
 
 export const debug: Row = {
   name: 'debug',
-  arity: -2,
   flags: ['admin', 'noscript', 'loading', 'stale'],
   since: '1.0.0',
-  summary: 'Does things for tests, where the node was started with --enable-debug-command.',
+  summary: 'Helps with tests; needs --enable-debug-command.',
   complexity: 'Depends on subcommand',
   syntax: '<SLEEP seconds:double | ERROR text | HELP>',
   comesAfterAll: true,
@@ -37,11 +33,7 @@ export const debug: Row = {
     if (!info.debugAllowed) return reply.error(NOT_ALLOWED);
     if (session.isWord(1, 'sleep') && args.count === 3) return reply.ok();
     if (session.isWord(1, 'error') && args.count === 3) return reply.error(session.text(2));
-    if (session.isWord(1, 'help') && args.count === 2) {
-      reply.array(HELP.length);
-      for (const line of HELP) reply.status(line);
-      return;
-    }
+    if (session.isWord(1, 'help') && args.count === 2) return reply.value(HELP);
     reply.error(badSubcommand(session, 'DEBUG'));
   },
 };

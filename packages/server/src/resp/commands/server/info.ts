@@ -4,12 +4,11 @@ import type { Row } from '../../table/row.ts';
 
 export const info: Row = {
   name: 'info',
-  arity: -1,
   flags: ['loading', 'stale'],
   categories: ['dangerous'],
   tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
   since: '1.0.0',
-  summary: 'Answers figures of the server, by section.',
+  summary: 'Returns information and statistics, by section.',
   syntax: '[section ...]',
   run(session): void {
     const asked: string[] = [];

@@ -6,10 +6,9 @@ const RUNNING = 'ERR Background save already in progress';
 
 const save: Row = {
   name: 'save',
-  arity: 1,
   flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
   since: '1.0.0',
-  summary: 'Writes a consistent copy of everything acknowledged, and answers when it is there.',
+  summary: 'Writes a checkpoint of all acknowledged writes, and replies when it is durable.',
   complexity: 'O(N)',
   comesAfterAll: true,
   begin: ({ info }) => (info.saves.isRunning ? Promise.resolve(RUNNING) : info.saves.save()),
@@ -21,10 +20,9 @@ const save: Row = {
 
 const bgsave: Row = {
   name: 'bgsave',
-  arity: -1,
   flags: ['admin', 'noscript', 'no_async_loading'],
   since: '1.0.0',
-  summary: 'Begins to write a consistent copy of everything acknowledged.',
+  summary: 'Writes a checkpoint of all acknowledged writes in the background.',
   syntax: '[SCHEDULE]',
   comesAfterAll: true,
   run(session): void {
@@ -39,12 +37,11 @@ const bgsave: Row = {
 
 const lastsave: Row = {
   name: 'lastsave',
-  arity: 1,
   flags: ['loading', 'stale', 'fast'],
   categories: ['admin', 'dangerous'],
   tips: ['nondeterministic_output'],
   since: '1.0.0',
-  summary: 'Answers when SAVE or BGSAVE last succeeded, or the process began: seconds of Unix time.',
+  summary: 'Returns the Unix time of the last checkpoint, or of the start of the process.',
   run(session): void {
     session.reply.integer(Math.floor(session.info.saves.lastMs / 1000));
   },

@@ -4,10 +4,9 @@ import type { Row } from '../../table/row.ts';
 
 export const shutdown: Row = {
   name: 'shutdown',
-  arity: -1,
   flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi', 'allow_busy'],
   since: '1.0.0',
-  summary: 'Ends the process, when everything acknowledged is durable, as always.',
+  summary: 'Stops the node cleanly.',
   complexity: 'O(N)',
   syntax: '[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]',
   comesAfterAll: true,

@@ -3,16 +3,13 @@ import type { Row } from '../../table/row.ts';
 
 export const time: Row = {
   name: 'time',
-  arity: 1,
   flags: ['loading', 'stale', 'fast'],
   tips: ['nondeterministic_output'],
   since: '2.6.0',
-  summary: 'Answers the time: seconds of Unix time and microseconds.',
+  summary: 'Returns the Unix time, in seconds and microseconds.',
   run(session): void {
     const { node, reply } = session;
     const wallMs = node.wallMs();
-    reply.array(2);
-    reply.text(String(Math.floor(wallMs / 1000)));
-    reply.text(String((wallMs % 1000) * 1000));
+    reply.value([Math.floor(wallMs / 1000), (wallMs % 1000) * 1000].map(String));
   },
 };

@@ -5,92 +5,50 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { NOT_AN_INTEGER } from '../../command.ts';
 import { INT64_MIN, addInt64, parseInt64, type Int64 } from '../../values/int64.ts';
-import { updateKey, KEEP, WRITE } from '../../key-access.ts';
+import { KEEP, readKey, updateKey, WRITE } from '../../key-access.ts';
 import { parseLongDouble, addLongDouble, longDoubleText } from '../../values/long-double.ts';
 import type { Session } from '../../session.ts';
 import type { Row } from '../../table/row.ts';
+import { rewrite } from '../../values/rewrite.ts';
 
-const incr: Row = {
-  name: 'incr',
-  writes: true,
-  arity: 2,
-  flags: ['denyoom', 'fast'],
-  keySpecs: [{ flags: ['RW', 'access', 'update'], first: 1, last: 0, step: 1 }],
-  since: '1.0.0',
-  summary: 'Adds one to a whole number.',
-  syntax: 'key',
-  run: (session) => addToCounter(session, 1),
-};
-
-const decr: Row = {
-  ...incr,
-  name: 'decr',
-  since: '1.0.0',
-  summary: 'Takes one from a whole number.',
-  run: (session) => addToCounter(session, -1),
-};
-
-const incrby: Row = {
-  ...incr,
-  name: 'incrby',
-  arity: 3,
-  since: '1.0.0',
-  summary: 'Adds to a whole number.',
-  syntax: 'key increment:integer',
-  run(session): void {
-    const by = session.int64(2);
-    if (by === undefined) return session.reply.error(NOT_AN_INTEGER);
-    addToCounter(session, by);
-  },
-};
-
-const decrby: Row = {
-  ...incr,
-  name: 'decrby',
-  arity: 3,
-  since: '1.0.0',
-  summary: 'Takes from a whole number.',
-  syntax: 'key decrement:integer',
-  run(session): void {
-    const by = session.int64(2);
-    if (by === undefined) return session.reply.error(NOT_AN_INTEGER);
-    if (by === INT64_MIN) return session.reply.error('ERR decrement would overflow');
-    addToCounter(session, -by);
-  },
-};
+/** `sign` is the direction of the step. `amount` names the argument that gives its size; without one, that is 1. */
+function counterRow(name: string, sign: 1 | -1, amount?: string): Row {
+  return {
+    name,
+    writes: true,
+    flags: ['denyoom', 'fast'],
+    keySpecs: [{ flags: ['RW', 'access', 'update'] }],
+    since: '1.0.0',
+    summary: `${sign > 0 ? 'Increments' : 'Decrements'} an integer by ${amount === undefined ? 'one' : 'a number'}.`,
+    syntax: amount === undefined ? 'key' : `key ${amount}:integer`,
+    run(session): void {
+      if (amount === undefined) return addToCounter(session, sign);
+      const by = session.int64(2);
+      if (by === undefined) return session.reply.error(NOT_AN_INTEGER);
+      if (sign < 0 && by === INT64_MIN) return session.reply.error('ERR decrement would overflow');
+      addToCounter(session, sign < 0 ? -by : by);
+    },
+  };
+}
 
 const NOTHING = { mantissa: 0n, exponent: 0 };
 
 /** INCRBYFLOAT key increment: as Redis adds on x86, to the last digit. */
 const incrbyfloat: Row = {
-  ...incr,
-  name: 'incrbyfloat',
-  arity: 3,
+  ...counterRow('incrbyfloat', 1),
   since: '2.6.0',
-  summary: 'Adds to a number with a fraction.',
+  summary: 'Increments a floating-point number.',
   syntax: 'key increment:double',
   run(session): void {
-    const { args, reply } = session;
-    let problem = '';
-    let text: Uint8Array = args.bytes;
-    const wrote = updateKey(session, 1, (current, next) => {
-      const value = current.live ? parseLongDouble(current.bytes, current.valueStart, current.valueEnd) : NOTHING;
-      const by = parseLongDouble(args.bytes, args.starts[2] as number, args.ends[2] as number);
-      if (value === undefined || by === undefined) {
-        problem = 'ERR value is not a valid float';
-        return KEEP;
-      }
-      const sum = value === 'infinite' || by === 'infinite' ? undefined : addLongDouble(value, by);
-      if (sum === undefined) {
-        problem = 'ERR increment would produce NaN or Infinity';
-        return KEEP;
-      }
-      text = asciiBytes(longDoubleText(sum));
-      next.value(text, 0, text.length, current.live ? current.expiresAtMs : 0);
-      return WRITE;
-    });
-    if (wrote) reply.bulk(text, 0, text.length);
-    else reply.error(problem);
+    const { args, reply, view } = session;
+    const value = readKey(session, 1) ? parseLongDouble(view.bytes, view.valueStart, view.valueEnd) : NOTHING;
+    const by = parseLongDouble(args.bytes, args.starts[2] as number, args.ends[2] as number);
+    if (value === undefined || by === undefined) return reply.error('ERR value is not a valid float');
+    const sum = value === 'infinite' || by === 'infinite' ? undefined : addLongDouble(value, by);
+    if (sum === undefined) return reply.error('ERR increment would produce NaN or Infinity');
+    const text = asciiBytes(longDoubleText(sum));
+    rewrite(session, text);
+    reply.value(text);
   },
 };
 
@@ -132,4 +90,10 @@ function writeDecimal(value: Int64): number {
   return digits;
 }
 
-export const COUNTER_ROWS: readonly Row[] = [incr, decr, incrby, decrby, incrbyfloat];
+export const COUNTER_ROWS: readonly Row[] = [
+  counterRow('incr', 1),
+  counterRow('decr', -1),
+  counterRow('incrby', 1, 'increment'),
+  counterRow('decrby', -1, 'decrement'),
+  incrbyfloat,
+];

@@ -7,11 +7,10 @@ import { StringOptions } from './string-options.ts';
 
 const get: Row = {
   name: 'get',
-  arity: 2,
   flags: ['readonly', 'fast'],
-  keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['RO', 'access'] }],
   since: '1.0.0',
-  summary: 'Answers the value of a key.',
+  summary: 'Returns the value of a key.',
   syntax: 'key',
   run(session): void {
     const { reply, view } = session;
@@ -23,11 +22,10 @@ const get: Row = {
 const getdel: Row = {
   name: 'getdel',
   writes: true,
-  arity: 2,
   flags: ['fast'],
-  keySpecs: [{ flags: ['RW', 'access', 'delete'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['RW', 'access', 'delete'] }],
   since: '6.2.0',
-  summary: 'Deletes a key and answers what it was.',
+  summary: 'Deletes a key and returns its value.',
   syntax: 'key',
   run(session): void {
     const { reply } = session;
@@ -49,19 +47,10 @@ const options = new StringOptions();
 const getex: Row = {
   name: 'getex',
   writes: true,
-  arity: -2,
   flags: ['fast'],
-  keySpecs: [
-    {
-      flags: ['RW', 'access', 'update'],
-      first: 1,
-      last: 0,
-      step: 1,
-      notes: 'RW and UPDATE because it changes the TTL',
-    },
-  ],
+  keySpecs: [{ flags: ['RW', 'access', 'update'], notes: 'RW and UPDATE because it changes the TTL' }],
   since: '6.2.0',
-  summary: 'Answers a value and sets, or ends, its expiry.',
+  summary: 'Returns a value and sets or removes its expiry.',
   syntax:
     'key [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time | PERSIST]',
   run(session): void {
@@ -91,11 +80,10 @@ function renew(session: Session, value: Uint8Array, expiresAtMs: number): void {
 
 const strlen: Row = {
   name: 'strlen',
-  arity: 2,
   flags: ['readonly', 'fast'],
-  keySpecs: [{ flags: ['RO'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['RO'] }],
   since: '2.2.0',
-  summary: 'Answers the length of a value in bytes: 0 when there is none.',
+  summary: 'Returns the length of a value in bytes: 0 when there is none.',
   syntax: 'key',
   run(session): void {
     const { reply, view } = session;

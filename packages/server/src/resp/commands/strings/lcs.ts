@@ -20,11 +20,10 @@ interface Asked {
 
 export const lcs: Row = {
   name: 'lcs',
-  arity: -3,
   flags: ['readonly'],
-  keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 1, step: 1 }],
+  keySpecs: [{ flags: ['RO', 'access'], last: 1 }],
   since: '7.0.0',
-  summary: 'Answers a longest common subsequence of two values, its length, or where it lies.',
+  summary: 'Returns a longest common subsequence of two values, its length, or where it lies.',
   complexity: 'O(N*M)',
   syntax: 'key1 key2 [LEN] [IDX] [MINMATCHLEN len:integer] [WITHMATCHLEN]',
   run(session): void {

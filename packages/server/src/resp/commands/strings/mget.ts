@@ -12,12 +12,11 @@ const LARGE_BYTES = 64 * 1024;
 
 export const mget: Row = {
   name: 'mget',
-  arity: -2,
   flags: ['readonly', 'fast'],
-  keySpecs: [{ flags: ['RO', 'access'], first: 1, last: -1, step: 1 }],
+  keySpecs: [{ flags: ['RO', 'access'], last: -1 }],
   tips: ['request_policy:multi_shard'],
   since: '1.0.0',
-  summary: 'Answers the values of several keys; alone, all as they are at one moment.',
+  summary: 'Returns the values of several keys; atomically on a lone node.',
   complexity: 'O(N)',
   syntax: 'key ...',
   run(session): void {

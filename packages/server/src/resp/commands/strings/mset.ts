@@ -7,12 +7,11 @@ import type { Row } from '../../table/row.ts';
 const mset: Row = {
   name: 'mset',
   writes: true,
-  arity: -3,
   flags: ['denyoom'],
-  keySpecs: [{ flags: ['OW', 'update'], first: 1, last: -1, step: 2 }],
+  keySpecs: [{ flags: ['OW', 'update'], last: -1, step: 2 }],
   tips: ['request_policy:multi_shard', 'response_policy:all_succeeded'],
   since: '1.0.1',
-  summary: 'Sets several keys: alone, all or none; on a ring each by itself.',
+  summary: 'Sets several keys: atomically on a lone node, and within one slot on a ring.',
   complexity: 'O(N)',
   syntax: '{key value} ...',
   run(session): void {
@@ -42,10 +41,9 @@ export function requirePairSizes(session: Session): void {
 const msetnx: Row = {
   ...mset,
   name: 'msetnx',
-  keySpecs: [{ flags: ['OW', 'insert'], first: 1, last: -1, step: 2 }],
+  keySpecs: [{ flags: ['OW', 'insert'], last: -1, step: 2 }],
   tips: ['request_policy:multi_shard', 'response_policy:agg_min'],
-  since: '1.0.1',
-  summary: 'Sets several keys, if none of them is there.',
+  summary: 'Sets several keys if none of them exists.',
   run(session): void {
     const { args, reply } = session;
     if (args.count % 2 === 0) return reply.error(wrongArity(msetnx));

@@ -1,18 +1,17 @@
 /** GETRANGE, SETRANGE and APPEND: parts of a value. */
-import { copyBytes } from '@torc/base/bytes';
 import { NOT_AN_INTEGER } from '../../command.ts';
 import { clampToSafe } from '../../values/int64.ts';
-import { updateKey, requireSizes, KEEP, WRITE, readKey } from '../../key-access.ts';
+import { readKey } from '../../key-access.ts';
 import type { Session } from '../../session.ts';
 import type { Row } from '../../table/row.ts';
+import { paddedCopy, readLength, rewrite } from '../../values/rewrite.ts';
 
 const getrange: Row = {
   name: 'getrange',
-  arity: 4,
   flags: ['readonly'],
-  keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['RO', 'access'] }],
   since: '2.4.0',
-  summary: 'Answers a part of a value.',
+  summary: 'Returns a part of a value.',
   complexity: 'O(N)',
   syntax: 'key start:integer end:integer',
   run: answerRange,
@@ -22,7 +21,7 @@ const substr: Row = {
   ...getrange,
   name: 'substr',
   since: '1.0.0',
-  summary: 'Answers a part of a value: the old name of GETRANGE.',
+  summary: 'Returns a part of a value: the old name of GETRANGE.',
 };
 
 /** Beyond this Redis speaks of its own limit; Torc's own is lower, and named where it is met. */
@@ -32,11 +31,10 @@ const REDIS_MOST_BYTES = 512 * 1024 * 1024;
 const setrange: Row = {
   name: 'setrange',
   writes: true,
-  arity: 4,
   flags: ['denyoom'],
-  keySpecs: [{ flags: ['RW', 'update'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['RW', 'update'] }],
   since: '2.2.0',
-  summary: 'Writes over a part of a value and answers its length.',
+  summary: 'Overwrites a part of a value and returns the new length.',
   syntax: 'key offset:integer value',
   run(session): void {
     const { args, reply } = session;
@@ -44,60 +42,38 @@ const setrange: Row = {
     if (offset === undefined) return reply.error(NOT_AN_INTEGER);
     if (offset < 0) return reply.error('ERR offset is out of range');
     const at = clampToSafe(offset);
-    const start = args.starts[3] as number;
-    const written = (args.ends[3] as number) - start;
-    let length = 0;
-    let isTooLong = false;
-    updateKey(session, 1, (current, next) => {
-      const before = current.live ? current.valueEnd - current.valueStart : 0;
-      length = before;
-      if (written === 0) return KEEP;
-      isTooLong = at + written > REDIS_MOST_BYTES;
-      if (isTooLong) return KEEP;
-      length = Math.max(before, at + written);
-      requireSizes(session, 1, length);
-      const value = new Uint8Array(length);
-      if (before > 0) copyBytes(current.bytes, current.valueStart, current.valueEnd, value, 0);
-      copyBytes(args.bytes, start, start + written, value, at);
-      next.value(value, 0, length, current.live ? current.expiresAtMs : 0);
-      return WRITE;
-    });
-    if (isTooLong) reply.error('ERR string exceeds maximum allowed size (proto-max-bulk-len)');
-    else reply.integer(length);
+    const part = args.bytes.subarray(args.starts[3], args.ends[3]);
+    const before = readLength(session);
+    if (part.length === 0) return reply.integer(before);
+    if (at + part.length > REDIS_MOST_BYTES) {
+      return reply.error('ERR string exceeds maximum allowed size (proto-max-bulk-len)');
+    }
+    writePart(session, part, at, before);
   },
 };
 
 const append: Row = {
   name: 'append',
   writes: true,
-  arity: 3,
   flags: ['denyoom', 'fast'],
-  keySpecs: [{ flags: ['RW', 'insert'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['RW', 'insert'] }],
   since: '2.0.0',
-  summary: 'Adds bytes to the end of a value and answers its length.',
+  summary: 'Appends to a value and returns the new length.',
   syntax: 'key value',
   run(session): void {
-    const { args, reply } = session;
-    const start = args.starts[2] as number;
-    const added = (args.ends[2] as number) - start;
-    let length = 0;
-    updateKey(session, 1, (current, next) => {
-      const before = current.live ? current.valueEnd - current.valueStart : 0;
-      length = before + added;
-      if (before === 0) {
-        next.value(args.bytes, start, start + added, current.live ? current.expiresAtMs : 0);
-        return WRITE;
-      }
-      requireSizes(session, 1, length);
-      const value = new Uint8Array(length);
-      copyBytes(current.bytes, current.valueStart, current.valueEnd, value, 0);
-      copyBytes(args.bytes, start, start + added, value, before);
-      next.value(value, 0, length, current.expiresAtMs);
-      return WRITE;
-    });
-    reply.integer(length);
+    const { bytes, starts, ends } = session.args;
+    const before = readLength(session);
+    writePart(session, bytes.subarray(starts[2], ends[2]), before, before);
   },
 };
+
+/** Writes `part` into the value that was just read, which has `before` bytes, and replies with the new length. */
+function writePart(session: Session, part: Uint8Array, at: number, before: number): void {
+  const value = paddedCopy(session, Math.max(before, at + part.length));
+  value.set(part, at);
+  rewrite(session, value);
+  session.reply.integer(value.length);
+}
 
 /** Answers the bytes of argument 1 from argument 2 to argument 3, both included; negative ones count from the end. */
 function answerRange(session: Session): void {

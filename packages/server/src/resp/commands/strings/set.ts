@@ -12,20 +12,12 @@ const options = new StringOptions();
 const set: Row = {
   name: 'set',
   writes: true,
-  arity: -3,
   flags: ['denyoom'],
   keySpecs: [
-    {
-      flags: ['RW', 'access', 'update', 'variable_flags'],
-      first: 1,
-      last: 0,
-      step: 1,
-      notes: 'RW and ACCESS due to the optional `GET` argument',
-    },
+    { flags: ['RW', 'access', 'update', 'variable_flags'], notes: 'RW and ACCESS due to the optional `GET` argument' },
   ],
   since: '1.0.0',
-  summary:
-    'Sets a key: if asked only when it is (XX) or is not (NX) there, answering what it was (GET), and when it expires.',
+  summary: 'Sets a key, optionally with a condition (NX, XX) or an expiry; GET returns the old value.',
   syntax:
     'key value [NX | XX] [GET] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time | KEEPTTL]',
   run(session): void {
@@ -64,11 +56,10 @@ function perform(session: Session, expiresAtMs: number): void {
 const setnx: Row = {
   name: 'setnx',
   writes: true,
-  arity: 3,
   flags: ['denyoom', 'fast'],
-  keySpecs: [{ flags: ['OW', 'insert'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['OW', 'insert'] }],
   since: '1.0.0',
-  summary: 'Sets a key if it is not there.',
+  summary: 'Sets a key if it does not exist.',
   syntax: 'key value',
   run(session): void {
     const { args, reply } = session;
@@ -84,11 +75,10 @@ const setnx: Row = {
 const setex: Row = {
   name: 'setex',
   writes: true,
-  arity: 4,
   flags: ['denyoom'],
-  keySpecs: [{ flags: ['OW', 'update'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['OW', 'update'] }],
   since: '2.0.0',
-  summary: 'Sets a key that expires in so many seconds.',
+  summary: 'Sets a key with a time to live in seconds.',
   syntax: 'key seconds:integer value',
   run: (session) => setExpiring(session, 'ex', 'setex'),
 };
@@ -97,7 +87,7 @@ const psetex: Row = {
   ...setex,
   name: 'psetex',
   since: '2.6.0',
-  summary: 'Sets a key that expires in so many milliseconds.',
+  summary: 'Sets a key with a time to live in milliseconds.',
   syntax: 'key milliseconds:integer value',
   run: (session) => setExpiring(session, 'px', 'psetex'),
 };
@@ -114,11 +104,10 @@ function setExpiring(session: Session, unit: ExpiryOption, name: string): void {
 const getset: Row = {
   name: 'getset',
   writes: true,
-  arity: 3,
   flags: ['denyoom', 'fast'],
-  keySpecs: [{ flags: ['RW', 'access', 'update'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['RW', 'access', 'update'] }],
   since: '1.0.0',
-  summary: 'Sets a key and answers what it was. Its expiry ends.',
+  summary: 'Sets a key, removes its expiry and returns the old value.',
   syntax: 'key value',
   run(session): void {
     const { args, reply } = session;

@@ -8,20 +8,17 @@ import type { Row } from '../../table/row.ts';
 
 export const torcExplain: Row = {
   name: 'torc.explain',
-  arity: -2,
   flags: ['readonly'],
-  keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['RO', 'access'] }],
   group: 'generic',
   since: '0.1.0',
-  summary: 'Tells, line by line, where a read looks for a key, what it finds there, and what that costs.',
+  summary: 'Traces a read of a key: where it looks, what it finds, and the cost.',
   syntax: 'key [LEVEL level]',
   run(session): void {
     const { args, node, reply } = session;
     const level = askedLevel(session, 2);
     if (typeof level === 'object') return reply.error(level.problem);
-    const lines = node.explain(session.db, args.bytes, args.starts[1] as number, args.ends[1] as number);
-    reply.array(lines.length);
-    for (const line of lines) reply.text(line);
+    reply.value(node.explain(session.db, args.bytes, args.starts[1] as number, args.ends[1] as number));
   },
   async onRing(session, ring) {
     const level = askedLevel(session, 2);
@@ -30,11 +27,7 @@ export const torcExplain: Row = {
     const key = session.copy(1);
     const here = await explainHere(node, db, key);
     const lines = await ring.explain(db, key, level);
-    return (reply) => {
-      reply.array(lines.length + here.length);
-      for (const line of lines) reply.text(line);
-      for (const line of here) reply.text(`here: ${line}`);
-    };
+    return (reply) => reply.value([...lines, ...here.map((line) => `here: ${line}`)]);
   },
 };
 

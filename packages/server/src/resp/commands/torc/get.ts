@@ -7,13 +7,12 @@ import type { Row } from '../../table/row.ts';
 
 export const torcGet: Row = {
   name: 'torc.get',
-  arity: -2,
   flags: ['readonly'],
-  keySpecs: [{ flags: ['RO', 'access'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['RO', 'access'] }],
   group: 'string',
   since: '0.1.0',
   summary:
-    'Answers a context for TORC.PUT, then every value that the bucket answers: none, one, or siblings. With MET, `linearizable` or `eventual` comes first.',
+    'Returns a context for TORC.PUT, then the value or its siblings. With MET, `linearizable` or `eventual` comes first.',
   syntax: 'key [LEVEL level] [MET]',
   run(session): void {
     const { db, node, reply } = session;

@@ -8,10 +8,9 @@ const MOST_CHARS = 1024;
 
 export const torcJoin: Row = {
   name: 'torc.join',
-  arity: 2,
   flags: ['stale'],
   since: '0.1.0',
-  summary: 'Answers the list of members, as JSON, to a node that stands in it; torc start --join asks this.',
+  summary: 'Returns the list of members as JSON, to a listed node; used by torc start --join.',
   complexity: 'O(M) with M members',
   syntax: 'member',
   run(session): void {

@@ -8,12 +8,11 @@ import type { Row } from '../../table/row.ts';
 
 export const torcLevel: Row = {
   name: 'torc.level',
-  arity: -1,
   flags: ['fast'],
   group: 'connection',
   since: '0.1.0',
   comesAfterAll: true,
-  summary: 'Sets the levels of this connection, and answers them.',
+  summary: 'Sets the levels of this connection, and returns them.',
   syntax: '[READ level] [WRITE level]',
   run(session): void {
     // Clients of ec3adf9 know a lone node by this error. Without it they leave the address that they were given for the
@@ -22,9 +21,7 @@ export const torcLevel: Row = {
     const { reply } = session;
     const problem = setLevels(session);
     if (problem !== undefined) return reply.error(problem);
-    const { readLevel, writeLevel } = session;
-    reply.map(2);
-    for (const text of ['read', levelText(readLevel), 'write', levelText(writeLevel)]) reply.text(text);
+    reply.value({ read: levelText(session.readLevel), write: levelText(session.writeLevel) });
   },
 };
 

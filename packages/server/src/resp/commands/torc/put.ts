@@ -2,9 +2,7 @@
 import { CodecError } from '@torc/base/errors';
 import { decodeVector } from '@torc/base/record/vector-codec';
 import { MAX_ID_BYTES } from '@torc/base/record/codec';
-import { type Dot, stampAt } from '@torc/base/record/dot';
-import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { TorcNode } from '@torc/node/node';
+import { stampAt } from '@torc/base/record/dot';
 import type { Level } from '@torc/base/level';
 import { type VersionVector, highestStamp } from '@torc/base/record/version-vector';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../command.ts';
@@ -14,7 +12,7 @@ import { askedMet, possibleLevelOf } from '../../ring/level-of.ts';
 import type { Session } from '../../session.ts';
 import { waitForWrite } from '../../key-access.ts';
 import type { Row } from '../../table/row.ts';
-import { dotText, writeReplicas } from './names.ts';
+import { dotText, memberNames } from './names.ts';
 import { recordHere } from '../../ring/record-here.ts';
 
 /** Ten years. Published in `docs/operating/limits.md`. */
@@ -23,13 +21,12 @@ const MOST_AHEAD_MS = 3652 * 86_400_000;
 export const torcPut: Row = {
   name: 'torc.put',
   writes: true,
-  arity: -3,
   flags: ['denyoom'],
-  keySpecs: [{ flags: ['RW', 'update'], first: 1, last: 0, step: 1 }],
+  keySpecs: [{ flags: ['RW', 'update'] }],
   group: 'string',
   since: '0.1.0',
   summary:
-    'Writes a value that supersedes what its context covers; answers its dot and the replicas known to hold it; with MET also whether it is `linearizable` or `eventual`.',
+    'Replaces the versions that the context covers, and returns the dot and the replicas known to hold the write. MET adds `linearizable` or `eventual`.',
   syntax:
     'key value [CONTEXT hex] [ID id] [LEVEL level] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time] [MET]',
   run(session): void {
@@ -42,27 +39,16 @@ export const torcPut: Row = {
     keyspace.write(db, args.bytes, args.starts[1] as number, args.ends[1] as number, next, context);
     waitForWrite(session);
     const { actor } = node.identity;
-    const dot = { actor, stamp: keyspace.lastStamp };
-    answer(reply, node, dot, [actor], met);
-    session.heldBy = (later, actors) => answer(later, node, dot, actors, met);
+    const dot = dotText(node, { actor, stamp: keyspace.lastStamp });
+    session.heldBy = (into, actors) => {
+      // Field by field: this is the library's write path, and `value` allocates for each field of a map.
+      into.map(met === undefined ? 2 : 3);
+      for (const item of ['dot', dot, 'homes', memberNames(node, actors)]) into.value(item);
+      if (met !== undefined) for (const item of ['met', met]) into.text(item);
+    };
+    session.heldBy(reply, [actor]);
   },
 };
-
-function answer(
-  reply: ReplyBuffer,
-  node: TorcNode,
-  dot: Dot,
-  replicas: readonly number[],
-  met: string | undefined,
-): void {
-  reply.map(met === undefined ? 2 : 3);
-  reply.text('dot');
-  reply.text(dotText(node, dot));
-  writeReplicas(reply, node, replicas);
-  if (met === undefined) return;
-  reply.text('met');
-  reply.text(met);
-}
 
 interface Options {
   /** ms since 1970; 0 means never. */

@@ -8,7 +8,6 @@ const MOST_CHARS = 100_000;
 
 export const torcRecover: Row = {
   name: 'torc.recover',
-  arity: -1,
   flags: ['admin', 'stale'],
   since: '0.1.0',
   summary:

@@ -4,10 +4,9 @@ import type { Row } from '../../table/row.ts';
 
 export const torcStatus: Row = {
   name: 'torc.status',
-  arity: 1,
   flags: ['stale'],
   since: '0.1.0',
-  summary: 'Answers figures of this node and, on a ring, members, replicas and exchanges as it sees them; as JSON.',
+  summary: 'Returns the status of this node and its view of the ring, as JSON.',
   complexity: 'O(M) with M members',
   run({ reply, node, info, host }): void {
     reply.verbatim(JSON.stringify(statusOf(node, info, host)));

@@ -7,10 +7,9 @@ import type { Row } from '../../table/row.ts';
 
 export const exec: Row = {
   name: 'exec',
-  arity: 1,
   flags: ['noscript', 'loading', 'stale', 'skip_slowlog'],
   since: '1.2.0',
-  summary: 'Runs what was queued since MULTI: all at once, or nothing when a watched key has changed.',
+  summary: 'Runs the queued commands atomically, unless a watched key has changed.',
   complexity: 'Depends on commands in the transaction',
   comesAfterAll: true,
   places: (session) => session.transaction?.places(session) ?? [],

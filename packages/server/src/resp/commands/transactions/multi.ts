@@ -4,7 +4,6 @@ import type { Row } from '../../table/row.ts';
 
 const multi: Row = {
   name: 'multi',
-  arity: 1,
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
   since: '1.2.0',
   summary: 'Begins a transaction.',
@@ -19,10 +18,9 @@ const multi: Row = {
 
 const discard: Row = {
   name: 'discard',
-  arity: 1,
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
   since: '2.0.0',
-  summary: 'Forgets what was queued since MULTI, and what was watched.',
+  summary: 'Discards the queued commands and stops watching keys.',
   complexity: 'O(N)',
   run(session): void {
     if (session.transaction?.isOpen !== true) return session.reply.error('ERR DISCARD without MULTI');

@@ -7,9 +7,8 @@ export const TOO_MANY_WATCHED: string = `ERR a connection watches at most ${MOST
 
 const watch: Row = {
   name: 'watch',
-  arity: -2,
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
-  keySpecs: [{ flags: ['RO'], first: 1, last: -1, step: 1 }],
+  keySpecs: [{ flags: ['RO'], last: -1 }],
   since: '2.2.0',
   summary: 'Watches keys for changes until EXEC.',
   syntax: 'key ...',
@@ -30,10 +29,9 @@ const watch: Row = {
 
 const unwatch: Row = {
   name: 'unwatch',
-  arity: 1,
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
   since: '2.2.0',
-  summary: 'Forgets the keys that are watched.',
+  summary: 'Stops watching all keys.',
   run(session): void {
     const { transaction } = session;
     if (transaction?.isOpen === false) endTransaction(session);
