@@ -50,7 +50,7 @@ export interface Copies {
   readonly batch: number;
   /** Puts changes in place. `at` is what a start needs to find them again in the log. */
   put(partition: number, changes: Changes, at: Position): void;
-  /** As `put` for each entry. */
+  /** As `put` for each entry, in copies that are level with the leader's. */
   putAll(entries: Entries, positionIn: (partition: number) => Position): void;
   /** Writes the keys of the changes in `[start, end)` from `at` on, as far as they fit. Answers where they would end. */
   copyKeys(changes: DataView, start: number, end: number, into: KeyRoom, at: number): number;

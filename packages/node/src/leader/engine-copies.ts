@@ -130,7 +130,8 @@ export class EngineCopies implements Copies {
 
   putAll(entries: Entries): void {
     this.#marks.putsEntries();
-    if (!this.#records.put(entries.changes)) this.spoiled.push(...unpack(entries).map(({ partition }) => partition));
+    if (!this.#records.put(entries.changes, true))
+      this.spoiled.push(...unpack(entries).map(({ partition }) => partition));
   }
 
   eachKey(lists: readonly Keys[]): Keys[] {

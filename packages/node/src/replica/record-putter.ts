@@ -7,6 +7,7 @@ import { copyWords, wordsOf } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { encodeRecord } from '@torc/base/record/codec';
 import { winnerIsTombstone, winnerStamp } from '@torc/base/record/single';
+import { ADDS_VALUE } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import { type EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { FROM_ACTIVE, RecordView } from '@torc/storage/read/record-view';
@@ -36,8 +37,11 @@ export class RecordPutter {
     this.#engine = engine;
   }
 
-  /** The record `[start, end)` is the key's from now on. Throws `NEEDS_LOAD` where `Engine.read` does: so within `withLoaded`. */
-  put(key: EngineKey, from: Uint8Array, start: number, end: number): void {
+  /**
+   * The record `[start, end)` is the key's from now on. `knownChange`: its effect on the number of values. Without that
+   * the old record is read, which throws `NEEDS_LOAD` where `Engine.read` does: so within `withLoaded`.
+   */
+  put(key: EngineKey, from: Uint8Array, start: number, end: number, knownChange?: number): void {
     const engine = this.#engine;
     if (from !== this.#from) {
       this.#from = from;
@@ -46,8 +50,8 @@ export class RecordPutter {
     const isLogEntry = key.bytes === from && key.end === start && key.start >= KEY_PREFIX_BYTES;
     if (isLogEntry && engine.overwrite(key, this.#words, end)) return;
     const view = this.#view;
-    const found = this.#find(key) === true;
-    const change = this.#changeOf(key, found, !winnerIsTombstone(from, start));
+    if (knownChange !== undefined) view.assume(engine.memtable.find(key), knownChange === ADDS_VALUE ? 0 : end - start);
+    const change = knownChange ?? this.#changeOf(key, this.#find(key) === true, !winnerIsTombstone(from, start));
     const ref = engine.stage(key, view, end - start, view.from === FROM_ACTIVE);
     const { memtable } = engine;
     copyWords(this.#words, start, end, memtable.wordsOf(ref), memtable.recordAt(ref));

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { changesIn } from '@torc/cluster/leader/changes';
+import { pack } from '@torc/cluster/leader/entries';
 import { asciiBytes } from '@torc/base/bytes';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
 import { ChangeReader, ChangeWriter } from '../../src/leader/copies/change-list.ts';
@@ -41,6 +42,26 @@ test('what a command wrote is there elsewhere, value, count and all', async () =
   follower.copies.put(partitionOf('k'), leader.write('k', undefined), at(2));
   assert.equal(follower.value('k'), undefined);
   assert.equal(follower.count(), 0);
+});
+
+test('a level follower reads no record for a frame, and still counts right and shows nothing old', async (t) => {
+  const [leader, follower] = [await new CopiesWorld(1).open(), await new CopiesWorld(2).open()];
+  const write = (key: string, value?: string): void =>
+    follower.copies.putAll(pack([{ partition: partitionOf(key), changes: leader.write(key, value) }]));
+  const values = (): unknown[] => ['changed', 'deleted', 'revived', 'new'].map((key) => follower.value(key));
+  for (const key of ['changed', 'deleted', 'revived']) write(key, 'old');
+  write('revived');
+  await follower.flush();
+  await follower.restart();
+  assert.deepEqual(values(), ['old', 'old', undefined, undefined]);
+  const reads = t.mock.method(follower.parts.engine, 'readForWrite');
+  for (const key of ['changed', 'revived', 'new']) write(key, 'young');
+  write('deleted');
+  assert.equal(reads.mock.callCount(), 0);
+  await follower.flush();
+  follower.parts.engine.parts.memtables.letKeptGo();
+  assert.deepEqual(values(), ['young', undefined, 'young', 'young']);
+  assert.equal(follower.count(), 3);
 });
 
 test('a batch that is written in the middle of a command takes nothing away from what the command wrote', async () => {

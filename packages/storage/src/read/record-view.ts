@@ -26,6 +26,17 @@ export class RecordView {
   /** The batch that an answer from this, present or absent, waits for; 0 when what it rests on is durable. */
   pendingBatch = 0;
 
+  /**
+   * In place of a read, for a write that needs none. Without an entry in the active memtable, the key is taken to have
+   * so many bytes in tables: the write then clears the record cache of it, and counts them as garbage.
+   */
+  assume(ref: number, recordBytes: number): void {
+    this.clear();
+    this.ref = ref;
+    this.from = ref === 0 ? FROM_TABLES : FROM_ACTIVE;
+    this.end = recordBytes;
+  }
+
   clear(): void {
     this.bytes = NO_BYTES;
     this.start = 0;

@@ -23,6 +23,8 @@ export class ChangeReader {
   /** The record stands behind the key: none where the key is absent. Of a range: its end. */
   end = 0;
   isRange = false;
+  /** Of an entry from a log: its effect on the number of values there. */
+  change = 0;
 
   constructor(bytes: Uint8Array) {
     this.bytes = bytes;
@@ -38,6 +40,7 @@ export class ChangeReader {
     if (at + ENTRY_HEADER_BYTES > bytes.length) throw new CodecError('changes end within an entry');
     const head = readU32(bytes, at);
     this.isRange = ((head >>> 24) & 0x0f) === RANGE;
+    this.change = head >>> 28;
     this.keyStart = at + ENTRY_HEADER_BYTES;
     this.keyEnd = this.keyStart + (head & 0xffffff);
     this.end = this.keyEnd + readU32(bytes, at + 4);

@@ -29,10 +29,13 @@ export class PartitionRecords {
     this.#loads = loads;
   }
 
-  /** False: a range that they replace has a damaged block, and only some of them are in place. */
-  put(changes: Changes): boolean {
+  /**
+   * False: a range that they replace has a damaged block, and only some of them are in place. `isLevel`: they come from
+   * the log of a copy that had the same records, and say what they replace, so no table is read.
+   */
+  put(changes: Changes, isLevel = false): boolean {
     try {
-      this.#engine.withLoaded(() => this.#put(changes));
+      this.#engine.withLoaded(() => this.#put(changes, isLevel));
       return true;
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
@@ -40,7 +43,7 @@ export class PartitionRecords {
     }
   }
 
-  #put(changes: Changes): void {
+  #put(changes: Changes, isLevel: boolean): void {
     const reader = new ChangeReader(changes);
     const scout = new ChangeReader(changes);
     for (let count = this.#fetch(scout); count > 0; count = this.#fetch(scout)) {
@@ -50,7 +53,7 @@ export class PartitionRecords {
         if (reader.isRange) {
           this.#clear({ from: changes.subarray(keyStart, keyEnd), to: changes.subarray(keyEnd, end) }, changes);
         } else if (reader.isAbsent) this.#putter.putAbsent(key);
-        else this.#putter.put(key, changes, keyEnd, end);
+        else this.#putter.put(key, changes, keyEnd, end, isLevel ? reader.change : undefined);
       }
     }
   }
