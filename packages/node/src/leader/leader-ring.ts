@@ -21,7 +21,7 @@ import type { Level } from '@torc/base/level';
 import type { NodeParts } from '../node.ts';
 import type { Deadlines } from '../time/deadlines.ts';
 import { rejected, type Rejected } from '../outcome.ts';
-import type { Peers } from '../peers/peers.ts';
+import { LEAD_ROOM, type Peers } from '../peers/peers.ts';
 import type { RequestCounts } from '../routing/request-counts.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import type { PlacementRequests } from '../membership/placement-requests.ts';
@@ -44,9 +44,6 @@ const AGAIN_MS = 100;
 
 /** A lost disk counts its starts anew, but under a higher epoch. Streams are named by both, so the newer name is higher. */
 const BOOTS_PER_EPOCH = 2 ** 20;
-
-/** Messages are written here one after the other: sending copies them at once. */
-const SCRATCH = new Uint8Array(512 * 1024);
 
 export interface LeaderRingParts {
   readonly clock: Clock;
@@ -356,7 +353,7 @@ export class LeaderRing implements LeaderApi {
     const { peers } = this.#parts;
     // A later, smaller frame of a stream that ended just now might fit the queue, behind a hole.
     if (message.type === 'frame' && this.#streams.has(to)) return;
-    const lead = { kind: 'lead', stamp: this.#node.stamps.last, body: encodeLeader(message, SCRATCH) } as const;
+    const lead = { kind: 'lead', stamp: this.#node.stamps.last, body: encodeLeader(message, LEAD_ROOM) } as const;
     if (message.type === 'ack') peers.sendBack(to, lead);
     // A stream has no hole: where a frame does not fit the queue, a new one begins.
     else if (!peers.send(to, lead) && message.type === 'frame' && peers.isConnected(to)) {

@@ -10,7 +10,7 @@ import type { Connection, ConnectionHandler, Transport } from '@torc/base/ports/
 import { CodecError } from '@torc/base/errors';
 import type { Detector } from '@torc/cluster/failure/detector';
 import { runAside } from '@torc/storage/run-aside';
-import { encodeMessageInto, messageBytes } from '@torc/wire/peer/codec';
+import { encodeMessageInto, LEAD_BODY_AT, messageBytes } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { Deadlines } from '../time/deadlines.ts';
@@ -40,6 +40,9 @@ const MOST_WAITING = 16_384;
 
 /** Messages of usual length are written here one after the other: sending copies them at once. */
 const OUT = new Uint8Array(512 * 1024);
+
+/** The body of a `lead` message that is written here, right before it is sent, stands in its place already. */
+export const LEAD_ROOM: Uint8Array = OUT.subarray(LEAD_BODY_AT);
 
 export interface PeersPorts {
   readonly clock: Clock;

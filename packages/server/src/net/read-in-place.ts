@@ -8,7 +8,7 @@
  */
 import { Socket, type OnReadOpts, type SocketConstructorOpts } from 'node:net';
 
-const READ_BYTES = 64 * 1024;
+export const READ_BYTES: number = 64 * 1024;
 
 /** What is read is consumed, or copied, before the next read: one thread reads one connection after the other. */
 const shared: Uint8Array = new Uint8Array(READ_BYTES);

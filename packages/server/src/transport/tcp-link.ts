@@ -1,12 +1,15 @@
 /** A link over a socket of the system. */
 import type { Clock } from '@torc/base/ports/clock';
 import { connect, type Socket } from 'node:net';
-import { sharedReads } from '../net/read-in-place.ts';
+import { READ_BYTES, sharedReads } from '../net/read-in-place.ts';
 import { writeNow } from '../net/write-now.ts';
 import type { ByteLink, LinkEnd, LinkEvents } from './link.ts';
 
 /** How long the other side may take to let go once this one has finished. */
 const LINGER_MS = 1000;
+
+/** The runtime reads on while reads are full, up to 2 MiB. A link that has taken so long in a turn waits for the next. */
+const SHARE_MS = 3;
 
 export interface HostPort {
   readonly host: string;
@@ -19,6 +22,8 @@ export class TcpLink implements ByteLink {
   readonly #target: HostPort | undefined;
   #socket: Socket | undefined;
   #events: LinkEvents | undefined;
+  /** When the first full read of this turn came. */
+  #busySinceMs: number | undefined;
 
   private constructor(clock: Clock, socket: Socket | undefined, target: HostPort | undefined) {
     this.#clock = clock;
@@ -80,6 +85,18 @@ export class TcpLink implements ByteLink {
     this.#attach(this.#socket);
   }
 
+  #takeShare(socket: Socket, bytes: Uint8Array): void {
+    if (this.#busySinceMs === undefined) {
+      this.#busySinceMs = this.#clock.monotonicMs();
+      this.#clock.onTurnEnd(() => {
+        this.#busySinceMs = undefined;
+        if (socket.isPaused()) socket.resume();
+      });
+    }
+    this.#events?.data(bytes);
+    if (this.#clock.monotonicMs() - this.#busySinceMs >= SHARE_MS) socket.pause();
+  }
+
   #attach(socket: Socket): void {
     let how: LinkEnd = 'broken';
     const end = (): void => {
@@ -90,7 +107,9 @@ export class TcpLink implements ByteLink {
     };
     socket.setNoDelay(true);
     socket.on('data', (chunk: Uint8Array, length: number = chunk.length) => {
-      this.#events?.data(new Uint8Array(chunk.buffer, chunk.byteOffset, length));
+      const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, length);
+      if (length < READ_BYTES) this.#events?.data(bytes);
+      else this.#takeShare(socket, bytes);
     });
     socket.on('error', (error: NodeJS.ErrnoException) => {
       if (error.syscall !== 'connect') return;

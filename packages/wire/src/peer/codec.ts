@@ -27,6 +27,9 @@ const VERSION = 1;
 /** Version, kind, stamp. */
 const HEAD_BYTES = 10;
 
+/** Where the body of a `lead` message begins, behind its length. */
+export const LEAD_BODY_AT: number = HEAD_BYTES + 4;
+
 /** The numbers 1 to 4, 6, 7 and 11 to 13 belong to earlier releases and are never used again. */
 const FORMS: { readonly [K in PeerMessage['kind']]: MessageForm<Extract<PeerMessage, { kind: K }>> } = {
   fetch: fetchForm,

@@ -5,7 +5,7 @@
  */
 import type { RespLimits } from './limits.ts';
 
-export const SCOUT_COMMANDS = 16;
+export const SCOUT_COMMANDS = 64;
 
 /** Commands with more arguments are left to the decoder. */
 export const SCOUT_ARGS = 4;
