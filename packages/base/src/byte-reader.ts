@@ -71,6 +71,14 @@ export class ByteReader {
     return readF64(this.bytes, this.take(8));
   }
 
+  /** The item whose index, counted from `first`, stands in the next byte. */
+  choice<T>(list: readonly T[], what: string, first = 0): T {
+    const index = this.u8();
+    const found = list[index - first];
+    if (found === undefined) throw this.error(`unknown ${what} ${index}`);
+    return found;
+  }
+
   /** A part of the bytes, not a copy. */
   raw(length: number): Uint8Array {
     const at = this.take(length);

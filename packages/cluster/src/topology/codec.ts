@@ -4,9 +4,11 @@
  *
  * Little-endian. A replica names its node by its place in the list of members, which makes it two bytes.
  */
+import { ByteReader } from '@torc/base/byte-reader';
+import { ByteWriter } from '@torc/base/byte-writer';
+import { asciiBytes, printableText, readU32 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import { CodecError } from '@torc/base/errors';
-import { DocumentReader, DocumentWriter } from './document-cursor.ts';
 import { faultsOf } from './faults.ts';
 import { LIMITS } from './limits.ts';
 import type {
@@ -33,14 +35,14 @@ const RULES: readonly Bucket['conflict'][] = ['latest', 'siblings'];
 
 /** `topology` has to be sound (`checked`). */
 export function encodeTopology(topology: Topology): Uint8Array {
-  const writer = new DocumentWriter();
-  writer.ascii(MAGIC);
+  const writer = new ByteWriter(4096);
+  writer.raw(asciiBytes(MAGIC));
   writer.u8(VERSION);
   writer.u8(topology.partitionBits);
   writer.u16(topology.formatNumber);
   writer.u53(topology.epoch);
   writer.u32(topology.nextActor);
-  writer.name(topology.clusterId);
+  writeName(writer, topology.clusterId);
   writer.u16(topology.members.length);
   for (const member of topology.members) writeMember(writer, member);
   writer.u8(topology.voters.length);
@@ -53,7 +55,7 @@ export function encodeTopology(topology: Topology): Uint8Array {
     writer.u16(db);
     writer.u8(RULES.indexOf(conflict));
     writer.u8(topology.classes.findIndex((one) => one.name === placementClass));
-    writer.name(name);
+    writeName(writer, name);
   }
   writer.u32(crc32c(writer.bytes, 0, writer.end));
   return writer.bytes.slice(0, writer.end);
@@ -62,11 +64,12 @@ export function encodeTopology(topology: Topology): Uint8Array {
 /** Throws a `CodecError`. Keeps nothing of `bytes`. */
 export function decodeTopology(bytes: Uint8Array): Topology {
   if (bytes.length < MAGIC.length + 1 + CRC_BYTES) throw new CodecError(`a topology of ${bytes.length} bytes`);
-  const reader = new DocumentReader(bytes, bytes.length - CRC_BYTES);
-  if (reader.ascii(MAGIC.length) !== MAGIC) throw new CodecError('no topology: it does not begin with TORCTOPO');
+  const reader = new ByteReader('a topology', bytes, 0, bytes.length - CRC_BYTES);
+  if (printableText(reader.raw(MAGIC.length)) !== MAGIC)
+    throw new CodecError('no topology: it does not begin with TORCTOPO');
   const version = reader.u8();
   if (version !== VERSION) throw new CodecError(`a topology of version ${version}; version ${VERSION} is known here`);
-  const sum = new DocumentReader(bytes.subarray(bytes.length - CRC_BYTES), CRC_BYTES).u32();
+  const sum = readU32(bytes, bytes.length - CRC_BYTES);
   if (sum !== crc32c(bytes, 0, bytes.length - CRC_BYTES)) throw new CodecError('a topology whose checksum is wrong');
   const topology = readBody(reader);
   if (!reader.isDone) throw new CodecError(`a topology with bytes too many at byte ${reader.at}`);
@@ -75,12 +78,12 @@ export function decodeTopology(bytes: Uint8Array): Topology {
   return topology;
 }
 
-function readBody(reader: DocumentReader): Topology {
+function readBody(reader: ByteReader): Topology {
   const partitionBits = reader.u8();
   const formatNumber = reader.u16();
   const epoch = reader.u53();
   const nextActor = reader.u32();
-  const clusterId = reader.name();
+  const clusterId = readName(reader);
   const members = readList(reader, reader.u16(), () => readMember(reader));
   const voters = readList(reader, reader.u8(), () => reader.u32());
   const classes = readList(reader, reader.u8(), () => readClass(reader, partitionBits, members));
@@ -88,26 +91,27 @@ function readBody(reader: DocumentReader): Topology {
   return { clusterId, formatNumber, epoch, partitionBits, nextActor, members, voters, classes, buckets };
 }
 
-function writeMember(writer: DocumentWriter, { actor, weight, state, id, host, rack, dc }: Member): void {
+function writeMember(writer: ByteWriter, { actor, weight, state, id, host, rack, dc }: Member): void {
   writer.u32(actor);
   writer.u16(weight);
   writer.u8(STATES.indexOf(state));
-  for (const name of [id, host, rack, dc]) writer.name(name);
+  for (const name of [id, host, rack, dc]) writeName(writer, name);
 }
 
-function readMember(reader: DocumentReader): Member {
+function readMember(reader: ByteReader): Member {
   const actor = reader.u32();
   const weight = reader.u16();
-  const state = reader.oneOf(STATES);
-  return { actor, weight, state, id: reader.name(), host: reader.name(), rack: reader.name(), dc: reader.name() };
+  const state = reader.choice(STATES, 'state');
+  const id = readName(reader);
+  return { actor, weight, state, id, host: readName(reader), rack: readName(reader), dc: readName(reader) };
 }
 
-function writeClass(writer: DocumentWriter, placed: PlacedClass, places: ReadonlyMap<number, number>): void {
-  writer.name(placed.name);
+function writeClass(writer: ByteWriter, placed: PlacedClass, places: ReadonlyMap<number, number>): void {
+  writeName(writer, placed.name);
   writer.u8(placed.copies);
   writer.u8(placed.copiesByDc.length);
   for (const { dc, copies } of placed.copiesByDc) {
-    writer.name(dc);
+    writeName(writer, dc);
     writer.u8(copies);
   }
   for (const { number, replicas } of placed.placements) {
@@ -117,10 +121,10 @@ function writeClass(writer: DocumentWriter, placed: PlacedClass, places: Readonl
   }
 }
 
-function readClass(reader: DocumentReader, partitionBits: number, members: readonly Member[]): PlacedClass {
-  const name = reader.name();
+function readClass(reader: ByteReader, partitionBits: number, members: readonly Member[]): PlacedClass {
+  const name = readName(reader);
   const copies = reader.u8();
-  const copiesByDc = readList(reader, reader.u8(), (): DcCopies => ({ dc: reader.name(), copies: reader.u8() }));
+  const copiesByDc = readList(reader, reader.u8(), (): DcCopies => ({ dc: readName(reader), copies: reader.u8() }));
   // Bounded before anything is made: a placement has five bytes at least.
   const placements = readList(reader, 2 ** partitionBits, () => readPlacement(reader, members));
   return { name, copies, copiesByDc, placements };
@@ -131,7 +135,7 @@ function stateOf({ rebuilding, counted }: PlacedReplica): number {
   return rebuilding ? REPLICA_REBUILDING : REPLICA_FULL;
 }
 
-function readPlacement(reader: DocumentReader, members: readonly Member[]): Placement {
+function readPlacement(reader: ByteReader, members: readonly Member[]): Placement {
   const number = reader.u32();
   const count = reader.u8();
   if (count > LIMITS.replicas) throw reader.error(`${count} replicas`);
@@ -146,17 +150,28 @@ function readPlacement(reader: DocumentReader, members: readonly Member[]): Plac
   return { number, replicas };
 }
 
-function readBucket(reader: DocumentReader, classes: readonly PlacedClass[]): Bucket {
+function readBucket(reader: ByteReader, classes: readonly PlacedClass[]): Bucket {
   const db = reader.u16();
-  const conflict = reader.oneOf(RULES);
-  const placementClass = reader.oneOf(classes).name;
-  return { db, conflict, placementClass, name: reader.name() };
+  const conflict = reader.choice(RULES, 'rule');
+  const placementClass = reader.choice(classes, 'class').name;
+  return { db, conflict, placementClass, name: readName(reader) };
 }
 
 /** Every item has one byte at least, so a count above the bytes that are left is found before anything is made for it. */
-function readList<T>(reader: DocumentReader, count: number, read: () => T): readonly T[] {
+function readList<T>(reader: ByteReader, count: number, read: () => T): readonly T[] {
   reader.need(count);
   const list: T[] = [];
   for (let n = 0; n < count; n += 1) list.push(read());
   return list;
+}
+
+function writeName(writer: ByteWriter, name: string): void {
+  writer.u8(name.length);
+  writer.raw(asciiBytes(name));
+}
+
+function readName(reader: ByteReader): string {
+  const length = reader.u8();
+  if (length > LIMITS.nameBytes) throw reader.error(`a name of ${length} bytes`);
+  return String.fromCharCode(...reader.raw(length));
 }

@@ -5,11 +5,12 @@
  * least tell each other apart.
  */
 import { assert } from '@torc/base/assert';
-import { asciiBytes, printableText } from '@torc/base/bytes';
+import { ByteReader } from '@torc/base/byte-reader';
+import { ByteWriter } from '@torc/base/byte-writer';
+import { asciiBytes, printableText, readU16 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import type { ConnectionKind, PeerIdentity } from '@torc/base/ports/transport';
-import { Reader } from '../peer/reader.ts';
-import { Writer } from '../peer/writer.ts';
+import { oneOf, u32, u53 } from '../peer/fields.ts';
 import { FRAME_LIMITS, isPlainName } from './limits.ts';
 
 export const WIRE_VERSION = 1;
@@ -18,7 +19,7 @@ const MAGIC = asciiBytes('TORCPEER');
 const VERSION_AT = 8;
 const HEAD_BYTES = 10;
 /** In this order from 1 in the format. */
-const KINDS: readonly ConnectionKind[] = ['urgent', 'bulk'];
+const KIND = oneOf<ConnectionKind>(['urgent', 'bulk'], 'kind of connection');
 
 export interface Hello {
   readonly kind: ConnectionKind;
@@ -31,11 +32,11 @@ export function encodeHello({ kind, identity }: Hello): Uint8Array {
   assert(features.length <= FRAME_LIMITS.features, 'a handshake names too many features');
   const bytes = new Uint8Array(FRAME_LIMITS.helloBytes);
   bytes.set(MAGIC);
-  const writer = new Writer(bytes, VERSION_AT);
+  const writer = new ByteWriter(bytes, VERSION_AT);
   writer.u16(WIRE_VERSION);
-  writer.oneOf(KINDS, kind);
-  writer.u53(boot);
-  writer.u32(formatNumber);
+  KIND.write(writer, kind);
+  u53.write(writer, boot);
+  u32.write(writer, formatNumber);
   writeName(writer, clusterId, FRAME_LIMITS.nameBytes);
   writeName(writer, node, FRAME_LIMITS.nameBytes);
   writer.u8(features.length);
@@ -46,15 +47,15 @@ export function encodeHello({ kind, identity }: Hello): Uint8Array {
 /** The version that a handshake is in; `undefined`: it is none. */
 export function versionOfHello(bytes: Uint8Array, start: number, end: number): number | undefined {
   if (end - start < HEAD_BYTES || MAGIC.some((byte, i) => bytes[start + i] !== byte)) return undefined;
-  return new Reader(bytes, start + VERSION_AT, end).u16();
+  return readU16(bytes, start + VERSION_AT);
 }
 
 /** Throws a `CodecError`. Only for a handshake in `WIRE_VERSION`. */
 export function decodeHello(bytes: Uint8Array, start: number, end: number): Hello {
   const version = versionOfHello(bytes, start, end);
   if (version !== WIRE_VERSION) throw new CodecError(`a handshake of version ${String(version)}`);
-  const reader = new Reader(bytes, start + HEAD_BYTES, end);
-  const kind = reader.oneOf(KINDS, 'kind of connection');
+  const reader = new ByteReader('a handshake', bytes, start + HEAD_BYTES, end);
+  const kind = KIND.read(reader);
   const boot = reader.u53();
   const formatNumber = reader.u32();
   const clusterId = readName(reader, FRAME_LIMITS.nameBytes);
@@ -67,19 +68,16 @@ export function decodeHello(bytes: Uint8Array, start: number, end: number): Hell
   return { kind, identity: { clusterId, node, boot, formatNumber, features } };
 }
 
-function writeName(writer: Writer, name: string, mostBytes: number): void {
+function writeName(writer: ByteWriter, name: string, mostBytes: number): void {
   assert(isPlainName(name, mostBytes), 'a name in a handshake is empty, too long or not plain');
   writer.u8(name.length);
-  for (let i = 0; i < name.length; i += 1) writer.u8(name.charCodeAt(i));
+  writer.raw(asciiBytes(name));
 }
 
-function readName(reader: Reader, mostBytes: number): string {
+function readName(reader: ByteReader, mostBytes: number): string {
   const length = reader.u8();
   if (length > mostBytes) throw reader.error(`a name of ${length} bytes`);
-  reader.need(length);
-  const bytes = new Uint8Array(length);
-  for (let i = 0; i < length; i += 1) bytes[i] = reader.u8();
-  const name = printableText(bytes);
+  const name = printableText(reader.raw(length));
   if (!isPlainName(name, mostBytes) || name.length !== length) throw reader.error('a name is empty or not plain');
   return name;
 }

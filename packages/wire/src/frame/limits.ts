@@ -1,5 +1,4 @@
 /** What a frame may hold, published in `docs/operating/limits.md`, and what the handshake's fields are made of. */
-import { isPrintable } from '../peer/writer.ts';
 
 export const FRAME_LIMITS = {
   /** Of a handshake. Until it is done nothing longer is read. */
@@ -11,10 +10,5 @@ export const FRAME_LIMITS = {
 
 /** Printable ASCII without spaces, of at least one byte. */
 export function isPlainName(text: string, mostBytes: number): boolean {
-  if (text.length === 0 || text.length > mostBytes) return false;
-  for (let i = 0; i < text.length; i += 1) {
-    const unit = text.charCodeAt(i);
-    if (!isPrintable(unit) || unit === 0x20) return false;
-  }
-  return true;
+  return text.length <= mostBytes && /^[!-~]+$/.test(text);
 }

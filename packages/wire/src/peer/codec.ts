@@ -1,121 +1,72 @@
 /**
- * Messages between nodes as bytes: `docs/protocols/peer-messages.md`. One message has one form: what decodes encodes to
- * the same bytes again.
+ * Messages between nodes as bytes: `docs/protocols/peer-messages.md`. The encoding is canonical: a decoded message
+ * encodes to the same bytes again.
  *
- * Version, kind and stamp come first, then what the kind's own file says. Where a message begins and ends is the affair of
- * the frame around it.
+ * Version, kind and stamp come first, then the fields of `layouts.ts`. The frame around a message delimits it.
  */
 import { assert } from '@torc/base/assert';
+import { ByteReader } from '@torc/base/byte-reader';
+import { ByteWriter } from '@torc/base/byte-writer';
 import { CodecError } from '@torc/base/errors';
-import { cutBytes } from '@torc/base/slab';
-import { beatForm } from './beat.ts';
-import { changeReplicasForm, replicasChangedForm } from './change-replicas.ts';
-import { fetchedForm, fetchForm } from './fetch.ts';
-import type { MessageForm } from './form.ts';
-import { greetedForm, greetForm } from './greet.ts';
-import { leadForm, runForm } from './lead.ts';
-import { PEER_LIMITS, tooLong } from './limits.ts';
+import type { Field } from './fields.ts';
+import { LAYOUTS } from './layouts.ts';
+import { within } from './limits.ts';
 import type { PeerMessage } from './messages.ts';
-import { Reader } from './reader.ts';
-import { refusedForm } from './refused.ts';
-import { listedKeysForm, listKeysForm } from './list-keys.ts';
-import { topologyForm, wantTopologyForm } from './topology.ts';
-import { Writer } from './writer.ts';
 
 const VERSION = 1;
-
 /** Version, kind, stamp. */
 const HEAD_BYTES = 10;
 
 /** Where the body of a `lead` message begins, behind its length. */
 export const LEAD_BODY_AT: number = HEAD_BYTES + 4;
 
-/** The numbers 1 to 4, 6, 7 and 11 to 13 belong to earlier releases and are never used again. */
-const FORMS: { readonly [K in PeerMessage['kind']]: MessageForm<Extract<PeerMessage, { kind: K }>> } = {
-  fetch: fetchForm,
-  fetched: fetchedForm,
-  refused: refusedForm,
-  'want-topology': wantTopologyForm,
-  topology: topologyForm,
-  beat: beatForm,
-  'list-keys': listKeysForm,
-  'listed-keys': listedKeysForm,
-  greet: greetForm,
-  greeted: greetedForm,
-  'change-replicas': changeReplicasForm,
-  'replicas-changed': replicasChangedForm,
-  lead: leadForm,
-  run: runForm,
-};
+const KINDS = new Map(Object.entries(LAYOUTS).map(([kind, [number]]) => [number, kind as PeerMessage['kind']]));
 
-const BY_NUMBER: ReadonlyMap<number, MessageForm<PeerMessage>> = new Map(
-  Object.values(FORMS).map((form) => [form.number, form as MessageForm<PeerMessage>]),
-);
-
-function formOf(message: PeerMessage): MessageForm<PeerMessage> {
-  return FORMS[message.kind];
+function bodyOf(kind: PeerMessage['kind']): Field<object> {
+  return LAYOUTS[kind][1] as Field<object>;
 }
 
-/** Exactly what `encodeMessageInto` writes. It does not look at limits. */
+/** The exact size of the encoded message. Limits are not checked. */
 export function messageBytes(message: PeerMessage): number {
-  return HEAD_BYTES + formOf(message).bodyBytes(message);
+  return HEAD_BYTES + bodyOf(message.kind).bytes(message);
 }
 
 /**
- * A message beyond one of `PEER_LIMITS` is a `CodecError`; too long a text is cut. A number out of its range, and a message
- * that says what its kind cannot say, is a bug: an `InvariantError`.
- */
-export function encodeMessage(message: PeerMessage): Uint8Array {
-  const length = checkedBytes(message);
-  const bytes = cutBytes(length);
-  encodeInto(message, bytes, 0, length);
-  return bytes;
-}
-
-/**
- * Writes `messageBytes(message)` bytes from `at` on and returns where they end. Throws as `encodeMessage` does; some of
- * the bytes may be written then.
+ * Writes the message from `at` on and returns its end. A message beyond one of `PEER_LIMITS` is a `CodecError`, a value
+ * that its field cannot hold an `InvariantError`; some of the bytes may be written by then.
  */
 export function encodeMessageInto(message: PeerMessage, into: Uint8Array, at: number): number {
-  return encodeInto(message, into, at, checkedBytes(message));
-}
-
-function checkedBytes(message: PeerMessage): number {
-  const length = messageBytes(message);
-  if (length > PEER_LIMITS.messageBytes) throw tooLong(length, 'messageBytes');
-  return length;
-}
-
-function encodeInto(message: PeerMessage, into: Uint8Array, at: number, length: number): number {
+  const { kind, stamp } = message;
+  const length = within('messageBytes', messageBytes(message));
   assert(at >= 0 && length <= into.length - at, 'there is no room for a message');
-  const form = formOf(message);
-  const writer = new Writer(into, at);
+  assert(Number.isSafeInteger(stamp) && stamp >= 0, 'the stamp of a message is out of range');
+  const writer = new ByteWriter(into, at);
   writer.u8(VERSION);
-  writer.u8(form.number);
-  writer.u53(message.stamp);
-  form.write(message, writer);
-  assert(writer.end === at + length, 'a message is not as long as it was said to be');
+  writer.u8(LAYOUTS[kind][0]);
+  writer.u53(stamp);
+  bodyOf(kind).write(writer, message);
+  assert(writer.end === at + length, 'a message has another size than was computed');
   return writer.end;
 }
 
 /**
- * Decodes exactly `[start, end)`. Anything that is not a message in its one form is a `CodecError`.
+ * Decodes exactly `[start, end)`. Anything but a canonical message is a `CodecError`.
  *
- * Byte fields of the message are subarrays of `bytes`, not copies: whoever keeps the message keeps all of `bytes` alive,
- * and whoever reuses `bytes` changes the message. What is inside them (records, clocks, documents) is not looked at.
+ * Byte fields are subarrays of `bytes`: the message keeps all of `bytes` alive, and changes when they are reused. Their
+ * content (records, documents) is not checked.
  */
 export function decodeMessage(bytes: Uint8Array, start: number, end: number): PeerMessage {
   assert(start >= 0 && start <= end && end <= bytes.length, 'a message lies outside of its bytes');
-  if (end - start > PEER_LIMITS.messageBytes) throw tooLong(end - start, 'messageBytes');
-  const reader = new Reader(bytes, start, end);
+  within('messageBytes', end - start);
+  const reader = new ByteReader('a peer message', bytes, start, end);
   const version = reader.u8();
   if (version !== VERSION) {
     throw new CodecError(`a peer message of version ${version}; version ${VERSION} is known here`);
   }
   const number = reader.u8();
-  const form = BY_NUMBER.get(number);
-  if (form === undefined) throw reader.error(`unknown kind ${number}`);
-  const message = form.read(reader.u53(), reader);
+  const kind = KINDS.get(number);
+  if (kind === undefined) throw reader.error(`unknown kind ${number}`);
+  const message = { kind, stamp: reader.u53(), ...bodyOf(kind).read(reader) };
   reader.finish();
-  return message;
+  return message as PeerMessage;
 }

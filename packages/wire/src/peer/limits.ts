@@ -34,6 +34,8 @@ export const PEER_LIMITS: PeerLimits = {
 
 export type PeerLimit = keyof PeerLimits;
 
-export function tooLong(length: number, limit: PeerLimit): CodecError {
-  return new CodecError(`a peer message with ${limit} ${length}; at most ${PEER_LIMITS[limit]}`);
+/** Returns the length, or throws a `CodecError`. */
+export function within(limit: PeerLimit, length: number): number {
+  if (length <= PEER_LIMITS[limit]) return length;
+  throw new CodecError(`a peer message with ${limit} ${length}; at most ${PEER_LIMITS[limit]}`);
 }

@@ -6,8 +6,9 @@ import { decodeBye, encodeBye } from '@torc/wire/frame/bye';
 import { BYE, HELLO, MESSAGE, PROBE } from '@torc/wire/frame/frame';
 import { FRAME, FrameReader, MORE } from '@torc/wire/frame/frame-reader';
 import { decodeHello, encodeHello, type Hello } from '@torc/wire/frame/hello';
-import { decodeMessage, encodeMessage } from '@torc/wire/peer/codec';
+import { decodeMessage } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
+import { encodeMessage } from '../peer/encode.ts';
 import { documentedBytes } from '../support/documented-bytes.ts';
 import { frameOf } from './frame-of.ts';
 

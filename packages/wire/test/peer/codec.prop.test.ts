@@ -1,11 +1,12 @@
 /** A message comes back as it was, wherever it lies, and one message has one form. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeMessage, encodeMessage, encodeMessageInto, messageBytes } from '@torc/wire/peer/codec';
+import { decodeMessage, encodeMessageInto, messageBytes } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import fc from 'fast-check';
 import { anyMessage, MESSAGES } from './arbitrary.ts';
 import { byteFieldsOf } from './byte-fields.ts';
+import { encodeMessage } from './encode.ts';
 
 for (const [kind, messages] of Object.entries(MESSAGES)) {
   test(`${kind}: a message comes back as it was, and its bytes come back as they were`, () => {

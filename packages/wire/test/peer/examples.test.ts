@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { decodeMessage, encodeMessage } from '@torc/wire/peer/codec';
+import { decodeMessage } from '@torc/wire/peer/codec';
 import { documentedBytes } from '../support/documented-bytes.ts';
+import { encodeMessage } from './encode.ts';
 import { EXAMPLES } from './examples.ts';
 
 const PAGE = readFileSync(new URL('../../../../docs/protocols/peer-messages.md', import.meta.url), 'utf8');

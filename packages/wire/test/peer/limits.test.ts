@@ -5,9 +5,10 @@ import { test } from 'node:test';
 import { InvariantError } from '@torc/base/assert';
 import { writeU16, writeU32 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
-import { decodeMessage, encodeMessage } from '@torc/wire/peer/codec';
+import { decodeMessage } from '@torc/wire/peer/codec';
 import { PEER_LIMITS, type PeerLimit } from '@torc/wire/peer/limits';
 import type { PeerMessage } from '@torc/wire/peer/messages';
+import { encodeMessage } from './encode.ts';
 import { EXAMPLES } from './examples.ts';
 
 const NONE = new Uint8Array(0);

@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvariantError } from '@torc/base/assert';
 import { CodecError } from '@torc/base/errors';
-import { decodeMessage, encodeMessage, encodeMessageInto, messageBytes } from '@torc/wire/peer/codec';
+import { decodeMessage, encodeMessageInto, messageBytes } from '@torc/wire/peer/codec';
 import type { PeerMessage, PeerRefusalCode } from '@torc/wire/peer/messages';
+import { encodeMessage } from './encode.ts';
 import { EXAMPLES } from './examples.ts';
 
 /** The example with one byte changed. */
@@ -31,7 +32,7 @@ test('each rule of the format refuses what breaks it', () => {
   assert.match(refusal(changed('beat', 1, 99)), /unknown kind 99/);
   for (const retired of [1, 2, 3, 4, 6, 7, 11, 12, 13])
     assert.match(refusal(changed('beat', 1, retired)), /unknown kind/);
-  assert.match(refusal(changed('fetched', 14, 3)), /unknown flags 2/);
+  assert.match(refusal(changed('fetched', 14, 3)), /unknown flags 3/);
   assert.match(refusal(changed('list-keys', 20, 2)), /unknown flags 2/);
   assert.match(refusal(changed('list-keys', 32, 0xff)), /out of order/);
   assert.match(refusal(changed('beat', 8, 0x20)), /near byte 10: a number that is not safe/);

@@ -7,11 +7,12 @@ import { test } from 'node:test';
 import { writeU32 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { SimRandom } from '@torc/sim/random';
-import { decodeMessage, encodeMessage } from '@torc/wire/peer/codec';
+import { decodeMessage } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import fc from 'fast-check';
 import { MESSAGES } from './arbitrary.ts';
 import { byteFieldsOf } from './byte-fields.ts';
+import { encodeMessage } from './encode.ts';
 
 const RUNS = 100_000;
 const BATCH = 1000;

@@ -1,0 +1,150 @@
+/**
+ * The fields that messages between nodes are made of. Each has its size, its writer and its reader in one place.
+ *
+ * A number out of its range is a bug of the sender: an `InvariantError`. A length beyond its limit depends on data: a
+ * `CodecError`, like everything wrong that is read. A length is checked against its limit before it is used.
+ */
+import { assert } from '@torc/base/assert';
+import type { ByteReader } from '@torc/base/byte-reader';
+import type { ByteWriter } from '@torc/base/byte-writer';
+import { asciiBytes, printableText } from '@torc/base/bytes';
+import { PEER_LIMITS, type PeerLimit, within } from './limits.ts';
+
+export interface Field<T> {
+  /** Exactly as many as `write` writes. */
+  readonly bytes: (value: T) => number;
+  readonly write: (writer: ByteWriter, value: T) => void;
+  readonly read: (reader: ByteReader) => T;
+}
+
+function unsigned(type: 'u8' | 'u16' | 'u32' | 'u53', bytes: number): Field<number> {
+  const limit = 2 ** (8 * bytes);
+  return {
+    bytes: () => bytes,
+    write(writer, value) {
+      assert(Number.isSafeInteger(value) && value >= 0 && value < limit, 'a number of a message is out of range');
+      writer[type](value);
+    },
+    read: (reader) => reader[type](),
+  };
+}
+
+const u8 = unsigned('u8', 1);
+export const u16: Field<number> = unsigned('u16', 2);
+export const u32: Field<number> = unsigned('u32', 4);
+export const u53: Field<number> = unsigned('u53', 8);
+
+export function limited(count: Field<number>, limit: PeerLimit): Field<number> {
+  return {
+    bytes: count.bytes,
+    write: (writer, value) => count.write(writer, within(limit, value)),
+    read: (reader) => within(limit, count.read(reader)),
+  };
+}
+
+/** A field whose values have to satisfy a condition, on both sides. */
+export function checked<T>(field: Field<T>, holds: (value: T) => boolean, problem: string): Field<T> {
+  return {
+    bytes: field.bytes,
+    write(writer, value) {
+      assert(holds(value), problem);
+      field.write(writer, value);
+    },
+    read(reader) {
+      const value = field.read(reader);
+      if (!holds(value)) throw reader.error(problem);
+      return value;
+    },
+  };
+}
+
+/** One byte: the index in the list, counted from `first`. */
+export function oneOf<T>(choices: readonly T[], what: string, first = 1): Field<T> {
+  return {
+    bytes: () => 1,
+    write(writer, value) {
+      assert(choices.includes(value), 'a message has a value that its format does not know');
+      writer.u8(choices.indexOf(value) + first);
+    },
+    read: (reader) => reader.choice(choices, what, first),
+  };
+}
+
+export const flag: Field<boolean> = oneOf([false, true], 'flags', 0);
+
+/** A length in four bytes, then the bytes. Reading makes no copy. */
+export function blob(limit: PeerLimit): Field<Uint8Array> {
+  return {
+    bytes: (value) => 4 + value.length,
+    write(writer, value) {
+      writer.u32(within(limit, value.length));
+      writer.raw(value);
+    },
+    read: (reader) => reader.raw(within(limit, reader.u32())),
+  };
+}
+
+/** A length, then printable ASCII. The writer cuts the text at the limit, and puts `?` for any other character. */
+function printable(length: Field<number>, limit: PeerLimit): Field<string> {
+  return {
+    bytes: (value) => length.bytes(0) + Math.min(value.length, PEER_LIMITS[limit]),
+    write(writer, value) {
+      const bytes = asciiBytes(value.slice(0, PEER_LIMITS[limit]).replaceAll(/[^ -~]/g, '?'));
+      length.write(writer, bytes.length);
+      writer.raw(bytes);
+    },
+    read(reader) {
+      const bytes = reader.raw(within(limit, length.read(reader)));
+      if (bytes.some((byte) => byte < 0x20 || byte > 0x7e)) throw reader.error('a text is not printable ASCII');
+      return printableText(bytes);
+    },
+  };
+}
+
+export const text: Field<string> = printable(u16, 'textBytes');
+
+/** A name for programs, which has to arrive unchanged. */
+export const code: Field<string> = checked(
+  printable(u8, 'codeBytes'),
+  (value) => value.length <= PEER_LIMITS.codeBytes && /^[ -~]+$/.test(value),
+  'a code is empty, too long or not printable ASCII',
+);
+
+/** A flag, then the value if there is one. */
+export function optional<T>(field: Field<T>): Field<T | undefined> {
+  return {
+    bytes: (value) => 1 + (value === undefined ? 0 : field.bytes(value)),
+    write(writer, value) {
+      flag.write(writer, value !== undefined);
+      if (value !== undefined) field.write(writer, value);
+    },
+    read: (reader) => (flag.read(reader) ? field.read(reader) : undefined),
+  };
+}
+
+/** A count in two bytes, then the items. */
+export function list<T>(item: Field<T>, limit: PeerLimit): Field<readonly T[]> {
+  return {
+    bytes: (items) => items.reduce((sum, one) => sum + item.bytes(one), 2),
+    write(writer, items) {
+      writer.u16(within(limit, items.length));
+      for (const one of items) item.write(writer, one);
+    },
+    read: (reader) => Array.from({ length: within(limit, reader.u16()) }, () => item.read(reader)),
+  };
+}
+
+/** The fields in the order in which they are listed. An absent one is no property of the object that is read. */
+export function struct<T>(fields: NoInfer<{ readonly [K in keyof Required<T>]: Field<T[K]> }>): Field<T> {
+  const names = Object.keys(fields) as (keyof T)[];
+  return {
+    bytes: (value) => names.reduce((sum, name) => sum + fields[name].bytes(value[name]), 0),
+    write(writer, value) {
+      for (const name of names) fields[name].write(writer, value[name]);
+    },
+    read(reader) {
+      const entries = names.map((name) => [name, fields[name].read(reader)]);
+      return Object.fromEntries(entries.filter(([, value]) => value !== undefined)) as T;
+    },
+  };
+}

@@ -1,0 +1,87 @@
+/** The layout of each kind of message behind its head: `docs/protocols/peer-messages.md`. */
+import {
+  blob,
+  checked,
+  code,
+  type Field,
+  flag,
+  limited,
+  list,
+  oneOf,
+  optional,
+  struct,
+  text,
+  u16,
+  u32,
+  u53,
+} from './fields.ts';
+import {
+  PEER_REFUSAL_CODES,
+  type PeerMessage,
+  type PositionRange,
+  type ReplicaName,
+  type StartName,
+} from './messages.ts';
+
+type Kind = PeerMessage['kind'];
+type Body<K extends Kind> = Omit<Extract<PeerMessage, { kind: K }>, 'kind' | 'stamp'>;
+
+const request = { id: u32, remainingMs: u32 };
+const reply = { id: u32 };
+const key = blob('keyBytes');
+const document = blob('documentBytes');
+const start = { boot: u53, life: u32 };
+const otherStart = optional(struct<StartName>(start));
+const change = oneOf(['rebuilding', 'filled'] as const, 'change of replicas');
+const replicas = list(struct<ReplicaName>({ placementClass: code, partition: u16, placement: u32 }), 'replicas');
+const limit = limited(u16, 'pageEntries');
+const ranges = checked(
+  list(struct<PositionRange>({ from: u32, to: u32 }), 'pageEntries'),
+  (all) => all.length > 0 && all.every(({ from, to }, at) => from <= to && from > (all[at - 1]?.to ?? -1)),
+  'ranges of positions are missing or out of order',
+);
+
+/** No `struct`, since the flag of the topology stands apart from it, in front of the text. */
+function refusal(): Field<Body<'refused'>> {
+  type Head = Omit<Body<'refused'>, 'topology'> & { readonly hasTopology: boolean };
+  const head = struct<Head>({ ...reply, code: oneOf(PEER_REFUSAL_CODES, 'refusal code'), hasTopology: flag, text });
+  return {
+    bytes: ({ topology, ...rest }) =>
+      head.bytes({ ...rest, hasTopology: false }) + (topology === undefined ? 0 : document.bytes(topology)),
+    write(writer, { topology, ...rest }) {
+      head.write(writer, { ...rest, hasTopology: topology !== undefined });
+      if (topology !== undefined) document.write(writer, topology);
+    },
+    read(reader) {
+      const { hasTopology, ...rest } = head.read(reader);
+      return hasTopology ? { ...rest, topology: document.read(reader) } : rest;
+    },
+  };
+}
+
+const payload = blob('messageBytes');
+
+/** No `struct`, for speed: every frame and every forwarded command travels in one. */
+const envelope: Field<Body<'lead'>> = {
+  bytes: ({ body }) => payload.bytes(body),
+  write: (writer, { body }) => payload.write(writer, body),
+  read: (reader) => ({ body: payload.read(reader) }),
+};
+
+/** The numbers 1 to 4, 6, 7 and 11 to 13 belong to earlier releases and are never used again. */
+export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Field<Body<K>>] } = {
+  refused: [5, refusal()],
+  'want-topology': [8, struct({ epoch: u53 })],
+  topology: [9, struct({ document })],
+  beat: [10, struct({ epoch: u53, boot: u53, lagMs: u32, nowMs: u53 })],
+  greet: [14, struct({ ...request, ...start, after: otherStart })],
+  greeted: [15, struct({ ...reply, epoch: u53, knows: otherStart })],
+  'change-replicas': [16, struct({ ...request, change, replicas })],
+  'replicas-changed': [17, struct({ ...reply, document })],
+  lead: [18, envelope],
+  run: [19, envelope],
+  'list-keys': [20, struct({ ...request, bucket: u16, fromCopy: flag, place: u32, limit, ranges })],
+  'listed-keys': [21, struct({ ...reply, next: u53, keys: list(key, 'pageEntries') })],
+  fetch: [22, struct({ ...request, bucket: u16, key })],
+  fetched: [23, struct({ ...reply, record: optional(blob('recordBytes')) })],
+};

@@ -1,0 +1,9 @@
+/** A message in bytes of its own. */
+import { encodeMessageInto, messageBytes } from '@torc/wire/peer/codec';
+import type { PeerMessage } from '@torc/wire/peer/messages';
+
+export function encodeMessage(message: PeerMessage): Uint8Array {
+  const bytes = new Uint8Array(messageBytes(message));
+  encodeMessageInto(message, bytes, 0);
+  return bytes;
+}
