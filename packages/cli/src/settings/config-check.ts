@@ -29,7 +29,7 @@ export async function checkedStart({ start }: StartPlan): Promise<string> {
   const isInUse = !isNew && (await userOf(dataDirectory)) !== undefined;
   try {
     const disk = isNew ? new MemoryDisk() : new ReadOnlyDisk(dataDirectory);
-    if (start.forming === undefined) checkDirectory(disk, peering);
+    if (start.forming === undefined) await checkDirectory(disk, peering);
     const [damaged] = (peering ?? start.forming) === undefined || salvage ? [] : damagedMemberFiles(disk);
     if (damaged !== undefined) throw damaged;
     if (!isNew && !isInUse) {

@@ -1,14 +1,10 @@
 /**
- * A small file that is replaced whole: a crash leaves the old one or the new one, durably, never a mixture.
- *
- * As `small-file.ts`, for a node that serves: no write or sync holds the event loop. Saves take their turn; one that
- * comes while another waits replaces it, and both settle together.
+ * A small file (`small-file.ts`) with concurrent writers. Saves run one at a time; a save that comes while another
+ * waits replaces it, and both settle together.
  */
-import { DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { readSmallFile, removeIfThere } from './small-file.ts';
-
-const TEMPORARY_SUFFIX = '.new';
+import { parentOf } from '@torc/base/ports/disk-path';
+import { readSmallFile, removeIfThere, replaceSmallFile } from './small-file.ts';
 
 interface Waiting {
   readonly bytes: Uint8Array;
@@ -17,16 +13,13 @@ interface Waiting {
 
 export class AtomicFile {
   readonly #disk: Disk;
-  readonly #directory: string;
   readonly path: string;
   #running: Promise<void> | undefined;
   #waiting: Waiting | undefined;
 
-  /** The directory is made when it is missing. */
-  constructor(disk: Disk, directory: string, name: string) {
+  constructor(disk: Disk, path: string) {
     this.#disk = disk;
-    this.#directory = directory;
-    this.path = `${directory}/${name}`;
+    this.path = path;
   }
 
   /** `undefined`: it was never saved, or was removed. */
@@ -57,36 +50,15 @@ export class AtomicFile {
   /** Whether there was one. Durable when it returns. */
   remove(): boolean {
     if (!removeIfThere(this.#disk, this.path)) return false;
-    this.#disk.syncDirectory(this.#directory);
+    this.#disk.syncDirectory(parentOf(this.path));
     return true;
   }
 
   #run(bytes: Uint8Array): Promise<void> {
-    const running = this.#write(bytes).finally(() => {
+    const running = replaceSmallFile(this.#disk, this.path, bytes).finally(() => {
       if (this.#running === running) this.#running = undefined;
     });
     this.#running = running;
     return running;
-  }
-
-  async #write(bytes: Uint8Array): Promise<void> {
-    const disk = this.#disk;
-    const temporary = this.path + TEMPORARY_SUFFIX;
-    disk.makeDirectory(this.#directory);
-    removeIfThere(disk, temporary);
-    const file = disk.create(temporary);
-    try {
-      for (let at = 0; at < bytes.length; ) {
-        const written = await file.writeLater(bytes, at, bytes.length - at, at);
-        if (written === 0) throw new DiskError('io', temporary, 'nothing was written');
-        at += written;
-      }
-      await file.syncLater();
-    } finally {
-      file.close();
-    }
-    disk.rename(temporary, this.path);
-    await disk.syncDirectoryLater(this.#directory);
-    await disk.syncDirectoryLater('');
   }
 }

@@ -13,9 +13,10 @@ import type { Topology } from '@torc/cluster/topology/topology';
 import { HeardStarts } from './heard-starts.ts';
 import { OwnStarts } from './own-starts.ts';
 import { AtomicFile } from './atomic-file.ts';
-import { storedTopology } from './topology-file.ts';
+import { storedTopology, TOPOLOGY_FILE } from './topology-file.ts';
 
-const DIRECTORY = 'cluster';
+export const STARTS_FILE = 'cluster/starts';
+export const HEARD_FILE = 'cluster/heard';
 /** What the marker holds while it is there. */
 export const MARK: Uint8Array = Uint8Array.of(1);
 
@@ -39,10 +40,10 @@ export async function openClusterFiles(
   given: Topology,
   { actor, salvage }: { readonly actor: number; readonly salvage: boolean },
 ): Promise<ClusterFiles> {
-  const topologyFile = new AtomicFile(disk, DIRECTORY, 'topology');
-  const heardFile = new AtomicFile(disk, DIRECTORY, 'heard');
-  const startsFile = new AtomicFile(disk, DIRECTORY, 'starts');
-  const marker = new AtomicFile(disk, DIRECTORY, 'lacking');
+  const topologyFile = new AtomicFile(disk, TOPOLOGY_FILE);
+  const heardFile = new AtomicFile(disk, HEARD_FILE);
+  const startsFile = new AtomicFile(disk, STARTS_FILE);
+  const marker = new AtomicFile(disk, 'cluster/lacking');
   const stored = readable(salvage, () => storedTopology(topologyFile.read()));
   const heard = readable(salvage, () => new HeardStarts(heardFile));
   const starts = readable(salvage, () => new OwnStarts(startsFile, actor));
@@ -52,7 +53,7 @@ export async function openClusterFiles(
   if (heard === undefined) heardFile.remove();
   if (starts === undefined) startsFile.remove();
   // Rings without leaders kept their Merkle trees here.
-  new AtomicFile(disk, DIRECTORY, 'trees').remove();
+  new AtomicFile(disk, 'cluster/trees').remove();
   const topology = stored !== undefined && stored.epoch >= given.epoch ? stored : given;
   if (topology !== stored) await topologyFile.save(encodeTopology(topology));
   return {

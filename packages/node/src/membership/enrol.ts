@@ -13,13 +13,11 @@ import type { NewMember } from '@torc/cluster/topology/edits';
 import { TopologyError, type Topology } from '@torc/cluster/topology/topology';
 import { logNumbers, manifestNumbers } from '@torc/storage/commit-log/names';
 import type { Bucket } from '../bucket.ts';
+import { STARTS_FILE } from './cluster-files.ts';
 import { firstTopology } from './first-topology.ts';
 import { IDENTITY_FILE, readIdentity, writeIdentity, type DirectoryIdentity } from './identity-file.ts';
-import { readSmallFile } from './small-file.ts';
-import { readTopology, TOPOLOGY_FILE, writeTopology } from './topology-file.ts';
-
-/** Written when a member starts, which has an identity by then (`./cluster-files.ts`). */
-const STARTS_FILE = 'cluster/starts';
+import { readSmallFile, replaceSmallFile } from './small-file.ts';
+import { readTopology, TOPOLOGY_FILE } from './topology-file.ts';
 
 /** A directory that may not be used as asked. The message says why, and what to do. */
 export class MembershipError extends Error {
@@ -46,7 +44,7 @@ export interface Enrolled {
   readonly topology: Topology;
 }
 
-export function enrol(disk: Disk, expected: Expected): Enrolled {
+export async function enrol(disk: Disk, expected: Expected): Promise<Enrolled> {
   const found = identityOf(disk);
   return found === undefined ? begin(disk, expected) : goOn(disk, expected, found);
 }
@@ -82,7 +80,7 @@ export function requireUnused(disk: Disk): void {
   throw new MembershipError('the directory holds the data of a node that was alone: it cannot become a member');
 }
 
-function begin(disk: Disk, { node, members, clusterId, first, mayFound, buckets }: Expected): Enrolled {
+async function begin(disk: Disk, { node, members, clusterId, first, mayFound, buckets }: Expected): Promise<Enrolled> {
   if (!mayFound) {
     throw new MembershipError('the directory belongs to no cluster: with --bootstrap it becomes a member of a new one');
   }
@@ -91,8 +89,8 @@ function begin(disk: Disk, { node, members, clusterId, first, mayFound, buckets 
   const member = topology.members.find(({ id }) => id === node);
   if (member === undefined) throw new MembershipError(`the list of members does not name ${node}`);
   const identity = { clusterId, node, actor: member.actor, boot: 1 };
-  writeTopology(disk, encodeTopology(topology));
-  writeIdentity(disk, identity);
+  await replaceSmallFile(disk, TOPOLOGY_FILE, encodeTopology(topology));
+  await writeIdentity(disk, identity);
   return { identity, topology };
 }
 
@@ -105,7 +103,7 @@ function founded(clusterId: string, members: readonly NewMember[], buckets?: rea
   }
 }
 
-function goOn(disk: Disk, { node, members }: Expected, found: DirectoryIdentity): Enrolled {
+async function goOn(disk: Disk, { node, members }: Expected, found: DirectoryIdentity): Promise<Enrolled> {
   if (found.node !== node) {
     throw new MembershipError(`the directory belongs to node ${found.node}, and ${node} was to be started on it`);
   }
@@ -125,6 +123,6 @@ function goOn(disk: Disk, { node, members }: Expected, found: DirectoryIdentity)
     throw new MembershipError(`the list names ${String(named)}; the members of the cluster are ${String(stored)}`);
   }
   const identity = { ...found, boot: found.boot + 1 };
-  writeIdentity(disk, identity);
+  await writeIdentity(disk, identity);
   return { identity, topology };
 }

@@ -3,11 +3,10 @@
  * `docs/formats/identity.md`. It is text, so that it can be read where nothing but a terminal is at hand.
  */
 import { assert } from '@torc/base/assert';
-import { asciiBytes, printableText } from '@torc/base/bytes';
-import { crc32c } from '@torc/base/crc32c';
+import { asciiBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { readSmallFile, replaceSmallFile } from './small-file.ts';
+import { readSmallText, replaceSmallFile, withChecksum } from './small-file.ts';
 
 export const IDENTITY_FILE = 'identity';
 
@@ -26,10 +25,8 @@ const FORM =
 
 /** `undefined`: the directory belongs to no cluster. Anything but what was written is a `DamageError`. */
 export function readIdentity(disk: Disk): DirectoryIdentity | undefined {
-  const bytes = readSmallFile(disk, IDENTITY_FILE, MOST_BYTES);
-  if (bytes === undefined) return undefined;
-  // Line ends are the only bytes below a space that may be there; the rest of them fails the form.
-  const text = printableText(bytes).replaceAll('\\x0a', '\n');
+  const text = readSmallText(disk, IDENTITY_FILE, MOST_BYTES);
+  if (text === undefined) return undefined;
   const [, clusterId = '', node = '', actor = '', boot = '', sum] = FORM.exec(text) ?? [];
   const identity = { clusterId, node, actor: Number(actor), boot: Number(boot) };
   if (sum === undefined || textOf(identity) !== text) {
@@ -38,14 +35,13 @@ export function readIdentity(disk: Disk): DirectoryIdentity | undefined {
   return identity;
 }
 
-/** Durable when it returns. */
-export function writeIdentity(disk: Disk, identity: DirectoryIdentity): void {
+/** Settles when it is durable. */
+export function writeIdentity(disk: Disk, identity: DirectoryIdentity): Promise<void> {
   const text = textOf(identity);
   assert(FORM.test(text), 'an identity has plain names and numbers from 1');
-  replaceSmallFile(disk, IDENTITY_FILE, asciiBytes(text));
+  return replaceSmallFile(disk, IDENTITY_FILE, asciiBytes(text));
 }
 
 function textOf({ clusterId, node, actor, boot }: DirectoryIdentity): string {
-  const body = `torc identity 1\ncluster ${clusterId}\nnode ${node}\nactor ${actor}\nboot ${boot}\n`;
-  return `${body}sum ${crc32c(asciiBytes(body), 0, body.length).toString(16).padStart(8, '0')}\n`;
+  return withChecksum(`torc identity 1\ncluster ${clusterId}\nnode ${node}\nactor ${actor}\nboot ${boot}\n`);
 }

@@ -1,6 +1,9 @@
 /** Small files that are replaced whole: written under another name, synced, renamed, and the rename synced. */
+import { asciiBytes, printableText } from '@torc/base/bytes';
+import { crc32c } from '@torc/base/crc32c';
 import { DiskError } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
+import { parentOf } from '@torc/base/ports/disk-path';
 import { TEMPORARY_SUFFIX } from '@torc/storage/commit-log/names';
 
 /** `undefined`: there is none. A longer file than `mostBytes` is read no further. */
@@ -20,25 +23,26 @@ export function readSmallFile(disk: Disk, name: string, mostBytes: number): Uint
   }
 }
 
-/** Durable when it returns. After a crash in the middle the old content is there, or the new one. */
-export function replaceSmallFile(disk: Disk, name: string, bytes: Uint8Array): void {
+/** Settles when the bytes are durable. A crash leaves the old content or the new. A missing directory is made. */
+export async function replaceSmallFile(disk: Disk, name: string, bytes: Uint8Array): Promise<void> {
   const temporary = name + TEMPORARY_SUFFIX;
+  const directory = parentOf(name);
+  if (directory !== '') disk.makeDirectory(directory);
   removeIfThere(disk, temporary);
   const file = disk.create(temporary);
   try {
     for (let at = 0; at < bytes.length; ) {
-      const written = file.writeNow(bytes, at, bytes.length - at, at);
+      const written = await file.writeLater(bytes, at, bytes.length - at, at);
       if (written === 0) throw new DiskError('io', temporary, 'nothing was written');
       at += written;
     }
-    file.syncNow();
+    await file.syncLater();
   } finally {
     file.close();
   }
   disk.rename(temporary, name);
-  const directory = name.slice(0, Math.max(name.lastIndexOf('/'), 0));
-  disk.syncDirectory(directory);
-  if (directory !== '') disk.syncDirectory('');
+  await disk.syncDirectoryLater(directory);
+  if (directory !== '') await disk.syncDirectoryLater('');
 }
 
 /** Whether there was one. */
@@ -50,4 +54,15 @@ export function removeIfThere(disk: Disk, name: string): boolean {
     if (error instanceof DiskError && error.code === 'missing') return false;
     throw error;
   }
+}
+
+/** A small file of ASCII lines; any other byte is escaped. */
+export function readSmallText(disk: Disk, name: string, mostBytes: number): string | undefined {
+  const bytes = readSmallFile(disk, name, mostBytes);
+  return bytes && printableText(bytes).replaceAll('\\x0a', '\n');
+}
+
+/** Appends the line with the checksum that such a file ends with. */
+export function withChecksum(lines: string): string {
+  return `${lines}sum ${crc32c(asciiBytes(lines), 0, lines.length).toString(16).padStart(8, '0')}\n`;
 }

@@ -7,7 +7,7 @@ import type { Disk } from '@torc/base/ports/disk';
 import { decodeTopology } from '@torc/cluster/topology/codec';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import { readSmallFile, replaceSmallFile } from './small-file.ts';
+import { readSmallFile } from './small-file.ts';
 
 export const TOPOLOGY_FILE = 'cluster/topology';
 
@@ -25,10 +25,4 @@ export function storedTopology(bytes: Uint8Array | undefined): Topology | undefi
     if (!(error instanceof CodecError)) throw error;
     throw new DamageError(TOPOLOGY_FILE, 0, error.message);
   }
-}
-
-/** Durable when it returns. */
-export function writeTopology(disk: Disk, document: Uint8Array): void {
-  disk.makeDirectory('cluster');
-  replaceSmallFile(disk, TOPOLOGY_FILE, document);
 }

@@ -8,7 +8,7 @@ import { enrol, MembershipError, requireNoMember, requireUnused, type Expected }
 import { firstTopology } from '@torc/node/membership/first-topology';
 import { IDENTITY_FILE, readIdentity, writeIdentity } from '@torc/node/membership/identity-file';
 import { readSmallFile, replaceSmallFile } from '@torc/node/membership/small-file';
-import { readTopology, TOPOLOGY_FILE, writeTopology } from '@torc/node/membership/topology-file';
+import { readTopology, TOPOLOGY_FILE } from '@torc/node/membership/topology-file';
 import { SimClock } from '@torc/sim/clock';
 import { Crash } from '@torc/sim/crash';
 import { SimDisk } from '@torc/sim/disk/disk';
@@ -21,6 +21,10 @@ const MEMBERS = ['n1', 'n2', 'n3'].map((id) => ({ id, host: id, rack: 'r', dc: '
 
 function expected(node: string, change: Partial<Expected> = {}): Expected {
   return { node, members: MEMBERS, clusterId: 'ducks', mayFound: true, ...change };
+}
+
+function settle<T>(disk: SimDisk, work: Promise<T>): Promise<T> {
+  return disk.clock.scheduler.settle(disk.alive(work));
 }
 
 function freshDisk(seed: number = 1): SimDisk {
@@ -54,78 +58,86 @@ test('every partition of three nodes has three full replicas, and each node is f
   assert.equal(buckets.length, 16);
 });
 
-test('a fresh directory becomes a member, and is one at every later start, with a higher boot number', () => {
+test('a fresh directory becomes a member, and is one at every later start, with a higher boot number', async () => {
   const disk = freshDisk();
-  const first = enrol(disk, expected('n2'));
+  const first = await settle(disk, enrol(disk, expected('n2')));
   assert.deepEqual(first.identity, { clusterId: 'ducks', node: 'n2', actor: 2, boot: 1 });
-  const second = enrol(disk, expected('n2', { mayFound: false, clusterId: 'whatever the list says now' }));
+  const second = await settle(
+    disk,
+    enrol(disk, expected('n2', { mayFound: false, clusterId: 'whatever the list says now' })),
+  );
   assert.deepEqual(second.identity, { clusterId: 'ducks', node: 'n2', actor: 2, boot: 2 });
   assert.deepEqual(second.topology, first.topology);
   assert.deepEqual(readIdentity(disk), second.identity);
 });
 
-test('what cannot be is refused, and nothing is written', () => {
-  const refused = (disk: SimDisk, what: Expected, why: RegExp): void => {
+test('what cannot be is refused, and nothing is written', async () => {
+  const refused = async (disk: SimDisk, what: Expected, why: RegExp): Promise<void> => {
     const before = disk.list('');
-    assert.throws(
-      () => enrol(disk, what),
+    await assert.rejects(
+      enrol(disk, what),
       (error: unknown) => error instanceof MembershipError && why.test(error.message),
     );
     assert.deepEqual(disk.list(''), before);
   };
-  refused(freshDisk(), expected('n1', { mayFound: false }), /--bootstrap/);
-  refused(freshDisk(), expected('n4'), /does not name n4/);
-  refused(
+  await refused(freshDisk(), expected('n1', { mayFound: false }), /--bootstrap/);
+  await refused(freshDisk(), expected('n4'), /does not name n4/);
+  await refused(
     freshDisk(),
     expected('n1', { members: [...MEMBERS, MEMBERS[0] as (typeof MEMBERS)[number]] }),
     /no such cluster/,
   );
   const alone = freshDisk();
   alone.create('log-0000000001').close();
-  refused(alone, expected('n1'), /alone/);
+  await refused(alone, expected('n1'), /alone/);
   const taken = freshDisk();
-  enrol(taken, expected('n1'));
-  refused(taken, expected('n2'), /belongs to node n1/);
-  refused(taken, expected('n1', { members: MEMBERS.slice(0, 2) }), /n1, n2; the members of the cluster are n1, n2, n3/);
+  await settle(taken, enrol(taken, expected('n1')));
+  await refused(taken, expected('n2'), /belongs to node n1/);
+  await refused(
+    taken,
+    expected('n1', { members: MEMBERS.slice(0, 2) }),
+    /n1, n2; the members of the cluster are n1, n2, n3/,
+  );
   assert.throws(() => requireNoMember(taken), MembershipError);
   requireNoMember(freshDisk());
 });
 
-test('a directory that a member has started in, and whose identity is missing, is given to nobody', () => {
+test('a directory that a member has started in, and whose identity is missing, is given to nobody', async () => {
   const disk = freshDisk();
-  enrol(disk, expected('n1'));
+  await settle(disk, enrol(disk, expected('n1')));
   disk.remove(IDENTITY_FILE);
   requireNoMember(disk);
-  replaceSmallFile(disk, 'cluster/starts', asciiBytes('a start'));
-  for (const ask of [() => requireNoMember(disk), () => requireUnused(disk), () => enrol(disk, expected('n1'))]) {
+  await settle(disk, replaceSmallFile(disk, 'cluster/starts', asciiBytes('a start')));
+  for (const ask of [() => requireNoMember(disk), () => requireUnused(disk)]) {
     assert.throws(ask, { name: 'DamageError', path: IDENTITY_FILE });
   }
+  await assert.rejects(enrol(disk, expected('n1')), { name: 'DamageError', path: IDENTITY_FILE });
 });
 
-test('damage is named, and never passes for a directory of nobody', () => {
+test('damage is named, and never passes for a directory of nobody', async () => {
   const disk = freshDisk();
-  enrol(disk, expected('n1'));
+  await settle(disk, enrol(disk, expected('n1')));
   const sound = readSmallFile(disk, IDENTITY_FILE, 1000) as Uint8Array;
   for (let bit = 0; bit < sound.length * 8; bit += 1) {
     const flipped = sound.slice();
     flipped[bit >>> 3] = (flipped[bit >>> 3] as number) ^ (1 << (bit & 7));
-    replaceSmallFile(disk, IDENTITY_FILE, flipped);
+    await settle(disk, replaceSmallFile(disk, IDENTITY_FILE, flipped));
     assert.throws(() => readIdentity(disk), DamageError, `bit ${bit}`);
   }
   for (const bytes of [sound.slice(0, -1), Uint8Array.of(...sound, 0x0a), asciiBytes('\\x0a')]) {
-    replaceSmallFile(disk, IDENTITY_FILE, bytes);
-    assert.throws(() => enrol(disk, expected('n1')), DamageError);
+    await settle(disk, replaceSmallFile(disk, IDENTITY_FILE, bytes));
+    await assert.rejects(enrol(disk, expected('n1')), DamageError);
   }
-  replaceSmallFile(disk, IDENTITY_FILE, sound);
-  replaceSmallFile(disk, TOPOLOGY_FILE, encodeTopology(firstTopology('geese', MEMBERS)));
-  assert.throws(() => enrol(disk, expected('n1')), DamageError, 'of another cluster');
-  replaceSmallFile(disk, TOPOLOGY_FILE, Uint8Array.of(1, 2, 3));
+  await settle(disk, replaceSmallFile(disk, IDENTITY_FILE, sound));
+  await settle(disk, replaceSmallFile(disk, TOPOLOGY_FILE, encodeTopology(firstTopology('geese', MEMBERS))));
+  await assert.rejects(enrol(disk, expected('n1')), DamageError, 'of another cluster');
+  await settle(disk, replaceSmallFile(disk, TOPOLOGY_FILE, Uint8Array.of(1, 2, 3)));
   assert.throws(() => readTopology(disk), DamageError);
   disk.remove(TOPOLOGY_FILE);
-  assert.throws(() => enrol(disk, expected('n1')), DamageError);
+  await assert.rejects(enrol(disk, expected('n1')), DamageError);
 });
 
-test('a crash anywhere while a cluster is founded leaves a directory that can be started again', () => {
+test('a crash anywhere while a cluster is founded leaves a directory that can be started again', async () => {
   for (const mode of LOSS_MODES) {
     for (let seed = 1; seed <= 1; seed += 1) {
       let crashes = 0;
@@ -133,14 +145,14 @@ test('a crash anywhere while a cluster is founded leaves a directory that can be
         const disk = freshDisk(seed);
         disk.armCrash({ operation: at, moment: CRASH_MOMENTS[at % 3] as CrashMoment });
         try {
-          enrol(disk, expected('n3'));
+          await settle(disk, enrol(disk, expected('n3')));
           break;
         } catch (error) {
           assert.ok(error instanceof Crash, String(error));
         }
         crashes += 1;
         const next = disk.restart(mode, { label: 'next', clock: new SimClock(new Scheduler()) });
-        const { identity } = enrol(next, expected('n3'));
+        const { identity } = await settle(next, enrol(next, expected('n3')));
         assert.ok(identity.boot >= 1 && identity.boot <= 2 && identity.actor === 3);
         assert.deepEqual(readTopology(next), firstTopology('ducks', MEMBERS));
       }
@@ -149,31 +161,31 @@ test('a crash anywhere while a cluster is founded leaves a directory that can be
   }
 });
 
-test('a boot number that was given is never given again, wherever a crash strikes', () => {
+test('a boot number that was given is never given again, wherever a crash strikes', async () => {
   for (const mode of LOSS_MODES) {
     let disk = freshDisk(5);
-    let highest = enrol(disk, expected('n1')).identity.boot;
+    let highest = (await settle(disk, enrol(disk, expected('n1')))).identity.boot;
     for (let at = 1; at < 12; at += 1) {
       disk.armCrash({ operation: disk.operations + 1 + (at % 6), moment: CRASH_MOMENTS[at % 3] as CrashMoment });
       try {
-        highest = Math.max(highest, enrol(disk, expected('n1')).identity.boot);
+        highest = Math.max(highest, (await settle(disk, enrol(disk, expected('n1')))).identity.boot);
       } catch (error) {
         assert.ok(error instanceof Crash, String(error));
       }
       disk = disk.restart(mode, { label: String(at), clock: new SimClock(new Scheduler()) });
-      const { boot } = enrol(disk, expected('n1')).identity;
+      const { boot } = (await settle(disk, enrol(disk, expected('n1')))).identity;
       assert.ok(boot > highest, `${mode}, crash ${at}: ${boot} after ${highest}`);
       highest = boot;
     }
   }
 });
 
-test('the documented identity is what the code writes', () => {
+test('the documented identity is what the code writes', async () => {
   const disk = freshDisk();
-  writeIdentity(disk, { clusterId: 'torc-174a4a737e60dc9a', node: 'n1', actor: 1, boot: 1 });
+  await settle(disk, writeIdentity(disk, { clusterId: 'torc-174a4a737e60dc9a', node: 'n1', actor: 1, boot: 1 }));
   const text = printableText(readSmallFile(disk, IDENTITY_FILE, 1000) as Uint8Array).replaceAll('\\x0a', '\n');
   assert.equal(text, 'torc identity 1\ncluster torc-174a4a737e60dc9a\nnode n1\nactor 1\nboot 1\nsum 26a81d78\n');
-  writeTopology(disk, encodeTopology(firstTopology('ducks', MEMBERS)));
+  await settle(disk, replaceSmallFile(disk, TOPOLOGY_FILE, encodeTopology(firstTopology('ducks', MEMBERS))));
   assert.deepEqual(
     [...disk.list('cluster').map((name) => `cluster/${name}`), ...disk.list('')],
     [TOPOLOGY_FILE, 'cluster', IDENTITY_FILE],

@@ -22,7 +22,7 @@ function world(seed: number): { readonly scheduler: Scheduler; readonly disk: Si
 }
 
 function files(disk: SimDisk): { readonly heard: AtomicFile; readonly own: AtomicFile } {
-  return { heard: new AtomicFile(disk, 'cluster', 'heard'), own: new AtomicFile(disk, 'cluster', 'starts') };
+  return { heard: new AtomicFile(disk, 'cluster/heard'), own: new AtomicFile(disk, 'cluster/starts') };
 }
 
 test('the documented bytes are what the code writes and reads', () => {

@@ -19,11 +19,11 @@ export function requireLone(disk: Disk): void {
 }
 
 /** `undefined`: a node that is alone. Throws what the start would throw. */
-export function checkDirectory(disk: Disk, member: Peering | undefined): void {
+export async function checkDirectory(disk: Disk, member: Peering | undefined): Promise<void> {
   if (member === undefined) return requireLone(disk);
   const { node, members, mayFound } = member;
   try {
-    enrol(disk, expectedMembers(members, node, mayFound));
+    await enrol(disk, expectedMembers(members, node, mayFound));
   } catch (error) {
     if (!(error instanceof WriteRefused)) throw error;
   }

@@ -57,7 +57,7 @@ export async function formCluster(options: FormOptions, stopped: Promise<unknown
     if (stored !== undefined) return asBefore(stored, options);
     requireUnused(disk);
     const formed = await waitForAll(options, stopped);
-    if (formed !== undefined) writeMembers(disk, formed);
+    if (formed !== undefined) await writeMembers(disk, formed);
     return formed;
   } finally {
     lock.release();

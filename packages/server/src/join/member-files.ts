@@ -4,15 +4,13 @@
  */
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
+import { HEARD_FILE, STARTS_FILE } from '@torc/node/membership/cluster-files';
 import { IDENTITY_FILE, readIdentity } from '@torc/node/membership/identity-file';
 import { readSmallFile } from '@torc/node/membership/small-file';
 import { readTopology } from '@torc/node/membership/topology-file';
 import { decodeStarts } from '@torc/node/membership/start-list';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { MEMBERS_FILE, readMembers } from './members-file.ts';
-
-const STARTS_FILE = 'cluster/starts';
-const HEARD_FILE = 'cluster/heard';
 
 const READS: readonly ((disk: Disk) => unknown)[] = [
   readIdentity,

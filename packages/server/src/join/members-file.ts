@@ -2,12 +2,11 @@
  * The file `cluster/members` of a data directory: which member of which list this directory is. Written before the node acts by the
  * list, and never changed: so it starts again without asking anybody. `docs/formats/members.md`.
  */
-import { asciiBytes, printableText } from '@torc/base/bytes';
-import { crc32c } from '@torc/base/crc32c';
+import { asciiBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { MembershipError } from '@torc/node/membership/enrol';
-import { readSmallFile, replaceSmallFile } from '@torc/node/membership/small-file';
+import { readSmallText, replaceSmallFile, withChecksum } from '@torc/node/membership/small-file';
 import { checkedList, memberText, MOST_MEMBERS, parseMember, PeerListError, type ListedMember } from './peer-list.ts';
 
 export const MEMBERS_FILE = 'cluster/members';
@@ -24,9 +23,8 @@ export interface StoredMembers {
 
 /** `undefined`: there is none. Anything but what was written is a `DamageError`. */
 export function readMembers(disk: Disk): StoredMembers | undefined {
-  const bytes = readSmallFile(disk, MEMBERS_FILE, MOST_BYTES);
-  if (bytes === undefined) return undefined;
-  const text = printableText(bytes).replaceAll('\\x0a', '\n');
+  const text = readSmallText(disk, MEMBERS_FILE, MOST_BYTES);
+  if (text === undefined) return undefined;
   const [, node = '', lines = ''] = FORM.exec(text) ?? [];
   const stored = { node, members: listOf(lines) };
   if (stored.members.every((member) => member.node !== node) || textOf(stored) !== text) {
@@ -51,10 +49,9 @@ export function requireNoList(disk: Disk): void {
   );
 }
 
-/** Durable when it returns. */
-export function writeMembers(disk: Disk, stored: StoredMembers): void {
-  disk.makeDirectory('cluster');
-  replaceSmallFile(disk, MEMBERS_FILE, asciiBytes(textOf(stored)));
+/** Settles when it is durable. */
+export function writeMembers(disk: Disk, stored: StoredMembers): Promise<void> {
+  return replaceSmallFile(disk, MEMBERS_FILE, asciiBytes(textOf(stored)));
 }
 
 /** Empty for what is no list. */
@@ -70,6 +67,5 @@ function listOf(lines: string): readonly ListedMember[] {
 
 function textOf({ node, members }: StoredMembers): string {
   const lines = members.map((member) => `member ${memberText(member)}\n`).join('');
-  const body = `torc members 1\nnode ${node}\n${lines}`;
-  return `${body}sum ${crc32c(asciiBytes(body), 0, body.length).toString(16).padStart(8, '0')}\n`;
+  return withChecksum(`torc members 1\nnode ${node}\n${lines}`);
 }

@@ -35,7 +35,7 @@ export async function membershipOf(
   log: NodeLog,
 ): Promise<Membership> {
   const { members, node, mayFound, buckets } = peering;
-  const enrolled = enrol(disk, expectedMembers(members, node, mayFound, buckets));
+  const enrolled = await enrol(disk, expectedMembers(members, node, mayFound, buckets));
   await requireNoTwin(enrolled.identity.clusterId, ownPlace(peering), members);
   const { refused } = new PeerRefusals(log, () => clock.monotonicMs());
   const book = new Map(members.map((one) => [one.node, { host: one.host, port: one.peerPort, node: one.node }]));

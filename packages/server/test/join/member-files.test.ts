@@ -9,12 +9,12 @@ import { encodeStarts } from '@torc/node/membership/start-list';
 import { FsDisk } from '../../src/ports/disk-fs.ts';
 import { damagedMemberFiles } from '../../src/join/member-files.ts';
 
-test('each file that lacks its end, and none that is whole', (context) => {
+test('each file that lacks its end, and none that is whole', async (context) => {
   const folder = mkdtempSync(join(tmpdir(), 'torc-member-files-'));
   context.after(() => rmSync(folder, { recursive: true }));
   const disk = new FsDisk(folder);
   assert.deepEqual(damagedMemberFiles(disk), [], 'the directory of a node that is alone');
-  writeIdentity(disk, { clusterId: 'c', node: 'n2', actor: 2, boot: 1 });
+  await writeIdentity(disk, { clusterId: 'c', node: 'n2', actor: 2, boot: 1 });
   disk.makeDirectory('cluster');
   for (const name of ['starts', 'heard']) {
     writeFileSync(join(folder, 'cluster', name), encodeStarts({ hasMet: true, starts: [] }));

@@ -10,10 +10,10 @@ import { parsePeerList } from '../../src/join/peer-list.ts';
 
 const stored = { node: 'n2', members: parsePeerList('n2=127.0.0.1:17380,n1=127.0.0.1:17379') };
 
-test('the documented list is what the code writes, and reads', () => {
+test('the documented list is what the code writes, and reads', async () => {
   const disk = new MemoryDisk();
   assert.equal(readMembers(disk), undefined);
-  writeMembers(disk, stored);
+  await writeMembers(disk, stored);
   const text = Buffer.from(readSmallFile(disk, MEMBERS_FILE, 4096) ?? []).toString('latin1');
   const page = readFileSync(new URL('../../../../docs/formats/members.md', import.meta.url), 'utf8');
   assert.ok(page.includes(`\`\`\`\n${text}\`\`\``), text);
@@ -21,21 +21,21 @@ test('the documented list is what the code writes, and reads', () => {
   assert.throws(() => requireNoList(disk), /that of n2, one of 2 members/);
 });
 
-test('a flipped bit, a missing end and a node that is no member are damage', () => {
+test('a flipped bit, a missing end and a node that is no member are damage', async () => {
   const disk = new MemoryDisk();
-  writeMembers(disk, stored);
+  await writeMembers(disk, stored);
   const sound = readSmallFile(disk, MEMBERS_FILE, 4096) as Uint8Array;
-  const refused = (bytes: Uint8Array, what: string): void => {
-    replaceSmallFile(disk, MEMBERS_FILE, bytes);
+  const refused = async (bytes: Uint8Array, what: string): Promise<void> => {
+    await replaceSmallFile(disk, MEMBERS_FILE, bytes);
     assert.throws(() => readMembers(disk), DamageError, what);
   };
   for (let bit = 0; bit < sound.length * 8; bit += 1) {
     const flipped = sound.slice();
     flipped[bit >>> 3] = (flipped[bit >>> 3] as number) ^ (1 << (bit & 7));
-    refused(flipped, `bit ${bit}`);
+    await refused(flipped, `bit ${bit}`);
   }
-  refused(sound.slice(0, -1), 'cut');
-  refused(Uint8Array.of(...sound, 0x0a), 'longer');
-  writeMembers(disk, { ...stored, node: 'n3' });
+  await refused(sound.slice(0, -1), 'cut');
+  await refused(Uint8Array.of(...sound, 0x0a), 'longer');
+  await writeMembers(disk, { ...stored, node: 'n3' });
   assert.throws(() => readMembers(disk), DamageError);
 });

@@ -48,7 +48,7 @@ export class LedNode implements AsyncDisposable {
     const { members, network, places } = beside;
     const setting = await NodeRuntime.silent(options);
     const { clock, disk } = setting.ports;
-    const { identity, topology } = enrol(disk, expectedMembers(members, name, true));
+    const { identity, topology } = await enrol(disk, expectedMembers(members, name, true));
     const { actor, boot } = identity;
     const { member } = await compose(setting.ports, setting.listener, setting.options, {
       actor,

@@ -94,7 +94,7 @@ export class ClusterNode {
     const { clock } = runtime.ports;
     let embedded: EmbeddedNode | undefined;
     try {
-      const { identity, topology } = enrol(runtime.ports.disk, { ...expected, node: name });
+      const { identity, topology } = await enrol(runtime.ports.disk, { ...expected, node: name });
       const node = await compose(
         runtime.ports,
         { durable: () => {}, refused: () => {}, stopped: (error) => embedded?.stopped(error) },
