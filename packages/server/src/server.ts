@@ -9,7 +9,7 @@ import type { Logger } from 'pino';
 import { RingApi } from '@torc/node/api/ring-api';
 import { sleep } from '@torc/node/time/sleep';
 import { requireUnused } from './directory/directory-lock.ts';
-import { requireFreePort } from './net/free-port.ts';
+import { requireFreePort } from './net/listen.ts';
 import { NodeLog } from './log/node-log.ts';
 import { Seldom } from './log/seldom.ts';
 import { requireLoopback } from './net/loopback.ts';

@@ -3,19 +3,16 @@ import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DiskError } from '@torc/base/errors';
 import { CHECKPOINTS } from '@torc/storage/care/checkpoint';
+import { codeOf } from '../process/error-code.ts';
 import type { SavePorts } from './saves.ts';
 
 export function savedCopies(dataDirectory: string): Pick<SavePorts, 'list' | 'remove'> {
   const folder = join(dataDirectory, CHECKPOINTS);
   return {
-    list: () => readdir(folder).catch((error: unknown) => (isMissing(error) ? [] : refuse(folder, error))),
+    list: () => readdir(folder).catch((error: unknown) => (codeOf(error) === 'ENOENT' ? [] : refuse(folder, error))),
     remove: (name) =>
       rm(join(folder, name), { recursive: true, force: true }).catch((error: unknown) => refuse(folder, error)),
   };
-}
-
-function isMissing(error: unknown): boolean {
-  return (error as { code?: string }).code === 'ENOENT';
 }
 
 function refuse(folder: string, error: unknown): never {

@@ -2,10 +2,12 @@
  * The RESP port of a node that waits for its cluster: it answers TORC.JOIN, and tells everybody else to come back later. There is no
  * node behind it yet, so it is no `RespServer`.
  */
-import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { printableText } from '@torc/base/bytes';
 import { BROKEN, COMMAND, RespDecoder } from '@torc/wire/resp/decoder';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { listen } from '../net/listen.ts';
 import { encodeAnswer, JoinRefusal, parseAsker, type JoinAnswer } from './join-answer.ts';
 import type { ListedMember } from './peer-list.ts';
 
@@ -25,23 +27,13 @@ export interface FormingNode {
 export class FormingServer {
   /** Who answers. The port has to be known before there is anybody. */
   node: FormingNode | undefined;
-  readonly #server: Server;
+  readonly #server = createServer((socket) => this.#accept(socket));
   readonly #sockets = new Set<Socket>();
-
-  private constructor() {
-    this.#server = createServer((socket) => this.#accept(socket));
-  }
 
   /** Port 0 picks a free one. Rejects with the system's error. */
   static async open(host: string, port: number): Promise<FormingServer> {
     const forming = new FormingServer();
-    await new Promise<void>((resolve, reject) => {
-      forming.#server.once('error', reject);
-      forming.#server.listen({ host, port }, () => {
-        forming.#server.off('error', reject);
-        resolve();
-      });
-    });
+    await listen(forming.#server, host, port);
     return forming;
   }
 
@@ -51,11 +43,8 @@ export class FormingServer {
 
   /** The port is free when it resolves. */
   async close(): Promise<void> {
-    const closed = new Promise<void>((resolve) => {
-      this.#server.close(() => resolve());
-    });
     for (const socket of this.#sockets) socket.destroy();
-    await closed;
+    await once(this.#server.close(), 'close');
   }
 
   #accept(socket: Socket): void {

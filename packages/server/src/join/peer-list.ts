@@ -6,7 +6,6 @@ import { createHash } from 'node:crypto';
 import { DEFAULT_BUCKETS, type Bucket } from '@torc/node/bucket';
 import type { Expected } from '@torc/node/membership/enrol';
 import { isLoopback } from '../net/loopback.ts';
-import { bucketText } from './bucket-text.ts';
 
 /** A peer port is so far above the RESP port, unless the list says where that is. */
 export const PEER_PORT_OFFSET = 10_000;
@@ -133,4 +132,14 @@ export interface MemberAddress {
   readonly host: string;
   readonly respPort: number;
   readonly peerPort: number;
+}
+
+/** What differs from the defaults, in one form; empty when nothing does. */
+function bucketText(buckets: readonly Bucket[]): string {
+  return buckets
+    .filter(
+      ({ name, db, conflict }) => name !== DEFAULT_BUCKETS[db]?.name || conflict !== DEFAULT_BUCKETS[db]?.conflict,
+    )
+    .map(({ name, db, conflict }) => `${name}@${db}:${conflict}`)
+    .join(',');
 }

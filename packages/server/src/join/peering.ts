@@ -4,7 +4,7 @@ import { enrol, MembershipError } from '@torc/node/membership/enrol';
 import type { Membership } from '@torc/node/member';
 import type { NodePorts } from '@torc/node/compose';
 import type { NodeLog } from '../log/node-log.ts';
-import { PeerRefusals } from '../log/peer-refusals.ts';
+import { logRefusals } from '../log/peer-refusals.ts';
 import { type PeerPort, tcpTransport } from '../ports/transport-tcp.ts';
 import { expectedMembers, PeerListError, type ListedMember } from './peer-list.ts';
 import { requireNoTwin } from './twin.ts';
@@ -37,7 +37,7 @@ export async function membershipOf(
   const { members, node, mayFound, buckets } = peering;
   const enrolled = await enrol(disk, expectedMembers(members, node, mayFound, buckets));
   await requireNoTwin(enrolled.identity.clusterId, ownPlace(peering), members);
-  const { refused } = new PeerRefusals(log, () => clock.monotonicMs());
+  const refused = logRefusals(log, () => clock.monotonicMs());
   const book = new Map(members.map((one) => [one.node, { host: one.host, port: one.peerPort, node: one.node }]));
   return {
     ...enrolled.identity,

@@ -1,15 +1,25 @@
 /** Counts the jobs that left the turn, and tells the log of those that failed or took long: a line when it begins, one when it ends. */
-import { JobStats } from '../metrics/job-counts.ts';
+import { DurationHistogram } from '@torc/base/duration-histogram';
+import type { storageJobs } from '@torc/storage/jobs';
 import type { NodeLog } from './node-log.ts';
 
 /** A memtable is on the disk in well under a second, usually. Other jobs are slowed on purpose. */
 const SLOW_FLUSH_MS = 5000;
 
+export class JobCounts extends DurationHistogram {
+  done = 0;
+  failed = 0;
+  failedInARow = 0;
+}
+
+type JobKind = keyof ReturnType<typeof storageJobs>;
+
+const KINDS: Readonly<Record<JobKind, true>> = { flush: true, compact: true, scrub: true, remove: true };
+
 export class JobWatch {
-  readonly stats: JobStats = new JobStats();
+  /** Every kind is there from the start, because Prometheus sees no rise in a series that begins above 0. */
+  readonly stats: Map<string, JobCounts> = new Map(Object.keys(KINDS).map((kind) => [kind, new JobCounts()]));
   readonly #log: NodeLog;
-  /** By kind: failures in a row. */
-  readonly #failures = new Map<string, number>();
   #isClosing = false;
 
   constructor(log: NodeLog) {
@@ -19,16 +29,15 @@ export class JobWatch {
   readonly ended = (job: string, tookMs: number, error: Error | undefined): void => {
     // Jobs that run at a stop are told to end.
     if (this.#isClosing) return;
-    this.stats.ended(job, tookMs, error !== undefined);
+    const counts = this.stats.get(job) ?? new JobCounts();
+    this.stats.set(job, counts);
+    counts.observe(tookMs * 1000);
+    counts[error === undefined ? 'done' : 'failed'] += 1;
     if (job === 'flush' && tookMs >= SLOW_FLUSH_MS) this.#log.emit('flush-slow', { tookMs: Math.round(tookMs) });
-    const failures = this.#failures.get(job) ?? 0;
-    if (error === undefined) {
-      if (failures > 0) this.#log.emit('job-works', { job, failures });
-      this.#failures.delete(job);
-      return;
-    }
-    if (failures === 0) this.#log.emit('job-failed', { job, error: error.message });
-    this.#failures.set(job, failures + 1);
+    const failures = counts.failedInARow;
+    counts.failedInARow = error === undefined ? 0 : failures + 1;
+    if (error === undefined && failures > 0) this.#log.emit('job-works', { job, failures });
+    if (error !== undefined && failures === 0) this.#log.emit('job-failed', { job, error: error.message });
   };
 
   close(): void {

@@ -11,7 +11,7 @@ export class Seldom {
     this.#nowMs = nowMs;
   }
 
-  /** Calls `tell` with how many were left out since the last time; or leaves this one out, too. */
+  /** Calls `emit` with how many were left out since the last time; or leaves this one out, too. */
   emit(emit: (untold: number) => void): void {
     const nowMs = this.#nowMs();
     if (nowMs - this.#emittedMs < PAUSE_MS) {

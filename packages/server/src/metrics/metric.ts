@@ -10,25 +10,25 @@ export type Labels = Readonly<Record<string, string>>;
 /** One line of a metric: its labels, and its value in the unit that the name ends with. */
 export type Sample = readonly [labels: Labels, value: number];
 
-interface Described {
-  readonly name: `torc_${string}`;
-  /** For people: what it is, and what to make of it. */
-  readonly help: string;
-  readonly labels?: readonly string[];
-}
+type Reading<From> =
+  | { readonly read: (from: From) => number | readonly Sample[] }
+  | { readonly durations: (from: From) => readonly (readonly [Labels, DurationHistogram])[] };
 
-/** A counter only rises, but for a restart (and `CONFIG RESETSTAT`, where the help says so). */
-export interface NumberMetric extends Described {
-  readonly type: 'gauge' | 'counter';
-  read(now: Observation): number | readonly Sample[];
-}
+/** `help` says what the figure is, and what to make of it. */
+type MetricRow<From> = Reading<From> & { readonly help: string; readonly labels?: readonly string[] };
 
-export interface DurationMetric extends Described {
-  readonly type: 'histogram';
-  read(now: Observation): readonly (readonly [labels: Labels, durations: DurationHistogram])[];
-}
+export type Metric<From = Observation> = MetricRow<From> & {
+  readonly name: string;
+  readonly type: 'gauge' | 'counter' | 'histogram';
+};
 
-export type Metric = NumberMetric | DurationMetric;
+/** As is the convention of Prometheus, a name that ends with `_total` is a counter's. */
+export function metricsOf<From>(rows: Readonly<Record<`torc_${string}`, MetricRow<From>>>): readonly Metric<From>[] {
+  return Object.entries(rows).map(([name, row]) => {
+    const type = name.endsWith('_total') ? 'counter' : 'gauge';
+    return { ...row, name, type: 'durations' in row ? 'histogram' : type };
+  });
+}
 
 /**
  * Counts by name, with those that were never counted as 0. Prometheus sees no rise in a series that begins above 0, so without them the

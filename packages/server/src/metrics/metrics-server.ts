@@ -6,9 +6,11 @@
  * asking often costs clients nothing.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { listen } from '../net/listen.ts';
 import { MetricsPortError } from './metrics-port-error.ts';
 import { isReady, type Observed } from './observation.ts';
-import { MetricsPage } from './page.ts';
+import { CONTENT_TYPE, renderPage } from './page.ts';
 
 /** Published in `docs/operating/limits.md`. */
 const MOST_CONNECTIONS = 32;
@@ -35,13 +37,18 @@ export class MetricsServer {
 
   /** Serves from then on; port 0 picks a free one. */
   static async open(host: string, port: number, observed: Observed): Promise<MetricsServer> {
-    const pages = new FreshPages(new MetricsPage(observed));
+    const page = cachedPage(observed);
     const server = createServer(
       { maxHeaderSize: HEADER_BYTES, headersTimeout: REQUEST_MS, requestTimeout: REQUEST_MS },
-      (request, response) => void answer(request, response, observed, pages),
+      (request, response) => void answer(request, response, observed, page),
     );
     server.maxConnections = MOST_CONNECTIONS;
-    return new MetricsServer(await listen(server, host, port), server);
+    await listen(server, host, port).catch((error: unknown) => {
+      throw new MetricsPortError(port, error as Error);
+    });
+    // A failed accept must not end the node.
+    server.on('error', () => {});
+    return new MetricsServer((server.address() as AddressInfo).port, server);
   }
 
   /** Whoever is still connected is cut: there is nothing to lose. */
@@ -53,24 +60,14 @@ export class MetricsServer {
   }
 }
 
-function listen(server: Server, host: string, port: number): Promise<number> {
-  return new Promise((resolve, reject) => {
-    server.once('error', (error) => reject(new MetricsPortError(port, error)));
-    server.listen({ host, port }, () => {
-      const address = server.address();
-      resolve(typeof address === 'object' && address !== null ? address.port : port);
-    });
-  });
-}
-
 async function answer(
   { method = '', url = '' }: IncomingMessage,
   response: ServerResponse,
   observed: Observed,
-  pages: FreshPages,
+  page: () => Promise<string>,
 ): Promise<void> {
   const isRead = method === 'GET' || method === 'HEAD';
-  const { status, text, type = PLAIN } = isRead ? await answerOf(url, observed, pages).catch(failed) : NOT_READ;
+  const { status, text, type = PLAIN } = isRead ? await answerOf(url, observed, page).catch(failed) : NOT_READ;
   response.writeHead(status, { 'content-type': type, 'content-length': Buffer.byteLength(text) });
   response.end(method === 'HEAD' ? undefined : text);
 }
@@ -82,10 +79,10 @@ function failed(error: unknown): Answer {
   return { status: 500, text: `this page could not be made, which is a bug of Torc: ${String(error)}\n` };
 }
 
-async function answerOf(url: string, { ring }: Observed, pages: FreshPages): Promise<Answer> {
+async function answerOf(url: string, { ring }: Observed, page: () => Promise<string>): Promise<Answer> {
   switch (url.split('?', 1)[0]) {
     case '/metrics':
-      return { status: 200, text: await pages.text(), type: pages.contentType };
+      return { status: 200, text: await page(), type: CONTENT_TYPE };
     case '/health':
       return { status: 200, text: 'alive\n' };
     case '/ready':
@@ -101,26 +98,11 @@ function whyNotReady(recoveryStatus: string | undefined): string {
   return recoveryStatus === 'sound' ? 'it waits for leaders' : `its recovery status is ${recoveryStatus}`;
 }
 
-/** Makes one page at a time, and hands it out for a moment. */
-class FreshPages {
-  readonly #page: MetricsPage;
-  #text: Promise<string> | undefined;
-  #madeMs = 0;
-
-  constructor(page: MetricsPage) {
-    this.#page = page;
-  }
-
-  get contentType(): string {
-    return this.#page.contentType;
-  }
-
-  text(): Promise<string> {
-    const nowMs = performance.now();
-    if (this.#text === undefined || nowMs - this.#madeMs >= FRESH_MS) {
-      this.#madeMs = nowMs;
-      this.#text = this.#page.text();
-    }
-    return this.#text;
-  }
+function cachedPage(observed: Observed): () => Promise<string> {
+  let last: { readonly atMs: number; readonly text: Promise<string> } | undefined;
+  return () => {
+    const atMs = performance.now();
+    if (last === undefined || atMs - last.atMs >= FRESH_MS) last = { atMs, text: renderPage(observed) };
+    return last.text;
+  };
 }

@@ -2,7 +2,7 @@
 import type { DurationHistogram } from '@torc/base/duration-histogram';
 import type { RingApi, RingFigures } from '@torc/node/api/ring-api';
 import type { NodeFigures, TorcNode } from '@torc/node/node';
-import type { JobStats } from './job-counts.ts';
+import type { JobCounts } from '../log/job-watch.ts';
 import type { ServerInfo } from '../resp/server-info.ts';
 
 /** Where the figures stand. */
@@ -12,26 +12,22 @@ export interface Observed {
   /** How late the event loop was. */
   readonly lags: DurationHistogram;
   /** What ran off the turn. */
-  readonly jobs: JobStats;
+  readonly jobs: ReadonlyMap<string, JobCounts>;
   /** Of a member of a ring. */
   readonly ring?: RingApi;
 }
 
 export interface Observation extends Pick<Observed, 'info' | 'lags' | 'jobs'>, NodeFigures {
   readonly isReady: boolean;
-  readonly ring: (RingFigures & { readonly clusterId: string; readonly node: string }) | undefined;
+  readonly ring:
+    | (RingFigures & { readonly clusterId: string; readonly node: string; readonly nameOf: (actor: number) => string })
+    | undefined;
 }
 
 export function observe({ node, info, lags, jobs, ring }: Observed): Observation {
-  return {
-    ...node.figures(),
-    info,
-    lags,
-    jobs,
-    isReady: isReady(ring),
-    ring:
-      ring === undefined ? undefined : { ...ring.figures(), clusterId: ring.clusterId, node: ring.nameOf(ring.actor) },
-  };
+  const nameOf = (actor: number): string => ring?.nameOf(actor) ?? '';
+  const member = ring && { ...ring.figures(), clusterId: ring.clusterId, node: nameOf(ring.actor), nameOf };
+  return { ...node.figures(), info, lags, jobs, isReady: isReady(ring), ring: member };
 }
 
 /**

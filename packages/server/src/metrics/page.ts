@@ -4,9 +4,11 @@
  */
 import type { DurationHistogram } from '@torc/base/duration-histogram';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
-import { METRICS } from './metric-table.ts';
+import { ENGINE_METRICS } from './engine-metrics.ts';
 import type { Labels, Metric, Sample } from './metric.ts';
-import { observe, type Observation, type Observed } from './observation.ts';
+import { observe, type Observed } from './observation.ts';
+import { PROCESS_METRICS } from './process-metrics.ts';
+import { RESP_METRICS } from './resp-metrics.ts';
 import { RING_METRICS } from './ring-metrics.ts';
 
 /**
@@ -21,53 +23,41 @@ interface Line {
   readonly value: number;
 }
 
-export class MetricsPage {
-  readonly #observed: Observed;
-  readonly #registry = new Registry();
-  #now: Observation | undefined;
+export const CONTENT_TYPE: string = Registry.PROMETHEUS_CONTENT_TYPE;
 
-  constructor(observed: Observed) {
-    this.#observed = observed;
-    for (const [, metrics] of METRICS) {
-      for (const metric of metrics) {
-        if (observed.ring === undefined && RING_METRICS.includes(metric)) continue;
-        this.#registry.registerMetric(new ReadMetric(metric, () => linesOf(metric, this.#now as Observation)));
-      }
-    }
-  }
-
-  get contentType(): string {
-    return this.#registry.contentType;
-  }
-
-  /** The figures of this moment. One at a time. */
-  async text(): Promise<string> {
-    this.#now = observe(this.#observed);
-    return this.#registry.metrics();
-  }
+/** The page with the figures of this moment. */
+export async function renderPage(observed: Observed): Promise<string> {
+  const now = observe(observed);
+  const registry = new Registry();
+  const add = <From>(metrics: readonly Metric<From>[], from: From): void => {
+    for (const metric of metrics) registry.registerMetric(new ReadMetric(metric, linesOf(metric, from)));
+  };
+  add([...PROCESS_METRICS, ...RESP_METRICS, ...ENGINE_METRICS], now);
+  if (now.ring !== undefined) add(RING_METRICS, now.ring);
+  return registry.metrics();
 }
 
 /** Looks like a gauge to the registry, which asks it for lines of whatever type. */
 class ReadMetric extends Gauge {
   readonly #shape: Counter | Gauge | Histogram;
-  readonly #read: () => Line[];
+  readonly #lines: Line[];
 
-  constructor({ name, type, help, labels = [] }: Metric, read: () => Line[]) {
+  constructor({ name, type, help, labels = [] }: Metric<never>, lines: Line[]) {
     const shape = { name, help, labelNames: labels, registers: [] };
     super(shape);
     if (type === 'histogram') this.#shape = new Histogram(shape);
     else this.#shape = type === 'counter' ? new Counter(shape) : new Gauge(shape);
-    this.#read = read;
+    this.#lines = lines;
   }
 
   override async get(): ReturnType<Gauge['get']> {
-    return { ...(await this.#shape.get()), values: this.#read() };
+    return { ...(await this.#shape.get()), values: this.#lines };
   }
 }
 
-function linesOf(metric: Metric, now: Observation): Line[] {
-  if (metric.type === 'histogram') {
-    return metric.read(now).flatMap(([labels, durations]) => bucketLines(metric.name, labels, durations));
+function linesOf<From>(metric: Metric<From>, now: From): Line[] {
+  if ('durations' in metric) {
+    return metric.durations(now).flatMap(([labels, durations]) => bucketLines(metric.name, labels, durations));
   }
   const read = metric.read(now);
   const samples: readonly Sample[] = typeof read === 'number' ? [[{}, read]] : read;

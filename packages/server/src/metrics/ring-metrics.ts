@@ -1,6 +1,6 @@
 /** Metrics of a member of a ring: the others as it sees them, its replicas, what became of requests, how full its queues are. */
 import type { EndedHow, RequestKind } from '@torc/node/routing/request-counts';
-import { withZeros, type Labels, type Metric, type Sample } from './metric.ts';
+import { type Metric, metricsOf, type Sample, withZeros } from './metric.ts';
 import type { Observation } from './observation.ts';
 
 type Ring = NonNullable<Observation['ring']>;
@@ -34,147 +34,94 @@ const ENDS: Readonly<Record<EndedHow, readonly RequestKind[]>> = {
   other: KINDS,
 };
 
-export const RING_METRICS: readonly Metric[] = [
-  {
-    name: 'torc_ring_member_up',
-    type: 'gauge',
+export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
+  torc_ring_member_up: {
     help: 'Whether this node holds a member to be up, itself included. Nodes may differ for a second, and when the network is cut.',
     labels: ['member'],
-    read: of(({ members }) => members.map(({ node, isUp }) => [{ member: node }, Number(isUp)])),
+    read: ({ members }) => members.map(({ node, isUp }) => [{ member: node }, Number(isUp)]),
   },
-  {
-    name: 'torc_ring_standing',
-    type: 'gauge',
+  torc_ring_standing: {
     help: '1 for the recovery status of this node. new: it has not met the others, suspect: it may lack what it acknowledged. Only a sound one votes.',
     labels: ['standing'],
-    read: of(({ recoveryStatus }) => RECOVERY_STATES.map((one) => [{ standing: one }, Number(one === recoveryStatus)])),
+    read: ({ recoveryStatus }) => RECOVERY_STATES.map((one) => [{ standing: one }, Number(one === recoveryStatus)]),
   },
-  {
-    name: 'torc_ring_epoch',
-    type: 'gauge',
+  torc_ring_epoch: {
     help: 'The topology that this node has. All members have the same within a second or so.',
-    read: own(({ epoch }) => epoch),
+    read: ({ epoch }) => epoch,
   },
-  {
-    name: 'torc_ring_seats',
-    type: 'gauge',
+  torc_ring_seats: {
     help: 'Copies of partitions that this node holds.',
-    read: own(({ members, node }) => members.find((one) => one.node === node)?.seats ?? 0),
+    read: ({ members, node }) => members.find((one) => one.node === node)?.seats ?? 0,
   },
-  {
-    name: 'torc_ring_filling_seats',
-    type: 'gauge',
+  torc_ring_filling_seats: {
     help: 'Of those, the ones that are being rebuilt and do not count: after a lost disk, an old copy, damage or a long absence. It falls to 0 while their partitions have leaders.',
-    read: own(({ members, node }) => members.find((one) => one.node === node)?.fillingSeats ?? 0),
+    read: ({ members, node }) => members.find((one) => one.node === node)?.fillingSeats ?? 0,
   },
-  {
-    name: 'torc_leader_partitions',
-    type: 'gauge',
+  torc_leader_partitions: {
     help: 'Partitions of which this node has a copy, by its role: it leads, it follows, or it knows of no leader (none). Commands on keys of the last wait.',
     labels: ['role'],
-    read: led(({ leads, follows, leaderless }) => [
+    read: ({ leaders: { leads, follows, leaderless } }) => [
       [{ role: 'leads' }, leads],
       [{ role: 'follows' }, follows],
       [{ role: 'none' }, leaderless],
-    ]),
+    ],
   },
-  {
-    name: 'torc_leader_behind_partitions',
-    type: 'gauge',
+  torc_leader_behind_partitions: {
     help: 'Of the partitions that this node leads, those in which the copy of a member is not level. Until it is, that member does not count for majorities.',
     labels: ['member'],
-    read: of(({ leaders, members, node }) => {
+    read: ({ leaders, members, node }) => {
       const others = members.filter((member) => member.node !== node);
       return others.map((member) => [{ member: member.node }, leaders.behind[member.node] ?? 0]);
-    }),
+    },
   },
-  {
-    name: 'torc_leader_terms_total',
-    type: 'counter',
+  torc_leader_terms_total: {
     help: 'How often this node began to lead a partition. It stands still while no node dies, stops or falls silent.',
-    read: led(({ terms }) => [[{}, terms]]),
+    read: ({ leaders }) => leaders.terms,
   },
-  {
-    name: 'torc_leader_hints',
-    type: 'gauge',
+  torc_leader_hints: {
     help: 'Writes that this node keeps as hints until a leader has committed them. It grows while no majority can be reached.',
-    read: led(({ hints }) => [[{}, hints]]),
+    read: ({ leaders }) => leaders.hints,
   },
-  {
-    name: 'torc_leader_sloppy_commands_total',
-    type: 'counter',
+  torc_leader_sloppy_commands_total: {
     help: 'Commands that found no leader and were served from copies and hints. They are not linearizable.',
-    read: led(({ sloppyCommands }) => [[{}, sloppyCommands]]),
+    read: ({ leaders }) => leaders.sloppyCommands,
   },
-  {
-    name: 'torc_ring_requests_total',
-    type: 'counter',
+  torc_ring_requests_total: {
     help: 'Requests on single keys by clients of this node, by outcome: answered and applied are good, unknown may or may not have been written, anything else is why it was rejected. A command is one request for each leader that it involves.',
     labels: ['request', 'outcome'],
-    read: of(({ requests }) =>
+    read: ({ requests }) =>
       KINDS.flatMap((request) =>
         withZeros(endsOf(request), requests.ends[request]).map(([outcome, count]) => [{ request, outcome }, count]),
       ),
-    ),
   },
-  {
-    name: 'torc_ring_requests_carried_total',
-    type: 'counter',
+  torc_ring_requests_carried_total: {
     help: 'Where requests went: here, carried out for a client of this node; forwarded, handed to a replica or to the leader; for-peer, carried out for another node. A client that knows the ring hardly needs forwarding.',
     labels: ['request', 'where'],
-    read: of(({ requests }) =>
+    read: ({ requests }) =>
       KINDS.flatMap((request) =>
         Object.entries(requests.routes[request]).map(([where, count]): Sample => [{ request, where }, count]),
       ),
-    ),
   },
-  {
-    name: 'torc_ring_exchanges_total',
-    type: 'counter',
+  torc_ring_exchanges_total: {
     help: 'Joins of replicas here with a leader: equal without a change, complete with changes, aborted for a copy that broke off.',
     labels: ['outcome'],
-    read: of(({ exchanges }) => withZeros(EXCHANGE_ENDS, exchanges).map(([outcome, count]) => [{ outcome }, count])),
+    read: ({ exchanges }) => withZeros(EXCHANGE_ENDS, exchanges).map(([outcome, count]) => [{ outcome }, count]),
   },
-  {
-    name: 'torc_ring_peer_queue_bytes',
-    type: 'gauge',
+  torc_ring_peer_queue_bytes: {
     help: 'Bytes that wait to go out to a member: all traffic is urgent, bulk is always 0. At 64 MiB more is refused.',
     labels: ['member', 'connection'],
-    read: of(({ links }, nameOf) =>
+    read: ({ links, nameOf }) =>
       links.flatMap(({ actor, queuedBytes }) => [
         [{ member: nameOf(actor), connection: 'urgent' }, queuedBytes],
         [{ member: nameOf(actor), connection: 'bulk' }, 0],
       ]),
-    ),
   },
-  {
-    name: 'torc_ring_peer_requests_waiting',
-    type: 'gauge',
+  torc_ring_peer_requests_waiting: {
     help: 'Requests to a member that have no reply yet. It grows when that member is slow.',
     labels: ['member'],
-    read: of(({ links }, nameOf) => links.map(({ actor, waiting }) => [{ member: nameOf(actor) }, waiting])),
+    read: ({ links, nameOf }) => links.map(({ actor, waiting }) => [{ member: nameOf(actor) }, waiting]),
   },
-];
-
-/** `nameOf` a member, by its actor. */
-function of(
-  read: (ring: Ring, nameOf: (actor: number) => string) => readonly (readonly [Labels, number])[],
-): (now: Observation) => readonly Sample[] {
-  return ({ ring }) => {
-    if (ring === undefined) return [];
-    return read(ring, (actor) => ring.members.find((member) => member.actor === actor)?.node ?? '');
-  };
-}
-
-function led(
-  read: (leaders: Ring['leaders']) => readonly (readonly [Labels, number])[],
-): (now: Observation) => readonly Sample[] {
-  return of(({ leaders }) => read(leaders));
-}
-
-function own(read: (ring: Ring) => number): (now: Observation) => number {
-  return ({ ring }) => (ring === undefined ? 0 : read(ring));
-}
+});
 
 function endsOf(request: RequestKind): readonly EndedHow[] {
   return (Object.keys(ENDS) as EndedHow[]).filter((how) => ENDS[how].includes(request));

@@ -1,5 +1,9 @@
 /** Asks a RESP server one thing, over a connection of its own, and waits no longer than it was told. */
 import { connect } from 'node:net';
+import { inspect } from 'node:util';
+import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import { isLoopback } from './loopback.ts';
 
 /** A ring of 16384 partitions takes half a MiB. */
@@ -36,48 +40,55 @@ export function parseEndpoint(text: string): Endpoint {
 
 /** The text of the reply; of an error with its `-` before it. Rejects with an `AskError`. */
 export async function askServer(
-  { host, port }: Endpoint,
+  endpoint: Endpoint,
   words: readonly string[],
   { waitMs, next = '' }: { readonly waitMs: number; readonly next?: string },
 ): Promise<string> {
-  const command = words.map((word) => `$${word.length}\r\n${word}\r\n`).join('');
-  const answer = await exchange({ host, port }, `*${words.length}\r\n${command}`, waitMs, next);
-  const end = answer.indexOf('\r\n');
-  return answer.startsWith('$') ? answer.slice(end + 2, -2) : answer.slice(0, end);
+  return replyText(await exchange(endpoint, words, waitMs, next));
+}
+
+/** An error has a `-` in front. */
+export function replyText(reply: Reply): string {
+  if (reply instanceof ErrorReply) return `-${reply.text}`;
+  return reply instanceof Uint8Array ? Buffer.from(reply).toString('utf8') : inspect(reply);
 }
 
 /** ms since 1970, by the clock that the node judges expiry by; `undefined`: it did not say. */
 export async function askTime(endpoint: Endpoint, waitMs: number): Promise<number | undefined> {
   try {
-    const reply = await exchange(endpoint, '*1\r\n$4\r\nTIME\r\n', waitMs, '');
-    const [, seconds, microseconds] = TIME.exec(reply) ?? [];
-    return seconds === undefined ? undefined : Number(seconds) * 1000 + Math.floor(Number(microseconds) / 1000);
+    const reply = await exchange(endpoint, ['TIME'], waitMs, '');
+    const [seconds, micros] = Array.isArray(reply) ? reply.map(replyText) : [];
+    const timeMs = Number(seconds) * 1000 + Math.floor(Number(micros) / 1000);
+    return Number.isSafeInteger(timeMs) ? timeMs : undefined;
   } catch (error) {
     if (!(error instanceof AskError)) throw error;
     return undefined;
   }
 }
 
-const TIME = /^\*2\r\n\$\d+\r\n(\d+)\r\n\$\d+\r\n(\d+)\r\n$/;
-
 /** The first reply, whole. */
-function exchange({ host, port }: Endpoint, command: string, waitMs: number, next: string): Promise<string> {
+function exchange({ host, port }: Endpoint, words: readonly string[], waitMs: number, next: string): Promise<Reply> {
   return new Promise((resolve, reject) => {
     const where = `${host}:${port}`;
     if (!isLoopback(host)) return reject(new AskError(`${where} is not on this machine, where all nodes are`));
     const socket = connect({ host, port });
-    let text = '';
+    const decoder = new ReplyDecoder();
     // For all of it: a server that says a byte now and then has not answered either.
     const timer = setTimeout(() => {
       socket.destroy(new AskError(`${where} did not answer within ${waitMs / 1000} s: is it stopped, or overloaded?`));
     }, waitMs);
-    socket.on('connect', () => socket.write(command));
+    socket.on('connect', () => socket.write(commandBytes(words)));
     socket.on('data', (chunk: Buffer) => {
-      text += chunk.toString('latin1');
-      if (text.length > MOST_BYTES) socket.destroy(new AskError(`${where} answered too much`));
-      if (!isWhole(text)) return;
-      socket.destroy();
-      resolve(text);
+      try {
+        if (socket.bytesRead > MOST_BYTES) throw new AskError(`${where} answered too much`);
+        decoder.push(chunk);
+        const reply = decoder.next();
+        if (reply === undefined) return;
+        socket.destroy();
+        resolve(reply);
+      } catch (error) {
+        socket.destroy(error as Error);
+      }
     });
     socket.on('error', (error: NodeJS.ErrnoException) => {
       if (error instanceof AskError) reject(error);
@@ -89,13 +100,4 @@ function exchange({ host, port }: Endpoint, command: string, waitMs: number, nex
       reject(new AskError(`${where} closed the connection before it answered`));
     });
   });
-}
-
-/** Whether a reply, a line, a bulk string or the two of TIME, is there to its end. */
-function isWhole(text: string): boolean {
-  const end = text.indexOf('\r\n');
-  if (end < 0) return false;
-  if (text.startsWith('*2\r\n')) return TIME.test(text);
-  if (!text.startsWith('$')) return true;
-  return text.length >= end + 2 + Number(text.slice(1, end)) + 2;
 }

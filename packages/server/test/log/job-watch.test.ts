@@ -15,7 +15,7 @@ test('a row of failures is told when it begins and when it ends', () => {
     { event: 'job-failed', job: 'flush', error: 'no room' },
     { event: 'job-works', job: 'flush', failures: 3 },
   ]);
-  const { done, failed } = watch.stats.counts.get('flush') ?? {};
+  const { done, failed } = watch.stats.get('flush') ?? {};
   assert.deepEqual([done, failed], [2, 3]);
 });
 
@@ -34,5 +34,5 @@ test('what a stop ends is no failure', () => {
   watch.close();
   watch.ended('compact', 10, new Error('told to end'));
   assert.deepEqual(lines.take(), []);
-  assert.equal(watch.stats.counts.get('compact')?.failed, 0);
+  assert.equal(watch.stats.get('compact')?.failed, 0);
 });

@@ -1,14 +1,14 @@
 /** A node that is turned away and keeps coming back does not fill the log. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PeerRefusals } from '../../src/log/peer-refusals.ts';
+import { logRefusals } from '../../src/log/peer-refusals.ts';
 import { LogLines } from '../support/log-lines.ts';
 
 test('one line in ten seconds, with how many there were besides', () => {
   const lines = new LogLines();
   let nowMs = 0;
-  const refusals = new PeerRefusals(lines.log, () => nowMs);
-  for (; nowMs <= 10_000; nowMs += 1000) refusals.refused({ node: 'n9' }, 'another-cluster');
+  const refused = logRefusals(lines.log, () => nowMs);
+  for (; nowMs <= 10_000; nowMs += 1000) refused({ node: 'n9' }, 'another-cluster');
   assert.deepEqual(lines.take(), [
     { event: 'peer-refused', peer: 'n9', why: 'another-cluster', untold: 0 },
     { event: 'peer-refused', peer: 'n9', why: 'another-cluster', untold: 9 },

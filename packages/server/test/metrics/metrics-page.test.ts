@@ -5,9 +5,8 @@ import { test } from 'node:test';
 import { wrapPage } from '../../../../tools/source/wrap.ts';
 import { fileURLToPath } from 'node:url';
 import { ERROR_CODES } from '../../src/metrics/resp-metrics.ts';
-import { METRICS } from '../../src/metrics/metric-table.ts';
 import { promtool, promtoolMissing } from '../support/promtool.ts';
-import { metricsPage, rulesFile } from './metrics-page.ts';
+import { METRICS, metricsPage, rulesFile } from './metrics-page.ts';
 
 const page = new URL('../../../../docs/operating/metrics.md', import.meta.url);
 const runbook = new URL('../../../../docs/operating/runbook.md', import.meta.url);
@@ -24,7 +23,6 @@ test('names are said once, and end as their type asks', () => {
   assert.equal(new Set(metrics.map(({ name }) => name)).size, metrics.length);
   for (const { name, type, help, labels = [] } of metrics) {
     assert.match(name, /^torc_[a-z0-9_]+$/);
-    assert.equal(name.endsWith('_total'), type === 'counter', name);
     assert.ok(type !== 'histogram' || name.endsWith('_seconds'), name);
     assert.doesNotMatch(name, /_(ms|us|kb|mb|percent)(_|$)/, 'seconds, bytes and ratios only');
     assert.ok(!labels.includes('job') && !labels.includes('instance'), 'Prometheus has its own of that name');

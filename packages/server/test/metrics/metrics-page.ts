@@ -1,7 +1,17 @@
 /** The page `docs/operating/metrics.md`, from the table of metrics and the file of rules. */
 import { readFileSync } from 'node:fs';
-import { METRICS } from '../../src/metrics/metric-table.ts';
+import { ENGINE_METRICS } from '../../src/metrics/engine-metrics.ts';
 import type { Metric } from '../../src/metrics/metric.ts';
+import { PROCESS_METRICS } from '../../src/metrics/process-metrics.ts';
+import { RESP_METRICS } from '../../src/metrics/resp-metrics.ts';
+import { RING_METRICS } from '../../src/metrics/ring-metrics.ts';
+
+export const METRICS: readonly (readonly [title: string, metrics: readonly Metric<never>[]])[] = [
+  ['The process', PROCESS_METRICS],
+  ['Clients and commands', RESP_METRICS],
+  ['The engine', ENGINE_METRICS],
+  ['The ring', RING_METRICS],
+];
 
 export const rulesFile: URL = new URL('../../../../packaging/prometheus/torc.rules.yml', import.meta.url);
 
@@ -46,6 +56,6 @@ export function metricsPage(): string {
   return `${parts.join('\n\n')}\n`;
 }
 
-function rowOf({ name, type, labels = [], help }: Metric): string {
+function rowOf({ name, type, labels = [], help }: Metric<never>): string {
   return `| \`${name}\` | ${type} | ${labels.map((label) => `\`${label}\``).join(', ')} | ${help} |`;
 }

@@ -1,4 +1,5 @@
 /** Reads the metrics of a process as Prometheus does. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { TorcProcess } from './torc-process.ts';
 
 export interface Answered {
@@ -15,6 +16,8 @@ export async function askMetricsServer(torc: TorcProcess, path: string, method: 
 }
 
 export async function scrape(torc: TorcProcess): Promise<string> {
+  // The server repeats its last page for 100 ms.
+  await sleep(110);
   const { status, text } = await askMetricsServer(torc, '/metrics');
   if (status !== 200) throw new Error(`the scrape was answered ${status}: ${text}`);
   return text;

@@ -62,15 +62,8 @@ function shortened({ bytes, starts, ends, count }: CommandArgs): Uint8Array[] {
     const end = ends[arg] as number;
     const more = end - start - MOST_ARG_BYTES;
     const head = bytes.slice(start, more > 0 ? start + MOST_ARG_BYTES : end);
-    args.push(more > 0 ? joined(head, Buffer.from(`... (${more} more bytes)`)) : head);
+    args.push(more > 0 ? Buffer.concat([head, Buffer.from(`... (${more} more bytes)`)]) : head);
   }
   if (shown < count) args.push(Buffer.from(`... (${count - shown} more arguments)`));
   return args;
-}
-
-function joined(head: Uint8Array, tail: Uint8Array): Uint8Array {
-  const both = new Uint8Array(head.length + tail.length);
-  both.set(head);
-  both.set(tail, head.length);
-  return both;
 }
