@@ -1,6 +1,8 @@
 /** What the commands have in common that look at a directory from outside. */
 import process from 'node:process';
 import { DiskError } from '@torc/base/errors';
+import { userOf } from '@torc/server/directory/directory-lock';
+import type { Holder } from '@torc/server/directory/lock-holder';
 import { setExitCode } from './exit.ts';
 import { ReadOnlyDisk } from './read-only-disk.ts';
 
@@ -9,13 +11,18 @@ export const SOUND = 0;
 export const DAMAGED = 1;
 export const NOT_LOOKED_AT = 2;
 
-/** Runs `work` on the directory. What cannot be looked at is one line on standard error, and nothing was written. */
-export function lookAt(directory: string, work: (disk: ReadOnlyDisk) => number): void {
-  try {
-    setExitCode(work(new ReadOnlyDisk(directory)));
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    process.stderr.write(`torc: ${error.message}\n`);
-    setExitCode(NOT_LOOKED_AT);
-  }
+/** The action of such a command. `work` gets the holder of the directory's lock, and returns the exit code. */
+export function offline<Flags>(
+  work: (directory: string, disk: ReadOnlyDisk, flags: Flags, user: Holder | undefined) => number,
+): (directory: string, flags: Flags) => Promise<void> {
+  return async (directory, flags) => {
+    const user = await userOf(directory);
+    try {
+      setExitCode(work(directory, new ReadOnlyDisk(directory), flags, user));
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      process.stderr.write(`torc: ${error.message}\n`);
+      setExitCode(NOT_LOOKED_AT);
+    }
+  };
 }

@@ -4,9 +4,9 @@
  */
 import { closeSync, constants, fstatSync, openSync, readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { assert } from '@torc/base/assert';
 import { DiskError } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
+import { checkPath } from '@torc/base/ports/disk-path';
 import { asDiskError, FsFile } from '@torc/server/ports/disk-fs-file';
 import { WriteRefused } from '@torc/server/join/directory-check';
 
@@ -30,7 +30,7 @@ export class ReadOnlyDisk implements Disk {
 
   open(path: string): DiskFile {
     try {
-      const descriptor = openSync(this.#absolute(path), constants.O_RDONLY | constants.O_NONBLOCK);
+      const descriptor = openSync(join(this.#root, checkPath(path)), constants.O_RDONLY | constants.O_NONBLOCK);
       if (fstatSync(descriptor).isFile()) return new FsFile(path, descriptor);
       closeSync(descriptor);
     } catch (error: unknown) {
@@ -45,47 +45,21 @@ export class ReadOnlyDisk implements Disk {
 
   list(directory: string): string[] {
     try {
-      return readdirSync(this.#absolute(directory)).sort();
+      return readdirSync(join(this.#root, checkPath(directory))).sort();
     } catch (error: unknown) {
       throw asDiskError(error, directory);
     }
   }
 
-  create(path: string): never {
-    throw readOnly(path);
-  }
-
-  rename(from: string): never {
-    throw readOnly(from);
-  }
-
-  link(from: string): never {
-    throw readOnly(from);
-  }
-
-  remove(path: string): never {
-    throw readOnly(path);
-  }
-
-  makeDirectory(path: string): never {
-    throw readOnly(path);
-  }
-
-  syncDirectory(path: string): never {
-    throw readOnly(path);
-  }
-
-  syncDirectoryLater(path: string): never {
-    throw readOnly(path);
-  }
-
-  #absolute(path: string): string {
-    if (path === '') return this.#root;
-    for (const name of path.split('/')) assert(name !== '' && name !== '.' && name !== '..', `not a path: ${path}`);
-    return join(this.#root, path);
-  }
+  readonly create: typeof refuse = refuse;
+  readonly rename: typeof refuse = refuse;
+  readonly link: typeof refuse = refuse;
+  readonly remove: typeof refuse = refuse;
+  readonly makeDirectory: typeof refuse = refuse;
+  readonly syncDirectory: typeof refuse = refuse;
+  readonly syncDirectoryLater: typeof refuse = refuse;
 }
 
-function readOnly(path: string): DiskError {
-  return new WriteRefused('io', path, 'the directory is only looked at');
+function refuse(path: string): never {
+  throw new WriteRefused('io', path, 'the directory is only looked at');
 }

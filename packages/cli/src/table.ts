@@ -1,23 +1,30 @@
 /** Tables of text: columns as wide as they must be, numbers to the right. Nothing stands behind the last column. */
 
-export interface Column {
-  readonly title: string;
-  readonly right?: boolean;
+/** A number, or a text marked by `figure`, aligns its column to the right. `undefined` is shown as a dash. */
+export type Cell = string | number | { readonly figure: string } | undefined;
+
+/** Cells by the titles of their columns. All rows of a table have the same titles. */
+export type TableRow = Readonly<Record<string, Cell>>;
+
+export function figure(text: string): Cell {
+  return { figure: text };
 }
 
-const GAP = '  ';
+export function sizeCell(bytes: number | undefined): Cell {
+  return bytes === undefined ? undefined : figure(sizeText(bytes));
+}
 
-export function renderTable(columns: readonly Column[], rows: readonly (readonly string[])[]): string {
-  const widths = columns.map(({ title }, at) => Math.max(title.length, ...rows.map((row) => (row[at] ?? '').length)));
-  const line = (cells: readonly string[]): string =>
-    columns
-      .map(({ right = false }, at) => {
-        const cell = cells[at] ?? '';
-        return right ? cell.padStart(widths[at] as number) : cell.padEnd(widths[at] as number);
-      })
-      .join(GAP)
-      .trimEnd();
-  return [line(columns.map(({ title }) => title)), ...rows.map((row) => line(row))].map((text) => `${text}\n`).join('');
+/** Empty when there are no rows. */
+export function renderTable(rows: readonly TableRow[]): string {
+  const columns = Object.keys(rows[0] ?? {}).map((title) => {
+    const cells = [title, ...rows.map((row) => row[title] ?? '-')];
+    const texts = cells.map((cell) => (typeof cell === 'object' ? cell.figure : String(cell)));
+    const width = texts.reduce((widest, { length }) => Math.max(widest, length), 0);
+    const isText = cells.every((cell) => typeof cell === 'string');
+    return texts.map((text) => (isText ? text.padEnd(width) : text.padStart(width)));
+  });
+  const lines = (columns[0] ?? []).map((_, at) => columns.map((column) => column[at]).join('  '));
+  return lines.map((line) => `${line.trimEnd()}\n`).join('');
 }
 
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];

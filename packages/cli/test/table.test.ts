@@ -4,11 +4,10 @@ import { test } from 'node:test';
 import { countText, renderTable, sizeText } from '../src/table.ts';
 
 test('columns are as wide as their widest cell, numbers stand to the right, lines have no tails', () => {
-  const columns = [{ title: 'NAME' }, { title: 'N', right: true }, { title: 'WHAT' }];
   assert.equal(
-    renderTable(columns, [
-      ['a', '100', ''],
-      ['longer', '2', 'x'],
+    renderTable([
+      { NAME: 'a', N: 100, WHAT: '' },
+      { NAME: 'longer', N: 2, WHAT: 'x' },
     ]),
     'NAME      N  WHAT\na       100\nlonger    2  x\n',
   );

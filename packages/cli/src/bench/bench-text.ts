@@ -1,5 +1,5 @@
 /** The figures of `torc bench` for people, and as JSON. */
-import { countText, renderTable } from '../table.ts';
+import { countText, figure, renderTable, type TableRow } from '../table.ts';
 import { paint } from '../terminal.ts';
 import { PERCENTILES, type Figures, type Latencies } from './figures.ts';
 
@@ -19,12 +19,6 @@ export interface BenchResult {
 const MOST_BUSY = 0.8;
 
 const BAR = 40;
-const COLUMNS = ['', 'ANSWERED', 'A SECOND', 'MEAN', ...PERCENTILES.map((one) => `P${one}`), 'MAX'].map(
-  (title, at) => ({
-    title,
-    right: at > 0,
-  }),
-);
 
 export function benchText({ figures, seconds, neverBegun, rate, busy, isStopped }: BenchResult): string {
   const { reads, writes, all, missed } = figures;
@@ -51,7 +45,7 @@ export function benchText({ figures, seconds, neverBegun, rate, busy, isStopped 
   ];
   return [
     `${isStopped ? 'stopped after' : 'in'} ${seconds.toFixed(1)} s; latencies in ms, ${from}\n\n`,
-    renderTable(COLUMNS, rows),
+    renderTable(rows),
     all.count === 0 ? '' : `\n${histogramText(all)}`,
     remarks.length === 0 ? '' : '\n',
     ...remarks.map((text) => `${paint('yellow', 'note:')} ${text}\n`),
@@ -76,10 +70,15 @@ export function benchJson({ figures, seconds, neverBegun, rate, busy, isStopped 
   };
 }
 
-function rowOf(name: string, latencies: Latencies, seconds: number): string[] {
-  const times = [latencies.meanMs, ...PERCENTILES.map((one) => latencies.percentileMs(one)), latencies.maxMs];
-  const perSecond = Math.round(latencies.count / seconds);
-  return [name, latencies.count.toLocaleString('en'), perSecond.toLocaleString('en'), ...times.map(msText)];
+function rowOf(name: string, latencies: Latencies, seconds: number): TableRow {
+  return {
+    '': name,
+    ANSWERED: figure(latencies.count.toLocaleString('en')),
+    'A SECOND': figure(Math.round(latencies.count / seconds).toLocaleString('en')),
+    MEAN: figure(msText(latencies.meanMs)),
+    ...Object.fromEntries(PERCENTILES.map((one) => [`P${one}`, figure(msText(latencies.percentileMs(one)))])),
+    MAX: figure(msText(latencies.maxMs)),
+  };
 }
 
 function jsonOf(latencies: Latencies, seconds: number): object {

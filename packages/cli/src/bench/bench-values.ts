@@ -5,7 +5,8 @@
  *   value   := key-number ":" write-number " " filling
  *   filling := so many bytes of an endless text, from a place that the write-number gives; half of it could be compressed away
  */
-import { mix32, randomFrom } from '@torc/base/draws/random';
+import { randomFrom } from '@torc/base/draws/random';
+import { mix32 } from '@torc/base/hash';
 
 /** Two numbers of up to ten digits, a colon and a blank. */
 export const LEAST_VALUE_BYTES = 24;

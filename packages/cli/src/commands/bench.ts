@@ -13,7 +13,7 @@ import { connectTo, FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { teach } from '../teach.ts';
 import { statusLine, type StatusLine } from '../terminal.ts';
-import { parseDuration, parseSize, parseWhole } from '../flags/flag-values.ts';
+import { parseDuration, parseSize, wholeIn } from '../flags/flag-values.ts';
 
 interface BenchFlags extends DataFlags, Omit<LoadOptions, 'reads'> {
   /** In percent. */
@@ -61,7 +61,7 @@ export function benchCommand(): Command {
 
 function loadOptions(): readonly Option[] {
   const whole = (flag: string, about: string, usual: number, least: number, most: number): Option =>
-    new Option(flag, about).default(usual).argParser((text) => parseWhole(text, least, most));
+    new Option(flag, about).default(usual).argParser(wholeIn(least, most));
   return [
     whole('--keys <number>', 'so many different keys', 10_000, 1, MOST_KEYS),
     new Option('--distribution <kind>', 'every key alike, or few of them most of the time')
@@ -86,10 +86,8 @@ function lengthOptions(): readonly Option[] {
     new Option('--time <time>', 'how long, such as 30s or 5m').default(10_000, '10s').argParser(parseDuration),
     new Option('--requests <number>', 'so many at most')
       .default(NO_LIMIT, 'as many as there is time for')
-      .argParser((text) => parseWhole(text, 1, 1e12)),
-    new Option('--rate <number>', 'requests a second, whether answers come or not').argParser((text) =>
-      parseWhole(text, 1, 10_000_000),
-    ),
+      .argParser(wholeIn(1, 1e12)),
+    new Option('--rate <number>', 'requests a second, whether answers come or not').argParser(wholeIn(1, 10_000_000)),
   ];
 }
 

@@ -26,7 +26,7 @@ export function delCommand(): Command {
       ['torc scan --prefix tmp: --hex | xargs -r torc del --hex', 'whatever bytes the keys have'],
     ],
   });
-  return command.action((keys: readonly string[], flags: KeyFlags) => del(keys, flags));
+  return command.action(del);
 }
 
 async function del(names: readonly string[], flags: KeyFlags): Promise<void> {

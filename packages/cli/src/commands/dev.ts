@@ -11,8 +11,8 @@ import { logNumbers, manifestNumbers } from '@torc/storage/commit-log/names';
 import { Command, Option } from 'commander';
 import { DevCluster, type DevFlags } from '../dev/dev-cluster.ts';
 import { setExitCode } from '../exit.ts';
+import { wholeIn } from '../flags/flag-values.ts';
 import { teach } from '../teach.ts';
-import { parseWhole } from '../flags/flag-values.ts';
 
 const MOST_NODES = 16;
 /** Where `npm start` kept the data of its one node, before it started three. */
@@ -25,20 +25,20 @@ export function devCommand(main: string): Command {
     .description(
       'Run a ring of nodes on this machine: RESP on PORT, PORT+1, … Prints "torc cluster ready" when all are connected.',
     )
-    .addOption(
-      new Option('--nodes <count>', 'how many').default(3).argParser((text) => parseWhole(text, 1, MOST_NODES)),
+    .option('--nodes <count>', 'how many', wholeIn(1, MOST_NODES), 3)
+    .option(
+      '--shards <count>',
+      'so many nodes share a host: two copies of a key are never on one',
+      wholeIn(1, MOST_NODES),
+      1,
     )
-    .addOption(
-      new Option('--shards <count>', 'so many nodes share a host: two copies of a key are never on one')
-        .default(1)
-        .argParser((text) => parseWhole(text, 1, MOST_NODES)),
+    .option(
+      '--port <port>',
+      'RESP port of the first; peer ports are 10000 above',
+      wholeIn(1, 65_535 - PEER_PORT_OFFSET - MOST_NODES),
+      DEFAULT_PORT,
     )
-    .addOption(
-      new Option('--port <port>', 'RESP port of the first; peer ports are 10000 above')
-        .default(DEFAULT_PORT)
-        .argParser((text) => parseWhole(text, 1, 65_535 - PEER_PORT_OFFSET - MOST_NODES)),
-    )
-    .addOption(new Option('--data <directory>', 'a directory for each node is made in it').default('./data/dev'))
+    .option('--data <directory>', 'a directory for each node is made in it', './data/dev')
     .addOption(
       new Option('--log-level <level>', 'how much the nodes log on standard error')
         .choices(['debug', 'info', 'warn', 'error', 'silent'])

@@ -1,6 +1,7 @@
 /** `torc explain`: how one read of a key goes, and on a ring where the key lives. */
 import process from 'node:process';
-import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { replyText } from '@torc/server/net/ask-server';
+import { ErrorReply } from '@torc/wire/resp/reply';
 import { Command } from 'commander';
 import { ask } from '../ask-node.ts';
 import { addKeyOptions, keyOf, type KeyFlags } from '../flags/data-flags.ts';
@@ -23,25 +24,19 @@ export function explainCommand(): Command {
       ['torc explain greeting --json | jq -r .lines[]', ''],
     ],
   });
-  return command.action((key: string, flags: KeyFlags) => explain(key, flags));
+  return command.action((key: string, flags: KeyFlags) => reportErrors(() => explain(key, flags)));
 }
 
-async function explain(name: string, flags: KeyFlags): Promise<void> {
-  await reportErrors(async () => {
-    const key = keyOf(name, flags);
-    const { level, json } = flags;
-    const reply = await ask(flags, ['TORC.EXPLAIN', key, ...(level === undefined ? [] : ['LEVEL', String(level)])]);
-    if (reply instanceof ErrorReply) {
-      process.stderr.write(`torc: ${reply.text}\n`);
-      return FAILED;
-    }
-    const lines = Array.isArray(reply) ? (reply as readonly Reply[]).map(lineOf) : [];
-    if (json) printJson({ key: jsonBytes(key), lines });
-    else process.stdout.write(lines.map((line) => `${line}\n`).join(''));
-    return 0;
-  });
-}
-
-function lineOf(reply: Reply): string {
-  return reply instanceof Uint8Array ? Buffer.from(reply).toString('utf8') : JSON.stringify(reply);
+async function explain(name: string, flags: KeyFlags): Promise<number> {
+  const key = keyOf(name, flags);
+  const { level, json } = flags;
+  const reply = await ask(flags, ['TORC.EXPLAIN', key, ...(level === undefined ? [] : ['LEVEL', String(level)])]);
+  if (reply instanceof ErrorReply) {
+    process.stderr.write(`torc: ${reply.text}\n`);
+    return FAILED;
+  }
+  const lines = Array.isArray(reply) ? reply.map(replyText) : [];
+  if (json) printJson({ key: jsonBytes(key), lines });
+  else process.stdout.write(lines.map((line) => `${line}\n`).join(''));
+  return 0;
 }

@@ -2,13 +2,12 @@
 import process from 'node:process';
 import type { DamageError } from '@torc/base/errors';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
-import { userOf } from '@torc/server/directory/directory-lock';
 import { nameOf, type Holder } from '@torc/server/directory/lock-holder';
 import { damagedMemberFiles, memberFileCure } from '@torc/server/join/member-files';
 import type { Finding } from '@torc/storage/inspect/findings';
 import { fsckDirectory, type FsckReport } from '@torc/storage/inspect/fsck';
 import { Command } from 'commander';
-import { DAMAGED, lookAt, NOT_LOOKED_AT, SOUND } from '../offline.ts';
+import { DAMAGED, NOT_LOOKED_AT, offline, SOUND } from '../offline.ts';
 import { printJson } from '../print-json.ts';
 import type { ReadOnlyDisk } from '../read-only-disk.ts';
 import { countText, sizeText } from '../table.ts';
@@ -40,10 +39,7 @@ export function fsckCommand(): Command {
     ],
     notes: ['Each finding says what it means and what to do next. The directory may be read-only.'],
   });
-  return command.action(async (directory: string, flags: FsckFlags) => {
-    const user = await userOf(directory);
-    lookAt(directory, (disk) => fsck(directory, disk, flags, user));
-  });
+  return command.action(offline(fsck));
 }
 
 function fsck(directory: string, disk: ReadOnlyDisk, flags: FsckFlags, user: Holder | undefined): number {

@@ -8,14 +8,12 @@ import { shownReading } from '../keys/shown-reading.ts';
 import { liveOf, versionsOf, type Version } from '../keys/versions.ts';
 import { withStore } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { renderTable } from '../table.ts';
+import { renderTable, type TableRow } from '../table.ts';
 import { teach } from '../teach.ts';
 
 interface GetFlags extends KeyFlags {
   readonly siblings: boolean;
 }
-
-const COLUMNS = [{ title: 'WRITTEN BY' }, { title: 'EXPIRES' }, { title: 'VALUE' }];
 
 export function getCommand(): Command {
   const command = new Command('get')
@@ -35,7 +33,7 @@ export function getCommand(): Command {
       'JSON has key, values, context and versions. A context is what the reader has seen: torc put --context replaces that and nothing else.',
     ],
   });
-  return command.action((key: string, flags: GetFlags) => get(key, flags));
+  return command.action(get);
 }
 
 async function get(name: string, flags: GetFlags): Promise<void> {
@@ -54,7 +52,7 @@ async function get(name: string, flags: GetFlags): Promise<void> {
       return values.length === 0 ? 1 : 0;
     }
     if (siblings && typeof versions !== 'string') {
-      process.stdout.write(renderTable(COLUMNS, versions.map(versionRow)));
+      process.stdout.write(renderTable(versions.map(versionRow)));
       return reading.values.length === 0 ? 1 : 0;
     }
     const live = typeof versions === 'string' ? 1 : liveOf(versions, Date.now()).length;
@@ -75,9 +73,9 @@ async function versionsIfKnown(flags: GetFlags, key: Uint8Array): Promise<readon
   }
 }
 
-function versionRow({ dot, value, expiresAtMs }: Version): string[] {
+function versionRow({ dot, value, expiresAtMs }: Version): TableRow {
   const expires = expiresAtMs === 0 ? 'never' : new Date(expiresAtMs).toISOString();
-  return [dot, expires, value === undefined ? 'deleted' : quoted(value)];
+  return { 'WRITTEN BY': dot, EXPIRES: expires, VALUE: value === undefined ? 'deleted' : quoted(value) };
 }
 
 function versionJson({ dot, value, expiresAtMs }: Version): object {

@@ -24,21 +24,19 @@ export function infoCommand(): Command {
       ['torc info memory --json | jq .memory.used_memory', ''],
     ],
   });
-  return command.action((section: string | undefined, flags: DataFlags) => info(section, flags));
+  return command.action((section: string | undefined, flags: DataFlags) => reportErrors(() => info(section, flags)));
 }
 
-async function info(section: string | undefined, flags: DataFlags): Promise<void> {
-  await reportErrors(async () => {
-    const text = await infoText(flags, section === undefined ? [] : [section]);
-    if (text === '') {
-      const known = Object.keys(sectionsOf(await infoText(flags, ['everything'])));
-      process.stderr.write(`torc: there is no section ${String(section)}; there are ${known.join(', ')}\n`);
-      return FAILED;
-    }
-    if (flags.json) printJson(sectionsOf(text));
-    else process.stdout.write(text.replaceAll('\r\n', '\n'));
-    return 0;
-  });
+async function info(section: string | undefined, flags: DataFlags): Promise<number> {
+  const text = await infoText(flags, section === undefined ? [] : [section]);
+  if (text === '') {
+    const known = Object.keys(sectionsOf(await infoText(flags, ['everything'])));
+    process.stderr.write(`torc: there is no section ${String(section)}; there are ${known.join(', ')}\n`);
+    return FAILED;
+  }
+  if (flags.json) printJson(sectionsOf(text));
+  else process.stdout.write(text.replaceAll('\r\n', '\n'));
+  return 0;
 }
 
 async function infoText(flags: DataFlags, sections: readonly string[]): Promise<string> {

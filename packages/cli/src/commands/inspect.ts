@@ -2,7 +2,6 @@
 import process from 'node:process';
 import { DiskError } from '@torc/base/errors';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
-import { userOf } from '@torc/server/directory/directory-lock';
 import { nameOf, type Holder } from '@torc/server/directory/lock-holder';
 import { SystemRandom } from '@torc/server/ports/random-system';
 import { logName, manifestName } from '@torc/storage/commit-log/names';
@@ -13,12 +12,13 @@ import { inspectLog, type LogReport } from '@torc/storage/inspect/log-report';
 import { inspectManifest, type ManifestReport } from '@torc/storage/inspect/manifest-report';
 import { inspectTable, type TableReport } from '@torc/storage/inspect/table-report';
 import { tableName } from '@torc/storage/sstable/names';
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, Option } from 'commander';
+import { wholeIn } from '../flags/flag-values.ts';
 import { directoryText } from '../inspect-text/directory-text.ts';
 import { logText } from '../inspect-text/log-text.ts';
 import { manifestText } from '../inspect-text/manifest-text.ts';
 import { tableText } from '../inspect-text/table-text.ts';
-import { DAMAGED, lookAt, NOT_LOOKED_AT, SOUND } from '../offline.ts';
+import { DAMAGED, NOT_LOOKED_AT, offline, SOUND } from '../offline.ts';
 import { printJson } from '../print-json.ts';
 import type { ReadOnlyDisk } from '../read-only-disk.ts';
 import { teach } from '../teach.ts';
@@ -35,6 +35,7 @@ interface InspectFlags {
 const SAMPLE_BLOCKS = 256;
 const SAMPLE_PROBES = 10_000;
 const TABLE_PROBES = 100_000;
+const parseNumber = wholeIn(0, 0xffff_ffff);
 
 export function inspectCommand(): Command {
   const table = new Option('--table <number>', 'one table: all of its blocks are read');
@@ -47,7 +48,7 @@ export function inspectCommand(): Command {
     .addOption(table.argParser(parseNumber).conflicts(['log', 'manifest']))
     .addOption(log.argParser(parseNumber).conflicts(['manifest']))
     .addOption(manifest)
-    .addOption(new Option('--entries <count>', 'show so many entries').default(0).argParser(parseNumber))
+    .option('--entries <count>', 'show so many entries', parseNumber, 0)
     .option('--json', 'print the report as JSON', false);
   teach(command, {
     examples: [
@@ -57,10 +58,7 @@ export function inspectCommand(): Command {
     ],
     notes: ['To have everything checked: torc fsck.'],
   });
-  return command.action(async (directory: string, flags: InspectFlags) => {
-    const user = await userOf(directory);
-    lookAt(directory, (disk) => inspect(directory, disk, flags, user));
-  });
+  return command.action(offline(inspect));
 }
 
 function inspect(directory: string, disk: ReadOnlyDisk, flags: InspectFlags, user: Holder | undefined): number {
@@ -126,10 +124,4 @@ function logIsDamaged({ problem, end, malformed }: LogReport): boolean {
 
 function manifestIsDamaged({ problem, misfit, reading }: ManifestReport): boolean {
   return problem !== undefined || misfit !== undefined || reading?.end === 'damaged';
-}
-
-function parseNumber(text: string): number {
-  const value = Number(text);
-  if (/^\d+$/.test(text) && value <= 0xffffffff) return value;
-  throw new InvalidArgumentError('it is a whole number.');
 }

@@ -4,7 +4,7 @@ import { TorcError } from '@torc/client/api/errors';
 import { Context } from '@torc/client/api/context';
 import type { PutOptions } from '@torc/client/api/store';
 import { LARGEST_VALUE_BYTES } from '@torc/server/serve-defaults';
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, InvalidArgumentError } from 'commander';
 import { addKeyOptions, keyOf, type KeyFlags } from '../flags/data-flags.ts';
 import { jsonBytes } from '../keys/shown-bytes.ts';
 import { withStore } from '../keys/with-store.ts';
@@ -25,14 +25,8 @@ export function putCommand(): Command {
     )
     .argument('<key>')
     .argument('[value]', 'text; without it, or with -, the bytes of standard input')
-    .addOption(
-      new Option('--ttl <time>', 'how long it lives: 500ms, 30s, 10m, 12h, 7d; a plain number is seconds').argParser(
-        parseDuration,
-      ),
-    )
-    .addOption(
-      new Option('--context <hex>', 'replace what torc get --json saw, and nothing else').argParser(parseContext),
-    );
+    .option('--ttl <time>', 'how long it lives: 500ms, 30s, 10m, 12h, 7d; a plain number is seconds', parseDuration)
+    .option('--context <hex>', 'replace what torc get --json saw, and nothing else', parseContext);
   addKeyOptions(command);
   teach(command, {
     examples: [
@@ -43,7 +37,7 @@ export function putCommand(): Command {
     ],
     notes: ['torc set is the same command.'],
   });
-  return command.action((key: string, value: string | undefined, flags: PutFlags) => put(key, value, flags));
+  return command.action(put);
 }
 
 async function put(name: string, given: string | undefined, flags: PutFlags): Promise<void> {

@@ -1,18 +1,17 @@
 /** `torc recover`: names the partitions that lost most of their copies, and lets them go on with what is left. */
 import process from 'node:process';
-import { Command, Option } from 'commander';
+import { Command } from 'commander';
 import { SLOT_COUNT } from '@torc/base/position';
 import { AskError } from '@torc/server/net/ask-server';
 import { acceptLoss, findStuck, type StuckPartition } from '@torc/server/join/recover';
 import { askStatus } from '../ask-node.ts';
-import { setExitCode } from '../exit.ts';
+import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { teach } from '../teach.ts';
-import { nodeOptions, NOT_ASKED, type NodeFlags } from '../flags/node-flags.ts';
+import { type NodeFlags, nodeOptions } from '../flags/node-flags.ts';
 
 interface RecoverFlags extends NodeFlags {
   readonly acceptLoss: boolean;
-  readonly json: boolean;
 }
 
 interface Shown extends Omit<StuckPartition, 'step' | 'at'> {
@@ -27,8 +26,8 @@ export function recoverCommand(): Command {
       'Names the partitions that can elect no leader because most of their copies are lost, and what may be missing there. Changes nothing without --accept-loss. Every member has to run.',
     );
   for (const option of nodeOptions()) command.addOption(option);
-  command.addOption(new Option('--accept-loss', 'go on with what is left; this cannot be undone').default(false));
-  command.addOption(new Option('--json', 'print it as JSON').default(false));
+  command.option('--accept-loss', 'go on with what is left; this cannot be undone', false);
+  command.option('--json', 'print it as JSON', false);
   teach(command, {
     examples: [
       ['torc recover', 'only looks'],
@@ -36,28 +35,22 @@ export function recoverCommand(): Command {
       ['torc recover --accept-loss', 'goes on without the lost writes'],
     ],
   });
-  return command.action((flags: RecoverFlags) => recover(flags));
+  return command.action((flags: RecoverFlags) => reportErrors(() => recover(flags)));
 }
 
-async function recover({ host, port, json, acceptLoss: isAccepted }: RecoverFlags): Promise<void> {
-  try {
-    const status = await askStatus(host, port);
-    if (status.ring === undefined) throw new AskError(`${host}:${port} is alone, on no ring`, 'see torc fsck');
-    const width = SLOT_COUNT / status.ring.partitions;
-    const found = await findStuck(status);
-    const partitions = found.map(({ placementClass, partition, left, lost }): Shown => {
-      return { placementClass, partition, slots: [partition * width, (partition + 1) * width - 1], left, lost };
-    });
-    if (!json) process.stdout.write(lossText(partitions));
-    const stuck = (isAccepted ? await acceptLoss(status, found) : found).length;
-    if (json) printJson({ partitions, recovered: found.length - stuck, stuck });
-    else if (found.length > 0) process.stdout.write(`${verdict(isAccepted, stuck)}\n`);
-    setExitCode(stuck === 0 ? 0 : 1);
-  } catch (error) {
-    if (!(error instanceof AskError)) throw error;
-    process.stderr.write(`torc: ${error.line}\n`);
-    setExitCode(NOT_ASKED);
-  }
+async function recover({ host, port, json, acceptLoss: isAccepted }: RecoverFlags): Promise<number> {
+  const status = await askStatus(host, port);
+  if (status.ring === undefined) throw new AskError(`${host}:${port} is alone, on no ring`, 'see torc fsck');
+  const width = SLOT_COUNT / status.ring.partitions;
+  const found = await findStuck(status);
+  const partitions = found.map(({ placementClass, partition, left, lost }): Shown => {
+    return { placementClass, partition, slots: [partition * width, (partition + 1) * width - 1], left, lost };
+  });
+  if (!json) process.stdout.write(lossText(partitions));
+  const stuck = (isAccepted ? await acceptLoss(status, found) : found).length;
+  if (json) printJson({ partitions, recovered: found.length - stuck, stuck });
+  else if (found.length > 0) process.stdout.write(`${verdict(isAccepted, stuck)}\n`);
+  return stuck === 0 ? 0 : 1;
 }
 
 function verdict(isAccepted: boolean, stuck: number): string {

@@ -1,18 +1,14 @@
 /** `torc ring`: who holds which replicas, as a picture, a table, or JSON. */
 import process from 'node:process';
-import { Command, Option } from 'commander';
+import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { askStatus } from '../ask-node.ts';
-import { setExitCode } from '../exit.ts';
+import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { viewFrom, withLeaders } from '../ring-text/cluster-view.ts';
 import { balanceOf, ringText } from '../ring-text/ring-text.ts';
 import { teach } from '../teach.ts';
-import { nodeOptions, NOT_ASKED, type NodeFlags } from '../flags/node-flags.ts';
-
-interface RingFlags extends NodeFlags {
-  readonly json: boolean;
-}
+import { type NodeFlags, nodeOptions } from '../flags/node-flags.ts';
 
 export function ringCommand(): Command {
   const command = new Command('ring')
@@ -21,11 +17,10 @@ export function ringCommand(): Command {
       'Show the replicas of each node: the ring as a picture, and replicas, weights, balance, racks and data centres as a table.',
     );
   for (const option of nodeOptions()) command.addOption(option);
-  command.addOption(
-    new Option(
-      '--json',
-      'print it as JSON: replicas by partition, actors in preference order, negative: rebuilding',
-    ).default(false),
+  command.option(
+    '--json',
+    'print it as JSON: replicas by partition, actors in preference order, negative: rebuilding',
+    false,
   );
   teach(command, {
     examples: [
@@ -36,27 +31,22 @@ export function ringCommand(): Command {
       'A replica is one copy of one of the partitions that keys fall into; the first replica of a partition is its preferred leader.',
     ],
   });
-  return command.action((flags: RingFlags) => ring(flags));
+  return command.action((flags: NodeFlags) => reportErrors(() => ring(flags)));
 }
 
-async function ring({ host, port, json }: RingFlags): Promise<void> {
-  try {
-    const asked = await askStatus(host, port);
-    const { ring: seen, places } = asked;
-    if (seen === undefined) {
-      throw new AskError(
-        `${host}:${port} is a node that is alone, on no ring`,
-        'torc dev starts a ring; torc status tells of this node',
-      );
-    }
-    // Each member knows the leaders of what it has copies of.
-    const view = seen.leaders === undefined ? undefined : await viewFrom(asked);
-    const found = view === undefined ? seen : withLeaders(view);
-    if (json) printJson({ ring: found, places, balance: Object.fromEntries(balanceOf(found)) });
-    else process.stdout.write(ringText(found));
-  } catch (error) {
-    if (!(error instanceof AskError)) throw error;
-    process.stderr.write(`torc: ${error.line}\n`);
-    setExitCode(NOT_ASKED);
+async function ring({ host, port, json }: NodeFlags): Promise<number> {
+  const asked = await askStatus(host, port);
+  const { ring: seen, places } = asked;
+  if (seen === undefined) {
+    throw new AskError(
+      `${host}:${port} is a node that is alone, on no ring`,
+      'torc dev starts a ring; torc status tells of this node',
+    );
   }
+  // Each member knows the leaders of what it has copies of.
+  const view = seen.leaders === undefined ? undefined : await viewFrom(asked);
+  const found = view === undefined ? seen : withLeaders(view);
+  if (json) printJson({ ring: found, places, balance: Object.fromEntries(balanceOf(found)) });
+  else process.stdout.write(ringText(found));
+  return 0;
 }

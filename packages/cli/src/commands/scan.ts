@@ -4,10 +4,10 @@ import process from 'node:process';
 import { Glob } from '@torc/server/resp/values/glob';
 import { Command, Option } from 'commander';
 import { addDataOptions, levelOption, keyOf, type KeyFlags } from '../flags/data-flags.ts';
+import { wholeIn } from '../flags/flag-values.ts';
 import { jsonBytes, printable } from '../keys/shown-bytes.ts';
 import { FAILED, withStore } from '../keys/with-store.ts';
 import { teach } from '../teach.ts';
-import { parseWhole } from '../flags/flag-values.ts';
 
 interface ScanFlags extends KeyFlags {
   readonly prefix?: string;
@@ -29,11 +29,7 @@ export function scanCommand(): Command {
         "only keys like this: * any text, ? one byte, [a-z] one of these; Redis's patterns",
       ).conflicts('prefix'),
     )
-    .addOption(
-      new Option('--limit <number>', 'so many at most')
-        .default(NO_LIMIT, 'all')
-        .argParser((text) => parseWhole(text, 1, 1e12)),
-    )
+    .addOption(new Option('--limit <number>', 'so many at most').default(NO_LIMIT, 'all').argParser(wholeIn(1, 1e12)))
     .option('--count', 'print how many there are, not which', false)
     .option('--hex', 'print keys as hexadecimal digits, as the other commands take them', false)
     .addOption(levelOption());
@@ -49,7 +45,7 @@ export function scanCommand(): Command {
       'On a ring that changes while it is scanned a key may be shown twice. Keys with bytes that no terminal shows: --hex, or --json.',
     ],
   });
-  return command.action((flags: ScanFlags) => scan(flags));
+  return command.action(scan);
 }
 
 async function scan(flags: ScanFlags): Promise<void> {

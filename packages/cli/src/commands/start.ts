@@ -31,7 +31,11 @@ export function startCommand(): Command {
   for (const { title, settings } of START_SETTINGS) {
     for (const option of settings.flatMap(optionsOf)) command.addOption(option.helpGroup(`${title}:`));
   }
-  for (const option of configOptions()) command.addOption(option.helpGroup('Configuration:'));
+  command
+    .optionsGroup('Configuration:')
+    .addOption(new Option('--config <file>', 'settings from a TOML file').env('TORC_CONFIG'))
+    .option('--config-check', 'say whether it would start so, and exit with 0 or 2; nothing is started', false)
+    .option('--print-config', 'print the settings in force as such a file, each with where it comes from', false);
   teach(command, {
     examples: [
       ['torc start', 'RESP on 7379, data in ./data/node-1'],
@@ -50,16 +54,12 @@ export function startCommand(): Command {
       // Behind a printed file it is a remark in it.
       if (flags.configCheck) process.stdout.write(`${flags.printConfig ? '\n# ' : ''}${await checkedStart(plan)}\n`);
       if (flags.printConfig || flags.configCheck) return;
-      await run(plan);
+      await startNode(plan.start.options, plan.start.forming);
     } catch (error) {
       if (!(error instanceof SettingsError)) throw error;
       command.error(error.problems.map((problem) => `error: ${problem}`).join('\n'));
     }
   });
-}
-
-function run({ start }: StartPlan): Promise<void> {
-  return startNode(start.options, start.forming);
 }
 
 function planOf(command: Command, { config }: ConfigFlags): StartPlan {
@@ -89,16 +89,4 @@ function flagGiven(command: Command, { name }: Setting): readonly (readonly [str
   const attribute = new Option(`--${name}`).attributeName();
   if (command.getOptionValueSource(attribute) !== 'cli') return [];
   return [[name, String(command.getOptionValue(attribute))]];
-}
-
-function configOptions(): readonly Option[] {
-  return [
-    new Option('--config <file>', 'settings from a TOML file').env('TORC_CONFIG'),
-    new Option('--config-check', 'say whether it would start so, and exit with 0 or 2; nothing is started').default(
-      false,
-    ),
-    new Option('--print-config', 'print the settings in force as such a file, each with where it comes from').default(
-      false,
-    ),
-  ];
 }

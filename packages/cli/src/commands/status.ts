@@ -1,14 +1,14 @@
 /** `torc status`: how each member of a ring is, asked through one of them. */
 import process from 'node:process';
-import { Command, Option } from 'commander';
+import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { askStatus } from '../ask-node.ts';
-import { setExitCode } from '../exit.ts';
+import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { problemsOf, viewFrom } from '../ring-text/cluster-view.ts';
 import { aloneProblems, aloneText, statusText } from '../ring-text/status-text.ts';
 import { teach } from '../teach.ts';
-import { nodeOptions, NOT_ASKED, type NodeFlags } from '../flags/node-flags.ts';
+import { type NodeFlags, nodeOptions } from '../flags/node-flags.ts';
 
 const WELL = 0;
 const NOT_WELL = 1;
@@ -18,7 +18,7 @@ export function statusCommand(): Command {
     .summary('how the nodes are, and what is not well')
     .description('Show each member of a ring: up or down, replicas, keys, disk, exchanges; and any problems.');
   for (const option of nodeOptions()) command.addOption(option);
-  command.addOption(new Option('--json', 'print it as JSON').default(false));
+  command.option('--json', 'print it as JSON', false);
   teach(command, {
     examples: [
       ['torc status', 'of the ring, or the node, on port 7379'],
@@ -26,29 +26,19 @@ export function statusCommand(): Command {
       ['until torc status; do sleep 1; done', 'waits until all is well'],
     ],
   });
-  return command.action((flags: StatusFlags) => status(flags));
+  return command.action((flags: NodeFlags) => reportErrors(() => status(flags)));
 }
 
-interface StatusFlags extends NodeFlags {
-  readonly json: boolean;
-}
-
-async function status({ host, port, json }: StatusFlags): Promise<void> {
-  try {
-    const asked = await askStatus(host, port);
-    const view = await viewFrom(asked);
-    const problems = view === undefined ? aloneProblems(asked) : problemsOf(view);
-    if (json) {
-      const { ring, places } = asked;
-      const nodes = view === undefined ? undefined : [...view.answers].map(([node, answer]) => nodeJson(node, answer));
-      printJson(view === undefined ? { ...asked, problems } : { ring, places, nodes, problems });
-    } else process.stdout.write(view === undefined ? aloneText(asked) : statusText(view));
-    setExitCode(problems.length === 0 ? WELL : NOT_WELL);
-  } catch (error) {
-    if (!(error instanceof AskError)) throw error;
-    process.stderr.write(`torc: ${error.line}\n`);
-    setExitCode(NOT_ASKED);
-  }
+async function status({ host, port, json }: NodeFlags): Promise<number> {
+  const asked = await askStatus(host, port);
+  const view = await viewFrom(asked);
+  const problems = view === undefined ? aloneProblems(asked) : problemsOf(view);
+  if (json) {
+    const { ring, places } = asked;
+    const nodes = view === undefined ? undefined : [...view.answers].map(([node, answer]) => nodeJson(node, answer));
+    printJson(view === undefined ? { ...asked, problems } : { ring, places, nodes, problems });
+  } else process.stdout.write(view === undefined ? aloneText(asked) : statusText(view));
+  return problems.length === 0 ? WELL : NOT_WELL;
 }
 
 /** What a member said of itself; of the ring only what it alone knows. */

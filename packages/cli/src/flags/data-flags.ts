@@ -3,12 +3,11 @@ import { NAMED_LEVELS, type Level } from '@torc/base/level';
 import { checkLevel } from '@torc/client/api/levels';
 import { TorcError } from '@torc/client/api/errors';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { wholeIn } from './flag-values.ts';
 import { NODE_GROUP, nodeOptions, type NodeFlags } from './node-flags.ts';
-import { parseWhole } from './flag-values.ts';
 
 export interface DataFlags extends NodeFlags {
   readonly db: number;
-  readonly json: boolean;
 }
 
 export interface KeyFlags extends DataFlags {
@@ -19,22 +18,18 @@ export interface KeyFlags extends DataFlags {
 const LAST_DB = 65_279;
 
 export function addDataOptions(command: Command): void {
-  command.addOption(
-    new Option('--json', 'print JSON; bytes that are no UTF-8 are {"hex": "00ff"} there').default(false),
-  );
+  command.option('--json', 'print JSON; bytes that are no UTF-8 are {"hex": "00ff"} there', false);
   for (const option of nodeOptions()) command.addOption(option);
   command.addOption(
     new Option('--db <number>', 'database, as SELECT takes it')
       .default(0)
-      .argParser((text) => parseWhole(text, 0, LAST_DB))
+      .argParser(wholeIn(0, LAST_DB))
       .helpGroup(NODE_GROUP),
   );
 }
 
 export function addKeyOptions(command: Command): void {
-  command
-    .addOption(levelOption())
-    .addOption(new Option('--hex', 'keys are given, and shown, as hexadecimal digits').default(false));
+  command.addOption(levelOption()).option('--hex', 'keys are given, and shown, as hexadecimal digits', false);
   addDataOptions(command);
 }
 

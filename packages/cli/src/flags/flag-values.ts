@@ -54,3 +54,8 @@ export function parseDuration(text: string): number {
   if (amount !== '' && ms >= 1 && ms <= MOST_DAYS * 86_400_000) return ms;
   throw new InvalidArgumentError(`it is a time from 1ms to ${MOST_DAYS}d: a number with ms, s, m, h or d.`);
 }
+
+/** A parser for an option. */
+export function wholeIn(least: number, most: number): (text: string) => number {
+  return (text) => parseWhole(text, least, most);
+}

@@ -1,7 +1,7 @@
 /** Which running node a command asks. */
 import { DEFAULT_PORT } from '@torc/server/serve-defaults';
 import { Option } from 'commander';
-import { parseWhole } from './flag-values.ts';
+import { wholeIn } from './flag-values.ts';
 
 /** Exit code: no node was reached. */
 export const NOT_ASKED = 2;
@@ -9,6 +9,7 @@ export const NOT_ASKED = 2;
 export interface NodeFlags {
   readonly host: string;
   readonly port: number;
+  readonly json: boolean;
 }
 
 /** Of the options that say which node, in a help. */
@@ -19,7 +20,7 @@ export function nodeOptions(): readonly Option[] {
     new Option('--host <address>', 'where the node is').default('127.0.0.1').helpGroup(NODE_GROUP),
     new Option('--port <port>', 'RESP port of any node')
       .default(DEFAULT_PORT)
-      .argParser((text) => parseWhole(text, 1, 65_535))
+      .argParser(wholeIn(1, 65_535))
       .env('TORC_PORT')
       .helpGroup(NODE_GROUP),
   ];

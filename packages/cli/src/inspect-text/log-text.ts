@@ -1,6 +1,6 @@
 /** A segment of the log for people. */
 import type { LogReport } from '@torc/storage/inspect/log-report';
-import { renderTable, sizeText } from '../table.ts';
+import { renderTable, sizeCell, type TableRow } from '../table.ts';
 import { paint } from '../terminal.ts';
 import { entriesText } from './shown.ts';
 
@@ -12,35 +12,25 @@ const ENDS: Readonly<Record<LogReport['end'], string>> = {
   damaged: 'damaged',
 };
 
-const COLUMNS = [
-  { title: 'SEGMENT', right: true },
-  { title: 'SIZE', right: true },
-  { title: 'BATCHES' },
-  { title: 'FRAMES', right: true },
-  { title: 'WHOLE', right: true },
-  { title: 'PARTS', right: true },
-  { title: 'NUMBERS', right: true },
-  { title: 'SOUND TO', right: true },
-  { title: 'SYNCED TO', right: true },
-  { title: 'END' },
-];
-
-export function logsText(logs: readonly LogReport[]): string {
-  return renderTable(COLUMNS, logs.map(logRow));
-}
-
 export function logText(log: LogReport): string {
   const malformed = log.malformed.map(
     ({ offset, detail }) => `${paint('red', 'malformed')} at byte ${offset}: ${detail}\n`,
   );
-  return logsText([log]) + malformed.join('') + entriesText(log.entries);
+  return renderTable([logRow(log)]) + malformed.join('') + entriesText(log.entries);
 }
 
-function logRow(log: LogReport): string[] {
-  const { number, fileBytes, firstBatch, nextBatch, frames, whole, parts, states, endBytes, syncedBytes } = log;
-  const size = sizeText(fileBytes);
-  if (log.problem !== undefined) return [String(number), size, '-', '-', '-', '-', '-', '-', '-', log.problem];
-  const batches = nextBatch === firstBatch ? 'none' : `${firstBatch} to ${nextBatch - 1}`;
-  const counts = [frames, whole, parts, states, endBytes, syncedBytes].map(String);
-  return [String(number), size, batches, ...counts, ENDS[log.end]];
+export function logRow(log: LogReport): TableRow {
+  const read = log.problem === undefined ? log : undefined;
+  return {
+    SEGMENT: log.number,
+    SIZE: sizeCell(log.fileBytes),
+    BATCHES: read && (read.nextBatch === read.firstBatch ? 'none' : `${read.firstBatch} to ${read.nextBatch - 1}`),
+    FRAMES: read?.frames,
+    WHOLE: read?.whole,
+    PARTS: read?.parts,
+    NUMBERS: read?.states,
+    'SOUND TO': read?.endBytes,
+    'SYNCED TO': read?.syncedBytes,
+    END: log.problem ?? ENDS[log.end],
+  };
 }

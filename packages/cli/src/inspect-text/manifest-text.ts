@@ -9,7 +9,7 @@ import {
   STATE_STAMP_CEILING,
   STATE_WALL_MS,
 } from '@torc/storage/state-names';
-import { countText, renderTable, sizeText } from '../table.ts';
+import { countText, renderTable, sizeCell, sizeText } from '../table.ts';
 import { paint } from '../terminal.ts';
 
 const STATE_TEXTS: ReadonlyMap<number, string> = new Map([
@@ -24,17 +24,10 @@ const STATE_TEXTS: ReadonlyMap<number, string> = new Map([
 export function manifestText(report: ManifestReport): string {
   const { reading } = report;
   if (reading === undefined) return manifestHead(report);
-  const columns = [
-    { title: 'FRAME', right: true },
-    { title: 'AT', right: true },
-    { title: 'SIZE', right: true },
-    { title: 'SYNCED TO', right: true },
-    { title: 'CHANGES' },
-  ];
   const rows = reading.entries.map(({ frame, offset, sizeBytes, syncedBytes, edit }) => {
-    return [String(frame), String(offset), sizeText(sizeBytes), String(syncedBytes), editText(edit)];
+    return { FRAME: frame, AT: offset, SIZE: sizeCell(sizeBytes), 'SYNCED TO': syncedBytes, CHANGES: editText(edit) };
   });
-  return `${manifestHead(report)}\n${renderTable(columns, rows)}`;
+  return `${manifestHead(report)}\n${renderTable(rows)}`;
 }
 
 export function manifestHead({ path, problem, reading, contents, misfit }: ManifestReport): string {

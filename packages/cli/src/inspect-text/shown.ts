@@ -1,11 +1,10 @@
 /** Keys, ranges and entries for people. */
 import { printableText } from '@torc/base/bytes';
+import type { Sibling } from '@torc/base/record/record';
 import type { ShownEntry } from '@torc/storage/inspect/shown-entry';
 import { keyText } from '@torc/storage/inspect/key-text';
 import type { KeyRange } from '@torc/storage/key';
-import { renderTable } from '../table.ts';
-
-export { keyText };
+import { renderTable, type TableRow } from '../table.ts';
 
 const VALUE_BYTES = 32;
 
@@ -15,30 +14,24 @@ export function rangesText(ranges: readonly KeyRange[]): string {
 
 export function entriesText(entries: readonly ShownEntry[]): string {
   if (entries.length === 0) return '';
-  const columns = [
-    { title: 'AT', right: true },
-    { title: 'KIND' },
-    { title: 'KEY' },
-    { title: 'STAMP', right: true },
-    { title: 'ACTOR', right: true },
-    { title: 'SIBLINGS', right: true },
-    { title: 'BYTES', right: true },
-    { title: 'VALUE' },
-  ];
-  return `\n${renderTable(columns, entries.map(entryRow))}`;
+  return `\n${renderTable(entries.map(entryRow))}`;
 }
 
-function entryRow({ offset, kind, key, record, recordBytes, problem }: ShownEntry): string[] {
+function entryRow({ offset, kind, key, record, recordBytes, problem }: ShownEntry): TableRow {
   const winner = record?.siblings[0];
-  const dot = winner === undefined ? ['-', '-'] : [String(winner.dot.stamp), String(winner.dot.actor)];
-  const siblings = String(record?.siblings.length ?? 0);
-  return [String(offset), kind, keyText(key), ...dot, siblings, String(recordBytes), valueText(winner, problem)];
+  return {
+    AT: offset,
+    KIND: kind,
+    KEY: keyText(key),
+    STAMP: winner?.dot.stamp,
+    ACTOR: winner?.dot.actor,
+    SIBLINGS: record?.siblings.length ?? 0,
+    BYTES: recordBytes,
+    VALUE: valueText(winner, problem),
+  };
 }
 
-function valueText(
-  winner: { readonly tombstone?: true; readonly expiresAtMs?: number; readonly value: Uint8Array } | undefined,
-  problem: string | undefined,
-): string {
+function valueText(winner: Sibling | undefined, problem: string | undefined): string {
   if (winner === undefined) return problem ?? '-';
   if (winner.tombstone === true) return 'tombstone';
   const { value, expiresAtMs } = winner;

@@ -1,9 +1,10 @@
 /** A table for people. */
+import { keyText } from '@torc/storage/inspect/key-text';
 import type { PlacedTable } from '@torc/storage/manifest/edit';
 import type { DataReport, TableReport } from '@torc/storage/inspect/table-report';
 import { countText, renderTable, sizeText } from '../table.ts';
 import { paint } from '../terminal.ts';
-import { entriesText, keyText, rangesText } from './shown.ts';
+import { entriesText, rangesText } from './shown.ts';
 
 const CODECS = ['stored', 'LZ4', 'deflate'];
 
@@ -79,7 +80,10 @@ function perText(count: number, by: number): string {
 
 function damageText({ damaged }: TableReport): string {
   if (damaged.length === 0) return '';
-  const rows = damaged.map(({ offset, range, detail }) => [String(offset), rangesText([range]), detail]);
-  const columns = [{ title: 'DAMAGED AT', right: true }, { title: 'KEYS' }, { title: 'WHAT' }];
-  return `\n${paint('red', renderTable(columns, rows))}`;
+  const rows = damaged.map(({ offset, range, detail }) => ({
+    'DAMAGED AT': offset,
+    KEYS: rangesText([range]),
+    WHAT: detail,
+  }));
+  return `\n${paint('red', renderTable(rows))}`;
 }

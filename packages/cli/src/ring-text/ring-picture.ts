@@ -16,7 +16,7 @@ export function lettersOf({ members }: Ring): ReadonlyMap<number, string> {
 }
 
 /** Lines without blanks at their ends. `within` stands in the middle. */
-export function ringPicture(ring: Ring, seats: readonly (readonly number[])[], within: readonly string[]): string[] {
+export function ringPicture(ring: Ring, actors: readonly (readonly number[])[], within: readonly string[]): string[] {
   const grid = Array.from({ length: RADIUS_ROWS * 2 + 1 }, () => Array<string>(RADIUS_COLUMNS * 2 + 1).fill(' '));
   const letters = lettersOf(ring);
   const down = new Set(ring.members.filter(({ isUp }) => !isUp).map(({ actor }) => actor));
@@ -24,7 +24,7 @@ export function ringPicture(ring: Ring, seats: readonly (readonly number[])[], w
     const angle = (point / POINTS) * 2 * Math.PI;
     const row = RADIUS_ROWS - Math.round(Math.cos(angle) * RADIUS_ROWS);
     const column = RADIUS_COLUMNS + Math.round(Math.sin(angle) * RADIUS_COLUMNS);
-    const first = seats[Math.floor((point * seats.length) / POINTS)]?.[0];
+    const first = actors[Math.floor((point * actors.length) / POINTS)]?.[0];
     (grid[row] as string[])[column] = letterOf(first, letters, down);
   }
   const top = RADIUS_ROWS - Math.floor(within.length / 2);

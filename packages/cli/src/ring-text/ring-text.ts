@@ -1,50 +1,35 @@
 /** `torc ring` for people: the circle, and below it each member's replicas beside its fair share, by data centre and rack. */
-import { renderTable } from '../table.ts';
+import { figure, renderTable } from '../table.ts';
 import { paint } from '../terminal.ts';
 import type { Ring } from './cluster-view.ts';
 import { lettersOf, ringPicture } from './ring-picture.ts';
 
 const BAR = 24;
-const COLUMNS = [
-  { title: '' },
-  { title: 'NODE' },
-  { title: 'STATE' },
-  { title: 'DC' },
-  { title: 'RACK' },
-  { title: 'HOST' },
-  { title: 'WEIGHT', right: true },
-  { title: 'REPLICAS', right: true },
-  { title: 'SHARE', right: true },
-  { title: 'BALANCE' },
-  { title: 'FIRST', right: true },
-  { title: 'LEADS', right: true },
-  { title: 'REBUILDING', right: true },
-] as const;
 
 export function ringText(ring: Ring): string {
   const letters = lettersOf(ring);
   const balances = balanceOf(ring);
   const hasLeaders = ring.classes.some(({ leaders }) => leaders !== undefined);
-  const leads = leadsOf(ring);
+  const leads = ring.classes.flatMap(({ leaders }) => leaders ?? []);
   const members = [...ring.members].sort((a, b) => (placeOf(a) < placeOf(b) ? -1 : 1));
   const rows = members.map((member) => {
     const { actor, node, dc, rack, host, weight, seats, firstSeats, fillingSeats, isUp } = member;
     const balance = balances.get(actor) ?? 0;
-    return [
-      letters.get(actor) ?? '?',
-      node,
-      isUp ? member.state : 'down',
-      dc,
-      rack,
-      host,
-      String(weight),
-      String(seats),
-      `${((seats / Math.max(1, allReplicas(ring))) * 100).toFixed(1)} %`,
-      `${'#'.repeat(Math.min(BAR, Math.round((balance * BAR) / 2)))} ${(balance * 100).toFixed(0)} %`,
-      String(firstSeats),
-      leads.get(actor) ?? (hasLeaders ? '0' : '-'),
-      String(fillingSeats),
-    ];
+    return {
+      '': letters.get(actor),
+      NODE: node,
+      STATE: isUp ? member.state : 'down',
+      DC: dc,
+      RACK: rack,
+      HOST: host,
+      WEIGHT: weight,
+      REPLICAS: seats,
+      SHARE: figure(`${((seats / Math.max(1, allReplicas(ring))) * 100).toFixed(1)} %`),
+      BALANCE: `${'#'.repeat(Math.min(BAR, Math.round((balance * BAR) / 2)))} ${(balance * 100).toFixed(0)} %`,
+      FIRST: firstSeats,
+      LEADS: hasLeaders ? leads.filter((leader) => leader === actor).length : figure('-'),
+      REBUILDING: fillingSeats,
+    };
   });
   const pictures = ring.classes.map(({ name, copies, leaders, seats }) => {
     const within = [name, `${seats.length} partitions`, `${copies} copies`, `topology ${ring.epoch}`];
@@ -60,17 +45,10 @@ export function ringText(ring: Ring): string {
     hasLeaders
       ? 'Clockwise from the top, the leader of each partition; a small letter: down; a point: none is known.\n\n'
       : `Clockwise from the top, the first replica of each partition; a small letter: down, or rebuilding.\n\n`,
-    renderTable(COLUMNS, rows),
+    renderTable(rows),
     `\nBALANCE: replicas held beside those that the weight asks for.\n`,
     ...warnings.map((text) => `${paint('yellow', 'note:')} ${text}\n`),
   ].join('');
-}
-
-/** Of how many partitions a member is the leader, by its actor. */
-function leadsOf({ classes }: Ring): ReadonlyMap<number, string> {
-  const counts = new Map<number, number>();
-  for (const actor of classes.flatMap(({ leaders }) => leaders ?? [])) counts.set(actor, (counts.get(actor) ?? 0) + 1);
-  return new Map([...counts].map(([actor, count]) => [actor, String(count)]));
 }
 
 /** Replicas held over the replicas that the weight asks for; 1 is even. By actor. */

@@ -1,44 +1,38 @@
 /** `torc status` for people: a table of the members, and below it what is not well. */
 import { AskError } from '@torc/server/net/ask-server';
 import type { Status } from '@torc/server/status';
-import { countText, renderTable, sizeText } from '../table.ts';
+import { countText, figure, renderTable, sizeCell, sizeText } from '../table.ts';
 import { paint } from '../terminal.ts';
 import { setBackProblem } from './clock-text.ts';
 import { problemsOf, type ClusterView } from './cluster-view.ts';
-
-const COLUMNS = [
-  { title: 'NODE' },
-  { title: 'STATE' },
-  { title: 'RESP' },
-  { title: 'PLACE' },
-  { title: 'REPLICAS', right: true },
-  { title: 'FIRST', right: true },
-  { title: 'LEADS', right: true },
-  { title: 'REBUILDING', right: true },
-  { title: 'KEYS', right: true },
-  { title: 'DISK', right: true },
-  { title: 'MEMORY', right: true },
-  { title: 'SYNC P99', right: true },
-  { title: 'EXCHANGES' },
-  { title: 'UP' },
-] as const;
 
 export function statusText(view: ClusterView): string {
   const { ring, places, answers } = view;
   const rows = ring.members.map(({ node, host, rack, dc, isUp, seats, firstSeats, fillingSeats }) => {
     const place = places[node];
     const answer = answers.get(node);
-    const where = [dc, rack, ...(host === node ? [] : [host])].join('/');
-    const own = answer === undefined || answer instanceof AskError ? Array<string>(6).fill('-') : ownCells(answer);
-    const state = answer instanceof AskError || !isUp ? 'down' : stateOf(answer);
-    const resp = place === undefined ? '-' : `${place.host}:${place.respPort}`;
-    const leads = answer === undefined || answer instanceof AskError ? undefined : answer.ring?.leaders?.leads;
-    const held = [seats, firstSeats, leads ?? '-', fillingSeats].map(String);
-    return [node, state, resp, where, ...held, ...own];
+    const own = answer instanceof AskError ? undefined : answer;
+    const exchanges = Object.entries(own?.ring?.exchanges ?? {}).map(([outcome, count]) => `${count} ${outcome}`);
+    return {
+      NODE: node,
+      STATE: answer instanceof AskError || !isUp ? 'down' : stateOf(own),
+      RESP: place && `${place.host}:${place.respPort}`,
+      PLACE: [dc, rack, ...(host === node ? [] : [host])].join('/'),
+      REPLICAS: seats,
+      FIRST: firstSeats,
+      LEADS: own?.ring?.leaders?.leads,
+      REBUILDING: fillingSeats,
+      KEYS: own && figure(own.engine.keys.toLocaleString('en')),
+      DISK: sizeCell(own?.diskBytes ?? own?.engine.tableBytes),
+      MEMORY: sizeCell(own?.residentBytes),
+      'SYNC P99': own && figure(`${own.engine.syncP99Ms.toFixed(2)} ms`),
+      EXCHANGES: own && (exchanges.join(', ') || 'none yet'),
+      UP: own && uptimeText(own.uptimeSeconds),
+    };
   });
   const problems = problemsOf(view);
   const head = `cluster ${ring.clusterId}, topology ${ring.epoch}, ${ring.partitions} partitions, as ${ring.node} sees it\n\n`;
-  return `${head}${renderTable(COLUMNS, rows)}\n${verdict(problems)}`;
+  return `${head}${renderTable(rows)}\n${verdict(problems)}`;
 }
 
 /** A node that is alone. */
@@ -63,18 +57,6 @@ export function aloneProblems(status: Status): string[] {
 function stateOf(answer: Status | undefined): string {
   const standing = answer?.ring?.standing ?? 'unknown';
   return standing === 'sound' ? 'up' : standing;
-}
-
-function ownCells({ engine, diskBytes = engine.tableBytes, residentBytes, ring, uptimeSeconds }: Status): string[] {
-  const exchanges = Object.entries(ring?.exchanges ?? {}).map(([outcome, count]) => `${count} ${outcome}`);
-  return [
-    engine.keys.toLocaleString('en'),
-    sizeText(diskBytes),
-    sizeText(residentBytes),
-    `${engine.syncP99Ms.toFixed(2)} ms`,
-    exchanges.length === 0 ? 'none yet' : exchanges.join(', '),
-    uptimeText(uptimeSeconds),
-  ];
 }
 
 function verdict(problems: readonly string[]): string {

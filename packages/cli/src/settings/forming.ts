@@ -1,7 +1,5 @@
 /** What `torc start` is told of a cluster whose members find each other: one founds, the others join it. */
-import { AskError, parseEndpoint } from '@torc/server/net/ask-server';
 import type { FormOptions } from '@torc/server/join/form-cluster';
-import { InvalidArgumentError } from 'commander';
 import { SettingsError } from './settings-error.ts';
 
 /** What may be said of it, as far as it was. */
@@ -48,14 +46,4 @@ export function formingOf(settings: Beside): Forming | undefined {
 
 function refuse(why: string): never {
   throw new SettingsError([why]);
-}
-
-export function endpointOf(text: string): string {
-  try {
-    parseEndpoint(text);
-    return text;
-  } catch (error) {
-    if (!(error instanceof AskError)) throw error;
-    throw new InvalidArgumentError(error.message);
-  }
 }

@@ -59,40 +59,25 @@ export function engine<Name extends keyof EngineOptions>(name: Name): Into<Engin
   return (value) => ({ engine: { [name]: value } });
 }
 
-export function whole(
-  name: string,
-  about: string,
-  usual: number | undefined,
-  [least, most]: readonly [number, number],
-  into: Into<number>,
-): Setting {
-  const read = (text: string): StartOptions => into(parseWhole(text, least, most));
-  return { name, takes: 'number', about, usual: usual?.toString(), native: 'number', clean: plain, read };
+type Bounds = readonly [least: number, most: number];
+type Numeric = (name: string, about: string, usual: number | Usual, bounds: Bounds, into: Into<number>) => Setting;
+
+function numeric(
+  takes: string,
+  parse: (text: string, ...bounds: Bounds) => number,
+  show: (n: number) => string,
+): Numeric {
+  return (name, about, given, bounds, into) => {
+    const read = (text: string): StartOptions => into(parse(text, ...bounds));
+    const usual = typeof given === 'number' ? show(given) : given;
+    return { name, takes, about, usual, native: 'number', clean: plain, read };
+  };
 }
 
+export const whole: Numeric = numeric('number', parseWhole, String);
 /** Bytes, or a number with a unit. */
-export function size(
-  name: string,
-  about: string,
-  usual: number | Exclude<Usual, string>,
-  [least, most]: readonly [number, number],
-  into: Into<number>,
-): Setting {
-  const read = (text: string): StartOptions => into(parseSize(text, least, most));
-  const text = typeof usual === 'number' ? sizeText(usual) : usual;
-  return { name, takes: 'size', about, usual: text, native: 'number', clean: plain, read };
-}
-
-export function share(
-  name: string,
-  about: string,
-  usual: number,
-  [least, most]: readonly [number, number],
-  into: Into<number>,
-): Setting {
-  const read = (text: string): StartOptions => into(parseShare(text, least, most));
-  return { name, takes: 'share', about, usual: String(usual), native: 'number', clean: plain, read };
-}
+export const size: Numeric = numeric('size', parseSize, sizeText);
+export const share: Numeric = numeric('share', parseShare, String);
 
 export function choice<const Name extends string>(
   name: string,

@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import { LOG_FORMATS, LOG_LEVELS } from '@torc/server/log/logger';
 import { parseBucketList } from '@torc/server/join/bucket-list';
 import { MOST_MEMBERS, parsePeerList, PeerListError } from '@torc/server/join/peer-list';
+import { AskError, parseEndpoint } from '@torc/server/net/ask-server';
 import { KEY_SCOPES, LEADER_PLACEMENTS, MULTI_OVER_SLOTS, WITHOUT_MAJORITY } from '@torc/server/resp/ring/ring-host';
 import {
   DEFAULT_MAX_CONNECTIONS,
@@ -16,7 +17,6 @@ import {
 import { DEFAULT_ENGINE_OPTIONS as USUAL } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
 import { sizeText } from '../flags/flag-values.ts';
-import { endpointOf } from './forming.ts';
 import {
   choice,
   engine,
@@ -126,7 +126,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
       list(
         'peers',
         'all members of the ring: name=host:peer-port, by commas; behind slashes resp=, dc=, rack=, host=, weight=',
-        (peers) => ({ members: listed(() => parsePeerList(peers)) }),
+        (peers) => ({ members: asArgument(() => parsePeerList(peers)) }),
       ),
       onOff(
         'bootstrap',
@@ -136,7 +136,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
       list(
         'bucket',
         'of a ring that is founded with --peers, alike on all nodes: db1:siblings keeps concurrent values of that database side by side',
-        (buckets) => ({ buckets: listed(() => parseBucketList(buckets)) }),
+        (buckets) => ({ buckets: asArgument(() => parseBucketList(buckets)) }),
       ),
       whole(
         'expect',
@@ -150,7 +150,10 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         'host:port',
         'join the ring of the node that has this RESP port, while it is founded',
         undefined,
-        (endpoint) => ({ join: endpointOf(endpoint) }),
+        (endpoint) => {
+          asArgument(() => parseEndpoint(endpoint));
+          return { join: endpoint };
+        },
       ),
       choice(
         'without-majority',
@@ -280,11 +283,11 @@ function codecNumber(name: (typeof CODECS)[number]): 0 | 1 | 2 {
   return name === 'lz4' ? 1 : 2;
 }
 
-function listed<T>(parse: () => T): T {
+function asArgument<T>(parse: () => T): T {
   try {
     return parse();
   } catch (error) {
-    if (!(error instanceof PeerListError)) throw error;
+    if (!(error instanceof PeerListError || error instanceof AskError)) throw error;
     throw new InvalidArgumentError(error.message);
   }
 }

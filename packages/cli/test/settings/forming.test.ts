@@ -1,8 +1,9 @@
 /** Which settings of `torc start` found a ring, which join one, and which do not go together. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { endpointOf, formingOf } from '../../src/settings/forming.ts';
+import { formingOf } from '../../src/settings/forming.ts';
 import { SettingsError } from '../../src/settings/settings-error.ts';
+import { ALL_SETTINGS } from '../../src/settings/start-settings.ts';
 
 const ENDPOINT = '127.0.0.1:7379';
 
@@ -27,5 +28,6 @@ test('settings that contradict each other say which go together', () => {
       (error) => error instanceof SettingsError && why.test(error.problems.join()),
     );
   }
-  for (const text of ['nowhere', '127.0.0.1:0', 'a:70000']) assert.throws(() => endpointOf(text), text);
+  const join = ALL_SETTINGS.find(({ name }) => name === 'join');
+  for (const text of ['nowhere', '127.0.0.1:0', 'a:70000']) assert.throws(() => join?.read(text), text);
 });
