@@ -89,3 +89,8 @@ function lastWord(bytes: Uint8Array, start: number, end: number, length: number)
   if (start + 2 < end) word |= (bytes[start + 2] as number) << 16;
   return word;
 }
+
+/** The finalizer of MurmurHash3: a permutation of the numbers of 32 bits. */
+export function mix32(word: number): number {
+  return endHash(word, 0);
+}

@@ -1,4 +1,6 @@
 /** Bytes as hexadecimal digits, for contexts and ids, and back. For a few bytes these loops are faster than `Buffer`. */
+import { printableText } from './bytes.ts';
+
 const PAIRS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
 
 export function hexText(bytes: Uint8Array): string {
@@ -24,4 +26,10 @@ function digitOf(code: number): number {
   if (code >= 0x30 && code <= 0x39) return code - 0x30;
   const lower = code | 0x20;
   return lower >= 0x61 && lower <= 0x66 ? lower - 0x57 : -1;
+}
+
+/** An operation id as text: itself if it is a word that cannot be taken for digits, otherwise digits behind `0x`. */
+export function idText(id: Uint8Array): string {
+  const text = printableText(id);
+  return /^[\w.:-]+$/.test(text) && !/^0x/i.test(text) ? text : `0x${hexText(id)}`;
 }

@@ -25,7 +25,7 @@ export class SimClock implements Clock {
   readonly scheduler: Scheduler;
   readonly #wallStartMs: number;
   readonly #slack: TimerSlack | undefined;
-  #wallRate: number;
+  readonly #wallRate: number;
   #wallOffsetMs = 0;
   #blockedUntilMs = 0;
   #lagMs = 0;
@@ -91,12 +91,6 @@ export class SimClock implements Clock {
   /** Moves the wall clock by `ms`, forwards or backwards. */
   jumpWall(ms: number): void {
     this.#wallOffsetMs += ms;
-  }
-
-  /** Lets the wall clock run faster or slower from now on, without a jump. */
-  setWallRate(rate: number): void {
-    this.#wallOffsetMs += this.monotonicMs() * (this.#wallRate - rate);
-    this.#wallRate = rate;
   }
 
   /** The process is dead: nothing it waited for comes any more. */

@@ -8,6 +8,7 @@
  * What may go wrong: two consumers that use one label share one stream and see the same draws.
  */
 import { assert } from '@torc/base/assert';
+import { mix32 } from '@torc/base/hash';
 import { type Random, WordRandom } from '@torc/base/ports/random';
 
 /** Four words that name a stream; its state starts from them. */
@@ -66,14 +67,5 @@ function absorb(key: StreamKey, label: string): StreamKey {
     a = (a << 13) | (a >>> 19);
     c = (c << 7) | (c >>> 25);
   }
-  return [finish(a ^ c), finish(b ^ d ^ a), finish(c ^ b), finish(d ^ a ^ c)];
-}
-
-/** The finalizer of MurmurHash3. */
-function finish(word: number): number {
-  let h = word ^ (word >>> 16);
-  h = Math.imul(h, 0x85ebca6b);
-  h ^= h >>> 13;
-  h = Math.imul(h, 0xc2b2ae35);
-  return (h ^ (h >>> 16)) | 0;
+  return [mix32(a ^ c) | 0, mix32(b ^ d ^ a) | 0, mix32(c ^ b) | 0, mix32(d ^ a ^ c) | 0];
 }

@@ -112,17 +112,15 @@ test('a blocked node is late, and the rest of the world is not', async () => {
   assert.deepEqual(log, ['quick 10 lag 0', 'slow 50 lag 40']);
 });
 
-test('a wall clock jumps and drifts either way, and monotonic time does not care', async () => {
+test('a wall clock jumps and drifts, and monotonic time does not care', async () => {
   const scheduler = new Scheduler();
   const clock = new SimClock(scheduler, { wallStartMs: 1_000_000, wallRate: 2 });
   await scheduler.runFor(100);
   assert.equal(clock.wallMs(), 1_000_200);
   clock.jumpWall(-500_000);
   assert.equal(clock.wallMs(), 500_200);
-  clock.setWallRate(0.5);
-  assert.equal(clock.wallMs(), 500_200);
   await scheduler.runFor(100);
-  assert.equal(clock.wallMs(), 500_250);
+  assert.equal(clock.wallMs(), 500_400);
   assert.equal(clock.monotonicMs(), 200);
 });
 

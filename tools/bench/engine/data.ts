@@ -5,7 +5,8 @@
  * order. Its value begins with n, in 4 bytes, and goes on with bytes of which about half could be compressed away, as
  * in LevelDB's own bench. A value that was read is checked by its length and its number.
  */
-import { mix32, randomFrom } from '@torc/base/draws/random';
+import { randomFrom } from '@torc/base/draws/random';
+import { mix32 } from '@torc/base/hash';
 
 export const keyBytes = 16;
 export const leastValueBytes = 8;

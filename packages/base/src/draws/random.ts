@@ -1,12 +1,5 @@
 /** Randomness that a seed repeats, for loads and their data: draws, a permutation of 32 bits, and one of any range. */
-
-/** A permutation of the numbers of 32 bits (the finisher of MurmurHash3): no two numbers share a result. */
-export function mix32(number: number): number {
-  let hash = number | 0;
-  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
-  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return (hash ^ (hash >>> 16)) >>> 0;
-}
+import { mix32 } from '../hash.ts';
 
 /** Draws from 0 up to 1, in steps of 2^-32 (mulberry32). */
 export function randomFrom(seed: number): () => number {

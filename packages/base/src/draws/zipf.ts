@@ -7,11 +7,6 @@ import { randomFrom, scrambler } from './random.ts';
 
 export const theta = 0.99;
 
-/** The share of the hottest of `count` keys. */
-export function hottestShare(count: number): number {
-  return 1 / zeta(count);
-}
-
 /** Draws numbers below `count`; the hottest key is always the same one, whatever the seed. */
 export function zipfian(count: number, seed: number): () => number {
   const random = randomFrom(seed);
@@ -28,11 +23,6 @@ export function zipfian(count: number, seed: number): () => number {
     return Math.min(count - 1, Math.floor(count * (eta * u - eta + 1) ** alpha));
   };
   return () => scramble(rank());
-}
-
-/** Which number the most asked for key has. */
-export function hottestNumber(count: number): number {
-  return scrambler(count)(0);
 }
 
 function zeta(count: number): number {

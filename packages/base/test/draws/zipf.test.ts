@@ -1,8 +1,9 @@
 /** The skew of the mixed rows: with another one every number there would mean something else. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { mix32, scrambler } from '@torc/base/draws/random';
-import { hottestNumber, hottestShare, zipfian } from '@torc/base/draws/zipf';
+import { scrambler } from '@torc/base/draws/random';
+import { zipfian } from '@torc/base/draws/zipf';
+import { mix32 } from '../../src/hash.ts';
 
 const keys = 100_000;
 const draws = 200_000;
@@ -26,7 +27,7 @@ describe('zipfian draws', () => {
     test(`with seed ${seed} it gets that, within four deviations of sampling`, () => {
       const counts = shares(seed);
       const hottest = counts.indexOf(counts.reduce((most, count) => Math.max(most, count), 0));
-      assert.equal(hottest, hottestNumber(keys));
+      assert.equal(hottest, scrambler(keys)(0));
       const expected = hottestShare(keys);
       const deviation = Math.sqrt((expected * (1 - expected)) / draws);
       const share = (counts[hottest] ?? 0) / draws;
@@ -64,3 +65,7 @@ describe('permutations', () => {
     assert.equal(seen.size, 50_000);
   });
 });
+
+function hottestShare(count: number): number {
+  return 1 / Array.from({ length: count }, (_, rank) => (rank + 1) ** -0.99).reduce((sum, weight) => sum + weight);
+}

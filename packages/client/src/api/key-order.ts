@@ -1,17 +1,13 @@
 /** Runs operations side by side, those on one key one after the other, in the order in which they were given. */
+import { groupBy } from '@torc/base/group-by';
+
 export async function runInKeyOrder<O, R>(
   operations: readonly O[],
   nameOf: (operation: O) => string,
   window: number,
   run: (operation: O, at: number) => Promise<R>,
 ): Promise<readonly R[]> {
-  const chains = new Map<string, number[]>();
-  for (const [at, operation] of operations.entries()) {
-    const name = nameOf(operation);
-    const chain = chains.get(name);
-    if (chain === undefined) chains.set(name, [at]);
-    else chain.push(at);
-  }
+  const chains = groupBy([...operations.keys()], (at) => nameOf(operations[at] as O));
   const results = new Array<R>(operations.length);
   const waiting = [...chains.values()];
   let next = 0;

@@ -107,7 +107,7 @@ export class Store {
     change: (values: readonly NodeBuffer[]) => Bytes,
     options: Omit<PutOptions, 'context'> = {},
   ): Promise<Applied> {
-    const { values, context } = await this.read(key, callOptionsOf(options));
+    const { values, context } = await this.read(key, options);
     return this.put(key, change(values), { ...options, context });
   }
 
@@ -221,12 +221,4 @@ function copyOf(operation: BatchOperation): BatchOperation & { readonly key: Uin
 /** What is neither is found to be so where it is used. */
 function ownBytes(bytes: Bytes): Bytes {
   return bytes instanceof Uint8Array ? new Uint8Array(bytes) : bytes;
-}
-
-function callOptionsOf({ level, timeoutMs, signal }: CallOptions): CallOptions {
-  return {
-    ...(level === undefined ? {} : { level }),
-    ...(timeoutMs === undefined ? {} : { timeoutMs }),
-    ...(signal === undefined ? {} : { signal }),
-  };
 }

@@ -165,7 +165,8 @@ export class Pipeline {
       this.#waiting.push(waiting);
     }
     this.#left = this.#waiting.length;
-    this.#link.write(joined(leaving.map(({ bytes }) => bytes)));
+    const parts = leaving.map(({ bytes }) => bytes);
+    this.#link.write(parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts));
   }
 
   #giveUp({ bytes, reject }: Waiting): void {
@@ -218,15 +219,4 @@ export class Pipeline {
     for (const { hasLeft, reject } of waiting) reject(new ConnectionLost(why, hasLeft, isRefusal));
     this.#onEnd(why);
   }
-}
-
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  if (parts.length === 1) return parts[0] as Uint8Array;
-  const all = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
-  for (const part of parts) {
-    all.set(part, at);
-    at += part.length;
-  }
-  return all;
 }

@@ -3,11 +3,10 @@ import { asciiBytes, equalBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import type { Reply } from '@torc/wire/resp/reply';
 import type { Level } from '@torc/base/level';
-import { hexText } from '@torc/base/hex';
+import { hexText, idText } from '@torc/base/hex';
 import type { Call } from '../api/call.ts';
 import type { Applied, Reading, Resolution, StoreDriver, WriteHow } from '../api/driver.ts';
 import { TorcError } from '../api/errors.ts';
-import { idOfText, idText } from '../api/ids.ts';
 import { appliedOf, pageOf, plainReadingOf, readingOf, removedOf, resolutionOf, unknownOf } from './answers.ts';
 import type { Argument, Channel, Request } from './channel.ts';
 
@@ -81,7 +80,7 @@ export class CommandDriver implements StoreDriver {
   }
 
   resolve(key: Uint8Array, id: string, call: Call): Resolution | Promise<Resolution> {
-    const args = ['TORC.RESOLVE', key, idOfText(id), ...levelWords(call.level ?? this.#options.readLevel)];
+    const args = ['TORC.RESOLVE', key, id, ...levelWords(call.level ?? this.#options.readLevel)];
     return this.#ask(call, { key, args, mayRepeat: true }, resolutionOf);
   }
 

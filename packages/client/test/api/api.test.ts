@@ -1,12 +1,12 @@
 /** The pure parts of the library's face: bytes, contexts, resolvers, levels, ids, order in batches, sessions, the budget. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { idText } from '@torc/base/hex';
 import { hintActorOf } from '@torc/base/record/dot';
 import { bytesOf } from '../../src/api/bytes.ts';
 import { Context } from '../../src/api/context.ts';
 import type { Applied, Reading } from '../../src/api/driver.ts';
 import { TorcError } from '../../src/api/errors.ts';
-import { idOfText, idText } from '../../src/api/ids.ts';
 import { runInKeyOrder } from '../../src/api/key-order.ts';
 import { checkLevel } from '../../src/api/levels.ts';
 import { latest, unionOfSets } from '../../src/api/resolvers.ts';
@@ -54,7 +54,7 @@ it('levels and ids', () => {
   for (const level of [0, 17, 1.5, 'session', 'ONE']) assert.throws(() => checkLevel(level as 'one'), invalid);
   assert.equal(idText(Buffer.from('order-7')), 'order-7');
   assert.equal(idText(Uint8Array.from([0, 255])), '0x00ff');
-  for (const id of [Buffer.from('a.b:c'), Buffer.from([0, 1, 2])]) assert.deepEqual([...idOfText(idText(id))], [...id]);
+  assert.equal(idText(Buffer.from('0xab')), '0x30786162', 'a server would read 0xab as one byte');
 });
 
 it('a batch runs keys side by side, and one key in its order', async () => {

@@ -243,7 +243,7 @@ describe('the end of a call', () => {
     );
     assert.equal((await failureOf(machine, store.resolve('foo', 'a1'))).code, 'unsupported');
     assert.equal(await machine.drive(store.resolve('bar', '0xff01')), 'applied');
-    assert.equal(commands(machine)[1], 'a:1 TORC.RESOLVE bar \u00ff\u0001');
+    assert.equal(commands(machine)[1], 'a:1 TORC.RESOLVE bar 0xff01');
   });
 
   it('every error line has its code', async () => {

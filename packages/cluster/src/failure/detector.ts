@@ -1,18 +1,7 @@
 /**
- * Who is held to be down. Down never means removed: it means that nobody waits for this node now.
- *
- * Until a phi-accrual detector stands behind this interface: a peer is held down when it refused a
- * connection, or when nothing was heard of it for a second.
+ * The failure detector: a peer is down when it refused a connection or was silent for a second. Down never means
+ * removed, only that no request waits for it.
  */
-export interface Detector {
-  /** This node runs. To be called twice in `SURE_MS`, from its start on: time in which it did not run is no silence of others. */
-  runs(nowMs: number): void;
-  /** Something came from this node. */
-  heard(actor: number, nowMs: number): void;
-  /** It refused a connection: nobody listens there. */
-  refused(actor: number, nowMs: number): void;
-  isDown(actor: number, nowMs: number): boolean;
-}
 
 /** Monotonic ms. Four beats are missed by then. */
 export const SILENT_MS = 1000;
@@ -25,12 +14,15 @@ interface LastContact {
   isRefused: boolean;
 }
 
-export class SilenceDetector implements Detector {
+export class SilenceDetector {
   readonly #heard = new Map<number, LastContact>();
   /** When this node last said that it runs. */
   #ranMs = Number.POSITIVE_INFINITY;
 
-  /** After a pause everybody gets the time back that it took: what they sent meanwhile has not been read yet. */
+  /**
+   * To be called twice in `SURE_MS`. A pause of this node does not count as silence of its peers, whose messages have
+   * not been read yet.
+   */
   runs(nowMs: number): void {
     const sleptMs = nowMs - this.#ranMs - SURE_MS;
     if (sleptMs > 0) for (const heard of this.#heard.values()) heard.atMs = Math.min(heard.atMs + sleptMs, nowMs);

@@ -7,7 +7,7 @@
  * needed are taken back.
  */
 import { assert } from '@torc/base/assert';
-import { mix } from '../ring/mix.ts';
+import { mix32 } from '@torc/base/hash';
 import { ChainSearch } from './chain.ts';
 import { NOBODY, type Grid } from './grid.ts';
 import { leastOf, mostOf } from './shares.ts';
@@ -115,7 +115,7 @@ function givingOrder(grid: Grid, node: number, seeds: Uint32Array, partitions: n
   const rank = new Map(
     partitions.map((partition) => [
       partition,
-      mix(seed + partition) / 2 + (grid.heldBefore(partition, node) ? 2 ** 32 : 0),
+      mix32(seed + partition) / 2 + (grid.heldBefore(partition, node) ? 2 ** 32 : 0),
     ]),
   );
   return partitions.sort((a, b) => (rank.get(a) as number) - (rank.get(b) as number));

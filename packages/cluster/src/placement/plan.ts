@@ -8,7 +8,8 @@
  * To plan for other members, other weights or twice the partitions, edit the topology first: documents are values, and an
  * edit that is not agreed on changes nothing.
  */
-import { mix, seedOf } from '../ring/mix.ts';
+import { mix32 } from '@torc/base/hash';
+import { seedOf } from '../ring/vnodes.ts';
 import type { PlacedClass, Topology } from '../topology/topology.ts';
 import { balanceReplicas } from './balance.ts';
 import { domainsOf, type Domains } from './domains.ts';
@@ -64,7 +65,7 @@ function planClass(domains: Domains, placed: PlacedClass): { grid: Grid; shares:
   });
   // Of the class too: what is left over by rounding must not fall to the same nodes in every class.
   const salt = seedOf(placed.name);
-  const seeds = Uint32Array.from(domains.nodes, ({ id }) => mix(seedOf(id) ^ salt));
+  const seeds = Uint32Array.from(domains.nodes, ({ id }) => mix32(seedOf(id) ^ salt));
   const shares = fairShares(domains, before.length);
   const grid = new Grid(domains, before, quotasOf(domains, before.length, shares, held, seeds));
   fillReplicas(grid, seeds);

@@ -62,47 +62,35 @@ function replicasAfter(
   fresh: boolean,
   edit: ReplicaEdit,
 ): readonly PlacedReplica[] {
+  const changed = (actor: number, change: Partial<PlacedReplica>): readonly PlacedReplica[] => {
+    const at = indexOf(replicas, actor, edit);
+    return replicas.with(at, { ...(replicas[at] as PlacedReplica), ...change });
+  };
   switch (edit.kind) {
-    case 'switch': {
-      const at = replicaOf(replicas, edit.from, edit);
-      return replicas.with(at, { ...(replicas[at] as PlacedReplica), actor: receiver(topology, edit.to, edit) });
-    }
-    case 'replace': {
-      const at = replicaOf(replicas, edit.from, edit);
-      return replicas.with(at, {
-        ...(replicas[at] as PlacedReplica),
-        actor: receiver(topology, edit.to, edit),
-        rebuilding: true,
-      });
-    }
+    case 'switch':
+      return changed(edit.from, { actor: receiver(topology, edit.to, edit) });
+    case 'replace':
+      return changed(edit.from, { actor: receiver(topology, edit.to, edit), rebuilding: true });
     case 'add':
       return [...replicas, { actor: receiver(topology, edit.to, edit), rebuilding: !fresh, counted: fresh }];
     case 'drop':
       if (replicas.length === 1) throw refused(edit, 'it is the last replica');
-      return replicas.toSpliced(replicaOf(replicas, edit.from, edit), 1);
+      return replicas.toSpliced(indexOf(replicas, edit.from, edit), 1);
     case 'rebuilding':
-      return withReplica(replicas, replicaOf(replicas, edit.actor, edit), { rebuilding: true });
+      return changed(edit.actor, { rebuilding: true });
     case 'filled':
-      return withReplica(replicas, replicaOf(replicas, edit.actor, edit), { rebuilding: false, counted: true });
+      return changed(edit.actor, { rebuilding: false, counted: true });
     case 'flag':
-      return withReplica(replicas, replicaOf(replicas, edit.actor, edit), { rebuilding: edit.rebuilding });
+      return changed(edit.actor, { rebuilding: edit.rebuilding });
     case 'order': {
-      const ordered = edit.actors.map((actor) => replicas[replicaOf(replicas, actor, edit)] as PlacedReplica);
+      const ordered = edit.actors.map((actor) => replicas[indexOf(replicas, actor, edit)] as PlacedReplica);
       if (new Set(ordered).size !== replicas.length) throw refused(edit, 'the order does not name each replica once');
       return ordered;
     }
   }
 }
 
-function withReplica(
-  replicas: readonly PlacedReplica[],
-  at: number,
-  change: Partial<PlacedReplica>,
-): readonly PlacedReplica[] {
-  return replicas.with(at, { ...(replicas[at] as PlacedReplica), ...change });
-}
-
-function replicaOf(replicas: readonly PlacedReplica[], actor: number, edit: ReplicaEdit): number {
+function indexOf(replicas: readonly PlacedReplica[], actor: number, edit: ReplicaEdit): number {
   const at = replicas.findIndex((replica) => replica.actor === actor);
   if (at < 0) throw refused(edit, `actor ${actor} holds no replica of it`);
   return at;

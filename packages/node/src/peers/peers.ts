@@ -8,7 +8,7 @@ import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Random } from '@torc/base/ports/random';
 import type { Connection, ConnectionHandler, Transport } from '@torc/base/ports/transport';
 import { CodecError } from '@torc/base/errors';
-import type { Detector } from '@torc/cluster/failure/detector';
+import type { SilenceDetector } from '@torc/cluster/failure/detector';
 import { runAside } from '@torc/storage/run-aside';
 import { encodeMessageInto, LEAD_BODY_AT, messageBytes } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
@@ -53,7 +53,7 @@ export interface PeersPorts {
 export interface PeersParts extends PeerListener {
   readonly ring: RingView;
   readonly stamps: StampSource;
-  readonly detector: Detector;
+  readonly detector: SilenceDetector;
   readonly deadlines: Deadlines;
   readonly boot: number;
 }

@@ -1,5 +1,6 @@
 /** `torc recover` towards the members: finds the partitions that can elect no leader, and takes the steps that help. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { groupBy } from '@torc/base/group-by';
 import type { NamedReport } from '@torc/node/leader/recovery/recovery';
 import { type StuckPartition, stuckPartitions } from '@torc/node/leader/recovery/stuck-partitions';
 import { AskError, askServer } from '../net/ask-server.ts';
@@ -32,21 +33,13 @@ export async function acceptLoss(
   const names = new Set(agreed.map(nameOf));
   let stuck = agreed;
   for (let round = 0; round < MOST_ROUNDS && stuck.length > 0; round += 1) {
-    const orders = new Map<
-      string,
-      { readonly node: string; readonly words: string[]; readonly partitions: number[] }
-    >();
-    for (const { at, partition, placementClass, step } of stuck) {
-      for (const node of at) {
-        const name = `${node} ${step} ${placementClass}`;
-        const order = orders.get(name) ?? { node, words: [step, placementClass], partitions: [] };
-        order.partitions.push(partition);
-        orders.set(name, order);
-      }
-    }
-    await Promise.all(
-      [...orders.values()].map(({ node, words, partitions }) => askMember(status, node, [...words, partitions.join()])),
-    );
+    const steps = stuck.flatMap((one) => one.at.map((node) => ({ ...one, node })));
+    const orders = groupBy(steps, ({ node, step, placementClass }) => `${node} ${step} ${placementClass}`);
+    const sent = [...orders.values()].map((order) => {
+      const { node, step, placementClass } = order[0] as (typeof steps)[number];
+      return askMember(status, node, [step, placementClass, order.map(({ partition }) => partition).join()]);
+    });
+    await Promise.all(sent);
     await sleep(ROUND_MS);
     stuck = (await findStuck(status)).filter((one) => names.has(nameOf(one)));
   }

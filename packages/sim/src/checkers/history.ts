@@ -7,6 +7,7 @@
  * 3. No two operations on a key write the same value, so that whoever shows a value says which operation it saw.
  */
 import { assert } from '@torc/base/assert';
+import { groupBy } from '@torc/base/group-by';
 
 /** A value of a register; `undefined`: there is none. */
 export type Value = string | undefined;
@@ -95,18 +96,6 @@ export class History {
 
 export function compareMoments(a: Moment, b: Moment): number {
   return a.atMs - b.atMs || a.sequence - b.sequence;
-}
-
-/** The items of each name, in their order. */
-export function groupBy<T, Name>(items: readonly T[], nameOf: (item: T) => Name): Map<Name, T[]> {
-  const groups = new Map<Name, T[]>();
-  for (const item of items) {
-    const name = nameOf(item);
-    const group = groups.get(name);
-    if (group === undefined) groups.set(name, [item]);
-    else group.push(item);
-  }
-  return groups;
 }
 
 /** The value that an operation writes if it takes effect; `undefined` also when it only reads. */

@@ -20,9 +20,10 @@
  *   a moment with a value; a stretch of absence on either side cannot hold the condition.
  * - Nothing can end in the tenure before the condition starts, and no end can be carried there.
  */
+import { groupBy } from '@torc/base/group-by';
 import { firstAbove, FirstEndsAfter, type Block, type Blocks, type Tenure } from './linearizability-blocks.ts';
 import { BEFORE, type FailedCondition, type RegisterFacts } from './linearizability-facts.ts';
-import { groupBy, type Value } from './history.ts';
+import type { Value } from './history.ts';
 
 /** By when a tenure must end, for the conditions that expected one value. */
 export class TenureLimit {

@@ -1,5 +1,6 @@
 /** The log of a run: every request of a client with its answer. The checkers judge a ring by this log. */
-import { groupBy, type Moment } from '../checkers/history.ts';
+import { groupBy } from '@torc/base/group-by';
+import type { Moment } from '../checkers/history.ts';
 import { nameOf } from './buckets.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { Answer, SimRequest } from './sim-server.ts';

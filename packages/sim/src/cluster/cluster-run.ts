@@ -5,8 +5,8 @@
  * The verdict is a list of violations; empty is good. The same options give the same run: same trace, same hash.
  */
 import { InvariantError } from '@torc/base/assert';
+import { groupBy } from '@torc/base/group-by';
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { groupBy } from '../checkers/history.ts';
 import { CALM_NETWORK, CRUEL_NETWORK } from '../network/settings.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';

@@ -2,11 +2,11 @@
  * Checks that a committed write is on as many disks as its level says at the moment of its answer. The replicas' disks
  * are copied as a power cut would leave them, and each copy is opened after the run.
  */
+import { groupBy } from '@torc/base/group-by';
 import type { Level } from '@torc/base/level';
 import { composeParts } from '@torc/node/compose';
 import { TorcNode } from '@torc/node/node';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
-import { groupBy } from '../checkers/history.ts';
 import { SimClock } from '../clock.ts';
 import { SimDisk, type DiskImage } from '../disk/disk.ts';
 import { SimProbe } from '../probe.ts';

@@ -2,8 +2,8 @@
  * Carries out a scenario: what clients of each data centre could do in each phase, whether that is as expected, and whether a
  * promise was broken on the way.
  */
+import { groupBy } from '@torc/base/group-by';
 import type { Level } from '@torc/base/level';
-import { groupBy } from '../checkers/history.ts';
 import { LAST_READER, type Call } from './calls.ts';
 import { ClusterRun } from './cluster-run.ts';
 import type { Expectation, Scenario } from './scenarios/scenario.ts';

@@ -4,7 +4,7 @@
  * plan that fails otherwise is another find, and would hide this one.
  */
 import type { Fault } from './fault-plan.ts';
-import type { ClusterPlan } from './plan.ts';
+import type { ClientPlan, ClusterPlan, WorkloadPlan } from './plan.ts';
 import { shrinkList, shrinkNumber, type ShrinkBudget } from './shrink.ts';
 
 export interface Shrunk {
@@ -94,14 +94,9 @@ class PlanShrinker {
 
   async #fewerClients(): Promise<void> {
     const plan = this.#plan;
-    const withClients = (clients: ClusterPlan['workload']['clients']): ClusterPlan => {
-      return { ...plan, workload: { ...plan.workload, clients } };
-    };
-    await shrinkList(
-      plan.workload.clients,
-      async (clients) => clients.length > 0 && this.#fails(withClients(clients)),
-      this.#budget,
-    );
+    const fails = async (clients: readonly ClientPlan[]): Promise<boolean> =>
+      clients.length > 0 && this.#fails(withWorkload(plan, { clients }));
+    await shrinkList(plan.workload.clients, fails, this.#budget);
   }
 
   /** From the last one on, as long as every data centre has hosts for its copies. */
@@ -114,14 +109,13 @@ class PlanShrinker {
 
   async #fewerKeys(): Promise<void> {
     const plan = this.#plan;
-    const withKeys = (keys: number): ClusterPlan => ({ ...plan, workload: { ...plan.workload, keys } });
-    await shrinkNumber(plan.workload.keys, 1, (keys) => this.#fails(withKeys(keys)), this.#budget);
+    await shrinkNumber(plan.workload.keys, 1, (keys) => this.#fails(withWorkload(plan, { keys })), this.#budget);
   }
 
   async #noRests(): Promise<void> {
     const { workload } = this.#plan;
     if (workload.pace.burst === 0) return;
-    await this.#try({ ...this.#plan, workload: { ...workload, pace: { ...workload.pace, burst: 0, everyMs: 0 } } });
+    await this.#try(withWorkload(this.#plan, { pace: { ...workload.pace, burst: 0, everyMs: 0 } }));
   }
 
   async #shorterFaults(): Promise<void> {
@@ -139,12 +133,16 @@ const SHORT_MS = 200;
 
 function withOperations(plan: ClusterPlan, most: number): ClusterPlan {
   const clients = plan.workload.clients.map((client) => ({ ...client, operations: Math.min(client.operations, most) }));
-  return { ...plan, workload: { ...plan.workload, clients } };
+  return withWorkload(plan, { clients });
+}
+
+function withWorkload(plan: ClusterPlan, change: Partial<WorkloadPlan>): ClusterPlan {
+  return { ...plan, workload: { ...plan.workload, ...change } };
 }
 
 /** Faults that struck it go with it, the others name their members anew. `undefined`: it cannot be spared. */
 function withoutMember(plan: ClusterPlan, gone: number): ClusterPlan | undefined {
-  const { shape, workload, faults } = plan;
+  const { shape, faults } = plan;
   const { dc } = shape.members[gone] as (typeof shape.members)[number];
   const left = shape.members.filter((member, at) => at !== gone && member.dc === dc).length;
   if (left < (shape.copies.find((each) => each.dc === dc)?.copies ?? 0) || left === 0) return undefined;
@@ -152,7 +150,6 @@ function withoutMember(plan: ClusterPlan, gone: number): ClusterPlan | undefined
   return {
     ...plan,
     shape: { ...shape, members: shape.members.toSpliced(gone, 1) },
-    workload,
     faults: faults
       .filter(({ node }) => node !== gone)
       .map((fault) => ({

@@ -91,7 +91,7 @@ export class SimDisk implements Disk {
   }
 
   create(path: string): DiskFile {
-    return this.change({ kind: 'create', path: checkPath(path), position: 0, length: 0 }, true, {
+    return this.change({ kind: 'create', path: checkPath(path) }, true, {
       whole: () => {
         if (this.freeBytes() <= 0 && !this.#volume.names.has(path)) throw new DiskError('full', path, 'no space left');
         return new SimDiskFile(this, this.#volume, this.#volume.create(path), path);
@@ -106,14 +106,12 @@ export class SimDisk implements Disk {
 
   rename(from: string, to: string): void {
     checkPath(to);
-    this.change({ kind: 'rename', path: checkPath(from), position: 0, length: 0 }, true, {
-      whole: () => this.#volume.rename(from, to),
-    });
+    this.change({ kind: 'rename', path: checkPath(from) }, true, { whole: () => this.#volume.rename(from, to) });
   }
 
   link(from: string, to: string): void {
     checkPath(to);
-    this.change({ kind: 'link', path: checkPath(from), position: 0, length: 0 }, true, {
+    this.change({ kind: 'link', path: checkPath(from) }, true, {
       whole: () => {
         const { names } = this.#volume;
         if (this.freeBytes() <= 0 && names.has(from) && !names.has(to))
@@ -124,19 +122,17 @@ export class SimDisk implements Disk {
   }
 
   remove(path: string): void {
-    this.change({ kind: 'remove', path: checkPath(path), position: 0, length: 0 }, true, {
-      whole: () => this.#volume.remove(path),
-    });
+    this.change({ kind: 'remove', path: checkPath(path) }, true, { whole: () => this.#volume.remove(path) });
   }
 
   makeDirectory(path: string): void {
-    this.change({ kind: 'makeDirectory', path: checkPath(path), position: 0, length: 0 }, true, {
+    this.change({ kind: 'makeDirectory', path: checkPath(path) }, true, {
       whole: () => this.#volume.makeDirectory(path),
     });
   }
 
   syncDirectory(path: string): void {
-    this.change({ kind: 'syncDirectory', path: checkPath(path), position: 0, length: 0 }, true, {
+    this.change({ kind: 'syncDirectory', path: checkPath(path) }, true, {
       whole: () => this.#volume.syncDirectory(path),
       partly: (random) => this.#volume.syncDirectory(path, random.below(this.#volume.pending().length + 1)),
     });
@@ -147,7 +143,7 @@ export class SimDisk implements Disk {
     // Half of the time it brings no more than it must: what was done before it began.
     const only = this.faults.random.chance(0.5) ? new Set(this.#volume.pending()) : undefined;
     return this.later(() =>
-      this.change({ kind: 'syncDirectory', path, position: 0, length: 0 }, false, {
+      this.change({ kind: 'syncDirectory', path }, false, {
         whole: () => this.#volume.syncDirectory(path, Number.POSITIVE_INFINITY, only),
         partly: (random) => this.#volume.syncDirectory(path, random.below(this.#volume.pending().length + 1), only),
       }),
@@ -162,11 +158,6 @@ export class SimDisk implements Disk {
   /** The last operations, oldest first. */
   trace(): string[] {
     return this.#log.trace();
-  }
-
-  /** Two runs that did the same operations have the same. */
-  traceHash(): number {
-    return this.#log.hash();
   }
 
   /** The crash this disk died of. */

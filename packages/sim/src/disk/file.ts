@@ -79,7 +79,7 @@ export class SimDiskFile implements DiskFile {
   truncate(sizeBytes: number): void {
     this.#needOpen();
     assert(Number.isSafeInteger(sizeBytes) && sizeBytes >= 0, `${this.path}: truncate to a whole size`);
-    this.#disk.change({ kind: 'truncate', path: this.path, position: sizeBytes, length: 0 }, true, {
+    this.#disk.change({ kind: 'truncate', path: this.path, position: sizeBytes }, true, {
       whole: () => {
         const growth = sizeBytes - this.#inode.sizeBytes;
         if (this.#inode.linked && growth > 0 && growth > this.#disk.freeBytes()) {
@@ -115,7 +115,7 @@ export class SimDiskFile implements DiskFile {
   }
 
   #sync(ticket: SyncTicket | undefined, now: boolean): void {
-    this.#disk.change({ kind: 'sync', path: this.path, position: 0, length: 0 }, now, {
+    this.#disk.change({ kind: 'sync', path: this.path }, now, {
       whole: () => {
         if (ticket === undefined) this.#inode.sync();
         else this.#inode.endSync(ticket);

@@ -19,8 +19,8 @@ export interface CrashPoint {
 export interface Operation {
   readonly kind: OperationKind;
   readonly path: string;
-  readonly position: number;
-  readonly length: number;
+  readonly position?: number;
+  readonly length?: number;
 }
 
 const TRACE_LENGTH = 32;
@@ -29,15 +29,9 @@ export class OperationLog {
   #count = 0;
   #armed: CrashPoint | undefined;
   readonly #recent: Operation[] = [];
-  #hash = 0x811c9dc5;
 
   count(): number {
     return this.#count;
-  }
-
-  /** A number that two runs share when they did the same operations in the same order. */
-  hash(): number {
-    return this.#hash >>> 0;
   }
 
   arm(point: CrashPoint | undefined): void {
@@ -46,13 +40,8 @@ export class OperationLog {
 
   /** Counts an operation and says when a crash strikes it, if one does. */
   enter(operation: Operation): CrashMoment | undefined {
-    const { kind, path, position, length } = operation;
     this.#recent[this.#count % TRACE_LENGTH] = operation;
     this.#count++;
-    this.#mix(kind.charCodeAt(0) * 31 + kind.length);
-    for (let i = 0; i < path.length; i++) this.#mix(path.charCodeAt(i));
-    this.#mix(position);
-    this.#mix(length);
     return this.#armed?.operation === this.#count ? this.#armed.moment : undefined;
   }
 
@@ -67,9 +56,5 @@ export class OperationLog {
       lines.push(`#${index + 1} ${kind} ${path}${range}`);
     }
     return lines;
-  }
-
-  #mix(word: number): void {
-    this.#hash = Math.imul(this.#hash ^ (word | 0), 0x01000193);
   }
 }

@@ -80,7 +80,7 @@ export class EngineStore implements LeaderStore {
   static open(node: number, random: SimRandom, probe: SimProbe): Promise<EngineStore> {
     const options = { ...DEFAULT_NODE_OPTIONS, engine: drawEngineOptions(random.fork('engine')) };
     const machine = { node, probe, random, scheduler: new Scheduler(), options, lives: 0 };
-    return start(machine);
+    return EngineStore.start(machine);
   }
 
   static async start(machine: Machine, old?: SimDisk): Promise<EngineStore> {
@@ -247,10 +247,6 @@ export class EngineStore implements LeaderStore {
     if (typeof merged !== 'string') this.touched.set(`${partition}/${letterIn(changes)}`, number);
     return merged;
   }
-}
-
-function start(machine: Machine): Promise<EngineStore> {
-  return EngineStore.start(machine);
 }
 
 function versionIn(record: Uint8Array): Version {

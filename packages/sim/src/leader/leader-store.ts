@@ -34,7 +34,7 @@ export interface LeaderStore extends Copies {
   next(isLost: boolean): LeaderStore | Promise<LeaderStore>;
   /** What goes on in the background goes on. */
   rest?(): Promise<void>;
-  /** `told` is called before a batch is written that nobody asked for. */
+  /** `listener` is called before a batch is written that nobody asked for. */
   beforeBatch?(listener: () => void): void;
 }
 

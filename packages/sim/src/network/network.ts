@@ -18,7 +18,6 @@ import type { SimRandom } from '../random.ts';
 import type { Scheduler } from '../scheduler.ts';
 import { SimConnection } from './connection.ts';
 import { judge, knock, type Dialed } from './dial.ts';
-import { type LastingFault, NetworkFaults } from './faults.ts';
 import { type CutKind, type Host, Path, type Slowness } from './path.ts';
 import { CALM_NETWORK, checkSettings, type NetworkSettings } from './settings.ts';
 import type { TraceSink } from './trace.ts';
@@ -45,9 +44,14 @@ export interface ProcessOptions {
   readonly address?: string;
 }
 
+/** A cut or a slowness. Each is healed by itself, so faults may overlap; a second `heal` does nothing. */
+export interface LastingFault {
+  readonly heal: () => void;
+}
+
 export class SimNetwork {
   readonly settings: NetworkSettings;
-  readonly #faults: NetworkFaults;
+  readonly #faults: Set<LastingFault> = new Set();
   readonly #ports: SimNetworkPorts;
   readonly #hosts: Map<string, Host> = new Map();
   readonly #paths: Map<Host, Map<Host, Path>> = new Map();
@@ -62,24 +66,12 @@ export class SimNetwork {
     this.#ports = ports;
     this.settings = { ...CALM_NETWORK, ...settings };
     checkSettings(this.settings);
-    this.#faults = new NetworkFaults({
-      host: (name) => this.#host(name),
-      path: (from, to) => this.#path(from, to),
-      trace: (text) => this.trace(text),
-      changed: (paths) => this.#changed(paths),
-    });
   }
 
   /** Two racks of one name in two data centres are two racks. */
   addHost({ name, rack = 'rack', dc = 'dc' }: HostOptions): void {
     assert(!this.#hosts.has(name), `network: a second host ${name}`);
     this.#hosts.set(name, { name, rack, dc, isDark: false });
-  }
-
-  /** Names of the hosts of a data centre, or of one rack in it. */
-  hostsOf(dc: string, rack?: string): string[] {
-    const found = [...this.#hosts.values()].filter((host) => host.dc === dc && (rack ?? host.rack) === host.rack);
-    return found.map(({ name }) => name);
   }
 
   /** A process starts. Its host has power then. It may have any boot number: a restored copy has an old one. */
@@ -124,27 +116,29 @@ export class SimNetwork {
 
   /** Nothing gets from one side to the other, either way. Sides are names of hosts. */
   cut(one: readonly string[], other: readonly string[], kind: CutKind = 'stall'): LastingFault {
-    return this.#faults.cut(one, other, kind);
+    return this.#impair(`cut (${kind})`, [one, '<>', other], (path) => path.cuts, { kind });
   }
 
   /** Nothing gets from the hosts `from` to the hosts `to`; the other way is free. */
   cutOneWay(from: readonly string[], to: readonly string[], kind: CutKind = 'stall'): LastingFault {
-    return this.#faults.cutOneWay(from, to, kind);
+    return this.#impair(`cut (${kind})`, [from, '>', to], (path) => path.cuts, { kind });
   }
 
   /** Cuts these hosts off from all others; among themselves they talk. */
   isolate(names: readonly string[], kind: CutKind = 'stall'): LastingFault {
-    return this.#faults.cut(names, this.#othersThan(names), kind);
+    const others = [...this.#hosts.keys()].filter((name) => !names.includes(name));
+    return this.cut(names, others, kind);
   }
 
   /** Slow both ways between the two sides. */
   slow(one: readonly string[], other: readonly string[], slowness: Partial<Slowness>): LastingFault {
-    return this.#faults.slow(one, other, slowness);
+    const slowed = { latencyFactor: 1, bandwidthFactor: 1, ...slowness };
+    return this.#impair('slow', [one, '<>', other], (path) => path.slowed, slowed);
   }
 
   /** Takes away all cuts and all slowness. Hosts without power stay without. */
   heal(): void {
-    this.#faults.heal();
+    for (const fault of this.#faults) fault.heal();
   }
 
   /** Breaks each connection between the two sides, or those of one kind. What is under way arrives or is lost. */
@@ -173,11 +167,11 @@ export class SimNetwork {
 
   /** For transports of this network. */
   dial(from: SimTransport, address: string, kind: ConnectionKind, handler: ConnectionHandler): SimConnection {
-    const owner = this.#hostsByAddress.get(address);
-    const [out, back] = [this.#path(from.host, owner ?? from.host), this.#path(owner ?? from.host, from.host)];
+    const host = this.#hostsByAddress.get(address);
+    const [out, back] = [this.#path(from.host, host ?? from.host), this.#path(host ?? from.host, from.host)];
     const name = `${from.address}>${address} ${kind} #${++this.#dialed}`;
     // Were it looked up again later, the connection would stand on a path within the caller's own host.
-    const target = (): SimTransport | undefined => (owner === undefined ? undefined : this.#processes.get(address));
+    const target = (): SimTransport | undefined => (host === undefined ? undefined : this.#processes.get(address));
     const end: SimConnection = new SimConnection(
       {
         owner: from,
@@ -205,8 +199,30 @@ export class SimNetwork {
     return end;
   }
 
-  #othersThan(names: readonly string[]): string[] {
-    return [...this.#hosts.keys()].filter((name) => !names.includes(name));
+  /** Lays `effect` on the paths between two sides until it is healed. The path within a host is never impaired. */
+  #impair<T>(
+    what: string,
+    [one, way, other]: readonly [readonly string[], '>' | '<>', readonly string[]],
+    effects: (path: Path) => Set<T>,
+    effect: T,
+  ): LastingFault {
+    const between = (from: readonly string[], to: readonly string[]): Path[] =>
+      from.flatMap((a) => to.filter((b) => b !== a).map((b) => this.#path(this.#host(a), this.#host(b))));
+    const paths = [...between(one, other), ...(way === '<>' ? between(other, one) : [])];
+    const text = `${what} ${one.join(' ')} ${way} ${other.join(' ')}`;
+    const fault: LastingFault = {
+      heal: () => {
+        if (!this.#faults.delete(fault)) return;
+        this.trace(() => `heal ${text}`);
+        for (const path of paths) effects(path).delete(effect);
+        this.#changed(paths);
+      },
+    };
+    this.trace(() => text);
+    for (const path of paths) effects(path).add(effect);
+    this.#faults.add(fault);
+    this.#changed(paths);
+    return fault;
   }
 
   #greeted(from: SimTransport, dialed: Dialed): void {

@@ -1,4 +1,5 @@
 /** What a run's engine stands on and how it is set: tiny sizes, so that a short run flushes and compacts many times. */
+import type { Disk } from '@torc/base/ports/disk';
 import type { Job } from '@torc/base/ports/executor';
 import type { EnginePorts } from '@torc/storage/engine-parts';
 import { storageJobs } from '@torc/storage/jobs';
@@ -48,17 +49,9 @@ export interface EngineWorld {
 /** Ports with an executor that runs the engine's jobs on the same disk and clock: a crash strikes inside them, too. */
 export function enginePorts({ clock, disk, probe, random, atWork = { job: undefined } }: EngineWorld): EnginePorts {
   const compressor = new SimCompressor();
-  const plain: Readonly<Record<string, Job>> = storageJobs({ disk, compressor, clock, probe });
+  const jobsOn = (used: Disk): Readonly<Record<string, Job>> => storageJobs({ disk: used, compressor, clock, probe });
   const jobs: Record<string, Job> = {};
-  for (const kind of Object.keys(plain)) {
-    const watched: Readonly<Record<string, Job>> = storageJobs({
-      disk: new JobDisk(disk, kind, atWork),
-      compressor,
-      clock,
-      probe,
-    });
-    jobs[kind] = watched[kind] as Job;
-  }
+  for (const kind of Object.keys(jobsOn(disk))) jobs[kind] = jobsOn(new JobDisk(disk, kind, atWork))[kind] as Job;
   const drawn = random.fork('executor');
   const takesMs: readonly [number, number] = drawn.chance(0.2) ? [1, 60] : [0.1, 5];
   const executor = new SimExecutor({ clock, random: drawn, jobs, takesMs });

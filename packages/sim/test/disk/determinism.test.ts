@@ -1,5 +1,6 @@
 /** The same seed and the same calls give the same disk, bit for bit; another seed gives another. */
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { DiskError } from '@torc/base/errors';
 import { LOSS_MODES } from '../../src/disk/loss.ts';
@@ -13,6 +14,7 @@ async function life(seed: number): Promise<number[]> {
   const program = new SimRandom(seed).fork('program');
   const pending: Promise<unknown>[] = [];
   const path = (): string => `f${program.below(4)}`;
+  const traces = createHash('sha1');
   for (let i = 0; i < 300; i++) {
     try {
       const which = program.below(8);
@@ -33,11 +35,12 @@ async function life(seed: number): Promise<number[]> {
       if (!(error instanceof DiskError)) throw error;
     }
     if (i % 20 === 0) await disk.clock.scheduler.runFor(1);
+    traces.update(disk.trace().join());
   }
   const restarts = LOSS_MODES.flatMap((mode) =>
     [1, 2].map((label) => disk.restart(mode, { label: `${label}` }).digest()),
   );
-  return [disk.operations, disk.traceHash(), disk.digest(), ...restarts];
+  return [disk.operations, traces.digest().readUInt32LE(), disk.digest(), ...restarts];
 }
 
 test('the same seed twice', async () => {

@@ -105,18 +105,17 @@ test('a rack and a data centre are cut off as one; inside they talk', async () =
     { name: 'c', rack: 'r2', dc: 'east' },
     { name: 'd', rack: 'r1', dc: 'west' },
   ]);
-  assert.deepEqual(world.network.hostsOf('east', 'r1'), ['a', 'b']);
   const reaches = async (from: string, to: string): Promise<boolean> => {
     world.heard();
     world.dial(from, to).send(new Uint8Array(1), 0, 1);
     await world.scheduler.runFor(connectMs + 1);
     return world.heard().includes(`${from} opened`);
   };
-  const rack = world.network.isolate(world.network.hostsOf('east', 'r1'));
+  const rack = world.network.isolate(['a', 'b']);
   const seen = [await reaches('a', 'b'), await reaches('a', 'c'), await reaches('d', 'b'), await reaches('c', 'd')];
   assert.deepEqual(seen, [true, false, false, true]);
   rack.heal();
-  world.network.isolate(world.network.hostsOf('east'), 'refuse');
+  world.network.isolate(['a', 'b', 'c'], 'refuse');
   const after = [await reaches('a', 'c'), await reaches('c', 'b'), await reaches('b', 'd'), await reaches('d', 'a')];
   assert.deepEqual(after, [true, true, false, false]);
 });

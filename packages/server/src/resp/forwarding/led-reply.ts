@@ -1,9 +1,10 @@
 /** What became of a command that was brought to a leader, as the bytes of a RESP reply. */
 import { asciiBytes } from '@torc/base/bytes';
+import { idText } from '@torc/base/hex';
 import type { LedOutcome } from '@torc/node/leader/led-command';
 import type { CommandArgs } from '../command-args.ts';
 import type { Command } from '../command.ts';
-import { idText, REJECTION_CODES } from '../ring/outcomes.ts';
+import { REJECTION_CODES } from '../ring/outcomes.ts';
 import { onlyReply } from './plain.ts';
 import { replyOf } from './runner.ts';
 

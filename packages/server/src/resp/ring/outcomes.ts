@@ -1,8 +1,6 @@
 /** What became of a request in the ring, as a RESP reply. */
-import { printableText } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import type { Rejected } from '@torc/node/api/ring-api';
-import { hexText } from '@torc/base/hex';
 import { REFUSAL_CODES, failureText } from '../refusals.ts';
 import type { Render } from './parked-replies.ts';
 
@@ -36,11 +34,4 @@ export function thrown(error: unknown): Render {
   const text = failureText(error);
   if (text === undefined) throw error;
   return (reply) => reply.error(text);
-}
-
-/** Client ids are shown as they are where that is a word, and as hex otherwise. */
-export function idText(id: Uint8Array): string {
-  const text = printableText(id);
-  // What looks like digits would be taken for them.
-  return /^[\w.:-]+$/.test(text) && !text.startsWith('0x') ? text : `0x${hexText(id)}`;
 }

@@ -1,6 +1,6 @@
 /** TORC.SIBLINGS key [LEVEL level]: every version that the replicas hold, those that lost included. */
+import { idText } from '@torc/base/hex';
 import { askedLevel } from '../../ring/level-of.ts';
-import { idText } from '../../ring/outcomes.ts';
 import { recordHere } from '../../ring/record-here.ts';
 import type { Row } from '../../table/row.ts';
 import { dotText } from './names.ts';
