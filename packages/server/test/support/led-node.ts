@@ -26,13 +26,15 @@ export class Beside {
 
 export class LedNode implements AsyncDisposable {
   readonly port: number;
+  readonly server: RespServer;
   readonly leaders: MeddledLeaders;
   /** Resolves when a client asked for the end. */
   readonly asked: Promise<void>;
   readonly #close: () => Promise<void>;
 
-  private constructor(port: number, leaders: MeddledLeaders, asked: Promise<void>, close: () => Promise<void>) {
-    this.port = port;
+  private constructor(server: RespServer, leaders: MeddledLeaders, asked: Promise<void>, close: () => Promise<void>) {
+    this.port = server.info.port;
+    this.server = server;
     this.leaders = leaders;
     this.asked = asked;
     this.#close = close;
@@ -71,7 +73,7 @@ export class LedNode implements AsyncDisposable {
     const port = await server.listen();
     places.set(name, { host: '127.0.0.1', respPort: port, peerPort: 0 });
     await until('every partition has a leader', 60_000, () => ringHost.ring.isJoined || undefined);
-    return new LedNode(port, leaders, setting.asked, async () => {
+    return new LedNode(server, leaders, setting.asked, async () => {
       server.finish();
       await server.idle();
       await member.node.close();

@@ -2,6 +2,7 @@
  * What one connection has under way in the ring: begins its commands there, keeps the order of the replies, and says when the next
  * command has to wait.
  */
+import { cutCopy } from '@torc/base/slab';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '../command.ts';
 import { hasSeveralKeys, ringKeys } from '../table/command-keys.ts';
@@ -28,10 +29,12 @@ export class RingLine {
   readonly #session: Session;
   readonly #host: RingLineHost;
   readonly #answered: () => void;
+  readonly #onWritten: () => void;
   readonly #replies = new ParkedReplies();
 
-  /** `answered`: a reply is there that was not. */
-  constructor(session: Session, host: RingLineHost, answered: () => void) {
+  /** `answered`: a reply is there that was not. `onWritten`: a parked reply has gone into the session's buffer. */
+  constructor(session: Session, host: RingLineHost, answered: () => void, onWritten: () => void) {
+    this.#onWritten = onWritten;
     this.#session = session;
     this.#host = host;
     this.#answered = answered;
@@ -82,6 +85,7 @@ export class RingLine {
         renderWhole(render, reply);
         count(reply, begin);
         if (isSkipped) reply.end = begin;
+        else this.#onWritten();
       };
       if (render.hasFailed === true) write.hasFailed = true;
       this.#replies.settle(slot, holding(render.heldBytes ?? 0, write));
@@ -107,9 +111,13 @@ export class RingLine {
   line(began: number): void {
     const { reply } = this.#session;
     if (!this.#replies.any || reply.end === began) return;
-    const bytes = reply.bytes.slice(began, reply.end);
+    const bytes = cutCopy(reply.bytes, began, reply.end);
     reply.end = began;
-    this.#replies.add(holding(bytes.length, (into) => into.raw(bytes)));
+    const write: Render = (into) => {
+      into.raw(bytes);
+      this.#onWritten();
+    };
+    this.#replies.add(holding(bytes.length, write));
   }
 
   /** Writes the replies that are next in order and there, until `enoughBytes` wait to be sent. `true`: there are more. */

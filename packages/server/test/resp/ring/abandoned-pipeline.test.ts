@@ -1,0 +1,32 @@
+/** A leader that steps down turns the replies that wait for its commit into errors: one for each command. */
+import assert from 'node:assert/strict';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { test } from 'node:test';
+import { LedNode } from '../../support/led-node.ts';
+
+test('replies from the ring behind a write that is abandoned keep their places', async (t) => {
+  const dataDirectory = await mkdtemp(join(tmpdir(), 'torc-test-'));
+  t.after(() => rm(dataDirectory, { recursive: true }));
+  await using node = await LedNode.start({ dataDirectory });
+  node.leaders.stepAside();
+  // TORC.GET goes by way of the ring. Its key says what happens there.
+  node.leaders.meddling = ({ body }, ended) => {
+    const answer = (): void => ended({ outcome: 'done', disks: 1 });
+    if (Buffer.from(body).includes('abandon')) node.server.abandoned(0);
+    if (Buffer.from(body).includes('late')) setImmediate(answer);
+    else answer();
+  };
+  // The pipeline has to run in one turn, before its SET is committed.
+  t.mock.method(node.server.node.turnWork, 'mayGoOn', () => true);
+  const replies = async (...middle: readonly string[]): Promise<string[]> => {
+    const commands = ['TORC.GET first', 'SET k v', ...middle, 'TORC.GET abandon', 'PING', ''];
+    const lines = (await text(connect(node.port, '127.0.0.1').end(commands.join('\r\n')))).trimEnd().split('\r\n');
+    return lines.map((line) => /stopped leading|lost|PONG/.exec(line)?.[0] ?? line).slice(1);
+  };
+  assert.deepEqual(await replies('TORC.GET early'), ['stopped leading', 'stopped leading', 'lost', 'PONG']);
+  assert.deepEqual(await replies('TORC.GET late', 'PING'), ['stopped leading', 'lost', 'PONG', 'lost', 'PONG']);
+});
