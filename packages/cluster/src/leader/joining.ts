@@ -1,6 +1,6 @@
 /**
- * How followers come level with a leader: by the keys of the leader's backlog and of their own tail, or, where that does not go back far enough or is too
- * much for a frame, piece by piece.
+ * Anti-entropy, by log positions and without Merkle trees. Followers come level by the keys of the leader's backlog and
+ * of their own tail, or piece by piece where that does not go back far enough or is too much for a frame.
  *
  * 1. The leader asks what a follower has, unless its vote said so. The follower has promised the term by then, so its answer stays true.
  * 2. Values are read when the frame is put together, after the changes of the same turn; a key that has to be loaded is waited for.

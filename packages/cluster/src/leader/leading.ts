@@ -147,7 +147,8 @@ export class Leading {
     // A read waits for an earlier write than the last one, now and then.
     let at = waits.length;
     while (at > 0 && (waits[at - 1] as Wait).number > number) at -= 1;
-    waits.splice(at, 0, { number, token });
+    if (at === waits.length) waits.push({ number, token });
+    else waits.splice(at, 0, { number, token });
     led.group?.busy.add(led);
     this.#waiting.add(led);
   }

@@ -20,6 +20,7 @@ import type { EndedHow, RequestCounts } from './request-counts.ts';
 import { Asked } from './asked.ts';
 import type { CommandEnd, SentCommand } from './command-codec.ts';
 import { LEADER_PATIENCE_MS, type Routes } from './routes.ts';
+import { SerialMap } from './serial-map.ts';
 import { Silence } from './silence.ts';
 
 /** So often a command goes at once where another node sends it; then it waits for a tick, since the two may disagree. */
@@ -54,7 +55,7 @@ export interface CommandsParts {
 export class Commands {
   readonly #parts: CommandsParts;
   /** All that have no end yet, by their count, oldest first. */
-  readonly #open = new Map<number, Asked>();
+  readonly #open = new SerialMap<Asked>();
   /** By partition, in order: those that wait for a leader. */
   readonly held: Map<number, Asked[]> = new Map();
   readonly #weak = new Set<WeakCommand>();
@@ -93,7 +94,7 @@ export class Commands {
     if ('impossible' in demand) return onEnd(this.#counted(command, rejected('level-impossible', demand.impossible)));
     const [name, askedMs, afterHint] = [this.nextName(), this.#silence.awakeMs, this.#parts.hints().serial];
     const asked = new Asked({ command, name, demand, askedMs, deadlineMs, afterHint, onEnd }, this.#onExpired);
-    this.#open.set(name.count, asked);
+    this.#open.add(name.count, asked);
     deadlines.set(asked, deadlineMs);
     if (demand.weak?.isFallback === false && this.#weaken(asked)) return;
     if (!this.holds(command.partition) && this.#go(asked)) return;
@@ -146,7 +147,9 @@ export class Commands {
 
   /** Nothing that this node was sent will be answered. */
   lost(node: number): void {
-    for (const asked of this.#open.values()) if (asked.at === node) this.#takeBack(asked);
+    this.#open.forEach((asked) => {
+      if (asked.at === node) this.#takeBack(asked);
+    });
     for (const weak of this.#weak) weak.lost(node);
   }
 
@@ -160,16 +163,16 @@ export class Commands {
     this.#silence.tick(nowMs);
     if (this.#open.size === 0 && this.held.size === 0) return;
     const silent = new Set<number>();
-    for (const asked of this.#open.values()) {
+    this.#open.forEach((asked) => {
       const { at, command, sentMs, weak } = asked;
-      if (weak !== undefined) continue;
+      if (weak !== undefined) return;
       const isSilent = this.#silence.isSilent(at, sentMs);
       if (isSilent) silent.add(command.partition);
       if (at === node && !routes.hasMajority(command.partition)) this.#takeBack(asked);
-      if (at === undefined || at === node) continue;
+      if (at === undefined || at === node) return;
       const isReplaced = isSilent && (routes.leaderOf(command.partition) ?? at) !== at;
       if (isReplaced || !routes.isReachable(at)) this.#takeBack(asked);
-    }
+    });
     // Those that cannot go on are held again meanwhile.
     const partitions = [...this.held.keys()];
     for (const partition of partitions) {
@@ -278,7 +281,7 @@ export class Commands {
   #end(asked: Asked, outcome: LedOutcome): void {
     asked.isOver = true;
     this.#parts.deadlines.cancel(asked);
-    this.#open.delete(asked.name.count);
+    this.#open.take(asked.name.count);
     if (asked.weak !== undefined) {
       asked.weak.close();
       this.#weak.delete(asked.weak);

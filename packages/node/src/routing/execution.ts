@@ -22,6 +22,7 @@ import type { NodeParts } from '../node.ts';
 import { buryExpired } from '../replica/bury-expired.ts';
 import type { CommandEnd, SentCommand } from './command-codec.ts';
 import type { Routes } from './routes.ts';
+import { SerialMap } from './serial-map.ts';
 
 /** A command where it is to run. */
 export interface Errand {
@@ -66,7 +67,7 @@ export function endWithout(what: CommandEnd['what'], leader = 0): CommandEnd {
 export class Execution {
   readonly #parts: ExecutionParts;
   /** By the token that the protocol gives back. */
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new SerialMap<Waiting>();
   /** Committed, and not yet on as many disks as their levels ask for. */
   #beyond: Waiting[] = [];
   /** By partition that is led here. */
@@ -113,7 +114,7 @@ export class Execution {
 
   /** The frame that this command waited for is on the disks of a majority. */
   committed(token: number): void {
-    const waiting = this.#take(token);
+    const waiting = this.#waiting.take(token);
     if (waiting !== undefined) this.#answer(waiting);
   }
 
@@ -130,14 +131,14 @@ export class Execution {
 
   /** This node stopped leading before the command was committed. */
   left(token: number): void {
-    const errand = this.#take(token)?.errand;
+    const errand = this.#waiting.take(token)?.errand;
     errand?.onEnd(errand.command, endWithout('left'));
   }
 
   /** All that waits goes to the next leader. */
   leaveAll(): void {
     this.#servedSinceMs.clear();
-    for (const token of this.#waiting.keys()) this.left(token);
+    this.#waiting.forEach((_, token) => this.left(token));
   }
 
   #run(leadership: Leadership, errand: Errand): void {
@@ -223,13 +224,7 @@ export class Execution {
 
   #token(waiting: Waiting): number {
     this.#tokens += 1;
-    this.#waiting.set(this.#tokens, waiting);
+    this.#waiting.add(this.#tokens, waiting);
     return this.#tokens;
-  }
-
-  #take(token: number): Waiting | undefined {
-    const waiting = this.#waiting.get(token);
-    this.#waiting.delete(token);
-    return waiting;
   }
 }

@@ -49,6 +49,9 @@ export class Deadlines {
     const { tick, before, after } = deadline;
     if (tick < 0) return;
     deadline.tick = -1;
+    // A dead one in the old generation would keep its young neighbours alive.
+    deadline.before = undefined;
+    deadline.after = undefined;
     if (after !== undefined) after.before = before;
     if (before === undefined) this.#ticks.set(tick, after);
     else before.after = after;

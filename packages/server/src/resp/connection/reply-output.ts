@@ -7,7 +7,7 @@ import type { ConnectionHost } from './connection-host.ts';
 import { HeldShare } from './held-memory.ts';
 import { HeldReplies } from './held-replies.ts';
 
-const LEFT = 'UNKNOWN this node has stopped leading: the write may have been carried out, or may be undone';
+export const LEFT = 'UNKNOWN this node has stopped leading: the write may have been carried out, or may be undone';
 const DISK_FULL = 'DISKFULL the disk is full: nothing was written; reads and deletes still work';
 
 /** Of the memory of commands that wait, so much may be held in replies that the client does not take: then the next command runs. */

@@ -44,6 +44,8 @@ export interface Slot {
   readonly keys: readonly number[];
   readonly writes: boolean;
   readonly isAlone: boolean;
+  /** Of a command that ran here at once: the batch that its reply rests on. */
+  readonly batch: number;
 }
 
 export class ParkedReplies {
@@ -85,7 +87,7 @@ export class ParkedReplies {
   }
 
   begin(keys: readonly number[], writes: boolean, isAlone = false): Slot {
-    const slot: Slot = { render: undefined, keys, writes, isAlone };
+    const slot: Slot = { render: undefined, keys, writes, isAlone, batch: 0 };
     if (isAlone) this.#alone += 1;
     const users = writes ? this.#writers : this.#readers;
     for (const key of keys) users.set(key, (users.get(key) ?? 0) + 1);
@@ -114,9 +116,18 @@ export class ParkedReplies {
   }
 
   /** A reply that was there at once, behind others that are not. */
-  add(render: Render): void {
-    this.#slots.push({ render, keys: [], writes: false, isAlone: false });
+  add(render: Render, batch = 0): void {
+    this.#slots.push({ render, keys: [], writes: false, isAlone: false, batch });
     this.#heldBytes += render.heldBytes ?? 0;
+  }
+
+  /** Replaces the replies that rest on batches above this one. */
+  replaceAbove(batch: number, render: Render): void {
+    for (const slot of this.#slots) {
+      if (slot.batch <= batch) continue;
+      this.#heldBytes -= slot.render?.heldBytes ?? 0;
+      slot.render = render;
+    }
   }
 
   /** Writes the replies that are next in order and there, until the buffer has `enoughBytes`. `true`: there are more. */

@@ -108,7 +108,7 @@ export class RingLine {
   }
 
   /** What stands in the replies from `began` on goes behind those that are still to come. */
-  line(began: number): void {
+  line(began: number, batch = 0): void {
     const { reply } = this.#session;
     if (!this.#replies.any || reply.end === began) return;
     const bytes = cutCopy(reply.bytes, began, reply.end);
@@ -117,7 +117,15 @@ export class RingLine {
       into.raw(bytes);
       this.#onWritten();
     };
-    this.#replies.add(holding(bytes.length, write));
+    this.#replies.add(holding(bytes.length, write), batch);
+  }
+
+  /** Batches that are not committed may be undone: the parked replies that rest on them become this error. */
+  abandon(text: string): void {
+    this.#replies.replaceAbove(this.#session.node.agreedBatch, (reply) => {
+      reply.error(text);
+      this.#onWritten();
+    });
   }
 
   /** Writes the replies that are next in order and there, until `enoughBytes` wait to be sent. `true`: there are more. */

@@ -35,7 +35,7 @@ export function keyAt({ args }: Session, db: number, arg: number): EngineKey {
 
 /** Numbers that are alike when the keys are; seldom otherwise. */
 export function ringKeys(command: Command, args: CommandArgs, db: number): number[] {
-  return keyArguments(command, args.count).map((arg) =>
-    hash32(args.bytes, args.starts[arg] as number, args.ends[arg] as number, db),
+  return keyArguments(command, args.count).map(
+    (arg) => hash32(args.bytes, args.starts[arg] as number, args.ends[arg] as number, db) | 0,
   );
 }

@@ -23,10 +23,20 @@ test('replies from the ring behind a write that is abandoned keep their places',
   // The pipeline has to run in one turn, before its SET is committed.
   t.mock.method(node.server.node.turnWork, 'mayGoOn', () => true);
   const replies = async (...middle: readonly string[]): Promise<string[]> => {
-    const commands = ['TORC.GET first', 'SET k v', ...middle, 'TORC.GET abandon', 'PING', ''];
+    // A new connection has few commands under way, until it has seen small replies.
+    const commands = [
+      ...Array.from({ length: 4 }, () => 'TORC.GET first'),
+      'SET k v',
+      ...middle,
+      'TORC.GET abandon',
+      'PING',
+      '',
+    ];
     const lines = (await text(connect(node.port, '127.0.0.1').end(commands.join('\r\n')))).trimEnd().split('\r\n');
-    return lines.map((line) => /stopped leading|lost|PONG/.exec(line)?.[0] ?? line).slice(1);
+    return lines.map((line) => /stopped leading|lost|PONG/.exec(line)?.[0] ?? line).slice(4);
   };
   assert.deepEqual(await replies('TORC.GET early'), ['stopped leading', 'stopped leading', 'lost', 'PONG']);
   assert.deepEqual(await replies('TORC.GET late', 'PING'), ['stopped leading', 'lost', 'PONG', 'lost', 'PONG']);
+  const parked = await replies('TORC.GET late', 'SET other v', 'GET other');
+  assert.deepEqual(parked, ['stopped leading', 'lost', 'stopped leading', 'stopped leading', 'lost', 'PONG']);
 });
