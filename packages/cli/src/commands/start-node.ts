@@ -5,7 +5,7 @@ import { NodeLog } from '@torc/server/log/node-log';
 import { formCluster } from '@torc/server/join/form-cluster';
 import { PEER_PORT_OFFSET, type ListedMember } from '@torc/server/join/peer-list';
 import { TorcServer, type ServeOptions } from '@torc/server/server';
-import { keepHeapSmall, keepMemberHeapSmall } from '@torc/server/process/small-heap';
+import { keepHeapSmall } from '@torc/server/process/small-heap';
 import { LostDirectoryError } from '@torc/server/directory/tenure';
 import { ownPlace } from '@torc/server/join/peering';
 import { setExitCode } from '../exit.ts';
@@ -18,8 +18,7 @@ export async function startNode(options: ServeOptions, forming: Forming | undefi
   const own = peering && ownPlace(peering);
   const isAlone = own === undefined && forming === undefined;
   // Before anything makes it grow: it never becomes smaller again.
-  if (isAlone) keepHeapSmall();
-  else keepMemberHeapSmall();
+  keepHeapSmall();
   const ports = isAlone ? port : `${own?.respPort ?? port} or ${own?.peerPort ?? port + PEER_PORT_OFFSET}`;
   await run(dataDirectory, ports, async (stopped) => {
     if (forming === undefined) return serve(options);

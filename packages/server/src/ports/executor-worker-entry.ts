@@ -14,8 +14,11 @@ interface JobModule {
   createJobs(settings: unknown): Readonly<Record<string, Job>> | Promise<Readonly<Record<string, Job>>>;
 }
 
-/** In the system's scale, from -20 to 19: whoever answers clients comes first. Of a processor that both want this thread has a tenth. */
-const NICE = 10;
+/**
+ * In the system's scale, from -20 to 19: of a processor that the main thread wants too, this one gets a third. With less
+ * it stalls the main thread, which now and then needs a lock of the runtime that this one holds: for 50 ms at 10.
+ */
+const NICE = 3;
 
 yieldToOthers();
 

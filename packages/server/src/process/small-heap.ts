@@ -13,19 +13,11 @@
 import { setFlagsFromString } from 'node:v8';
 
 const OLD_GROWTH_PERCENT = 30;
-/** Of a member of a ring: what is alive there are requests under way, and to look through them more often took a tenth of the time. */
-const MEMBER_GROWTH_PERCENT = 100;
 
 /** To be called early: a young generation that has grown is not made smaller. */
 export function keepHeapSmall(): void {
   setFlagsFromString('--semi-space-growth-factor=1');
+  // So little is collected at once that helper threads only add a wait for them, a long one on a busy machine.
+  setFlagsFromString('--no-parallel-scavenge');
   setFlagsFromString(`--heap-growing-percent=${OLD_GROWTH_PERCENT}`);
-}
-
-/**
- * The second alone, and less of it, for a member of a ring: requests that wait for other nodes are alive through many small collections, each of
- * which would copy them. With thousands under way that took a fifth of the time.
- */
-export function keepMemberHeapSmall(): void {
-  setFlagsFromString(`--heap-growing-percent=${MEMBER_GROWTH_PERCENT}`);
 }
