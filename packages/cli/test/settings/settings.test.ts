@@ -59,6 +59,7 @@ function other(name: string, usual: string | undefined): string {
     peers: PEERS,
     'multi-over-slots': 'refuse',
     'without-majority': 'refuse',
+    'leader-placement': 'spread',
     'key-scope': 'node',
     codec: 'none',
     'bottom-codec': 'deflate',

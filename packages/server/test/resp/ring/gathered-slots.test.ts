@@ -1,0 +1,20 @@
+/** Cluster clients are not sent to gathered leaders: they would keep them gathered for good. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Redis } from 'ioredis';
+import { LedRing } from '../../support/led-ring.ts';
+
+test('a node that leads all slots is their master, unless the leaders only followed its clients', async (t) => {
+  await using ring = await LedRing.start();
+  const { leaders, port, server } = ring.nodes[0] ?? assert.fail();
+  const { actor } = server.node.identity;
+  const client = new Redis({ host: '127.0.0.1', port });
+  t.after(() => client.disconnect());
+  t.mock.method(server.node.member?.peers ?? assert.fail(), 'isDown', () => false);
+  const masters = async (): Promise<unknown> => new Set((await client.cluster('SLOTS')).map((range) => range[2]?.[1]));
+  leaders.leaderOf = () => actor;
+  assert.deepEqual(await masters(), new Set([port]));
+  Object.assign(leaders, { gatheredAt: actor });
+  assert.deepEqual(await masters(), new Set(ring.nodes.map((node) => node.port)));
+  await client.quit();
+});
