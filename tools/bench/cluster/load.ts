@@ -4,6 +4,7 @@
  * apart from operations. The load measures its own cost, because a rate that the client sets says nothing of a server.
  */
 import { createHistogram } from 'node:perf_hooks';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterCommand, Lane, OpenLane } from './lane.ts';
 
 export const VALUE_BYTES = 100;
@@ -18,6 +19,8 @@ export interface ClusterLoad {
   readonly command: ClusterCommand;
   readonly pipeline: number;
   readonly seconds: number;
+  /** Operations a second at most. */
+  readonly rate?: number | undefined;
 }
 
 /** Where a load goes, and what it speaks. */
@@ -72,6 +75,7 @@ export async function runClusterLoad(shares: readonly Share[], load: ClusterLoad
   const latencyMicros = createHistogram();
   // Readers must not follow the trail of writers, where every key is in the memtable.
   const draw = { state: load.command === 'SET' ? 12_345 : 54_321 };
+  const everyMs = (1000 * shares.length * load.pipeline) / (load.rate ?? Infinity);
   let errors = 0;
   try {
     await Promise.all(
@@ -83,7 +87,9 @@ export async function runClusterLoad(shares: readonly Share[], load: ClusterLoad
           errors += failed;
           const now = performance.now();
           latencyMicros.record(Math.ceil((now - sent) * 1000));
-          sent = now;
+          const restMs = everyMs - (now - sent);
+          if (restMs >= 1) await sleep(restMs);
+          sent = restMs >= 1 ? performance.now() : now;
         }
       }),
     );

@@ -7,6 +7,8 @@ import { text } from '../run-options.ts';
 
 export interface PausesOptions {
   readonly minutes: number;
+  /** SETs a second at most, and as many GETs. */
+  readonly rate: number | undefined;
   readonly keys: number;
   readonly pipeline: number;
   readonly connections: number;
@@ -22,6 +24,7 @@ answers, so that memtables are flushed and tables compacted. Reports each node's
 longest stalls of its event loop, with waits for a processor and for the disk set apart. Needs Linux.
 
   --minutes M       length of the load (10)
+  --rate N          at most so many SETs a second, and as many GETs: for machines with fewer cores than busy threads
   --keys N          so many, with values of 100 bytes (1000000)
   --pipeline N      commands sent before waiting for their replies (16)
   --connections N   so many (50)
@@ -33,7 +36,7 @@ longest stalls of its event loop, with waits for a processor and for the disk se
 
 /** Undefined when help was asked for. Throws an error that a user can read. */
 export function parsePausesOptions(args: readonly string[]): PausesOptions | undefined {
-  const load = { minutes: text, keys: text, pipeline: text, connections: text };
+  const load = { minutes: text, rate: text, keys: text, pipeline: text, connections: text };
   const { values } = parseArgs({
     args: [...args],
     options: { ...load, profile: text, json: text, dir: text, help: { type: 'boolean', default: false } },
@@ -41,6 +44,7 @@ export function parsePausesOptions(args: readonly string[]): PausesOptions | und
   if (values.help) return undefined;
   return {
     minutes: number('--minutes', values.minutes ?? '10', 0.1, 120),
+    rate: values.rate === undefined ? undefined : whole('--rate', values.rate, 1000, 10_000_000),
     keys: whole('--keys', values.keys ?? '1000000', 1000, 10_000_000),
     pipeline: whole('--pipeline', values.pipeline ?? '16', 1, 1000),
     connections: whole('--connections', values.connections ?? '50', 2, 1000),

@@ -32,7 +32,7 @@ export async function benchPauses(options: PausesOptions): Promise<void> {
   );
   process.stderr.write(`filling the ring with ${options.keys} keys\n`);
   await fillCluster(ring, options.keys);
-  await runMixedLoad(await sharesOf(ring, 'leader', options), options.pipeline, WARM_SECONDS);
+  await runMixedLoad(await sharesOf(ring, 'leader', options), options, WARM_SECONDS);
   const before = await Promise.all(metricsPorts.map(metricsAt));
   const shares = await sharesOf(ring, 'leader', options);
 
@@ -40,7 +40,7 @@ export async function benchPauses(options: PausesOptions): Promise<void> {
   const lengthMs = options.minutes * 60_000;
   const progress = new Progress('pauses', lengthMs);
   const timer = setInterval(() => progress.at(Date.now() - beganMs), 1000);
-  const loads = await runMixedLoad(shares, options.pipeline, lengthMs / 1000);
+  const loads = await runMixedLoad(shares, options, lengthMs / 1000);
   clearInterval(timer);
 
   await sleep(2 * WRITE_EVERY_MS);
@@ -57,11 +57,15 @@ export async function benchPauses(options: PausesOptions): Promise<void> {
   writeResult(options.jsonFile, { bench: 'pauses', machine, options, loads, nodes });
 }
 
-async function runMixedLoad(shares: readonly Share[], pipeline: number, seconds: number): Promise<Loads> {
+async function runMixedLoad(
+  shares: readonly Share[],
+  { pipeline, rate }: PausesOptions,
+  seconds: number,
+): Promise<Loads> {
   const half = (parity: number): Share[] => shares.filter((_, at) => at % 2 === parity);
   const [SET, GET] = await Promise.all([
-    runClusterLoad(half(0), { command: 'SET', pipeline, seconds }),
-    runClusterLoad(half(1), { command: 'GET', pipeline, seconds }),
+    runClusterLoad(half(0), { command: 'SET', pipeline, rate, seconds }),
+    runClusterLoad(half(1), { command: 'GET', pipeline, rate, seconds }),
   ]);
   return { SET, GET };
 }

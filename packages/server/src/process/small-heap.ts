@@ -18,6 +18,7 @@ const OLD_GROWTH_PERCENT = 30;
 export function keepHeapSmall(): void {
   setFlagsFromString('--semi-space-growth-factor=1');
   // So little is collected at once that helper threads only add a wait for them, a long one on a busy machine.
-  setFlagsFromString('--no-parallel-scavenge');
+  for (const phase of ['scavenge', 'marking', 'compaction', 'pointer-update'])
+    setFlagsFromString(`--no-parallel-${phase}`);
   setFlagsFromString(`--heap-growing-percent=${OLD_GROWTH_PERCENT}`);
 }
