@@ -47,6 +47,11 @@ export class EngineKey {
 
 const NO_BYTES = new Uint8Array(0);
 
+/** Bucket and position as one number, in the order of the keys. */
+export function prefixNumber(bytes: Uint8Array, at: number): number {
+  return (((bytes[at] as number) << 8) | (bytes[at + 1] as number)) * 2 ** 32 + readU32BigEndian(bytes, at + 2);
+}
+
 export function writeKeyPrefix(into: Uint8Array, at: number, bucket: number, position: number): void {
   into[at] = bucket >>> 8;
   into[at + 1] = bucket;

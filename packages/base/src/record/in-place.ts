@@ -60,8 +60,22 @@ export function rewriteBlindRecord(words: DataView, at: number, own: number, ver
   return at + vectorEnd(words, at);
 }
 
+/** As `rewriteBlindRecord`, for a key without a record: its version vector is the one dot. */
+export function writeFirstRecord(words: DataView, at: number, version: BlindVersion): number {
+  const own = at + WINNER_BYTES;
+  words.setUint32(at + 4, 1, true);
+  words.setUint32(own, version.actor, true);
+  words.setUint32(own + 4, version.stamp >>> 0, true);
+  words.setUint32(own + 8, (version.stamp / TWO_32) >>> 0, true);
+  return rewriteBlindRecord(words, at, own, version);
+}
+
 export function isTombstoneIn(words: DataView, at: number): boolean {
   return (words.getUint8(at + 1) & FLAG_TOMBSTONE) !== 0;
+}
+
+export function winnerStampIn(words: DataView, at: number): number {
+  return words.getUint32(at + 16, true) + words.getUint32(at + 20, true) * TWO_32;
 }
 
 /** When the winner expires, in ms since 1970; 0 means never. */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeRecord } from '@torc/base/record/codec';
-import { vectorEnd, rewriteBlindRecord, SeenClock } from '@torc/base/record/in-place';
+import { vectorEnd, rewriteBlindRecord, SeenClock, writeFirstRecord } from '@torc/base/record/in-place';
 import { highestStampAt, namesBytes, writeNames } from '@torc/base/record/single';
 import { writeRecord } from '@torc/base/record/write';
 import fc from 'fast-check';
@@ -50,4 +50,18 @@ test('a blind write over a record makes the same bytes as the long way', () => {
     { numRuns: 2000 },
   );
   assert.ok(rewritten > 200, `only ${rewritten} of the records could be written over`);
+});
+
+test('the first record of a key has the same bytes as the long way, whatever stood in its place', () => {
+  const time = fc.integer({ min: 1, max: 2 ** 50 });
+  fc.assert(
+    fc.property(fc.integer({ min: 1, max: 2 ** 32 - 1 }), time, time, (actor, stamp, expiresAtMs) => {
+      const next = { value: new Uint8Array(0), expiresAtMs };
+      const expected = encodeRecord(writeRecord(undefined, next, { actor, stamp }, { lineageFloor: 0 }));
+      const place = new Uint8Array(100).fill(0xff);
+      const rest = { lineageFloor: 0, tombstone: false, id: undefined, firstStamp: 0, valueBytes: 0 };
+      const end = writeFirstRecord(new DataView(place.buffer), 3, { actor, stamp, expiresAtMs, ...rest });
+      assert.deepEqual(place.slice(3, end), Uint8Array.from(expected));
+    }),
+  );
 });

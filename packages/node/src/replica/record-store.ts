@@ -8,7 +8,13 @@ import { copyBytes, equalBytes } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import { decodeRecord, encodedBytes, encodeRecord, encodeRecordInto } from '@torc/base/record/codec';
-import { vectorEnd, rewriteBlindRecord, winnerExpiresIn, SeenClock } from '@torc/base/record/in-place';
+import {
+  vectorEnd,
+  rewriteBlindRecord,
+  winnerExpiresIn,
+  writeFirstRecord,
+  SeenClock,
+} from '@torc/base/record/in-place';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { Sibling, TorcRecord } from '@torc/base/record/record';
 import {
@@ -235,8 +241,12 @@ export class RecordStore {
     const change = changeOf(found && !winnerIsTombstone(old.bytes, oldAt), !next.tombstone);
     const ref = engine.stage(key, old, blindRecordBytes(intervals, version), false);
     const into = engine.memtable.bytesOf(ref);
-    const valueAt = writeBlindRecord(into, engine.memtable.recordAt(ref), old.bytes, oldAt, version);
-    this.#values.copy(next, into, engine.memtable.wordsOf(ref), valueAt);
+    const words = engine.memtable.wordsOf(ref);
+    const at = engine.memtable.recordAt(ref);
+    const valueAt = found
+      ? writeBlindRecord(into, at, old.bytes, oldAt, version)
+      : writeNames(into, writeFirstRecord(words, at, version), version);
+    this.#values.copy(next, into, words, valueAt);
     this.#publish(ref, key, old, change);
   }
 

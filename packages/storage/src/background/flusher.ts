@@ -134,6 +134,7 @@ export class Flusher {
       outputs: control.outputs(isShort ? 2 + 2 * Math.ceil(memtable.usedBytes / targetBytes) : 1),
       ...(isShort ? { targetBytes } : {}),
       settings: settingsOf(this.#context, false),
+      entries: memtable.count,
       filled: chunks.map((_, chunk) => memtable.arena.filledBytes(chunk)),
     };
     const buffers = [known.buffer, ...chunks.map((chunk) => chunk.buffer)];

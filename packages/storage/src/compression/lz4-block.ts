@@ -21,7 +21,7 @@ const LAST_LITERALS = 5;
 /** No match begins in the last twelve bytes. */
 const MATCH_LIMIT = 12;
 const MAX_OFFSET = 65535;
-const HASH_BITS = 13;
+const HASH_BITS = 12;
 
 /**
  * Where four bytes with that hash stood last, counted on from block to block: what is below the block's own first position is of an earlier

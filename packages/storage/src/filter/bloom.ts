@@ -37,10 +37,10 @@ export function buildFilter(hashes: Uint32Array, count: number, bitsPerKey: numb
 
 /** On its own: as a loop in a loop it was compiled anew, and given up, for every filter. */
 function addHash(filter: Uint8Array, bits: number, probes: number, hash: number): void {
-  let point = hash;
+  let point = hash | 0;
   let step = secondHash(hash);
   for (let probe = 0; probe < probes; probe += 1) {
-    const bit = Math.floor(((point >>> 0) * bits) / TWO_32);
+    const bit = ((point >>> 0) * (bits / TWO_32)) >>> 0;
     filter[bit >>> 3] = (filter[bit >>> 3] as number) | (1 << (bit & 7));
     point = (point + step) | 0;
     step = Math.imul(step, STIR);
@@ -60,10 +60,10 @@ export function filterIsSound(filter: Uint8Array, start: number, end: number): b
 export function filterMayContain(filter: Uint8Array, start: number, end: number, hash: number): boolean {
   if (!filterIsSound(filter, start, end)) return true;
   const bits = readU32(filter, end - 8);
-  let point = hash;
+  let point = hash | 0;
   let step = secondHash(hash);
   for (let probe = readU32(filter, end - 4); probe > 0; probe -= 1) {
-    const bit = Math.floor(((point >>> 0) * bits) / TWO_32);
+    const bit = ((point >>> 0) * (bits / TWO_32)) >>> 0;
     if (((filter[start + (bit >>> 3)] as number) & (1 << (bit & 7))) === 0) return false;
     point = (point + step) | 0;
     step = Math.imul(step, STIR);

@@ -26,8 +26,8 @@ export class KnownKeys {
   readonly buffer: SharedArrayBuffer;
   readonly #words: Int32Array;
   readonly #lines: number;
-  /** Of the keys that are added next: 1 for one that is not there yet. */
-  readonly #lacks = new Uint8Array(SIDE_BY_SIDE);
+  /** Takes the words that `prefetch` loads, so that the compiler keeps the loads. */
+  readonly #sink = new Int32Array(1);
 
   constructor(buffer: SharedArrayBuffer) {
     this.buffer = buffer;
@@ -52,9 +52,15 @@ export class KnownKeys {
     for (let from = 0; from < count; from += SIDE_BY_SIDE) {
       const end = Math.min(count, from + SIDE_BY_SIDE);
       // Mostly a key's line is in no cache. Atomic operations wait for one another; plain reads, which come first, do not.
-      for (let i = from; i < end; i += 1) this.#lacks[i - from] = this.mayHave(hashes[i] as number) ? 0 : 1;
-      for (let i = from; i < end; i += 1) if (this.#lacks[i - from] === 1) this.add(hashes[i] as number);
+      for (let i = from; i < end; i += 1) this.prefetch(hashes[i] as number);
+      for (let i = from; i < end; i += 1) if (!this.mayHave(hashes[i] as number)) this.add(hashes[i] as number);
     }
+  }
+
+  /** Begins to load a key's line. Both of its ends, because the buffer is not aligned to the processor's lines. */
+  prefetch(hash: number): void {
+    const line = this.#lineOf(hash);
+    this.#sink[0] = (this.#words[line] as number) ^ (this.#words[line + LINE_WORDS - 1] as number);
   }
 
   add(hash: number): void {

@@ -5,7 +5,7 @@
  * keys rise and lie where the index says, that the records decode. Of a filter: that it denies no key that is there. What is
  * damaged is noted, and the walk goes on behind it.
  */
-import { compareBytes } from '@torc/base/bytes';
+import { compareBytes, wordsOf } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import { filterIsSound, filterMayContain } from '../filter/bloom.ts';
@@ -124,12 +124,13 @@ export class TableCheck {
     this.#dataBlocks += 1;
     const hashesBefore = this.#hashes.length;
     const { entry, keyBytes } = this.#block;
+    const words = wordsOf(bytes);
     const problem = this.#block.walk(bytes, () => {
       const { keyEnd } = this.#block;
       if (!isIn(range, keyBytes, keyEnd)) return 'a key is not where the index says';
       const record = decodeOrSay(bytes, entry.recordStart, entry.recordEnd);
       if (typeof record === 'string') return record;
-      addFacts(this.#facts, entry.kind, keyEnd, bytes, entry.recordStart, entry.recordEnd);
+      addFacts(this.#facts, entry.kind, keyEnd, words, entry.recordStart, entry.recordEnd);
       this.#firstKey ??= keyBytes.slice(0, keyEnd);
       if (this.#hashKeys !== undefined) this.#hashes.push(hashOf(keyBytes, keyEnd, this.#hashKeys));
       return undefined;

@@ -22,6 +22,7 @@ import {
   type InputTable,
   type OutputFile,
 } from './job-codec.ts';
+import { compareKeys } from '../key.ts';
 import { JobPace } from './job-pace.ts';
 import { NewerTables } from './newer-tables.ts';
 import { publishTables, removeTemporary, temporaryTable } from './publish-table.ts';
@@ -38,7 +39,7 @@ export async function compactJob(
 ): Promise<Uint8Array> {
   const job = decodeJob<CompactJob>(input);
   const pace = new JobPace(ports.clock, shared[0] as SharedArrayBuffer, true);
-  const runs = job.runs.map(({ tables }) => new InputRun(ports, tables));
+  const runs = job.runs.map(({ tables }) => new InputRun(ports, tables, job.range.from));
   const newer = new NewerTables(ports, job.newer, job.settings);
   try {
     return encodeJob(await merge(withKnown(ports, shared[1]), job, pace, runs, newer));
@@ -55,9 +56,9 @@ class InputRun {
   #table: Table | undefined;
   #reader: ReadAhead | undefined;
 
-  constructor(ports: WorkerParts, tables: readonly InputTable[]) {
+  constructor(ports: WorkerParts, tables: readonly InputTable[], from: Uint8Array) {
     this.#ports = ports;
-    this.cursor = new RunCursor(tables.map((one) => ({ ...one, open: () => this.#open(one) })));
+    this.cursor = new RunCursor(tables.map((one) => ({ ...one, open: () => this.#open(one, from) })));
   }
 
   close(): void {
@@ -67,13 +68,15 @@ class InputRun {
     this.#table = undefined;
   }
 
-  #open({ number, holes }: InputTable): Cursor {
+  #open({ number, holes }: InputTable, from: Uint8Array): Cursor {
     const { disk, compressor, probe, pieces } = this.#ports;
     this.close();
     this.#table = Table.open(disk, tableName(number), number, compressor);
     this.#reader = new ReadAhead(this.#table, compressor, probe, pieces);
     const cursor = new TableCursor(this.#table, this.#reader, holes);
-    return holes.length === 0 ? cursor : new BoundedCursor(cursor, { from: NO_KEY }, holes);
+    // The holes that earlier steps of a sweep left lie below the range, where the merge never looks.
+    const areBelow = holes.every(({ to }) => to !== undefined && compareKeys(to, from) <= 0);
+    return areBelow ? cursor : new BoundedCursor(cursor, { from: NO_KEY }, holes);
   }
 }
 

@@ -2,6 +2,7 @@
  * Flush, in the worker: the entries of a frozen memtable, in key order, become a table, or several where room is short. The memtable's chunks are shared,
  * not copied, and nothing writes to them any more.
  */
+import { chunkOf, offsetOf, prefetch } from '../memtable/arena.ts';
 import { ENTRY_HEAD_BYTES, entryKeyBytes, entryKind, entryRecordBytes } from '../memtable/entry-layout.ts';
 import { SplitOutput } from '../compaction/merge-tables.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
@@ -10,11 +11,13 @@ import type { WorkerParts } from '../jobs.ts';
 import { withKnown, type TableParts } from './table-parts.ts';
 import { decodeJob, encodeJob, type FlushJob, type FlushResult, type OutputFile } from './job-codec.ts';
 import { JobPace } from './job-pace.ts';
-import { groupEntries, OFFSET_SPAN, sortedPlaces, type EntryGroup } from './sorted-entries.ts';
+import { sortedRefs } from './sorted-entries.ts';
 import { publishTables, removeTemporary, temporaryTable } from './publish-table.ts';
 
 /** How much is written between two looks at the control. */
 const PIECE_BYTES = 1024 * 1024;
+
+const PREFETCH_ENTRIES = 64;
 
 export async function flushJob(
   ports: WorkerParts,
@@ -25,8 +28,8 @@ export async function flushJob(
   const [control, known, ...buffers] = shared;
   const chunks = buffers.map((buffer) => new Uint8Array(buffer));
   const pace = new JobPace(ports.clock, control as SharedArrayBuffer, false);
-  const groups = groupEntries(chunks, job.filled);
-  const result: FlushResult = { metas: await write(withKnown(ports, known), job, pace, chunks, groups) };
+  const refs = sortedRefs(chunks, job.filled, job.entries);
+  const result: FlushResult = { metas: await write(withKnown(ports, known), job, pace, chunks, refs) };
   return encodeJob(result);
 }
 
@@ -35,7 +38,7 @@ async function write(
   job: FlushJob,
   pace: JobPace,
   chunks: readonly Uint8Array[],
-  groups: readonly EntryGroup[],
+  refs: Int32Array,
 ): Promise<readonly TableMeta[]> {
   const used: number[] = [];
   const output = new SplitOutput(() => {
@@ -44,12 +47,9 @@ async function write(
     return new TableWriter(ports, { ...file, path: temporaryTable(file.number) }, job.settings);
   }, job.targetBytes ?? Number.POSITIVE_INFINITY);
   try {
-    let piece = 0;
-    for (const group of groups) {
-      for (const place of sortedPlaces(chunks, group)) piece += addEntry(output, chunks, place);
-      if (piece < PIECE_BYTES) continue;
-      await pace.worked(piece);
-      piece = 0;
+    for (let at = 0; at < refs.length; ) {
+      at = addPiece(output, chunks, refs, at);
+      if (at < refs.length) await pace.worked(PIECE_BYTES);
     }
     output.finish();
     if (used.length > 0) publishTables(ports.disk, ports.probe, used);
@@ -61,9 +61,19 @@ async function write(
   }
 }
 
-function addEntry(output: SplitOutput, chunks: readonly Uint8Array[], place: number): number {
-  const bytes = chunks[Math.floor(place / OFFSET_SPAN)] as Uint8Array;
-  const at = place % OFFSET_SPAN;
+/** Adds a piece's worth of entries from `from` on. Returns the next one. */
+function addPiece(output: SplitOutput, chunks: readonly Uint8Array[], refs: Int32Array, from: number): number {
+  let at = from;
+  for (let bytes = 0; at < refs.length && bytes < PIECE_BYTES; at += 1) {
+    if (at % PREFETCH_ENTRIES === 0) prefetch(chunks, refs, at, Math.min(refs.length, at + PREFETCH_ENTRIES));
+    bytes += addEntry(output, chunks, refs[at] as number);
+  }
+  return at;
+}
+
+function addEntry(output: SplitOutput, chunks: readonly Uint8Array[], ref: number): number {
+  const bytes = chunks[chunkOf(ref)] as Uint8Array;
+  const at = offsetOf(ref);
   const keyStart = at + ENTRY_HEAD_BYTES;
   const recordStart = keyStart + entryKeyBytes(bytes, at);
   const recordEnd = recordStart + entryRecordBytes(bytes, at);

@@ -30,6 +30,7 @@ export interface FlushJob {
   readonly settings: TableSettings;
   /** How far each chunk, the shared buffers behind the control, is filled. */
   readonly filled: readonly number[];
+  readonly entries: number;
 }
 
 export interface CompactJob {

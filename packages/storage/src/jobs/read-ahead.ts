@@ -25,8 +25,6 @@ export class ReadAhead implements BlockSource {
   #memory: Uint8Array | undefined;
   #window: Uint8Array = NO_BYTES;
   #windowAt = 0;
-  #lastAt = -1;
-  #last: Uint8Array | undefined;
 
   constructor(table: Table, compressor: Compressor, probe: Probe, pieces: PieceMemory) {
     this.#table = table;
@@ -36,12 +34,7 @@ export class ReadAhead implements BlockSource {
   }
 
   peek(owner: BlockOwner, handle: BlockHandle): Uint8Array {
-    // Filters and indexes come between blocks of data: they are asked for again and again, and lie elsewhere.
-    if (this.#last !== undefined && this.#lastAt === handle.offset) return this.#last;
-    const block = this.#skipsChecks ? this.#unchecked(owner, handle) : this.#read(owner, handle);
-    this.#last = block;
-    this.#lastAt = handle.offset;
-    return block;
+    return this.#skipsChecks ? this.#unchecked(owner, handle) : this.#read(owner, handle);
   }
 
   /** Gives its memory back: blocks that it gave out are no longer read. */
@@ -49,35 +42,24 @@ export class ReadAhead implements BlockSource {
     if (this.#memory !== undefined) this.#pieces.give(this.#memory);
     this.#memory = undefined;
     this.#window = NO_BYTES;
-    this.#last = undefined;
-    this.#lastAt = -1;
   }
 
-  #read(owner: BlockOwner, handle: BlockHandle): Uint8Array {
-    if (handle.storedBytes > PIECE_BYTES) return readBlockNow(this.#table.file, owner, handle, this.#compressor);
+  #read(owner: BlockOwner, handle: TypedHandle): Uint8Array {
+    // An index stands behind its data: moving the window there and back would read the table twice.
+    if (handle.type !== BLOCK_DATA || handle.storedBytes > PIECE_BYTES) {
+      return readBlockNow(this.#table.file, owner, handle, this.#compressor);
+    }
     if (handle.offset < this.#windowAt || handle.offset + handle.storedBytes > this.#windowAt + this.#window.length) {
       this.#refill(handle.offset);
     }
     const start = handle.offset - this.#windowAt;
     const end = Math.min(start + handle.storedBytes, this.#window.length);
-    const isData = (handle as TypedHandle).type === BLOCK_DATA;
-    const room = isData ? this.#room : undefined;
-    const block = checkBlock(this.#window, start, end, owner, handle, this.#compressor, room);
-    // Blocks of data are copied by whoever walks them, and may stand in memory that is used again; others are kept.
-    return isData || block.buffer !== this.#window.buffer ? block : block.slice();
+    return checkBlock(this.#window, start, end, owner, handle, this.#compressor, this.#room);
   }
 
   #refill(offset: number): void {
-    const length = Math.max(0, Math.min(PIECE_BYTES, this.#table.file.sizeBytes() - offset));
     this.#memory ??= this.#pieces.take();
-    const window = this.#memory.subarray(0, length);
-    let read = 0;
-    while (read < window.length) {
-      const more = this.#table.file.readNow(window, read, window.length - read, offset + read);
-      if (more === 0) break;
-      read += more;
-    }
-    this.#window = window.subarray(0, read);
+    this.#window = this.#memory.subarray(0, this.#table.file.readNow(this.#memory, 0, PIECE_BYTES, offset));
     this.#windowAt = offset;
   }
 

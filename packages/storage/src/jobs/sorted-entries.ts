@@ -1,76 +1,86 @@
 /**
- * The living entries of a memtable's chunks in key order: in groups by the first bytes of the key, each sorted when its turn comes.
+ * The living entries of a memtable's chunks in key order.
  *
- * To compare two keys is to look at two places of the arena, which are mostly in no cache of the processor. So an entry is sorted by the
- * position of its key, noted as a number while the chunks are read from one end to the other. Only keys at one position are compared.
+ * Comparing two keys means two misses in the processor's cache. So the prefixes of the keys are noted while the chunks
+ * are read from end to end, and sorted by radix. Only keys with the same prefix are compared.
  */
-import { compareBytes } from '@torc/base/bytes';
-import { FIRST_OFFSET } from '../memtable/arena.ts';
+import { assert } from '@torc/base/assert';
+import { compareBytes, readU32BigEndian } from '@torc/base/bytes';
+import { chunkOf, FIRST_OFFSET, offsetOf, refOf } from '../memtable/arena.ts';
 import { ENTRY_HEAD_BYTES, entryBytes, entryIsDead, entryKeyBytes } from '../memtable/entry-layout.ts';
 
-/** A place is a chunk and an offset in it, in one number. */
-export const OFFSET_SPAN: number = 2 ** 32;
+/** An entry is sorted as a row of three words. */
+const POSITION = 0;
+const BUCKET = 1;
+const REF = 2;
+const ROW_WORDS = 3;
 
-/** Above what tells the entries of a group apart stand the low 24 bits of the position: together a safe integer. */
-const NUMBER_SPAN = 2 ** 29;
+const DIGIT_BITS = 11;
+const DIGIT_MASK = (1 << DIGIT_BITS) - 1;
 
-export interface EntryGroup {
-  readonly places: number[];
-  /** Of each entry the low bits of its position, and which of `places` is its own. */
-  readonly order: number[];
-}
-
-/** By bucket and the first byte of the position, the groups in order. */
-export function groupEntries(chunks: readonly Uint8Array[], filled: readonly number[]): readonly EntryGroup[] {
-  const groups = new Map<number, EntryGroup>();
-  for (const [number, bytes] of chunks.entries()) {
-    const end = filled[number] as number;
-    for (let at = FIRST_OFFSET; at < end; at += entryBytes(bytes, at)) {
-      if (entryIsDead(bytes, at)) continue;
-      const key = at + ENTRY_HEAD_BYTES;
-      const group = threeBytes(bytes, key);
-      let entries = groups.get(group);
-      if (entries === undefined) groups.set(group, (entries = { places: [], order: [] }));
-      entries.order.push(threeBytes(bytes, key + 3) * NUMBER_SPAN + entries.places.length);
-      entries.places.push(number * OFFSET_SPAN + at);
+/** `count`: how many entries live. */
+export function sortedRefs(chunks: readonly Uint8Array[], filled: readonly number[], count: number): Int32Array {
+  let rows = new Int32Array(count * ROW_WORDS);
+  let spare = new Int32Array(rows.length);
+  const end = chunks.reduce((to, bytes, chunk) => noteEntries(bytes, chunk, filled[chunk] as number, rows, to), 0);
+  assert(end === rows.length, 'a memtable has one living entry for each key');
+  for (const word of [POSITION, BUCKET]) {
+    for (let shift = 0; shift < (word === BUCKET ? 16 : 32); shift += DIGIT_BITS) {
+      scatter(rows, spare, word, shift, digitStarts(rows, word, shift));
+      [rows, spare] = [spare, rows];
     }
   }
-  return [...groups].sort(([a], [b]) => a - b).map(([, entries]) => entries);
+  return refsOf(rows, chunks, spare.subarray(0, count));
 }
 
-export function sortedPlaces(chunks: readonly Uint8Array[], { places, order }: EntryGroup): readonly number[] {
-  // Without a function to compare by: the runtime sorts numbers by itself.
-  const sorted = Float64Array.from(order).sort();
-  const result = Array.from(sorted, (number) => places[number % NUMBER_SPAN] as number);
-  let from = 0;
-  for (let end = 1; end <= sorted.length; end += 1) {
-    const position = Math.floor((sorted[from] as number) / NUMBER_SPAN);
-    if (end < sorted.length && Math.floor((sorted[end] as number) / NUMBER_SPAN) === position) continue;
-    if (end - from > 1) for (const place of sortedByKey(chunks, result.slice(from, end))) result[from++] = place;
+function noteEntries(bytes: Uint8Array, chunk: number, end: number, rows: Int32Array, first: number): number {
+  let row = first;
+  for (let at = FIRST_OFFSET; at < end; at += entryBytes(bytes, at)) {
+    if (entryIsDead(bytes, at)) continue;
+    rows[row + POSITION] = readU32BigEndian(bytes, at + ENTRY_HEAD_BYTES + 2);
+    rows[row + BUCKET] = readU32BigEndian(bytes, at + ENTRY_HEAD_BYTES) >>> 16;
+    rows[row + REF] = refOf(chunk, at);
+    row += ROW_WORDS;
+  }
+  return row;
+}
+
+/** For each value of a digit, where its rows begin once they are sorted by it. */
+function digitStarts(rows: Int32Array, word: number, shift: number): Int32Array {
+  const starts = new Int32Array(DIGIT_MASK + 2);
+  for (let at = word; at < rows.length; at += ROW_WORDS) {
+    (starts[(((rows[at] as number) >>> shift) & DIGIT_MASK) + 1] as number) += ROW_WORDS;
+  }
+  for (let digit = 1; digit <= DIGIT_MASK; digit += 1) (starts[digit] as number) += starts[digit - 1] as number;
+  return starts;
+}
+
+function scatter(rows: Int32Array, into: Int32Array, word: number, shift: number, starts: Int32Array): void {
+  for (let at = 0; at < rows.length; at += ROW_WORDS) {
+    const digit = ((rows[at + word] as number) >>> shift) & DIGIT_MASK;
+    const to = starts[digit] as number;
+    starts[digit] = to + ROW_WORDS;
+    for (let i = 0; i < ROW_WORDS; i += 1) into[to + i] = rows[at + i] as number;
+  }
+}
+
+/** Takes the refs out of sorted rows, and orders neighbours at one position by their whole keys. */
+function refsOf(rows: Int32Array, chunks: readonly Uint8Array[], refs: Int32Array): Int32Array {
+  const compare = (a: number, b: number): number => compareEntries(chunks, a, b);
+  for (let from = 0, end = 1; end <= refs.length; end += 1) {
+    refs[end - 1] = rows[(end - 1) * ROW_WORDS + REF] as number;
+    if (end < refs.length && rows[end * ROW_WORDS + POSITION] === rows[from * ROW_WORDS + POSITION]) continue;
+    if (end - from > 1) refs.subarray(from, end).sort(compare);
     from = end;
   }
-  return result;
+  return refs;
 }
 
-function threeBytes(bytes: Uint8Array, at: number): number {
-  return ((bytes[at] as number) << 16) | ((bytes[at + 1] as number) << 8) | (bytes[at + 2] as number);
-}
-
-function sortedByKey(chunks: readonly Uint8Array[], places: number[]): number[] {
-  return places.sort((a, b) => {
-    const aBytes = chunks[Math.floor(a / OFFSET_SPAN)] as Uint8Array;
-    const bBytes = chunks[Math.floor(b / OFFSET_SPAN)] as Uint8Array;
-    const aAt = a % OFFSET_SPAN;
-    const bAt = b % OFFSET_SPAN;
-    const aKey = aAt + ENTRY_HEAD_BYTES;
-    const bKey = bAt + ENTRY_HEAD_BYTES;
-    return compareBytes(
-      aBytes,
-      aKey,
-      aKey + entryKeyBytes(aBytes, aAt),
-      bBytes,
-      bKey,
-      bKey + entryKeyBytes(bBytes, bAt),
-    );
-  });
+function compareEntries(chunks: readonly Uint8Array[], a: number, b: number): number {
+  const aBytes = chunks[chunkOf(a)] as Uint8Array;
+  const bBytes = chunks[chunkOf(b)] as Uint8Array;
+  const aKey = offsetOf(a) + ENTRY_HEAD_BYTES;
+  const bKey = offsetOf(b) + ENTRY_HEAD_BYTES;
+  const aEnd = aKey + entryKeyBytes(aBytes, offsetOf(a));
+  return compareBytes(aBytes, aKey, aEnd, bBytes, bKey, bKey + entryKeyBytes(bBytes, offsetOf(b)));
 }

@@ -7,7 +7,8 @@
 import { assert } from '@torc/base/assert';
 import { CHUNK_BYTES, ChunkPool } from './chunk-pool.ts';
 
-export const ENTRY_ALIGNMENT = 8;
+const ALIGNMENT_BITS = 3;
+export const ENTRY_ALIGNMENT: number = 1 << ALIGNMENT_BITS;
 
 const OFFSET_BITS = 17;
 const OFFSET_MASK = (1 << OFFSET_BITS) - 1;
@@ -49,7 +50,7 @@ export class Arena {
     if (this.#cursor + padded > CHUNK_BYTES) this.#beginChunk();
     const offset = this.#cursor;
     this.#cursor += padded;
-    return ((this.#current << OFFSET_BITS) | (offset / ENTRY_ALIGNMENT)) >>> 0;
+    return refOf(this.#current, offset);
   }
 
   bytesOf(ref: number): Uint8Array {
@@ -58,26 +59,6 @@ export class Arena {
 
   wordsOf(ref: number): DataView {
     return this.#words[ref >>> OFFSET_BITS] as DataView;
-  }
-
-  offsetOf(ref: number): number {
-    return (ref & OFFSET_MASK) * ENTRY_ALIGNMENT;
-  }
-
-  /**
-   * Loads three lines' worth from the start of each entry, which covers a value of a hundred bytes. The bytes end up in
-   * `refs`, so that the compiler keeps the loads. Every chunk is longer than that.
-   */
-  prefetch(refs: Int32Array, count: number): void {
-    const chunks = this.#words;
-    for (let i = 0; i < count; i += 1) {
-      const ref = refs[i] as number;
-      if (ref === 0) continue;
-      const words = chunks[ref >>> OFFSET_BITS] as DataView;
-      const at = Math.min(this.offsetOf(ref), CHUNK_BYTES - 3 * LINE_BYTES);
-      const front = words.getInt8(at) ^ words.getInt8(at + LINE_BYTES);
-      refs[i] = front ^ words.getInt8(at + 2 * LINE_BYTES) ^ words.getInt8(at + 3 * LINE_BYTES - 1);
-    }
   }
 
   /** Every chunk with how far it is filled; the first entry of each is at `FIRST_OFFSET`. */
@@ -104,7 +85,7 @@ export class Arena {
   #allocateAlone(padded: number): number {
     const chunk = this.#addChunk(new Uint8Array(new SharedArrayBuffer(FIRST_OFFSET + padded)));
     this.#filled[chunk] = FIRST_OFFSET + padded;
-    return ((chunk << OFFSET_BITS) | (FIRST_OFFSET / ENTRY_ALIGNMENT)) >>> 0;
+    return refOf(chunk, FIRST_OFFSET);
   }
 
   #beginChunk(): void {
@@ -128,6 +109,35 @@ export class Arena {
  * processor fetches at once, entries whose size is a multiple of 64 begin with such a line: a value of 100 bytes under a key of 16 has three, not four.
  */
 export const FIRST_OFFSET = 48;
+
+export function refOf(chunk: number, offset: number): number {
+  return ((chunk << OFFSET_BITS) | (offset >>> ALIGNMENT_BITS)) >>> 0;
+}
+
+export function chunkOf(ref: number): number {
+  return ref >>> OFFSET_BITS;
+}
+
+export function offsetOf(ref: number): number {
+  return (ref & OFFSET_MASK) << ALIGNMENT_BITS;
+}
+
+/** Takes the bytes that `prefetch` loads, so that the compiler keeps the loads. */
+const SINK = new Int32Array(1);
+
+/** Brings three lines' worth of each entry into the processor's cache, which covers a value of a hundred bytes. */
+export function prefetch(chunks: readonly Uint8Array[], refs: Int32Array, from: number, end: number): void {
+  let seen = 0;
+  for (let i = from; i < end; i += 1) {
+    const ref = refs[i] as number;
+    if (ref === 0) continue;
+    const bytes = chunks[chunkOf(ref)] as Uint8Array;
+    const at = Math.min(offsetOf(ref), CHUNK_BYTES - 3 * LINE_BYTES);
+    seen ^= (bytes[at] as number) ^ (bytes[at + LINE_BYTES] as number);
+    seen ^= (bytes[at + 2 * LINE_BYTES] as number) ^ (bytes[at + 3 * LINE_BYTES - 1] as number);
+  }
+  SINK[0] = seen;
+}
 
 export function paddedBytes(length: number): number {
   return (length + ENTRY_ALIGNMENT - 1) & -ENTRY_ALIGNMENT;

@@ -5,6 +5,8 @@
 export const CHUNK_BYTES: number = 1024 * 1024;
 
 export class ChunkPool {
+  /** Likewise, the arrays of hash tables (`RefTable`). */
+  readonly spareTables: Uint32Array[] = [];
   readonly #spare: Uint8Array<SharedArrayBuffer>[] = [];
   readonly #keepChunks: number;
 

@@ -18,7 +18,7 @@ import { copyBytes, copyWords, equalBytes } from '@torc/base/bytes';
 import { isTombstoneIn } from '@torc/base/record/in-place';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
 import { keyHash } from '../key-hash.ts';
-import { Arena, paddedBytes } from './arena.ts';
+import { Arena, offsetOf, paddedBytes, prefetch } from './arena.ts';
 import { BatchUndo, type Undoable } from './batch-undo.ts';
 import type { ChunkPool } from './chunk-pool.ts';
 import { DEAD_BIT, ENTRY_HEAD_BYTES, entryHasKey, entryKind, KEY_LENGTH_MASK, PART_BIT } from './entry-layout.ts';
@@ -61,7 +61,7 @@ export class Memtable implements Undoable {
     this.#key0 = hashKey0;
     this.#key1 = hashKey1;
     this.#arena = new Arena(pool);
-    for (let i = 0; i < 1 << TABLE_BITS; i += 1) this.#tables.push(new RefTable());
+    for (let i = 0; i < 1 << TABLE_BITS; i += 1) this.#tables.push(new RefTable(pool.spareTables));
   }
 
   /** Keys held, tombstones included. */
@@ -133,13 +133,19 @@ export class Memtable implements Undoable {
     // A quarter of the keys are not in their first place.
     for (let i = 0; i < count; i += 1)
       REFS[i] = (tables[TABLES[i] as number] as RefTable).firstWith(HASHES[i] as number);
-    this.#arena.prefetch(REFS, count);
+    prefetch(this.#arena.chunks, REFS, 0, count);
+  }
+
+  /** Begins to load the key's place in its table. */
+  prefetchSlot(key: EngineKey): void {
+    const table = this.#tableOf(key.position);
+    REFS[0] = table.refAt(table.first(this.#hash(key)));
   }
 
   /** Aims the view at an entry's record. Returns the entry's kind. */
   show(ref: number, view: RecordView, pending: PendingBatches): number {
     const words = this.#arena.wordsOf(ref);
-    const at = this.#arena.offsetOf(ref);
+    const at = offsetOf(ref);
     const lengthAndFlags = words.getInt32(at + 8, true);
     view.ref = ref;
     view.pendingBatch = pending.of(words.getUint32(at + 4, true));
@@ -157,7 +163,7 @@ export class Memtable implements Undoable {
     const ref = this.#tableOf(key.position).firstWith(this.#hash(key));
     if (ref === 0) return false;
     const words = this.#arena.wordsOf(ref);
-    const at = this.#arena.offsetOf(ref);
+    const at = offsetOf(ref);
     const keyStart = key.start - KEY_PREFIX_BYTES;
     const keyBytes = key.end - keyStart;
     if (!entryHasKey(words, at, from, keyStart, keyBytes)) return false;
@@ -190,13 +196,12 @@ export class Memtable implements Undoable {
    */
   stage(key: EngineKey, found: number, recordBytes: number, batch: number, sameShape: boolean): number {
     if (found !== 0 && sameShape) {
-      const arena = this.#arena;
-      if (this.#claim(found, arena.wordsOf(found), arena.offsetOf(found), recordBytes, batch >>> 0)) return found;
+      if (this.#claim(found, this.wordsOf(found), offsetOf(found), recordBytes, batch >>> 0)) return found;
     }
     const keyBytes = KEY_PREFIX_BYTES + key.end - key.start;
     const ref = this.#arena.allocate(ENTRY_HEAD_BYTES + keyBytes + recordBytes);
     const bytes = this.#arena.bytesOf(ref);
-    const at = this.#arena.offsetOf(ref);
+    const at = offsetOf(ref);
     const words = this.#arena.wordsOf(ref);
     words.setUint32(at, found, true);
     words.setUint32(at + 8, keyBytes, true);
@@ -211,7 +216,7 @@ export class Memtable implements Undoable {
     // An entry that is written over in place was whole and alive, and stays so.
     if (ref === found) return;
     const words = this.#arena.wordsOf(ref);
-    const offset = this.#arena.offsetOf(ref);
+    const offset = offsetOf(ref);
     words.setUint32(offset + 4, batch, true);
     words.setUint8(offset + 11, (words.getUint8(offset + 11) & 0x0f) | (kind === ENTRY_PART ? PART_BIT : 0));
     this.#beginUndo(batch >>> 0);
@@ -255,7 +260,7 @@ export class Memtable implements Undoable {
 
   resize(ref: number, batch: number, recordBytes: number): void {
     const words = this.#arena.wordsOf(ref);
-    const offset = this.#arena.offsetOf(ref);
+    const offset = offsetOf(ref);
     words.setUint32(offset + 4, batch, true);
     words.setUint32(offset + 12, recordBytes, true);
   }
@@ -275,30 +280,30 @@ export class Memtable implements Undoable {
 
   /** Where the engine's key of the entry begins. */
   keyAt(ref: number): number {
-    return this.#arena.offsetOf(ref) + ENTRY_HEAD_BYTES;
+    return offsetOf(ref) + ENTRY_HEAD_BYTES;
   }
 
   recordAt(ref: number): number {
-    const at = this.#arena.offsetOf(ref);
+    const at = offsetOf(ref);
     return at + ENTRY_HEAD_BYTES + (this.#arena.wordsOf(ref).getUint32(at + 8, true) & KEY_LENGTH_MASK);
   }
 
   recordBytes(ref: number): number {
-    return this.#arena.wordsOf(ref).getUint32(this.#arena.offsetOf(ref) + 12, true);
+    return this.#arena.wordsOf(ref).getUint32(offsetOf(ref) + 12, true);
   }
 
   kindOf(ref: number): number {
-    return entryKind(this.#arena.bytesOf(ref), this.#arena.offsetOf(ref));
+    return entryKind(this.#arena.bytesOf(ref), offsetOf(ref));
   }
 
   /** The low 32 bits of the batch that wrote the entry last. */
   batchOf(ref: number): number {
-    return this.#arena.wordsOf(ref).getUint32(this.#arena.offsetOf(ref) + 4, true);
+    return this.#arena.wordsOf(ref).getUint32(offsetOf(ref) + 4, true);
   }
 
   /** What the entry replaced, or 0. */
   previousOf(ref: number): number {
-    return this.#arena.wordsOf(ref).getUint32(this.#arena.offsetOf(ref), true);
+    return this.#arena.wordsOf(ref).getUint32(offsetOf(ref), true);
   }
 
   keyOf(ref: number, into: EngineKey): EngineKey {
@@ -308,7 +313,7 @@ export class Memtable implements Undoable {
   /** Gives the memory back. Nobody may hold a ref any more. */
   release(): void {
     this.#arena.release();
-    this.#tables.length = 0;
+    for (const table of this.#tables.splice(0)) table.release();
   }
 
   /** Gives the entry to the batch for a record of this size, if invariant 1 allows it. */
@@ -339,7 +344,7 @@ export class Memtable implements Undoable {
 
   #markDead(ref: number, dead: boolean): void {
     const bytes = this.#arena.bytesOf(ref);
-    const at = this.#arena.offsetOf(ref) + 11;
+    const at = offsetOf(ref) + 11;
     bytes[at] = dead ? (bytes[at] as number) | DEAD_BIT : (bytes[at] as number) & ~DEAD_BIT;
   }
 
@@ -377,7 +382,7 @@ export class Memtable implements Undoable {
 
   #holds(ref: number, key: EngineKey): boolean {
     const bytes = this.#arena.bytesOf(ref);
-    const offset = this.#arena.offsetOf(ref);
+    const offset = offsetOf(ref);
     const words = this.#arena.wordsOf(ref);
     const keyStart = offset + ENTRY_HEAD_BYTES + KEY_PREFIX_BYTES;
     const keyBytes = (words.getUint32(offset + 8, true) & KEY_LENGTH_MASK) - KEY_PREFIX_BYTES;

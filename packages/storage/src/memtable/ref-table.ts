@@ -5,6 +5,11 @@
 const FIRST_CAPACITY = 16;
 const MAX_FILL = 0.625;
 
+/** Smaller tables neither take spares nor become one: a walk over a table costs as much as its capacity. */
+const SPARE_CAPACITY = 256;
+/** Those of one memtable. */
+const MAX_SPARES = 64;
+
 /** What every table looks into until it has its first pair: an engine opens with hundreds. Nothing is ever written here. */
 const NOTHING = new Uint32Array(2);
 
@@ -13,10 +18,23 @@ export const SMALLEST_TABLE_BYTES: number = FIRST_CAPACITY * 2 * Uint32Array.BYT
 
 export class RefTable {
   /** Pairs: hash at 2i, ref at 2i + 1; ref 0 is an empty place. */
-  #pairs = NOTHING;
+  #pairs: Uint32Array = NOTHING;
   #mask = 0;
   #count = 0;
   #changes = 0;
+  readonly #spares: Uint32Array[];
+
+  /** `spares`: arrays of released tables. Taking one saves the doublings on the way, and their garbage. */
+  constructor(spares: Uint32Array[] = []) {
+    this.#spares = spares;
+  }
+
+  /** Ends the table. An array that was too large for it is not passed on. */
+  release(): void {
+    const capacity = this.#mask + 1;
+    const isFit = capacity >= SPARE_CAPACITY && this.#count > capacity / 4;
+    if (isFit && this.#spares.length < MAX_SPARES) this.#spares.push(this.#pairs);
+  }
 
   /** Rises with every change of what the table holds: an order made before is stale then. */
   get changes(): number {
@@ -114,8 +132,9 @@ export class RefTable {
   #grow(): void {
     const old = this.#pairs;
     const capacity = Math.max(FIRST_CAPACITY, old.length);
-    this.#pairs = new Uint32Array(capacity * 2);
-    this.#mask = capacity - 1;
+    const spare = capacity === SPARE_CAPACITY ? this.#spares.pop() : undefined;
+    this.#pairs = spare?.fill(0) ?? new Uint32Array(capacity * 2);
+    this.#mask = this.#pairs.length / 2 - 1;
     for (let at = 0; at < old.length; at += 2) {
       const ref = old[at + 1] as number;
       if (ref !== 0) this.#put(old[at] as number, ref);

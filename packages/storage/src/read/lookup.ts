@@ -61,6 +61,8 @@ export class Lookup {
   readonly #tracing: TracingSource;
   /** The engine's key, written out: made only when tables are asked. */
   #keyBytes = new Uint8Array(256);
+  /** The filter of known keys ruled the last key out. New keys come in streaks, so it is asked before the caches next. */
+  #wasNew = false;
 
   constructor(parts: LookupParts) {
     this.#parts = parts;
@@ -72,6 +74,9 @@ export class Lookup {
   peek(key: EngineKey, view: RecordView, trace?: ReadTrace): LookupCode {
     const { active } = this.#parts.memtables;
     const { memtable } = active;
+    const expectsNew = this.#wasNew && trace === undefined;
+    this.#wasNew = false;
+    if (expectsNew) this.#prefetchBelow(key);
     const ref = memtable.find(key);
     if (ref !== 0) {
       view.from = FROM_ACTIVE;
@@ -82,7 +87,30 @@ export class Lookup {
     }
     trace?.memtable(0, 'absent');
     view.clear();
-    return this.#below(key, view, false, trace);
+    if (!expectsNew || !this.#isNew(key)) return this.#below(key, view, false, trace);
+    view.pendingBatch = this.#parts.pending.below;
+    this.#wasNew = true;
+    return ABSENT;
+  }
+
+  /** `Engine.fetch`. */
+  fetch(keys: readonly EngineKey[], count: number): void {
+    this.#parts.memtables.active.memtable.fetch(keys, count);
+    if (this.#wasNew) for (let i = 0; i < count; i += 1) this.#prefetchBelow(keys[i] as EngineKey);
+  }
+
+  /** Lets the cache misses of `#isNew` overlap with that of the active memtable. */
+  #prefetchBelow(key: EngineKey): void {
+    this.#parts.shelf.current.known.prefetch(this.#hash(key));
+    for (const { memtable } of this.#parts.memtables.frozen) memtable.prefetchSlot(key);
+  }
+
+  /** Whether the key is surely nowhere below the active memtable. The caches hold only keys of tables. */
+  #isNew(key: EngineKey): boolean {
+    const { known, unknownRuns } = this.#parts.shelf.current;
+    if (unknownRuns.length > 0 || known.mayHave(key.hash)) return false;
+    for (const { memtable } of this.#parts.memtables.frozen) if (memtable.find(key) !== 0) return false;
+    return true;
   }
 
   /** Looks below the active memtable. `hasPart`: what the view shows is a part of the answer. */
@@ -156,7 +184,8 @@ export class Lookup {
     let found = 0;
     // A trace shows what every run would say.
     const isNew = trace === undefined && !version.known.mayHave(lookup.hash);
-    if (isNew && version.unknownRuns.length === 0) return ABSENT;
+    this.#wasNew = isNew && version.unknownRuns.length === 0;
+    if (this.#wasNew) return ABSENT;
     this.#writeKey(key);
     for (const run of isNew ? version.unknownRuns : version.runs) {
       const code = this.#inRun(run, trace);

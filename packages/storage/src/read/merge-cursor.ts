@@ -12,7 +12,7 @@
  * 3. `#ties[i]` says whether `#order[i]` and `#order[i + 1]` have one key (where sorted).
  */
 import { compareBytes } from '@torc/base/bytes';
-import { KEY_PREFIX_BYTES } from '../key.ts';
+import { KEY_PREFIX_BYTES, prefixNumber } from '../key.ts';
 import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from '../cursor.ts';
 import { RecordFold } from './fold.ts';
 import type { KeyBuffer } from './key-buffer.ts';
@@ -29,24 +29,20 @@ class Source {
   keyBytes: Uint8Array = NO_BYTES;
   keyStart = 0;
   keyEnd = 0;
-  /** Bucket and position as one number: nearly always it decides a comparison. */
-  prefix = 0;
 
   constructor(cursor: Cursor, age: number) {
     this.cursor = cursor;
     this.age = age;
   }
 
-  readKey(): void {
+  /** Returns bucket and position as one number. */
+  readKey(): number {
     const { cursor } = this;
-    this.keyBytes = cursor.keyBytes;
-    this.keyStart = cursor.keyStart;
-    this.keyEnd = cursor.keyEnd;
-    const { keyBytes, keyStart, keyEnd } = this;
-    let prefix = 0;
-    for (let at = keyStart; at < keyStart + KEY_PREFIX_BYTES; at += 1)
-      prefix = prefix * 256 + (at < keyEnd ? (keyBytes[at] as number) : 0);
-    this.prefix = prefix;
+    const { keyBytes, keyStart, keyEnd } = cursor;
+    if (this.keyBytes !== keyBytes) this.keyBytes = keyBytes;
+    this.keyStart = keyStart;
+    this.keyEnd = keyEnd;
+    return prefixOf(keyBytes, keyStart, keyEnd);
   }
 }
 
@@ -59,8 +55,10 @@ export class MergeCursor implements Cursor {
   recordStart = 0;
   recordEnd = 0;
   readonly #sources: readonly Source[];
-  /** The first `#active` are in use. */
-  readonly #order: Source[];
+  /** Ages of sources; the first `#active` are in use. */
+  readonly #order: Int32Array;
+  /** By age, the prefix of each source's key: nearly always it decides a comparison. */
+  readonly #prefixes: Float64Array;
   readonly #ties: Uint8Array;
   #active = 0;
   /** Sources at the entry's key that have not left it. */
@@ -74,7 +72,8 @@ export class MergeCursor implements Cursor {
   /** `sources` newest first. */
   constructor(sources: readonly Cursor[], fold: RecordFold = new RecordFold()) {
     this.#sources = sources.map((cursor, age) => new Source(cursor, age));
-    this.#order = [...this.#sources];
+    this.#order = new Int32Array(sources.length);
+    this.#prefixes = new Float64Array(sources.length);
     this.#sought = sources.length;
     this.#ties = new Uint8Array(sources.length + 1);
     this.#fold = fold;
@@ -115,8 +114,8 @@ export class MergeCursor implements Cursor {
     }
     for (const source of this.#sources) {
       if (!source.isAtEntry) continue;
-      source.readKey();
-      this.#order[this.#active] = source;
+      this.#prefixes[source.age] = source.readKey();
+      this.#order[this.#active] = source.age;
       this.#active += 1;
     }
     for (let at = this.#active - 1; at >= 0; at -= 1) this.#sift(at);
@@ -127,18 +126,22 @@ export class MergeCursor implements Cursor {
   #advance(): CursorCode {
     while (this.#group > 0) {
       const at = this.#group - 1;
-      const source = this.#order[at] as Source;
+      const source = this.#sourceAt(at);
       const code = source.cursor.next();
       if (code === NEEDS_DISK) return this.#waitFor(source.cursor);
       this.#group = at;
       if (code === AT_ENTRY) {
-        source.readKey();
+        this.#prefixes[source.age] = source.readKey();
         this.#sift(at);
       } else {
         this.#remove(at);
       }
     }
     return this.#settle();
+  }
+
+  #sourceAt(place: number): Source {
+    return this.#sources[this.#order[place] as number] as Source;
   }
 
   #waitFor(cursor: Cursor): CursorCode {
@@ -150,16 +153,21 @@ export class MergeCursor implements Cursor {
   #sift(at: number): void {
     const order = this.#order;
     const ties = this.#ties;
-    const source = order[at] as Source;
+    const prefixes = this.#prefixes;
+    const age = order[at] as number;
+    const prefix = prefixes[age] as number;
     const last = this.#active - 1;
     let place = at;
     let tieBefore = 0;
     let tieAfter = 0;
     while (place < last) {
-      const other = order[place + 1] as Source;
-      const difference = compareKeys(source, other);
+      const other = order[place + 1] as number;
+      const otherPrefix = prefixes[other] as number;
+      if (prefix < otherPrefix) break;
+      const difference =
+        prefix > otherPrefix ? 1 : compareKeys(this.#sources[age] as Source, this.#sourceAt(place + 1));
       const isTie = difference === 0 ? 1 : 0;
-      if (difference < 0 || (isTie === 1 && source.age < other.age)) {
+      if (difference < 0 || (isTie === 1 && age < other)) {
         tieAfter = isTie;
         break;
       }
@@ -168,7 +176,7 @@ export class MergeCursor implements Cursor {
       tieBefore = isTie;
       place += 1;
     }
-    order[place] = source;
+    order[place] = age;
     ties[place] = tieAfter;
     if (place > at) ties[place - 1] = tieBefore;
   }
@@ -176,7 +184,7 @@ export class MergeCursor implements Cursor {
   #remove(at: number): void {
     this.#active -= 1;
     for (let i = at; i < this.#active; i += 1) {
-      this.#order[i] = this.#order[i + 1] as Source;
+      this.#order[i] = this.#order[i + 1] as number;
       this.#ties[i] = this.#ties[i + 1] as number;
     }
   }
@@ -187,7 +195,7 @@ export class MergeCursor implements Cursor {
     this.#unfinished.call = FINISHED;
     this.#waiting = undefined;
     if (this.#active === 0) return AT_END;
-    const front = this.#order[0] as Source;
+    const front = this.#sourceAt(0);
     this.keyBytes = front.keyBytes;
     this.keyStart = front.keyStart;
     this.keyEnd = front.keyEnd;
@@ -207,7 +215,7 @@ export class MergeCursor implements Cursor {
     const fold = this.#fold;
     fold.reset();
     for (let i = 0; i < this.#group; i += 1) {
-      const { cursor } = this.#order[i] as Source;
+      const { cursor } = this.#sourceAt(i);
       if (!fold.add(cursor.kind, cursor.recordBytes, cursor.recordStart, cursor.recordEnd)) break;
     }
     this.kind = fold.kind;
@@ -218,7 +226,14 @@ export class MergeCursor implements Cursor {
   }
 }
 
+/** A shorter key is filled up with zeros. */
+function prefixOf(key: Uint8Array, start: number, end: number): number {
+  if (end - start >= KEY_PREFIX_BYTES) return prefixNumber(key, start);
+  const padded = new Uint8Array(KEY_PREFIX_BYTES);
+  padded.set(key.subarray(start, end));
+  return prefixNumber(padded, 0);
+}
+
 function compareKeys(a: Source, b: Source): number {
-  if (a.prefix !== b.prefix) return a.prefix < b.prefix ? -1 : 1;
   return compareBytes(a.keyBytes, a.keyStart, a.keyEnd, b.keyBytes, b.keyStart, b.keyEnd);
 }

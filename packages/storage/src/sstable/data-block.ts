@@ -25,21 +25,18 @@ export class DataBlockBuilder {
     return this.#end + 4 * this.#restarts.length + 4;
   }
 
-  /** Makes room for an entry and returns whether it is to stand at a restart point, where nothing is shared. */
-  begin(keyBytes: number, recordBytes: number): boolean {
-    this.#grow(this.#end + ENTRY_OVERHEAD_BYTES + keyBytes + recordBytes + 4 * this.#restarts.length + 8);
-    if (this.entries % RESTART_INTERVAL !== 0) return false;
-    this.#restarts.push(this.#end);
-    return true;
-  }
-
-  /** The key of the entry that was begun, but for the bytes that it shares with the one before. */
-  key(shared: number, words: DataView, start: number, end: number, kindAndRecordBytes: number): void {
+  /** Begins an entry. Its key, the front of `words`, has `common` bytes in common with the one before. */
+  key(words: DataView, keyBytes: number, common: number, kind: number, recordBytes: number): void {
+    const needed = this.rawBytes + ENTRY_OVERHEAD_BYTES + keyBytes + recordBytes + 4;
+    if (needed > this.#bytes.length) this.#grow(needed);
+    const isRestart = this.entries === this.#restarts.length * RESTART_INTERVAL;
+    if (isRestart) this.#restarts.push(this.#end);
+    const shared = isRestart ? 0 : common;
     let at = writeVarint(this.#bytes, this.#end, shared);
-    at = writeVarint(this.#bytes, at, end - start - shared);
-    at = writeVarint(this.#bytes, at, kindAndRecordBytes);
-    copyWords(words, start + shared, end, this.#words, at);
-    this.#end = at + end - start - shared;
+    at = writeVarint(this.#bytes, at, keyBytes - shared);
+    at = writeVarint(this.#bytes, at, recordBytes * 2 + (kind === ENTRY_PART ? 1 : 0));
+    copyWords(words, shared, keyBytes, this.#words, at);
+    this.#end = at + keyBytes - shared;
   }
 
   record(words: DataView, start: number, end: number): void {
@@ -67,7 +64,6 @@ export class DataBlockBuilder {
   }
 
   #grow(needed: number): void {
-    if (needed <= this.#bytes.length) return;
     const larger = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
     copyBytes(this.#bytes, 0, this.#end, larger, 0);
     this.#buildIn(larger);
@@ -77,11 +73,6 @@ export class DataBlockBuilder {
     this.#bytes = bytes;
     this.#words = wordsOf(bytes);
   }
-}
-
-/** Kind and length of a record as an entry holds them. */
-export function kindAndBytes(kind: number, recordBytes: number): number {
-  return recordBytes * 2 + (kind === ENTRY_PART ? 1 : 0);
 }
 
 /** Where the restart offsets begin, which is where the entries end; -1 when the block cannot be one. */

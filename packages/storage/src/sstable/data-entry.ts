@@ -54,6 +54,10 @@ export class DataEntry {
   /** A u32, or -1 when there is none. */
   #varint(bytes: Uint8Array, limit: number): number {
     const first = this.#to;
+    if (first < limit && (bytes[first] as number) < 0x80) {
+      this.#to = first + 1;
+      return bytes[first] as number;
+    }
     const end = Math.min(limit, first + MAX_VARINT_BYTES);
     let value = 0;
     for (let to = first; to < end; to += 1) {

@@ -1,5 +1,5 @@
 /** Gathers what a table's properties say about its entries. */
-import { winnerExpiresAtMs, winnerIsTombstone, winnerStamp } from '@torc/base/record/single';
+import { isTombstoneIn, winnerExpiresIn, winnerStampIn } from '@torc/base/record/in-place';
 import { ENTRY_PART } from '../commit-log/entry.ts';
 
 export interface TableFacts {
@@ -35,7 +35,7 @@ export function addFacts(
   facts: TableFacts,
   kind: number,
   keyBytes: number,
-  record: Uint8Array,
+  record: DataView,
   start: number,
   end: number,
 ): void {
@@ -43,11 +43,11 @@ export function addFacts(
   facts.keyBytes += keyBytes;
   facts.recordBytes += end - start;
   if (kind === ENTRY_PART) facts.parts += 1;
-  if (winnerIsTombstone(record, start)) facts.tombstones += 1;
-  const stamp = winnerStamp(record, start);
+  if (isTombstoneIn(record, start)) facts.tombstones += 1;
+  const stamp = winnerStampIn(record, start);
   if (stamp < facts.lowStamp) facts.lowStamp = stamp;
   if (stamp > facts.highStamp) facts.highStamp = stamp;
-  const expiresAtMs = winnerExpiresAtMs(record, start);
+  const expiresAtMs = winnerExpiresIn(record, start);
   if (expiresAtMs === 0) return;
   facts.expiring += 1;
   if (facts.lowExpiryMs === 0 || expiresAtMs < facts.lowExpiryMs) facts.lowExpiryMs = expiresAtMs;

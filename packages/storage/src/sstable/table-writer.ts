@@ -8,7 +8,7 @@
  * After a `DiskError` only `abandon` is left. Naming the file, and its directory's sync, are the caller's.
  */
 import { assert } from '@torc/base/assert';
-import { copyWords, wordsOf } from '@torc/base/bytes';
+import { wordsOf } from '@torc/base/bytes';
 import { DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
@@ -20,7 +20,7 @@ import type { KnownKeys } from '../filter/known-keys.ts';
 import { keyHash } from '../key-hash.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
 import type { BlockHandle } from './block-source.ts';
-import { DataBlockBuilder, kindAndBytes } from './data-block.ts';
+import { DataBlockBuilder } from './data-block.ts';
 import { IndexBlockBuilder, separatorBytes } from './index-block.ts';
 import {
   MAX_BLOCK_SETTING_BYTES,
@@ -85,8 +85,8 @@ export class TableWriter {
   /** The last data block while no index names it. */
   #unnamed: BlockHandle | undefined;
   #firstKey = new Uint8Array(0);
-  #lastKey = new Uint8Array(256);
-  #lastKeyWords = wordsOf(this.#lastKey);
+  readonly #lastKey = new Uint8Array(MAX_KEY_BYTES);
+  readonly #lastKeyWords = wordsOf(this.#lastKey);
   #lastKeyBytes = 0;
   #blocks = 0;
   #filterBytes = 0;
@@ -136,12 +136,11 @@ export class TableWriter {
     assert(recordLength >= WINNER_BYTES && recordLength <= MAX_RECORD_BYTES, 'a record has 32 bytes to 32 MiB');
     const common = this.#sharedWithLast(keyBytes, keyStart, keyEnd);
     if (this.#unnamed !== undefined) this.#nameBlock(keyBytes, keyStart, keyLength, common);
-    const whole = this.#data.begin(keyLength, recordLength);
-    const keyWords = this.#wordsOf(keyBytes);
-    this.#data.key(whole ? 0 : common, keyWords, keyStart, keyEnd, kindAndBytes(kind, recordLength));
-    this.#data.record(this.#wordsOf(recordBytes), recordStart, recordEnd);
-    addFacts(this.#facts, kind, keyLength, recordBytes, recordStart, recordEnd);
-    this.#remember(keyBytes, keyWords, keyStart, keyEnd);
+    this.#remember(keyBytes, keyStart, keyLength, common);
+    const record = this.#wordsOf(recordBytes);
+    this.#data.key(this.#lastKeyWords, keyLength, common, kind, recordLength);
+    this.#data.record(record, recordStart, recordEnd);
+    addFacts(this.#facts, kind, keyLength, record, recordStart, recordEnd);
     const full = this.#partitionEntries >= this.#limits.entries;
     if (full || this.#data.rawBytes >= this.#settings.blockBytes) this.#closeBlock();
   }
@@ -197,14 +196,13 @@ export class TableWriter {
     return words;
   }
 
-  #remember(bytes: Uint8Array, words: DataView, start: number, end: number): void {
-    if (this.#facts.entries === 1) this.#firstKey = bytes.slice(start, end);
-    if (end - start > this.#lastKey.length) {
-      this.#lastKey = new Uint8Array(2 * (end - start));
-      this.#lastKeyWords = wordsOf(this.#lastKey);
-    }
-    copyWords(words, start, end, this.#lastKeyWords, 0);
-    this.#lastKeyBytes = end - start;
+  /** Makes it the last key, whose first `shared` bytes it has already, and notes its hash. */
+  #remember(bytes: Uint8Array, start: number, length: number, shared: number): void {
+    const end = start + length;
+    if (this.#facts.entries === 0) this.#firstKey = bytes.slice(start, end);
+    const last = this.#lastKey;
+    for (let i = shared; i < length; i += 1) last[i] = bytes[(start + i) | 0] as number;
+    this.#lastKeyBytes = length;
     if (this.#settings.filterBitsPerKey > 0) {
       const bucket = ((bytes[start] as number) << 8) | (bytes[start + 1] as number);
       const { hashKey0, hashKey1 } = this.#settings;

@@ -4,6 +4,8 @@ import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
 
+const bucketOf = (key: string): number => [0, 1, 0x800, 0xff00][key.length % 4] as number;
+
 test('keys of few tags among others, written in any order, make one table', async () => {
   const world = new World();
   const engine = await world.open({ memoryBytes: 8 << 20, memtableBytes: 1 << 20 });
@@ -14,12 +16,12 @@ test('keys of few tags among others, written in any order, make one table', asyn
   for (let left = keys.length; left > 0; left -= 1) {
     const [key = ''] = keys.splice(random.below(left), 1);
     keys.push(key);
-    put(engine, keyOf(key), recordOf(keys.length + left, `value of ${key}`));
+    put(engine, keyOf(key, bucketOf(key)), recordOf(keys.length + left, `value of ${key}`));
   }
   await world.scheduler.settle(engine.flush());
   assert.deepEqual(
     engine.parts.shelf.current.runs.map(({ tables }) => tables.map(({ placed }) => placed.meta.entries)),
     [[3000]],
   );
-  for (const key of keys) assert.equal(valueUnder(engine, key), `value of ${key}`);
+  for (const key of keys) assert.equal(valueUnder(engine, keyOf(key, bucketOf(key))), `value of ${key}`);
 });

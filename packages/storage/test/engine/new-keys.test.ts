@@ -55,3 +55,16 @@ test('after a start keys of older tables are found, and new ones among them', as
     );
   }
 });
+
+test('right after an absent key, keys of tables and of a frozen memtable are found', async () => {
+  const world = new World();
+  const engine = await world.open(SETTINGS);
+  put(engine, keyOf('in a table'), recordOf(1, 'one'));
+  await world.scheduler.settle(engine.flush());
+  put(engine, keyOf('frozen'), recordOf(2, 'two'));
+  const flushed = engine.flush();
+  assert.equal(engine.parts.memtables.frozen.length, 1);
+  const values = ['none', 'none', 'frozen', 'none', 'in a table'].map((key) => valueUnder(engine, key));
+  assert.deepEqual(values, [undefined, undefined, 'two', undefined, 'one']);
+  await world.scheduler.settle(flushed);
+});

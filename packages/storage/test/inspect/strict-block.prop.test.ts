@@ -5,7 +5,7 @@ import { wordsOf, writeU32 } from '@torc/base/bytes';
 import fc from 'fast-check';
 import { ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
 import { StrictBlock } from '../../src/inspect/strict-block.ts';
-import { DataBlockBuilder, kindAndBytes, restartsAt } from '../../src/sstable/data-block.ts';
+import { DataBlockBuilder, restartsAt } from '../../src/sstable/data-block.ts';
 
 const RECORD = new Uint8Array(3).fill(7);
 
@@ -25,8 +25,7 @@ function build(rising: readonly Uint8Array[], share: (common: number) => number 
   for (const key of rising) {
     let common = 0;
     while (common < last.length && last[common] === key[common]) common += 1;
-    const whole = builder.begin(key.length, RECORD.length);
-    builder.key(whole ? 0 : share(common), wordsOf(key), 0, key.length, kindAndBytes(ENTRY_WHOLE, RECORD.length));
+    builder.key(wordsOf(key), key.length, share(common), ENTRY_WHOLE, RECORD.length);
     builder.record(wordsOf(RECORD), 0, RECORD.length);
     last = new Uint8Array(key);
   }

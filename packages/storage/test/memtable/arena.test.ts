@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { Arena, ENTRY_ALIGNMENT, FIRST_OFFSET } from '../../src/memtable/arena.ts';
+import { Arena, offsetOf, ENTRY_ALIGNMENT, FIRST_OFFSET } from '../../src/memtable/arena.ts';
 import { CHUNK_BYTES, ChunkPool } from '../../src/memtable/chunk-pool.ts';
 
 const padded = (length: number): number => Math.ceil(length / ENTRY_ALIGNMENT) * ENTRY_ALIGNMENT;
@@ -17,10 +17,10 @@ test('ranges of any length are aligned, lie inside their chunk, do not overlap, 
     if (length > 5000 && !random.chance(0.02)) continue;
     const ref = arena.allocate(length);
     assert.notEqual(ref, 0);
-    assert.ok(arena.offsetOf(ref) + length <= arena.bytesOf(ref).length);
-    assert.equal(arena.offsetOf(ref) % ENTRY_ALIGNMENT, 0);
+    assert.ok(offsetOf(ref) + length <= arena.bytesOf(ref).length);
+    assert.equal(offsetOf(ref) % ENTRY_ALIGNMENT, 0);
     const mark = 1 + (n % 255);
-    arena.bytesOf(ref).fill(mark, arena.offsetOf(ref), arena.offsetOf(ref) + length);
+    arena.bytesOf(ref).fill(mark, offsetOf(ref), offsetOf(ref) + length);
     marks.push({ ref, length, mark });
     used += padded(length);
   }
@@ -28,7 +28,7 @@ test('ranges of any length are aligned, lie inside their chunk, do not overlap, 
   assert.ok(arena.heldBytes >= used);
   assert.equal(new Set(marks.map(({ ref }) => ref)).size, marks.length);
   for (const { ref, length, mark } of marks) {
-    const at = arena.offsetOf(ref);
+    const at = offsetOf(ref);
     assert.ok(
       arena
         .bytesOf(ref)
@@ -45,7 +45,7 @@ test('a walk over the chunks, each as far as it is filled, meets every range and
   for (let n = 0; n < 800; n += 1) {
     const length = random.chance(0.01) ? CHUNK_BYTES / 2 + random.below(CHUNK_BYTES) : 1 + random.below(8000);
     const ref = arena.allocate(length);
-    new DataView(arena.bytesOf(ref).buffer).setUint32(arena.offsetOf(ref), padded(length));
+    new DataView(arena.bytesOf(ref).buffer).setUint32(offsetOf(ref), padded(length));
     lengths.push(padded(length));
   }
   const met: number[] = [];

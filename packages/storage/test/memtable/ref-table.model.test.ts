@@ -101,3 +101,17 @@ test('growing keeps refs up to the largest u32', () => {
   }
   check(table, model);
 });
+
+test('a table takes the array of a released one, without its pairs, and passes it on only if it filled it', () => {
+  const spares: Uint32Array[] = [];
+  const seen = [2000, 2100, 100].map((count) => {
+    const table = new RefTable(spares);
+    const model = new Map(Array.from({ length: count }, (_, n) => [count + n, (n * 2654435761) >>> 0]));
+    for (const [ref, hash] of model) table.insert(hash, ref);
+    check(table, model);
+    const { bytes } = table;
+    table.release();
+    return `${bytes} ${spares.length}`;
+  });
+  assert.deepEqual(seen, ['32768 1', '32768 1', '32768 0']);
+});
