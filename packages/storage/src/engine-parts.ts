@@ -66,19 +66,13 @@ export interface EngineParts {
 }
 
 /** What the parts ask of the engine that they make up. */
-export interface EngineHooks {
+export interface EngineHooks extends Pick<TablesContext, HookOfTables> {
   readonly pending: PendingBatches;
-  isClosed(): boolean;
-  isFull(): boolean;
   /** Commits what is open; throws a `Refusal` when the log has stopped: then nothing may rest on what was written. */
-  commitNow(): void;
-  logSegment(): number;
-  firstKept(floor: number): number;
-  logFreed(floor: number): void;
-  full(): void;
-  failed(error: Error): void;
-  changed(): void;
+  readonly commitNow: () => void;
 }
+
+type HookOfTables = 'isClosed' | 'isFull' | 'logSegment' | 'firstKept' | 'logFreed' | 'full' | 'failed' | 'changed';
 
 export interface OpenedParts extends Pick<Recovered, 'logged' | 'file' | 'nextBatch' | 'report'> {
   readonly parts: EngineParts;
@@ -159,10 +153,8 @@ function contextOf(
     probe: ports.probe,
     options,
     ...tables,
-    isClosed: () => hooks.isClosed(),
-    isFull: () => hooks.isFull(),
+    ...hooks,
     forgetRule: () => parts().forgetRule(),
-    changed: () => hooks.changed(),
     dropped: (keys, plan) => {
       if (keys.length > 0) hooks.commitNow();
       return countDropped(keys, plan, parts());
@@ -172,11 +164,6 @@ function contextOf(
       return table === undefined ? undefined : rangeOfBlock(table, offset, ports.compressor);
     },
     aside: (work) => void runAside(ports.clock, work),
-    logSegment: () => hooks.logSegment(),
-    firstKept: (floor) => hooks.firstKept(floor),
-    logFreed: (floor) => hooks.logFreed(floor),
-    full: () => hooks.full(),
-    failed: (error) => hooks.failed(error),
   };
 }
 

@@ -1,5 +1,4 @@
 /** The engine's own numbers: in memory, and in the log. */
-import type { BatchWaits } from './commit-log/batch-waits.ts';
 import type { CommitLog } from './commit-log/commit-log.ts';
 
 export type States = readonly (readonly [name: number, value: number])[];
@@ -8,10 +7,7 @@ export type States = readonly (readonly [name: number, value: number])[];
 export function setStates(state: Map<number, number>, log: CommitLog, values: States): boolean {
   const batch = log.openBatch;
   const before = new Map(state);
-  for (const [name, value] of values) {
-    state.set(name, value);
-    log.appendState(name, value);
-  }
+  appendStates(state, log, values);
   log.commitNow();
   if (log.durableBatch >= batch) return true;
   state.clear();
@@ -19,21 +15,10 @@ export function setStates(state: Map<number, number>, log: CommitLog, values: St
   return false;
 }
 
-/**
- * Sets some with the batch that is open, whose sync is nobody's but its own: `settled` says whether they are durable. Whoever looks
- * finds the new values from now on, refused or not: this is for what does no harm when it is ahead. Throws a `Refusal` once the log has stopped.
- */
-export function setStatesLater(
-  state: Map<number, number>,
-  log: CommitLog,
-  waits: BatchWaits,
-  values: States,
-  settled: (isDurable: boolean) => void,
-): void {
-  log.requireRunning();
+/** Sets some in memory and in the open batch. */
+export function appendStates(state: Map<number, number>, log: CommitLog, values: States): void {
   for (const [name, value] of values) {
     state.set(name, value);
     log.appendState(name, value);
   }
-  waits.listen(log.openBatch, (fate) => settled(fate === 'durable'));
 }

@@ -35,7 +35,7 @@ export class EngineKey {
 
   /** At an engine's key as it stands in bytes, prefix and all. */
   aimAt(bytes: Uint8Array, start: number, end: number): this {
-    this.bucket = ((bytes[start] as number) << 8) | (bytes[start + 1] as number);
+    this.bucket = bucketAt(bytes, start);
     this.position = readU32BigEndian(bytes, start + 2);
     if (this.bytes !== bytes) this.bytes = bytes;
     this.start = start + KEY_PREFIX_BYTES;
@@ -49,7 +49,11 @@ const NO_BYTES = new Uint8Array(0);
 
 /** Bucket and position as one number, in the order of the keys. */
 export function prefixNumber(bytes: Uint8Array, at: number): number {
-  return (((bytes[at] as number) << 8) | (bytes[at + 1] as number)) * 2 ** 32 + readU32BigEndian(bytes, at + 2);
+  return (bucketAt(bytes, at)) * 2 ** 32 + readU32BigEndian(bytes, at + 2);
+}
+
+export function bucketAt(key: Uint8Array, at: number): number {
+  return ((key[at] as number) << 8) | (key[at + 1] as number);
 }
 
 export function writeKeyPrefix(into: Uint8Array, at: number, bucket: number, position: number): void {

@@ -2,6 +2,7 @@
  * Who waits for a batch of the log to become durable. Batches settle in order, but for a refused one: that is the newest.
  */
 import { Refusal } from '@torc/base/errors';
+import { stoppedBy } from './log-ports.ts';
 
 /** `refused`: nothing of the batch was kept. `stopped`: nobody can say. */
 export type BatchFate = 'durable' | 'refused' | 'stopped';
@@ -50,7 +51,7 @@ export class BatchWaits {
   }
 
   stopped(error: Error): void {
-    this.#stopped = new Refusal('stopped', `the log stopped: ${error.message}`);
+    this.#stopped = stoppedBy(error);
     this.#settle('stopped', () => true);
   }
 

@@ -138,12 +138,7 @@ export function walkFrames(
 export function readWhole(disk: Disk, path: string): Uint8Array {
   const file = disk.open(path);
   const bytes = new Uint8Array(file.sizeBytes());
-  let at = 0;
-  while (at < bytes.length) {
-    const read = file.readNow(bytes, at, bytes.length - at, at);
-    if (read === 0) break;
-    at += read;
-  }
+  const read = file.readNow(bytes, 0, bytes.length, 0);
   file.close();
-  return bytes.subarray(0, at);
+  return bytes.subarray(0, read);
 }

@@ -7,9 +7,9 @@
  * the new: each life has a seed of its own (`frame.ts`). Never kept is a file that the engine may have given a second name, in a checkpoint or
  * aside by a salvage; a second name that others gave it is found when its turn comes (`log-file.ts`).
  */
-import { DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import type { EngineOptions } from '../options.ts';
+import { removeIfPossible } from '../remove-files.ts';
 import { logName, logNumbers } from './names.ts';
 
 export class OlderSegments {
@@ -56,12 +56,8 @@ export class OlderSegments {
     return isFull ? this.#kept.splice(0).map(logName) : [];
   }
 
-  /** Removes all of them: nothing is written any more. What cannot be removed is left to the next start. */
+  /** Removes all of them: nothing is written any more. */
   close(): void {
-    try {
-      for (const name of this.setFull(true)) this.#disk.remove(name);
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-    }
+    removeIfPossible(this.#disk, this.setFull(true));
   }
 }

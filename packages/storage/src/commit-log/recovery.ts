@@ -101,14 +101,8 @@ export class LogRecovery {
   }
 
   #missing(number: number): void {
-    const path = logName(number);
-    this.#policy.meet(new DamageError(path, 0, 'the segment is missing'), {
-      path,
-      fromBytes: 0,
-      toBytes: 0,
-      firstBatch: 0,
-      detail: 'the segment is missing',
-    });
+    const detail = 'the segment is missing';
+    this.#policy.meet(new DamageError(logName(number), 0, detail), { detail });
   }
 
   /** The headers of the segments, but for those that a salvage gives up. */
@@ -122,13 +116,7 @@ export class LogRecovery {
         headers.push(header);
       } catch (error) {
         if (!(error instanceof DamageError)) throw error;
-        this.#policy.meet(error, {
-          path,
-          fromBytes: 0,
-          toBytes: FILE_HEADER_BYTES,
-          firstBatch: 0,
-          detail: error.message,
-        });
+        this.#policy.meet(error, { fromBytes: 0, toBytes: FILE_HEADER_BYTES });
       }
     }
     return headers;
@@ -138,14 +126,8 @@ export class LogRecovery {
     const { firstBatch } = reader.header;
     if (firstBatch === nextBatch || this.#stopsSilently) return;
     const detail = `the segment begins with batch ${firstBatch}, the one before ends before batch ${nextBatch}`;
-    this.#policy.meet(new DamageError(reader.path, 0, detail), {
-      path: reader.path,
-      fromBytes: 0,
-      toBytes: 0,
-      firstBatch: nextBatch,
-      lastBatch: firstBatch - 1,
-      detail,
-    });
+    const gap = { firstBatch: nextBatch, lastBatch: firstBatch - 1, detail };
+    this.#policy.meet(new DamageError(reader.path, 0, detail), gap);
   }
 
   /**
@@ -214,14 +196,7 @@ export class LogRecovery {
       if (next === undefined || next.offset > endBytes || next.frame.batch !== nextBatch) {
         const upTo = next?.frame.batch ?? cleanEnd?.nextBatch;
         const lastBatch = upTo === undefined ? {} : { lastBatch: upTo - 1 };
-        this.#policy.meet(damage, {
-          path: reader.path,
-          fromBytes: endBytes,
-          toBytes,
-          firstBatch: nextBatch,
-          ...lastBatch,
-          detail,
-        });
+        this.#policy.meet(damage, { fromBytes: endBytes, toBytes, firstBatch: nextBatch, ...lastBatch, detail });
       }
       if (next === undefined) return nextBatch;
       this.#deliver(reader, next.offset, next.frame);

@@ -1,4 +1,7 @@
-/** What a salvage gave up: places whose bytes did not check out, so that an operator can say what may be missing. */
+/** Damage that a start meets, and the gaps that a salvage accepts. */
+import type { DamageError } from '@torc/base/errors';
+
+/** A place whose bytes did not check out, so that an operator can say what may be missing. */
 export interface Gap {
   readonly path: string;
   readonly fromBytes: number;
@@ -18,9 +21,10 @@ export class DamagePolicy {
     this.salvage = salvage;
   }
 
-  /** Throws `error` unless this is a salvage. */
-  meet(error: Error, gap: Gap): void {
+  /** Throws `error` unless this is a salvage. The gap begins at the error's place unless it says otherwise. */
+  meet(error: DamageError, gap: Partial<Gap>): void {
     if (!this.salvage) throw error;
-    this.gaps.push(gap);
+    const { path, offset, message } = error;
+    this.gaps.push({ path, fromBytes: offset, toBytes: offset, firstBatch: 0, detail: message, ...gap });
   }
 }

@@ -2,12 +2,10 @@
  * What dropping expired values does to the number of values. A key counts once, by its newest version: so a dropped
  * version changes the count only when nothing above the compaction's inputs has the key.
  */
-import { readU32BigEndian } from '@torc/base/bytes';
-import { EngineKey, KEY_PREFIX_BYTES } from '../key.ts';
-import { keyHash } from '../key-hash.ts';
+import { EngineKey } from '../key.ts';
+import { storedKeyHash } from '../key-hash.ts';
 import type { Manifest } from '../manifest/manifest.ts';
 import type { MemtableSet } from '../memtable/memtable-set.ts';
-import type { BlockWant } from '../cursor.ts';
 import type { BlockStore } from '../read/block-store.ts';
 import { NEEDS_DISK, NOT_HERE, TableLookup } from '../sstable/table-lookup.ts';
 import type { ValueCounts } from '../value-counts.ts';
@@ -78,14 +76,8 @@ export function addCounts(
 }
 
 function keyOf(bytes: Uint8Array, { manifest }: CountParts): EngineKey {
-  const key = new EngineKey();
-  key.bucket = ((bytes[0] as number) << 8) | (bytes[1] as number);
-  key.position = readU32BigEndian(bytes, 2);
-  key.bytes = bytes;
-  key.start = KEY_PREFIX_BYTES;
-  key.end = bytes.length;
-  const { hashKey0, hashKey1 } = manifest.contents;
-  key.hash = keyHash(key.bucket, bytes, key.start, key.end, hashKey0, hashKey1);
+  const key = new EngineKey().aimAt(bytes, 0, bytes.length);
+  key.hash = storedKeyHash(bytes, 0, bytes.length, manifest.contents);
   return key;
 }
 
@@ -106,21 +98,8 @@ function isAbove(key: EngineKey, newer: readonly Run[], parts: CountParts): bool
 function isInRun(run: Run, bytes: Uint8Array, hash: number, blocks: BlockStore): boolean {
   const live = tableFor(run, bytes, 0, bytes.length);
   if (live === undefined || isInRanges(live.placed.holes, bytes, 0, bytes.length)) return false;
-  const lookup = new TableLookup();
-  lookup.keyBytes = bytes;
-  lookup.keyStart = 0;
-  lookup.keyEnd = bytes.length;
-  lookup.hash = hash;
-  const held: BlockWant[] = [];
-  try {
-    for (;;) {
-      const code = live.table.find(lookup, blocks);
-      if (code !== NEEDS_DISK) return code !== NOT_HERE;
-      const want = lookup.wants as BlockWant;
-      blocks.hold(want, blocks.loadNow(want));
-      held.push(want);
-    }
-  } finally {
-    for (const want of held) blocks.letGo(want);
-  }
+  const lookup = new TableLookup().aim(bytes, 0, bytes.length, hash);
+  const find = (): number => live.table.find(lookup, blocks);
+  const code = find();
+  return (code === NEEDS_DISK ? blocks.loadUntilAnswered(lookup, find) : code) !== NOT_HERE;
 }

@@ -15,12 +15,12 @@ export class ScratchDisk implements Disk {
   }
 
   open(path: string): DiskFile {
-    return this.#created.has(path) ? new ScratchFile(path) : this.#disk.open(path);
+    return this.#created.has(path) ? scratchFile(path) : this.#disk.open(path);
   }
 
   create(path: string): DiskFile {
     this.#created.add(path);
-    return new ScratchFile(path);
+    return scratchFile(path);
   }
 
   freeBytes(): number {
@@ -46,44 +46,18 @@ export class ScratchDisk implements Disk {
   }
 }
 
-class ScratchFile implements DiskFile {
-  readonly path: string;
-
-  constructor(path: string) {
-    this.path = path;
-  }
-
-  sizeBytes(): number {
-    return 0;
-  }
-
-  nameCount(): number {
-    return 1;
-  }
-
-  readNow(): number {
-    return 0;
-  }
-
-  readLater(): Promise<number> {
-    return Promise.resolve(0);
-  }
-
-  writeNow(_from: Uint8Array, _start: number, length: number): number {
-    return length;
-  }
-
-  writeLater(_from: Uint8Array, _start: number, length: number): Promise<number> {
-    return Promise.resolve(length);
-  }
-
-  syncNow(): void {}
-
-  syncLater(): Promise<void> {
-    return Promise.resolve();
-  }
-
-  truncate(): void {}
-
-  close(): void {}
+function scratchFile(path: string): DiskFile {
+  return {
+    path,
+    sizeBytes: () => 0,
+    nameCount: () => 1,
+    readNow: () => 0,
+    readLater: () => Promise.resolve(0),
+    writeNow: (_from, _start, length) => length,
+    writeLater: (_from, _start, length) => Promise.resolve(length),
+    syncNow() {},
+    syncLater: () => Promise.resolve(),
+    truncate() {},
+    close() {},
+  };
 }

@@ -10,7 +10,7 @@ import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import { filterIsSound, filterMayContain } from '../filter/bloom.ts';
 import { KEY_PREFIX_BYTES, type KeyRange } from '../key.ts';
-import { keyHash } from '../key-hash.ts';
+import { storedKeyHash } from '../key-hash.ts';
 import { readBlockNow } from '../sstable/block-io.ts';
 import { rangeOfTable, tableBlocks, type TableBlock } from '../sstable/table-blocks.ts';
 import { addFacts, noFacts, type TableFacts } from '../sstable/table-facts.ts';
@@ -132,7 +132,7 @@ export class TableCheck {
       if (typeof record === 'string') return record;
       addFacts(this.#facts, entry.kind, keyEnd, words, entry.recordStart, entry.recordEnd);
       this.#firstKey ??= keyBytes.slice(0, keyEnd);
-      if (this.#hashKeys !== undefined) this.#hashes.push(hashOf(keyBytes, keyEnd, this.#hashKeys));
+      if (this.#hashKeys !== undefined) this.#hashes.push(storedKeyHash(keyBytes, 0, keyEnd, this.#hashKeys));
       return undefined;
     });
     if (problem === undefined) this.#lastKey = keyBytes.slice(0, this.#block.keyEnd);

@@ -23,9 +23,10 @@ import {
   type OutputFile,
 } from './job-codec.ts';
 import { compareKeys } from '../key.ts';
+import { removeIfPossible } from '../remove-files.ts';
 import { JobPace } from './job-pace.ts';
 import { NewerTables } from './newer-tables.ts';
-import { publishTables, removeTemporary, temporaryTable } from './publish-table.ts';
+import { publishTables, temporaryTable } from './publish-table.ts';
 import { ReadAhead } from './read-ahead.ts';
 import { withKnown, type TableParts } from './table-parts.ts';
 
@@ -110,7 +111,7 @@ async function merge(
     publishTables(ports.disk, ports.probe, used);
   } catch (error) {
     output.abandon();
-    removeTemporary(ports.disk, used);
+    removeIfPossible(ports.disk, used.map(temporaryTable));
     throw error;
   }
   return {

@@ -10,9 +10,10 @@ import { TableWriter } from '../sstable/table-writer.ts';
 import type { WorkerParts } from '../jobs.ts';
 import { withKnown, type TableParts } from './table-parts.ts';
 import { decodeJob, encodeJob, type FlushJob, type FlushResult, type OutputFile } from './job-codec.ts';
+import { removeIfPossible } from '../remove-files.ts';
 import { JobPace } from './job-pace.ts';
 import { sortedRefs } from './sorted-entries.ts';
-import { publishTables, removeTemporary, temporaryTable } from './publish-table.ts';
+import { publishTables, temporaryTable } from './publish-table.ts';
 
 /** How much is written between two looks at the control. */
 const PIECE_BYTES = 1024 * 1024;
@@ -56,7 +57,7 @@ async function write(
     return output.finished;
   } catch (error) {
     output.abandon();
-    removeTemporary(ports.disk, used);
+    removeIfPossible(ports.disk, used.map(temporaryTable));
     throw error;
   }
 }

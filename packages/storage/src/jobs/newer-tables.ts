@@ -2,19 +2,17 @@
  * Asks newer tables whether they stand for a key: their filters say mostly that they have not got it, so that next to nothing of them is
  * read. Keys are asked for in order; of each run one table is open at a time.
  */
-import { compareBytes, readU32BigEndian } from '@torc/base/bytes';
+import { compareBytes } from '@torc/base/bytes';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
 import { ENTRY_WHOLE } from '../commit-log/entry.ts';
-import { KEY_PREFIX_BYTES } from '../key.ts';
-import { keyHash } from '../key-hash.ts';
+import { type HashSecret, storedKeyHash } from '../key-hash.ts';
 import { readBlockNow, type TypedHandle } from '../sstable/block-io.ts';
 import type { BlockOwner, BlockSource } from '../sstable/block-source.ts';
 import { tableName } from '../sstable/names.ts';
 import { BLOCK_DATA } from '../sstable/table-format.ts';
 import { Table } from '../sstable/table.ts';
 import { FOUND, TableLookup } from '../sstable/table-lookup.ts';
-import type { TableSettings } from '../sstable/table-meta.ts';
 import { isInRanges } from '../version/version.ts';
 import type { InputTable } from './job-codec.ts';
 
@@ -22,14 +20,14 @@ type Ports = { readonly disk: Disk; readonly compressor: Compressor };
 
 export class NewerTables {
   readonly #runs: readonly NewerRun[];
-  readonly #secret: Pick<TableSettings, 'hashKey0' | 'hashKey1'>;
+  readonly #secret: HashSecret;
   readonly #lookup = new TableLookup();
 
   /** `runs` newest first. */
   constructor(
     ports: Ports,
     runs: readonly { readonly tables: readonly InputTable[] }[],
-    secret: Pick<TableSettings, 'hashKey0' | 'hashKey1'>,
+    secret: HashSecret,
   ) {
     this.#runs = runs.map(({ tables }) => new NewerRun(ports, tables));
     this.#secret = secret;
@@ -38,10 +36,7 @@ export class NewerTables {
   /** Whether one of them has a whole record of the key: no read goes below it. */
   covers(key: Uint8Array, start: number, end: number): boolean {
     if (this.#runs.length === 0) return false;
-    const bucket = readU32BigEndian(key, start) >>> 16;
-    const { hashKey0, hashKey1 } = this.#secret;
-    const hash = keyHash(bucket, key, start + KEY_PREFIX_BYTES, end, hashKey0, hashKey1);
-    const lookup = this.#lookup.aim(key, start, end, hash);
+    const lookup = this.#lookup.aim(key, start, end, storedKeyHash(key, start, end, this.#secret));
     return this.#runs.some((run) => run.covers(lookup));
   }
 

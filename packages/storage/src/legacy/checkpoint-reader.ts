@@ -30,8 +30,7 @@ export function readCheckpoint(disk: Disk, number: number, policy: DamagePolicy,
     new CheckpointReader(path, file, sink).run();
   } catch (error) {
     if (!(error instanceof DamageError)) throw error;
-    const gap = { path, fromBytes: error.offset, toBytes: file.sizeBytes(), firstBatch: 0, detail: error.message };
-    policy.meet(error, gap);
+    policy.meet(error, { toBytes: file.sizeBytes() });
     salvageCheckpoint(disk, path, error.offset, sink);
   } finally {
     file.close();
@@ -87,11 +86,8 @@ class CheckpointReader {
       larger.set(this.#bytes.subarray(0, start));
       this.#bytes = larger;
     }
-    for (let at = start; at < end; ) {
-      const read = this.#file.readNow(this.#bytes, at, end - at, this.#offset + at);
-      if (read === 0) this.#damaged('the file ended while it was read');
-      at += read;
-    }
+    const read = this.#file.readNow(this.#bytes, start, end - start, this.#offset + start);
+    if (read < end - start) this.#damaged('the file ended while it was read');
   }
 
   #damaged(detail: string): never {

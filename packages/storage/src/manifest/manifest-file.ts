@@ -23,6 +23,7 @@ import {
 } from '../commit-log/frame.ts';
 import type { FilePorts } from '../commit-log/log-file.ts';
 import { manifestNumbers, TEMPORARY_SUFFIX } from '../commit-log/names.ts';
+import { removeIfPossible } from '../remove-files.ts';
 import { snapshotEdit } from './contents.ts';
 import { writeEdit } from './edit-codec.ts';
 import type { ManifestContents, VersionEdit } from './edit.ts';
@@ -178,15 +179,10 @@ export class ManifestFile {
     this.#endBytes += bytes.length;
   }
 
-  /** The temporary file goes, if it can: room on a full disk. What stays is removed at the next start. */
+  /** The temporary file goes, if it can: room on a full disk. */
   #abandon(): void {
     this.#file.close();
-    try {
-      const { disk } = this.#ports;
-      if (isThere(disk, this.path + TEMPORARY_SUFFIX)) disk.remove(this.path + TEMPORARY_SUFFIX);
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-    }
+    removeIfPossible(this.#ports.disk, [this.path + TEMPORARY_SUFFIX]);
   }
 }
 
@@ -194,10 +190,6 @@ const NO_BYTES = new Uint8Array(0);
 
 /** A try that failed may have left its torn file. */
 function createAfresh(disk: Disk, path: string): DiskFile {
-  if (isThere(disk, path)) disk.remove(path);
+  if (disk.list(parentOf(path)).includes(path.slice(path.lastIndexOf('/') + 1))) disk.remove(path);
   return disk.create(path);
-}
-
-function isThere(disk: Disk, path: string): boolean {
-  return disk.list(parentOf(path)).includes(path.slice(path.lastIndexOf('/') + 1));
 }

@@ -16,7 +16,7 @@ import { BlockRoom, readBlockInto, readBlockLater, readBlockNow } from '../sstab
 import type { BlockHandle, BlockOwner, BlockSource } from '../sstable/block-source.ts';
 import type { Table } from '../sstable/table.ts';
 import { TurnPace } from '../turn-pace.ts';
-import type { BlockWant } from '../cursor.ts';
+import { type BlockWant, NEEDS_DISK } from '../cursor.ts';
 
 export interface BlockStorePorts {
   readonly clock: Clock;
@@ -34,6 +34,8 @@ const TURN_BLOCKS = 128;
 /** Each of them is unpacked in the turn in which it lands, and many may land in one. */
 const MOST_ON_THE_POOL = 16;
 
+const RENEWED_ENTRIES = 1024;
+
 /** Is called once: `true` in a turn that has room for reads, `false` where reads are for the pool. */
 export type SoonReader = (inTurn: boolean) => void;
 
@@ -44,15 +46,17 @@ export class BlockStore implements BlockSource {
   readonly #ports: BlockStorePorts;
   readonly #cache: BlockCache;
   readonly #room = new BlockRoom();
-  readonly #held = new Map<string, { readonly block: Uint8Array; holders: number }>();
+  #held = new Map<string, { readonly block: Uint8Array; holders: number }>();
   /** To be let go when the turn ends. */
   readonly #leaving: BlockWant[] = [];
-  readonly #loading = new Map<string, Promise<Uint8Array>>();
+  #loading = new Map<string, Promise<Uint8Array>>();
   readonly #turnEnded = (): void => {
     this.#turnMs = 0;
     this.#turnBlocks = 0;
     // First: what is held may be the cache's own, which it uses again from here on.
     for (const want of this.#leaving.splice(0)) this.letGo(want);
+    this.#held = renewed(this.#held);
+    this.#loading = renewed(this.#loading);
     this.#cache.turnEnded();
     this.#inTurn = false;
     // Not in this call: what is read now has to last until the next end of a turn, and others here may end with this one.
@@ -144,6 +148,21 @@ export class BlockStore implements BlockSource {
     }
   }
 
+  /**
+   * Loads the blocks that a lookup wants, in this turn, until `retry` answers. All of them stay in reach until then,
+   * because a cache without room would give up one for the next.
+   */
+  loadUntilAnswered(lookup: { readonly wants: BlockWant | undefined }, retry: (loaded: BlockWant) => number): number {
+    const want = lookup.wants as BlockWant;
+    this.hold(want, this.loadNow(want));
+    try {
+      const code = retry(want);
+      return code === NEEDS_DISK ? this.loadUntilAnswered(lookup, retry) : code;
+    } finally {
+      this.letGo(want);
+    }
+  }
+
   /** As `loadNow`, for whoever needs the block beyond the turn. */
   loadToHold({ owner, handle }: BlockWant): Uint8Array {
     const began = this.#ports.clock.monotonicMs();
@@ -231,8 +250,17 @@ export class BlockStore implements BlockSource {
   }
 }
 
-function nameOf(owner: BlockOwner, handle: BlockHandle): string {
-  return `${owner.number} ${handle.offset}`;
+/**
+ * A young copy of a small map. Once a map is in V8's old generation, every table that its deletes replace is allocated
+ * there too, and keeps its blocks alive: cold reads then cause several full collections a second.
+ */
+function renewed<V>(map: Map<string, V>): Map<string, V> {
+  return map.size <= RENEWED_ENTRIES ? new Map(map) : map;
+}
+
+/** Sixteen bits a character. V8 would put the digits of a number into its old generation. */
+function nameOf({ number }: BlockOwner, { offset }: BlockHandle): string {
+  return String.fromCharCode(number, number >>> 16, offset, offset >>> 16, offset / 2 ** 32);
 }
 
 /** Every owner of blocks in an engine is an open table. */

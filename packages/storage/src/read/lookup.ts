@@ -256,10 +256,7 @@ export class Lookup {
     if (length > this.#keyBytes.length) this.#keyBytes = new Uint8Array(length * 2);
     writeKeyPrefix(this.#keyBytes, 0, key.bucket, key.position);
     copyBytes(key.bytes, key.start, key.end, this.#keyBytes, KEY_PREFIX_BYTES);
-    const lookup = this.#inTable;
-    lookup.keyBytes = this.#keyBytes;
-    lookup.keyStart = 0;
-    lookup.keyEnd = length;
+    this.#inTable.aim(this.#keyBytes, 0, length, key.hash);
   }
 
   #hash(key: EngineKey): number {

@@ -65,20 +65,16 @@ export class Reader {
 
   #readNow(key: EngineKey, view: RecordView): boolean {
     const { lookup, blocks } = this.#parts;
-    // All that was read stays in reach until the end: a cache without room would give up one block for the next.
-    const held: BlockWant[] = [];
-    try {
-      for (;;) {
-        if (!this.#blocking && !blocks.mayBlock) throw NEEDS_LOAD;
-        const want = lookup.wants as BlockWant;
-        blocks.hold(want, blocks.loadNow(want));
-        held.push(want);
-        const code = lookup.peek(key, view);
-        if (code !== NEEDS_DISK) return code === FOUND;
-      }
-    } finally {
-      for (const want of held) blocks.letGo(want);
-    }
+    const requireTurn = (): void => {
+      if (!this.#blocking && !blocks.mayBlock) throw NEEDS_LOAD;
+    };
+    requireTurn();
+    const retry = (): number => {
+      const code = lookup.peek(key, view);
+      if (code === NEEDS_DISK) requireTurn();
+      return code;
+    };
+    return blocks.loadUntilAnswered(lookup, retry) === FOUND;
   }
 
   /**
@@ -193,21 +189,14 @@ export class Reader {
   /** `Engine.explain`. */
   explain(key: EngineKey, view: RecordView, trace: ReadTrace): boolean {
     const { lookup, blocks } = this.#parts;
-    const held: BlockWant[] = [];
-    try {
-      for (;;) {
-        const code = lookup.peek(key, view, trace);
-        if (code !== NEEDS_DISK) return code !== ABSENT;
-        const want = lookup.wants as BlockWant;
-        const beganMs = this.#clock.monotonicMs();
-        blocks.hold(want, blocks.loadNow(want));
-        held.push(want);
-        const tookMs = this.#clock.monotonicMs() - beganMs;
-        trace.block(want.owner.number, want.handle.offset, want.handle.storedBytes, 'disk', tookMs);
-      }
-    } finally {
-      for (const want of held) blocks.letGo(want);
-    }
+    const code = lookup.peek(key, view, trace);
+    let beganMs = this.#clock.monotonicMs();
+    const retry = ({ owner, handle }: BlockWant): number => {
+      trace.block(owner.number, handle.offset, handle.storedBytes, 'disk', this.#clock.monotonicMs() - beganMs);
+      beganMs = this.#clock.monotonicMs();
+      return lookup.peek(key, view, trace);
+    };
+    return (code === NEEDS_DISK ? blocks.loadUntilAnswered(lookup, retry) : code) !== ABSENT;
   }
 
   #requireOpen(): void {

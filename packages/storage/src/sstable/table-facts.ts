@@ -1,19 +1,11 @@
 /** Gathers what a table's properties say about its entries. */
 import { isTombstoneIn, winnerExpiresIn, winnerStampIn } from '@torc/base/record/in-place';
 import { ENTRY_PART } from '../commit-log/entry.ts';
+import type { MetaNumbers } from './table-meta.ts';
 
-export interface TableFacts {
-  entries: number;
-  parts: number;
-  tombstones: number;
-  expiring: number;
-  lowStamp: number;
-  highStamp: number;
-  lowExpiryMs: number;
-  highExpiryMs: number;
-  keyBytes: number;
-  recordBytes: number;
-}
+type LayoutNumber = 'number' | 'fileBytes' | 'blocks' | 'filterBytes' | 'indexBytes';
+
+export type TableFacts = Omit<MetaNumbers, LayoutNumber>;
 
 export function noFacts(): TableFacts {
   return {

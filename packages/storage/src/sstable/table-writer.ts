@@ -9,7 +9,6 @@
  */
 import { assert } from '@torc/base/assert';
 import { wordsOf } from '@torc/base/bytes';
-import { DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
 import type { Probe } from '@torc/base/ports/probe';
@@ -17,8 +16,9 @@ import { WINNER_BYTES } from '@torc/base/record/codec';
 import { ENTRY_PART, ENTRY_WHOLE } from '../commit-log/entry.ts';
 import { buildFilter } from '../filter/bloom.ts';
 import type { KnownKeys } from '../filter/known-keys.ts';
-import { keyHash } from '../key-hash.ts';
+import { storedKeyHash } from '../key-hash.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
+import { removeIfPossible } from '../remove-files.ts';
 import type { BlockHandle } from './block-source.ts';
 import { DataBlockBuilder } from './data-block.ts';
 import { IndexBlockBuilder, separatorBytes } from './index-block.ts';
@@ -171,11 +171,7 @@ export class TableWriter {
     if (this.#ended) return;
     this.#ended = true;
     this.#file.close();
-    try {
-      this.#ports.disk.remove(this.#name.path);
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-    }
+    removeIfPossible(this.#ports.disk, [this.#name.path]);
   }
 
   /** How many bytes the key begins with in common with the last one. Keys rise strictly. */
@@ -204,9 +200,7 @@ export class TableWriter {
     for (let i = shared; i < length; i += 1) last[i] = bytes[(start + i) | 0] as number;
     this.#lastKeyBytes = length;
     if (this.#settings.filterBitsPerKey > 0) {
-      const bucket = ((bytes[start] as number) << 8) | (bytes[start + 1] as number);
-      const { hashKey0, hashKey1 } = this.#settings;
-      const hash = keyHash(bucket, bytes, start + KEY_PREFIX_BYTES, end, hashKey0, hashKey1);
+      const hash = storedKeyHash(bytes, start, end, this.#settings);
       this.#hashes[this.#partitionEntries] = this.#forgetsKeys && (hash & 63) === 0 ? ~hash : hash;
     }
     this.#partitionEntries += 1;
