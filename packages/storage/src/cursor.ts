@@ -19,7 +19,7 @@ export const NEEDS_DISK = 2;
 
 export type CursorCode = typeof AT_END | typeof AT_ENTRY | typeof NEEDS_DISK;
 
-/** What a cursor or a lookup lacks in memory. */
+/** A block that a cursor or a lookup lacks in memory. */
 export interface BlockWant {
   readonly owner: BlockOwner;
   readonly handle: BlockHandle;

@@ -1,4 +1,4 @@
-/** What an engine says of itself: for INFO, metrics and benches. */
+/** The engine's statistics, for INFO, metrics and benches. */
 import type { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Engine } from './engine.ts';
 import type { MemoryReport } from './cache/memory-budget.ts';

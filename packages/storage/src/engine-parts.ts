@@ -1,5 +1,5 @@
 /**
- * The parts of an engine, opened in order: manifest, tables, log. What each is for stands in its own file.
+ * The parts of an engine, opened in order: manifest, tables, log. Each is explained in its own file.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Compressor } from '@torc/base/ports/compressor';
@@ -65,7 +65,7 @@ export interface EngineParts {
   forgetRule: () => ForgetRule | Promise<ForgetRule>;
 }
 
-/** What the parts ask of the engine that they make up. */
+/** The parts' callbacks into their engine. */
 export interface EngineHooks extends Pick<TablesContext, HookOfTables> {
   readonly pending: PendingBatches;
   /** Commits what is open; throws a `Refusal` when the log has stopped: then nothing may rest on what was written. */
@@ -139,7 +139,7 @@ export function openParts(ports: EnginePorts, options: EngineOptions, hooks: Eng
   return { ...recovered, parts };
 }
 
-/** What background work is given. `parts` are whole by the time that any of it runs. */
+/** The context of background work. `parts` are whole by the time that any of it runs. */
 function contextOf(
   ports: EnginePorts,
   options: EngineOptions,

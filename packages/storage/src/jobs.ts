@@ -20,7 +20,7 @@ export interface JobPorts {
   readonly probe: Probe;
 }
 
-/** What the jobs of one worker have: its ports, and the large buffers that they share one after the other. */
+/** The resources of one worker's jobs: its ports, and the large buffers that they share one after the other. */
 export interface WorkerParts extends JobPorts {
   readonly pieces: PieceMemory;
 }

@@ -1,4 +1,4 @@
-/** What an engine can be told. What each setting does, and its limits: `docs/operating/limits.md`. */
+/** The engine's settings. Their effects and limits: `docs/operating/limits.md`. */
 export interface EngineOptions {
   /** A log segment ends with the batch that makes it as long as this. */
   readonly segmentBytes: number;

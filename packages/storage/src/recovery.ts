@@ -42,7 +42,7 @@ export interface RecoveryReport {
   readonly keys: number;
   /** Torn tail that a crash left and nobody was promised: cut. */
   readonly cutBytes: number;
-  /** What a salvage gave up; empty otherwise. */
+  /** The ranges that a salvage gave up; empty otherwise. */
   readonly gaps: readonly Gap[];
 }
 
@@ -66,7 +66,7 @@ export function recoverEngine(
 ): Recovered {
   const { disk } = ports;
   const policy = new DamagePolicy(options.salvage);
-  // What the process before saw of names may not be durable yet; nothing is built on a name that can still be lost.
+  // Names that the last process saw may not be durable yet; nothing is built on a name that can still be lost.
   disk.syncDirectory('');
   const names = disk.list('');
   for (const name of names) if (name.endsWith(TEMPORARY_SUFFIX)) disk.remove(name);
@@ -136,7 +136,7 @@ function spendReserve<T>(ports: FilePorts, sureFloor: number, work: () => T): T 
   }
 }
 
-/** What the manifest does not name, left by a crash before it was named or after it was let go. */
+/** Removes files that the manifest does not name: a crash left them before they were named or after their release. */
 function removeStale(ports: FilePorts, tables: ReadonlyMap<number, unknown>, floor: number, firstKept: number): void {
   const { disk } = ports;
   const names = disk.list('');

@@ -1,6 +1,6 @@
 /**
  * Names of the numbers that a node keeps in its engine's state. Part of the format, never reused, and so they stand here: the
- * engine makes nothing of them, but whoever reads a directory without a node wants to say what they are.
+ * engine makes nothing of them, but the tools that inspect a directory show their names.
  */
 export const STATE_STAMP_CEILING = 1;
 export const STATE_BOOT = 2;

@@ -1,5 +1,5 @@
 /**
- * What the engine bench is held against, for values of 100 bytes. An aim is met when the
+ * The aims of the engine bench, for values of 100 bytes. An aim is met when the
  * median of the rounds' ratios reaches it.
  */
 import type { RowName } from './rows.ts';

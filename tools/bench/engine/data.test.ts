@@ -1,4 +1,4 @@
-/** What is read is checked by these; a check that sees nothing would let a store answer anything. */
+/** The checks of values that are read: a check that sees nothing would let a store answer anything. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { DataSet, keyBytes } from './data.ts';

@@ -90,7 +90,7 @@ export class Host {
       work === 'get'
         ? await runGets(at(store.gets, way), seconds, numbers)
         : await runClients(store, at(store.puts, way), { clients, puts, seconds, numbers });
-    // What this left to do in the background must not run while another store is measured.
+    // Its background work must not run while another store is measured.
     if (puts > 0) await settled();
     return result;
   }

@@ -1,4 +1,4 @@
-/** What can be asked of `npm run bench -- engine`, and the help that says so. */
+/** The options of `npm run bench -- engine`, and their help. */
 import { parseArgs } from 'node:util';
 import { chosen, list, whole } from '../arguments.ts';
 import { runArguments, type RunOptions, runOptions, text } from '../run-options.ts';

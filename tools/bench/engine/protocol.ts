@@ -1,5 +1,5 @@
 /**
- * What the bench and the process of a store say to each other, as JSON over node's own channel. The process does one
+ * The messages between the bench and the process of a store, as JSON over node's own channel. The process does one
  * thing at a time and answers each request once, with a result or an error.
  */
 import type { OpenOptions } from './store.ts';
@@ -62,7 +62,7 @@ export interface Measured extends Partial<Stalls> {
 export interface FillMeasured extends Measured {
   /** Memory that the process took up with the filled store, less what it had with the empty one. */
   readonly memoryBytes: number;
-  /** What the kernel counts as written for this process, settled. */
+  /** Bytes that the kernel counts as written for this process, settled. */
   readonly writtenBytes: number;
   readonly diskBytes: number;
   /** Processor time of each part, with all that it left to do in the background. */
@@ -71,9 +71,9 @@ export interface FillMeasured extends Measured {
 
 export interface Figures {
   readonly rssBytes: number;
-  /** What the kernel counts as written to disks for this process since it began; 0 where it does not count. */
+  /** Bytes that the kernel counts as written to disks for this process since it began; 0 where it does not count. */
   readonly writtenBytes: number;
-  /** What the disk under the folder wrote, for anybody (`usage.ts`). */
+  /** Bytes that the disk under the folder wrote, for anybody (`usage.ts`). */
   readonly deviceWrittenBytes?: number;
   /** The store's own count, where it has one. */
   readonly storeWrittenBytes?: number;

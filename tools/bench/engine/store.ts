@@ -1,6 +1,6 @@
 /**
- * What the engine bench asks of a store, so that every contender is measured by the same code. Keys are numbers below the
- * size of the data set (`data.ts` makes bytes of them), and every value that is read is checked.
+ * The interface of a store in the engine bench, so that every contender is measured by the same code. Keys are numbers
+ * below the size of the data set (`data.ts` makes bytes of them), and every value that is read is checked.
  *
  * A store may offer several ways to do the same work; the bench tries them while it warms up and measures the fastest.
  */

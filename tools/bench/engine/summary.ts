@@ -23,7 +23,7 @@ export interface RowSummary {
   readonly cost?: ByStore<FillCost>;
 }
 
-/** What a filled store took, in the median of the rounds. */
+/** The costs of a filled store, in the median of the rounds. */
 export interface FillCost {
   /** Bytes written to disk for each byte of key and value. */
   readonly writeAmplification: number;

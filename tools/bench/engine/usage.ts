@@ -1,4 +1,4 @@
-/** What a process and a folder use: memory, disk, bytes written. Read from Linux's /proc. */
+/** The resources of a process and a folder: memory, disk, bytes written. Read from Linux's /proc. */
 import { lstatSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -21,7 +21,7 @@ export function diskBytes(folder: string): number {
   return bytes;
 }
 
-/** What this process caused to be written to disks; pages written again before they left memory count once. */
+/** Bytes that this process caused to be written to disks; pages written again before they left memory count once. */
 export function writtenBytes(): number {
   return field(readText('/proc/self/io'), 'write_bytes');
 }
@@ -46,9 +46,9 @@ export async function settled(): Promise<void> {
 }
 
 /**
- * What the disk under a folder has written since the machine started, for anybody: so it is the truth only where nobody else
- * writes. The kernel's account of a process is not: it counts a whole folio, up to some hundred KiB, for a few bytes in it.
- * `undefined` where there is no such account.
+ * Bytes that the disk under a folder has written since the machine started, for anybody: so it is the truth only where
+ * nobody else writes. The kernel's account of a process is not: it counts a whole folio, up to some hundred KiB, for a
+ * few bytes in it. `undefined` where there is no such account.
  */
 export function deviceWrittenBytes(folder: string): number | undefined {
   const { dev } = lstatSync(folder);

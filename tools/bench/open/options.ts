@@ -1,4 +1,4 @@
-/** What can be asked of `npm run bench -- open`, and the help that says so. */
+/** The options of `npm run bench -- open`, and their help. */
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../../root.ts';
@@ -8,7 +8,7 @@ import { leastValueBytes } from '../engine/data.ts';
 export interface OpenBenchOptions {
   readonly keys: number;
   readonly valueBytes: number;
-  /** What Torc may keep in memory. */
+  /** Torc's memory budget. */
   readonly budgetBytes: number;
   /** How long keys are read at random after an opening. */
   readonly seconds: number;

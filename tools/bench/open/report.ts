@@ -4,7 +4,7 @@ import { machineText, mebibytes, rate, ratio, table } from '../text.ts';
 import type { OpenBenchOptions } from './options.ts';
 import type { OpenResult, Phase } from './phases.ts';
 
-/** What a process may take besides the budget: the runtime, code, and what waits to be collected. */
+/** The memory that a process may take besides the budget: the runtime, code, and what waits to be collected. */
 const besideBudgetBytes = 150 * 1024 * 1024;
 const longestStallMs = 20;
 

@@ -10,8 +10,8 @@ import { blindFlags, type BlindVersion } from './single.ts';
 const TWO_32 = 4294967296;
 
 /**
- * What a blind write has to know of the vector that it writes over. One object that is used again: a stamp has more than 32 bits, and each
- * that a function is given or returns would be an object of its own.
+ * A blind write's summary of the vector that it writes over. One object that is used again: a stamp has more than 32
+ * bits, and each that a function is given or returns would be an object of its own.
  */
 export class SeenClock {
   /** The highest stamp: the new dot goes above it. */

@@ -1,7 +1,7 @@
 /**
  * Merge: what two replicas know together. Commutative, associative, idempotent (`merge.prop.test.ts`).
  *
- * A sibling stays if both hold it, or if the side that lacks it has not seen it. What one side has seen and no longer
+ * A sibling stays if both hold it, or if the side that lacks it has not seen it. One that a side has seen and no longer
  * holds was superseded there (dotted version vector sets: Preguiça et al. 2012, Almeida et al. 2014).
  */
 import { compareBytes } from '../bytes.ts';

@@ -2,7 +2,7 @@
  * Pruning: the last resort against vectors that grow without end. Only new writes prune.
  *
  * An entry goes if the vector has more than 50 of them, the entry is older than 24 h, and no sibling's dot stands in it;
- * oldest first, until 50 are left. What is forgotten this way can only make an old version look concurrent again (a false
+ * oldest first, until 50 are left. Pruning can only make an old version look concurrent again (a false
  * sibling): it can never make an unseen one look seen. Digests leave vectors out (`hash.ts`), so a pruned and an unpruned
  * replica count as equal and do not send the record back and forth (riak_kv#1864).
  */

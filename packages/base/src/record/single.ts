@@ -176,7 +176,7 @@ export function blindFlags({ tombstone, id, firstStamp }: BlindVersion): number 
   return (tombstone ? FLAG_TOMBSTONE : 0) | named | (firstStamp === 0 ? 0 : FLAG_FIRST_STAMP);
 }
 
-/** What first stamp and operation id take between vector and value. */
+/** The bytes of first stamp and operation id, between vector and value. */
 export function namesBytes({ id, firstStamp }: BlindVersion): number {
   return (firstStamp === 0 ? 0 : FIRST_STAMP_BYTES) + (id === undefined ? 0 : 1 + id.length);
 }
@@ -194,7 +194,7 @@ export function writeNames(into: Uint8Array, start: number, { id, firstStamp }: 
   return at + 1 + id.length;
 }
 
-/** What a blind write puts there, beside the value itself. */
+/** The fields of a blind write, beside the value itself. */
 export interface BlindVersion {
   actor: number;
   stamp: number;

@@ -20,11 +20,11 @@ export type NewVersion = Omit<Sibling, 'dot'>;
 
 export interface WriteOptions {
   readonly lineageFloor: number;
-  /** What the client had seen; absent means a blind write. */
+  /** The versions that the client had seen; absent means a blind write. */
   readonly context?: VersionVector;
 }
 
-/** What the stamp of a new version goes above. */
+/** The stamp that a new version must exceed. */
 export function highestKnown(local: TorcRecord | undefined, context: VersionVector | undefined): number {
   let highest = Math.max(highestStamp(local?.vector ?? []), highestStamp(context ?? []));
   for (const sibling of local?.siblings ?? []) highest = Math.max(highest, orderStamp(sibling));

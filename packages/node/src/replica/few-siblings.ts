@@ -1,4 +1,4 @@
-/** What a write with a context may leave beside itself. */
+/** The limits on the siblings that a write with a context may leave. */
 import { Refusal } from '@torc/base/errors';
 import { distinctVersions } from '@torc/base/record/fate';
 import type { TorcRecord } from '@torc/base/record/record';

@@ -2,8 +2,8 @@
  * Pages of keys, for SCAN and its kin: from a place on, so many records at most, in steps that leave others their turn.
  *
  * A page is read from a snapshot of its own. Keys stand in one fixed order, (position, key), and the next page begins right
- * behind this one: so whoever goes on until the end is shown every key that was there all the time, once; a key that came or
- * went meanwhile may be shown or not.
+ * behind this one: so a caller that goes on until the end is shown every key that was there all the time, once; a key
+ * that came or went meanwhile may be shown or not.
  */
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';

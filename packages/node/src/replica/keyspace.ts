@@ -11,7 +11,7 @@ import { EngineKey } from '@torc/storage/key';
 import type { RecordStore } from './record-store.ts';
 import { NextVersion, ReadView } from './views.ts';
 
-/** What a conditional operation does with what it found. */
+/** The decision of a conditional operation. */
 export const KEEP = 0;
 export const WRITE = 1;
 
@@ -135,7 +135,7 @@ export class Keyspace {
   /**
    * Runs `work`, the reads and writes of one operation over several keys: all or nothing, where it checks before it writes.
    * It runs in one turn; `prepare` came first, so all its writes are in one batch, which becomes durable
-   * as a whole; and room is asked for here, once. What is left to the caller: to have read every key, and checked every size.
+   * as a whole; and room is asked for here, once. The caller must have read every key, and checked every size.
    */
   together<T>(work: () => T): T {
     return this.#recordStore.withRoom(work);

@@ -78,7 +78,7 @@ export class RecordPutter {
     }
   }
 
-  /** What it does to the number of values. One that is being forgotten just now is counted out already. */
+  /** The change in the number of values. One that is being forgotten just now is counted out already. */
   #changeOf(key: EngineKey, found: boolean, isValue: boolean): number {
     const { bytes, start } = this.#view;
     const { dropping } = this.#engine.parts;

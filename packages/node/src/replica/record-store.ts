@@ -301,7 +301,7 @@ export class RecordStore {
     return batch;
   }
 
-  /** As `merge`, of a record as another node sent it. What is no record is a `CodecError`. */
+  /** As `merge`, of a record as another node sent it. Malformed bytes are a `CodecError`. */
   mergeBytes(key: EngineKey, incoming: Uint8Array): number {
     if (!isSingleRecord(incoming, 0, incoming.length)) return this.merge(key, decodeRecord(incoming));
     const engine = this.#engine;
@@ -381,7 +381,7 @@ export class RecordStore {
   }
 }
 
-/** What a write does to the number of values of its bucket. */
+/** The effect of a write on the number of values of its bucket. */
 export function changeOf(before: boolean, after: boolean): number {
   if (before === after) return SAME_VALUES;
   return after ? ADDS_VALUE : REMOVES_VALUE;

@@ -9,7 +9,7 @@
  * A node whose peers are all held down is sound after all, so that it can be reached at low levels; but not one whose disk has
  * never met anybody: that may be an empty one in the place of another, with nothing to show and stamps that were given before.
  *
- * What is not noticed: a copy of a disk from before a start of which only nodes know that are down now; it is noticed when
+ * Not noticed: a copy of a disk from before a start of which only nodes know that are down now; it is noticed when
  * one of them is back. And a copy that was taken in the very start that was the last one of the disk it replaces.
  */
 import { assert } from '@torc/base/assert';

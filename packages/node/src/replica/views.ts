@@ -8,7 +8,7 @@ const NO_BYTES = new Uint8Array(0);
 /** One read of a socket. */
 const KEEP_BYTES = 64 * 1024;
 
-/** What a read found. Ranges point into the engine's memory: copy them out before the engine is called again. */
+/** The result of a read. Ranges point into the engine's memory: copy them out before the engine is called again. */
 export class ReadView {
   /** Whether there is a live value. */
   live = false;
@@ -32,7 +32,7 @@ export class ReadView {
   }
 }
 
-/** What a write is to put there. The value's range stays as it is until the call returns. */
+/** The version that a write is to store. The value's range stays as it is until the call returns. */
 export class NextVersion {
   bytes: Uint8Array = NO_BYTES;
   valueStart = 0;

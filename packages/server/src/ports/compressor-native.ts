@@ -5,7 +5,7 @@
  *    decompressing, so that what is stored is the bare block format and either side reads the other's. Measured on 64 KiB
  *    of JSON, the copies included, it decodes ten times as fast as plain code.
  * 2. Deflate stops at the stated size, and must have read all of its input.
- * 3. What comes out is an array of its own, neither a pooled buffer nor a view of one.
+ * 3. The result is an array of its own, neither a pooled buffer nor a view of one.
  */
 import { createRequire } from 'node:module';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';

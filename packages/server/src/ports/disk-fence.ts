@@ -2,7 +2,7 @@
  * A disk that can be taken away from its user, as a process is that is killed: from then on nothing of it reaches the files.
  *
  * 1. Before the fence falls every call passes through unchanged.
- * 2. After it `…Now` calls and calls without a twin throw `io`, and `…Later` calls never settle: who waited is gone.
+ * 2. After it `…Now` calls and calls without a twin throw `io`, and `…Later` calls never settle: their caller is gone.
  * 3. `fall` settles when what was under way has ended and every file is closed: then somebody else may have the disk.
  */
 import { DiskError } from '@torc/base/errors';

@@ -209,7 +209,7 @@ const CODES: Readonly<Record<string, DiskErrorCode>> = {
   ENFILE: 'full',
 };
 
-/** What the port says of an errno; anything without one is a bug and is thrown on as it is. */
+/** The port's error for an errno; anything without one is a bug and is thrown on as it is. */
 export function asDiskError(error: unknown, path: string): DiskError {
   if (error instanceof DiskError) return error;
   if (!(error instanceof Error) || !('errno' in error) || !('code' in error)) throw error;
@@ -220,7 +220,7 @@ export function asDiskError(error: unknown, path: string): DiskError {
   return wrapped;
 }
 
-/** What a hard link needs and does not have here. */
+/** Reasons why a hard link is refused. */
 const LINK_REFUSALS: Readonly<Record<string, string>> = {
   EXDEV: 'the two names are on different file systems, and a hard link cannot cross from one to another',
   EPERM: 'this is a directory, or a file of another user, or the file system has no hard links',

@@ -6,8 +6,9 @@
  * 2. A file system's short reads in the middle of a file are continued: a short read means the end.
  * 3. A file's descriptor is closed only when no call on it is under way: its number would be another file's at once.
  *
- * What may go wrong: `fdatasync` is believed. A drive that lies about its cache loses what it acknowledged. Where directories cannot be synced,
- * as in folders shared with a virtual machine, a power loss of the host may take back the name of a file.
+ * Limits: `fdatasync` is believed. A drive that lies about its cache loses what it acknowledged. Where directories
+ * cannot be synced, as in folders shared with a virtual machine, a power loss of the host may take back the name of a
+ * file.
  */
 import {
   closeSync,

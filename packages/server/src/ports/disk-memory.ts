@@ -3,7 +3,7 @@
  *
  * 1. It keeps names, hard links, open files without a name, sizes and room exactly as the port says; what it has not is a
  *    durability of its own: nothing outlives the process, and a `sync` that succeeded is good for as long as that.
- * 2. Nothing is lost, torn or reordered here. What a crash does to files is the simulator's affair.
+ * 2. Nothing is lost, torn or reordered here. Crashes are left to the simulator.
  * 3. `…Later` calls take effect at once and settle in a later turn, as calls on a thread pool do.
  */
 import { DiskError } from '@torc/base/errors';
@@ -13,7 +13,7 @@ import { Inode, Room } from './disk-memory/inode.ts';
 import { namesOf, parentOf } from '@torc/base/ports/disk-path';
 
 export interface MemoryDiskOptions {
-  /** What all files together may hold, in whole pages; beyond it writes are `full`. */
+  /** The capacity for all files together, in whole pages; beyond it writes are `full`. */
   readonly capacityBytes: number;
 }
 

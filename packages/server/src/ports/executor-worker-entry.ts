@@ -2,7 +2,7 @@
  * The far side of the worker executor: loads the module with the jobs, runs what it is told, answers each.
  *
  * 1. A job that throws answers with its failure; the worker goes on.
- * 2. If the module cannot be loaded the worker ends with that error, which its owner passes on to whoever waits.
+ * 2. If the module cannot be loaded the worker ends with that error, which its owner passes on to waiting jobs.
  */
 import { getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';

@@ -46,7 +46,7 @@ export class MemoryNetwork implements Deliveries {
     this.#deliverHeld();
   }
 
-  /** From now on nothing gets through between these two, and nobody is told, until `mend`. What is sent arrives after that. */
+  /** From now on nothing gets through between these two, and nobody is told, until `mend`. Messages arrive after that. */
   cut(one: string, other: string): void {
     this.#cuts.add(pairOf(one, other));
   }

@@ -10,7 +10,7 @@ import { TcpLink, type HostPort } from '../transport/tcp-link.ts';
 
 const BACKLOG = 128;
 
-/** Who is where. */
+/** The nodes and their addresses. */
 export interface PeerPlace extends HostPort {
   /** The node that is meant, if only that one will do. */
   readonly node?: string;
@@ -44,7 +44,7 @@ export class PeerPort {
     });
   }
 
-  /** Who takes what comes in; until there is somebody, it is turned away. */
+  /** The receiver of incoming traffic, which is refused until there is one. */
   onSocket(taker: (socket: Socket) => void): void {
     this.#taker = taker;
   }

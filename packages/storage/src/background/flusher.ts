@@ -1,6 +1,6 @@
 /**
  * Frozen memtables become tables, oldest first: written in the worker, named by the manifest, and only then let go, their
- * log with them. What fails for want of room or a worker is tried again; the log still holds everything.
+ * log with them. A flush that fails for want of room or a worker is tried again; the log still holds everything.
  */
 import { DamageError, DiskError, ExecutorError, Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
@@ -56,7 +56,7 @@ export class Flusher {
   async #flushAll(): Promise<void> {
     const { memtables, isClosed, probe } = this.#context;
     for (let held = memtables.frozen.at(-1); held !== undefined && !isClosed(); held = memtables.frozen.at(-1)) {
-      // What the log does not vouch for yet is not flushed: this is called again when it does.
+      // A memtable is not flushed before its log is durable: this is called again then.
       if ((held.frozenAt as FrozenAt).logFloor > this.#context.logSegment()) return;
       try {
         await this.#flush(held);

@@ -41,7 +41,7 @@ export class Freezer {
     this.#hooks = hooks;
     this.#segmentsKept = hooks.segments;
     this.#dropsLog = ports.probe.planted('log-dropped-before-table-is-named');
-    // What was frozen may be flushed then. Not in that call: a flush that ends just now would not see it.
+    // A frozen memtable may be flushed then. Not in that call: a flush that ends just now would not see it.
     log.onRoll(() => ports.clock.onTurnEnd(() => void runAside(ports.clock, parts.flusher.wake())));
   }
 

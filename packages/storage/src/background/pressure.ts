@@ -12,11 +12,11 @@ export interface Backlog {
   readonly memtableBytes: number;
   /** Runs that a read may have to ask. */
   readonly runs: number;
-  /** What flushes have lately written a second. */
+  /** The recent speed of flushes. */
   readonly flushBytesPerSecond: number;
 }
 
-/** What is behind in an engine; `undefined`: it has no tables and no frozen memtable, so there is nothing to be behind with. */
+/** An engine's backlog; `undefined` while it has no tables and no frozen memtable. */
 export function backlogOf(
   { memtables, shelf, flusher }: Pick<EngineParts, 'memtables' | 'shelf' | 'flusher'>,
   { memtableBytes }: Pick<EngineOptions, 'memtableBytes'>,

@@ -2,8 +2,9 @@
  * The scrub: reads every table again, slowly, and marks in the manifest what is damaged, before somebody needs it.
  *
  * It goes in rounds. A round takes each table that lived when it began, the one first that was not looked at for longest;
- * tables that come meanwhile are of the next round, so that a round ends however much is written. What fails for the disk
- * or the worker is counted, and tried again in the next round. After `stop` nothing begins, and nothing is marked.
+ * tables that come meanwhile are of the next round, so that a round ends however much is written. A scrub that fails
+ * for the disk or the worker is counted, and tried again in the next round. After `stop` nothing begins, and nothing is
+ * marked.
  */
 import { DamageError, DiskError, ExecutorError, Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
@@ -20,7 +21,7 @@ export const SCRUB_FIRST_MS = 60_000;
 /** From the end of a round to the begin of the next. */
 export const SCRUB_PAUSE_MS = 3_600_000;
 
-/** What a scrub needs of the compactor. */
+/** The part of the compactor that a scrub uses. */
 export interface DamageMarker {
   exclusively<T>(work: () => Promise<T>): Promise<T>;
   markDamaged(number: number, range: KeyRange): Promise<boolean>;

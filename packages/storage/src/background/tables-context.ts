@@ -1,4 +1,4 @@
-/** What flushes, compactions and the scrub work on, and whom they tell. */
+/** The parts and callbacks that flushes, compactions and the scrub use. */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import type { Probe } from '@torc/base/ports/probe';
@@ -24,7 +24,7 @@ export interface TablesContext {
   readonly control: JobControl;
   readonly isClosed: () => boolean;
   readonly isFull: () => boolean;
-  /** What a compaction at the bottom may forget; asked when one begins. */
+  /** The forget rule of a compaction at the bottom; asked when one begins. */
   readonly forgetRule: () => ForgetRule | Promise<ForgetRule>;
   /** The version changed. */
   readonly changed: () => void;

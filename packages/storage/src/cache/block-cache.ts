@@ -15,14 +15,14 @@ import { BlockSlots } from './block-slots.ts';
 import { RefTables } from './ref-tables.ts';
 import { SegmentedLru } from './segmented-lru.ts';
 
-/** What a block takes beside its bytes: view, buffer and its bookkeeping in the runtime, slot, place in the index. */
+/** The overhead of a cached block: view, buffer and its bookkeeping in the runtime, slot, place in the index. */
 export const BLOCK_OVERHEAD_BYTES = 384;
 
 /** A block above this share of the limit would push out too much for one. */
 const MAX_BLOCK_SHARE = 1 / 8;
 
 /**
- * Of the limit: buffers between two blocks. What leaves in one turn has to wait there for its end, so the share follows
+ * Of the limit: buffers between two blocks. An evicted block waits there until the turn ends, so the share follows
  * the turns: it grows at once, and after so many turns it is what the largest of them needed.
  */
 const LEAST_SPARE_SHARE = 1 / 16;
@@ -45,7 +45,7 @@ export class BlockCache {
   /** Of the limit, what blocks may take, and what buffers between two blocks may. */
   #blockLimit = 0;
   #spareLimit = 0;
-  /** What the largest turn so far needed, of `SPARE_TURNS`. */
+  /** The most spare bytes that one turn needed, within `SPARE_TURNS`. */
   #largestTurnBytes = 0;
   #turns = 0;
   #blockBytes = 0;
@@ -98,8 +98,8 @@ export class BlockCache {
   }
 
   /**
-   * Keeps a copy of the block in `[start, end)` and returns the copy, or undefined when it may not come in. What stood under
-   * the same name has left in either case.
+   * Keeps a copy of the block in `[start, end)` and returns the copy, or undefined when it may not come in. A block
+   * under the same name has left in either case.
    */
   put(
     tableNumber: number,

@@ -15,7 +15,7 @@ const STEPS_BITS = 4;
 const SMALLEST_BYTES = 256;
 const LARGEST_BYTES = 1 << 30;
 
-/** What a reader that stays beyond its turn sees, when `poison` is asked for. */
+/** The byte that a reader sees if it stays beyond its turn, when `poison` is asked for. */
 const POISON = 0xdb;
 
 export class BlockMemory {

@@ -28,8 +28,8 @@ const RUNTIME_SHARE = 1 / 4;
 const PIECES_SHARE = 1 / 16;
 
 /**
- * What of a node's memory memtables, indexes and caches share: without the large buffers that jobs keep, and without what
- * cannot be counted, the collector's head-room, fragments of freed blocks, small buffers of the worker.
+ * The part of a node's memory that memtables, indexes and caches share: without the large buffers that jobs keep, and
+ * without what cannot be counted, the collector's head-room, fragments of freed blocks, small buffers of the worker.
  */
 export function countedBytes(memoryBytes: number): number {
   const pieces = Math.min(KEPT_PIECES_BYTES, Math.floor(memoryBytes * PIECES_SHARE));
@@ -44,7 +44,7 @@ export interface ResizableCache {
 
 export interface MemoryReport {
   readonly totalBytes: number;
-  /** What is kept free for memtables, or what they hold if that is more. */
+  /** The share of the memtables, or their size if that is more. */
   readonly memtableBytes: number;
   readonly pinnedBytes: number;
   readonly blockCacheLimitBytes: number;
@@ -87,7 +87,7 @@ export class MemoryBudget {
     this.#settle();
   }
 
-  /** What memtables hold. Below their share it changes nothing: the share is kept free for them. */
+  /** The memtables' size. Below their share it changes nothing: the share is kept free for them. */
   setMemtables(bytes: number): void {
     this.#memtableBytes = Math.max(bytes, this.#memtableShareBytes);
     this.#settle();

@@ -158,7 +158,7 @@ export class RecordLog {
   }
 }
 
-/** What an entry takes, padding included. */
+/** The size of an entry, padding included. */
 export function entryBytes(keyBytes: number, recordBytes: number): number {
   return (ENTRY_HEAD_BYTES + keyBytes + recordBytes + ALIGNMENT - 1) & -ALIGNMENT;
 }

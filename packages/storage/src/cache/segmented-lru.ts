@@ -1,6 +1,6 @@
 /**
- * Segmented LRU (Karedla, Love and Wherry, 1994). A newcomer enters *probation*; a hit there promotes it to *protected*. What
- * protected holds beyond its share goes back to the front of probation. The tail of probation is evicted first, so one scan
+ * Segmented LRU (Karedla, Love and Wherry, 1994). A newcomer enters *probation*; a hit there promotes it to *protected*.
+ * Overflow of protected goes back to the front of probation. The tail of probation is evicted first, so one scan
  * of cold blocks passes through probation and leaves what was asked for twice where it is.
  *
  * Both segments are circular lists over slot numbers, in typed arrays: no object per block.

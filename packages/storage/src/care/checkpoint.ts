@@ -1,6 +1,6 @@
 /**
  * Checkpoints: a directory within the directory that holds the same files under a second name (hard links), with a
- * manifest of its own. What it links never changes: tables, and segments of the log that have an end.
+ * manifest of its own. The linked files never change: tables, and segments of the log that have an end.
  *
  * The manifest comes last, so a checkpoint that a crash left unfinished has none and does not open.
  */

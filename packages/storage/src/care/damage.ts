@@ -1,8 +1,9 @@
 /**
- * What to do about damage where other copies exist: it is marked, durably, so that it is not forgotten; and when those copies
- * are about to bring back what was there, it is given up: then its keys are absent instead of damaged.
+ * Handling of damage where other copies exist: it is marked, durably, so that it is not forgotten; and when those
+ * copies are about to bring back what was there, it is given up: then its keys are absent instead of damaged.
  *
- * To give up is not to delete. What an older table has under the same keys shows through, as on a disk that went back in time.
+ * To give up is not to delete. An older table's records under the same keys show through, as on a disk that went back
+ * in time.
  */
 import type { DamageError } from '@torc/base/errors';
 import type { Engine } from '../engine.ts';

@@ -13,7 +13,7 @@ const RETRY_MS = 1000;
 /** It counts as full until so many reserves fit: else giving up the reserve would already look like room. */
 const MARGIN = 2;
 
-/** What the engine does about it. */
+/** The engine's reactions to a full disk. */
 export interface FullDiskHooks {
   /** Brings what was accepted into tables and down: deletes make room once they meet what they delete. */
   makeRoom(): void;

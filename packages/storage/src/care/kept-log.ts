@@ -27,7 +27,7 @@ export class KeptLog {
     this.#log = log;
   }
 
-  /** What the log has from this batch on stays. It is asked when a memtable has become a table. */
+  /** The log is kept from this batch on. It is asked when a memtable has become a table. */
   keepFrom(neededBatch: () => number): void {
     this.#neededBatch = neededBatch;
   }
@@ -82,7 +82,7 @@ export class KeptLog {
   }
 }
 
-/** What the manifest says of it: a start removes what nobody needs. */
+/** The manifest's note of the kept log: a start removes older segments. */
 export function withKeptLog(state: ReadonlyMap<number, number>, firstKept: number, floor: number): Map<number, number> {
   const states = new Map(state);
   if (firstKept < floor) states.set(STATE_KEPT_LOG, firstKept);

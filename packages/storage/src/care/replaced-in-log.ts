@@ -1,7 +1,7 @@
 /**
- * Takes a refused batch back out of the active memtable. What the batch wrote over was not saved, unless room was short already: the log
- * has it, since the memtable began. So no write pays for an undo that hardly ever comes, and the first batch that meets a full disk
- * costs a look into the log, newest segment first, in the turn.
+ * Takes a refused batch back out of the active memtable. The old content was not saved, unless room was short already:
+ * the log has it, since the memtable began. So no write pays for an undo that hardly ever comes, and the first batch
+ * that meets a full disk costs a look into the log, newest segment first, in the turn.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import { copyBytes } from '@torc/base/bytes';
@@ -14,7 +14,7 @@ import { logName } from '../commit-log/names.ts';
 import { EngineKey, KEY_PREFIX_BYTES } from '../key.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 
-/** What the log has of the active memtable. */
+/** Where the active memtable stands in the log. */
 export interface LoggedMemtable {
   readonly memtable: Memtable;
   /** Everything in it was written to this segment of the log or a later one. */

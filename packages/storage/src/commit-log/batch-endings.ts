@@ -1,5 +1,5 @@
 /**
- * Who is told that the open batch is about to be written. It still takes entries: so what belongs to them can say so in the same batch.
+ * Listeners that run right before the open batch is written, and may still add entries to it.
  */
 export class BatchEndings {
   readonly #listeners: (() => void)[] = [];

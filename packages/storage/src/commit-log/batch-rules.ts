@@ -1,4 +1,4 @@
-/** What the log goes by when it writes a batch. */
+/** The engine's say in when and how the log writes a batch. */
 export interface BatchRules {
   /** Slows writers smoothly: a batch of so many bytes waits so long before it is written. */
   delayMs(openBytes: number): number;

@@ -1,5 +1,5 @@
 /**
- * Who waits for a batch of the log to become durable. Batches settle in order, but for a refused one: that is the newest.
+ * Waits for a batch of the log to become durable. Batches settle in order, but for a refused one: that is the newest.
  */
 import { Refusal } from '@torc/base/errors';
 import { stoppedBy } from './log-ports.ts';

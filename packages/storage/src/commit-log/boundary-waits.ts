@@ -22,7 +22,7 @@ export class BoundaryWaits {
     });
   }
 
-  /** What is appended from now on stands in this segment or later ones. */
+  /** Entries appended from now on stand in this segment or later ones. */
   draw(segment: number): void {
     const waits = this.#waiting;
     this.#waiting = [];

@@ -52,7 +52,7 @@ export function stateEntry(name: number, value: number): Uint8Array {
   return bytes;
 }
 
-/** Who receives entries, in order. Ranges are valid during the call only. */
+/** Receives entries, in order. Ranges are valid during the call only. */
 export interface EntrySink {
   /** The entries that follow were written by this batch. */
   batch?(batch: number): void;

@@ -32,7 +32,7 @@ const MAGIC = {
 
 export type FileKind = keyof typeof MAGIC;
 
-/** What a frame holds: entries; the mark of a clean close; the end of an old checkpoint file. */
+/** Types of frames: entries; the mark of a clean close; the end of an old checkpoint file. */
 export const FRAME_ENTRIES = 1;
 export const FRAME_CLOSED = 2;
 export const FRAME_END = 3;

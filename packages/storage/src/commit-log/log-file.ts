@@ -17,7 +17,7 @@ export interface FilePorts {
   readonly probe: Probe;
 }
 
-/** What is found when the file is there is not the caller's business. */
+/** `olderBytes` is measured when the file is opened. */
 type NewFileHeader = Omit<FileHeader, 'olderBytes'>;
 
 /** Frames up to this are written into room made ahead; larger ones pay for their own. */
@@ -155,7 +155,7 @@ export class LogFile {
     }
   }
 
-  /** What is left of a frame could still be whole, where all that is missing of it are zeros: its header goes. */
+  /** Erases the header of a partly written frame, which would check out if only zeros were missing. */
   #spoilRest(): void {
     try {
       this.#file.writeNow(ZEROS, 0, FRAME_HEADER_BYTES, this.#endBytes);

@@ -1,4 +1,4 @@
-/** What the commit log is given, and whom it tells. */
+/** The ports, options and listener of the commit log. */
 import { Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { FilePorts } from './log-file.ts';
@@ -32,7 +32,7 @@ export interface LogEnd {
   readonly isShortOfRoom: boolean;
 }
 
-/** What becomes of batches. Called from within `commitNow`, at the end of a turn, or when a sync on the pool ends. */
+/** The outcomes of batches. Called from within `commitNow`, at the end of a turn, or when a sync on the pool ends. */
 export interface LogListener {
   /** Every batch up to this one is durable. */
   durable(batch: number): void;
@@ -42,7 +42,7 @@ export interface LogListener {
   stopped(error: Error): void;
 }
 
-/** What is said to whoever wants something of a log that has stopped. */
+/** The refusal of a log that has stopped. */
 export function stoppedBy(error: Error): Refusal {
   return new Refusal('stopped', `the log stopped: ${error.message}`);
 }

@@ -85,7 +85,7 @@ export class LogReader {
   }
 }
 
-/** What the checksums of a log cover: the planted bug leaves their headers out. */
+/** The first byte that the checksums of frames cover: the planted bug leaves their headers out. */
 export function coverOf(probe: Probe): number {
   return probe.planted('checksum-over-body-only') ? FRAME_HEADER_BYTES : FRAME_COVER;
 }
@@ -103,7 +103,7 @@ export function readFileHeader(disk: Disk, path: string, kind: FileKind): ReadFi
   }
 }
 
-/** What a walk over a segment found. */
+/** The result of a walk over a segment. */
 export interface Walk {
   /** Where the last sound frame ends. */
   readonly endBytes: number;

@@ -3,8 +3,8 @@
  * renamed, and its directory synced. Only then is it written to: a segment is whole and durable before the next one gets
  * its name.
  *
- * On the pool, because to sync a directory may wait for whatever else is being written to the disk. Who cannot wait lets it
- * end in the turn (`now`), wherever it is: each step that is done twice does no harm.
+ * On the pool, because to sync a directory may wait for whatever else is being written to the disk. An urgent write
+ * lets it end in the turn (`now`), wherever it is: each step that is done twice does no harm.
  */
 import { DiskError } from '@torc/base/errors';
 import { LogFile, type FilePorts } from './log-file.ts';

@@ -3,7 +3,7 @@
  * batch above the last one that they agreed on, also when it is durable here.
  */
 
-/** What others have agreed on. */
+/** How far the other replicas have agreed. */
 export interface Agreed {
   /** Nothing up to this batch is waited for any more. It only rises. */
   readonly agreedBatch: number;

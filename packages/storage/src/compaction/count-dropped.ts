@@ -1,5 +1,5 @@
 /**
- * What dropping expired values does to the number of values. A key counts once, by its newest version: so a dropped
+ * The effect of dropping expired values on the number of values. A key counts once, by its newest version: so a dropped
  * version changes the count only when nothing above the compaction's inputs has the key.
  */
 import { EngineKey } from '../key.ts';

@@ -33,7 +33,7 @@ export class Dropping {
     this.#end();
   }
 
-  /** Nobody can say whether the edit is durable: the keys stay held, and whoever waits for them is told so. */
+  /** The edit may or may not be durable: the keys stay held, and operations that wait for them are refused. */
   fail(): void {
     this.#failed = true;
     this.#end();

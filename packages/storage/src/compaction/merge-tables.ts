@@ -1,5 +1,5 @@
 /**
- * The inner loop of a compaction: entries of a merge cursor into an output, a slice at a time, so that whoever drives it
+ * The inner loop of a compaction: entries of a merge cursor into an output, a slice at a time, so that the caller
  * decides when there is time, and loads what is not in memory.
  *
  * At the bottom, where nothing older lies below, records that may be forgotten are dropped, and a part becomes a whole:
@@ -165,7 +165,7 @@ export class SplitOutput implements MergeOutput {
     this.#table = undefined;
   }
 
-  /** Gives up the table that is being written. What is finished is the caller's to remove. */
+  /** Gives up the table that is being written. The caller removes finished tables. */
   abandon(): void {
     this.#table?.abandon();
     this.#table = undefined;

@@ -1,5 +1,5 @@
 /**
- * What a finished compaction step changes: its outputs come; an input goes when nothing of it is left outside the range,
+ * The edit of a finished compaction step: its outputs come; an input goes when nothing of it is left outside the range,
  * else it gets the range as a hole.
  */
 import type { KeyRange } from '../key.ts';

@@ -1,5 +1,5 @@
 /**
- * What to compact next: a pure choice from the runs that live.
+ * Plans the next compaction: a pure choice from the runs that live.
  *
  * Above the bottom runs are tiered: neighbours of like size become one. The bottom is leveled: one run, cut into tables, and
  * the runs above are merged into it when together they have a share of its size. That goes on slice by slice of the key
@@ -8,7 +8,7 @@
  *
  * Where a sweep has no room to come to its end, single tables shrink first (`covered.ts`).
  *
- * Invariant: the inputs of a step are neighbours in age. What is newer than them stays above the output, what is older below.
+ * Invariant: the inputs of a step are neighbours in age. Newer runs stay above the output, older ones below.
  */
 import type { KeyRange } from '../key.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
@@ -22,7 +22,7 @@ import { bytesWithin } from './spread.ts';
 export interface PlanOptions {
   readonly tierRuns: number;
   readonly upperShare: number;
-  /** What a fresh run holds: the size of the lowest tier. */
+  /** The size of a fresh run, and so of the lowest tier. */
   readonly memtableBytes: number;
   /** A step at the bottom takes tables of about this much together. */
   readonly stepBytes: number;
@@ -34,7 +34,7 @@ export interface PlanOptions {
   readonly replacedBytes: number;
   /** Of the values in tables, the share that is neither deleted nor replaced. */
   readonly liveShare: number;
-  /** What may be forgotten (`forget-rule.ts`): tables whose entries have all but expired are rewritten, where that may go. */
+  /** The forget rule (`forget-rule.ts`): tables whose entries have all but expired are rewritten, where that may go. */
   readonly wallMs: number;
   readonly horizon: number;
   /** Tables that such a step wrote: what it left in them does not go the next time either. */
@@ -104,7 +104,7 @@ function sweepSet(upper: readonly Run[], bottom: Run | undefined, options: PlanO
   const tombstones = sum(upper, (meta) => meta.tombstones);
   // On a full disk only what makes room is done.
   if (options.wantsRoom) return tombstones > 0 || options.liveShare < MOSTLY_LIVE ? upper : [];
-  // What has holes of a sweep that began belongs to it, with everything older.
+  // A run with holes of a sweep that began belongs to it, with everything older.
   const begun = upper.findIndex((run) => run.tables.some(({ placed }) => placed.holes.length > 0));
   if (begun >= 0) return upper.slice(begun);
   if (bottom === undefined) return upper.length >= options.tierRuns && !mayWait(upper, upper, options) ? upper : [];

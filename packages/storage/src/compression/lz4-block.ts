@@ -11,7 +11,7 @@
  * 2. The decoder writes to exactly `sizeBytes` bytes and reads only its input, whatever that holds; anything that does
  *    not fit both is a `CompressorError`.
  *
- * What may go wrong: damage that keeps every length valid decodes to other bytes. The block's checksum is for that.
+ * Limits: damage that keeps every length valid decodes to other bytes. The block's checksum is for that.
  */
 import { copyBytes, wordsOf } from '@torc/base/bytes';
 import { CompressorError } from '@torc/base/errors';

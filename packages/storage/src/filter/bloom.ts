@@ -7,7 +7,8 @@
  * probe, because the points of an even step are too alike in small filters. A hash is scaled to a bit by its high end, so
  * that the number of bits may be any.
  *
- * Never a false negative: a filter that is not sound says "maybe". Whoever has a path to name asks `filterIsSound` first.
+ * Never a false negative: a filter that is not sound says "maybe". A caller that can report damage asks `filterIsSound`
+ * first.
  */
 import { readU32, writeU32 } from '@torc/base/bytes';
 

@@ -26,7 +26,7 @@ export interface DirectoryReport {
   /** Numbers of tables that the manifest does not name. */
   readonly orphans: readonly number[];
   readonly logs: readonly LogReport[];
-  /** What is neither the manifest, nor a table, nor a log. */
+  /** Files that are neither the manifest, nor a table, nor a log. */
   readonly others: readonly FileReport[];
   readonly totals: DirectoryTotals;
 }

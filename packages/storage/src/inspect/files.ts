@@ -1,4 +1,4 @@
-/** The files of a data directory by what they are, for whoever looks at it from outside. */
+/** The files of a data directory by their kinds, for inspection. */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { checkpointNumbers, logNumbers, manifestNumbers, TEMPORARY_SUFFIX } from '../commit-log/names.ts';
@@ -13,7 +13,7 @@ export type FileKind =
   | 'temporary'
   | 'salvaged'
   | 'lock'
-  /** Of a member of a ring: who it is, and the topology. The engine knows nothing of them. */
+  /** Of a member of a ring: its identity, and the topology. The engine knows nothing of them. */
   | 'member'
   | 'unknown';
 
@@ -35,7 +35,7 @@ export function listFiles(disk: Disk): FileReport[] {
   });
 }
 
-/** What an error says beside its path and place. */
+/** An error's message without its path and place. */
 export function faultText(error: DamageError | DiskError): string {
   const { path, message } = error;
   const before = error instanceof DamageError ? new DamageError(path, error.offset, '') : new DiskError('io', path, '');

@@ -1,4 +1,4 @@
-/** What a check of a directory found, in words for whoever has to decide what to do. */
+/** The findings of a directory's check, worded for the operator. */
 
 export type Severity = 'error' | 'warning' | 'note';
 
@@ -7,13 +7,13 @@ export interface Finding {
   readonly path: string;
   /** Where in the file; absent when all of it is meant. */
   readonly offset?: number;
-  /** What is there. */
+  /** The observation. */
   readonly detail: string;
   readonly means: string;
   readonly next: string;
 }
 
-/** What a finding means and what to do, by its kind: the same words wherever it turns up. */
+/** Meaning and remedy of a finding, by its kind: the same words wherever it turns up. */
 interface Advice {
   readonly severity: Severity;
   readonly means: string;

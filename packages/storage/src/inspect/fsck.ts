@@ -1,7 +1,7 @@
 /**
  * Checks everything in a data directory, and writes nothing: the manifest, every table that it names down to each record,
- * every segment of the log. What a start would refuse is an error here, by the start's own rules; what a crash may leave is
- * a note.
+ * every segment of the log. Damage that a start would refuse is an error here, by the start's own rules; what a crash
+ * may leave is a note.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
@@ -103,7 +103,7 @@ class Fsck {
     };
   }
 
-  /** What it comes to; `undefined` when there is none, or none that counts. */
+  /** The manifest's contents; `undefined` when there is none, or none that counts. */
   #checkManifest(): ManifestContents | undefined {
     const numbers = manifestNumbers(this.#names);
     const newest = numbers.at(-1);
@@ -177,7 +177,7 @@ class Fsck {
     return image;
   }
 
-  /** What the recovery takes on trust: that an entry's record is one. */
+  /** Checks that records decode, which the recovery takes on trust. */
   #checkEntries(number: number, isLast: boolean, cleanEnd: CleanEnd | undefined): void {
     const { path, malformed, end, fileBytes, problem } = inspectLog(this.#disk, number, {
       entries: 0,
@@ -208,7 +208,7 @@ class Fsck {
     }
   }
 
-  /** Runs a recovery to its end. What it gave up, and what it throws if that is more, are findings. */
+  /** Runs a recovery to its end. Its gaps, and any further error, are findings. */
   #guarded<T>(kind: Advised, path: string, policy: DamagePolicy, work: () => T): T | undefined {
     try {
       return work();

@@ -1,4 +1,4 @@
-/** What an inspection works with. It never writes: of the disk it only opens, lists and reads. */
+/** The ports of an inspection. It never writes: of the disk it only opens, lists and reads. */
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
 import type { Random } from '@torc/base/ports/random';

@@ -42,7 +42,7 @@ export interface LogReport {
 export interface LogOptions {
   /** So many entries are shown, from the first. */
   readonly entries: number;
-  /** What the segment behind says of how much counts here. */
+  /** How much of it counts, according to the next segment. */
   readonly countedBytes?: number;
   /** Where the log ended when it was closed, if the manifest says so. */
   readonly cleanEnd?: CleanEnd | undefined;

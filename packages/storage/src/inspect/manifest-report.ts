@@ -20,7 +20,7 @@ export interface ManifestReport {
   /** Why nothing of it can be read. */
   readonly problem?: string;
   readonly reading?: ManifestReading;
-  /** What its sound edits come to, up to the first that does not check out or does not fit. */
+  /** The result of its sound edits, up to the first that does not check out or does not fit. */
   readonly contents?: ManifestContents;
   /** Why an edit does not fit. */
   readonly misfit?: string;

@@ -2,8 +2,8 @@
  * Checks everything in one open table, block by block: what the scrub does in the worker and fsck does offline.
  *
  * Of each block: its checksum, its type, that it decompresses. Of a block of data besides: that its entries parse, that its
- * keys rise and lie where the index says, that the records decode. Of a filter: that it denies no key that is there. What is
- * damaged is noted, and the walk goes on behind it.
+ * keys rise and lie where the index says, that the records decode. Of a filter: that it denies no key that is there.
+ * Damage is noted, and the walk goes on behind it.
  */
 import { compareBytes, wordsOf } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
@@ -70,7 +70,7 @@ export class TableCheck {
   }
 
   /**
-   * What does not agree between what the table says of itself and what is in it; nothing when blocks were damaged. The data
+   * Differences between the table's properties and its content; none when blocks were damaged. The data
    * are readable all the same: it is the writer that was wrong.
    */
   disagreements(): string[] {

@@ -39,7 +39,7 @@ export interface TableReport {
   readonly topIndexBytes?: number;
   readonly data?: DataReport;
   readonly filter?: FilterReport;
-  /** What was met on the way; a check of everything is fsck. */
+  /** Problems met on the way; a check of everything is fsck. */
   readonly damaged: readonly DamagedBlock[];
   readonly entries: readonly ShownEntry[];
 }

@@ -1,6 +1,6 @@
 /**
- * What the engine and its worker say to each other, as JSON in ASCII: there are a few jobs a minute, and a reader of a trace
- * can read them. Keys go as hexadecimal.
+ * The messages between the engine and its worker, as JSON in ASCII: there are a few jobs a minute, and a reader of a
+ * trace can read them. Keys go as hexadecimal.
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { hexBytes, hexText } from '@torc/base/hex';

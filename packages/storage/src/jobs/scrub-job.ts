@@ -1,5 +1,5 @@
 /**
- * The scrub of one table, in the worker: everything in it is read and checked, slowly. What is damaged is reported, with
+ * The scrub of one table, in the worker: everything in it is read and checked, slowly. Damage is reported, with
  * the keys that it may have held; nothing is changed.
  */
 import { DamageError } from '@torc/base/errors';
@@ -52,7 +52,7 @@ function openTable({ disk, compressor }: JobPorts, { table: number }: ScrubJob):
   }
 }
 
-/** Whoever has it open still reads it; the next start could not. */
+/** An engine that has it open still reads it; the next start could not. */
 function allDamaged({ offset, message }: DamageError, { range }: ScrubJob): ScrubResult {
   return { blocks: 0, bytes: 0, damaged: [{ offset, detail: message, range }], unreadable: 0 };
 }

@@ -1,6 +1,6 @@
 /**
  * Reads an old checkpoint file (`docs/formats/checkpoint.md`), a frame at a time. It was durable before it had its name, so
- * every byte must check out and the last frame must be the end mark: anything else is damage. What is called a checkpoint
+ * every byte must check out and the last frame must be the end mark: anything else is damage. A checkpoint
  * today is another thing, a copy of a whole directory (`../care/checkpoint.ts`).
  */
 import { readU32 } from '@torc/base/bytes';

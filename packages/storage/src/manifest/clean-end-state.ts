@@ -1,7 +1,7 @@
 /**
  * The clean end of the log as numbers among the engine's own, in the item that holds those. Not an item by itself: a release from before
- * there was one reads these numbers, makes nothing of them and carries them on, so that it opens such a directory. What it carried on is
- * overtaken by then, for its start has begun a later segment.
+ * there was one reads these numbers, makes nothing of them and carries them on, so that it opens such a directory. Such
+ * a carried-on end is overtaken by then, for its start has begun a later segment.
  */
 import { STATE_END_BATCH, STATE_END_BYTES, STATE_END_CHECKSUM, STATE_END_SEGMENT } from '../state-names.ts';
 import type { VersionEdit } from './edit.ts';

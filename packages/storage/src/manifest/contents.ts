@@ -1,5 +1,5 @@
 /**
- * What edits come to, without any file: contents and an edit give new contents; nothing is changed in place.
+ * Applies edits in memory: contents and an edit give new contents; nothing is changed in place.
  *
  * An edit that does not fit is refused whole: a table that is removed but does not live, a floor that goes back, ranges
  * out of order. Applied live that is a bug (`InvariantError`); the reader of a file makes damage of it.
@@ -66,7 +66,7 @@ function endField(cleanEnd: CleanEnd | undefined): { readonly cleanEnd?: CleanEn
   return cleanEnd === undefined ? {} : { cleanEnd };
 }
 
-/** What of an edit still fits when an earlier one was lost: for a salvage only. */
+/** The part of an edit that still fits when an earlier one was lost: for a salvage only. */
 export function fittingEdit(contents: ManifestContents, edit: VersionEdit): VersionEdit {
   const { removed = [], logFloor = 0, nextTable = 0 } = edit;
   return {

@@ -28,7 +28,7 @@ export interface HashKeys {
   readonly hashKey1: number;
 }
 
-/** What one frame says. The secret stands in the first frame of a file and in no other. */
+/** The content of one frame. The secret stands in the first frame of a file and in no other. */
 export interface DecodedEdit {
   readonly edit: VersionEdit;
   readonly hashKeys?: HashKeys;
@@ -116,7 +116,7 @@ export function readEdit(bytes: Uint8Array, start: number, end: number, items: n
   return seen.edit();
 }
 
-/** What was read of an edit so far. */
+/** An edit while it is being decoded. */
 class SeenItems {
   readonly put: PlacedTable[] = [];
   readonly removed: number[] = [];

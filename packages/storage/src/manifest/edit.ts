@@ -37,7 +37,7 @@ export interface VersionEdit {
   readonly nextTable?: number;
 }
 
-/** What all edits come to. */
+/** The result of all edits. */
 export interface ManifestContents {
   /** The directory's secret (`key-hash.ts`), two i32, drawn when the directory is made. */
   readonly hashKey0: number;

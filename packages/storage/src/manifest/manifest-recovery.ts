@@ -54,7 +54,7 @@ export function recoverManifest(ports: FilePorts, policy: DamagePolicy): Recover
   throw refusal as DamageError;
 }
 
-/** One manifest, played from its snapshot to its end. What its snapshot lacks is thrown, a salvage or not. */
+/** One manifest, played from its snapshot to its end. A damaged snapshot throws, even in a salvage. */
 class ManifestReplay {
   contents: ManifestContents;
   edits = 0;

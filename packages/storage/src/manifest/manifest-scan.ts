@@ -34,7 +34,7 @@ export class ManifestScan {
   /** Where they end. */
   readonly endBytes: number;
   readonly isClosed: boolean;
-  /** What is wrong at `endBytes`, if that is no torn tail. */
+  /** The damage at `endBytes`, if that is no torn tail. */
   readonly damage: DamageError | undefined;
   readonly #reader: LogReader;
 
@@ -65,7 +65,7 @@ export class ManifestScan {
     return this.fileBytes - this.endBytes;
   }
 
-  /** What a sound frame says. One that does not parse was written wrong, or by a later release: damage. */
+  /** The edit of a sound frame. One that does not parse was written wrong, or by a later release: damage. */
   decode({ offset, frame }: FramePlace): DecodedEdit {
     const start = offset + FRAME_HEADER_BYTES;
     try {

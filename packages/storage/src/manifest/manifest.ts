@@ -27,7 +27,7 @@ const ROLL_ABOVE_BYTES = 1024 * 1024;
 const ROLL_ABOVE_SNAPSHOTS = 4;
 
 export class Manifest {
-  /** What the start found. */
+  /** The findings of the start. */
   readonly recovered: Omit<RecoveredManifest, 'contents'>;
   readonly #ports: FilePorts;
   readonly #rollAboveBytes: number;
@@ -70,7 +70,7 @@ export class Manifest {
     return new Manifest(ports, recovered, rollAboveBytes);
   }
 
-  /** What is durable. */
+  /** The durable contents. */
   get contents(): ManifestContents {
     return this.#contents;
   }
@@ -92,7 +92,7 @@ export class Manifest {
    * Resolves when the edit is durable. It rejects with a `DiskError` `full` when there is no room, and may be tried again;
    * with any other when the manifest has stopped; with an `InvariantError` when it does not fit the contents. The edit
    * stays as it is until then. One that rests on what earlier ones came to is given as a function: it is called when all
-   * before it have ended, and whoever waited for those has gone on.
+   * before it have ended, and their callers have gone on.
    */
   append(edit: VersionEdit | (() => VersionEdit)): Promise<void> {
     assert(!this.#isClosed, 'manifest: appended to after close');

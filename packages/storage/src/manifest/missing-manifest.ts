@@ -24,7 +24,7 @@ export function whatLacksManifest(disk: Disk, names: readonly string[]): string 
   return segments.some((path) => hasFrames(disk, path)) ? 'there is a log with writes, and no manifest' : undefined;
 }
 
-/** 0 for a header that does not check out: whoever reads the log will say so. */
+/** 0 for a header that does not check out: the log's reader will say so. */
 function versionOf(disk: Disk, path: string): number {
   try {
     return readFileHeader(disk, path, 'log').version;

@@ -232,7 +232,7 @@ export class Memtable implements Undoable {
     this.#markDead(found, true);
   }
 
-  /** What was published so far is never taken back: it came from the log. */
+  /** Entries published so far are never taken back: they came from the log. */
   settle(): void {
     this.#undo.clear();
   }
@@ -301,7 +301,7 @@ export class Memtable implements Undoable {
     return this.#arena.wordsOf(ref).getUint32(offsetOf(ref) + 4, true);
   }
 
-  /** What the entry replaced, or 0. */
+  /** The entry that this one replaced, or 0. */
   previousOf(ref: number): number {
     return this.#arena.wordsOf(ref).getUint32(offsetOf(ref), true);
   }

@@ -1,6 +1,6 @@
 /**
  * An open-addressing table of (hash, ref) pairs in one typed array: linear probing, at most 5/8 full, entries removed by
- * shifting back (Knuth 6.4 R), so that no grave marks are left. What a ref stands for is the caller's business.
+ * shifting back (Knuth 6.4 R), so that no tombstones are left. The caller gives refs their meaning.
  */
 const FIRST_CAPACITY = 16;
 const MAX_FILL = 0.625;
@@ -10,7 +10,7 @@ const SPARE_CAPACITY = 256;
 /** Those of one memtable. */
 const MAX_SPARES = 64;
 
-/** What every table looks into until it has its first pair: an engine opens with hundreds. Nothing is ever written here. */
+/** The array of every empty table: an engine opens with hundreds. Nothing is ever written here. */
 const NOTHING = new Uint32Array(2);
 
 /** Of a table with one pair. */

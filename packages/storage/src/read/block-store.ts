@@ -4,7 +4,7 @@
  * Either way one turn reads and unpacks so much and no more. Where reads are fast, what is left comes in the turns that
  * follow (`readSoon`), which is several times cheaper than a hop to the pool and back; on the pool so many are under way.
  *
- * What a load brought is held until its reader has used it (`hold`, `letGo`): so a load makes progress even when the
+ * A loaded block is held until its reader has used it (`hold`, `letGo`): so a load makes progress even when the
  * cache has no room for what it needs.
  */
 import { DamageError } from '@torc/base/errors';
@@ -65,11 +65,11 @@ export class BlockStore implements BlockSource {
   #inTurn = false;
   #turnMs = 0;
   #turnBlocks = 0;
-  /** Who waits for a turn with room for reads: one for each load at most. */
+  /** Readers that wait for a turn with room for reads: one for each load at most. */
   #readers: SoonReader[] = [];
   readonly #serve = (): void => this.#serveReaders();
   #onThePool = 0;
-  /** Who waits for another read on the pool to end. */
+  /** Reads that wait for another read on the pool to end. */
   readonly #poolWaits: (() => void)[] = [];
   #diskReads = 0;
   #diskBytes = 0;
@@ -163,7 +163,7 @@ export class BlockStore implements BlockSource {
     }
   }
 
-  /** As `loadNow`, for whoever needs the block beyond the turn. */
+  /** As `loadNow`, for a caller that needs the block beyond the turn. */
   loadToHold({ owner, handle }: BlockWant): Uint8Array {
     const began = this.#ports.clock.monotonicMs();
     try {
@@ -196,7 +196,7 @@ export class BlockStore implements BlockSource {
   }
 
   async #readOnThePool(owner: BlockOwner, handle: BlockHandle): Promise<Uint8Array> {
-    // Who is woken takes the place of the read that ended.
+    // A read that is woken takes the place of the read that ended.
     if (this.#onThePool < MOST_ON_THE_POOL) this.#onThePool += 1;
     else await new Promise<void>((resolve) => this.#poolWaits.push(resolve));
     try {
@@ -229,7 +229,7 @@ export class BlockStore implements BlockSource {
     if (held.holders === 0) this.#held.delete(name);
   }
 
-  /** As `letGo`, at the end of the turn: until then they are in reach of whoever waited for them. */
+  /** As `letGo`, at the end of the turn: until then they are in reach of the reads that waited for them. */
   letGoLater(wants: readonly BlockWant[]): void {
     for (const want of wants) this.#leaving.push(want);
     if (wants.length > 0) this.#watchTurn();

@@ -14,7 +14,7 @@ import { ENTRY_PART, ENTRY_WHOLE } from '../commit-log/entry.ts';
 const NO_BYTES = new Uint8Array(0);
 const FIRST_BUFFER_BYTES = 1024;
 
-/** Whoever reads knows keys and bytes here, not files: the caller who knows the file says which. */
+/** Stands for the path in errors, since a fold does not know the file. */
 const STORED_RECORD = 'a stored record';
 
 export class RecordFold {
@@ -23,7 +23,7 @@ export class RecordFold {
   #bytes: Uint8Array = NO_BYTES;
   #start = 0;
   #end = 0;
-  /** What several entries come to; `undefined` while there is one. */
+  /** The merge of several entries; `undefined` while there is one. */
   #merged: TorcRecord | undefined;
   #isEncoded = false;
   #buffer: Uint8Array = NO_BYTES;

@@ -39,7 +39,7 @@ export const NEEDS_DISK = 2;
 
 export type LookupCode = typeof ABSENT | typeof FOUND | typeof NEEDS_DISK;
 
-/** What a lookup looks into. */
+/** The places that a lookup searches. */
 export interface LookupParts {
   readonly memtables: MemtableSet;
   readonly shelf: TableShelf;
@@ -157,8 +157,8 @@ export class Lookup {
   }
 
   /**
-   * Takes the key's record from the memtable that was flushed last: whether it had one that counts. A part is merged in the tables. What
-   * is deleted, or will expire, a compaction may have forgotten since: the tables know.
+   * Takes the key's record from the memtable that was flushed last: whether it had one that counts. A part is left to
+   * the tables, and so is a deleted or expiring record, which a compaction may have forgotten since.
    */
   #addKept(kept: Memtable, key: EngineKey): boolean {
     const ref = kept.find(key);
@@ -266,7 +266,7 @@ export class Lookup {
   }
 }
 
-/** Tells the trace of every block that a read found in memory; those it lacked are told by whoever loads them. */
+/** Traces the blocks that a read finds in memory. The reader traces those that it loads. */
 class TracingSource implements BlockSource {
   trace: ReadTrace | undefined;
   readonly #blocks: BlockSource;

@@ -83,7 +83,7 @@ export class Reader {
    */
   async load(keys: readonly EngineKey[], view: RecordView, ahead?: () => readonly EngineKey[]): Promise<void> {
     const { dropping } = this.#parts;
-    // What is loaded stays as it is for the turn, and while keys are being forgotten turns pass: that is waited for first.
+    // Loaded blocks last one turn and forgetting keys takes several, so that is waited for first.
     do {
       await dropping.settle(keys);
       await this.#load(keys, view, ahead);
@@ -95,7 +95,7 @@ export class Reader {
     const held: BlockWant[] = [];
     try {
       const more = ahead === undefined || blocks.readsInTurn ? [] : ahead();
-      // What is held beyond a turn must be in memory of its own.
+      // A block held beyond a turn must be in memory of its own.
       const own = keys.length + more.length > 1;
       for (let at = 0; at < keys.length; at += TOGETHER) {
         const some = keys.slice(at, at + TOGETHER).map((key) => this.#loadKey(key, view, held, own));
@@ -113,7 +113,7 @@ export class Reader {
     if (!(await this.#loadInTurn(key, view, held, own))) await this.#loadOnThePool(key, view, held);
   }
 
-  /** Nobody has asked for it yet: who does will meet what is wrong with it. */
+  /** Errors of a prefetch are dropped: the real read meets them again. */
   async #loadHint(key: EngineKey, view: RecordView, held: BlockWant[]): Promise<void> {
     try {
       await this.#loadOnThePool(key, view, held);

@@ -1,5 +1,5 @@
 /**
- * What a look for a key found: one reusable object per caller, aimed at bytes that stay as they are until the engine is
+ * The result of a lookup: one reusable object per caller, aimed at bytes that stay as they are until the engine is
  * called again.
  */
 const NO_BYTES = new Uint8Array(0);

@@ -1,5 +1,5 @@
 /**
- * Snapshots: the directory as it was at one batch, for as long as one is open. What it sees is durable. It keeps the
+ * Snapshots: the directory as it was at one batch, for as long as one is open. It sees only durable data. It keeps the
  * tables and memtables that it reads from going away, and holds no lock.
  */
 import { assert } from '@torc/base/assert';

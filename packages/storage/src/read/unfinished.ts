@@ -1,5 +1,5 @@
 /**
- * What call a cursor over other cursors is in the middle of, because one of those answered `NEEDS_DISK`.
+ * The call that a cursor over other cursors is in the middle of, because one of those answered `NEEDS_DISK`.
  *
  * After such an answer comes the same call, which goes on where it stood, or a seek, which gives it up. A step in the
  * middle of a seek would start from a place that is half left already: it is refused as a bug.

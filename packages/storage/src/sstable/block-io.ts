@@ -2,7 +2,7 @@
  * Blocks from the file: exactly the stored bytes are read, checked, decompressed. Whatever is wrong with them, a short read
  * included, is a `DamageError` with the block's offset. Errors of the disk itself pass through.
  *
- * What comes out is an array that nobody else writes to; of a block that is stored as it is, the bytes that were read.
+ * The result is an array that nobody else writes to; of a block that is stored as it is, the bytes that were read.
  */
 import { CompressorError, DamageError } from '@torc/base/errors';
 import type { Codec, Compressor } from '@torc/base/ports/compressor';

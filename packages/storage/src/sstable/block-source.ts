@@ -1,6 +1,6 @@
 /**
  * Where blocks come from. A reader asks only for what is in memory (`peek`); what is not there it names as a want, and
- * whoever drives it loads that, now or later, and calls again. So one read path serves both the turn and the pool.
+ * its caller loads that, now or later, and calls again. So one read path serves both the turn and the pool.
  */
 
 /** A block's place in its file: its stored bytes, trailer included. */
@@ -9,7 +9,7 @@ export interface BlockHandle {
   readonly storedBytes: number;
 }
 
-/** What a block belongs to, as the cache and the loader see it. */
+/** A block's table, as the cache and the loader see it. */
 export interface BlockOwner {
   /** The table's number: unique in a directory, never reused. */
   readonly number: number;

@@ -20,7 +20,7 @@ export class DataBlockBuilder {
   #end = 0;
   #restarts: number[] = [];
 
-  /** What the block would hold if it were finished now. */
+  /** The block's size if it were finished now. */
   get rawBytes(): number {
     return this.#end + 4 * this.#restarts.length + 4;
   }

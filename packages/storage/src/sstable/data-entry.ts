@@ -8,7 +8,7 @@
  */
 import { ENTRY_PART, ENTRY_WHOLE } from '../commit-log/entry.ts';
 
-/** What an entry has beside key and record, at most. */
+/** The bytes of an entry beside key and record, at most. */
 export const ENTRY_OVERHEAD_BYTES = 15;
 const MAX_VARINT_BYTES = 5;
 

@@ -11,7 +11,7 @@ import { compareBytes, copyBytes, readU32, readU53, writeU32, writeU53 } from '@
 import type { BlockHandle } from './block-source.ts';
 
 const HANDLE_BYTES = 12;
-/** What stands before the separator. */
+/** The bytes before the separator. */
 export const INDEX_ENTRY_BYTES: number = HANDLE_BYTES;
 export const TOP_ENTRY_BYTES: number = 2 * HANDLE_BYTES;
 /** Where in a top index's entry the handle of the index stands; that of the filter is at 0. */

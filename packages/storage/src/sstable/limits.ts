@@ -1,10 +1,10 @@
-/** What a table may hold. Readers refuse anything beyond it before they allocate. */
+/** The limits of a table. Readers refuse anything beyond them before they allocate. */
 import { KEY_PREFIX_BYTES } from '../key.ts';
 
 /** An engine's key: 64 KiB and its prefix. */
 export const MAX_KEY_BYTES: number = 64 * 1024 + KEY_PREFIX_BYTES;
 export const MAX_RECORD_BYTES: number = 32 * 1024 * 1024;
-/** What `TableSettings.blockBytes` may be. */
+/** The largest `TableSettings.blockBytes`. */
 export const MAX_BLOCK_SETTING_BYTES: number = 4 * 1024 * 1024;
 /** Any block before compression: a data block that is nearly closed and then takes the largest entry fits in it. */
 export const MAX_RAW_BLOCK_BYTES: number = 64 * 1024 * 1024;

@@ -2,7 +2,7 @@
  * The large buffers of those who read and write whole tables, used again from table to table. Left to the garbage
  * collector they would pile up: it looks at its own heap, and they lie outside.
  *
- * Whoever takes a piece gives it back once, and touches it no more. One that is not given back is only memory.
+ * A piece is given back once and not touched afterwards. One that is never given back is collected.
  */
 import { assert } from '@torc/base/assert';
 
@@ -11,7 +11,7 @@ export const PIECE_BYTES: number = 512 * 1024;
 /** Spare pieces; a compaction of so many runs makes none anew. */
 const KEEP_PIECES = 8;
 
-/** What an idle worker keeps at most. */
+/** The most that an idle worker keeps. */
 export const KEPT_PIECES_BYTES: number = KEEP_PIECES * PIECE_BYTES;
 
 export class PieceMemory {

@@ -3,8 +3,8 @@
  *
  * The block it is at is its own: one that was provided, or a copy of one that was in memory, which may go after the turn.
  * A move to another block is made in a second block cursor, and the two change places when it has succeeded: so a call that
- * needs the disk has moved nothing. What is provided is held until the call that needed it succeeds: so such a call gets
- * further each time, even when the source never has anything.
+ * needs the disk has moved nothing. A provided block is held until the call that needed it succeeds: so such a call
+ * gets further each time, even when the source never has anything.
  */
 import { assert } from '@torc/base/assert';
 import { DamageError } from '@torc/base/errors';

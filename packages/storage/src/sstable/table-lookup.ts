@@ -8,7 +8,7 @@ export { NEEDS_DISK } from '../cursor.ts';
 
 export type FindCode = 0 | 1 | 2;
 
-/** What the filter said: not asked (there is none, or the key is outside of the table), absent, maybe. */
+/** The filter's answer: not asked (there is none, or the key is outside of the table), absent, maybe. */
 export type FilterVerdict = 'none' | 'absent' | 'maybe';
 
 const NO_BYTES = new Uint8Array(0);

@@ -1,4 +1,4 @@
-/** What is known of a table without reading it: stands in its footer and in the manifest. */
+/** A table's metadata, which stands in its footer and in the manifest. */
 export interface TableMeta {
   /** Unique in a directory, never reused. The file is `tableName(number)`. */
   readonly number: number;

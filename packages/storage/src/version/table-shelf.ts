@@ -1,7 +1,7 @@
 /**
  * The open tables of a directory, and the version that is current.
  *
- * Who reads over several turns (a cursor, a snapshot, a load) pins the version it reads. A table's file is closed, and
+ * A reader that spans turns (a cursor, a snapshot, a load) pins the version it reads. A table's file is closed, and
  * removed when the manifest does not name it any more, when the last version that holds it is let go.
  */
 import { assert } from '@torc/base/assert';

@@ -1,8 +1,8 @@
 /**
  * A version: which tables live, as runs, newest first. Never changed: a flush or a compaction makes another one.
  *
- * A run is a list of tables that do not overlap, in key order; all tables of one rank. What is above a table (a higher
- * rank) is newer.
+ * A run is a list of tables that do not overlap, in key order; all tables of one rank. Everything above a table (a
+ * higher rank) is newer.
  */
 import { compareBytes } from '@torc/base/bytes';
 import { compareKeys, type KeyRange } from '../key.ts';

@@ -1,4 +1,4 @@
-/** Who takes part in the engine bench, and how each is opened. Only what is opened is loaded. */
+/** The stores of the engine bench, and how each is opened. Only what is opened is loaded. */
 import type { BenchStore, OpenOptions } from '../store.ts';
 
 export const storeNames = ['torc', 'classic-level', 'lmdb', 'better-sqlite3'] as const;

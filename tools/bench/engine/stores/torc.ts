@@ -105,7 +105,7 @@ class TorcStore implements BenchStore {
   readonly #value: Uint8Array;
   readonly #next = new NextVersion();
   readonly #view = new ReadView();
-  /** What `#getOne` and `#writeOne` are about: no closure is made for an operation. */
+  /** The argument of `#getOne` and `#writeOne`: no closure is made for an operation. */
   #number = 0;
   readonly #getOne = (): void => this.#check(this.#number);
   readonly #writeOne = (): void => this.#write(this.#number);

@@ -119,7 +119,7 @@ export class Inode {
     return fresh;
   }
 
-  /** What stood behind the new end is zeros when the file grows again. */
+  /** Bytes behind the new end are zeros when the file grows again. */
   #cut(sizeBytes: number): void {
     const whole = Math.ceil(sizeBytes / PAGE_BYTES);
     const gone = this.#pages.splice(whole).filter((page) => page !== undefined).length;
