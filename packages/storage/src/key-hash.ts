@@ -5,13 +5,14 @@
 import { halfSipHash13 } from '@torc/base/hash';
 import { bucketAt, KEY_PREFIX_BYTES } from './key.ts';
 
-export interface HashSecret {
+/** The directory's secret. */
+export interface HashKeys {
   readonly hashKey0: number;
   readonly hashKey1: number;
 }
 
 /** Of an engine's key as it is stored, with its prefix. */
-export function storedKeyHash(key: Uint8Array, start: number, end: number, secret: HashSecret): number {
+export function storedKeyHash(key: Uint8Array, start: number, end: number, secret: HashKeys): number {
   return keyHash(bucketAt(key, start), key, start + KEY_PREFIX_BYTES, end, secret.hashKey0, secret.hashKey1);
 }
 

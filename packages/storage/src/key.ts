@@ -49,7 +49,7 @@ const NO_BYTES = new Uint8Array(0);
 
 /** Bucket and position as one number, in the order of the keys. */
 export function prefixNumber(bytes: Uint8Array, at: number): number {
-  return (bucketAt(bytes, at)) * 2 ** 32 + readU32BigEndian(bytes, at + 2);
+  return bucketAt(bytes, at) * 2 ** 32 + readU32BigEndian(bytes, at + 2);
 }
 
 export function bucketAt(key: Uint8Array, at: number): number {

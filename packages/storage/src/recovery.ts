@@ -14,7 +14,7 @@ import { checkpointName, checkpointNumbers, logName, logNumbers, TEMPORARY_SUFFI
 import { LogRecovery } from './commit-log/recovery.ts';
 import { DamagePolicy, type Gap } from './commit-log/salvage.ts';
 import { readCheckpoint } from './legacy/checkpoint-reader.ts';
-import { EngineKey, KEY_PREFIX_BYTES } from './key.ts';
+import { bucketAt, EngineKey, KEY_PREFIX_BYTES } from './key.ts';
 import { Manifest } from './manifest/manifest.ts';
 import { whatLacksManifest } from './manifest/missing-manifest.ts';
 import { recoverManifest } from './manifest/manifest-recovery.ts';
@@ -182,9 +182,8 @@ class MemtableSink implements EntrySink {
     recordEnd: number,
   ): void {
     if (recordStart - keyStart < KEY_PREFIX_BYTES) throw new DamageError('entry', keyStart, 'a key has no prefix');
-    const bucket = ((bytes[keyStart] as number) << 8) | (bytes[keyStart + 1] as number);
-    const key = this.#key.aim(bucket, bytes, keyStart + KEY_PREFIX_BYTES, recordStart);
-    this.#counts?.count(bucket, change, 0);
+    const key = this.#key.aim(bucketAt(bytes, keyStart), bytes, keyStart + KEY_PREFIX_BYTES, recordStart);
+    this.#counts?.count(key.bucket, change, 0);
     const found = this.memtable.find(key);
     if (kind === ENTRY_PART && found !== 0) this.#merge(key, found, bytes, recordStart, recordEnd);
     else this.#put(kind, key, found, bytes, recordStart, recordEnd);

@@ -23,7 +23,14 @@ const REPLACED: readonly (readonly [old: RegExp, now: string])[] = [
 
 /** Quoted names and links in prose; published identifiers in code. Strings are output, and are not looked at. */
 const QUOTED = /`[^`]*`|\]\([^)]*\)|\bTorcSeatsFilling\b/g;
-const PUBLISHED = new Set(['seats', 'firstSeats', 'fillingSeats', 'homes', 'torc_ring_seats', 'torc_ring_filling_seats']);
+const PUBLISHED = new Set([
+  'seats',
+  'firstSeats',
+  'fillingSeats',
+  'homes',
+  'torc_ring_seats',
+  'torc_ring_filling_seats',
+]);
 const CALLBACK = /^#?(?:tells|hears)$/;
 
 /** These explain the old words. */

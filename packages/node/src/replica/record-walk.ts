@@ -1,5 +1,5 @@
 /** A walk over the records of a snapshot: what scans, transfers and checks are made of. */
-import { compareBytes, readU32BigEndian } from '@torc/base/bytes';
+import { compareBytes } from '@torc/base/bytes';
 import { CodecError, DamageError } from '@torc/base/errors';
 import { decodeRecord } from '@torc/base/record/codec';
 import type { TorcRecord } from '@torc/base/record/record';
@@ -86,13 +86,7 @@ export class RecordWalk {
   #arrive(code: CursorCode): boolean {
     if (code !== AT_ENTRY) return false;
     const { keyBytes, keyStart, keyEnd } = this.cursor;
-    const { key } = this;
-    key.bucket = ((keyBytes[keyStart] as number) << 8) | (keyBytes[keyStart + 1] as number);
-    key.position = readU32BigEndian(keyBytes, keyStart + 2);
-    key.bytes = keyBytes;
-    key.start = keyStart + KEY_PREFIX_BYTES;
-    key.end = keyEnd;
-    key.hash = -1;
+    this.key.aimAt(keyBytes, keyStart, keyEnd);
     return true;
   }
 }

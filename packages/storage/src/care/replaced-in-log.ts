@@ -11,7 +11,7 @@ import type { FilePorts } from '../commit-log/log-file.ts';
 import type { LogEnd } from '../commit-log/log-ports.ts';
 import { coverOf, LogReader, walkFrames } from '../commit-log/log-reader.ts';
 import { logName } from '../commit-log/names.ts';
-import { EngineKey, KEY_PREFIX_BYTES } from '../key.ts';
+import { bucketAt, EngineKey, KEY_PREFIX_BYTES } from '../key.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 
 /** Where the active memtable stands in the log. */
@@ -108,8 +108,7 @@ class ReplacedSink implements EntrySink {
   record(kind: number, _change: number, bytes: Uint8Array, keyStart: number, start: number, end: number): void {
     if (this.#positions[positionLow(bytes, keyStart)] === 0) return;
     const memtable = this.#memtable;
-    const bucket = ((bytes[keyStart] as number) << 8) | (bytes[keyStart + 1] as number);
-    const ref = memtable.find(this.#key.aim(bucket, bytes, keyStart + KEY_PREFIX_BYTES, start));
+    const ref = memtable.find(this.#key.aim(bucketAt(bytes, keyStart), bytes, keyStart + KEY_PREFIX_BYTES, start));
     if (ref === 0 || !this.#missing.has(ref)) return;
     const fits = kind === ENTRY_WHOLE && end - start === memtable.recordBytes(ref);
     if (fits) copyBytes(bytes, start, end, memtable.bytesOf(ref), memtable.recordAt(ref));

@@ -8,7 +8,7 @@ import { filterIsSound, filterMayContain, FILTER_TRAILER_BYTES } from '../filter
 import { KEY_PREFIX_BYTES } from '../key.ts';
 import { readBlockNow } from '../sstable/block-io.ts';
 import type { TableBlock } from '../sstable/table-blocks.ts';
-import { hashOf, type HashKeys } from './table-check.ts';
+import { type HashKeys, storedKeyHash } from '../key-hash.ts';
 import type { Table } from '../sstable/table.ts';
 import type { InspectPorts } from './inspect-ports.ts';
 
@@ -76,7 +76,7 @@ function countPassed(
   for (let i = 0; i < questions; i += 1) {
     for (let at = KEY_PREFIX_BYTES; at < key.length; at += 1) key[at] = random.below(256);
     const filter = filters[i % filters.length] as Uint8Array;
-    if (filterMayContain(filter, 0, filter.length, hashOf(key, key.length, hashKeys))) passed += 1;
+    if (filterMayContain(filter, 0, filter.length, storedKeyHash(key, 0, key.length, hashKeys))) passed += 1;
   }
   return passed;
 }

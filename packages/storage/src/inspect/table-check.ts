@@ -9,13 +9,13 @@ import { compareBytes, wordsOf } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import { filterIsSound, filterMayContain } from '../filter/bloom.ts';
-import { KEY_PREFIX_BYTES, type KeyRange } from '../key.ts';
-import { storedKeyHash } from '../key-hash.ts';
+import type { KeyRange } from '../key.ts';
+import { type HashKeys, storedKeyHash } from '../key-hash.ts';
 import { readBlockNow } from '../sstable/block-io.ts';
 import { rangeOfTable, tableBlocks, type TableBlock } from '../sstable/table-blocks.ts';
 import { addFacts, noFacts, type TableFacts } from '../sstable/table-facts.ts';
 import { BLOCK_DATA, BLOCK_FILTER, TABLE_HEADER_BYTES } from '../sstable/table-format.ts';
-import type { TableMeta, TableSettings } from '../sstable/table-meta.ts';
+import type { TableMeta } from '../sstable/table-meta.ts';
 import type { Table } from '../sstable/table.ts';
 import { faultText } from './files.ts';
 import { decodeOrSay } from './shown-entry.ts';
@@ -27,8 +27,6 @@ export interface DamagedBlock {
   readonly detail: string;
   readonly range: KeyRange;
 }
-
-export type HashKeys = Pick<TableSettings, 'hashKey0' | 'hashKey1'>;
 
 export class TableCheck {
   readonly damaged: DamagedBlock[] = [];
@@ -162,12 +160,6 @@ const BLOCK_NAMES = ['', 'a block of data', 'a filter', 'an index', 'the top ind
 /** Which block it is, what is wrong with it, and the keys that it may have held. */
 export function describeDamage({ offset, type, range }: TableBlock, error: DamageError | DiskError): DamagedBlock {
   return { offset, detail: `${BLOCK_NAMES[type] as string}: ${faultText(error)}`, range };
-}
-
-/** The hash of an engine's key. */
-export function hashOf(key: Uint8Array, keyEnd: number, { hashKey0, hashKey1 }: HashKeys): number {
-  const bucket = ((key[0] as number) << 8) | (key[1] as number);
-  return keyHash(bucket, key, KEY_PREFIX_BYTES, keyEnd, hashKey0, hashKey1);
 }
 
 function isIn({ from, to }: KeyRange, key: Uint8Array, end: number): boolean {

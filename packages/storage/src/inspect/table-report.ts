@@ -11,7 +11,8 @@ import { reportFilters, type FilterReport } from './filter-report.ts';
 import type { InspectOptions, InspectPorts } from './inspect-ports.ts';
 import { showEntry, type ShownEntry } from './shown-entry.ts';
 import { StrictBlock } from './strict-block.ts';
-import { type DamagedBlock, describeDamage, type HashKeys } from './table-check.ts';
+import { type DamagedBlock, describeDamage } from './table-check.ts';
+import type { HashKeys } from '../key-hash.ts';
 
 export interface CodecShare {
   readonly codec: number;

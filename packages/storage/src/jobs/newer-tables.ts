@@ -6,7 +6,7 @@ import { compareBytes } from '@torc/base/bytes';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
 import { ENTRY_WHOLE } from '../commit-log/entry.ts';
-import { type HashSecret, storedKeyHash } from '../key-hash.ts';
+import { type HashKeys, storedKeyHash } from '../key-hash.ts';
 import { readBlockNow, type TypedHandle } from '../sstable/block-io.ts';
 import type { BlockOwner, BlockSource } from '../sstable/block-source.ts';
 import { tableName } from '../sstable/names.ts';
@@ -20,15 +20,11 @@ type Ports = { readonly disk: Disk; readonly compressor: Compressor };
 
 export class NewerTables {
   readonly #runs: readonly NewerRun[];
-  readonly #secret: HashSecret;
+  readonly #secret: HashKeys;
   readonly #lookup = new TableLookup();
 
   /** `runs` newest first. */
-  constructor(
-    ports: Ports,
-    runs: readonly { readonly tables: readonly InputTable[] }[],
-    secret: HashSecret,
-  ) {
+  constructor(ports: Ports, runs: readonly { readonly tables: readonly InputTable[] }[], secret: HashKeys) {
     this.#runs = runs.map(({ tables }) => new NewerRun(ports, tables));
     this.#secret = secret;
   }

@@ -7,7 +7,7 @@
 import { InvariantError } from '@torc/base/assert';
 import type { CleanEnd } from '../commit-log/clean-end.ts';
 import { compareKeys, type KeyRange } from '../key.ts';
-import type { HashKeys } from './edit-codec.ts';
+import type { HashKeys } from '../key-hash.ts';
 import type { ManifestContents, PlacedTable, VersionEdit } from './edit.ts';
 
 const NO_PAIRS: ReadonlyMap<number, number> = new Map();

@@ -6,6 +6,7 @@
  * on without an item that a later release wrote would be to guess which tables live.
  */
 import { ByteReader } from '@torc/base/byte-reader';
+import type { HashKeys } from '../key-hash.ts';
 import type { ByteWriter } from '@torc/base/byte-writer';
 import { CodecError } from '@torc/base/errors';
 import type { KeyRange } from '../key.ts';
@@ -21,12 +22,6 @@ export const TAG_STATE = 5;
 export const TAG_COUNTS = 6;
 export const TAG_COUNT_CHANGES = 7;
 export const TAG_NEXT_TABLE = 8;
-
-/** The directory's secret: two i32. */
-export interface HashKeys {
-  readonly hashKey0: number;
-  readonly hashKey1: number;
-}
 
 /** The content of one frame. The secret stands in the first frame of a file and in no other. */
 export interface DecodedEdit {

@@ -11,7 +11,8 @@ import type { FilePorts } from '../commit-log/log-file.ts';
 import { manifestName, manifestNumbers } from '../commit-log/names.ts';
 import type { DamagePolicy, Gap } from '../commit-log/salvage.ts';
 import { applyEdit, emptyContents, fittingEdit } from './contents.ts';
-import type { DecodedEdit, HashKeys } from './edit-codec.ts';
+import type { HashKeys } from '../key-hash.ts';
+import type { DecodedEdit } from './edit-codec.ts';
 import type { ManifestContents } from './edit.ts';
 import { ManifestScan, type FramePlace } from './manifest-scan.ts';
 

@@ -8,6 +8,7 @@
 import { assert } from '@torc/base/assert';
 import { compareBytes } from '@torc/base/bytes';
 import { AT_END, AT_ENTRY, type BlockWant, type Cursor, type CursorCode } from '../cursor.ts';
+import { bucketAt } from '../key.ts';
 import { MEMTABLE_PARTS, type Memtable } from './memtable.ts';
 
 const NO_BYTES = new Uint8Array(0);
@@ -138,9 +139,7 @@ export class MemtableCursor implements Cursor {
     while (low < high) {
       const middle = (low + high) >>> 1;
       const ref = this.#refs[middle] as number;
-      const bytes = this.#memtable.bytesOf(ref);
-      const at = this.#memtable.keyAt(ref);
-      if ((((bytes[at] as number) << 8) | (bytes[at + 1] as number)) < bucket) low = middle + 1;
+      if (bucketAt(this.#memtable.bytesOf(ref), this.#memtable.keyAt(ref)) < bucket) low = middle + 1;
       else high = middle;
     }
     return low;
