@@ -8,7 +8,7 @@ import { getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert } from '@torc/base/assert';
 import { describeFailure, type Job } from '@torc/base/ports/executor';
-import { type JobReply, type JobRequest, type WorkerSettings } from './executor-messages.ts';
+import type { JobReply, JobRequest, WorkerSettings } from './executor-messages.ts';
 
 interface JobModule {
   createJobs(settings: unknown): Readonly<Record<string, Job>> | Promise<Readonly<Record<string, Job>>>;

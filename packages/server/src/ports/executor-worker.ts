@@ -15,7 +15,7 @@ import { Worker } from 'node:worker_threads';
 import { assert } from '@torc/base/assert';
 import { ExecutorError } from '@torc/base/errors';
 import { type Executor, rebuildFailure } from '@torc/base/ports/executor';
-import { type JobReply, type JobRequest, type WorkerSettings } from './executor-messages.ts';
+import type { JobReply, JobRequest, WorkerSettings } from './executor-messages.ts';
 
 /** The URL of a module in the folder of `importer`, a file URL too, with its extension: `.ts` in sources, `.js` built. */
 export function moduleBeside(importer: string, name: string): string {

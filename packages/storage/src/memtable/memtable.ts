@@ -25,7 +25,6 @@ import { DEAD_BIT, ENTRY_HEAD_BYTES, entryHasKey, entryKind, KEY_LENGTH_MASK, PA
 import { RefTable } from './ref-table.ts';
 import { ENTRY_PART, ENTRY_WHOLE } from '../commit-log/entry.ts';
 import type { PendingBatches } from '../commit-log/pending-batches.ts';
-import type { RecordView } from '../read/record-view.ts';
 
 const TABLE_BITS = 6;
 const PART_BITS = 8;
@@ -40,6 +39,9 @@ export const MEMTABLE_PARTS: number = 1 << PART_BITS;
 const HASHES = new Int32Array(FETCH_KEYS);
 const TABLES = new Uint8Array(FETCH_KEYS);
 const REFS = new Int32Array(FETCH_KEYS);
+
+/** The fields of a `RecordView` that an entry fills. */
+type EntryView = { bytes: Uint8Array; start: number; end: number; ref: number; pendingBatch: number };
 
 export class Memtable implements Undoable {
   /** Whether what is written over is saved. Where it is not, the log must have it since this memtable began. */
@@ -143,7 +145,7 @@ export class Memtable implements Undoable {
   }
 
   /** Aims the view at an entry's record. Returns the entry's kind. */
-  show(ref: number, view: RecordView, pending: PendingBatches): number {
+  show(ref: number, view: EntryView, pending: PendingBatches): number {
     const words = this.#arena.wordsOf(ref);
     const at = offsetOf(ref);
     const lengthAndFlags = words.getInt32(at + 8, true);
