@@ -38,12 +38,7 @@ export class RefTables {
 
   /** Where the pair stands in `tableOf(hash)`, or -1. */
   placeOf(hash: number, ref: number): number {
-    const table = this.tableOf(hash);
-    for (let at = table.first(hash); ; at = table.next(at)) {
-      const found = table.refAt(at);
-      if (found === ref) return at;
-      if (found === 0) return -1;
-    }
+    return this.tableOf(hash).placeOf(hash, ref);
   }
 
   clear(): void {

@@ -230,7 +230,7 @@ export class Memtable implements Undoable {
       this.#noteBucket(key.bucket);
       return;
     }
-    table.replace(this.#placeOf(table, found, this.#hash(key)), ref);
+    table.replace(table.placeOf(this.#hash(key), found), ref);
     this.#markDead(found, true);
   }
 
@@ -373,13 +373,6 @@ export class Memtable implements Undoable {
       if (ref === 0) return -1;
       if ((table.hashAt(at) | 0) === hash && this.#holds(ref, key)) return at;
     }
-  }
-
-  /** The place of a ref that is known to be there: no key is compared. */
-  #placeOf(table: RefTable, ref: number, hash: number): number {
-    let at = table.first(hash);
-    while (table.refAt(at) !== ref) at = table.next(at);
-    return at;
   }
 
   #holds(ref: number, key: EngineKey): boolean {

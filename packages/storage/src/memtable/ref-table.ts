@@ -66,6 +66,12 @@ export class RefTable {
     return this.refAt(at);
   }
 
+  /** Where a pair stands, or -1. */
+  placeOf(hash: number, ref: number): number {
+    for (let at = this.first(hash); this.refAt(at) !== 0; at = this.next(at)) if (this.refAt(at) === ref) return at;
+    return -1;
+  }
+
   refAt(at: number): number {
     return this.#pairs[at * 2 + 1] as number;
   }
