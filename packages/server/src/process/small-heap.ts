@@ -18,7 +18,7 @@ const OLD_GROWTH_PERCENT = 30;
 export function keepHeapSmall(): void {
   setFlagsFromString('--semi-space-growth-factor=1');
   // So little is collected at once that helper threads only add a wait for them, a long one on a busy machine.
-  for (const phase of ['scavenge', 'marking', 'compaction', 'pointer-update'])
-    setFlagsFromString(`--no-parallel-${phase}`);
+  // Not marking: the runtime aborts when that is switched after its start.
+  for (const phase of ['scavenge', 'compaction', 'pointer-update']) setFlagsFromString(`--no-parallel-${phase}`);
   setFlagsFromString(`--heap-growing-percent=${OLD_GROWTH_PERCENT}`);
 }
