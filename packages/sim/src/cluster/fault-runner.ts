@@ -62,6 +62,7 @@ export class FaultRunner {
     const { members } = this.#world;
     const holding = [...this.#ends.values()];
     if (sinceMs < this.#steadyFromMs || holding.some(({ kind }) => !CLEAN.has(kind))) return undefined;
+    if (sinceMs < this.#world.network.slowedUntilMs) return undefined;
     const isShaky = ({ disk, member }: SimMember): boolean =>
       disk.crashed !== undefined || (member !== undefined && !isWhole(member));
     if (members.some(isShaky)) return undefined;

@@ -199,6 +199,11 @@ export class SimNetwork {
     return end;
   }
 
+  /** A slow link outlasts its healing: a packet that it has delayed holds up its connection, at worst for minutes. */
+  get slowedUntilMs(): number {
+    return Math.max(...[...this.#allPaths()].map((path) => path.slowedUntilMs));
+  }
+
   /** Lays `effect` on the paths between two sides until it is healed. The path within a host is never impaired. */
   #impair<T>(
     what: string,

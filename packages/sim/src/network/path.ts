@@ -65,6 +65,8 @@ export class Path {
   readonly to: Host;
   readonly cuts: Set<Cut> = new Set();
   readonly slowed: Set<Slowness> = new Set();
+  /** When the last flight lands that left while the path was slowed. */
+  slowedUntilMs = 0;
   readonly #world: PathWorld;
   readonly #latency: Latency;
   readonly #waiting: Set<Sender> = new Set();
@@ -105,6 +107,7 @@ export class Path {
   fly(flight: Flight, delayMs: number = 0): number {
     const { scheduler } = this.#world;
     const landsAtMs = scheduler.nowMs() + this.latencyMs() + delayMs;
+    if (this.slowed.size > 0) this.slowedUntilMs = Math.max(this.slowedUntilMs, landsAtMs);
     scheduler.at(landsAtMs, () => this.#land(flight));
     return landsAtMs;
   }
