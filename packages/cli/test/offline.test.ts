@@ -58,7 +58,7 @@ describe('torc inspect and torc fsck', { timeout: 600_000 }, () => {
       inspect.stdout,
       /^ {2}0 +1 .*10\.\d +\d\.\d\d % \(theory 0\.8\d %\).*LZ4.*0:"\{user\}:00000".*sound$/m,
     );
-    assert.match(inspect.stdout, /^ +1 +64 B +none .*whole, not closed$/m);
+    assert.match(inspect.stdout, /^ +1 +4\.0 KiB +none .* 64 +64 +whole, not closed$/m);
     assert.match(fsck.stdout, /2 tables, \d+ blocks, 1,000 entries, 1 log segment, no batches/);
     assert.match(fsck.stdout, /^no errors, no warnings, 1 note$/m);
     assert.deepEqual(await pictureOf(sound), picture);
