@@ -113,3 +113,9 @@ describe('planted sins', () => {
     assert.deepEqual(stale, ['.oxlintrc.json', 'ARCHITECTURE.md']);
   });
 });
+
+it('tests may import the conformance suites, and sources may not', () => {
+  const text = "import { a } from '@torc/conformance/disk';";
+  assert.deepEqual(messages({ name: 'server', files: { 'test/a.ts': text } }), []);
+  assert.match(messages({ name: 'server', files: { 'src/a.ts': text } })[0] ?? '', /server may not import conformance/);
+});

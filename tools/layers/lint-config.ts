@@ -79,12 +79,12 @@ export function lintConfig(): Json {
       },
       {
         // The cases of a suite are async so that all are awaited alike, and take apart a bench of plain functions.
-        files: ['packages/*/test/conformance/**'],
+        files: ['packages/conformance/suites/**'],
         rules: { 'typescript/require-await': 'off', 'typescript/unbound-method': 'off' },
       },
       {
         // A simulated crash is no Error, on purpose: no `instanceof Error` may take it for a failure to handle.
-        files: ['packages/sim/src/**', 'packages/*/test/**'],
+        files: ['packages/sim/src/**', 'packages/*/test/**', 'packages/conformance/suites/**'],
         rules: { 'typescript/only-throw-error': 'off', 'typescript/prefer-promise-reject-errors': 'off' },
       },
       {

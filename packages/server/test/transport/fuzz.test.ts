@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Connection } from '@torc/base/ports/transport';
-import { noise } from '@torc/base/conformance/suite';
+import { noise } from '@torc/conformance/suite';
 import { SimRandom } from '@torc/sim/random';
 import { BYE, MESSAGE, PROBE, type FrameKind } from '@torc/wire/frame/frame';
 import { until } from '../support/until.ts';
