@@ -3,7 +3,7 @@ import { existsSync, lstatSync, readdirSync, readlinkSync, statSync } from 'node
 import { join } from 'node:path';
 import process from 'node:process';
 import { DamageError, DiskError } from '@torc/base/errors';
-import { codeOf } from '@torc/server/process/error-code';
+import { codeOf, orElse } from '@torc/server/process/error-code';
 import { FileLimitError } from '@torc/server/process/file-room';
 import { UnsafeBindError } from '@torc/server/net/loopback';
 import { JoinRefusal } from '@torc/server/join/join-answer';
@@ -76,11 +76,7 @@ function ownerCure(directory: string): string {
 
 /** Of its files: a copy that root brought back has root's files in a directory of the right user. */
 function ownersIn(directory: string): readonly number[] {
-  try {
-    return readdirSync(directory).map((name) => lstatSync(join(directory, name)).uid);
-  } catch {
-    return [];
-  }
+  return orElse([], () => readdirSync(directory).map((name) => lstatSync(join(directory, name)).uid));
 }
 
 function leadsNowhere(path: string): boolean {

@@ -38,13 +38,12 @@ export function planReplicas(topology: Topology): Plan {
   const violations: Violation[] = [];
   const classes = topology.classes.map((placed) => {
     const domains = domainsOf(topology.members, placed);
-    const grid = planClass(domains, placed);
-    const shares = grid.shares;
-    violations.push(...violationsOf(placed, grid.grid, shares));
+    const { grid, shares } = planClass(domains, placed);
+    violations.push(...violationsOf(placed, grid, shares));
     return {
       name: placed.name,
       width: domains.replicas,
-      replicas: Uint32Array.from(grid.grid.replicas, (node) => domains.nodes[node]?.actor ?? 0),
+      replicas: Uint32Array.from(grid.replicas, (node) => domains.nodes[node]?.actor ?? 0),
       shares: new Map(domains.nodes.map(({ actor }, node) => [actor, shares[node] as number])),
     };
   });

@@ -7,7 +7,7 @@ import type { Grid } from './grid.ts';
 import type { PlacementClass } from '../topology/topology.ts';
 
 /**
- * - `seats`: fewer replicas than copies wanted, for want of hosts.
+ * - `replicas`: fewer replicas than copies wanted, for want of hosts.
  * - `dc-copies`: a data centre has too few hosts for the copies it should have.
  * - `rack`, `dc`: two replicas of a partition share one.
  * - `spare-host`: no host is left beside the replicas, so nobody can stand in for one that is down.

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { editsOf, movesOf } from '../../src/placement/moves.ts';
+import { editsOf } from '../../src/placement/moves.ts';
 import { planReplicas, type ClassPlan, type Plan } from '../../src/placement/plan.ts';
 import { addMember, changeMember, doublePartitions, removeMember } from '../../src/topology/edits.ts';
 import type { PlacedClass, Topology } from '../../src/topology/topology.ts';
@@ -117,8 +117,8 @@ test('a member that replaces another takes its replicas over, and the old one ma
   ).length;
   const joined = addMember(changeMember(topology, 3, { state: 'leaving' }), { ...member('n6', 0), host: 'host-n2' });
   const next = changeMember(joined, 7, { state: 'active' });
-  const moves = movesOf(next, planReplicas(next));
+  const moves = editsOf(next, planReplicas(next)).filter((edit) => edit.kind !== 'order');
   assert.equal(moves.length, held);
-  assert.ok(moves.every(({ from, to }) => from === 3 && to === 7));
+  assert.ok(moves.every((edit) => edit.kind === 'switch' && edit.from === 3 && edit.to === 7));
   assert.ok(!removeMember(planned(next), 3).members.some(({ actor }) => actor === 3));
 });

@@ -1,6 +1,6 @@
 /** What happens to a cluster: one change of its members, and a plan carried out. */
 import type { SimRandom } from '@torc/sim/random';
-import { editsOf, movesOf } from '../../src/placement/moves.ts';
+import { editsOf } from '../../src/placement/moves.ts';
 import { planReplicas, type Plan } from '../../src/placement/plan.ts';
 import { addMember, changeMember, doublePartitions, putClass } from '../../src/topology/edits.ts';
 import { changeReplicas } from '../../src/topology/replica-edits.ts';
@@ -21,7 +21,7 @@ export function carriedOut(topology: Topology, plan: Plan): Topology {
 
 /** Replicas that somebody has to be given the data of. */
 export function movedReplicas(topology: Topology, plan: Plan): number {
-  return movesOf(topology, plan).filter(({ to }) => to !== undefined).length;
+  return editsOf(topology, plan).filter((edit) => 'to' in edit).length;
 }
 
 /** One change, decided but not planned for yet. The cluster keeps one candidate at least. */

@@ -10,7 +10,7 @@ import type { RingView } from './ring-view.ts';
 
 const WITHIN_MS = 5000;
 
-export interface ReplicaRequestsParts {
+export interface PlacementRequestsParts {
   readonly clock: Clock;
   readonly ring: RingView;
   readonly peers: Peers;
@@ -18,9 +18,9 @@ export interface ReplicaRequestsParts {
 }
 
 export class PlacementRequests {
-  readonly #parts: ReplicaRequestsParts;
+  readonly #parts: PlacementRequestsParts;
 
-  constructor(parts: ReplicaRequestsParts) {
+  constructor(parts: PlacementRequestsParts) {
     this.#parts = parts;
   }
 

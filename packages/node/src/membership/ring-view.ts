@@ -25,7 +25,6 @@ export class RingView {
   readonly actor: number;
   #topology: Topology;
   #bytes: Uint8Array | undefined;
-  #buckets: ReadonlyMap<number, Bucket>;
   readonly #listeners: ((topology: Topology) => void)[] = [];
   readonly #save: (bytes: Uint8Array) => Promise<void>;
   /** Documents are taken one after the other. */
@@ -36,7 +35,6 @@ export class RingView {
     this.actor = actor;
     this.#save = save;
     this.#topology = topology;
-    this.#buckets = bucketsOf(topology);
   }
 
   get topology(): Topology {
@@ -97,7 +95,7 @@ export class RingView {
 
   /** As `locate`, of every key of a position. */
   locateAt(db: number, position: number): KeyLocation | undefined {
-    const bucket = this.#buckets.get(db);
+    const bucket = this.#topology.buckets.find((one) => one.db === db);
     if (bucket === undefined) return undefined;
     const partition = partitionOf(position, this.#topology.partitionBits);
     const placement = classOf(this.#topology, bucket.placementClass).placements[partition];
@@ -143,12 +141,7 @@ export class RingView {
     }
     this.#topology = topology;
     this.#bytes = bytes;
-    this.#buckets = bucketsOf(topology);
     for (const listener of this.#listeners) listener(topology);
     return true;
   }
-}
-
-function bucketsOf(topology: Topology): ReadonlyMap<number, Bucket> {
-  return new Map(topology.buckets.map((bucket) => [bucket.db, bucket]));
 }

@@ -10,7 +10,7 @@
 import { readFileSync, readlinkSync, statfsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { codeOf } from '../process/error-code.ts';
+import { codeOf, orElse } from '../process/error-code.ts';
 
 export const LOCK_NAME = 'LOCK';
 
@@ -84,21 +84,14 @@ export function holderText({ beat = 0, ...holder }: Holder): string {
 /** `undefined`: a file that power loss has emptied or torn, which names nobody. */
 export function parseHolder(text: string): Holder | undefined {
   try {
-    const {
-      pid,
-      startTime,
-      bootId: boot,
-      nonce,
-      host = '',
-      pidNamespace: space = '',
-      beat,
-    } = JSON.parse(text) as Stored;
+    const stored = JSON.parse(text) as Stored;
+    const { pid, host = '', pidNamespace: space = '', beat } = stored;
     if (typeof pid !== 'number' || !Number.isInteger(pid) || pid < 1 || pid > MAX_PID) return undefined;
     return {
       pid,
-      startTime: String(startTime),
-      bootId: String(boot),
-      nonce: String(nonce),
+      startTime: String(stored.startTime),
+      bootId: String(stored.bootId),
+      nonce: String(stored.nonce),
       host: String(host),
       pidNamespace: String(space),
       beat: beat === undefined ? undefined : Number(beat),
@@ -135,12 +128,7 @@ function bootId(): string {
 }
 
 function pidNamespace(): string {
-  try {
-    return readlinkSync('/proc/self/ns/pid').replaceAll(/\D/g, '');
-  } catch (error: unknown) {
-    if (codeOf(error) === '') throw error;
-    return '';
-  }
+  return orElse('', () => readlinkSync('/proc/self/ns/pid').replaceAll(/\D/g, ''));
 }
 
 /** Magic numbers of `statfs`: ext, XFS, Btrfs, tmpfs, F2FS, ZFS, overlay. One kernel at a time has such a file system. */
@@ -149,19 +137,9 @@ const LOCAL_FILE_SYSTEMS: ReadonlySet<number> = new Set([
 ]);
 
 function isOnThisMachine(directory: string): boolean {
-  try {
-    return bootId() !== '' && LOCAL_FILE_SYSTEMS.has(statfsSync(directory).type);
-  } catch (error: unknown) {
-    if (codeOf(error) === '') throw error;
-    return false;
-  }
+  return orElse(false, () => bootId() !== '' && LOCAL_FILE_SYSTEMS.has(statfsSync(directory).type));
 }
 
 function readOrEmpty(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch (error: unknown) {
-    if (codeOf(error) === '') throw error;
-    return '';
-  }
+  return orElse('', () => readFileSync(path, 'utf8'));
 }

@@ -16,7 +16,7 @@ const SAVE_NAME = /^save-\d+$/;
 
 export class Saves {
   readonly #ports: SavePorts;
-  #running: Promise<void> | undefined;
+  #isRunning = false;
   #lastMs: number;
   #succeeded = true;
 
@@ -26,7 +26,7 @@ export class Saves {
   }
 
   get isRunning(): boolean {
-    return this.#running !== undefined;
+    return this.#isRunning;
   }
 
   /** When the last one succeeded, or this process began. */
@@ -39,19 +39,12 @@ export class Saves {
   }
 
   /** Settles when the copy is there and durable. Not while one is running. */
-  save(): Promise<void> {
-    this.#running = this.#save()
-      .then(
-        () => {
-          this.#succeeded = true;
-        },
-        (error: unknown) => {
-          this.#succeeded = false;
-          throw error;
-        },
-      )
-      .finally(() => (this.#running = undefined));
-    return this.#running;
+  async save(): Promise<void> {
+    this.#isRunning = true;
+    const [outcome] = await Promise.allSettled([this.#save()]);
+    this.#isRunning = false;
+    this.#succeeded = outcome.status === 'fulfilled';
+    if (outcome.status === 'rejected') throw outcome.reason;
   }
 
   async #save(): Promise<void> {

@@ -30,7 +30,7 @@ function systemMoment(): Moment {
 export class Tenure {
   readonly nonce: string;
   readonly #directory: string;
-  readonly #now: () => Moment;
+  readonly now: () => Moment;
   #sureAt: Moment;
   #lost: LostDirectoryError | undefined;
   #hasEnded = false;
@@ -39,7 +39,7 @@ export class Tenure {
   constructor(directory: string, nonce: string, now: () => Moment = systemMoment) {
     this.#directory = directory;
     this.nonce = nonce;
-    this.#now = now;
+    this.now = now;
     this.#sureAt = now();
   }
 
@@ -48,14 +48,10 @@ export class Tenure {
     this.#onLost = lost;
   }
 
-  now(): Moment {
-    return this.#now();
-  }
-
   /** Throws a `LostDirectoryError` when the directory is another's. */
   readonly require = (): void => {
     if (this.#lost !== undefined) throw this.#lost;
-    const { monotonicMs, wallMs } = this.#now();
+    const { monotonicMs, wallMs } = this.now();
     const { monotonicMs: sureMs, wallMs: sureWallMs } = this.#sureAt;
     if (monotonicMs - sureMs > TRUSTED_MS || Math.abs(wallMs - sureWallMs) > TRUSTED_MS) this.confirm();
   };

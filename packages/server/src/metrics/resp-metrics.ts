@@ -1,22 +1,15 @@
 /** Metrics of the RESP server: connections, commands by their names, errors by their codes. */
 import type { CommandCounts } from '../resp/info/command-stats.ts';
+import { REJECTION_CODES } from '../resp/ring/outcomes.ts';
 import type { ServerInfo } from '../resp/server-info.ts';
 import { type Labels, type Metric, metricsOf, withZeros } from './metric.ts';
 
 /** Those of `docs/operating/errors.md`. Others, which only a newer part of Torc can have, are counted when they come. */
 export const ERROR_CODES: readonly string[] = [
-  'ERR',
-  'DISKFULL',
-  'OOM',
-  'DAMAGED',
+  ...new Set(Object.values(REJECTION_CODES)),
   'IOERR',
-  'SIBLINGS',
-  'STOPPED',
   'EXECABORT',
   'WRONGPASS',
-  'UNAVAILABLE',
-  'TIMEOUT',
-  'LEVEL',
   'UNKNOWN',
   'LOADING',
   'TAKEN',

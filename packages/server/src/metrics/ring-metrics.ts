@@ -1,5 +1,6 @@
 /** Metrics of a member of a ring: the others as it sees them, its replicas, what became of requests, how full its queues are. */
 import type { EndedHow, RequestKind } from '@torc/node/routing/request-counts';
+import { REJECTION_CODES } from '../resp/ring/outcomes.ts';
 import { type Metric, metricsOf, type Sample, withZeros } from './metric.ts';
 import type { Observation } from './observation.ts';
 
@@ -9,29 +10,11 @@ const KINDS: readonly RequestKind[] = ['read', 'write'];
 const RECOVERY_STATES: readonly Ring['recoveryStatus'][] = ['new', 'sound', 'suspect'];
 const EXCHANGE_ENDS: readonly string[] = ['equal', 'complete', 'aborted'];
 
-/** Which requests may end so. The compiler asks for each. */
-const ENDS: Readonly<Record<EndedHow, readonly RequestKind[]>> = {
-  applied: ['write'],
-  answered: ['read'],
-  unknown: ['write'],
-  unavailable: KINDS,
-  'timed-out': KINDS,
-  'level-impossible': KINDS,
-  damaged: KINDS,
-  'disk-full': KINDS,
-  'memory-full': KINDS,
-  stopped: KINDS,
-  'key-too-long': KINDS,
-  'value-too-long': KINDS,
-  'too-many-siblings': KINDS,
-  'no-bucket': KINDS,
-  'bad-name': KINDS,
-  'bad-prefix': KINDS,
-  'bad-cursor': KINDS,
-  'batch-too-large': KINDS,
-  'needs-register': KINDS,
-  elsewhere: KINDS,
-  other: KINDS,
+/** Outcomes that are shown as 0 before their first request. */
+const FAILURES = [...(Object.keys(REJECTION_CODES) as EndedHow[]), 'needs-register', 'elsewhere', 'other'] as const;
+const ENDS: Readonly<Record<RequestKind, readonly EndedHow[]>> = {
+  read: ['answered', ...FAILURES],
+  write: ['applied', 'unknown', ...FAILURES],
 };
 
 export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
@@ -91,7 +74,7 @@ export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
     labels: ['request', 'outcome'],
     read: ({ requests }) =>
       KINDS.flatMap((request) =>
-        withZeros(endsOf(request), requests.ends[request]).map(([outcome, count]) => [{ request, outcome }, count]),
+        withZeros(ENDS[request], requests.ends[request]).map(([outcome, count]) => [{ request, outcome }, count]),
       ),
   },
   torc_ring_requests_carried_total: {
@@ -122,7 +105,3 @@ export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
     read: ({ links, nameOf }) => links.map(({ actor, waiting }) => [{ member: nameOf(actor) }, waiting]),
   },
 });
-
-function endsOf(request: RequestKind): readonly EndedHow[] {
-  return (Object.keys(ENDS) as EndedHow[]).filter((how) => ENDS[how].includes(request));
-}

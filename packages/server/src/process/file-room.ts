@@ -3,7 +3,7 @@
  * itself comes first: a client that is turned away comes again, a log that cannot open its next segment stands still.
  */
 import { readdirSync, readFileSync } from 'node:fs';
-import { codeOf } from './error-code.ts';
+import { orElse } from './error-code.ts';
 import { withSpareFiles } from './spare-files.ts';
 
 /** For logs, flushes, compactions, metrics, and clients that are being turned away. */
@@ -51,19 +51,11 @@ export class FileRoom {
 
 /** The runtime has raised the soft limit to the hard one by then. */
 function openFileLimit(): number {
-  const soft = /^Max open files\s+(\d+)/m.exec(readOr('', () => readFileSync('/proc/self/limits', 'utf8')))?.[1];
+  const limits = orElse('', () => withSpareFiles(() => readFileSync('/proc/self/limits', 'utf8')));
+  const soft = /^Max open files\s+(\d+)/m.exec(limits)?.[1];
   return soft === undefined ? Number.POSITIVE_INFINITY : Number(soft);
 }
 
 function openFiles(): number {
-  return readOr(0, () => readdirSync('/proc/self/fd').length);
-}
-
-function readOr<T>(otherwise: T, read: () => T): T {
-  try {
-    return withSpareFiles(read);
-  } catch (error: unknown) {
-    if (codeOf(error) === '') throw error;
-    return otherwise;
-  }
+  return orElse(0, () => withSpareFiles(() => readdirSync('/proc/self/fd').length));
 }

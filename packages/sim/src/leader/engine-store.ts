@@ -6,12 +6,7 @@ import { assert } from '@torc/base/assert';
 import { asciiBytes } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
-import { type Changes, changesIn, type KeyRoom, type Keys, type Page } from '@torc/cluster/leader/changes';
-import type { Entries } from '@torc/cluster/leader/entries';
-import type { Found } from '@torc/cluster/leader/leadership';
-import type { PartitionMark, StreamMark } from '@torc/cluster/leader/marks';
-import type { CommandName, Hint } from '@torc/cluster/leader/messages';
-import type { Position } from '@torc/cluster/leader/position';
+import { type Changes, changesIn } from '@torc/cluster/leader/changes';
 import { composeParts } from '@torc/node/compose';
 import { ChangeReader, ChangeWriter } from '@torc/node/leader/copies/change-list';
 import { OldRecords } from '@torc/node/leader/copies/old-records';
@@ -56,25 +51,21 @@ interface Machine {
   lives: number;
 }
 
-export class EngineStore implements LeaderStore {
+export class EngineStore extends EngineCopies implements LeaderStore {
   readonly touched: Map<string, number> = new Map();
   readonly #machine: Machine;
   readonly #disk: SimDisk;
   readonly #clock: SimClock;
   readonly #parts: NodeParts;
-  readonly #copies: EngineCopies;
   readonly #putter: RecordPutter;
 
   private constructor(machine: Machine, disk: SimDisk, clock: SimClock, parts: NodeParts) {
+    super({ ...parts, identity: { ...parts.identity, actor: machine.node } }, () => PARTITIONS);
     this.#machine = machine;
     this.#disk = disk;
     this.#clock = clock;
     this.#parts = parts;
     this.#putter = new RecordPutter(parts.engine);
-    this.#copies = new EngineCopies(
-      { ...parts, identity: { ...parts.identity, actor: machine.node } },
-      () => PARTITIONS,
-    );
   }
 
   static open(node: number, random: SimRandom, probe: SimProbe): Promise<EngineStore> {
@@ -96,14 +87,6 @@ export class EngineStore implements LeaderStore {
     const listener = { durable(): void {}, refused(): void {}, stopped(): void {} };
     const parts = await scheduler.settle(composeParts(ports, listener, options, { actor: ACTOR, isAlone: false }));
     return new EngineStore(machine, disk, clock, parts);
-  }
-
-  get batch(): number {
-    return this.#copies.batch;
-  }
-
-  get hints(): readonly Hint[] {
-    return this.#copies.hints;
   }
 
   beforeBatch(listener: () => void): void {
@@ -133,11 +116,7 @@ export class EngineStore implements LeaderStore {
 
   plant(partition: number, key: string, version: Version): void {
     if ((this.versionOf(partition, key)?.[1] ?? 0) >= version[1]) return;
-    const changes = this.recordOf(partition, key, version);
-    const reader = new ChangeReader(changes);
-    assert(reader.next(), 'a version is one record');
-    const engineKey = new EngineKey().aimAt(changes, reader.keyStart, reader.keyEnd);
-    this.#parts.engine.withLoaded(() => this.#putter.put(engineKey, changes, reader.keyEnd, reader.end));
+    this.#putVersion(partition, key, version);
     this.sync();
   }
 
@@ -149,16 +128,20 @@ export class EngineStore implements LeaderStore {
   }
 
   write(partition: number, key: string, version: Version): Changes {
-    const changes = this.recordOf(partition, key, version);
-    const reader = new ChangeReader(changes);
-    assert(reader.next(), 'a version is one record');
-    this.#copies.begin();
-    const engineKey = new EngineKey().aimAt(changes, reader.keyStart, reader.keyEnd);
-    this.#parts.engine.withLoaded(() => this.#putter.put(engineKey, changes, reader.keyEnd, reader.end));
-    const written = this.#copies.written();
+    this.begin();
+    this.#putVersion(partition, key, version);
+    const written = this.written();
     assert(written !== undefined, 'what was written is in the log');
     // Unlike a node, this run lets the engine write a batch before the protocol's turn has ended.
     return changesIn(written).slice();
+  }
+
+  #putVersion(partition: number, key: string, version: Version): void {
+    const changes = this.recordOf(partition, key, version);
+    const reader = new ChangeReader(changes);
+    assert(reader.next(), 'a version is one record');
+    const engineKey = new EngineKey().aimAt(changes, reader.keyStart, reader.keyEnd);
+    this.#parts.engine.withLoaded(() => this.#putter.put(engineKey, changes, reader.keyEnd, reader.end));
   }
 
   recordOf(partition: number, key: string, [value, stamp]: Version): Changes {
@@ -182,68 +165,16 @@ export class EngineStore implements LeaderStore {
     return versionIn(changes.subarray(reader.keyEnd, reader.end))[1];
   }
 
-  found(partition: number): Found | undefined {
-    return this.#copies.found(partition);
-  }
-
-  put(partition: number, changes: Changes, at: Position): void {
-    this.#copies.put(partition, changes, at);
-  }
-
-  putAll(entries: Entries): void {
-    this.#copies.putAll(entries);
-  }
-
-  copyKeys(changes: DataView, start: number, end: number, into: KeyRoom, at: number): number {
-    return this.#copies.copyKeys(changes, start, end, into, at);
-  }
-
-  eachKey(lists: readonly Keys[]): Keys[] {
-    return this.#copies.eachKey(lists);
-  }
-
-  keysOf(changes: readonly Changes[]): Keys {
-    return this.#copies.keysOf(changes);
-  }
-
-  valuesOf(partition: number, keys: readonly Keys[]): Changes | undefined {
-    return this.#copies.valuesOf(partition, keys);
-  }
-
-  page(partition: number, from: Uint8Array | undefined): Page | undefined {
-    return this.#copies.page(partition, from);
-  }
-
-  drop(partition: number): void {
-    this.#copies.drop(partition);
-  }
-
-  markPartition(partition: number, mark: PartitionMark): void {
-    this.#copies.markPartition(partition, mark);
-  }
-
-  markStream(mark: StreamMark): void {
-    this.#copies.markStream(mark);
-  }
-
-  keepHint(hint: Hint): void {
-    this.#copies.keepHint(hint);
-  }
-
-  forgetHint(name: CommandName): void {
-    this.#copies.forgetHint(name);
-  }
-
-  gather(partition: number, page: Changes, changed: (changes: Changes) => number): boolean {
-    return this.#copies.gather(partition, page, (changes) => {
+  override gather(partition: number, page: Changes, changed: (changes: Changes) => number): boolean {
+    return super.gather(partition, page, (changes) => {
       const number = changed(changes);
       this.touched.set(`${partition}/${letterIn(changes)}`, number);
       return number;
     });
   }
 
-  merge(partition: number, changes: Changes, number: number): Changes | 'had' | 'loading' {
-    const merged = this.#copies.merge(partition, changes);
+  override merge(partition: number, changes: Changes, number: number): Changes | 'had' | 'loading' {
+    const merged = super.merge(partition, changes);
     if (typeof merged !== 'string') this.touched.set(`${partition}/${letterIn(changes)}`, number);
     return merged;
   }

@@ -72,12 +72,12 @@ export class ClusterNode {
 
   /** Ends it cleanly: what it was asked is answered first, everything accepted is on its disk. */
   stop(): Promise<void> {
-    return this.#inTurn(() => this.#stop());
+    return this.#inTurn(() => this.#end('stopped'));
   }
 
   /** Ends it as `kill -9` does: what it had written to its disk is there for the next start, and nothing else. */
   kill(): Promise<void> {
-    return this.#inTurn(() => this.#kill());
+    return this.#inTurn(() => this.#end('killed'));
   }
 
   /** Whether it serves together with every one of these nodes. @internal */
@@ -111,26 +111,20 @@ export class ClusterNode {
     }
   }
 
-  async #stop(): Promise<void> {
+  async #end(state: 'stopped' | 'killed'): Promise<void> {
     const running = this.#running;
     if (running === undefined) return;
     const { embedded, runtime, release } = running;
     this.#running = undefined;
-    this.#state = 'stopped';
-    await embedded.close();
-    await runtime.close();
-    release();
-  }
-
-  async #kill(): Promise<void> {
-    const running = this.#running;
-    if (running === undefined) return;
-    const { embedded, runtime, release } = running;
-    this.#running = undefined;
-    this.#state = 'killed';
-    this.#parts.network.vanish(this.name);
-    embedded.cut(new TorcError('closed', `node ${this.name} was killed`));
-    await runtime.kill();
+    this.#state = state;
+    if (state === 'stopped') {
+      await embedded.close();
+      await runtime.close();
+    } else {
+      this.#parts.network.vanish(this.name);
+      embedded.cut(new TorcError('closed', `node ${this.name} was killed`));
+      await runtime.kill();
+    }
     release();
   }
 

@@ -10,6 +10,7 @@ import type { Store } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
 import type { Expected } from '@torc/node/membership/enrol';
 import { firstTopology } from '@torc/node/membership/first-topology';
+import { sleep } from '@torc/node/time/sleep';
 import { SystemClock } from '@torc/server/ports/clock-system';
 import { DirectoryLock } from '@torc/server/directory/directory-lock';
 import { FsDisk } from '@torc/server/ports/disk-fs';
@@ -162,9 +163,7 @@ export class Cluster {
     };
     while (!isSettled()) {
       if (this.#clock.monotonicMs() > endMs) throw new TorcError('timed-out', 'the nodes do not meet');
-      await new Promise<void>((resolve) => {
-        this.#clock.setTimer(SETTLE_POLL_MS, resolve);
-      });
+      await sleep(this.#clock, SETTLE_POLL_MS);
     }
   }
 

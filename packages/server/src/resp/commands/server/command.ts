@@ -36,7 +36,10 @@ export const command: Container = {
       run(session): void {
         const rows = askedRows(session).filter((row) => row !== undefined);
         session.reply.map(rows.length);
-        for (const item of rows.flatMap((row) => [row.name, documentCommand(row)])) session.reply.value(item);
+        for (const row of rows) {
+          session.reply.text(row.name);
+          session.reply.value(documentCommand(row));
+        }
       },
     },
     getkeys: {

@@ -12,16 +12,10 @@ export const shutdown: Row = {
   comesAfterAll: true,
   run(session): void {
     const { args, info, reply } = session;
-    const words = ['nosave', 'save', 'now', 'force', 'abort'].map((word) => {
-      for (let at = 1; at < args.count; at += 1) if (session.isWord(at, word)) return true;
-      return false;
-    });
-    const [nosave, save, , , abort] = words;
-    const known = words.filter(Boolean).length;
-    if (known !== args.count - 1 || (nosave === true && save === true) || (abort === true && known > 1)) {
-      return reply.error(SYNTAX_ERROR);
-    }
-    if (abort === true) return reply.error('ERR No shutdown in progress.');
+    const given = Array.from({ length: args.count - 1 }, (_, at) => session.text(at + 1).toLowerCase());
+    const known = new Set(['nosave', 'save', 'now', 'force', 'abort'].filter((word) => given.includes(word)));
+    if (known.size !== given.length || (known.has('nosave') && known.has('save'))) return reply.error(SYNTAX_ERROR);
+    if (known.has('abort')) return reply.error(known.size > 1 ? SYNTAX_ERROR : 'ERR No shutdown in progress.');
     session.closing = true;
     info.shutdown();
   },
