@@ -34,7 +34,7 @@ export function wordsOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** What one step of `copyWords` moves. */
+/** The bytes that one step of `copyWords` moves. */
 const STEP_BYTES = 16;
 
 /** Left to the runtime: 16 MiB took it a third of the time of this loop, which the compiler may not have seen yet. */

@@ -39,7 +39,10 @@ export function crc32c(bytes: Uint8Array, start: number, end: number, seed = 0):
   return ~crc >>> 0;
 }
 
-/** Whole steps of eight bytes, read as words: one load, where bytes take four. What does not wait for the step before comes first. */
+/**
+ * Whole steps of eight bytes, read as words: one load, where bytes take four. Lookups that do not depend on the
+ * previous step come first.
+ */
 function longCrc(words: DataView, start: number, end: number, before: number): number {
   const t = TABLES;
   let crc = before | 0;

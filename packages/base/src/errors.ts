@@ -3,7 +3,7 @@
  * A broken invariant (`assert.ts`) is none of these: it is a bug and stops the node.
  */
 
-/** What went wrong below the file interface. */
+/** The kinds of failure below the file interface. */
 export type DiskErrorCode = 'missing' | 'exists' | 'full' | 'io' | 'busy';
 
 export class DiskError extends Error {

@@ -50,7 +50,7 @@ export function parseLevel(text: string): Level {
   );
 }
 
-/** What `parseLevel` reads back. */
+/** The inverse of `parseLevel`. */
 export function levelText(level: Level): string {
   return String(level);
 }

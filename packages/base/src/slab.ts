@@ -1,9 +1,9 @@
 /**
- * Small arrays that are cut out of a common one. An array of its own costs the allocator, and the collector later, several times
- * what copying its bytes does; a request makes a dozen of them.
+ * Small arrays that are cut out of a common one. An array of its own costs the allocator, and the collector later,
+ * several times what copying its bytes does; a request makes a dozen of them.
  *
- * Whoever keeps one keeps its whole slab of 8 KiB. So this is for what lives as long as a request; what is kept for long, or given to
- * a user of the library, is copied once more with `slice`.
+ * A retained array keeps its whole slab of 8 KiB alive. So this is for what lives as long as a request; what is kept
+ * for long, or given to a user of the library, is copied once more with `slice`.
  */
 import { copyBytes } from './bytes.ts';
 

@@ -1,9 +1,9 @@
 /**
- * XXH32 (Y. Collet, the published 32-bit xxHash): a checksum of long ranges for where the processor's own CRC cannot be reached. In this
- * runtime it takes two fifths of the time of CRC-32C.
+ * XXH32 (Y. Collet, the published 32-bit xxHash): a checksum of long ranges for where the processor's own CRC cannot be
+ * reached. In this runtime it takes two fifths of the time of CRC-32C.
  *
- * What it is sure to notice: every change that stays within one aligned word of four bytes, and every change of one of its four lanes, since
- * each step is a bijection. Of all else it misses one in 2^32. Not for secrets.
+ * It is sure to detect every change that stays within one aligned word of four bytes, and every change of one of its
+ * four lanes, since each step is a bijection. Of all else it misses one in 2^32. Not for secrets.
  */
 const PRIME_1 = 0x9e3779b1;
 const PRIME_2 = 0x85ebca77;
@@ -11,7 +11,7 @@ const PRIME_3 = 0xc2b2ae3d;
 const PRIME_4 = 0x27d4eb2f;
 const PRIME_5 = 0x165667b1;
 
-/** What one step takes: a word for each lane. */
+/** The input of one step: a word for each lane. */
 const STRIPE_BYTES = 16;
 
 export function xxh32(bytes: Uint8Array, start: number, end: number, seed = 0): number {

@@ -18,7 +18,7 @@ export interface Asked {
 }
 
 export interface AskedStatus extends Status {
-  /** That of the node, beside the clock of whoever asked. Not there from an older node. */
+  /** The node's clock, compared with the caller's. Not there from an older node. */
   readonly clock?: ClockReading;
 }
 

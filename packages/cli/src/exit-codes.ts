@@ -1,4 +1,4 @@
-/** What every exit code means: one table, for the help of each command and for `docs/operating/command-line.md`. */
+/** The meaning of each exit code, for the help and for `docs/operating/command-line.md`. */
 
 export interface ExitRow {
   readonly commands: readonly string[];

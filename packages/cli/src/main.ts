@@ -1,6 +1,6 @@
 /**
- * The command line. Importing this file runs it: it reads the arguments and sets the exit code. What the codes mean:
- * `exit-codes.ts`.
+ * The command line. Importing this file runs it: it reads the arguments and sets the exit code. `exit-codes.ts`
+ * explains the codes.
  */
 import { argv, env, exitCode, stderr } from 'node:process';
 import { CommanderError } from 'commander';

@@ -1,4 +1,4 @@
-/** What the commands have in common that look at a directory from outside. */
+/** The frame of the commands that examine a data directory without a node. */
 import process from 'node:process';
 import { DiskError } from '@torc/base/errors';
 import { userOf } from '@torc/server/directory/directory-lock';

@@ -1,6 +1,6 @@
 /**
- * The whole command line as a tree of commands: for running it, for its completion, and for the page that describes it. A command is
- * loaded when it is asked for; who wants to read one key does not wait for an engine.
+ * The whole command line as a tree of commands: for running it, for its completion, and for the page that describes it.
+ * Commands are loaded on demand, so `torc get` does not load the engine.
  */
 import { Command } from 'commander';
 import { EXIT_SUMMARY } from './exit-codes.ts';

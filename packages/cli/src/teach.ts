@@ -1,4 +1,4 @@
-/** What the help of every command ends with: examples that run as they are printed, notes, and what the exit codes mean. */
+/** The end of every command's help: runnable examples, notes, and exit codes. */
 import { Help, type Command } from 'commander';
 import { exitText } from './exit-codes.ts';
 

@@ -1,4 +1,4 @@
-/** What is only for people at a terminal: colours, and one line that says how far long work has come. */
+/** Output for terminals only: colours and a progress line. */
 import process from 'node:process';
 import { sizeText } from './table.ts';
 

@@ -1,6 +1,6 @@
 /**
- * What stands around a node that shares its process with others: ports of its own, so that it can be stopped, and killed as a
- * process is. Small: many of these live in one test.
+ * The runtime of a node that shares its process: it has its own ports, so it can be stopped or killed alone. Small:
+ * many of these live in one test.
  */
 import { SILENT_PROBE } from '@torc/base/ports/probe';
 import type { Disk } from '@torc/base/ports/disk';

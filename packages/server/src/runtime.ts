@@ -1,6 +1,4 @@
-/**
- * What every server sets up around a node, alone or in a ring: real ports, options, who is told of batches, what is logged.
- */
+/** The runtime around a node, alone or in a ring: real ports, options, the listener for batches, and the log. */
 import { resolve } from 'node:path';
 import { pid } from 'node:process';
 import { SILENT_PROBE } from '@torc/base/ports/probe';

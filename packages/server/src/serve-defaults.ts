@@ -1,4 +1,4 @@
-/** What a server has when nobody says otherwise. Apart from the server, so that commands that only ask one do not load it. */
+/** The defaults of a server. Apart from the server, so that commands that only ask one do not load it. */
 import { DEFAULT_NODE_OPTIONS, MAX_VALUE_BYTES } from '@torc/node/options';
 
 export const DEFAULT_PORT = 7379;

@@ -5,7 +5,7 @@
  *    child from the parent's key, which never changes, and not from its state, which does.
  * 2. Nothing here asks the machine for anything: no clock, no `Math.random`.
  *
- * What may go wrong: two consumers that use one label share one stream and see the same draws.
+ * Caveat: two consumers that use one label share one stream and see the same draws.
  */
 import { assert } from '@torc/base/assert';
 import { mix32 } from '@torc/base/hash';

@@ -4,13 +4,13 @@
  * 1. Time moves only when the queue is empty of events that are due; it never goes back.
  * 2. Events run in order of time, then of their making. Two runs with the same calls are the same run.
  * 3. After every event, and before anything else, all promise continuations run (`drainMicrotasks`).
- * 4. One `run…` or `settle` at a time. Two that took turns in driving the world would do so as the machine's loop has it, and
- *    the run would not be decided by its seed; so the second one is refused.
- * 5. A turn is all events that were due when it began; then come the turn ends registered until then. A turn end that is
- *    registered meanwhile belongs to the next turn, which comes even if no event does.
+ * 4. One `run…` or `settle` at a time. Two that took turns in driving the world would do so as the machine's loop has
+ *    it, and the run would not be decided by its seed; so the second one is refused.
+ * 5. A turn is all events that were due when it began; then come the turn ends registered until then. A turn end that
+ *    is registered meanwhile belongs to the next turn, which comes even if no event does.
  *
- * What may go wrong: an error that an event throws escapes from the `run…` call. Nothing is lost by it: the event is
- * done, the rest of the turn is still queued, and the next `run…` call goes on.
+ * Caveat: an error that an event throws escapes from the `run…` call. Nothing is lost by it: the event is done, the
+ * rest of the turn is still queued, and the next `run…` call goes on.
  */
 import process from 'node:process';
 import type { Timer } from '@torc/base/ports/clock';
@@ -24,7 +24,7 @@ export class Stuck extends Error {
 export class Scheduler {
   readonly #queue: EventQueue = new EventQueue();
   #turnEnds: (() => void)[] = [];
-  /** What is left of the turn end that is being run. */
+  /** The remaining callbacks of the turn end that is being run. */
   #ending: (() => void)[] = [];
   #nowMs = 0;
   #sequence = 0;

@@ -56,7 +56,10 @@ export type AppendMode = 'cached' | 'direct';
 export interface DiskFile {
   readonly path: string;
   sizeBytes(): number;
-  /** How many names lead to the file: `link` adds one, and so does whoever else makes a hard link. 0 once all are removed. */
+  /**
+   * How many names lead to the file: `link` adds one, and so does a hard link by another program. 0 once all are
+   * removed.
+   */
   nameCount(): number;
   /** Returns how many bytes were read: fewer than `length` only at the end of the file. */
   readNow(into: Uint8Array, start: number, length: number, position: number): number;

@@ -1,5 +1,5 @@
 /**
- * What the code tells its test about itself. In production every call is a constant `false` or does nothing.
+ * The port through which code reports to its tests. In production every call is a constant `false` or does nothing.
  *
  * Contract:
  * - `reached` counts that a rare branch ran: a simulation that never reached it has not tested it.

@@ -13,27 +13,29 @@
  *   transport after `close`: `InvariantError`. Use of a connection after its end is not: the end may just have come.
  *
  * Messages, within one connection:
- * - They arrive in the order in which they were sent, each at most once, none torn, none invented. What arrives is a
- *   prefix of what was sent: a message is lost only together with all that were sent after it, and with `closed`.
+ * - They arrive in the order in which they were sent, each at most once, none torn, none invented. The delivered
+ *   messages are a prefix of the sent ones: a message is lost only together with all that were sent after it, and with
+ *   `closed`.
  * - What was sent before a `closed` may or may not have arrived. Only an answer of the peer proves that it did.
- * - After `close` by one side of an open connection all that was sent before it still goes out, and unless the connection
- *   breaks meanwhile, it arrives before the other side's `closed`; then the closing side has its own `closed`. What comes
- *   towards the closing side is dropped. A connection that was not open yet is given up with what was sent on it.
+ * - After `close` by one side of an open connection all that was sent before it still goes out, and unless the
+ *   connection breaks meanwhile, it arrives before the other side's `closed`; then the closing side has its own
+ *   `closed`. Messages towards the closing side are dropped. A connection that was not open yet is given up with what
+ *   was sent on it.
  *
  * Bounds:
  * - What `send` took and has not gone out counts in `queuedBytes`, which stays within `limits.queueBytes`. Each message
  *   counts a few bytes more than it has: an empty one is not free.
  * - What does not fit is refused, whole. Nothing that was taken is dropped without `closed`.
  *
- * Silence: the implementation probes connections that are idle. A side that has heard nothing for a time of the order of
- * `limits.silenceMs` closes as `timed-out`, and so does a connection that has not opened after `limits.connectMs`. Until
- * then a connection may be half-open: alive for one side, gone for the other.
+ * Silence: the implementation probes connections that are idle. A side that has heard nothing for a time of the order
+ * of `limits.silenceMs` closes as `timed-out`, and so does a connection that has not opened after `limits.connectMs`.
+ * Until then a connection may be half-open: alive for one side, gone for the other.
  *
  * Callbacks:
  * - None runs inside a call of this port. An error that one throws is a bug of its owner: the implementation lets it
  *   escape, it does not swallow it.
- * - `opened` comes at most once and first of all, `closed` exactly once and last, whoever ended the connection. After a
- *   `close` by this side nothing but `closed` comes, with `closed` as its reason.
+ * - `opened` comes at most once and first of all, `closed` exactly once and last, whichever side ended the connection.
+ *   After a `close` by this side nothing but `closed` comes, with `closed` as its reason.
  */
 export interface Transport {
   readonly limits: TransportLimits;
@@ -50,7 +52,7 @@ export type ConnectionKind = 'urgent' | 'bulk';
 
 export interface Connection {
   readonly kind: ConnectionKind;
-  /** Who is at the other end, as the handshake said. `undefined` until the connection is open. */
+  /** The peer's identity, from the handshake. `undefined` until the connection is open. */
   readonly peer: PeerIdentity | undefined;
   /** 0 once the connection has ended. */
   readonly queuedBytes: number;
@@ -87,7 +89,7 @@ export type CloseReason = 'refused' | 'wrong-peer' | 'leaders-differ' | 'timed-o
 /** Of a node whose partitions have leaders. It understands no request of one without, nor that one its frames. */
 export const LEADERS = 'leaders';
 
-/** What a node tells of itself. */
+/** The features that a node announces. */
 export const FEATURES: readonly string[] = [LEADERS];
 
 export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {

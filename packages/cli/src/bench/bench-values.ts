@@ -25,7 +25,7 @@ export class BenchValues {
     return value;
   }
 
-  /** What is wrong with a value that was read under a key; `undefined`: nothing. */
+  /** Checks a value that was read under a key, and returns the problem if there is one. */
   wrongIn(key: number, value: Buffer): string | undefined {
     const [head = '', named = '', write = ''] = /^(\d{1,10}):(\d{1,10}) /.exec(value.toString('latin1', 0, 22)) ?? [];
     if (head === '') return 'its value is not of a bench';

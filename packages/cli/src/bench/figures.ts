@@ -1,4 +1,4 @@
-/** What `torc bench` counts: latencies as histograms, what was not found, what failed, and what was wrong. */
+/** The counts of `torc bench`: latency histograms, misses, failures and wrong answers. */
 import { build, type Histogram } from 'hdr-histogram-js';
 
 const LONGEST_MICROS = 600_000_000;

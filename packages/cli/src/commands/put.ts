@@ -51,7 +51,7 @@ async function put(name: string, given: string | undefined, flags: PutFlags): Pr
   });
 }
 
-/** What is no UTF-8 has become something else on its way here. */
+/** The runtime has replaced invalid UTF-8 in arguments, so such a value would be stored wrong. */
 function textValue(given: string): string {
   if (!given.includes('\ufffd')) return given;
   throw new InvalidArgumentError('the value came with bytes that are no UTF-8: give it on standard input.');

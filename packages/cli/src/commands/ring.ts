@@ -1,4 +1,4 @@
-/** `torc ring`: who holds which replicas, as a picture, a table, or JSON. */
+/** `torc ring`: the placement of replicas, as a picture, a table, or JSON. */
 import process from 'node:process';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';

@@ -50,7 +50,7 @@ async function run(
   // Before anything takes time: a stop that comes during the start is heard.
   const stopped = stopSignal();
   inlineMore();
-  // Whoever reads the lines may be gone; that is no reason to stop in the middle of something.
+  // A closed standard output must not stop the node.
   process.stdout.on('error', () => {});
   let server: TorcServer | undefined;
   try {
@@ -72,12 +72,12 @@ async function run(
   letGoOfParent();
 }
 
-/** An open channel to whoever started this process keeps it alive. */
+/** An open channel to the parent keeps this process alive. */
 function letGoOfParent(): void {
   if (process.connected) process.disconnect();
 }
 
-/** Before the line that says ready: who waits for that one knows where metrics are. */
+/** Printed before the ready line, so a script that waits for that line has the address. */
 function printMetrics({ host, metricsPort }: TorcServer): void {
   if (metricsPort !== undefined) process.stdout.write(`torc metrics http://${host}:${metricsPort}/metrics\n`);
 }
@@ -89,7 +89,7 @@ function printHints(port: number): void {
   );
 }
 
-/** A signal, also that of a terminal that is closed; or the end of whoever started this process over a channel, as `torc dev` does. */
+/** Settles on a signal, SIGHUP included, or when a parent such as `torc dev` closes its channel. */
 function stopSignal(): Promise<undefined> {
   return new Promise((resolve) => {
     for (const signal of ['SIGTERM', 'SIGINT', 'disconnect'] as const) process.once(signal, () => resolve(undefined));

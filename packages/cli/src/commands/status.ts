@@ -41,7 +41,7 @@ async function status({ host, port, json }: NodeFlags): Promise<number> {
   return problems.length === 0 ? WELL : NOT_WELL;
 }
 
-/** What a member said of itself; of the ring only what it alone knows. */
+/** A member's own status, without the parts that all members share. */
 function nodeJson(node: string, answer: Awaited<ReturnType<typeof askStatus>> | AskError): object {
   if (answer instanceof AskError) return { node, error: answer.message };
   const { ring, places: _, ...own } = answer;

@@ -1,7 +1,7 @@
-/** What a shell can complete of the command line, read off the commands themselves: nothing here has to be kept up by hand. */
+/** The words that a shell can complete, derived from the definitions of the commands. */
 import type { Command, Option } from 'commander';
 
-/** What follows an option, or stands for an argument. */
+/** The kind of value that an option or argument takes. */
 export type Wanted =
   | { readonly kind: 'nothing' | 'text' | 'file' | 'directory' }
   | { readonly kind: 'choice'; readonly choices: readonly string[] };

@@ -1,7 +1,8 @@
 /**
  * The processes of `torc dev`: starts the nodes that do not run yet, passes on what they say, and stops them.
  *
- * Their lines are held back until all have met. Whoever reads "torc ready" sends at once, and a ring that has not met yet refuses writes.
+ * Their lines are held back until all have met. A script that reads "torc ready" sends at once, and a ring that has not
+ * met yet refuses writes.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** What the commands on keys have in common: which node, which database, how many replicas, and how keys are given. */
+/** The flags that commands on keys share: node, database, level, and the encoding of keys. */
 import { NAMED_LEVELS, type Level } from '@torc/base/level';
 import { checkLevel } from '@torc/client/api/levels';
 import { TorcError } from '@torc/client/api/errors';
@@ -42,7 +42,7 @@ export function levelOption(): Option {
 /** Throws an `InvalidArgumentError` for what cannot be a key as it was meant. */
 export function keyOf(text: string, { hex }: Pick<KeyFlags, 'hex'>): Uint8Array {
   if (!hex) {
-    // What is no UTF-8 has become this on its way here, and would be another key.
+    // The runtime has replaced invalid UTF-8 by this character, which would name another key.
     if (text.includes('\ufffd')) {
       throw new InvalidArgumentError(`the key ${text} came with bytes that are no UTF-8: give it with --hex.`);
     }

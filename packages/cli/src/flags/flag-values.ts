@@ -1,4 +1,4 @@
-/** The values of flags out of text. What makes no sense: an error that says what would. */
+/** The values of flags out of text. An invalid value throws an error that names the valid ones. */
 import { InvalidArgumentError } from 'commander';
 
 const UNITS: readonly (readonly [name: string, bytes: number])[] = [

@@ -1,6 +1,6 @@
 /**
- * What `torc get` prints, by what reads it. A pipe is given one value, byte for byte, or nothing: several values in a row could not be
- * told apart. What a reading does not show is said on standard error.
+ * The output of `torc get`, for a terminal or a pipe. A pipe is given one value, byte for byte, or nothing: several
+ * values in a row could not be told apart. Hidden versions are mentioned on standard error.
  */
 import type { Reading } from '@torc/client/api/driver';
 import { printable, quoted } from './shown-bytes.ts';

@@ -5,7 +5,7 @@ import { AskError } from '@torc/server/net/ask-server';
 import { ask, type Asked } from '../ask-node.ts';
 
 export interface Version {
-  /** Who wrote it, and when: `node:stamp`. */
+  /** The writer and the time: `node:stamp`. */
   readonly dot: string;
   /** `undefined`: a deletion. */
   readonly value: Uint8Array | undefined;

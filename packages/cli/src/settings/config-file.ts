@@ -8,7 +8,7 @@ import { configText, NOT_READ } from './config-text.ts';
 import { SettingsError } from './settings-error.ts';
 import type { Setting } from './setting.ts';
 
-/** What a file says of one setting, as the text that its flag would have. */
+/** One setting from a file, as the text that its flag would have. */
 export interface FileEntry {
   readonly text: string;
   /** `torc.toml, line 3`. */

@@ -1,8 +1,8 @@
-/** What `torc start` is told of a cluster whose members find each other: one founds, the others join it. */
+/** The settings with which one node founds a ring and the others join it. */
 import type { FormOptions } from '@torc/server/join/form-cluster';
 import { SettingsError } from './settings-error.ts';
 
-/** What may be said of it, as far as it was. */
+/** Only those that were given. */
 export interface FormingSettings {
   readonly expect?: number;
   readonly join?: string;
@@ -21,7 +21,7 @@ interface Beside extends FormingSettings {
 
 export type Forming = Pick<FormOptions, 'how' | 'own'>;
 
-/** What they ask for; `undefined`: nothing. Throws a `SettingsError` when they do not go together. */
+/** `undefined`: the node neither founds nor joins. Throws a `SettingsError` when they do not go together. */
 export function formingOf(settings: Beside): Forming | undefined {
   const { node, members, mayFound = false, expect, join, dc, rack, hostLabel, weight } = settings;
   const given = Object.entries({ node, dc, rack, hostLabel, weight }).filter(([, value]) => value !== undefined);

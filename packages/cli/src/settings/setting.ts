@@ -1,7 +1,7 @@
 /**
- * One setting of `torc start`. It has one name, and three places where it can be given: the flag `--max-connections 500`, the
- * variable `TORC_MAX_CONNECTIONS=500`, the line `max-connections = 500` of a file. Whatever the place, it arrives as the same text and is read by
- * the same function.
+ * One setting of `torc start`. It has one name, and three places where it can be given: the flag `--max-connections
+ * 500`, the variable `TORC_MAX_CONNECTIONS=500`, the line `max-connections = 500` of a file. All three yield the same
+ * text, which one function parses.
  */
 import type { LogFormat, LOG_LEVELS } from '@torc/server/log/logger';
 import type { ServeOptions } from '@torc/server/server';
@@ -12,23 +12,23 @@ import { parseShare, parseSize, parseWhole, sizeText } from '../flags/flag-value
 
 import type { FormingSettings } from './forming.ts';
 
-/** What a setting adds to the options of a server. Those of the engine are put together one by one. */
+/** A setting's part of the server's options. Those of the engine are put together one by one. */
 export type StartOptions = Partial<Omit<ServeOptions & Peering, 'engine' | 'version' | 'logger' | 'peering'>> & {
   readonly engine?: Partial<EngineOptions>;
   readonly logLevel?: (typeof LOG_LEVELS)[number];
   readonly logFormat?: LogFormat;
 } & FormingSettings;
 
-/** What holds when nobody says anything: a text as the flag takes it; nothing; or what follows from the other settings. */
+/** The default: a text as the flag takes it, none, or one derived from other settings. */
 type Usual = string | undefined | { readonly says: string; from(options: StartOptions): string };
 
 export interface Setting {
   readonly name: string;
-  /** What stands behind the flag; `undefined`: a switch. */
+  /** The name of the flag's argument; `undefined`: a switch. */
   readonly takes: string | undefined;
   readonly about: string;
   readonly usual: Usual;
-  /** What a file may hold besides a string. */
+  /** The TOML type that is accepted besides a string. */
   readonly native: 'number' | 'switch' | 'list' | 'none';
   readonly choices?: readonly string[];
   /** The typed value in the one form that `read` takes; `plain` at least. */

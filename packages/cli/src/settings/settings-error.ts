@@ -1,4 +1,4 @@
-/** What is wrong with the settings of a start, one line for each thing, with what would be right. */
+/** Invalid settings: one line for each problem, with its remedy. */
 export class SettingsError extends Error {
   override readonly name = 'SettingsError';
   readonly problems: readonly string[];

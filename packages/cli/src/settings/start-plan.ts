@@ -1,4 +1,4 @@
-/** What `torc start` does with its settings once they are known one by one: whether they go together, and which server they make. */
+/** Checks that the settings of `torc start` fit together, and turns them into a server's options. */
 import { nodeLogger } from '@torc/server/log/logger';
 import type { ServeOptions } from '@torc/server/server';
 import { isLoopback } from '@torc/server/net/loopback';

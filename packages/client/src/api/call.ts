@@ -1,6 +1,6 @@
 /**
- * One call: until when it may take, who may end it early, and whether it may have had an effect by then. What ends it decides
- * by that what its caller is told: a write that was never begun is `timed-out` or `aborted`, any other is `unknown`.
+ * One call: until when it may take, who may end it early, and whether it may have had an effect by then. A write that
+ * is cut off before it began is `timed-out` or `aborted`, any other is `unknown`.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { TorcError, UnknownOutcome } from './errors.ts';
@@ -23,7 +23,7 @@ export class Call {
   readonly level: Level | undefined;
   readonly deadlineMs: number;
   readonly isWrite: boolean;
-  /** Names the write, for whoever is told that its outcome is unknown. */
+  /** The id that an `UnknownOutcome` reports. */
   id: string | undefined;
   /** A write that may be there: set before anything of it leaves. */
   mayHaveBegun = false;

@@ -1,4 +1,4 @@
-/** What a reader has seen of a key: handed back with a write, so that it supersedes that and nothing else. */
+/** The versions of a key that a reader has seen. A write with this context supersedes exactly those. */
 import { CodecError } from '@torc/base/errors';
 import { covers, unionVectors, type VersionVector } from '@torc/base/record/version-vector';
 import { decodeVector, encodeVector } from '@torc/base/record/vector-codec';
@@ -42,7 +42,7 @@ export class Context {
     return other.vector.every(({ actor, upto }) => covers(this.vector, { actor, stamp: upto }));
   }
 
-  /** What either has seen. */
+  /** The versions that either has seen. */
   union(other: Context): Context {
     return new Context(unionVectors(this.vector, other.vector));
   }

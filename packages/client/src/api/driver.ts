@@ -1,4 +1,4 @@
-/** What stands behind a `Store`: a node in this process, a member of a cluster, or a ring somewhere else. */
+/** The backend of a `Store`: a node in this process, a member of a cluster, or a ring somewhere else. */
 import type { NodeBuffer } from './bytes.ts';
 import type { Call } from './call.ts';
 import type { Context } from './context.ts';
@@ -21,7 +21,7 @@ export interface Reading {
 
 /** The result of a write that was applied. */
 export interface Applied {
-  /** Who wrote it, and when: `node:stamp`. */
+  /** The writer and the time: `node:stamp`. */
   readonly dot: string;
   /** The replicas known to hold it, durably; empty where there are no others. */
   readonly homes: readonly string[];

@@ -9,7 +9,7 @@
  * - `too-many-siblings`: the write would leave more siblings than are allowed: read, merge, write back.
  * - `full`: disk or memory of a node has no room.
  * - `unavailable`: too few nodes can be reached.
- * - `level-impossible`: the key has too few replicas for this level, whoever is up.
+ * - `level-impossible`: the key has too few replicas for this level, even with all nodes up.
  * - `timed-out`: the deadline passed; a write was not begun.
  * - `aborted`: by the caller's signal; a write was not begun.
  * - `unknown`: a write may be there or not, now or later (`UnknownOutcome`).

@@ -1,6 +1,6 @@
 /**
- * What a program calls, the same over an embedded node, a member of a cluster in this process and a ring somewhere else:
- * arguments checked and copied, contexts and siblings handled, deadlines and signals kept.
+ * The library's interface, the same for an embedded node, an in-process cluster and a remote ring. It checks and copies
+ * arguments, and handles contexts, siblings, deadlines and signals.
  */
 import { bufferOf, bytesOf, nameOf, type Bytes, type NodeBuffer } from './bytes.ts';
 import { Call, type CallClock, type CallOptions } from './call.ts';
@@ -17,7 +17,7 @@ export interface GetOptions extends CallOptions {
 }
 
 export interface PutOptions extends CallOptions {
-  /** What the writer has seen: the write supersedes that and nothing else. Without, it supersedes what its node knows. */
+  /** The write supersedes exactly the versions of this context. Without, it supersedes what its node knows. */
   readonly context?: Context;
   /** How long the value lives, in whole ms from 1. */
   readonly expiresInMs?: number;
@@ -139,7 +139,7 @@ export class Store {
     }
   }
 
-  /** What became of a write whose outcome was unknown, by the id that `UnknownOutcome` tells. */
+  /** Looks up a write whose outcome was unknown, by the id of its `UnknownOutcome`. */
   resolve(key: Bytes, id: string, options: CallOptions = {}): Promise<Resolution> {
     return this.#call(options, false, (call) => this.#driver.resolve(bytesOf('key', key), id, call));
   }
@@ -186,7 +186,7 @@ export class Store {
   }
 }
 
-/** What a `get` answers of a reading. */
+/** The single value that `get` returns. */
 export function oneOf({ values }: Reading, resolver: Resolver | undefined): NodeBuffer | undefined {
   const [first, ...others] = values;
   if (first === undefined) return undefined;
@@ -218,7 +218,7 @@ function copyOf(operation: BatchOperation): BatchOperation & { readonly key: Uin
   return { ...operation, key, value: ownBytes(operation.value), ...id };
 }
 
-/** What is neither is found to be so where it is used. */
+/** A value of another type is rejected where it is used. */
 function ownBytes(bytes: Bytes): Bytes {
   return bytes instanceof Uint8Array ? new Uint8Array(bytes) : bytes;
 }

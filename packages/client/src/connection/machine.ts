@@ -1,4 +1,4 @@
-/** What the client needs of the machine, as ports: connections, time, ids. `../socket.ts` has the real ones. */
+/** The client's ports: connections, time, ids. `../socket.ts` has the real ones. */
 import type { Clock } from '@torc/base/ports/clock';
 
 export interface LinkEvents {

@@ -1,12 +1,13 @@
 /**
- * One connection and those who wait for its replies: requests of one turn leave in one write, replies come in their order.
+ * One connection and those who wait for its replies: requests of one turn leave in one write, replies come in their
+ * order.
  *
- * 1. A request is answered by its own reply or not at all: when the connection ends, each that waits is told whether its bytes
- *    had left.
- * 2. What waits is bounded in number and bytes; more is refused at once.
- * 3. A request that was given up before its bytes left never leaves. One that was given up later keeps its place, so that the
- *    replies behind it find their owners.
- * 4. What all rests on, such as the choice of a bucket, is asked first and alone: nothing leaves before it is granted.
+ * 1. A request is answered by its own reply or not at all: when the connection ends, each that waits is told whether
+ *    its bytes had left.
+ * 2. Pending requests are bounded in number and bytes; further ones are refused at once.
+ * 3. A request that was given up before its bytes left never leaves. One that was given up later keeps its place, so
+ *    that the replies behind it find their owners.
+ * 4. The setup request, such as SELECT, is sent alone: nothing follows until it has succeeded.
  */
 import { CodecError } from '@torc/base/errors';
 import { DEFAULT_REPLY_LIMITS, ReplyDecoder } from '@torc/wire/resp/reply-decoder';
@@ -16,7 +17,7 @@ import type { Link, Machine } from './machine.ts';
 export interface PipelineLimits {
   /** Requests that wait for their replies, those that have not left included. */
   readonly requests: number;
-  /** What they have, in bytes. */
+  /** Their total size. */
   readonly bytes: number;
 }
 
@@ -43,10 +44,10 @@ export class PipelineFull extends Error {
   override readonly name = 'PipelineFull';
 }
 
-/** What a node says that has no room for another connection, in place of the first reply. It reads nothing of what was sent. */
+/** The first reply of a node that is at its limit of connections. It reads nothing of what was sent. */
 const TURNED_AWAY = 'ERR max number of clients reached';
 
-/** Whoever waits for the reply. */
+/** The caller that waits for the reply. */
 export interface Asker {
   readonly isOver: boolean;
   /** Nobody would miss the reply. */
@@ -103,7 +104,7 @@ export class Pipeline {
     return this.#ended !== undefined;
   }
 
-  /** Rises with everything that comes in: who sees it stand still has a silent peer. */
+  /** Counts received chunks: it stands still while the peer is silent. */
   get heard(): number {
     return this.#heard;
   }

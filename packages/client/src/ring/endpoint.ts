@@ -31,7 +31,7 @@ export class Endpoint {
   #pipeline: Pipeline | undefined;
   /** Others before it, on which somebody still waits. */
   readonly #retired = new Set<Pipeline>();
-  /** What `TORC.LEVEL` was last told on this connection. */
+  /** The level last set on this connection with `TORC.LEVEL`. */
   #connectionLevel: Level = 'quorum';
   #isClosed = false;
   #failures = 0;
@@ -54,8 +54,8 @@ export class Endpoint {
     const pipeline = this.#connected();
     const heard = pipeline.heard;
     call.whenCut(() => {
-      // Nothing came for as long as the whole call took: whoever asks next gets a connection that may be better. Others may have more
-      // time than this call had: what they asked goes on.
+      // The peer was silent for the whole call, so the next call gets a new connection. Others may have more time than
+      // this call had: what they asked goes on.
       if (call.leftMs === 0 && pipeline.heard === heard && this.#pipeline === pipeline) {
         this.#pipeline = undefined;
         this.#retired.add(pipeline);

@@ -34,7 +34,7 @@ export class Endpoints {
   #learnedMs = Number.NEGATIVE_INFINITY;
   #learning: Promise<void> | undefined;
   #isClosed = false;
-  /** What a node said that would not have this client. */
+  /** The error of a node that refused this client. */
   #refusal: string | undefined;
 
   constructor(machine: Machine, options: EndpointsOptions) {
@@ -56,9 +56,7 @@ export class Endpoints {
     }
   }
 
-  /**
-   * Whom to ask about a key, in order: its replicas, those that broke lately behind the others, then everybody else.
-   */
+  /** The nodes to try for a key: its replicas, then the others, and recently failed ones last. */
   inOrder(key: Uint8Array | undefined): readonly Endpoint[] {
     this.#followSoon();
     return this.#endpointsOf(key === undefined ? [] : (this.#table?.replicasOf(key) ?? []));

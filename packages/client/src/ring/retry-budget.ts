@@ -5,7 +5,7 @@
 export interface RetryBudgetOptions {
   /** The most tokens, and those at the beginning. A second attempt takes one. */
   readonly tokens: number;
-  /** What a success adds. */
+  /** Tokens that a success adds. */
   readonly perSuccess: number;
 }
 

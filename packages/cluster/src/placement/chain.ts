@@ -1,20 +1,20 @@
 /**
- * Chains of exchanges: s gives a partition to t, t another one to u, until somebody is reached who may have one replica more.
- * The number of replicas that each node holds changes at the two ends only. The shortest chain is found by a search in breadth.
+ * Chains of exchanges: s gives a partition to t, t another one to u, until somebody is reached who may have one replica
+ * more. The number of replicas that each node holds changes at the two ends only. The shortest chain is found by a
+ * search in breadth.
  *
- * An exchange is free if it makes no replica more that somebody has to be given the data of: who gives did not hold it before,
- * or who gets it did.
+ * An exchange is free if it adds no transfer of data: the giver did not hold the partition before, or the receiver did.
  */
 import { NOBODY, type Grid } from './grid.ts';
 
 export class ChainSearch {
   readonly #grid: Grid;
   readonly #queue: Int32Array;
-  /** Who has not been reached, the first `#unreachedCount`; and where in that list each node stands. */
+  /** The first `#unreachedCount` are the nodes not reached yet; `#indexOf` finds a node in this list. */
   readonly #unreached: Int32Array;
   readonly #indexOf: Int32Array;
   #unreachedCount = 0;
-  /** By node: who would give it a partition, and which. */
+  /** By node: the node that would give it a partition, and which. */
   readonly #giver: Int32Array;
   readonly #given: Int32Array;
   /** By rack: whether it admits anybody, as of the last question that was asked about it. */

@@ -25,7 +25,10 @@ export interface Domains {
   readonly root: Domain;
   /** By index; parents come before their children. */
   readonly all: readonly Domain[];
-  /** Who may hold replicas, in the tree's order: by data centre, rack, host, name. So the order of members means nothing. */
+  /**
+   * The nodes that may hold replicas, in the tree's order: by data centre, rack, host, name. So the order of members
+   * means nothing.
+   */
   readonly nodes: readonly Member[];
   /** By node: the index of its domain at each level. */
   readonly dcOf: Int32Array;

@@ -1,9 +1,10 @@
 /**
  * The first half of planning: every partition gets all its replicas, within the bounds of its domains.
  *
- * What is there stays, as far as the bounds permit. The rest is the ring walk of Dynamo: the nodes' vnodes stand on a ring,
- * as many as each lacks replicas; partition by partition the walk goes on clockwise and takes the next vnodes that the
- * partition may have. One that it may not have is passed over and stands first in line for the partitions behind.
+ * Existing replicas stay, as far as the bounds permit. The rest is the ring walk of Dynamo: the nodes' vnodes stand on
+ * a ring, as many as each lacks replicas; partition by partition the walk goes on clockwise and takes the next vnodes
+ * that the partition may have. One that it may not have is passed over and stands first in line for the partitions
+ * behind.
  */
 import { assert } from '@torc/base/assert';
 import { ringOfVnodes } from '../ring/vnodes.ts';
@@ -95,7 +96,7 @@ class Walk {
   }
 }
 
-/** Who may have the replica, whatever it holds: best one who had it, then who lacks most. */
+/** An eligible node, regardless of its load: a former replica first, then the one that lacks most. */
 function anybody({ before, quotas, load }: Grid, column: Column, partition: number): number {
   for (const node of before[partition] as Int32Array) if (node !== NOBODY && column.canAdd(node)) return node;
   let best = NOBODY;

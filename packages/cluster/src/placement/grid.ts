@@ -14,7 +14,9 @@ export class Grid {
   readonly width: number;
   /** `width` replicas for each partition, in preference order. */
   readonly replicas: Int32Array;
-  /** `before[p]`: who held replicas of the partition, in preference order; `NOBODY` for those who may hold none any more. */
+  /**
+   * `before[p]`: the partition's former replicas in preference order; `NOBODY` for a node that is no longer eligible.
+   */
   readonly before: readonly Int32Array[];
   /** By node. */
   readonly load: Int32Array;

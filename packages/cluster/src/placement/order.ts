@@ -1,10 +1,11 @@
 /**
- * Preference order: who of a partition's replicas comes first, second, third. Each place is balanced on its own: a node is first
- * replica in its count of replicas divided by N, rounded up or down; then the same for the second place among the replicas that are left. So
- * leaders are spread evenly, and so is their work when they are down.
+ * Preference order: which of a partition's replicas comes first, second, third. Each place is balanced on its own: a
+ * node is first replica in its count of replicas divided by N, rounded up or down; then the same for the second place
+ * among the replicas that are left. So leaders are spread evenly, and so is their work when they are down.
  *
- * Such an order always exists: giving each of a partition's replicas 1/N of the place is one in fractions, and the bounds are
- * whole numbers. It is reached from any other by chains of exchanges, as in `balance.ts`, and here too what is right stays.
+ * Such an order always exists: giving each of a partition's replicas 1/N of the place is one in fractions, and the
+ * bounds are whole numbers. It is reached from any other by chains of exchanges, as in `balance.ts`, and here too what
+ * is right stays.
  */
 import { assert } from '@torc/base/assert';
 import { NOBODY, type Grid } from './grid.ts';
@@ -68,7 +69,7 @@ class PlaceOrder {
     return (this.#having[node] as number[]).length;
   }
 
-  /** Who has the place from before keeps it for now; elsewhere it goes to who has most room. */
+  /** A node keeps its former place for now; other places go to the node with most room. */
   #choose(): void {
     const { replicas, width, before, partitions } = this.#grid;
     const open: number[] = [];

@@ -2,11 +2,12 @@
  * The planner: from a topology to the replicas that its members should hold. A pure function: the same
  * members, in any order, and the same replicas give the same plan everywhere.
  *
- * In this order it keeps: distinct hosts; racks; data centres; each node within one replica of its weight's share; as few moves
- * from the present replicas as it finds; each place of the preference order balanced. What cannot hold it reports.
+ * In this order it keeps: distinct hosts; racks; data centres; each node within one replica of its weight's share; as
+ * few moves from the present replicas as it finds; each place of the preference order balanced. It reports the
+ * constraints that it cannot meet.
  *
- * To plan for other members, other weights or twice the partitions, edit the topology first: documents are values, and an
- * edit that is not agreed on changes nothing.
+ * To plan for other members, other weights or twice the partitions, edit the topology first: documents are values, and
+ * an edit that is not agreed on changes nothing.
  */
 import { mix32 } from '@torc/base/hash';
 import { seedOf } from '../ring/vnodes.ts';

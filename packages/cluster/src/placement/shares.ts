@@ -41,7 +41,7 @@ export function fairShares({ root, nodes, replicas }: Domains, partitions: numbe
     }
   }
 
-  /** What a domain takes at a level, its own bounds aside. */
+  /** The share that a domain takes at a level, its own bounds aside. */
   function inside(domain: Domain, level: number): number {
     let total = 0;
     for (const child of domain.children) total += taken(child, level);
@@ -56,11 +56,12 @@ export function fairShares({ root, nodes, replicas }: Domains, partitions: numbe
 }
 
 /**
- * Whole numbers of replicas, each its share rounded up or down, and together as many as there are. Who has more than the lower
- * number now is rounded up first, so that replicas stay where they are. `held` is what each node has now, `seeds` breaks ties.
+ * Whole numbers of replicas, each its share rounded up or down, and together as many as there are. A node that already
+ * has more than the lower number is rounded up first, so that replicas stay where they are. `held` is what each node
+ * has now, `seeds` breaks ties.
  *
- * Who may be rounded up together is a question of the same kind as who may hold a partition together (each domain may take
- * no more than its bounds times the partitions), so the same `Column` answers it, and taking the best that it allows is best.
+ * Rounding up has the same constraints as placing a partition (a domain takes at most its bounds times the partitions),
+ * so the same `Column` solves it, and the greedy choice is optimal.
  */
 export function quotasOf(
   domains: Domains,

@@ -1,7 +1,8 @@
 /**
- * What a plan cannot give, and why. Only what follows from the members: the planner keeps every bound that can be kept.
+ * The constraints that a plan cannot meet, with the reasons. Only what follows from the members: the planner keeps
+ * every bound that can be kept.
  *
- * Racks and data centres are spoken of only where there are two or more: who named none has not asked to be spread.
+ * Racks and data centres are checked only if there are two or more: otherwise no spread was asked for.
  */
 import type { Grid } from './grid.ts';
 import type { PlacementClass } from '../topology/topology.ts';

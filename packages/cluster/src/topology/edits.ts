@@ -56,7 +56,7 @@ export function addMember(topology: Topology, member: NewMember): Topology {
   return edited(topology, { members, nextActor: actor + 1 });
 }
 
-/** What may change of a member: its state, its weight, its place. Its name and its actor number stay. */
+/** Changes the state, weight or location of a member. Its name and its actor number stay. */
 export function changeMember(
   topology: Topology,
   actor: number,

@@ -1,4 +1,4 @@
-/** What is wrong with a document: every rule of `topology.ts` and `limits.ts`, each fault as a sentence. */
+/** Validates a document against `topology.ts` and `limits.ts`, with a sentence for each fault. */
 import { MAX_PARTITION_BITS } from '../ring/partitions.ts';
 import { isName, LIMITS } from './limits.ts';
 import { TopologyError, type Member, type PlacedClass, type Placement, type Topology } from './topology.ts';

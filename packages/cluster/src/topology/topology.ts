@@ -31,7 +31,7 @@ export interface Member {
 
 /** One of the stored places of a partition. */
 export interface PlacedReplica {
-  /** Who holds it. */
+  /** The member that holds it. */
   readonly actor: number;
   /** It may lack something, and is being rebuilt. */
   readonly rebuilding: boolean;

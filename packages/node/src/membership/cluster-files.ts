@@ -1,7 +1,6 @@
 /**
- * What a member keeps beside its engine, in `cluster/` of its directory: the newest topology that it acts by, the
- * starts of its own and those of its peers that it heard of, and a mark that is there while its disk may lack
- * something.
+ * The files in a member's `cluster/`: its topology, its own starts and those of its peers, and a mark that exists while
+ * its disk may lack data.
  *
  * The mark is made before whatever may lose something, and goes when all replicas are rebuilding: so no crash on the
  * way forgets it.
@@ -17,7 +16,7 @@ import { storedTopology, TOPOLOGY_FILE } from './topology-file.ts';
 
 export const STARTS_FILE = 'cluster/starts';
 export const HEARD_FILE = 'cluster/heard';
-/** What the marker holds while it is there. */
+/** The content of the marker file. */
 export const MARK: Uint8Array = Uint8Array.of(1);
 
 export interface ClusterFiles {

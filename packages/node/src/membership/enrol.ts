@@ -1,9 +1,9 @@
 /**
- * Whom a data directory belongs to, decided before anything in it is opened: a node that has been here before, a node of a
- * cluster that is founded now, or nobody whom it may be given to.
+ * Decides, before the engine is opened, whether a data directory is a returning member's, becomes a founding member's,
+ * or has to be refused.
  *
- * 1. The topology is durable before the identity is. A directory with an identity and no topology is damaged; one with a
- *    topology and no identity was never more than begun, and is begun again.
+ * 1. The topology is durable before the identity is. A directory with an identity and no topology is damaged; one with
+ *    a topology and no identity was never more than begun, and is begun again.
  * 2. The boot number is raised durably before the node is known to anybody.
  */
 import { DamageError } from '@torc/base/errors';
@@ -25,13 +25,13 @@ export class MembershipError extends Error {
 }
 
 export interface Expected {
-  /** Who starts here. */
+  /** The name of the starting node. */
   readonly node: string;
   /** All members, this one included. */
   readonly members: readonly NewMember[];
   /** Of the cluster that is founded, if one is. */
   readonly clusterId: string;
-  /** What `firstTopology` gives for these, where it was computed already: many nodes of one process need it once. */
+  /** The result of `firstTopology`, if it is at hand: nodes in one process share it. */
   readonly first?: Topology;
   /** A directory that belongs to nobody may become a member's. */
   readonly mayFound: boolean;

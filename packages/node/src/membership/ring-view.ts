@@ -120,7 +120,7 @@ export class RingView {
     return turn;
   }
 
-  /** As `adopt`, of bytes that a peer sent. What is no topology is not taken. */
+  /** As `adopt`, of bytes that a peer sent. Malformed bytes are ignored. */
   adoptBytes(bytes: Uint8Array): Promise<boolean> {
     try {
       return this.adopt(decodeTopology(bytes));

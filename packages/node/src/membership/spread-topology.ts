@@ -1,6 +1,4 @@
-/**
- * How a newer topology gets from node to node: a beat names the epoch; who is behind asks, and is sent the document.
- */
+/** Spreads a newer topology: a heartbeat names the epoch, and a node that is behind asks for the document. */
 import type { Clock } from '@torc/base/ports/clock';
 import { runAside } from '@torc/storage/run-aside';
 import type { PeerMessage } from '@torc/wire/peer/messages';

@@ -87,7 +87,7 @@ export class StartCheck {
     );
   }
 
-  /** What this node has against the start of a peer. */
+  /** Checks a peer's start against the last one known here. */
   async serve(from: number, { boot, life, after }: Greet): Promise<Answer> {
     const { heard, ring } = this.#parts;
     try {
@@ -158,7 +158,7 @@ export class StartCheck {
   /** Has the placement numbers raised and gives up the copies. The marker goes last, so a crash repeats all of it. */
   async #clear(): Promise<void> {
     const { ring, requests, recoveryStatus, starts, marker } = this.#parts;
-    // What changes the topology knows the newest one that was heard of.
+    // The node that changes the topology knows the newest one that was heard of.
     if (ring.epoch < this.#epoch) return;
     const forgotten = this.#forgotten;
     this.#isRaised ||= await requests.make('rebuilding', []);

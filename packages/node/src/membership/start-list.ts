@@ -8,7 +8,7 @@ import { DamageError } from '@torc/base/errors';
 import type { StartName } from '@torc/wire/peer/messages';
 
 export interface NamedStart extends StartName {
-  /** Whose: u32. */
+  /** The node that started: u32. */
   readonly actor: number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The file `cluster/topology` of a data directory: the newest topology that this node knows, in the bytes of its own format. What
- * founds a cluster writes the first one; a running member writes newer ones (`./cluster-files.ts`).
+ * The file `cluster/topology` of a data directory: the newest topology that this node knows, in the bytes of its own
+ * format. Enrolment writes the first one, a running member the newer ones (`./cluster-files.ts`).
  */
 import { CodecError, DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
@@ -11,7 +11,7 @@ import { readSmallFile } from './small-file.ts';
 
 export const TOPOLOGY_FILE = 'cluster/topology';
 
-/** `undefined`: there is none. What is no topology is a `DamageError`. */
+/** `undefined`: there is none. A malformed file is a `DamageError`. */
 export function readTopology(disk: Disk): Topology | undefined {
   return storedTopology(readSmallFile(disk, TOPOLOGY_FILE, PEER_LIMITS.documentBytes));
 }

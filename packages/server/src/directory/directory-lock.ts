@@ -2,13 +2,14 @@
  * One process per directory: a file `LOCK` that names its holder, and a counter in it that the holder raises.
  *
  * 1. A start is refused while the holder lives, also in another container or on another machine (`lock-watch.ts`).
- * 2. `LOCK` changes hands under a guard (`lock-guard.ts`): of several that find none, or a dead holder's, exactly one gets it.
- * 3. A holder that was paused for long may have been taken for dead. So it looks again, before it changes a file or calls anything
- *    durable, when its last sign of life is too old (`require`).
+ * 2. `LOCK` changes hands under a guard (`lock-guard.ts`): of several that find none, or a dead holder's, exactly one
+ *    gets it.
+ * 3. A holder that was paused for long may have been taken for dead. So it looks again, before it changes a file or
+ *    calls anything durable, when its last sign of life is too old (`require`).
  * 4. `release` removes the file only while it still names this holder.
  *
- * What may go wrong: a holder that is paused between such a look and the write behind it. Its bytes then go to files that the
- * new holder has replaced, and is acknowledged to nobody once it looks again.
+ * Caveat: a holder that is paused between such a look and the write behind it. Its bytes then go to files that the new
+ * holder has replaced, and is acknowledged to nobody once it looks again.
  */
 import { randomBytes } from 'node:crypto';
 import { close, openSync, read, unlinkSync, write, writeFileSync } from 'node:fs';

@@ -1,12 +1,12 @@
 /**
  * One process may change `LOCK` at this moment: the one that made the directory `LOCK.takeover`, for some microseconds.
  *
- * 1. It comes with its content: a directory with a file in it is renamed to that name, and this fails where a directory that is not
- *    empty has it. No hard link is needed, which shared folders and exFAT lack.
+ * 1. It comes with its content: a directory with a file in it is renamed to that name, and this fails where a directory
+ *    that is not empty has it. No hard link is needed, which shared folders and exFAT lack.
  * 2. A guard whose owner died is moved aside before it is removed, and put back if it was another's by then.
  * 3. Earlier releases had a file of that name: it is respected, and removed when it is stale.
  *
- * What may go wrong: a process that is paused inside, for longer than others wait for a sign of life, changes the lock of another
+ * Caveat: a process that is paused inside, for longer than others wait for a sign of life, changes the lock of another
  * when it wakes. That one finds out within a second, and stops.
  */
 import { mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -31,7 +31,7 @@ export function guarded(directory: string, holder: Holder, work: () => void): bo
   return true;
 }
 
-/** Whom the guard names; `undefined`: there is none. */
+/** The guard's owner; `undefined`: there is none. */
 export function guardText(directory: string): string | undefined {
   const guard = join(directory, GUARD_NAME);
   const text = readText(join(guard, OWNER_NAME));

@@ -1,6 +1,7 @@
 /**
- * From a directory and a place to the list of all members: what `torc start --bootstrap --expect` and `--join` do before there is a
- * node. Who says what is decided in `founding.ts` and `joining.ts`; here are sockets, pauses and the disk. `docs/protocols/join.md`.
+ * From a directory and a place to the list of all members: what `torc start --bootstrap --expect` and `--join` do
+ * before there is a node. The protocol is in `founding.ts` and `joining.ts`; here are sockets, pauses and the disk.
+ * `docs/protocols/join.md`.
  *
  * 1. A directory that has its list asks nobody.
  * 2. The list is durable before it is given back: before anything acts by it, or tells it.
@@ -29,7 +30,7 @@ export interface FormOptions {
   readonly host: string;
   /** For clients; peers find the node 10,000 above. 0 picks free ones for both. */
   readonly port: number;
-  /** What is said of this node. The rest has its defaults, or is what the directory knows. */
+  /** The attributes given for this node. The rest has its defaults, or is what the directory knows. */
   readonly own: Partial<Pick<ListedMember, 'node' | 'dc' | 'rack' | 'hostLabel' | 'weight'>>;
   /** Found a cluster of so many, or join that of the node behind a server, `host:port`. */
   readonly how: { readonly expect: number } | { readonly join: string };

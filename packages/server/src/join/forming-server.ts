@@ -20,12 +20,12 @@ const LIMITS = { bulkBytes: 1024, args: 64, commandBytes: 16 * 1024, inlineBytes
 export interface FormingNode {
   /** A node asks. Throws a `JoinRefusal`. */
   answer(asker: ListedMember): JoinAnswer;
-  /** What it waits for, for people. */
+  /** The reason for the wait, for messages. */
   readonly waitsFor: string;
 }
 
 export class FormingServer {
-  /** Who answers. The port has to be known before there is anybody. */
+  /** The node that answers. The port has to be known before there is anybody. */
   node: FormingNode | undefined;
   readonly #server = createServer((socket) => this.#accept(socket));
   readonly #sockets = new Set<Socket>();
@@ -67,7 +67,7 @@ export class FormingServer {
     const bytes = reply.bytes.subarray(0, reply.end);
     if (progress === BROKEN) socket.end(bytes);
     else if (bytes.length > 0 && !socket.write(bytes)) {
-      // Whoever asks without reading the answers waits.
+      // Backpressure for a client that does not read its replies.
       socket.pause();
       socket.once('drain', () => socket.resume());
     }

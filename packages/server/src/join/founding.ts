@@ -1,10 +1,10 @@
 /**
- * Who has come to a cluster that is being founded. One node alone founds, so there is one list; no I/O.
+ * The founder's list of the nodes that have arrived. One node alone founds, so there is one list; no I/O.
  *
  * 1. A node is here as long as it goes on asking: one that died in the middle is forgotten, and its name is free again.
- * 2. Once all are here the list is closed, and stays what it is, whoever asks then.
- * 3. Nothing here tells the list to anybody. The founder does, as a member, when the list is on its disk: until then it may die and
- *    begin again, and nobody knows of a cluster that never was.
+ * 2. Once all are here the list is closed, and no later request changes it.
+ * 3. Nothing here tells the list to anybody. The founder does, as a member, when the list is on its disk: until then it
+ *    may die and begin again, and nobody knows of a cluster that never was.
  */
 import { JoinRefusal, type JoinAnswer } from './join-answer.ts';
 import { checkedList, memberText, type ListedMember } from './peer-list.ts';
@@ -70,7 +70,7 @@ export class Founding {
         `${memberText(member)} has a port of ${memberText(this.#founder)}, which founds`,
       );
     }
-    // A port has one holder, and that is whoever asks now: the other has ended.
+    // Only one process can have a port, so the earlier guest has ended.
     for (const [node, guest] of this.#guests) if (sharesPort(member, guest.member)) this.#guests.delete(node);
     const namesake = this.#guests.get(member.node);
     if (namesake === undefined) return;

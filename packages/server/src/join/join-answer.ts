@@ -1,6 +1,6 @@
 /**
- * What TORC.JOIN says, both ways: a node that wants to belong to a cluster tells who it is, and is told whom to ask, or all
- * members. `docs/protocols/join.md`.
+ * The messages of TORC.JOIN: a joining node names itself, and gets further addresses or the list of members.
+ * `docs/protocols/join.md`.
  */
 import { AskError } from '../net/ask-server.ts';
 import { checkedList, MOST_MEMBERS, memberText, parseMember, PeerListError, type ListedMember } from './peer-list.ts';
@@ -34,7 +34,7 @@ export class JoinRefusal extends Error {
   }
 }
 
-/** Who asks. Throws a `JoinRefusal` for what is no member. */
+/** Parses the asking node. Throws a `JoinRefusal` for what is no member. */
 export function parseAsker(text: string): ListedMember {
   try {
     return parseMember(text);
@@ -44,7 +44,7 @@ export function parseAsker(text: string): ListedMember {
   }
 }
 
-/** What a member answers, now and for ever: the list, to those who stand in it. Throws a `JoinRefusal` for others. */
+/** A member's answer, which never changes: the list, if the asking node is in it. Throws a `JoinRefusal` for others. */
 export function answerOfMember(members: readonly ListedMember[], asker: ListedMember): JoinAnswer {
   const listed = members.find(({ node }) => node === asker.node);
   const wanted = memberText(asker);

@@ -1,5 +1,5 @@
 /**
- * Whom a node asks that wants to belong to a cluster, and what it makes of the answers. No I/O.
+ * The state machine of a joining node: which server to ask next, and how to take its answer. No I/O.
  *
  * 1. It stays with the founder while that answers: so the founder knows that it is here.
  * 2. When a server is silent, or knows less, it goes round all servers that it has heard of: any member tells the list,
@@ -13,7 +13,7 @@ import { MOST_MEMBERS, type ListedMember } from './peer-list.ts';
 /** Servers beyond these are not remembered: twice as many as a cluster has. */
 const MOST_ENDPOINTS = 128;
 
-/** So long a name may be taken: by then whoever died with it is forgotten. */
+/** How long a taken name is retried: by then a dead namesake is forgotten. */
 const TAKEN_MS = 2 * HERE_MS;
 
 export class Joining {
@@ -28,12 +28,12 @@ export class Joining {
     this.#endpoints = [asked];
   }
 
-  /** Whom to ask next. */
+  /** The server to ask next. */
   get endpoint(): string {
     return this.#endpoints[this.#at] as string;
   }
 
-  /** What it tells others that ask this node: the servers it knows of, first the one that it asks. */
+  /** The known servers, the current one first: the answer to other joining nodes. */
   get endpoints(): readonly string[] {
     return [this.endpoint, ...this.#endpoints.filter((endpoint) => endpoint !== this.endpoint)].slice(0, MOST_MEMBERS);
   }
@@ -49,7 +49,7 @@ export class Joining {
     }
     const own = endpointOf(this.#own);
     const news = answer.ask.filter((endpoint) => endpoint !== own && !this.#endpoints.includes(endpoint));
-    // Next in the round: whoever is not the founder names the one that it asks first.
+    // They are asked next, because a joining node lists its own current server first.
     this.#endpoints.splice(this.#at + 1, 0, ...news.slice(0, MOST_ENDPOINTS - this.#endpoints.length));
     if (answer.expected === 0) this.silent();
     return undefined;

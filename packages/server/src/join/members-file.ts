@@ -16,7 +16,7 @@ const MOST_BYTES = (MOST_MEMBERS + 3) * LONGEST_LINE;
 const FORM = /^torc members 1\nnode (\S+)\n((?:member \S+\n)+)sum [\da-f]{8}\n$/;
 
 export interface StoredMembers {
-  /** Whose directory it is. */
+  /** The member that owns the directory. */
   readonly node: string;
   readonly members: readonly ListedMember[];
 }

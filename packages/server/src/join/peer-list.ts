@@ -134,7 +134,7 @@ export interface MemberAddress {
   readonly peerPort: number;
 }
 
-/** What differs from the defaults, in one form; empty when nothing does. */
+/** The buckets that differ from the defaults, in canonical form. */
 function bucketText(buckets: readonly Bucket[]): string {
   return buckets
     .filter(

@@ -1,6 +1,7 @@
 /**
- * Who knocks on the peer port of a node that founds a cluster. Nobody can have been told of this place yet, unless there is a cluster
- * already in which this node was a member: its disk is new, the cluster is not, and a second one must not be founded beside it.
+ * Detects peers that connect to a founding node. Nobody can have been told of this place yet, unless there is a cluster
+ * already in which this node was a member: its disk is new, the cluster is not, and a second one must not be founded
+ * beside it.
  */
 import type { PeerIdentity } from '@torc/base/ports/transport';
 import { CodecError } from '@torc/base/errors';
@@ -19,7 +20,7 @@ export function onStranger(port: PeerPort, found: (who: PeerIdentity) => void): 
       reader.feed(chunk);
       const progress = reader.next();
       if (progress === MORE) return;
-      // What is no handshake of this version tells nothing.
+      // Anything but a handshake of this version is ignored.
       const who = progress === FRAME && reader.kind === HELLO ? identityIn(reader) : undefined;
       socket.destroy();
       if (who !== undefined) found(who);

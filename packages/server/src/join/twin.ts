@@ -1,7 +1,8 @@
 /**
- * Whether a member runs already, somewhere else: out of a copy of its directory, or with a list that was changed for one of two. Both would
- * give dots as one actor, and each would take the writes of the other for its own that it has seen. At one place the port decides; for
- * another, the other members are asked where they look for this node, and whoever answers there is asked who it is.
+ * Whether a member runs already, somewhere else: out of a copy of its directory, or with a list that was changed for
+ * one of two. Both would give dots as one actor, and each would take the writes of the other for its own that it has
+ * seen. At the same address the port is taken. For another address, the members are asked where they expect this node,
+ * and the server there is asked for its name.
  *
  * Not noticed: two that start at the same moment, and a place that nobody who is up knows of.
  */

@@ -4,12 +4,12 @@
  */
 import type { Level } from 'pino';
 
-/** What the table says of each. */
+/** A row of the table. */
 export interface Event {
   readonly level: Level;
-  /** What a person reads. */
+  /** The message for people. */
   readonly text: string;
-  /** What each field says. */
+  /** The description of each field. */
   readonly fields: Readonly<Record<string, string>>;
 }
 
@@ -222,7 +222,7 @@ export const EVENTS = {
 
 export type EventName = keyof typeof EVENTS;
 
-/** What has to be said with an event; a field that is `undefined` is left out of the line. */
+/** The fields of an event; an `undefined` one is left out of the line. */
 export type EventFields<E extends EventName> = Readonly<
   Record<keyof (typeof EVENTS)[E]['fields'], string | number | undefined>
 >;

@@ -1,7 +1,7 @@
 /**
- * Tells the log what changes on a node that nobody has to tell it: members that are lost and come back, a full disk, damage,
- * writers that are slowed. It looks at the figures that INFO and metrics show, a few times a second, so that nothing in the node
- * has to know of logs. What lasts shorter than that between two looks is not told.
+ * Tells the log what changes on a node that nobody has to tell it: members that are lost and come back, a full disk,
+ * damage, writers that are slowed. It looks at the figures that INFO and metrics show, a few times a second, so that
+ * nothing in the node has to know of logs. A state that begins and ends between two polls is not logged.
  */
 import { CLOCKS_DIFFER_MS } from '@torc/base/clock-reading';
 import type { Clock, Timer } from '@torc/base/ports/clock';
@@ -157,7 +157,7 @@ export class NodeWatch {
     else if (spell !== undefined) this.#log.emit('leaders-found', { tookMs: spell });
   }
 
-  /** Who was never there is missed, not lost. */
+  /** A peer that was never reached is not reported as lost. */
   #lookAtPeer(actor: number, peer: string, isUp: boolean): void {
     const down = this.#met.get(actor)?.look(!isUp, this.#clock.monotonicMs());
     if (down === 'began') this.#log.emit('peer-lost', { peer });

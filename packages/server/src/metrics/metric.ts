@@ -1,6 +1,6 @@
 /**
- * What a metric is: a name, what it tells, and where its figure stands. Nothing is counted for metrics alone on a hot path: each
- * reads, when somebody asks, what INFO and TORC.STATUS read too.
+ * A metric: its name, its help text, and the source of its value. Nothing is counted for metrics alone on a hot path:
+ * each reads, when somebody asks, what INFO and TORC.STATUS read too.
  */
 import type { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Observation } from './observation.ts';

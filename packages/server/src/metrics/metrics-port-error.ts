@@ -1,4 +1,7 @@
-/** The port for metrics is taken, or may not be used. In a file of its own: who tells of it need not load what serves metrics. */
+/**
+ * The port for metrics is taken, or may not be used. A file of its own, so that reporting it does not load the metrics
+ * server.
+ */
 export class MetricsPortError extends Error {
   override readonly name = 'MetricsPortError';
 

@@ -1,9 +1,9 @@
 /**
- * The server for those who watch over a node: `GET /metrics` for Prometheus, `/health` and `/ready` for whoever starts, stops and
- * balances. It answers on a port of its own, on the loopback address, and takes nothing in.
+ * The HTTP server for monitoring: `/metrics` for Prometheus, `/health` and `/ready` for supervisors and balancers. It
+ * answers on a port of its own, on the loopback address, and takes nothing in.
  *
- * A scrape reads counters that are kept anyway, in one turn; whoever asks again within `FRESH_MS` is given the same page, so that
- * asking often costs clients nothing.
+ * A scrape reads existing counters in one turn. The page is cached for `FRESH_MS`, so frequent scrapes cost clients
+ * nothing.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -51,7 +51,7 @@ export class MetricsServer {
     return new MetricsServer((server.address() as AddressInfo).port, server);
   }
 
-  /** Whoever is still connected is cut: there is nothing to lose. */
+  /** Open connections are cut: there is nothing to lose. */
   close(): Promise<void> {
     return new Promise((resolve) => {
       this.#server.close(() => resolve());
@@ -74,7 +74,7 @@ async function answer(
 
 const NOT_READ: Answer = { status: 405, text: 'only GET: there is nothing to change here\n' };
 
-/** Whoever only looks must not be able to end the node. Prometheus shows the target as down, with this status. */
+/** A scrape must not be able to end the node. Prometheus shows the target as down, with this status. */
 function failed(error: unknown): Answer {
   return { status: 500, text: `this page could not be made, which is a bug of Torc: ${String(error)}\n` };
 }

@@ -1,4 +1,4 @@
-/** What all metrics of one scrape read: the figures of one moment, taken once. */
+/** The snapshot of figures that all metrics of one scrape read. */
 import type { DurationHistogram } from '@torc/base/duration-histogram';
 import type { RingApi, RingFigures } from '@torc/node/api/ring-api';
 import type { NodeFigures, TorcNode } from '@torc/node/node';
@@ -11,7 +11,7 @@ export interface Observed {
   readonly info: ServerInfo;
   /** How late the event loop was. */
   readonly lags: DurationHistogram;
-  /** What ran off the turn. */
+  /** Background jobs, by kind. */
   readonly jobs: ReadonlyMap<string, JobCounts>;
   /** Of a member of a ring. */
   readonly ring?: RingApi;

@@ -64,7 +64,7 @@ function linesOf<From>(metric: Metric<From>, now: From): Line[] {
   return samples.map(([labels, value]) => ({ labels, value }));
 }
 
-/** What took at most so long, for each bound that is shown, and all of it. */
+/** The cumulative buckets, the sum and the count of a histogram. */
 function bucketLines(name: string, labels: Labels, { histogram, timeUs }: DurationHistogram): Line[] {
   const lines: Line[] = [];
   let count = 0;

@@ -12,7 +12,7 @@ const MOST_BYTES = 16 * 1024 * 1024;
 /** Nobody answered, or not so that it could be understood. */
 export class AskError extends Error {
   override readonly name = 'AskError';
-  /** What whoever asked can do about it. */
+  /** The remedy to show to the user. */
   readonly next: string;
 
   constructor(message: string, next: string = '') {
@@ -31,7 +31,7 @@ export interface Endpoint {
   readonly port: number;
 }
 
-/** `host:port`. What is none is an `AskError`. */
+/** `host:port`. Anything else is an `AskError`. */
 export function parseEndpoint(text: string): Endpoint {
   const [, host = '', port = ''] = /^([^:]+):(\d{1,5})$/.exec(text) ?? [];
   if (Number(port) >= 1 && Number(port) <= 65_535) return { host, port: Number(port) };

@@ -10,7 +10,7 @@ import { Socket, type OnReadOpts, type SocketConstructorOpts } from 'node:net';
 
 export const READ_BYTES: number = 64 * 1024;
 
-/** What is read is consumed, or copied, before the next read: one thread reads one connection after the other. */
+/** Bytes are consumed or copied before the next read, since one thread reads all connections in turn. */
 const shared: Uint8Array = new Uint8Array(READ_BYTES);
 
 interface Handle {

@@ -45,7 +45,7 @@ export type AclCategory =
   | 'string'
   | 'transaction';
 
-/** What a command does with a range of its arguments, in Redis's words. */
+/** A range of arguments that are keys, and the kind of access, in Redis's terms. */
 export interface KeySpec {
   readonly flags: readonly string[];
   /** The first key's argument, the last relative to it (negative counts from the end), and the step. */
@@ -92,7 +92,7 @@ export interface Command {
   readonly begin?: ((session: Session) => Promise<unknown> | undefined) | undefined;
   /** It ended with a `Refusal` or with what the disk answered: what must not stay as it is, goes here. */
   readonly failed?: ((session: Session) => void) | undefined;
-  /** Writes exactly one reply, or throws a `Refusal`. What it wrote before it threw is taken back. */
+  /** Writes exactly one reply, or throws a `Refusal`. A partial reply is discarded when it throws. */
   readonly run: (session: Session) => void;
   /**
    * For commands about the whole ring, which no single leader can answer: replaces `run` and `begin` there. It settles

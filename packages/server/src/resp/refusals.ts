@@ -32,7 +32,7 @@ export function refusalReply(refusal: Refusal): string {
   return `${REFUSAL_CODES[refusal.code]} ${refusal.message}`;
 }
 
-/** What a command that threw this is answered; `undefined`: it is a bug, to be thrown on. */
+/** The error reply for an exception; `undefined` for a bug, which has to be rethrown. */
 export function failureText(error: unknown): string | undefined {
   if (error instanceof Refusal) return refusalReply(error);
   if (error instanceof ReplyTooLong) return `ERR ${error.message}`;
@@ -51,7 +51,7 @@ function oneLine(text: string): string {
   return text.replaceAll(/[\r\n]+/g, ' ');
 }
 
-/** What to use in place of commands that clients commonly try, by what they have in common. */
+/** Advice for unsupported commands that clients commonly try. */
 const INSTEAD: ReadonlyMap<string, string> = new Map(
   (
     [
@@ -141,7 +141,7 @@ export function unknownSubcommand(session: Session, container: Command): string 
   return advice === undefined ? redis : `${redis.slice(0, -1)}; ${advice}`;
 }
 
-/** What a subcommand says that finds its own arguments wrong beyond what the arity tells. */
+/** The error of a subcommand whose arguments are wrong although the arity fits. */
 export function badSubcommand(session: Session, container: string): string {
   return `ERR unknown subcommand or wrong number of arguments for '${session.text(1)}'. Try ${container} HELP.`;
 }

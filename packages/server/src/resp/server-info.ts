@@ -1,4 +1,4 @@
-/** What the commands that describe and steer the server may ask of it. */
+/** The server as administrative commands see it. */
 import type { ClientPause } from './clients/client-pause.ts';
 import type { ClientFacts } from './clients/clients.ts';
 import type { CommandStats } from './info/command-stats.ts';
@@ -10,7 +10,7 @@ export interface Traffic {
   outputBytes: number;
 }
 
-/** What all connections hold, up to what, and how many were cut for it. */
+/** The memory that all connections hold, its limit, and how many were evicted. */
 export interface HeldFigures {
   readonly bytes: number;
   readonly mostBytes: number;

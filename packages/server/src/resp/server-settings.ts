@@ -1,4 +1,4 @@
-/** What CONFIG GET tells: Redis's names for what means something here. A few can be set while the node runs. */
+/** The settings of CONFIG GET, under Redis's names. A few can be set while the node runs. */
 import { MOST_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
 import type { ServerInfo } from './server-info.ts';
 import { MOST_SLOW_ENTRIES } from './info/slow-log.ts';

@@ -1,9 +1,9 @@
 /**
  * MULTI, EXEC, DISCARD, WATCH and UNWATCH: what a connection has queued, and the keys it watches.
  *
- * One replica exists and EXEC runs its commands in one turn, so nothing comes between them; their writes are in one batch of
- * the log, so a crash keeps all of them or none. A watched key is remembered by the stamp of its version: every write makes
- * another one, whoever makes it. On a ring EXEC brings all of it to the leader of the keys (`led/exec.ts`).
+ * One replica exists and EXEC runs its commands in one turn, so nothing comes between them; their writes are in one
+ * batch of the log, so a crash keeps all of them or none. A watched key is remembered by the stamp of its version:
+ * every write changes that. On a ring EXEC brings all of it to the leader of the keys (`led/exec.ts`).
  */
 import type { EngineKey } from '@torc/storage/key';
 import type { Command } from './command.ts';
@@ -12,7 +12,7 @@ import { commandKeys } from './table/command-keys.ts';
 import { waitForRead } from './key-access.ts';
 import type { Session } from './session.ts';
 
-/** What one connection may queue, and watch. Published in `docs/operating/limits.md`. */
+/** Limits of one connection's queue and watched keys. Published in `docs/operating/limits.md`. */
 export const MOST_QUEUED_BYTES: number = 64 * 1024 * 1024;
 export const MOST_QUEUED_COMMANDS: number = 65_536;
 export const MOST_WATCHED_KEYS = 65_536;
@@ -27,7 +27,7 @@ export interface QueuedCommand {
   readonly db?: number | undefined;
 }
 
-/** What a watched key was. */
+/** The version of a key when it was watched. */
 interface KeyVersion {
   readonly stamp: number;
   readonly wasLive: boolean;
@@ -47,7 +47,7 @@ export class Transaction {
   readonly #names = new Set<string>();
   #bytes = 0;
 
-  /** What it keeps, about. */
+  /** The approximate memory that it holds. */
   get keptBytes(): number {
     return this.#bytes;
   }
@@ -98,7 +98,7 @@ export class Transaction {
     this.#names.clear();
   }
 
-  /** What EXEC reads: the watched keys, and those of the queue, each in the bucket that is selected by then. */
+  /** The keys that EXEC reads: the watched ones and those of the queue, each in the bucket that is selected by then. */
   places(session: Session): EngineKey[] {
     const keys = this.#watched.map(({ key }) => key);
     const { args, db } = session;

@@ -1,9 +1,9 @@
 /**
- * The truth about writes of one key, kept beside the store: who wrote what, having seen what. The store's clocks are judged
+ * The true causal history of one key, kept beside the store: each write and its context. The store's clocks are judged
  * by it, never trusted.
  *
- * A version is superseded only by a write whose writer had seen it. What nobody who wrote later had seen must still be
- * there, as a sibling.
+ * A version is superseded only by a write whose writer had seen it. A version that no later writer had seen must remain
+ * as a sibling.
  */
 import type { Dot } from '@torc/base/record/dot';
 
@@ -26,7 +26,7 @@ export class CausalHistory {
     this.#contexts.set(name, context);
   }
 
-  /** What one knows who holds these versions: they and all that their writers had seen. */
+  /** The causal past of these versions, themselves included. */
   closure(dots: Iterable<string>): Set<string> {
     const seen = new Set<string>();
     for (const name of dots) {

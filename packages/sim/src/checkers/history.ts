@@ -1,10 +1,10 @@
 /**
- * What clients observed: one operation per request, with the moments of its invocation and its reply. Checkers judge a
- * store by this alone; they never look inside it.
+ * The history as clients observed it: one operation per request, with the moments of its invocation and its reply.
+ * Checkers judge a store by this alone; they never look inside it.
  *
  * 1. Every moment of a history is different: moments of one millisecond are ordered by their sequence numbers.
  * 2. An operation that has no reply is `unknown`. So is one whose reply says so, whenever it came.
- * 3. No two operations on a key write the same value, so that whoever shows a value says which operation it saw.
+ * 3. No two operations on a key write the same value, so a value identifies its write.
  */
 import { assert } from '@torc/base/assert';
 import { groupBy } from '@torc/base/group-by';
@@ -19,9 +19,9 @@ export interface Moment {
 }
 
 /**
- * What was asked. `read-modify-write` takes any old value, writes `value` (`undefined` deletes) and returns the old one.
- * An operation that computes its value from the old one is recorded as a `compare-and-set` of the two when it was applied;
- * one with an unknown outcome cannot be recorded, because nobody knows what it wrote.
+ * A client's request. `read-modify-write` takes any old value, writes `value` (`undefined` deletes) and returns the old
+ * one. An operation that computes its value from the old one is recorded as a `compare-and-set` of the two when it was
+ * applied; one with an unknown outcome cannot be recorded, because nobody knows what it wrote.
  */
 export type Request =
   | { readonly kind: 'read' }

@@ -18,16 +18,16 @@ export interface Attempt {
 /** `unknown`: a crash came before the answer; its batch number may be given to another write. */
 type AttemptStatus = 'open' | 'unknown' | 'promised' | 'void';
 
-/** What a snapshot must show of a key, unless it answers nothing and may be forgotten. */
+/** The version that a snapshot must show of a key, unless it answers nothing and may be forgotten. */
 export interface Promised {
   readonly attempt: Attempt;
   readonly mayBeForgotten: boolean;
 }
 
-/** What a node shows of a key: its newest record's winner. */
+/** A key as a node shows it: its newest record's winner. */
 export interface Shown {
   readonly stamp: number;
-  /** What a read answers: `undefined` when deleted or expired. */
+  /** The result of a read: `undefined` when deleted or expired. */
   readonly answer: string | undefined;
 }
 

@@ -1,15 +1,16 @@
 /**
- * What the history of one register says, stripped to what a linearization must explain: who wrote each value, who saw it,
- * who replaced it, and where a failed condition says that the value was another one.
+ * The facts that a linearization of one register must explain: the writer, readers and replacer of each value, and the
+ * failed conditions that exclude a value.
  *
  * Moments become ranks: whole numbers in the order of all moments, so that ties are gone. An operation that may take
  * effect at any later time ends at Infinity.
  *
- * Writes with an unknown outcome whose value nobody observed are left out. This is exact: take any linearization in which
- * such a write stands. Nobody reads its value, so what follows it is a failed condition, a write, or the end. Without it
- * the writes and reads are as legal as before, and only a failed condition may have needed it. So these writes are kept
- * as `spare`: no linearization has to hold them, but one may use each once, at any time after its invocation, to explain
- * a failed condition. Deletes with an unknown outcome are not left out: absence is no unique value.
+ * Writes with an unknown outcome whose value nobody observed are left out. This is exact: take any linearization in
+ * which such a write stands. Nobody reads its value, so what follows it is a failed condition, a write, or the end.
+ * Without it the writes and reads are as legal as before, and only a failed condition may have needed it. So these
+ * writes are kept as `spare`: no linearization has to hold them, but one may use each once, at any time after its
+ * invocation, to explain a failed condition. Deletes with an unknown outcome are not left out: absence is no unique
+ * value.
  */
 import { assert } from '@torc/base/assert';
 import { compareMoments, describeValue, writtenValue, type Moment, type Operation, type Value } from './history.ts';
@@ -21,11 +22,11 @@ export interface Span {
   readonly end: number;
 }
 
-/** What is known of one value that is not absence. */
+/** The facts about one value that is not absence. */
 export interface ValueFacts {
   readonly value: string;
   writer: Span | undefined;
-  /** What the writer needed to be there: a value, absence, or anything. */
+  /** The writer's precondition: a value, absence, or anything. */
   from: { readonly value: Value } | 'anything';
   /** The writer has no outcome. */
   optional: boolean;
@@ -134,7 +135,7 @@ class Gathering {
         this.#wrote(request.value, span, { value: request.expected }, optional);
         return;
       case 'read-modify-write':
-        // What it found is as unknown as its outcome, so an unknown one is like a plain write.
+        // The old value is as unknown as its outcome, so an unknown one is like a plain write.
         if (reply.outcome === 'applied') this.#replaced(span, reply.returned, request.value);
         else if (request.value === undefined) this.#optionalDeletes.push(span);
         else this.#wrote(request.value, span, 'anything', true);

@@ -38,7 +38,7 @@ export interface SearchLimits {
   readonly mostMemory: number;
 }
 
-/** What is there after the blocks so far, and what the failed conditions ask of the next one. */
+/** The state after the blocks so far, and the demands of failed conditions on the next one. */
 interface Place {
   readonly value: Value;
   /** The first end in the stretch of absence so far, where `value` is absence. */
@@ -50,7 +50,7 @@ interface Place {
   readonly usedSpare: readonly number[];
 }
 
-/** What an order may use and need not hold: the fewer were used, the more can still be done. */
+/** Optional operations: the fewer were used, the more can still be done. */
 interface Used {
   deletes: number;
   fromAnything: number;

@@ -16,7 +16,7 @@ import { gatherFacts } from './linearizability-facts.ts';
 import { BlockSearch, type SearchLimits } from './linearizability-search.ts';
 
 export interface RegisterOptions {
-  /** What the register held before the history. */
+  /** The register's value before the history. */
   readonly initial?: Value;
   readonly limits?: SearchLimits;
 }
@@ -101,7 +101,7 @@ function shortestIllegal(
   return { prefix: prefixOf(operations, moments[illegal - 1] as Moment), why };
 }
 
-/** What was known at that moment, which is included. */
+/** The history up to and including that moment. */
 function prefixOf(operations: readonly Operation[], until: Moment): Operation[] {
   return operations
     .filter(({ invoked }) => compareMoments(invoked, until) <= 0)

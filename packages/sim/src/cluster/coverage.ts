@@ -1,6 +1,6 @@
 /**
- * Whether a run counts as evidence: a seed in which little happened proves little, however good its verdict is. What a run
- * lacks is said in words, and told beside the verdict; it is no violation.
+ * Whether a run counts as evidence: a seed in which little happened proves little, however good its verdict is. The
+ * shortfalls of a run are reported beside the verdict, and are no violations.
  */
 import { isLatest } from './buckets.ts';
 import type { ClusterRunResult } from './cluster-run.ts';
@@ -10,7 +10,7 @@ const LEAST_PARTITIONS = 8;
 const LEAST_OPERATIONS = 2000;
 const LEAST_FAULTS = 10;
 
-/** What the run lacks; empty: it counts. */
+/** The shortfalls of the run; empty: it counts. */
 export function lacksOf(result: ClusterRunResult): readonly string[] {
   const { nodes, partitions, contended, operations, faults, reached } = result;
   const asked = operations.reads + operations.writes;

@@ -43,7 +43,7 @@ export interface Fault {
   readonly lastsMs: number;
   /** By place in the list of members. */
   readonly node: number;
-  /** Of a cut: who is on the other side, by place. */
+  /** Of a cut: the members on the other side, by place. */
   readonly side: readonly number[];
   readonly loss: LossMode;
   /** Of a jump: by how much the clock goes forwards or back. */
@@ -74,7 +74,7 @@ const WEIGHTS: Readonly<Record<FaultKind, number>> = {
 
 export const FAULT_KINDS = Object.keys(WEIGHTS) as readonly FaultKind[];
 
-/** What takes something from a disk for good. Seeds without them are judged more strictly. */
+/** Faults that destroy stored data. Seeds without them are judged more strictly. */
 export const DISK_FAULTS: ReadonlySet<FaultKind> = new Set(['disk-lost', 'disk-copy', 'bit-rot']);
 
 /** `count` faults over `withinMs`, one after another in time; several may hold at once. */

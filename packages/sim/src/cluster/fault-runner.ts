@@ -19,11 +19,11 @@ export class FaultRunner {
   readonly struck: Fault[] = [];
   readonly #world: ClusterWorld;
   readonly #random: SimRandom;
-  /** What ends the faults that hold. */
+  /** The active faults, by the function that ends each. */
   readonly #ends = new Map<() => void, Fault>();
   #steadyFromMs = 0;
   #isHealed = false;
-  /** Whose disk has a wrong bit. */
+  /** The member whose disk has a flipped bit. */
   #rotten: SimMember | undefined;
 
   constructor(world: ClusterWorld, random: SimRandom) {
@@ -150,7 +150,7 @@ export class FaultRunner {
     }
   }
 
-  /** What takes something from a disk for good. */
+  /** Injects a fault that destroys stored data. */
   #strikeDisk(fault: Fault, member: SimMember): void {
     if (fault.kind === 'disk-lost') {
       this.#replaceDisk(fault, member, 0, () => member.loseDisk());

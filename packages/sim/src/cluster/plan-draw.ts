@@ -32,7 +32,7 @@ const CLIENTS = 8;
 const OPERATIONS = 2200;
 const KEYS = 12;
 const DENSE_PAUSE_MS = 12;
-/** What an operation takes besides its pause, within one data centre and between several. */
+/** The time of an operation besides its pause, within one data centre and between several. */
 const NEAR_MS = 20;
 const FAR_MS = 160;
 const MINUTE_MS = 60_000;

@@ -1,9 +1,9 @@
 /**
- * What a cluster run is made of, as plain data: who is there, what clients do, what breaks. A plan goes through JSON and
- * comes back the same, so a run can be stored, changed by hand, and shrunk by leaving things out.
+ * The plan of a cluster run, as plain data: members, workload and faults. A plan goes through JSON and comes back the
+ * same, so a run can be stored, changed by hand, and shrunk by leaving things out.
  *
- * Everything that a plan does not say comes from its seed, each consumer by a stream of its own name: a client that is left
- * out changes nothing of what another one draws.
+ * Everything that a plan does not say comes from its seed, each consumer by a stream of its own name: a client that is
+ * left out changes nothing of what another one draws.
  */
 import type { Level } from '@torc/base/level';
 import type { DcCopies } from '@torc/cluster/topology/topology';

@@ -17,7 +17,7 @@ export interface TotalsData {
   readonly reached: Readonly<Record<string, number>>;
   /** By seed: its first violation. */
   readonly violations: readonly { readonly seed: number; readonly what: string }[];
-  /** What seeds that do not count lacked. */
+  /** The shortfalls of the seeds that do not count. */
   readonly lacks: Readonly<Record<string, number>>;
 }
 

@@ -13,7 +13,7 @@ const TWICE_EVERY = 5;
 
 export interface SeedRun extends Omit<ClusterRunResult, 'contended' | 'faults' | 'reached'> {
   readonly seed: number;
-  /** What it lacks to count as evidence. */
+  /** The reasons why it does not count as evidence. */
   readonly lacks: readonly string[];
   readonly isTwice: boolean;
   readonly contended: number;

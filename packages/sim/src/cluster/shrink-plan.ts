@@ -1,7 +1,7 @@
 /**
- * Shrinks the plan of a run that fails: fewer operations, faults, clients, nodes and keys, no quiet minutes, shorter faults, in
- * rounds until nothing gets smaller. What is left must break a promise in the way in which the whole plan did: a smaller
- * plan that fails otherwise is another find, and would hide this one.
+ * Shrinks the plan of a run that fails: fewer operations, faults, clients, nodes and keys, no quiet minutes, shorter
+ * faults, in rounds until nothing gets smaller. The result must break a promise in the way in which the whole plan did:
+ * a smaller plan that fails otherwise is another find, and would hide this one.
  */
 import type { Fault } from './fault-plan.ts';
 import type { ClientPlan, ClusterPlan, WorkloadPlan } from './plan.ts';
@@ -28,7 +28,7 @@ export async function shrinkPlan(plan: ClusterPlan, options: ShrinkOptions): Pro
   return new PlanShrinker(plan, violations, options).run();
 }
 
-/** What kind of a breach it is: the words without names, numbers and lists. */
+/** The kind of a violation: the words without names, numbers and lists. */
 export function kindOfViolation(violation: string): string {
   const [line = ''] = violation.split('\n');
   return line.replaceAll(/\[[^\]]*\]/g, '[]').replaceAll(/\S*\d\S*/g, '#');

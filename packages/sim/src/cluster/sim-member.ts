@@ -41,7 +41,7 @@ export interface SimMemberOptions {
   /** How far its wall clock is off, and how much faster it runs. */
   readonly skewMs: number;
   readonly rate: number;
-  /** What it is given when it starts: the first one. Newer ones it has on its disk, or is told by its peers. */
+  /** The first topology, which it gets at every start. Newer ones it has on its disk, or is told by its peers. */
   readonly topology: Topology;
   accuse(what: string): void;
   note(text: () => string): void;
@@ -234,7 +234,7 @@ export class SimMember {
     this.#disk = new SimDisk({ clock: this.#clock, random }, image === undefined ? {} : { image });
   }
 
-  /** What died of a crash inside one of its operations gets a new life ahead. */
+  /** Prepares the restart of a node that crashed inside a disk operation. */
   revive(how: 'process' | LossMode): void {
     if (this.#disk.crashed !== undefined && !this.#isHeld) this.#next(how);
   }

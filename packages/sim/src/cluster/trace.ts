@@ -1,5 +1,5 @@
 /**
- * What happened, line by line, and a hash over it: two runs that did the same have the same.
+ * The events of a run, line by line, and their hash: equal runs have equal hashes.
  *
  * The hash is always kept; lines are printed when somebody wants them.
  */

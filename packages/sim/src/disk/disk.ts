@@ -11,7 +11,7 @@
  *    only what was written before it began.
  * 4. The same seed and the same calls give the same disk, bit for bit.
  *
- * What may go wrong: timers of the dead process still run unless its clock is killed: `disk.onCrash(() => clock.kill())`.
+ * Caveat: timers of the dead process still run unless its clock is killed: `disk.onCrash(() => clock.kill())`.
  */
 import { DiskError } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
@@ -36,9 +36,9 @@ export interface SimDiskOptions {
   /** How many bytes all files together may have. */
   readonly capacityBytes?: number;
   readonly faults?: Partial<FaultRates>;
-  /** What is on the disk at first: a copy of an old one. */
+  /** The initial content: a copy of an old disk. */
   readonly image?: DiskImage;
-  /** What a process that died left to the next one on the same machine: unsynced bytes are still in the page cache. */
+  /** The state after a process died on this machine: unsynced bytes are still in the page cache. */
   readonly inherited?: DiskImage;
 }
 

@@ -1,5 +1,5 @@
 /**
- * What a simulated disk does wrong: by rates, from its seed, or armed for the n-th call of a kind.
+ * The faults of a simulated disk: by rates, from its seed, or armed for the n-th call of a kind.
  *
  * 1. A rate of zero draws nothing; faults have a stream of their own. So switching one off does not shift the others.
  * 2. Armed failures count the calls of their kind from the moment of arming, the next one being 1.
@@ -24,8 +24,9 @@ export type OperationKind =
   | 'truncate';
 
 /**
- * What a failed sync leaves in the page cache. `dirty`: all is still to be written. `forgotten`: readable, but no later
- * sync writes it. `dropped`: the old bytes are back at once. In each, some of the sectors may have become durable.
+ * The state of the page cache after a failed sync. `dirty`: all is still to be written. `forgotten`: readable, but no
+ * later sync writes it. `dropped`: the old bytes are back at once. In each, some of the sectors may have become
+ * durable.
  */
 export const SYNC_FAILURES = ['dirty', 'forgotten', 'dropped'] as const;
 export type SyncFailure = (typeof SYNC_FAILURES)[number];

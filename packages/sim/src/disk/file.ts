@@ -2,7 +2,7 @@
  * An open file of a simulated disk. It belongs to one incarnation and dies with it.
  *
  * 1. A buffer is read or filled while the call takes effect, and not touched afterwards. A `…Later` call takes effect
- *    when its time comes: whoever changes the buffer before that writes what he changed.
+ *    when its time comes: a change to the buffer before that is written too.
  * 2. A write is cut to what fits, then to what a fault leaves of it; nothing fits: `full`.
  */
 import { assert } from '@torc/base/assert';

@@ -1,11 +1,12 @@
 /**
- * One file: what the running process sees (`bytes`, `sizeBytes`) and what a crash cannot take (`durable`, `durableSize`).
+ * One file: what the running process sees (`bytes`, `sizeBytes`) and what a crash cannot take (`durable`,
+ * `durableSize`).
  *
  * 1. A sector in neither `unsynced` nor `forgotten` is the same in both images.
  * 2. Bytes at and past `sizeBytes` are zeros in the visible image, so a file that grows shows zeros. The durable image
- *    may hold anything there; whoever makes a new file out of it cuts it.
+ *    may hold anything there; it is cut when a new file is made of it.
  * 3. `sizes` are the lengths the file has had since its last sync, the present one last: a crash may leave any of them.
- * 4. A sync makes durable what was written before it began. What is written while it is under way may or may not be.
+ * 4. A sync makes durable what was written before it began. Bytes written while it is under way may or may not be.
  *
  * `forgotten` sectors are those of a failed sync: visible, but marked clean, so that no later sync writes them
  * (PostgreSQL's "fsyncgate"): they are lost in every crash, however many syncs have succeeded since.
@@ -18,7 +19,7 @@ export interface LastWrite {
   readonly order: number;
   readonly position: number;
   readonly length: number;
-  /** What stood there, as far as the file reached. */
+  /** The old bytes, as far as the file reached. */
   readonly before: Uint8Array;
   readonly sizeBefore: number;
 }

@@ -1,11 +1,11 @@
 /**
- * A disk as a job sees it: the same files, and whoever asks can tell that it is the job's calls that run. Only calls that
- * take effect at once are told apart; jobs make no others.
+ * A disk as a job sees it: the same files, and its calls are marked as the job's. Only calls that take effect at once
+ * are told apart; jobs make no others.
  */
 import type { Disk } from '@torc/base/ports/disk';
 import { WrappedDisk } from '@torc/base/ports/wrapped-disk';
 
-/** Who is at work: set for as long as a call of a job takes. */
+/** The running job: set for as long as a call of a job takes. */
 export interface AtWork {
   job: string | undefined;
 }

@@ -1,5 +1,5 @@
 /**
- * What a crash leaves: a volume becomes another, by one of five ways to lose what was not synced.
+ * The volume after a crash, by one of five ways to lose unsynced data.
  *
  * - `kept`: nothing is lost.
  * - `dropped`: everything unsynced is lost, names too.
@@ -9,7 +9,7 @@
  * - `directories-lost`: any subset of the pending name changes, in order, those skipped that no longer apply; the
  *   bytes as in `random`.
  *
- * 1. Whatever the mode, what was synced is there: durable sectors, the durable length, durable names.
+ * 1. Synced data survives in every mode: durable sectors, the durable length, durable names.
  * 2. The volume that crashed is not changed: it may be restarted many times, each time otherwise.
  * 3. Sectors that a failed sync forgot are lost in every mode.
  * 4. Names that were one file are one file afterwards, and show one loss.

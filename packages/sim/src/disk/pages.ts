@@ -6,7 +6,7 @@
  * 2. A page that is missing is all zeros. Bytes at and past the size of the file that owns these pages may be anything
  *    in a durable image; the file's size decides what can be read.
  *
- * What may go wrong: a page handed out by `page` must not be written by whoever got it.
+ * Caveat: callers must not write to a page that `page` returns.
  */
 export const PAGE_BYTES = 4096;
 export const SECTOR_BYTES = 512;

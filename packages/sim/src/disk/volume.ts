@@ -9,7 +9,7 @@
  * 5. The names of one file are equals, and live and die apart: that one is durable says nothing of another, even of the
  *    one it was linked from.
  *
- * What may go wrong: a durable name below a directory whose own entry is lost. Such names go when a disk restarts.
+ * Caveat: a durable name below a directory whose own entry is lost. Such names go when a disk restarts.
  */
 import { DiskError } from '@torc/base/errors';
 import { Inode } from './inode.ts';

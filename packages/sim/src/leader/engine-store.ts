@@ -29,7 +29,7 @@ import type { LeaderStore, Version } from './leader-store.ts';
 
 const PARTITION_BITS = 2;
 
-/** Whoever wrote it: so the stamp alone says which version is newer. */
+/** One actor for all writers, so the stamp alone orders versions. */
 const ACTOR = 1;
 
 const PARTITIONS = new Partitions(
@@ -41,7 +41,7 @@ const PARTITIONS = new Partitions(
   }),
 );
 
-/** What outlives a start. */
+/** The state that outlives a restart. */
 interface Machine {
   readonly node: number;
   readonly probe: SimProbe;

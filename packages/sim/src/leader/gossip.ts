@@ -1,5 +1,6 @@
 /**
- * Nodes tell each other the smallest stamp that they may still bring to a leader. What they say arrives late, in any order, or never.
+ * Nodes tell each other the smallest stamp that they may still bring to a leader. Their messages arrive late, in any
+ * order, or never.
  */
 import type { SimRandom } from '../random.ts';
 import type { LeaderNode } from './leader-node.ts';
@@ -14,7 +15,7 @@ export class Gossip {
   readonly #random: SimRandom;
   readonly #nodes: readonly LeaderNode[];
   readonly #unansweredOf: (node: LeaderNode) => number | undefined;
-  /** What each node heard of the others since it started. */
+  /** The stamps that each node heard of the others since it started. */
   readonly #heard: Map<number, number>[];
   #underWay: Word[] = [];
 

@@ -31,7 +31,7 @@ export interface ClientsParts {
 
 export class LeaderClients {
   readonly #parts: ClientsParts;
-  /** What clients wait for, and the node that had it last; undefined: that one is gone. */
+  /** Each pending command, and the node that had it last; undefined: that one is gone. */
   readonly #open = new Map<number, { readonly forwarded: Forwarded; at: LeaderNode | undefined }>();
   readonly #weak = new Map<number, Weak>();
   #values = 0;
@@ -107,7 +107,7 @@ export class LeaderClients {
   end(ended: readonly Ended[], atMs: number): void {
     for (const { operation, reply } of ended) {
       const weak = this.#weak.get(operation);
-      // What became a hint is answered as one.
+      // A write that became a hint is answered as one.
       if (weak !== undefined && reply?.outcome !== 'unknown') continue;
       if (!this.#open.delete(operation) || reply === undefined) continue;
       if (weak !== undefined) weak.isAnswered = true;
@@ -164,7 +164,7 @@ export class LeaderClients {
     const key = random.pick(KEYS);
     const value = `v${this.#values}`;
     const request: Request = random.chance(0.7) ? { kind: 'write', value } : { kind: 'delete' };
-    // What a reader there sees is older.
+    // A reader there sees an older version.
     asked.observe(asked.newest(partition, key));
     return this.#named(asked, { partition, key, request, isStrict: false }, atMs);
   }

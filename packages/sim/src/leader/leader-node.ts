@@ -28,7 +28,7 @@ export interface LeaderNodeParts {
   readonly deleted?: Map<string, number>;
 }
 
-/** What a client wants, as the node that it asked forwards it: under the same name however often. */
+/** A client's command as it is forwarded: every retry has the same name. */
 export interface Forwarded {
   readonly operation: number;
   readonly partition: number;
@@ -73,7 +73,7 @@ export class LeaderNode {
     return atMs * this.#parts.rate + this.#parts.offsetMs;
   }
 
-  /** What was not synced is gone, and nobody will answer what waited. `isLost`: so is everything else. */
+  /** Unsynced writes are lost, and pending commands get no answer. `isLost`: so is everything else. */
   restart(atMs: number, isLost: boolean): Promise<void> | undefined {
     const next = this.store.next(isLost);
     if (isLost) this.#isOld = false;
@@ -214,7 +214,7 @@ export class LeaderNode {
       nowMs,
     };
     const leadership = new Leadership(parts, this.store.hints);
-    // What it writes goes with what it speaks of, whoever has the batch written.
+    // Its marks go into the same batch as the changes that they describe, whatever triggers the write.
     this.store.beforeBatch?.(() => leadership.flush(this.ownMs(this.#atMs)));
     return leadership;
   }
@@ -235,7 +235,7 @@ function replyIn(kept: Uint8Array): Reply | undefined {
   return kept.length === 0 ? undefined : (JSON.parse(new TextDecoder().decode(kept)) as Reply);
 }
 
-/** What a request writes; undefined: it changes nothing. */
+/** The value that a request writes; undefined: it changes nothing. */
 function valueAfter(request: Request, before: string | undefined): { written: string | undefined } | undefined {
   if (request.kind === 'read') return undefined;
   if (request.kind === 'delete') return before === undefined ? undefined : { written: undefined };

@@ -13,7 +13,7 @@ export const KEYS = ['a', 'b', 'c'] as const;
 export type Version = readonly [value: string | null, stamp: number];
 
 export interface LeaderStore extends Copies {
-  /** What a start finds of them. */
+  /** The hints that a start finds. */
   readonly hints: readonly Hint[];
   /** The last frame of this node that touched a key, by `partition/key`. */
   readonly touched: Map<string, number>;
@@ -23,7 +23,7 @@ export interface LeaderStore extends Copies {
   plant(partition: number, key: string, version: Version): void;
   /** All records of a partition as a number. */
   baseOf(partition: number): number;
-  /** What a command writes before it says so. */
+  /** A command's write, before it is reported to the protocol. */
   write(partition: number, key: string, version: Version): Changes;
   /** One record, as hints have it, and the stamp in it: 0 when it is another key's. */
   recordOf(partition: number, key: string, version: Version): Changes;
@@ -32,7 +32,7 @@ export interface LeaderStore extends Copies {
   sync(): number;
   /** The disk as the next start finds it; `isLost`: an empty one. */
   next(isLost: boolean): LeaderStore | Promise<LeaderStore>;
-  /** What goes on in the background goes on. */
+  /** Lets background work proceed. */
   rest?(): Promise<void>;
   /** `listener` is called before a batch is written that nobody asked for. */
   beforeBatch?(listener: () => void): void;

@@ -13,7 +13,7 @@ export interface LeaderRunOptions {
   readonly steps?: number;
   /** How often a millisecond or more passes between two steps. */
   readonly pace?: number;
-  /** What a message carries at most, and so what a command may change. */
+  /** The limit of a message, and so of a command's changes. */
   readonly messageBytes?: number;
   /** How often all nodes crash at once in a step: then only disks know what was acknowledged. */
   readonly powerCuts?: number;
@@ -25,7 +25,7 @@ export interface LeaderRunOptions {
   readonly stores?: readonly LeaderStore[];
 }
 
-/** What is not said otherwise. */
+/** The defaults. */
 export const COMMON_RING: Required<Omit<LeaderRunOptions, 'seed' | 'trace' | 'stores'>> = {
   nodes: 3,
   copies: 3,

@@ -38,7 +38,7 @@ export class SmallStore implements LeaderStore {
   readonly #node: number;
   readonly #deleted: Map<string, number>;
   #open: Operation[] = [];
-  /** What this node's own commands changed in this turn. */
+  /** The changes of this node's own commands in this turn. */
   #own: { readonly partition: number; readonly changes: Changes }[] = [];
 
   /** `deleted` hears which tombstones are forgotten. */

@@ -1,6 +1,4 @@
-/**
- * What has to be true of a ring of leaders when everything was healed.
- */
+/** The invariants of a ring of leaders after all faults have healed. */
 import type { Placement } from '@torc/cluster/leader/replica';
 import type { History } from '../checkers/history.ts';
 import { checkRegister } from '../checkers/linearizability.ts';
@@ -17,7 +15,7 @@ export interface Healed {
   readonly probe: SimProbe;
 }
 
-/** What is wrong. */
+/** Returns the violations. */
 export function judge(healed: Healed): string[] {
   return [...unanswered(healed), ...different(healed), ...hintsLeft(healed), ...impossible(healed)];
 }

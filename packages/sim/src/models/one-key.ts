@@ -36,7 +36,7 @@ interface Replica {
   /** The truth beside the record. */
   seen: Seen;
   lineageFloor: number;
-  /** What an old copy of its disk holds. */
+  /** The content of an old copy of its disk. */
   copy: { readonly record: TorcRecord | undefined; readonly seen: Seen };
 }
 
@@ -119,7 +119,7 @@ export class OneKeyModel {
   }
 }
 
-/** What a clock would say if it were one counter per actor. */
+/** The version vector as it would be with one plain counter per actor. */
 function asCounters(vector: VersionVector): VersionVector {
   return vector.reduce<VersionVector>((union, { actor, upto }) => unionVectors(union, [{ actor, since: 1, upto }]), []);
 }

@@ -23,7 +23,7 @@ import type { Host, Path } from './path.ts';
 import { Pipe } from './pipe.ts';
 import { MESSAGE_OVERHEAD_BYTES, type NetworkSettings } from './settings.ts';
 
-/** What an end needs of the network and of its transport. */
+/** The network and the transport, as one end of a connection sees them. */
 export interface ConnectionOwner {
   readonly settings: NetworkSettings;
   readonly clock: SimClock;
@@ -46,7 +46,7 @@ export interface ConnectionParts {
   greeted(): void;
 }
 
-/** What will end this end if nothing changes, and why. */
+/** The scheduled failure of this end, and its reason. */
 interface Doom {
   readonly reason: 'timed-out' | 'reset';
   readonly timer: Timer;
@@ -306,7 +306,7 @@ export class SimConnection implements Connection {
     });
   }
 
-  /** What a turn sends leaves together, and not before the node's own time has come that far. */
+  /** The messages of a turn leave together, and not before the node's own time has come that far. */
   #flushSoon(): void {
     if (this.#isFlushing) return;
     this.#isFlushing = true;

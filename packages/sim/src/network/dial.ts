@@ -1,7 +1,7 @@
 /**
  * The handshake: a packet there and back, as TCP has it, then the greetings, which are the first item of each pipe.
  *
- * Whoever takes the connection judges: another cluster, or a node of the same name, is answered with `wrong-peer`.
+ * The accepting side decides: another cluster, or a node of the same name, is answered with `wrong-peer`.
  */
 import { leadersDiffer } from '@torc/base/ports/transport';
 import type { SimConnection } from './connection.ts';
@@ -12,7 +12,7 @@ export interface Dialed {
   readonly end: SimConnection;
   readonly out: Path;
   readonly back: Path;
-  /** Who lives there now. */
+  /** The process that has the address now. */
   readonly target: () => SimTransport | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * What a connection's handler is still to hear, in order, each in an event of its own on the node's clock: a blocked node
- * hears late, a killed one never.
+ * The pending callbacks of a connection, in order, each in its own event on the node's clock: a blocked node gets them
+ * late, a killed one never.
  *
  * Order is this list's, not the timers': a block that grows meanwhile moves timers past each other.
  */
@@ -20,7 +20,7 @@ export class Inbox {
     this.#clock.setTimer(0, () => this.#calls.shift()?.());
   }
 
-  /** What has not been heard never will be. What is pushed from now on is. */
+  /** Drops the pending callbacks. Later ones are delivered. */
   clear(): void {
     this.#calls = [];
   }
@@ -29,8 +29,8 @@ export class Inbox {
 const MOST_PREFIX_BYTES = 7;
 
 /**
- * Hands a message over in a buffer with something before and after it, and spoils the buffer afterwards: who keeps it, or
- * believes that it begins at 0, is found out.
+ * Hands a message over in a buffer with something before and after it, and spoils the buffer afterwards: that exposes a
+ * handler that keeps it or assumes offset 0.
  */
 export function handOver(handler: ConnectionHandler, message: Uint8Array): void {
   const start = message.length % (MOST_PREFIX_BYTES + 1);

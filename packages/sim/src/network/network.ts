@@ -1,15 +1,15 @@
 /**
- * The simulated network: hosts in racks and data centres, the processes on them, and everything that can go wrong between
- * them, in virtual time.
+ * The simulated network: hosts in racks and data centres, the processes on them, and everything that can go wrong
+ * between them, in virtual time.
  *
- * 1. The same seed and the same calls give the same events at the same times. Each path and each connection draws from a
- *    stream of its own, named by its ends: what happens on one does not shift another.
- * 2. `cruelty` strikes by itself; cuts, slow links, `reset`, `kill` and `powerOff` when somebody says so. All of them keep
- *    the promises of the port.
- * 3. Events that belong to a process run on its clock. The network does not kill clocks: whoever kills a process kills both.
+ * 1. The same seed and the same calls give the same events at the same times. Each path and each connection draws from
+ *    a stream of its own, named by its ends: what happens on one does not shift another.
+ * 2. `cruelty` strikes by itself; cuts, slow links, `reset`, `kill` and `powerOff` when somebody says so. All of them
+ *    keep the promises of the port.
+ * 3. Events that belong to a process run on its clock. The network does not kill clocks: the caller kills both.
  *
- * What may go wrong: an address stays known after its process has died, and answers with a refusal, or with silence while
- * the host is dark. A name that never was is refused by the caller's own host.
+ * Caveat: an address stays known after its process has died, and answers with a refusal, or with silence while the host
+ * is dark. A name that never was is refused by the caller's own host.
  */
 import { assert } from '@torc/base/assert';
 import type { ConnectionHandler, ConnectionKind, PeerIdentity } from '@torc/base/ports/transport';
@@ -141,7 +141,7 @@ export class SimNetwork {
     for (const fault of this.#faults) fault.heal();
   }
 
-  /** Breaks each connection between the two sides, or those of one kind. What is under way arrives or is lost. */
+  /** Breaks each connection between the two sides, or those of one kind. Messages in flight arrive or are lost. */
   reset(one: readonly string[], other: readonly string[] = [...this.#hosts.keys()], kind?: ConnectionKind): void {
     this.trace(() => `reset ${one.join(' ')} <> ${other.join(' ')}`);
     for (const transport of this.#transports()) {
@@ -187,7 +187,7 @@ export class SimNetwork {
     );
     const dialed: Dialed = { end, out, back, target };
     if (from.isDead) {
-      // What a dead process still does on its way out reaches nobody.
+      // A dead process reaches no peer.
       end.die();
       return end;
     }

@@ -1,8 +1,9 @@
 /**
  * One direction between two hosts: latency, bandwidth, and what is in the way.
  *
- * 1. What flies lands after a drawn latency; two flights may overtake each other. Order is the pipes' affair.
- * 2. Pipes take turns on the link, one piece each, so that a bulk transfer slows an urgent connection but never stops it.
+ * 1. A packet lands after a drawn latency; two flights may overtake each other. Order is the pipes' affair.
+ * 2. Pipes take turns on the link, one piece each, so that a bulk transfer slows an urgent connection but never stops
+ *    it.
  * 3. A flight that lands in a cut is lost. If somebody still stands behind it, it is sent again when the cut is healed.
  */
 import type { Scheduler } from '../scheduler.ts';
@@ -42,7 +43,7 @@ export interface Flight {
   refused?(): void;
 }
 
-/** What takes turns on the link. */
+/** Senders take turns on the link. */
 export interface Sender {
   /** Takes the next piece off the queue and says how long it is; `undefined`: nothing may leave now. */
   takePiece(): Piece | undefined;
@@ -71,7 +72,7 @@ export class Path {
   readonly #latency: Latency;
   readonly #waiting: Set<Sender> = new Set();
   readonly #lost: Flight[] = [];
-  /** Whose piece is on the link. It queues again behind those that came meanwhile. */
+  /** The sender whose piece is on the link. It queues again behind those that came meanwhile. */
   #served: Sender | undefined;
 
   constructor(world: PathWorld, from: Host, to: Host) {
@@ -81,7 +82,7 @@ export class Path {
     this.#latency = latencyBetween(world.settings, from, to);
   }
 
-  /** What becomes of a packet that lands now. */
+  /** The fate of a packet that lands now. */
   get obstacle(): CutKind | undefined {
     if (this.to.isDark) return 'stall';
     let found: CutKind | undefined;

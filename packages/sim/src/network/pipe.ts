@@ -1,8 +1,8 @@
 /**
  * One direction of a connection: a bounded queue, pieces under way, and their order at the other end.
  *
- * 1. Pieces carry numbers. What arrives early waits for what was sent before it, so order holds whatever the path does.
- * 2. What is under way without an acknowledgement stays within the window; the rest waits in the queue.
+ * 1. Pieces carry numbers. An early piece waits for its predecessors, so order holds whatever the path does.
+ * 2. Unacknowledged bytes stay within the window; the rest waits in the queue.
  * 3. A piece that was lost is sent again while its sender's end lives. Once that is gone, what is lost stays lost.
  *
  * The first item of each pipe is the greeting, the identity of its sender; a farewell is its last.
@@ -11,7 +11,7 @@ import type { SimRandom } from '../random.ts';
 import type { Path, Piece, Sender } from './path.ts';
 import { MESSAGE_OVERHEAD_BYTES, type NetworkSettings } from './settings.ts';
 
-/** What the two ends of a pipe do. */
+/** The callbacks of a pipe's two ends. */
 export interface PipeEnds {
   readonly isBulk: boolean;
   /** Once the greeting has left, nothing follows until this says so. */
@@ -48,7 +48,7 @@ export class Pipe implements Sender {
   #underWayBytes = 0;
   #sent = 0;
   #delivered = 0;
-  /** What arrived before its turn, by number. */
+  /** Pieces that arrived out of order, by number. */
   readonly #early: Map<number, readonly Item[]> = new Map();
   #isSevered = false;
 

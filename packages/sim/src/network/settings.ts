@@ -1,5 +1,6 @@
 /**
- * What a simulated network is like: distances, bandwidth, bounds, and how cruel it is. Times are virtual milliseconds.
+ * The settings of a simulated network: distances, bandwidth, bounds, and how cruel it is. Times are virtual
+ * milliseconds.
  */
 import { assert } from '@torc/base/assert';
 import type { TransportLimits } from '@torc/base/ports/transport';
@@ -12,7 +13,7 @@ export interface Latency {
   readonly jitterMs: number;
   /** How many packets are in the tail, from 0 to 1. */
   readonly tailShare: number;
-  /** What the tail adds: half of it less than this, a tenth more than nine times, never more than 50 times. */
+  /** The tail's delay: half of it less than this, a tenth more than nine times, never more than 50 times. */
   readonly tailMs: number;
 }
 
@@ -24,7 +25,7 @@ export interface Distances {
   readonly world: Latency;
 }
 
-/** What may strike a connection at any moment, besides the faults that somebody asks for. All 0: nothing. */
+/** Random faults of connections, besides the injected ones. All 0: nothing. */
 export interface Cruelty {
   /** A connection breaks as a message arrives: a probability. */
   readonly resets: number;
@@ -53,7 +54,7 @@ export interface NetworkSettings {
   readonly cruelty: Cruelty;
 }
 
-/** What each message counts besides its bytes, in a queue and on the link. */
+/** The overhead of a message, in a queue and on the link. */
 export const MESSAGE_OVERHEAD_BYTES = 16;
 
 const MOST_TAIL = 50;

@@ -15,7 +15,7 @@ import type { ConnectionOwner, SimConnection } from './connection.ts';
 import type { Host } from './path.ts';
 import type { NetworkSettings } from './settings.ts';
 
-/** What a transport asks of its network. */
+/** The network as a transport sees it. */
 export interface Switchboard {
   readonly settings: NetworkSettings;
   trace(text: () => string): void;
@@ -64,7 +64,7 @@ export class SimTransport implements Transport, ConnectionOwner {
     return this.#state === 'dead';
   }
 
-  /** Who takes connections here; `undefined`: nobody does. */
+  /** The listener for connections, if there is one. */
   get accept(): ((connection: Connection) => ConnectionHandler) | undefined {
     return this.#state === 'open' ? this.#accept : undefined;
   }

@@ -52,7 +52,7 @@ const BUCKET = 0;
 const SELF = 1;
 const SILENT = { durable(): void {}, refused(): void {}, stopped(): void {} };
 
-/** What a key answers: its live versions, by dot. */
+/** The live versions of a key, by dot. */
 type Answers = ReadonlyMap<string, string>;
 
 interface HeldSnapshot {
@@ -181,7 +181,7 @@ export class EngineRun {
     this.#model.set(number, isPart && old !== undefined ? mergeRecords(old, record) : record);
   }
 
-  /** What the engine shows; `again`: it will be read once more in this turn. */
+  /** The engine's record; `again`: it will be read once more in this turn. */
   async #read(
     engine: Engine,
     key: EngineKey,

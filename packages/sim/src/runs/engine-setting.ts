@@ -1,4 +1,4 @@
-/** What a run's engine stands on and how it is set: tiny sizes, so that a short run flushes and compacts many times. */
+/** The ports and options of a run's engine: tiny sizes, so that a short run flushes and compacts many times. */
 import type { Disk } from '@torc/base/ports/disk';
 import type { Job } from '@torc/base/ports/executor';
 import type { EnginePorts } from '@torc/storage/engine-parts';

@@ -79,7 +79,7 @@ export class FlipRun {
         const { damagedBlocks } = await scheduler.settle(scrubber.scrubAll());
         if (damagedBlocks > 0) this.#scrubbed += 1;
         else this.#directory.violations.push(`${flip}, and nobody noticed`);
-        // What is marked damaged is no reason to answer otherwise.
+        // Marking a range as damaged must not change any answer.
         this.#directory.compareAll(node, `${flip}, scrubbed`);
       }
     } catch (error) {
@@ -91,7 +91,7 @@ export class FlipRun {
     if (!path.startsWith('table-')) await this.#judgeAgain(disk, flip);
   }
 
-  /** What was read once is a promise: it must be there after the next start, too. */
+  /** A value that was read once must be there after the next start, too. */
   async #judgeAgain(opened: SimDisk, flip: string): Promise<void> {
     const scheduler = new Scheduler();
     const { clock } = this.#directory.ports(scheduler);

@@ -110,7 +110,7 @@ export class NodeLedger {
     });
   }
 
-  /** What a snapshot shows that is taken now. */
+  /** The versions that a snapshot taken now must show. */
   promised(takenMs: number): Map<string, Promised> {
     const promised = new Map<string, Promised>();
     for (const [key, { ledger }] of this.#keys) {

@@ -25,7 +25,7 @@ import { NodeLedger } from './node-ledger.ts';
 import { NodeSteps } from './node-steps.ts';
 import { drawScript, type Step, type Weights } from './script.ts';
 
-/** What a crash leaves: after the power went, in five ways; or all that was written, not durable yet, when only the process died. */
+/** The loss in a crash: one of five modes for a power cut, or none when only the process died. */
 export type CrashLoss = LossMode | 'process';
 
 export const CRASH_LOSSES: readonly CrashLoss[] = [...LOSS_MODES, 'process'];
@@ -37,7 +37,7 @@ export interface NodeRunOptions {
   readonly planted?: readonly PlantedBug[];
   /** Of the first incarnation. */
   readonly crash?: CrashPoint;
-  /** What that crash leaves; drawn when absent, as for later ones. */
+  /** The loss in that crash; drawn when absent, as for later ones. */
   readonly loss?: CrashLoss;
   /** So many steps follow that crash; all that are left when absent. */
   readonly stepsAfter?: number;
@@ -138,7 +138,7 @@ export class NodeRun {
     const options = { label, clock: this.#clock };
     const drawn = this.#random.fork(`loss ${label}`).pick(CRASH_LOSSES);
     let loss: CrashLoss = (this.#lives === 1 ? this.#options.loss : undefined) ?? drawn;
-    // What a clean stop left must survive the loss of everything unsynced, too.
+    // The state after a clean stop must survive the loss of everything unsynced, too.
     if (how === 'clean') loss = 'dropped';
     if (how === 'process') loss = 'process';
     this.#disk = loss === 'process' ? disk.restartProcess(options) : disk.restart(loss, options);

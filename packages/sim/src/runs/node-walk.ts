@@ -10,7 +10,7 @@ import type { Snapshot } from '@torc/storage/read/snapshot';
 import type { Promised } from '../checkers/key-ledger.ts';
 import type { Settle } from './retry-after-load.ts';
 
-/** What a snapshot should show, by the text of the key. */
+/** The versions that a snapshot should show, by the text of the key. */
 export type Expected = ReadonlyMap<string, Promised>;
 
 export class NodeWalk {

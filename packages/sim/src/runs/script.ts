@@ -1,7 +1,4 @@
-/**
- * What a run does, drawn from its seed before it begins: a list of steps as data, so that a crash point in the middle
- * changes nothing of what comes before it.
- */
+/** The steps of a run, drawn from its seed beforehand, so that a crash point changes nothing before it. */
 import type { SimRandom } from '../random.ts';
 
 export type Step =

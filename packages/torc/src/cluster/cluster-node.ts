@@ -37,7 +37,7 @@ interface Running {
   readonly release: () => void;
 }
 
-/** A node of a `Cluster`. `store` asks it, and through it whoever holds the key. */
+/** A node of a `Cluster`. `store` asks it, and through it the key's leader. */
 export class ClusterNode {
   readonly name: string;
   /** The bucket `default`, asked of this node. Calls are answered `closed` while it is down. */

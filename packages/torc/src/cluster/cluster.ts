@@ -47,7 +47,7 @@ const PARTITION_BITS = 6;
 
 /** Where the time of a start went, in ms. */
 export interface ClusterStart {
-  /** Who holds what was planned. */
+  /** The placement of replicas was planned. */
   readonly plannedMs: number;
   /** Every node had opened its disk. */
   readonly openedMs: number;
@@ -133,8 +133,8 @@ export class Cluster {
   }
 
   /**
-   * From now on nothing gets through between a node of the one side and one of the other, and nobody is told: each finds out
-   * by silence. What was sent arrives when it is mended, where the connection lives so long.
+   * From now on nothing gets through between a node of the one side and one of the other, and nobody is told: each
+   * finds out by silence. Messages sent meanwhile arrive after `mend`, if the connection lasts that long.
    */
   cut(side: readonly ClusterNode[], otherSide: readonly ClusterNode[]): void {
     for (const { name } of side) {
@@ -167,7 +167,7 @@ export class Cluster {
     }
   }
 
-  /** Stops every node. What is in memory is gone; a directory may be given to `cluster` again. */
+  /** Stops every node. Data in memory is lost; a directory may be given to `cluster` again. */
   async close(): Promise<void> {
     this.mend();
     await Promise.all(this.nodes.map((node) => node.stop()));

@@ -21,7 +21,7 @@ export interface OpenOptions {
   readonly timeoutMs?: number;
   /** Memory for what was written last and what is read often, in bytes; 512 MiB without. */
   readonly memoryBytes?: number;
-  /** What of that is filled before a table is made of it, in bytes; 64 MiB without. */
+  /** The size at which a memtable is flushed to a table, in bytes; 64 MiB by default. */
   readonly memtableBytes?: number;
   /** Go on past damage, giving up what does not check out. */
   readonly salvage?: boolean;

@@ -1,10 +1,10 @@
 /** CLIENT PAUSE: commands of all clients, or those that may write, wait until a moment or until CLIENT UNPAUSE. */
 import type { Command } from '../command.ts';
 
-/** What one timer can wait for. */
+/** The longest delay of one timer. */
 const MOST_TIMER_MS = 0x7fff_ffff;
 
-/** What may change data although the row does not say so of itself. */
+/** Commands that may write although their rows do not say so. */
 const MAY_WRITE: ReadonlySet<string> = new Set(['exec']);
 
 export class ClientPause {
@@ -20,7 +20,7 @@ export class ClientPause {
     this.#nowMs = nowMs;
   }
 
-  /** What a command has to wait for; `undefined` when it may run. */
+  /** The pause that a command has to wait for; `undefined` when it may run. */
   waitFor(command: Command): Promise<void> | undefined {
     if (!this.isOn) return undefined;
     if (this.#writesOnly && !command.writes && !MAY_WRITE.has(command.name)) return undefined;

@@ -1,4 +1,4 @@
-/** What is told of clients in CLIENT LIST and INFO, and by which of it they are chosen. */
+/** The description of clients in CLIENT LIST and CLIENT INFO, and their types for filters. */
 import type { Session } from '../session.ts';
 
 export interface ClientFacts {

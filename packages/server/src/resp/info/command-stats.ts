@@ -1,6 +1,6 @@
 /**
- * What the server counts of its commands: calls, time, failures, a histogram of times, errors by their code, the slow log, and
- * events of the latency monitor. The time a command waits for the disk is not its own.
+ * Statistics of commands: calls, time, failures, a histogram of times, errors by their code, the slow log, and events
+ * of the latency monitor. The time a command waits for the disk is not its own.
  */
 import { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Command } from '../command.ts';
@@ -27,7 +27,7 @@ export class CommandCounts extends DurationHistogram {
   rejected = 0;
 }
 
-/** Who ran a command, for the slow log. */
+/** The client that ran a command, for the slow log. */
 export interface Caller {
   readonly args: CommandArgs;
   readonly name: string;

@@ -122,7 +122,7 @@ function errorStats({ stats }: ServerInfo): Record<string, string> {
   return Object.fromEntries([...stats.errors].map(([code, count]) => [`errorstat_${code}`, `count=${count}`]));
 }
 
-/** What Redis has no name for. */
+/** The fields that Redis does not have. */
 function torcSection(
   node: TorcNode,
   { engine }: NodeFigures,

@@ -1,4 +1,4 @@
-/** What INFO says of the process. */
+/** The figures of the process, for INFO. */
 import { cpuUsage, memoryUsage, pid } from 'node:process';
 import type { ServerInfo } from '../server-info.ts';
 

@@ -10,7 +10,7 @@ export interface SlowEntry {
   readonly name: string;
 }
 
-/** What of a command is kept. */
+/** Limits of one entry. */
 const MOST_ARGS = 32;
 const MOST_ARG_BYTES = 128;
 

@@ -1,4 +1,6 @@
-/** What TORC.STATUS tells: one node, and the ring as it sees it. `torc status` and `torc ring` are made of it. */
+/**
+ * Builds the reply of TORC.STATUS: one node, and the ring as it sees it. `torc status` and `torc ring` are made of it.
+ */
 import type { TorcNode } from '@torc/node/node';
 import type { MemberAddress } from '../../join/peer-list.ts';
 import type { Status } from '../../status.ts';

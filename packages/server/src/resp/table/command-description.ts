@@ -1,4 +1,4 @@
-/** What COMMAND tells of a row, in the shape and the order that Redis 7.0 has. */
+/** A row as COMMAND returns it, in the shape and the order that Redis 7.0 has. */
 import { StatusLine, type ReplyValue } from '@torc/wire/resp/reply-buffer';
 import type { Command, KeySpec } from '../command.ts';
 import { parseSyntax, type SyntaxArgument } from './command-syntax.ts';

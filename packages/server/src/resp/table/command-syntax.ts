@@ -6,8 +6,8 @@
  *     group       := '[' choice ']' | '<' choice '>' | '{' sequence '}'     in brackets: it may be left out
  *     choice      := sequence ('|' sequence)*
  *
- * A word in capitals stands for itself. A name without a type is a string, one that begins with `key` a key. What stands behind a colon and is no
- * type belongs to the name: `ip:port`.
+ * A word in capitals stands for itself. A name without a type is a string, one that begins with `key` a key. A suffix
+ * that is no type belongs to the name: `ip:port`.
  */
 
 /** The types that an argument may have: redis-cli warns at the start of each session of any other. */

@@ -7,7 +7,7 @@ const BUCKETS = 512;
 
 export class CommandTable {
   readonly rows: readonly Command[];
-  /** What was found last: in a pipeline the next command is often the same. */
+  /** The last hit: in a pipeline the next command is often the same. */
   #last: Command | undefined;
   readonly #buckets: Command[][] = Array.from({ length: BUCKETS }, () => []);
 

@@ -109,7 +109,7 @@ function writeField(bytes: Uint8Array, { width, offset }: FieldStep, value: bigi
   }
 }
 
-/** What is stored of a number that may have no room; `undefined` for nothing. */
+/** Applies the overflow mode; `undefined`: the step fails. */
 function fit(value: bigint, { signed, width, overflow }: FieldStep): bigint | undefined {
   const most = signed ? (1n << BigInt(width - 1)) - 1n : (1n << BigInt(width)) - 1n;
   const least = signed ? -(1n << BigInt(width - 1)) : 0n;

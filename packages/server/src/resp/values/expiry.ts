@@ -12,8 +12,8 @@ export function expiryOption(session: Session, arg: number): ExpiryOption | unde
 }
 
 /**
- * ms since 1970, of an amount of either sign; `undefined` when that has no room in 64 bits, as in Redis, or is beyond 2^53 ms.
- * What is before 1970 has passed, however long ago: then -1 is as good as any.
+ * ms since 1970, of an amount of either sign; `undefined` when that has no room in 64 bits, as in Redis, or is beyond
+ * 2^53 ms. Every moment before 1970 has passed, and is returned as -1.
  */
 export function momentOf(option: ExpiryOption, amount: Int64, wallMs: number): number | undefined {
   const inSeconds = option === 'ex' || option === 'exat';

@@ -106,7 +106,7 @@ function quotient(numerator: bigint, denominator: bigint): bigint {
   return whole;
 }
 
-/** What is not zero and became it was too small: Redis takes it for no number. */
+/** Redis rejects a number that underflows to zero. */
 function inRange(value: LongDouble): LongDouble | undefined {
   if (value.mantissa === 0n) return undefined;
   return bitsOf(value.mantissa) + value.exponent > HIGHEST ? undefined : value;

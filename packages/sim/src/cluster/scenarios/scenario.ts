@@ -12,7 +12,7 @@ export interface Phase {
   readonly toMs: number;
 }
 
-/** What is expected of requests that clients of one data centre make in one phase. */
+/** The expected outcome of requests that clients of one data centre make in one phase. */
 export interface Expectation {
   readonly phase: string;
   readonly dc: string;

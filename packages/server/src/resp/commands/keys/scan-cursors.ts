@@ -19,7 +19,7 @@ const COUNT_BITS = 17;
 const TOKENS: number = 2 ** COUNT_BITS - 1;
 const BOOTS: number = 2 ** (TOKEN_BITS - COUNT_BITS);
 
-/** What is kept at most; the oldest goes first. */
+/** Limits of the stored places; the oldest goes first. */
 const MOST_PLACES = 16_384;
 const MOST_KEY_BYTES: number = 8 * 1024 * 1024;
 

@@ -71,7 +71,7 @@ async function localPage({ db, node, info }: Session, asked: Asked): Promise<Ren
   return page(cursor, keys);
 }
 
-/** What is asked for, or what is wrong with it. */
+/** The parsed arguments, or an error reply. */
 function parse(session: Session): Asked | string {
   const { args } = session;
   const cursor = cursorAt(session);

@@ -99,7 +99,7 @@ interface AskedKey {
   readonly flags: readonly string[];
 }
 
-/** What is wrong with the question, as a string. */
+/** A string is an error reply. */
 function askedKeys(session: Session): AskedKey[] | string {
   const { args } = session;
   const count = args.count - 2;

@@ -21,7 +21,7 @@ const mset: Row = {
   },
 };
 
-/** Writes every pair of arguments. What could refuse one of them is looked at before the first is written. */
+/** Writes every pair of arguments. All sizes are checked before the first write. */
 function writePairs(session: Session): void {
   const { args } = session;
   requirePairSizes(session);
