@@ -32,7 +32,7 @@ export async function askStatus(host: string, port: number): Promise<AskedStatus
     return theirsMs === undefined ? status : { ...status, clock: readClock({ askedMs, answeredMs, theirsMs }) };
   }
   if (reply instanceof ErrorReply && reply.text.startsWith('ERR unknown command')) {
-    throw new AskError(`${host}:${port} does not know TORC.STATUS: it is no Torc node, or an older one`);
+    throw new AskError(`${host}:${port} does not know TORC.STATUS: it is not a Torc node, or an older one`);
   }
   if (reply instanceof ErrorReply && reply.text.startsWith('LOADING')) {
     throw new AskError(`${host}:${port} serves nobody yet: ${reply.text.slice('LOADING '.length)}`);

@@ -20,7 +20,7 @@ export const EXIT_CODES: readonly ExitRow[] = [
   { commands: ['info'], means: ['shown', 'there is no such section', NOT_ASKED] },
   { commands: ['explain'], means: ['told', 'the node refused, and the message says why', NOT_ASKED] },
   { commands: ['bench'], means: ['every request was answered, and rightly', 'some were not', NOT_ASKED] },
-  { commands: ['status'], means: ['all is well', 'something is not: it says what, and what to do', NOT_ASKED] },
+  { commands: ['status'], means: ['all is well', 'there are problems, listed with their remedies', NOT_ASKED] },
   {
     commands: ['recover'],
     means: [
@@ -42,7 +42,7 @@ export const EXIT_CODES: readonly ExitRow[] = [
 
 /** For the help of all commands. */
 export const EXIT_SUMMARY =
-  'Exit codes: 0 done; 1 absent, failed or not well; 2 not understood, or no node was reached.';
+  'Exit codes: 0 done; 1 absent, failed or unhealthy; 2 not understood, or no node was reached.';
 
 /** For the help of one. */
 export function exitText(command: string): string {

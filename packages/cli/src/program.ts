@@ -51,7 +51,7 @@ ${title('To begin:')}
   torc get greeting
   torc status                how the nodes are
 
-${wrapped('Each command tells more, with examples: torc get --help. Commands that ask a node ask the one on port 7379, or that of --port or TORC_PORT.')}
+${wrapped('Each command has help with examples: torc get --help. Commands that ask a node ask the one on port 7379, or that of --port or TORC_PORT.')}
 
 ${wrapped(EXIT_SUMMARY)}`;
 
@@ -71,7 +71,7 @@ export async function torcProgram(main: string, asked?: string): Promise<Command
     command
       .configureHelp(HELP_STYLE)
       .exitOverride()
-      .showHelpAfterError(`(${command === program ? 'torc' : `torc ${command.name()}`} --help says what there is)`);
+      .showHelpAfterError(`(${command === program ? 'torc' : `torc ${command.name()}`} --help lists the options)`);
   }
   return program;
 }

@@ -63,7 +63,7 @@ function loadOptions(): readonly Option[] {
   const whole = (flag: string, about: string, usual: number, least: number, most: number): Option =>
     new Option(flag, about).default(usual).argParser(wholeIn(least, most));
   return [
-    whole('--keys <number>', 'so many different keys', 10_000, 1, MOST_KEYS),
+    whole('--keys <number>', 'number of distinct keys', 10_000, 1, MOST_KEYS),
     new Option('--distribution <kind>', 'every key alike, or few of them most of the time')
       .choices(['uniform', 'zipfian'])
       .default('uniform'),
@@ -84,7 +84,7 @@ function loadOptions(): readonly Option[] {
 function lengthOptions(): readonly Option[] {
   return [
     new Option('--time <time>', 'how long, such as 30s or 5m').default(10_000, '10s').argParser(parseDuration),
-    new Option('--requests <number>', 'so many at most')
+    new Option('--requests <number>', 'stop after this many')
       .default(NO_LIMIT, 'as many as there is time for')
       .argParser(wholeIn(1, 1e12)),
     new Option('--rate <number>', 'requests a second, whether answers come or not').argParser(wholeIn(1, 10_000_000)),

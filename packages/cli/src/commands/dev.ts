@@ -26,12 +26,7 @@ export function devCommand(main: string): Command {
       'Run a ring of nodes on this machine: RESP on PORT, PORT+1, … Prints "torc cluster ready" when all are connected.',
     )
     .option('--nodes <count>', 'how many', wholeIn(1, MOST_NODES), 3)
-    .option(
-      '--shards <count>',
-      'so many nodes share a host: two copies of a key are never on one',
-      wholeIn(1, MOST_NODES),
-      1,
-    )
+    .option('--shards <count>', 'nodes per host; two replicas of a key never share a host', wholeIn(1, MOST_NODES), 1)
     .option(
       '--port <port>',
       'RESP port of the first; peer ports are 10000 above',

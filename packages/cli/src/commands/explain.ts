@@ -12,10 +12,8 @@ import { teach } from '../teach.ts';
 
 export function explainCommand(): Command {
   const command = new Command('explain')
-    .summary('how a read of a key goes, and where it lives')
-    .description(
-      'Tell how a read of a key goes: its replicas and what each holds, which tables are asked, what that costs.',
-    )
+    .summary('trace a read of a key, and show its replicas')
+    .description('Trace a read of a key: the versions on each replica, the tables that are searched, and the cost.')
     .argument('<key>');
   addKeyOptions(command);
   teach(command, {

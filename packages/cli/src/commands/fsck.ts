@@ -27,11 +27,7 @@ export function fsckCommand(): Command {
     .argument('<directory>', 'data directory of a stopped node, or a copy of one')
     .option('--json', 'print the report as JSON', false)
     .option('--no-progress', 'no progress line on standard error')
-    .option(
-      '--force',
-      'check although a node uses the directory: what it changes meanwhile may look like damage',
-      false,
-    );
+    .option('--force', 'check although a node uses the directory: its writes may look like damage', false);
   teach(command, {
     examples: [
       ['torc fsck ./data/node-1', 'after the node was stopped'],
@@ -62,7 +58,7 @@ function memberFinding({ path, offset, message }: DamageError): Finding {
     path,
     offset,
     detail: message.replace(/^.*? at byte \d+: /, ''),
-    means: 'It says what this node is in its ring: a start refuses',
+    means: 'The file describes this member of the ring: the node will not start',
     next: `${memberFileCure(path)}.`,
   };
 }

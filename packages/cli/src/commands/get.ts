@@ -27,10 +27,10 @@ export function getCommand(): Command {
       ['torc get greeting', ''],
       ['torc get greeting > file', 'the bytes as they are'],
       ['torc get greeting --json | jq .values', ''],
-      ['torc get greeting --siblings', 'also what was written at the same time'],
+      ['torc get greeting --siblings', 'concurrent versions too'],
     ],
     notes: [
-      'JSON has key, values, context and versions. A context is what the reader has seen: torc put --context replaces that and nothing else.',
+      'JSON has key, values, context and versions. A context names the versions that were read: torc put --context replaces exactly those.',
     ],
   });
   return command.action(get);

@@ -20,7 +20,7 @@ export function infoCommand(): Command {
   teach(command, {
     examples: [
       ['torc info', ''],
-      ['torc info torc', 'what only a Torc node has'],
+      ['torc info torc', 'the figures that Redis does not have'],
       ['torc info memory --json | jq .memory.used_memory', ''],
     ],
   });

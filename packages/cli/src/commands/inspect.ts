@@ -42,13 +42,13 @@ export function inspectCommand(): Command {
   const log = new Option('--log <number>', 'one segment of the log');
   const manifest = new Option('--manifest', 'the edits of the manifest').default(false);
   const command = new Command('inspect')
-    .summary('what a data directory holds')
-    .description('Say what a data directory holds: manifest, tables, filters, log. Nothing is written.')
+    .summary('show the contents of a data directory')
+    .description('Show the contents of a data directory: manifest, tables, filters, log. Nothing is written.')
     .argument('<directory>', 'data directory of a stopped node, or a copy of one')
     .addOption(table.argParser(parseNumber).conflicts(['log', 'manifest']))
     .addOption(log.argParser(parseNumber).conflicts(['manifest']))
     .addOption(manifest)
-    .option('--entries <count>', 'show so many entries', parseNumber, 0)
+    .option('--entries <count>', 'number of entries to show', parseNumber, 0)
     .option('--json', 'print the report as JSON', false);
   teach(command, {
     examples: [
@@ -63,9 +63,7 @@ export function inspectCommand(): Command {
 
 function inspect(directory: string, disk: ReadOnlyDisk, flags: InspectFlags, user: Holder | undefined): number {
   if (user !== undefined) {
-    process.stderr.write(
-      `torc: ${directory} is in use by ${nameOf(user)}: what it changes meanwhile may look like damage\n`,
-    );
+    process.stderr.write(`torc: ${directory} is in use by ${nameOf(user)}: its writes may look like damage\n`);
   }
   const ports = { disk, compressor: new NativeCompressor(), random: new SystemRandom() };
   if (flags.entries > 0 && flags.table === undefined && flags.log === undefined) {

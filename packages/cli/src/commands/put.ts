@@ -26,7 +26,7 @@ export function putCommand(): Command {
     .argument('<key>')
     .argument('[value]', 'text; without it, or with -, the bytes of standard input')
     .option('--ttl <time>', 'how long it lives: 500ms, 30s, 10m, 12h, 7d; a plain number is seconds', parseDuration)
-    .option('--context <hex>', 'replace what torc get --json saw, and nothing else', parseContext);
+    .option('--context <hex>', 'replace only the versions that torc get --json returned', parseContext);
   addKeyOptions(command);
   teach(command, {
     examples: [
@@ -54,7 +54,7 @@ async function put(name: string, given: string | undefined, flags: PutFlags): Pr
 /** The runtime has replaced invalid UTF-8 in arguments, so such a value would be stored wrong. */
 function textValue(given: string): string {
   if (!given.includes('\ufffd')) return given;
-  throw new InvalidArgumentError('the value came with bytes that are no UTF-8: give it on standard input.');
+  throw new InvalidArgumentError('the value came with bytes that are not UTF-8: give it on standard input.');
 }
 
 function putOptions({ level, ttl, context }: PutFlags): PutOptions {
@@ -84,6 +84,6 @@ function parseContext(text: string): Context {
     return Context.parse(text);
   } catch (error) {
     if (!(error instanceof TorcError)) throw error;
-    throw new InvalidArgumentError('it is what torc get --json calls context, unchanged.');
+    throw new InvalidArgumentError('pass the context of torc get --json unchanged.');
   }
 }

@@ -26,7 +26,7 @@ export function recoverCommand(): Command {
       'Names the partitions that can elect no leader because most of their copies are lost, and what may be missing there. Changes nothing without --accept-loss. Every member has to run.',
     );
   for (const option of nodeOptions()) command.addOption(option);
-  command.option('--accept-loss', 'go on with what is left; this cannot be undone', false);
+  command.option('--accept-loss', 'continue with the remaining data; this cannot be undone', false);
   command.option('--json', 'print it as JSON', false);
   teach(command, {
     examples: [

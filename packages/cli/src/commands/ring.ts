@@ -12,7 +12,7 @@ import { type NodeFlags, nodeOptions } from '../flags/node-flags.ts';
 
 export function ringCommand(): Command {
   const command = new Command('ring')
-    .summary('who holds which part of the keys')
+    .summary('show the placement of replicas and leaders')
     .description(
       'Show the replicas of each node: the ring as a picture, and replicas, weights, balance, racks and data centres as a table.',
     );
@@ -40,7 +40,7 @@ async function ring({ host, port, json }: NodeFlags): Promise<number> {
   if (seen === undefined) {
     throw new AskError(
       `${host}:${port} is a node that is alone, on no ring`,
-      'torc dev starts a ring; torc status tells of this node',
+      'torc dev starts a ring; torc status describes this node',
     );
   }
   // Each member knows the leaders of what it has copies of.

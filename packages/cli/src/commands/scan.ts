@@ -29,7 +29,9 @@ export function scanCommand(): Command {
         "only keys like this: * any text, ? one byte, [a-z] one of these; Redis's patterns",
       ).conflicts('prefix'),
     )
-    .addOption(new Option('--limit <number>', 'so many at most').default(NO_LIMIT, 'all').argParser(wholeIn(1, 1e12)))
+    .addOption(
+      new Option('--limit <number>', 'stop after this many').default(NO_LIMIT, 'all').argParser(wholeIn(1, 1e12)),
+    )
     .option('--count', 'print how many there are, not which', false)
     .option('--hex', 'print keys as hexadecimal digits, as the other commands take them', false)
     .addOption(levelOption());

@@ -15,7 +15,7 @@ const NOT_WELL = 1;
 
 export function statusCommand(): Command {
   const command = new Command('status')
-    .summary('how the nodes are, and what is not well')
+    .summary('show the health of the nodes')
     .description('Show each member of a ring: up or down, replicas, keys, disk, exchanges; and any problems.');
   for (const option of nodeOptions()) command.addOption(option);
   command.option('--json', 'print it as JSON', false);

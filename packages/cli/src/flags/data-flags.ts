@@ -18,7 +18,7 @@ export interface KeyFlags extends DataFlags {
 const LAST_DB = 65_279;
 
 export function addDataOptions(command: Command): void {
-  command.option('--json', 'print JSON; bytes that are no UTF-8 are {"hex": "00ff"} there', false);
+  command.option('--json', 'print JSON; bytes that are not UTF-8 are {"hex": "00ff"} there', false);
   for (const option of nodeOptions()) command.addOption(option);
   command.addOption(
     new Option('--db <number>', 'database, as SELECT takes it')
@@ -44,12 +44,12 @@ export function keyOf(text: string, { hex }: Pick<KeyFlags, 'hex'>): Uint8Array 
   if (!hex) {
     // The runtime has replaced invalid UTF-8 by this character, which would name another key.
     if (text.includes('\ufffd')) {
-      throw new InvalidArgumentError(`the key ${text} came with bytes that are no UTF-8: give it with --hex.`);
+      throw new InvalidArgumentError(`the key ${text} came with bytes that are not UTF-8: give it with --hex.`);
     }
     return Buffer.from(text, 'utf8');
   }
   if (/^([\da-f]{2})*$/i.test(text)) return Buffer.from(text, 'hex');
-  throw new InvalidArgumentError(`with --hex a key is pairs of hexadecimal digits, and ${text} is none.`);
+  throw new InvalidArgumentError(`with --hex a key is pairs of hexadecimal digits, and ${text} is not.`);
 }
 
 function parseLevel(text: string): Level {

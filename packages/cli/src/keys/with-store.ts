@@ -13,7 +13,7 @@ import { setExitCode } from '../exit.ts';
 export const FAILED = 1;
 
 const NEXT: Partial<Readonly<Record<TorcErrorCode, string>>> = {
-  unavailable: 'torc status says who is down; or ask for less with --level',
+  unavailable: 'torc status shows which nodes are down; or use a lower --level',
   'level-impossible': 'ask for less with --level',
   'timed-out': 'try again; torc status says how the nodes are',
   full: 'make room on the disk; reads and deletes go on',

@@ -59,18 +59,18 @@ export function problemsOf({ ring, answers }: ClusterView): string[] {
     const answer = answers.get(node);
     if (answer === undefined || answer instanceof AskError) {
       const why = answer?.message ?? 'it was not asked';
-      const held = isUp ? '' : `, and ${ring.node} holds it down`;
+      const held = isUp ? '' : `, and ${ring.node} considers it down`;
       problems.push(`${node} does not answer (${why})${held}: start it again with the command that started it`);
       continue;
     }
     if (!isUp)
       problems.push(
-        `${node} answers, and ${ring.node} holds it down: its peer port cannot be reached, or it only just started`,
+        `${node} answers, and ${ring.node} considers it down: its peer port cannot be reached, or it only just started`,
       );
     const standing = answer.ring?.standing;
     if (standing === 'new') problems.push(`${node} has not met the others yet: it holds its votes back until it has`);
     if (standing === 'suspect')
-      problems.push(`${node} may lack what it acknowledged: it votes again when its replicas are filled`);
+      problems.push(`${node} may lack acknowledged writes: it votes again when its replicas are rebuilt`);
     if (fillingSeats > 0)
       problems.push(`${node} is rebuilding ${fillingSeats} replicas: wait; their leaders copy them`);
     if (answer.engine.isDiskFull) problems.push(`${node} has a full disk: make room; reads and deletes go on`);

@@ -46,7 +46,7 @@ export function ringText(ring: Ring): string {
       ? 'Clockwise from the top, the leader of each partition; a small letter: down; a point: none is known.\n\n'
       : `Clockwise from the top, the first replica of each partition; a small letter: down, or rebuilding.\n\n`,
     renderTable(rows),
-    `\nBALANCE: replicas held beside those that the weight asks for.\n`,
+    `\nBALANCE: replicas held, relative to the share of the weight.\n`,
     ...warnings.map((text) => `${paint('yellow', 'note:')} ${text}\n`),
   ].join('');
 }

@@ -55,7 +55,7 @@ const ODD_SPACE = /[\u00A0\u2000-\u200B\u202F\u2060\u3000]/;
 function formOf(typed: string, line: string): string {
   if (typed !== line) return 'this sets a variable in a shell, and settings are TOML: ';
   const { between = '' } = LINE.exec(line)?.groups ?? {};
-  if (ODD_SPACE.test(line)) return 'a space in it is none that TOML knows: ';
+  if (ODD_SPACE.test(line)) return 'it has a Unicode space that TOML does not allow: ';
   if (line.startsWith('{')) return 'this is JSON, and settings are TOML: ';
   if (line.startsWith(';') || line.startsWith('//')) return 'a comment begins with #: ';
   if (line === '---' || between.includes(':')) return 'this is YAML, and settings are TOML: ';

@@ -63,7 +63,7 @@ function lineOf(text: string, name: string): number {
 
 function unknownName(name: string, value: TomlValue, settings: readonly Setting[]): string {
   const isTable = typeof value === 'object' && !Array.isArray(value) && !(value instanceof Date);
-  if (isTable) return `${name} is a table: settings stand side by side, in none`;
+  if (isTable) return `${name} is a table: settings belong at the top level`;
   const meant = meantSetting(name, settings);
   const next = meant === undefined ? 'torc start --help lists them' : `did you mean ${meant}?`;
   return `there is no setting ${name}; ${next}`;

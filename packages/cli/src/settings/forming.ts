@@ -28,10 +28,10 @@ export function formingOf(settings: Beside): Forming | undefined {
   if (expect === undefined && join === undefined) {
     if ([dc, rack, hostLabel, weight].every((value) => value === undefined)) return undefined;
     return refuse(
-      '--dc, --rack, --host-label and --weight go with --expect or --join; with --peers they stand in the list',
+      '--dc, --rack, --host-label and --weight go with --expect or --join; with --peers they belong in the list',
     );
   }
-  if (settings.buckets !== undefined) return refuse('--bucket goes with --peers, where every node is told the same');
+  if (settings.buckets !== undefined) return refuse('--bucket goes with --peers, and must be the same on every node');
   if (members !== undefined) return refuse('--peers names all members: leave out --expect and --join');
   const own = Object.fromEntries(given);
   if (join !== undefined) {

@@ -9,7 +9,7 @@ export function printedConfig(groups: readonly SettingGroup[], settled: readonly
     const width = Math.max(...lines.map(([value]) => (value.length > WIDEST ? 0 : value.length)));
     return `\n# ${title}\n${lines.map(([value, where]) => `${value.padEnd(width)}  # ${where}\n`).join('')}`;
   });
-  return `# What torc start runs with. A flag wins over the environment, that over a file, that over the default.\n${parts.join('')}`;
+  return `# The settings of torc start. A flag wins over the environment, that over a file, that over the default.\n${parts.join('')}`;
 }
 
 /** A longer value does not push the remarks of the others away. */

@@ -42,7 +42,7 @@ export function planStart(settled: readonly Settled[], options: StartOptions, ve
   // A variable may be there for other commands: they ask the node on that port.
   if ((port?.source === 'flag' || port?.source === 'file') && own.respPort !== common.port) {
     throw new SettingsError([
-      `${port.where}: the port of a member stands in the list: the peer port less 10000, or /resp=`,
+      `${port.where}: the port of a member comes from the list: the peer port less 10000, or /resp=`,
     ]);
   }
   const listed = new Map([

@@ -14,7 +14,7 @@ import { MembershipError } from '@torc/server/join/peering';
 
 const SAY_ALL = [UnsafeBindError, PeerListError, MetricsPortError, FileLimitError];
 
-const MORE_FILES = 'too many files are open: raise the limit (ulimit -n), or stop what holds them';
+const MORE_FILES = 'too many files are open: raise the limit (ulimit -n), or stop the processes that hold them';
 
 export function startProblem(error: unknown, directory: string, port: number | string): string {
   return problemOf(error, directory, port).replaceAll(/\s*\n\s*/g, ' ');
@@ -28,7 +28,7 @@ function problemOf(error: unknown, directory: string, port: number | string): st
   if (error instanceof DamageError) {
     const cure = memberFileCure(error.path);
     if (cure !== undefined) return `${directory}: ${error.message}. ${cure}`;
-    return `${error.message}. Acknowledged data may be lost. Copy ${directory} first; then --salvage opens what checks out and says what it gave up.`;
+    return `${error.message}. Acknowledged data may be lost. Copy ${directory} first; then --salvage opens the intact data and reports the lost ranges.`;
   }
   if (error instanceof DiskError) {
     const cure = diskCure(error, directory);

@@ -94,7 +94,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
       },
       whole(
         'sync-every',
-        '0: synced before it is answered; else answered when written, and synced so many ms later at most: a power failure then loses acknowledged writes',
+        '0: sync each write before its reply; otherwise the most ms between reply and sync, and a power failure loses acknowledged writes',
         USUAL.syncEveryMs,
         [0, 60_000],
         engine('syncEveryMs'),
@@ -106,11 +106,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         [0, 64 * GIB],
         engine('reserveBytes'),
       ),
-      onOff(
-        'salvage',
-        'open a damaged directory, giving up what does not check out; says exactly what',
-        option('salvage'),
-      ),
+      onOff('salvage', 'open a damaged directory, dropping and reporting the damaged ranges', option('salvage')),
     ],
   },
   {
@@ -140,7 +136,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
       ),
       whole(
         'expect',
-        'with --bootstrap: found a ring of so many nodes, and wait for the others',
+        'with --bootstrap: found a ring of this many nodes, and wait for the others',
         undefined,
         [1, MOST_MEMBERS],
         option('expect'),
@@ -178,7 +174,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
       ),
       choice(
         'key-scope',
-        'what DBSIZE, KEYS, SCAN and RANDOMKEY answer for: the ring, or what the asked node leads, for clients that ask every master',
+        'the keys that DBSIZE, KEYS, SCAN and RANDOMKEY cover: the ring, or the partitions that the node leads, for clients that ask every master',
         'ring',
         KEY_SCOPES,
         option('keyScope'),
@@ -192,7 +188,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         undefined,
         option('hostLabel'),
       ),
-      whole('weight', 'its share of the data beside that of others', undefined, [1, 65_535], option('weight')),
+      whole('weight', 'its share of the data, relative to other nodes', undefined, [1, 65_535], option('weight')),
     ],
   },
   {
@@ -248,21 +244,21 @@ export const START_SETTINGS: readonly SettingGroup[] = [
       whole('tier-runs', 'runs of like size that are merged into one', USUAL.tierRuns, [2, 32], engine('tierRuns')),
       share(
         'upper-share',
-        'what newer runs replace, as a share of the bottom, that begins a merge into it',
+        'the share of the bottom run that newer runs must replace to start a merge into it',
         USUAL.upperShare,
         [0.01, 4],
         engine('upperShare'),
       ),
       size(
         'compaction-rate',
-        'what compactions write while nothing is behind, bytes a second; 0 for no limit',
+        'write rate of compactions without a backlog, in bytes a second; 0 for no limit',
         USUAL.compactionBytesPerSecond,
         RATE,
         engine('compactionBytesPerSecond'),
       ),
       size(
         'scrub-rate',
-        'what the scrub reads, bytes a second; 0 for no scrub',
+        'read rate of the scrub, in bytes a second; 0 for no scrub',
         USUAL.scrubBytesPerSecond,
         RATE,
         engine('scrubBytesPerSecond'),

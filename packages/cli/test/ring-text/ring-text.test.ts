@@ -159,8 +159,8 @@ describe('status', () => {
       ]),
     );
     assert.match(problems[0] ?? '', /^n1 is rebuilding 4 replicas: wait/);
-    assert.match(problems[1] ?? '', /^n2 does not answer \(nobody listens there\), and n1 holds it down: start it/);
-    assert.match(problems[2] ?? '', /^n3 may lack what it acknowledged/);
+    assert.match(problems[1] ?? '', /^n2 does not answer \(nobody listens there\), and n1 considers it down: start it/);
+    assert.match(problems[2] ?? '', /^n3 may lack acknowledged writes/);
     assert.match(problems[3] ?? '', /^n3 has a full disk/);
     assert.match(problems[4] ?? '', /^n3 has damaged ranges/);
     assert.match(problems[5] ?? '', /^n3 has topology 6, n1 has 7/);

@@ -186,7 +186,7 @@ peers = [
     ['\nmemroy = "1gb"', /^torc\.toml, line 2: there is no setting memroy; did you mean memory\?$/],
     ['max_connections = 5', /line 1: there is no setting max_connections; did you mean max-connections\?$/],
     ['colour = "red"', /line 1: there is no setting colour; torc start --help lists them$/],
-    ['port = 1\n\n[engine]\nmemory = "1gb"', /line 3: engine is a table: settings stand side by side, in none$/],
+    ['port = 1\n\n[engine]\nmemory = "1gb"', /line 3: engine is a table: settings belong at the top level$/],
     ['port = 1\nport = 2', /^torc\.toml, line 2: no TOML: /],
     ['memory = 1gb # all', /^torc\.toml, line 1: no TOML: .*; write memory = "1gb"$/],
     ['port: 7379', /line 1: no TOML: .*; this is YAML, and settings are TOML: write port = 7379$/],
@@ -200,7 +200,7 @@ peers = [
     ['set NOTHING=1', /line 1: .*; this is how a redis\.conf has it/],
     ['; mine\nport = 1', /line 1: no TOML: .*; a comment begins with #: /],
     ['memory = “2gb”', /; write memory = "2gb"$/],
-    ['port\u00A0= 7379', /; a space in it is none that TOML knows: write port = 7379$/],
+    ['port\u00A0= 7379', /; it has a Unicode space that TOML does not allow: write port = 7379$/],
     ['port = 7379;', /; write port = 7379$/],
     ['port = 07379', /; write port = 7379$/],
     ['salvage = yes', /; write salvage = true$/],
@@ -251,7 +251,7 @@ test('a member has the ports of its list; another one that was asked for is a mi
   assert.equal(found.find(({ setting }) => setting.name === 'port')?.text, '7001');
   assert.match(
     problemsOf(() => plan({ flags: { ...ring, port: '5' } })).join(),
-    /^--port: the port of a member stands in the list/,
+    /^--port: the port of a member comes from the list/,
   );
   assert.match(
     problemsOf(() => plan({ flags: ring, file: 'port = 5' })).join(),

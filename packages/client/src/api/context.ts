@@ -27,7 +27,7 @@ export class Context {
       return new Context(vectorOf(typeof text === 'string' ? text : ''));
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
-      throw new TorcError('invalid', `this is no context: ${error.message}`, { cause: error });
+      throw new TorcError('invalid', `invalid context: ${error.message}`, { cause: error });
     }
   }
 

@@ -51,7 +51,7 @@ export class Session {
         this.#forgetUndone(name, known, reading);
     }
     if (!this.#isNewEnough(name, reading)) {
-      throw new TorcError('unavailable', 'no replica that can be reached has what this session saw');
+      throw new TorcError('unavailable', 'no reachable replica has the versions that this session has read');
     }
     this.#remember(name, { seen: reading.context, isStrict });
     return reading;

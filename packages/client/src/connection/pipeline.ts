@@ -182,7 +182,7 @@ export class Pipeline {
       for (let reply = this.#decoder.next(); reply !== undefined; reply = this.#decoder.next()) this.#answer(reply);
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
-      this.#end(`what came is no RESP: ${error.message}`);
+      this.#end(`the reply is not valid RESP: ${error.message}`);
       this.#link.destroy();
     }
   }

@@ -105,7 +105,7 @@ function resultOf<T>(reply: Reply, call: Call, read: (reply: Reply) => T): T {
     return read(reply);
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
-    const wrapped = new TorcError('protocol', `what a node answered is no answer: ${error.message}`, { cause: error });
+    const wrapped = new TorcError('protocol', `a node sent a malformed reply: ${error.message}`, { cause: error });
     throw call.isWrite ? unknownOf(wrapped, call) : wrapped;
   }
 }

@@ -30,7 +30,7 @@ export class SlotTable {
     for (const range of reply as readonly Reply[]) {
       const [from, to, ...places] = Array.isArray(range) ? (range as readonly Reply[]) : [];
       if (!isSlot(from) || !isSlot(to) || from > to || places.length === 0 || places.length > MOST_REPLICAS) {
-        throw new CodecError('no table of slots: a range is none');
+        throw new CodecError('no table of slots: a range is malformed');
       }
       slots.fill(replicas.length, from, to + 1);
       replicas.push(places.map(addressOf));

@@ -54,7 +54,7 @@ export function decodeStarts(bytes: Uint8Array, path: string): StartList {
     bytes[7] === VERSION &&
     readU32(bytes, 8) * ITEM_BYTES === end - HEAD_BYTES &&
     readU32(bytes, end) === crc32c(bytes, 0, end);
-  if (!isWhole) throw new DamageError(path, 0, 'it is no list of starts');
+  if (!isWhole) throw new DamageError(path, 0, 'it is not a list of starts');
   const starts: NamedStart[] = [];
   for (let at = HEAD_BYTES; at < end; at += ITEM_BYTES) {
     starts.push({ actor: readU32(bytes, at), boot: readU53(bytes, at + 4), life: readU32(bytes, at + 12) });

@@ -141,7 +141,7 @@ function busy(directory: string, name: string, holder: Holder): DiskError {
   return new DiskError(
     'busy',
     directory,
-    `${how} ${nameOf(holder)}; stop that one first, or choose another --data. If that is no node of Torc, remove ${join(directory, name)}`,
+    `${how} ${nameOf(holder)}; stop that one first, or choose another --data. If that is not a Torc node, remove ${join(directory, name)}`,
   );
 }
 

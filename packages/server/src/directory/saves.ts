@@ -44,7 +44,7 @@ export class Saves {
     const [outcome] = await Promise.allSettled([this.#save()]);
     this.#isRunning = false;
     this.#succeeded = outcome.status === 'fulfilled';
-    if (outcome.status === 'rejected') throw outcome.reason;
+    if (outcome.status === 'rejected') throw outcome.reason as Error;
   }
 
   async #save(): Promise<void> {

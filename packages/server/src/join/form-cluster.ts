@@ -191,7 +191,7 @@ interface Ports {
 async function openPorts({ host, port }: FormOptions): Promise<Ports> {
   if (port + PEER_PORT_OFFSET > 65_535) {
     throw new PeerListError(
-      `port ${port} leaves none for peers, who come ${PEER_PORT_OFFSET} above it: use a lower --port`,
+      `port ${port} leaves no peer port, which is ${PEER_PORT_OFFSET} above it: use a lower --port`,
     );
   }
   for (let attempt = 1; ; attempt += 1) {

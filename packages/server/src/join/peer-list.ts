@@ -77,7 +77,7 @@ export function memberText({ node, host, peerPort, respPort, dc, rack, hostLabel
 export function parseMember(text: string): ListedMember {
   const [, node = '', host = '', port = '', rest = ''] = ENTRY.exec(text.trim()) ?? [];
   if (!NAME.test(node)) {
-    throw new PeerListError(`"${text}" is no member: write name=host:port, as in n1=127.0.0.1:17379`);
+    throw new PeerListError(`"${text}" is not a member: write name=host:port, as in n1=127.0.0.1:17379`);
   }
   if (!isLoopback(host)) {
     throw new PeerListError(`${node} is at ${host}: Torc has no users yet, so its nodes are on this machine only`);

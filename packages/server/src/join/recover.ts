@@ -20,7 +20,7 @@ export async function findStuck(status: Status): Promise<StuckPartition[]> {
   const reports = (status.ring?.members ?? []).map(async ({ node, seats }) => {
     const own = JSON.parse(await askMember(status, node, [])) as NamedReport[];
     if (own.length === seats) return [node, own] as const;
-    throw new AskError(`${node} does not know yet what its disk is worth`, 'see torc status, and try again');
+    throw new AskError(`${node} has not settled its recovery status yet`, 'see torc status, and try again');
   });
   return stuckPartitions(new Map(await Promise.all(reports)));
 }

@@ -43,9 +43,9 @@ export const EVENTS = {
       path: 'the file, which stays as salvaged-…',
       fromBytes: '',
       toBytes: '',
-      firstBatch: 'that should stand there',
+      firstBatch: 'the first batch that is lost',
       lastBatch: 'the last of them, where that is known',
-      detail: 'what is wrong',
+      detail: 'the kind of damage',
     },
   },
   'fewer-clients': {
@@ -147,7 +147,7 @@ export const EVENTS = {
   'leaders-found': {
     level: 'info',
     text: 'every partition of which this node has a copy has a leader',
-    fields: { tookMs: 'since the log was told that some had none' },
+    fields: { tookMs: 'since the event no-leader' },
   },
   'sloppy-began': {
     level: 'warn',
@@ -178,7 +178,7 @@ export const EVENTS = {
   'disk-failed': {
     level: 'fatal',
     text: 'the disk failed: the node stops, nothing unsynced was acknowledged',
-    fields: { error: 'what the system said' },
+    fields: { error: 'the error of the system' },
   },
   'directory-lost': {
     level: 'fatal',

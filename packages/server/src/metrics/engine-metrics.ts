@@ -73,7 +73,7 @@ export const ENGINE_METRICS: readonly Metric[] = metricsOf({
     read: ({ engine }) => engine.blockReads,
   },
   torc_block_read_bytes_total: {
-    help: 'Bytes of those blocks, as they stand on the disk.',
+    help: 'Bytes of those blocks, as stored on the disk.',
     read: ({ engine }) => engine.blockReadBytes,
   },
   torc_block_read_p99_seconds: {
@@ -81,7 +81,7 @@ export const ENGINE_METRICS: readonly Metric[] = metricsOf({
     read: ({ engine }) => engine.readP99Ms / 1000,
   },
   torc_cache_hits_total: {
-    help: 'Lookups that the cache answered: record is asked first, block for what is left.',
+    help: 'Lookups that the cache answered: the record cache comes first, then the block cache.',
     labels: ['cache'],
     read: ({ engine }) => [
       [{ cache: 'record' }, engine.recordCacheHits],
@@ -113,7 +113,7 @@ export const ENGINE_METRICS: readonly Metric[] = metricsOf({
     ],
   },
   torc_memory_budget_bytes: {
-    help: '--memory: what memtables, indexes and caches share, and what the runtime needs beside them.',
+    help: '--memory: the budget of memtables, indexes, caches and the runtime.',
     read: ({ engine }) => engine.memoryBytes,
   },
   torc_memory_pinned_bytes: {

@@ -3,12 +3,12 @@ import { type Metric, metricsOf, type Sample } from './metric.ts';
 
 export const PROCESS_METRICS: readonly Metric[] = metricsOf({
   torc_info: {
-    help: 'Always 1. Its labels say what runs here; node and cluster are empty on a node that is alone.',
+    help: 'Always 1. Its labels identify the process; node and cluster are empty on a lone node.',
     labels: ['version', 'node', 'cluster'],
     read: ({ info, ring }) => [[{ version: info.version, node: ring?.node ?? '', cluster: ring?.clusterId ?? '' }, 1]],
   },
   torc_ready: {
-    help: 'Whether clients may be sent here, as /ready answers: 1 when it serves and, in a ring, those it reaches have taken it in.',
+    help: 'Whether clients may be sent here, as /ready answers: 1 when it serves and, in a ring, the members that it reaches have accepted it.',
     read: ({ isReady }) => Number(isReady),
   },
   torc_start_time_seconds: {
@@ -27,11 +27,11 @@ export const PROCESS_METRICS: readonly Metric[] = metricsOf({
     },
   },
   torc_memory_resident_bytes: {
-    help: 'Memory that the process holds. Expect the budget and up to 200 MiB, and what connections take besides.',
+    help: 'Memory that the process holds. Expect the budget and up to 200 MiB, plus the buffers of connections.',
     read: ({ info }) => info.residentBytes(),
   },
   torc_memory_used_bytes: {
-    help: 'Memory in use by the runtime: its heap, and what that holds outside, such as memtables and caches.',
+    help: 'Memory in use by the runtime: its heap, and external buffers such as memtables and caches.',
     read: ({ info }) => info.usedBytes(),
   },
   torc_event_loop_lag_seconds: {

@@ -27,7 +27,7 @@ export const RESP_METRICS: readonly Metric[] = metricsOf({
     read: ({ info }) => info.maxConnections,
   },
   torc_connections_accepted_total: {
-    help: 'Connections taken. A rate near that of commands means that clients do not keep theirs.',
+    help: 'Connections accepted. A rate near that of commands means that clients do not keep theirs.',
     read: ({ info }) => info.totalConnections(),
   },
   torc_connections_refused_total: {
@@ -43,26 +43,26 @@ export const RESP_METRICS: readonly Metric[] = metricsOf({
     read: ({ info }) => info.traffic.outputBytes,
   },
   torc_commands_total: {
-    help: 'Commands taken from clients, whatever came of them.',
+    help: 'Commands received from clients, with any outcome.',
     read: ({ info }) => info.totalCommands(),
   },
   torc_command_duration_seconds: {
-    help: 'How long commands ran, by name; its count is how many ran. On a node that is alone without waits for the disk or a sync, in a ring until the answer was there. CONFIG RESETSTAT begins anew.',
+    help: 'How long commands ran, by name; its count is how many ran. A lone node leaves out waits for the disk; in a ring it is the time until the reply. CONFIG RESETSTAT resets it.',
     labels: ['command'],
     durations: ({ info }) => byCommand(info, (counts) => counts),
   },
   torc_commands_failed_total: {
-    help: 'Commands that ran and were answered with an error. CONFIG RESETSTAT begins anew.',
+    help: 'Commands that ran and were answered with an error. CONFIG RESETSTAT resets it.',
     labels: ['command'],
     read: ({ info }) => byCommand(info, ({ failed }) => failed),
   },
   torc_commands_rejected_total: {
-    help: 'Commands refused before they ran, such as for their arguments. CONFIG RESETSTAT begins anew.',
+    help: 'Commands refused before they ran, such as for their arguments. CONFIG RESETSTAT resets it.',
     labels: ['command'],
     read: ({ info }) => byCommand(info, ({ rejected }) => rejected),
   },
   torc_errors_total: {
-    help: 'Error replies by their code. ERR is the doing of clients; the runbook has the others. CONFIG RESETSTAT begins anew.',
+    help: 'Error replies by their code. ERR is caused by clients; the runbook has the others. CONFIG RESETSTAT resets it.',
     labels: ['code'],
     read: ({ info }) => withZeros(ERROR_CODES, info.stats.errors).map(([code, count]) => [{ code }, count]),
   },

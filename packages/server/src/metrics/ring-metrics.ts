@@ -24,7 +24,7 @@ export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
     read: ({ members }) => members.map(({ node, isUp }) => [{ member: node }, Number(isUp)]),
   },
   torc_ring_standing: {
-    help: '1 for the recovery status of this node. new: it has not met the others, suspect: it may lack what it acknowledged. Only a sound one votes.',
+    help: '1 for the recovery status of this node. new: it has not met the others, suspect: it may lack acknowledged writes. Only a sound one votes.',
     labels: ['standing'],
     read: ({ recoveryStatus }) => RECOVERY_STATES.map((one) => [{ standing: one }, Number(one === recoveryStatus)]),
   },
@@ -50,7 +50,7 @@ export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
     ],
   },
   torc_leader_behind_partitions: {
-    help: 'Of the partitions that this node leads, those in which the copy of a member is not level. Until it is, that member does not count for majorities.',
+    help: 'Of the partitions that this node leads, those in which the replica of a member is behind. Until it has caught up, that member does not count for majorities.',
     labels: ['member'],
     read: ({ leaders, members, node }) => {
       const others = members.filter((member) => member.node !== node);

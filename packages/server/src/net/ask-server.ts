@@ -35,7 +35,7 @@ export interface Endpoint {
 export function parseEndpoint(text: string): Endpoint {
   const [, host = '', port = ''] = /^([^:]+):(\d{1,5})$/.exec(text) ?? [];
   if (Number(port) >= 1 && Number(port) <= 65_535) return { host, port: Number(port) };
-  throw new AskError(`"${text}" is no address: write host:port, as in 127.0.0.1:7379`);
+  throw new AskError(`"${text}" is not an address: write host:port, as in 127.0.0.1:7379`);
 }
 
 /** The text of the reply; of an error with its `-` before it. Rejects with an `AskError`. */
