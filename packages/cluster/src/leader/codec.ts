@@ -8,36 +8,7 @@
 import { CodecError } from '@torc/base/errors';
 import { ItemReader } from './item-reader.ts';
 import { ItemWriter } from './item-writer.ts';
-import {
-  readClaim,
-  readFrameCommand,
-  readHeld,
-  readHint,
-  readInquiry,
-  readJoin,
-  readLeft,
-  readName,
-  readOffer,
-  readPiece,
-  readQuestion,
-  readRefusal,
-  readTaken,
-  readVote,
-  writeClaim,
-  writeFrameCommand,
-  writeHeld,
-  writeHint,
-  writeInquiry,
-  writeJoin,
-  writeLeft,
-  writeName,
-  writeOffer,
-  writePiece,
-  writeQuestion,
-  writeRefusal,
-  writeTaken,
-  writeVote,
-} from './items.ts';
+import * as items from './items.ts';
 import { LEADER_LIMITS as LIMITS } from './limits.ts';
 import type { StreamName } from './marks.ts';
 import type { Ack, Ballot, Frame, HintMessage, Message, Receipt } from './messages.ts';
@@ -103,15 +74,15 @@ function writeFrame(writer: ItemWriter, frame: Frame): void {
   writer.varint(frame.committed);
   writer.f64(frame.sentMs);
   writer.varint(frame.stamp);
-  writer.list(frame.left, writeLeft);
+  writer.list(frame.left, items.writeLeft);
   writer.entries(frame.entries);
-  writer.list(frame.questions, writeInquiry);
-  writer.list(frame.pieces, writePiece);
-  writer.list(frame.joins, writeJoin);
-  writer.list(frame.yours, writeQuestion);
+  writer.list(frame.questions, items.writeInquiry);
+  writer.list(frame.pieces, items.writePiece);
+  writer.list(frame.joins, items.writeJoin);
+  writer.list(frame.yours, items.writeQuestion);
   writer.number(frame.horizon);
-  writer.list(frame.settled, writeLeft);
-  writer.list(frame.commands, writeFrameCommand);
+  writer.list(frame.settled, items.writeLeft);
+  writer.list(frame.commands, items.writeFrameCommand);
   if (writer.flag(frame.receipt !== undefined)) writeReceipt(writer, frame.receipt as Receipt);
 }
 
@@ -123,15 +94,15 @@ function readFrame(reader: ItemReader): Frame {
     committed: reader.varint(),
     sentMs: reader.timeMs(),
     stamp: reader.varint(),
-    left: reader.list(readLeft),
+    left: reader.list(items.readLeft),
     entries: reader.entries(),
-    questions: reader.list(readInquiry),
-    pieces: reader.list(readPiece),
-    joins: reader.list(readJoin),
-    yours: reader.list(readQuestion),
+    questions: reader.list(items.readInquiry),
+    pieces: reader.list(items.readPiece),
+    joins: reader.list(items.readJoin),
+    yours: reader.list(items.readQuestion),
     horizon: reader.number(),
-    settled: reader.list(readLeft),
-    commands: reader.list(readFrameCommand),
+    settled: reader.list(items.readLeft),
+    commands: reader.list(items.readFrameCommand),
     receipt: reader.flag() ? readReceipt(reader) : undefined,
   };
 }
@@ -148,9 +119,9 @@ function readReceipt(reader: ItemReader): Receipt {
 
 function writeAck(writer: ItemWriter, ack: Ack): void {
   writeReceipt(writer, ack);
-  writer.list(ack.apart, writeQuestion);
-  writer.list(ack.inventories, writeHeld);
-  writer.list(ack.offers, writeOffer);
+  writer.list(ack.apart, items.writeQuestion);
+  writer.list(ack.inventories, items.writeHeld);
+  writer.list(ack.offers, items.writeOffer);
   writer.number(ack.condition);
 }
 
@@ -161,42 +132,42 @@ function readAck(reader: ItemReader): Ack {
     stream,
     number,
     echoMs,
-    apart: reader.list(readQuestion),
-    inventories: reader.list(readHeld),
-    offers: reader.list(readOffer),
+    apart: reader.list(items.readQuestion),
+    inventories: reader.list(items.readHeld),
+    offers: reader.list(items.readOffer),
     condition: reader.number(),
   };
 }
 
 function writeBallot(writer: ItemWriter, ballot: Ballot): void {
-  writer.list(ballot.claims, writeClaim);
-  writer.list(ballot.votes, writeVote);
-  writer.list(ballot.refusals, writeRefusal);
+  writer.list(ballot.claims, items.writeClaim);
+  writer.list(ballot.votes, items.writeVote);
+  writer.list(ballot.refusals, items.writeRefusal);
 }
 
 function readBallot(reader: ItemReader): Ballot {
   return {
     type: 'ballot',
-    claims: reader.list(readClaim),
-    votes: reader.list(readVote),
-    refusals: reader.list(readRefusal),
+    claims: reader.list(items.readClaim),
+    votes: reader.list(items.readVote),
+    refusals: reader.list(items.readRefusal),
   };
 }
 
 function writeHints(writer: ItemWriter, hints: HintMessage): void {
-  writer.list(hints.keep, writeHint);
-  writer.list(hints.kept, writeName);
-  writer.list(hints.give, writeHint);
-  writer.list(hints.taken, writeTaken);
+  writer.list(hints.keep, items.writeHint);
+  writer.list(hints.kept, items.writeName);
+  writer.list(hints.give, items.writeHint);
+  writer.list(hints.taken, items.writeTaken);
 }
 
 function readHints(reader: ItemReader): HintMessage {
   return {
     type: 'hints',
-    keep: reader.list(readHint),
-    kept: reader.list(readName),
-    give: reader.list(readHint),
-    taken: reader.list(readTaken),
+    keep: reader.list(items.readHint),
+    kept: reader.list(items.readName),
+    give: reader.list(items.readHint),
+    taken: reader.list(items.readTaken),
   };
 }
 

@@ -3,7 +3,7 @@
  */
 import type { Probe } from '@torc/base/ports/probe';
 import type { Copies } from './changes.ts';
-import { Flaws } from './flaws.ts';
+import { type Flaws, flawsOf } from './flaws.ts';
 import { Horizon } from './horizon.ts';
 import { Incoming } from './incoming.ts';
 import { LEADER_LIMITS } from './limits.ts';
@@ -99,7 +99,7 @@ export class Context {
     this.stamp = stamp;
     this.onJoin = onJoin;
     this.isDamaged = isDamaged ?? (() => false);
-    this.flaws = new Flaws(probe);
+    this.flaws = flawsOf(probe);
     this.nowMs = nowMs;
     this.graceEndMs = nowMs + options.leaseMs;
     this.streamsBefore = begunAgain * STREAMS_EACH;

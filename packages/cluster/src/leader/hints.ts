@@ -106,6 +106,7 @@ export class Hints {
     return queue === undefined ? [] : [...queue.taken.keys(), ...queue.open].map(({ hint }) => hint);
   }
 
+  /** The smallest stamp that this node may still bring to a leader. `unanswered`: of its oldest forwarded write. */
   smallestStamp(unanswered: number | undefined): number {
     const { flaws, horizon, replicas } = this.#context;
     // An old copy may have anything.

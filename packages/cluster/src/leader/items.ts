@@ -36,8 +36,7 @@ const STATES: readonly [CopyState, ...CopyState[]] = ['whole', 'behind', 'empty'
 const REASONS: readonly [Reason, ...Reason[]] = ['term', 'ahead', 'lease', 'placement', 'cannot'];
 
 export function writeClaim(writer: ItemWriter, claim: Claim, before: Claim | undefined): void {
-  writer.partition(claim.partition, before?.partition);
-  writer.term(claim.term, before?.term);
+  writeQuestion(writer, claim, before);
   writer.position(claim.position, before?.position);
   writer.flag(claim.asks);
   writer.term(claim.released, before?.released);
@@ -45,8 +44,7 @@ export function writeClaim(writer: ItemWriter, claim: Claim, before: Claim | und
 
 export function readClaim(reader: ItemReader, before: Claim | undefined): Claim {
   return {
-    partition: reader.partition(before?.partition),
-    term: reader.term(before?.term),
+    ...readQuestion(reader, before),
     position: reader.position(before?.position),
     asks: reader.flag(),
     released: someTerm(reader.term(before?.released)),
@@ -55,21 +53,18 @@ export function readClaim(reader: ItemReader, before: Claim | undefined): Claim 
 
 export function writeVote(writer: ItemWriter, vote: Vote, before: Vote | undefined): void {
   assert(vote.asked === (vote.inventory === undefined), 'a vote says what the voter has if it is a promise');
-  writer.partition(vote.partition, before?.partition);
-  writer.term(vote.term, before?.term);
+  writeQuestion(writer, vote, before);
   if (writer.flag(vote.inventory !== undefined)) writeInventory(writer, vote.inventory as Inventory, before?.inventory);
 }
 
 export function readVote(reader: ItemReader, before: Vote | undefined): Vote {
-  const partition = reader.partition(before?.partition);
-  const term = reader.term(before?.term);
+  const { partition, term } = readQuestion(reader, before);
   const inventory = reader.flag() ? readInventory(reader, before?.inventory) : undefined;
   return { partition, term, asked: inventory === undefined, inventory };
 }
 
 export function writeRefusal(writer: ItemWriter, refusal: Refusal, before: Refusal | undefined): void {
-  writer.partition(refusal.partition, before?.partition);
-  writer.term(refusal.term, before?.term);
+  writeQuestion(writer, refusal, before);
   writer.oneOf(REASONS, refusal.reason, before?.reason);
   writer.term(refusal.promised, before?.promised);
   writer.number(refusal.placement, before?.placement);
@@ -78,8 +73,7 @@ export function writeRefusal(writer: ItemWriter, refusal: Refusal, before: Refus
 
 export function readRefusal(reader: ItemReader, before: Refusal | undefined): Refusal {
   return {
-    partition: reader.partition(before?.partition),
-    term: reader.term(before?.term),
+    ...readQuestion(reader, before),
     reason: reader.oneOf(REASONS, before?.reason),
     promised: reader.term(before?.promised),
     placement: reader.number(before?.placement),
@@ -132,8 +126,7 @@ export function readOffer(reader: ItemReader, before: Offer | undefined): Offer 
 }
 
 export function writePiece(writer: ItemWriter, piece: Piece, before: Piece | undefined): void {
-  writer.partition(piece.partition, before?.partition);
-  writer.term(piece.term, before?.term);
+  writeQuestion(writer, piece, before);
   writer.blob(piece.changes);
   writer.flag(piece.isFirst);
   writer.flag(piece.inPlace);
@@ -141,8 +134,7 @@ export function writePiece(writer: ItemWriter, piece: Piece, before: Piece | und
 
 export function readPiece(reader: ItemReader, before: Piece | undefined): Piece {
   return {
-    partition: reader.partition(before?.partition),
-    term: reader.term(before?.term),
+    ...readQuestion(reader, before),
     changes: reader.blob(),
     isFirst: reader.flag(),
     inPlace: reader.flag(),
@@ -150,8 +142,7 @@ export function readPiece(reader: ItemReader, before: Piece | undefined): Piece 
 }
 
 export function writeJoin(writer: ItemWriter, join: Join, before: Join | undefined): void {
-  writer.partition(join.partition, before?.partition);
-  writer.term(join.term, before?.term);
+  writeQuestion(writer, join, before);
   writer.position(join.since, before?.since);
   writer.blob(join.changes);
   writer.number(join.commandsSince, before?.commandsSince);
@@ -160,8 +151,7 @@ export function writeJoin(writer: ItemWriter, join: Join, before: Join | undefin
 
 export function readJoin(reader: ItemReader, before: Join | undefined): Join {
   return {
-    partition: reader.partition(before?.partition),
-    term: reader.term(before?.term),
+    ...readQuestion(reader, before),
     since: reader.position(before?.since),
     changes: reader.blob(),
     commandsSince: reader.number(before?.commandsSince),
@@ -231,15 +221,13 @@ function following(before: CommandName | undefined): number {
 }
 
 export function writeHeld(writer: ItemWriter, held: Held, before: Held | undefined): void {
-  writer.partition(held.partition, before?.partition);
-  writer.term(held.term, before?.term);
+  writeQuestion(writer, held, before);
   writeInventory(writer, held.has, before?.has);
 }
 
 export function readHeld(reader: ItemReader, before: Held | undefined): Held {
   return {
-    partition: reader.partition(before?.partition),
-    term: reader.term(before?.term),
+    ...readQuestion(reader, before),
     has: readInventory(reader, before?.has),
   };
 }

@@ -188,19 +188,6 @@ export class Leadership {
     });
   }
 
-  /** What reads without a leader have to merge with the record here. */
-  hintsOf(partition: number): Hint[] {
-    return this.hints.of(partition);
-  }
-
-  /**
-   * The smallest stamp that this node may still bring to a leader, for all other nodes: to be asked once its partitions are placed. `unanswered`: that of the oldest write that this node forwarded, and
-   * that may be sent again or become a hint.
-   */
-  smallestStamp(unanswered: number | undefined): number {
-    return this.hints.smallestStamp(unanswered);
-  }
-
   /** The smallest of what all other nodes of the ring say; infinite where there are none. */
   observeSmallest(stamp: number): void {
     this.#context.horizon.observe(stamp);

@@ -67,7 +67,7 @@ export class Outgoing {
   /** Partitions whose join is not acknowledged yet. */
   readonly #joining = new Set<number>();
   readonly #carried = new PartitionMap<boolean>();
-  #saidCommitted = 0;
+  saidCommitted = 0;
   #saidHorizon = 0;
   /** Of what has gathered since the last frame. */
   #sizeBytes = 0;
@@ -91,10 +91,6 @@ export class Outgoing {
 
   get unfinished(): readonly number[] {
     return this.#unfinished.size === 0 ? NONE : [...this.#unfinished];
-  }
-
-  get saidCommitted(): number {
-    return this.#saidCommitted;
   }
 
   stageOf(partition: number): Stage | undefined {
@@ -217,7 +213,7 @@ export class Outgoing {
     this.isWanted = false;
     this.sentMs = head.sentMs;
     this.#sizeBytes = 0;
-    this.#saidCommitted = head.committed;
+    this.saidCommitted = head.committed;
     this.#saidHorizon = head.horizon;
     return frame;
   }

@@ -28,11 +28,11 @@ export const RESP_METRICS: readonly Metric[] = metricsOf({
   },
   torc_connections_accepted_total: {
     help: 'Connections accepted. A rate near that of commands means that clients do not keep theirs.',
-    read: ({ info }) => info.totalConnections(),
+    read: ({ info }) => info.totalConnections,
   },
   torc_connections_refused_total: {
     help: 'Connections turned away because the limit was reached.',
-    read: ({ info }) => info.refusedConnections(),
+    read: ({ info }) => info.refusedConnections,
   },
   torc_client_received_bytes_total: {
     help: 'Bytes that came from clients.',
@@ -44,7 +44,7 @@ export const RESP_METRICS: readonly Metric[] = metricsOf({
   },
   torc_commands_total: {
     help: 'Commands received from clients, with any outcome.',
-    read: ({ info }) => info.totalCommands(),
+    read: ({ info }) => info.totalCommands,
   },
   torc_command_duration_seconds: {
     help: 'How long commands ran, by name; its count is how many ran. A lone node leaves out waits for the disk; in a ring it is the time until the reply. CONFIG RESETSTAT resets it.',
@@ -72,7 +72,7 @@ export const RESP_METRICS: readonly Metric[] = metricsOf({
   },
   torc_batches_refused_total: {
     help: 'Batches of writes that the full disk did not take: every write in them was answered DISKFULL.',
-    read: ({ info }) => info.refusedBatches(),
+    read: ({ info }) => info.refusedBatches,
   },
 });
 

@@ -4,7 +4,6 @@
  */
 import { KEEP, WRITE, type Change } from '@torc/node/replica/keyspace';
 import type { NextVersion, ReadView } from '@torc/node/replica/views';
-import { showRead } from './ring/read-there.ts';
 import type { Session } from './session.ts';
 
 export { KEEP, WRITE };
@@ -24,7 +23,6 @@ export function waitForRead(session: Session): void {
 /** Whether there is a value; `session.view` has it until the next call. */
 export function readKey(session: Session, arg: number, db: number = session.db): boolean {
   const { args, view } = session;
-  if (session.reads !== undefined) return showRead(session.reads, arg, view);
   const found = session.keyspace.read(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, view);
   waitForRead(session);
   return found;
@@ -33,13 +31,13 @@ export function readKey(session: Session, arg: number, db: number = session.db):
 /** The stamp of what `readKey` found there. */
 export function stampOfKey(session: Session, arg: number): number {
   const { args, keyspace, db } = session;
-  if (session.reads !== undefined) return session.reads.get(arg)?.dot.stamp ?? 0;
   return keyspace.stampOf(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number);
 }
 
 /** A copy of the value; `undefined` when there is none. */
 export function copyValue(session: Session, arg: number): Uint8Array | undefined {
-  const { view } = session;
+  const { reads, view } = session;
+  if (reads !== undefined) return reads.get(arg);
   return readKey(session, arg) ? view.bytes.slice(view.valueStart, view.valueEnd) : undefined;
 }
 

@@ -121,10 +121,6 @@ export class RespServer implements NodeListener, ConnectionHost {
     this.#flushNow();
   };
   #flushIsSet = false;
-  #accepted = 0;
-  #turnedAway = 0;
-  commands = 0;
-  #refusedBatches = 0;
   #runner: CommandRunner | undefined;
   #underWay = 0;
   #whenIdle: (() => void)[] = [];
@@ -175,17 +171,17 @@ export class RespServer implements NodeListener, ConnectionHost {
       scanCursors: new ScanCursors(node.identity.boot),
       random: () => options.random(),
       shutdown: () => options.shutdown(),
-      refusedBatches: () => this.#refusedBatches,
+      refusedBatches: 0,
       connections: () => this.#connections.size,
-      totalConnections: () => this.#accepted,
-      refusedConnections: () => this.#turnedAway,
+      totalConnections: 0,
+      refusedConnections: 0,
       brokenInput: 0,
       unfinished: this.unfinished,
       unsent: this.unsent,
-      totalCommands: () => this.commands,
+      totalCommands: 0,
       traffic: { inputBytes: 0, outputBytes: 0 },
       clients: () => [...this.#connections.values()].map((connection) => this.#factsOf(connection)),
-      kill: (id) => this.#kill(id),
+      kill: (id) => void this.#connections.get(id)?.socket.destroy(),
     };
   }
 
@@ -223,7 +219,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   }
 
   refused(batch: number): void {
-    this.#refusedBatches += 1;
+    this.info.refusedBatches += 1;
     for (const connection of this.#waiting) connection.refuse(batch, false);
     this.#resumeLater();
   }
@@ -256,7 +252,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   }
 
   sendLater(connection: Connection): void {
-    if (this.node.openBytes >= this.node.engine.log.pace.limits.earlyBytes) this.node.commitSoon();
+    if (this.node.openBytes >= this.node.engine.log.pace.limits.earlyBytes) this.node.engine.commitSoon();
     if (connection.dirty) return;
     connection.dirty = true;
     if (!this.#flushIsSet) {
@@ -347,15 +343,15 @@ export class RespServer implements NodeListener, ConnectionHost {
   accept(socket: Socket): void {
     const room = this.#options.roomForClients?.() ?? Number.POSITIVE_INFINITY;
     if (this.#connections.size >= Math.min(this.#options.maxConnections, room)) {
-      this.#turnedAway += 1;
+      this.info.refusedConnections += 1;
       // Each has a file open until it has closed: where those are short, not all are told.
       if (this.#open > room + MOST_TOLD) return void socket.destroy();
       socket.on('error', () => socket.destroy());
       socket.write('-ERR max number of clients reached\r\n');
       return endSlowly(socket);
     }
-    this.#accepted += 1;
-    const connection = new Connection(this, socket, this.#accepted);
+    this.info.totalConnections += 1;
+    const connection = new Connection(this, socket, this.info.totalConnections);
     connection.session.openedMs = this.clock.monotonicMs();
     connection.session.lastInputMs = connection.session.openedMs;
     this.#connections.set(connection.session.id, connection);
@@ -374,10 +370,6 @@ export class RespServer implements NodeListener, ConnectionHost {
       outputBytes: connection.replyBytes,
       unsentBytes: connection.unsentBytes,
     };
-  }
-
-  #kill(id: number): void {
-    this.#connections.get(id)?.socket.destroy();
   }
 }
 

@@ -40,15 +40,15 @@ export interface ServerInfo {
   /** Asks for the end of the process, as a signal does. */
   shutdown(): void;
   /** Batches that the full disk refused so far: what was in them was not done. */
-  refusedBatches(): number;
+  refusedBatches: number;
   connections(): number;
-  totalConnections(): number;
-  refusedConnections(): number;
+  totalConnections: number;
+  refusedConnections: number;
   /** Connections that were ended because what came could not be followed, or was over a limit. */
   brokenInput: number;
   readonly unfinished: HeldFigures;
   readonly unsent: HeldFigures;
-  totalCommands(): number;
+  totalCommands: number;
   /** Bytes that went over client connections since the start: counted by chunk, not by command. */
   readonly traffic: Traffic;
   /** Resident memory of the process, in bytes. */

@@ -13,7 +13,6 @@ import type { CommandArgs } from './command-args.ts';
 import { keyArguments } from './table/command-keys.ts';
 import type { ServerInfo } from './server-info.ts';
 import { parseInt64, type Int64 } from './values/int64.ts';
-import type { KeyReads } from './ring/read-there.ts';
 import type { RingHost } from './ring/ring-host.ts';
 import type { Transaction } from './transaction.ts';
 
@@ -40,7 +39,7 @@ export class Session {
   /** Between MULTI and EXEC, and from WATCH on. */
   transaction: Transaction | undefined;
   /** What the ring answered of the command's keys, by argument: they are looked at in place of what this node holds. */
-  reads: KeyReads | undefined;
+  reads: ReadonlyMap<number, Uint8Array | undefined> | undefined;
   /** What `Command.begin` brought. */
   brought: unknown;
   /** CLIENT REPLY: whether replies leave. `skip` holds for the next command, `skipping` for the present one. */

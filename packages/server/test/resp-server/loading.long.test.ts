@@ -85,7 +85,7 @@ test('pipelines over cold and warm keys, cut anywhere, are answered in order, an
       const model = new Map(Array.from({ length: KEYS }, (_, n) => [`k${n}`, valueOf(n)]));
       const commands: string[] = [];
       const expected: string[] = [];
-      const before = world.server.info.totalCommands();
+      const before = world.server.info.totalCommands;
       for (let n = 0; n < 120; n += 1) {
         const { command, answer } = draw(random, model, n);
         commands.push(command);
@@ -99,7 +99,7 @@ test('pipelines over cold and warm keys, cut anywhere, are answered in order, an
         at = end;
       }
       assert.deepEqual(await replies(world, client, expected.length), expected, `seed ${seed}`);
-      assert.equal(world.server.info.totalCommands() - before, commands.length);
+      assert.equal(world.server.info.totalCommands - before, commands.length);
     }
   }
 });

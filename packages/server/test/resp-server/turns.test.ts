@@ -69,7 +69,7 @@ test('writes of a long pipeline are committed turn by turn: the first are answer
   const client = new PlainClient(world);
   client.send(...Array.from({ length: 500 }, (_, n) => `SET k${n} ${n}`));
   assert.ok(await world.scheduler.runUntil(() => client.replies.length > 0, 60_000));
-  assert.ok(world.server.info.totalCommands() < 500, 'not all of them have run');
+  assert.ok(world.server.info.totalCommands < 500, 'not all of them have run');
   assert.ok(await world.scheduler.runUntil(() => client.replies.length === 500, 60_000));
   assert.ok(client.replies.every((reply) => reply === 'OK'));
   await world.scheduler.runFor(1);
@@ -106,10 +106,10 @@ test('a command that arrives in the middle of a long pipeline is answered before
   for (let n = 1; n <= 10; n += 1) {
     await world.scheduler.runUntil(() => busy.replies.length >= n * 200, 60_000);
     const small = new PlainClient(world);
-    const before = world.server.info.totalCommands();
+    const before = world.server.info.totalCommands;
     small.send('PING');
     await world.scheduler.runUntil(() => small.replies.length === 1, 60_000);
-    const others = world.server.info.totalCommands() - before - 1;
+    const others = world.server.info.totalCommands - before - 1;
     assert.ok(others <= MOST_A_TURN, `after ${others} commands of the other`);
   }
   assert.ok(busy.replies.length < 3000);
@@ -135,7 +135,7 @@ test('a server that closes while clients wait for their turn tells them what was
   await world.scheduler.settle(world.node.close());
   await world.scheduler.settle(world.server.close());
   await world.scheduler.runUntilIdle();
-  const ran = world.server.info.totalCommands();
+  const ran = world.server.info.totalCommands;
   assert.ok(ran < 5 * 300);
   const came = clients.flatMap(({ replies }) => replies);
   assert.equal(came.length, 5 * 300);
@@ -154,5 +154,5 @@ test('a client that goes away while it waits for its turn leaves nothing behind'
   assert.ok(await world.scheduler.runUntil(() => other.replies.length === 1, 60_000));
   await world.scheduler.runUntilIdle();
   assert.equal(world.server.info.connections(), 1);
-  assert.ok(world.server.info.totalCommands() < 300);
+  assert.ok(world.server.info.totalCommands < 300);
 });

@@ -29,7 +29,7 @@ export class Gossip {
 
   /** One node speaks to all. As many words arrive meanwhile, or are lost. */
   say(speaker: LeaderNode): void {
-    const stamp = speaker.leadership.smallestStamp(this.#unansweredOf(speaker));
+    const stamp = speaker.leadership.hints.smallestStamp(this.#unansweredOf(speaker));
     for (const { node } of this.#nodes)
       if (node !== speaker.node) this.#underWay.push({ from: speaker.node, to: node, stamp });
     for (let word = 0; word < this.#nodes.length && this.#underWay.length > 0; word += 1) {

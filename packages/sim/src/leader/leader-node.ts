@@ -148,7 +148,9 @@ export class LeaderNode {
 
   /** The stamp of what a reader without a leader is shown, or of a tombstone that is forgotten. */
   newest(partition: number, key: string): number {
-    const hinted = this.leadership.hintsOf(partition).map(({ changes }) => this.store.stampIn(partition, changes, key));
+    const hinted = this.leadership.hints
+      .of(partition)
+      .map(({ changes }) => this.store.stampIn(partition, changes, key));
     const deleted = this.#parts.deleted?.get(`${partition}/${key}`) ?? 0;
     return Math.max(this.store.versionOf(partition, key)?.[1] ?? 0, deleted, ...hinted);
   }

@@ -42,7 +42,7 @@ function different({ nodes, placements }: Healed): string[] {
 function hintsLeft({ nodes, placements }: Healed): string[] {
   const wrong: string[] = [];
   for (const { node, leadership } of nodes) {
-    const left = [...placements.keys()].flatMap((partition) => leadership.hintsOf(partition));
+    const left = [...placements.keys()].flatMap((partition) => leadership.hints.of(partition));
     if (left.length > 0) wrong.push(`n${node} still has ${left.length} hints after everything was healed`);
   }
   return wrong;

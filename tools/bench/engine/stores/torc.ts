@@ -163,7 +163,7 @@ class TorcStore implements BenchStore {
       const number = numbers[i] as number;
       if (!node.turnWork.mayGoOn(this.#value.length)) await node.pause();
       batch = this.#tryWrite(number) ? node.openBatch : await this.#writeLoaded(number, numbers.subarray(i + 1, end));
-      if (node.openBytes >= commitBytes) node.commitSoon();
+      if (node.openBytes >= commitBytes) node.engine.commitSoon();
     }
     await this.#durability.of(batch);
   }

@@ -26,8 +26,6 @@ export interface ConnectionHost {
   onCut(connection: Connection, why: ClientCut['why'], heldBytes: number): void;
   /** The client sent all that may wait, and has taken no reply for a while: the connection ends. */
   stalled(connection: Connection): void;
-  /** How many were begun, on all connections. */
-  commands: number;
   /** Calls `flush` at the end of the turn: replies of one turn leave together, so that clients wake up together. */
   sendLater(connection: Connection): void;
   /** The connection holds replies: tell it when batches end. */

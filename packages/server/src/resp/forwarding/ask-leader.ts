@@ -64,11 +64,11 @@ export function askLeader(session: Session, host: RingHost, command: Command, se
   const { leaders } = host;
   const asker = new Asker(session, command);
   try {
-    if (command.name === 'exec') return askExec(session, host, leaders, (render) => settle(render, 0, asker));
+    if (command.name === 'exec') return askExec(session, host, (render) => settle(render, 0, asker));
     const parts = partsOf(session, command, leaders);
     if (typeof parts === 'string') {
       if (parts !== CROSS_SLOT || !COMPARING.has(command.name)) return settle(answerError(parts), 0, asker);
-      return lookThere(session, host, leaders, command, (render) => settle(render, 0, asker));
+      return lookThere(session, host, command, (render) => settle(render, 0, asker));
     }
     const [only] = parts;
     if (parts.length > 1 || only === undefined) return askSeveral(session, host, asker, parts, settle);

@@ -35,11 +35,11 @@ interface Step extends QueuedCommand {
   readonly places: number[];
 }
 
-export function askExec(session: Session, host: RingHost, leaders: LeaderApi, settle: (render: Render) => void): void {
+export function askExec(session: Session, host: RingHost, settle: (render: Render) => void): void {
   const { transaction } = session;
   if (transaction === undefined) return;
   endTransaction(session);
-  new Exec(session, host, transaction, settle).ask(leaders);
+  new Exec(session, host, transaction, settle).ask(host.leaders);
 }
 
 class Exec {

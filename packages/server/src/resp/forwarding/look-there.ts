@@ -4,14 +4,12 @@
  */
 import { assert } from '@torc/base/assert';
 import { positionOf } from '@torc/base/position';
-import type { LeaderApi } from '@torc/node/leader/led-command';
 import { copyArgs } from '../command-args.ts';
 import { keyArguments } from '../table/command-keys.ts';
 import type { Command } from '../command.ts';
-import type { Render } from '../ring/parked-replies.ts';
-import { runOn, type KeyReads } from '../ring/read-there.ts';
+import { holding, type Render } from '../ring/parked-replies.ts';
 import type { RingHost } from '../ring/ring-host.ts';
-import type { Session } from '../session.ts';
+import { Session } from '../session.ts';
 import { argsFrom, commandBody } from './body.ts';
 import { bringAll, type Errand } from './bring.ts';
 import { plainReply } from './led-reply.ts';
@@ -19,25 +17,16 @@ import { bulkOf, isError } from './reply-parts.ts';
 
 const GET = Buffer.from('GET');
 
-/** Of values that only their bytes are asked of. */
-const NO_DOT = { actor: 0, stamp: 0 };
-
-/** Commands that are carried out so. */
+/** The commands that run so. They take their values with `copyValue`. */
 export const COMPARING: ReadonlySet<string> = new Set(['lcs']);
 
-export function lookThere(
-  session: Session,
-  host: RingHost,
-  leaders: LeaderApi,
-  command: Command,
-  settle: (render: Render) => void,
-): void {
+export function lookThere(session: Session, host: RingHost, command: Command, settle: (render: Render) => void): void {
   const { db } = session;
   const args = copyArgs(session.args);
   const keys = keyArguments(command, args.count);
   const errands = keys.map((arg): Errand => {
     const key = session.copy(arg);
-    const partition = leaders.partitionAt(db, positionOf(key, 0, key.length));
+    const partition = host.leaders.partitionAt(db, positionOf(key, 0, key.length));
     assert(partition !== undefined, 'the bucket is there');
     return { partition, body: commandBody(argsFrom([GET, key]), db, 2) };
   });
@@ -45,12 +34,12 @@ export function lookThere(
     const replies = outcomes.map(plainReply);
     const failed = replies.find(isError);
     if (failed !== undefined) return settle((reply) => reply.raw(failed));
-    const reads: KeyReads = new Map(
-      replies.map((reply, i) => {
-        const value = bulkOf(reply);
-        return [keys[i] as number, value === undefined ? undefined : { value, dot: NO_DOT }];
-      }),
-    );
-    settle(runOn(command, session, { args, db, reads }));
+    const run: Render = (reply) => {
+      const looking = new Session(session.id, session.node, args, reply, session.info, host);
+      looking.reads = new Map(replies.map((value, i) => [keys[i] as number, bulkOf(value)]));
+      command.run(looking);
+    };
+    const heldBytes = replies.reduce((sum, { length }) => sum + length, 0);
+    settle(holding(heldBytes, run));
   });
 }

@@ -6,20 +6,16 @@
  */
 import { copyBytes, readU32, writeU32 } from '@torc/base/bytes';
 import { CodecError, DamageError, DiskError } from '@torc/base/errors';
-import type { Clock } from '@torc/base/ports/clock';
 import { cutBytes } from '@torc/base/slab';
 import type { Keyspace } from '@torc/node/replica/keyspace';
 import type { CommandResult, CommandRunner } from '@torc/node/leader/led-command';
-import type { TorcNode } from '@torc/node/node';
 import type { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { commandKeys, hasSeveralKeys } from '../table/command-keys.ts';
 import type { Command } from '../command.ts';
-import type { CommandTable } from '../table/command-table.ts';
 import { callCommand, dispatch } from '../dispatch.ts';
-import type { ServerInfo } from '../server-info.ts';
-import type { RingHost } from '../ring/ring-host.ts';
+import type { ConnectionHost } from '../connection/connection-host.ts';
 import { Session } from '../session.ts';
 import { Transaction } from '../transaction.ts';
 import { BodyArgs, BodyReader, COMMAND, TRANSACTION } from './body.ts';
@@ -36,13 +32,7 @@ const TOO_LONG = `a reply has at most ${MOST_BYTES} bytes: ask for less at once`
 const KEEP_BYTES: number = 256 * 1024;
 
 /** The part of the server that runs commands. */
-interface RunnerHost {
-  readonly node: TorcNode;
-  readonly clock: Clock;
-  readonly table: CommandTable;
-  readonly info: ServerInfo;
-  readonly ringHost: RingHost | undefined;
-}
+type RunnerHost = Pick<ConnectionHost, 'node' | 'clock' | 'table' | 'info' | 'ringHost'>;
 
 export class LedRunner implements CommandRunner {
   readonly #host: RunnerHost;

@@ -79,11 +79,11 @@ export function dataInMemoryBytes({ engine: { memtableUsedBytes, memory } }: Nod
 
 function statsFields(info: ServerInfo): InfoSection['fields'] {
   return {
-    total_connections_received: info.totalConnections(),
-    total_commands_processed: info.totalCommands(),
+    total_connections_received: info.totalConnections,
+    total_commands_processed: info.totalCommands,
     total_net_input_bytes: info.traffic.inputBytes,
     total_net_output_bytes: info.traffic.outputBytes,
-    rejected_connections: info.refusedConnections(),
+    rejected_connections: info.refusedConnections,
     evicted_clients: info.unfinished.cutOff + info.unsent.cutOff,
   };
 }

@@ -30,7 +30,7 @@ export function answerError(text: string): Render {
 
 /** An operation that threw, as the errors of a node that is alone are answered; what is a bug is thrown on. */
 export function thrown(error: unknown): Render {
-  if (error instanceof CodecError) return (reply) => reply.error('UNAVAILABLE another node sent a malformed answer');
+  if (error instanceof CodecError) return answerError('UNAVAILABLE another node sent a malformed answer');
   const text = failureText(error);
   if (text === undefined) throw error;
   return (reply) => reply.error(text);

@@ -50,7 +50,6 @@ export interface Slot {
 
 export class ParkedReplies {
   #slots: Slot[] = [];
-  #underWay = 0;
   #alone = 0;
   #heldBytes = 0;
   #guessBytes = FIRST_GUESS_BYTES;
@@ -77,10 +76,6 @@ export class ParkedReplies {
     return this.#heldBytes;
   }
 
-  get underWay(): number {
-    return this.#underWay;
-  }
-
   /** Whether a command with these keys has to wait for one before it. */
   conflicts(keys: readonly number[], writes: boolean): boolean {
     return keys.some((key) => this.#writers.has(key) || (writes && this.#readers.has(key)));
@@ -92,7 +87,6 @@ export class ParkedReplies {
     const users = writes ? this.#writers : this.#readers;
     for (const key of keys) users.set(key, (users.get(key) ?? 0) + 1);
     this.#slots.push(slot);
-    this.#underWay += 1;
     return slot;
   }
 
@@ -105,7 +99,6 @@ export class ParkedReplies {
       render.hasFailed === true
         ? Math.min(MOST_BYTES, this.#guessBytes * 2)
         : Math.max(heldBytes, this.#guessBytes >> 2, 1);
-    this.#underWay -= 1;
     if (slot.isAlone) this.#alone -= 1;
     const users = slot.writes ? this.#writers : this.#readers;
     for (const key of slot.keys) {

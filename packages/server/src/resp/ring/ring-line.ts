@@ -6,7 +6,7 @@ import { cutCopy } from '@torc/base/slab';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '../command.ts';
 import { hasSeveralKeys, ringKeys } from '../table/command-keys.ts';
-import type { ServerInfo } from '../server-info.ts';
+import type { ConnectionHost } from '../connection/connection-host.ts';
 import { askLeader } from '../forwarding/ask-leader.ts';
 import { isLed } from '../forwarding/led-place.ts';
 import { skipsReply } from '../connection/reply-mode.ts';
@@ -14,12 +14,7 @@ import type { Session } from '../session.ts';
 import { thrown } from './outcomes.ts';
 import { holding, ParkedReplies, type Render } from './parked-replies.ts';
 
-/** What the server counts. */
-interface RingLineHost {
-  readonly info: ServerInfo;
-  commands: number;
-  underWay(more: number): void;
-}
+type RingLineHost = Pick<ConnectionHost, 'info' | 'underWay'>;
 
 export class RingLine {
   /** The next command waits for one that is under way. */
@@ -92,7 +87,7 @@ export class RingLine {
       this.#host.underWay(-1);
       this.#answered();
     };
-    this.#host.commands += 1;
+    this.#host.info.totalCommands += 1;
     this.#host.underWay(1);
     if (isLed(this.#session, command)) {
       return askLeader(session, host, command, (render, tookUs, caller) =>

@@ -30,7 +30,7 @@ test('whatever the order in which replies come, they leave in the order of their
         expected = textOf(buffer);
       }
       assert.equal(expected, Array.from({ length: 8 }, (_, at) => `:${at}\r\n`).join(''));
-      assert.ok(!replies.any && replies.underWay === 0);
+      assert.ok(!replies.any);
     }),
   );
 });

@@ -52,10 +52,10 @@ const STRANDED =
 async function flush(session: Session, dbs: readonly number[]): Promise<string | undefined> {
   const { info, node } = session;
   if (!isSound(session)) return SYNTAX_ERROR;
-  const refusedBefore = info.refusedBatches();
+  const refusedBefore = info.refusedBatches;
   for (const db of dbs) await node.deleteRange(db);
   // The last batch is waited for like any other write's; of those before it only this tells.
-  if (info.refusedBatches() !== refusedBefore) {
+  if (info.refusedBatches !== refusedBefore) {
     throw new Refusal('disk-full', 'the disk was full for a moment: some keys may not have been deleted; flush again');
   }
   return undefined;
