@@ -103,13 +103,15 @@ export class RingLine {
   }
 
   /** What stands in the replies from `began` on goes behind those that are still to come. */
-  line(began: number, batch = 0): void {
-    const { reply } = this.#session;
+  line(began: number, batch = 0, writes = false): void {
+    const { lastLedDb, reply } = this.#session;
     if (!this.#replies.any || reply.end === began) return;
     const bytes = cutCopy(reply.bytes, began, reply.end);
     reply.end = began;
     const write: Render = (into) => {
       into.raw(bytes);
+      // WAIT speaks of the last write, and earlier ones note theirs when their replies are written.
+      if (writes) this.#session.lastLedDb = lastLedDb;
       this.#onWritten();
     };
     this.#replies.add(holding(bytes.length, write), batch);
