@@ -39,6 +39,8 @@ export async function openTorc(options: OpenOptions): Promise<BenchStore> {
   // As a server has it: flush and compaction run in one worker.
   const jobs = { module: import.meta.resolve('@torc/server/engine-jobs'), settings: { root: options.folder } };
   const executor = new WorkerExecutor({ ...jobs, threads: 1 });
+  // Where pauses are judged, the thread starts before the load, as a server's does.
+  if (options.holdsAll === true) executor.warm();
   const files = { disk, compressor: new NativeCompressor(), executor };
   const ports = { clock, random: new SystemRandom(), probe: SILENT_PROBE, ...files };
   const node = await compose(
