@@ -108,12 +108,12 @@ export class Scrubber {
     const before = control.nextTable;
     const began = this.#steps;
     for (;;) {
-      const version = shelf.current;
-      const tables = version.runs.flatMap((run) => run.tables);
+      const tables = shelf.current.runs.flatMap((run) => run.tables);
       this.#forgetGone(tables);
       const live = this.#next(tables, before, began);
       if (live === undefined || this.#isOver()) break;
-      version.pin();
+      // A table takes a minute: pinning all would keep the inputs of every compaction meanwhile on the disk.
+      const version = shelf.pinAlone(live);
       try {
         await this.#scrub(live);
       } finally {

@@ -134,6 +134,12 @@ export class TableShelf {
     before.unpin();
   }
 
+  /** A version of just this live table, pinned once. */
+  pinAlone(live: LiveTable): Version {
+    (this.#open.get(live.placed.meta.number) as OpenTable).versions += 1;
+    return new Version(this, makeRuns([live]), this.#known);
+  }
+
   /** Called by a version that nobody holds any more. */
   letGo(version: Version): void {
     for (const run of version.runs) {

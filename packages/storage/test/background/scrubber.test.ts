@@ -135,11 +135,13 @@ test('a table that comes while a round runs is of the next round', async () => {
 test('a table that is compacted away under the scrub keeps its file until the scrub has left it', async () => {
   const bench = new ScrubBench(200_000);
   await bench.add(1, 2000);
+  await bench.add(3);
   const running = bench.scrubber.scrubAll();
   await bench.pass(100);
-  await bench.directory.append({ removed: [1] });
+  await bench.directory.append({ removed: [1, 3] });
   bench.shelf.install(bench.directory.manifest.contents.tables.values());
   assert.ok(bench.directory.disk.list('').includes(tableName(1)));
+  assert.ok(!bench.directory.disk.list('').includes(tableName(3)), 'other tables go at once');
   const report = await bench.settle(running);
   assert.deepEqual([report.failures, report.tables], [0, 1]);
   assert.ok(!bench.directory.disk.list('').includes(tableName(1)));
