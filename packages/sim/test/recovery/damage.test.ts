@@ -55,6 +55,9 @@ test('a follower takes a write over a damaged record, and is rebuilt while the a
   const follower = story.leader(KEY) === 'a2' ? 'a3' : 'a2';
   await damage(story, follower, rangeOfKey(KEY));
   await writeAll(story, 'a2', 'a', [KEY]);
+  assert.deepEqual(story.held(follower, KEY), ['a']);
+  // A follower reads nothing for a write. Reads of the block's other keys find the damage.
+  for (const key of KEYS) assert.deepEqual(valuesOf(await story.read(follower, key, 'one')), ['a']);
   await mended(story, follower);
   assertHeld(story, follower, 'a');
   await writeAll(story, 'a2', 'b');
