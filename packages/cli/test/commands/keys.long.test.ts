@@ -126,5 +126,5 @@ async function versions(sh: (line: string) => Promise<Ran>): Promise<void> {
   assert.deepEqual([merged.code, merged.err], [0, '']);
   const wrong = await sh('torc put both x --context nonsense');
   assert.equal(wrong.code, 2);
-  assert.match(wrong.err, /what torc get --json calls context/);
+  assert.match(wrong.err, /the context of torc get --json/);
 }
