@@ -99,6 +99,13 @@ export class Commits {
     group.busy.delete(led);
     if (group.partitions.size === 0) this.#groups.delete(group.key);
     led.group = undefined;
+    if (led.touched < group.touched) return;
+    // Its last write must not hold up `upTo`: the others may be idle, and would never notice a silent follower.
+    group.touched = 0;
+    for (const { touched } of group.partitions) {
+      group.touched = Math.max(group.touched, touched);
+      if (touched === led.touched) break;
+    }
   }
 
   /** A follower has renewed its lease. */

@@ -60,3 +60,18 @@ test('one number says what is committed in all partitions, and never falls', () 
   commits.advance(11);
   assert.equal(commits.upTo(12), 12);
 });
+
+test('a partition that is led no more does not hold up the idle ones with the same silent follower', () => {
+  const commits = new Commits(false);
+  const [silent] = streams(2) as [Outgoing];
+  const [idle, left, waiting] = [ledAt(1, 1), ledAt(2, 1), ledAt(3, 1)];
+  for (const partition of [1, 2, 3]) join(silent, partition, 1);
+  silent.ack(1, 0);
+  left.touched = 4;
+  waiting.touched = 3;
+  for (const led of [idle, left, waiting]) commits.regroup(led, [silent], 9);
+  commits.remove(left);
+  assert.equal(commits.upTo(9), 1);
+  commits.remove(waiting);
+  assert.equal(commits.upTo(9), 9);
+});
