@@ -65,7 +65,8 @@ export class HintMaker {
       throw new Refusal('memory-full', text);
     }
     engine.admit(next.tombstone);
-    const seen = { highest: Math.max(highestKnown(base, context), sentStamp) };
+    // An earlier write through this node may stand at a stamp that was only heard of, and `base` may lack it.
+    const seen = { highest: Math.max(highestKnown(base, context), sentStamp, stamps.highest) };
     stamps.prepare(seen);
     const dot = { actor: hintActorOf(identity.actor), stamp: stamps.next(seen) };
     if (sentStamp > 0) return writeRecord(undefined, next.version(sentStamp), dot, { lineageFloor: 0 });

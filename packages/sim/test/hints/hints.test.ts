@@ -1,6 +1,6 @@
 /** Hints on whole members: the cases that random runs meet seldom. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { mock, test } from 'node:test';
 import { Execution, type Errand } from '@torc/node/routing/execution';
 import { recordAt } from '../../src/cluster/sim-runner.ts';
 import { LATEST, nodesOf, SIBLINGS, Story, valuesOf } from '../cluster/story.ts';
@@ -71,4 +71,19 @@ test('a value that a leader found expired is a tombstone at a majority before th
   assert.equal(holding(), 3);
   assert.deepEqual(valuesOf(await story.read(leader, 'k', 'quorum')), []);
   assert.ok(holding() <= 1);
+});
+
+test('a hint replaces an earlier write through its node, also under a leader whose clock is far ahead', async () => {
+  const { story, leader, followers } = await ring(3);
+  const [asked = '', other = ''] = followers;
+  story.sim(leader).clock.jumpWall(3_600_000);
+  await story.write(leader, 'k', 'ahead', 'all');
+  // The copy of the asked node lags, so the hint cannot learn the earlier write's stamp from it.
+  const deaf = mock.method(story.node(asked).leaders, 'received', () => true);
+  await story.write(leader, 'k', 'between', 'strict');
+  assert.equal((await story.write(asked, 'k', 'earlier', 'strict')).outcome, 'applied');
+  assert.equal((await story.write(asked, 'k', 'later', 'one')).isWeak, true);
+  await story.world.pass(200);
+  assert.deepEqual(valuesOf(await story.read(other, 'k', 'strict')), ['later']);
+  deaf.mock.restore();
 });
