@@ -32,7 +32,8 @@ Three Torc nodes beside three of Redis, etcd, Cassandra and an earlier Torc: SET
   --quick           ${quick.rounds} round of ${quick.seconds} s: to see that it runs, not to quote
   --pipelines LIST  commands sent before waiting for their replies (1,16,100)
   --commands LIST   SET, GET or both (both)
-  --clients LIST    leader: connections go to the leaders of their keys; one-node: all go to the first node (both)
+  --clients LIST    leader: connections go to the leaders of their keys; one-node: all go to the first node (leader).
+                    Leaders follow such clients after 3 s: take --seconds 4 or more, and one kind in a run
   --keys N          so many (100000)
   --warm S          the warm-up counts operations, but ends after so many seconds a row (50)
   --connections N   so many (50)
@@ -73,7 +74,7 @@ export function parseClusterOptions(args: readonly string[]): ClusterOptions | u
   const pipelines = list(values.pipelines ?? '1,16,100').map((item) => whole('--pipelines', item, 1, 1000));
   return {
     ...runOptions('cluster', values, values.quick ? quick : full),
-    rows: chosen('--clients', values.clients, CLIENTS).flatMap((clients) =>
+    rows: chosen('--clients', values.clients ?? 'leader', CLIENTS).flatMap((clients) =>
       commands.flatMap((command) => pipelines.map((pipeline) => ({ command, pipeline, clients }))),
     ),
     keys: whole('--keys', values.keys ?? '100000', 1000, 10_000_000),
