@@ -8,7 +8,7 @@ import type { Member, PlacementClass, Topology } from '../../src/topology/topolo
 
 const EPSILON = 1e-6;
 
-/** Who may hold replicas. */
+/** The members that may hold replicas. */
 export function candidatesOf(topology: Topology): readonly Member[] {
   return topology.members.filter(({ state, weight }) => state === 'active' && weight > 0);
 }

@@ -108,7 +108,7 @@ describe('a cluster that is founded and joined', () => {
         const others = world.nodes.filter(({ stored }) => stored === undefined);
         assert.equal(others.length, 2);
         for (const { refusal, plan: own } of others) {
-          // Who knows only the server of one that was refused, and has ended, hears nothing.
+          // A node gets no answer if its only contact was refused and has ended.
           const isToldNothing = refusal === undefined && world.nodes[own.join ?? 0]?.refusal !== undefined;
           if (!isToldNothing) assert.match(refusal?.message ?? '', /complete with n1, .*--expect/);
         }
