@@ -143,3 +143,10 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: '{{ $labels.instance }} will soon turn clients away'
+
+      - alert: TorcCertificateExpires
+        expr: torc_tls_days_left < 14
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'the {{ $labels.of }} of {{ $labels.instance }} expires in {{ $value }} days'

@@ -37,6 +37,10 @@ export const EXIT_CODES: readonly ExitRow[] = [
     commands: ['inspect', 'fsck'],
     means: ['nothing damaged was met', 'something was', 'the command was not understood, or nothing was looked at'],
   },
+  {
+    commands: ['cert'],
+    means: ['the files are made', 'they are not, and the message says why', 'the command was not understood'],
+  },
   { commands: ['completion'], means: ['printed', '–', 'there is no such shell'] },
 ];
 

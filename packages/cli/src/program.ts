@@ -34,6 +34,7 @@ const ENTRIES: readonly Entry[] = [
   { name: 'inspect', group: DIRECTORIES, load: async () => (await import('./commands/inspect.ts')).inspectCommand() },
   { name: 'fsck', group: DIRECTORIES, load: async () => (await import('./commands/fsck.ts')).fsckCommand() },
   { name: 'bench', group: TOOLS, load: async () => (await import('./commands/bench.ts')).benchCommand() },
+  { name: 'cert', group: TOOLS, load: async () => (await import('./commands/cert.ts')).certCommand() },
   {
     name: 'completion',
     group: TOOLS,

@@ -24,12 +24,17 @@ import type { MetricsServer } from './metrics/metrics-server.ts';
 import { askTime } from './net/ask-server.ts';
 import { PeerPort } from './ports/transport-tcp.ts';
 import type { RingHost, RingManners } from './resp/ring/ring-host.ts';
+import type { Certificates } from './tls/certificates.ts';
+import { certificatesOf, clientTls, type TlsOptions, watchCertificates } from './tls/node-tls.ts';
 
-export interface ServeOptions extends NodeRuntimeOptions, RingManners {
+export interface ServeOptions extends NodeRuntimeOptions, RingManners, TlsOptions {
   readonly host: string;
   /** 0 picks a free port. */
   readonly port: number;
   readonly maxConnections: number;
+  /** New connections in a second, plain and with TLS. */
+  readonly connectionRate?: number;
+  readonly tlsConnectionRate?: number;
   readonly version: string;
   /** Whether DEBUG may be used. */
   readonly debugCommand?: boolean;
@@ -49,6 +54,7 @@ const CLOCK_WAIT_MS = 3000;
 export class TorcServer {
   readonly host: string;
   readonly port: number;
+  readonly tlsPort: number | undefined;
   readonly metricsPort: number | undefined;
   readonly recovery: TorcNode['recovery'];
   /** Resolves with the error when the disk fails in a way after which nothing can be promised. */
@@ -59,10 +65,19 @@ export class TorcServer {
   readonly #resp: RespServer;
   readonly #metrics: MetricsServer | undefined;
   readonly #clocks: PeerClocks;
+  readonly #certificates: Certificates | undefined;
   #closing: Promise<void> | undefined;
 
-  private constructor(runtime: NodeRuntime, resp: RespServer, metrics: MetricsServer | undefined) {
-    const { host, port } = resp.info;
+  private constructor(
+    runtime: NodeRuntime,
+    resp: RespServer,
+    metrics: MetricsServer | undefined,
+    certificates: Certificates | undefined,
+  ) {
+    const { host, port, tlsPort } = resp.info;
+    this.tlsPort = tlsPort;
+    this.#certificates = certificates;
+    if (certificates !== undefined) watchCertificates(certificates, runtime.log);
     this.host = host;
     this.port = port;
     this.metricsPort = metrics?.port;
@@ -90,12 +105,13 @@ export class TorcServer {
     const { host = options.host, respPort: port = options.port } = own ?? {};
     requireLoopback(host);
     requireUnused(options.dataDirectory);
+    const certificates = certificatesOf(options);
     const peerPort = own && new PeerPort({ host, port: own.peerPort });
     const taken: ({ close(): unknown } | undefined)[] = [peerPort];
     try {
       // Before anything is opened: of two processes that claim one place in the list, one gets no further.
       await peerPort?.bound;
-      await requireFreePort(host, port);
+      for (const one of [port, options.tlsPort ?? 0]) await requireFreePort([host], one);
       // Lines of several members are often read together.
       const log = new NodeLog(own === undefined ? logger : logger?.child({ node: own.node }));
       const runtime = await NodeRuntime.take(options, log);
@@ -106,7 +122,7 @@ export class TorcServer {
         peerPort && { ...(await membershipOf(peering, peerPort, ports, log)), withoutMajority, leaderPlacement };
       if (membership === undefined) requireLone(ports.disk);
       // Before there is a node: with room for no client there is to be none.
-      const serving = respOptions({ ...options, host, port }, runtime);
+      const serving = respOptions({ ...options, host, port }, runtime, certificates);
       const node = await compose(ports, runtime.listener, runtime.options, membership);
       taken.push(node);
       if (membership !== undefined) node.engine.log.pace.limits = REPLICATED;
@@ -117,7 +133,7 @@ export class TorcServer {
       node.member?.leaders.begin(resp.runner);
       await resp.listen();
       taken.push(resp);
-      return new TorcServer(runtime, resp, await openMetrics(runtime, resp, options.metricsPort));
+      return new TorcServer(runtime, resp, await openMetrics(runtime, resp, options.metricsPort), certificates);
     } catch (error) {
       // The first failure is the one to report, and a second must not keep the directory locked.
       for (const one of taken.reverse()) await Promise.allSettled([one?.close()]);
@@ -141,6 +157,7 @@ export class TorcServer {
     this.#runtime.stopping(resp.info.connections());
     this.#runtime.watch?.close();
     this.#clocks.close();
+    this.#certificates?.close();
     await this.#metrics?.close();
     resp.finish();
     resp.node.endWalks();
@@ -185,13 +202,22 @@ async function openMetrics(
   return metrics.MetricsServer.open(info.host, port, observed);
 }
 
-export function respOptions(options: ServeOptions, runtime: NodeRuntime): RespServerOptions {
+export function respOptions(
+  options: ServeOptions,
+  runtime: NodeRuntime,
+  certificates?: Certificates,
+): RespServerOptions {
+  const { connectionRate, tlsConnectionRate } = options;
   const { host, port, maxConnections, version, dataDirectory, engine, debugCommand } = options;
   const seldom = new Seldom(() => runtime.ports.clock.monotonicMs());
   const roomForClients = runtime.roomForClients(maxConnections, (options.peering?.members.length ?? 1) - 1);
   return {
     host,
     port,
+    certificates,
+    tls: clientTls(options, certificates, runtime.log),
+    connectionRate,
+    tlsConnectionRate,
     maxConnections: Math.min(maxConnections, roomForClients()),
     roomForClients,
     limits: DEFAULT_RESP_LIMITS,

@@ -1,6 +1,7 @@
 /** The JSON of TORC.STATUS, which `torc status`, `torc ring` and starting members read. Its names are published. */
 import type { RingStatus } from '@torc/node/api/ring-status';
 import type { MemberAddress } from './join/peer-list.ts';
+import type { CertificateDays } from './tls/expiry.ts';
 
 export interface EngineStatus {
   readonly keys: number;
@@ -30,6 +31,8 @@ export interface Status {
   readonly timeMs?: number;
   /** How far that clock is ahead of the machine's, which has been set back. */
   readonly clockAheadMs?: number;
+  /** Of a node that has a certificate. */
+  readonly tls?: CertificateDays;
   /** Where the members are, by their names; on a ring. */
   readonly places?: Readonly<Record<string, MemberAddress>>;
   /** Not there on a node that is alone. */

@@ -1,6 +1,7 @@
 /** Starts what `torc start` was asked for, serves until it is told to stop, and says in one line what went wrong. */
 import process from 'node:process';
 import { inlineMore } from '@torc/server/process/compiler-budget';
+import { endpointText } from '@torc/server/net/endpoint';
 import { NodeLog } from '@torc/server/log/node-log';
 import { formCluster } from '@torc/server/join/form-cluster';
 import { PEER_PORT_OFFSET, type ListedMember } from '@torc/server/join/peer-list';
@@ -20,7 +21,8 @@ export async function startNode(options: ServeOptions, forming: Forming | undefi
   // Before anything makes it grow: it never becomes smaller again.
   keepHeapSmall();
   const ports = isAlone ? port : `${own?.respPort ?? port} or ${own?.peerPort ?? port + PEER_PORT_OFFSET}`;
-  await run(dataDirectory, ports, async (stopped) => {
+  const tlsPort = options.tlsPort === undefined || options.tlsPort === port ? '' : ` or ${options.tlsPort}`;
+  await run(dataDirectory, `${ports}${tlsPort}`, async (stopped) => {
     if (forming === undefined) return serve(options);
     const waits = ({ node, host, respPort }: ListedMember): void => {
       process.stdout.write(`torc forming resp=${host}:${respPort} node=${node}\n`);
@@ -35,6 +37,8 @@ async function serve(options: ServeOptions): Promise<TorcServer> {
   const server = await TorcServer.start(options);
   const node = options.peering?.node;
   printMetrics(server);
+  if (server.tlsPort !== undefined)
+    process.stdout.write(`torc tls resp=${endpointText({ host: server.host, port: server.tlsPort })}\n`);
   process.stdout.write(`torc ready resp=${server.host}:${server.port}${node === undefined ? '' : ` node=${node}`}\n`);
   if (node !== undefined) void server.joined().then(() => process.stdout.write(`torc joined node=${node}\n`));
   else if (process.stdout.isTTY || process.env['TORC_HINTS'] === '1') printHints(server.port);

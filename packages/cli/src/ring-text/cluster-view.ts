@@ -2,6 +2,7 @@
 import { AskError } from '@torc/server/net/ask-server';
 import type { Status } from '@torc/server/status';
 import { askStatus, type AskedStatus } from '../ask-node.ts';
+import { certificateProblems } from './certificate-text.ts';
 import { clockProblem, setBackProblem } from './clock-text.ts';
 
 export type Ring = NonNullable<Status['ring']>;
@@ -80,7 +81,7 @@ export function problemsOf({ ring, answers }: ClusterView): string[] {
       );
     if (answer.ring !== undefined && answer.ring.epoch !== ring.epoch)
       problems.push(`${node} has topology ${answer.ring.epoch}, ${ring.node} has ${ring.epoch}: wait a second`);
-    problems.push(...leaderProblems(node, answer.ring?.leaders, ring));
+    problems.push(...leaderProblems(node, answer.ring?.leaders, ring), ...certificateProblems(node, answer));
     problems.push(...setBackProblem(node, answer), ...clockProblem(node, answer, ring.node, answers.get(ring.node)));
   }
   return problems;

@@ -3,11 +3,13 @@ import { AskError } from '@torc/server/net/ask-server';
 import type { Status } from '@torc/server/status';
 import { countText, figure, renderTable, sizeCell, sizeText } from '../table.ts';
 import { paint } from '../terminal.ts';
+import { certificateCell, certificateProblems } from './certificate-text.ts';
 import { setBackProblem } from './clock-text.ts';
 import { problemsOf, type ClusterView } from './cluster-view.ts';
 
 export function statusText(view: ClusterView): string {
   const { ring, places, answers } = view;
+  const hasTls = [...answers.values()].some((answer) => 'tls' in answer);
   const rows = ring.members.map(({ node, host, rack, dc, isUp, seats, firstSeats, fillingSeats }) => {
     const place = places[node];
     const answer = answers.get(node);
@@ -27,6 +29,7 @@ export function statusText(view: ClusterView): string {
       MEMORY: sizeCell(own?.residentBytes),
       'SYNC P99': own && figure(`${own.engine.syncP99Ms.toFixed(2)} ms`),
       EXCHANGES: own && (exchanges.join(', ') || 'none yet'),
+      ...(hasTls && { CERTIFICATE: own && certificateCell(own) }),
       UP: own && uptimeText(own.uptimeSeconds),
     };
   });
@@ -41,6 +44,7 @@ export function aloneText(status: Status): string {
   const facts = [
     `a node that is alone, Torc ${version}, up ${uptimeText(uptimeSeconds)}`,
     `${countText(engine.keys, 'key')}, ${sizeText(diskBytes)} on the disk, ${countText(engine.tables, 'table')}, ${countText(connections, 'connection')}`,
+    ...(status.tls === undefined ? [] : [`certificate: ${certificateCell(status)}`]),
   ];
   return `${facts.join('\n')}\n${verdict(aloneProblems(status))}`;
 }
@@ -51,6 +55,7 @@ export function aloneProblems(status: Status): string[] {
     ...(engine.isDiskFull ? ['the disk is full: make room; reads and deletes go on'] : []),
     ...(engine.damagedRanges > 0 ? ['ranges are damaged: stop the node and run torc fsck'] : []),
     ...setBackProblem('the node', status),
+    ...certificateProblems('the node', status),
   ];
 }
 

@@ -2,11 +2,14 @@
 import { nodeLogger } from '@torc/server/log/logger';
 import type { ServeOptions } from '@torc/server/server';
 import { isLoopback } from '@torc/server/net/loopback';
+import { CredentialError } from '@torc/server/process/credential-files';
+import { certificatesOf } from '@torc/server/tls/node-tls';
 import { sizeText } from '../flags/flag-values.ts';
 import { formingOf, type Forming } from './forming.ts';
 import { SettingsError } from './settings-error.ts';
 import type { StartOptions } from './setting.ts';
 import type { Settled } from './settled.ts';
+import { tlsProblems } from './tls-settings.ts';
 
 /** Memtables: one takes writes, two are on their way to tables. */
 const MEMTABLES = 3;
@@ -20,9 +23,12 @@ export interface StartPlan {
 /** Throws a `SettingsError` when they do not go together. */
 export function planStart(settled: readonly Settled[], options: StartOptions, version: string): StartPlan {
   requireMemory(options);
+  requireTls(options);
   // Every setting with a default is there.
   const { logLevel = 'info', logFormat = 'json', ...given } = options;
-  const common = { ...given, version, logger: nodeLogger(logLevel, logFormat) } as ServeOptions;
+  // As in Redis, port 0 beside a port for TLS means that there is no plain one.
+  const port = given.port === 0 ? (given.tlsPort ?? 0) : given.port;
+  const common = { ...given, port, version, logger: nodeLogger(logLevel, logFormat) } as ServeOptions;
   const forming = formingOf(options);
   if (forming !== undefined) return { settled, start: { options: common, forming } };
   const { node, members, buckets, mayFound = false } = options;
@@ -38,11 +44,11 @@ export function planStart(settled: readonly Settled[], options: StartOptions, ve
   }
   const own = members.find((one) => one.node === node);
   if (own === undefined) throw new SettingsError([`--peers does not name ${node}, which is to be started`]);
-  const port = settled.find(({ setting }) => setting.name === 'port');
+  const typed = settled.find(({ setting }) => setting.name === 'port');
   // A variable may be there for other commands: they ask the node on that port.
-  if ((port?.source === 'flag' || port?.source === 'file') && own.respPort !== common.port) {
+  if ((typed?.source === 'flag' || typed?.source === 'file') && own.respPort !== common.port) {
     throw new SettingsError([
-      `${port.where}: the port of a member comes from the list: the peer port less 10000, or /resp=`,
+      `${typed.where}: the port of a member comes from the list: the peer port less 10000, or /resp=`,
     ]);
   }
   const listed = new Map([
@@ -57,6 +63,17 @@ export function planStart(settled: readonly Settled[], options: StartOptions, ve
 
 function fromList(one: Settled, text: string | undefined): Settled {
   return text === undefined ? one : { ...one, text, source: 'ring', where: 'as peers says' };
+}
+
+function requireTls(options: StartOptions): void {
+  const problems = tlsProblems(options);
+  if (problems.length > 0) throw new SettingsError(problems);
+  try {
+    certificatesOf(options);
+  } catch (error) {
+    if (!(error instanceof CredentialError)) throw error;
+    throw new SettingsError([error.message]);
+  }
 }
 
 function requireMemory({ engine }: StartOptions): void {

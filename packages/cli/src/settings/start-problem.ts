@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { DamageError, DiskError } from '@torc/base/errors';
 import { codeOf, orElse } from '@torc/server/process/error-code';
+import { CredentialError } from '@torc/server/process/credential-files';
 import { FileLimitError } from '@torc/server/process/file-room';
 import { UnsafeBindError } from '@torc/server/net/loopback';
 import { JoinRefusal } from '@torc/server/join/join-answer';
@@ -12,7 +13,7 @@ import { PeerListError } from '@torc/server/join/peer-list';
 import { MetricsPortError } from '@torc/server/metrics/metrics-port-error';
 import { MembershipError } from '@torc/server/join/peering';
 
-const SAY_ALL = [UnsafeBindError, PeerListError, MetricsPortError, FileLimitError];
+const SAY_ALL = [UnsafeBindError, PeerListError, MetricsPortError, FileLimitError, CredentialError];
 
 const MORE_FILES = 'too many files are open: raise the limit (ulimit -n), or stop the processes that hold them';
 

@@ -9,6 +9,7 @@ import { MOST_MEMBERS, parsePeerList, PeerListError } from '@torc/server/join/pe
 import { AskError, parseEndpoint } from '@torc/server/net/ask-server';
 import { KEY_SCOPES, LEADER_PLACEMENTS, MULTI_OVER_SLOTS, WITHOUT_MAJORITY } from '@torc/server/resp/ring/ring-host';
 import {
+  DEFAULT_CONNECTION_RATE,
   DEFAULT_MAX_CONNECTIONS,
   DEFAULT_PORT,
   DEFAULT_VALUE_BYTES,
@@ -31,6 +32,7 @@ import {
   type Setting,
   type StartOptions,
 } from './setting.ts';
+import { TLS_SETTINGS } from './tls-settings.ts';
 
 export interface SettingGroup {
   readonly title: string;
@@ -65,6 +67,13 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         [1, 1_000_000],
         option('maxConnections'),
       ),
+      whole(
+        'connection-rate',
+        'new plain connections taken up in a second; more wait',
+        DEFAULT_CONNECTION_RATE,
+        [1, 1_000_000],
+        option('connectionRate'),
+      ),
       size(
         'max-value-bytes',
         `largest value, at most ${sizeText(LARGEST_VALUE_BYTES)}`,
@@ -84,6 +93,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
       ),
     ],
   },
+  { title: 'TLS', settings: TLS_SETTINGS },
   {
     title: 'Data',
     settings: [

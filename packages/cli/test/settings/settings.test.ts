@@ -50,6 +50,7 @@ function problemsOf(work: () => unknown): readonly string[] {
 function other(name: string, usual: string | undefined): string {
   const known: Readonly<Record<string, string>> = {
     bind: '127.0.0.2',
+    'tls-auth-clients': 'no',
     data: '/somewhere',
     'log-level': 'error',
     'log-format': 'pretty',

@@ -7,7 +7,8 @@
  * Not noticed: two that start at the same moment, and a place that nobody who is up knows of.
  */
 import { MembershipError } from '@torc/node/membership/enrol';
-import { askServer, AskError, type Endpoint } from '../net/ask-server.ts';
+import { askServer, AskError } from '../net/ask-server.ts';
+import type { Endpoint } from '../net/endpoint.ts';
 import type { Status } from '../status.ts';
 import type { ListedMember } from './peer-list.ts';
 

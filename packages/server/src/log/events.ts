@@ -58,6 +58,30 @@ export const EVENTS = {
     text: 'the node serves',
     fields: { host: '', port: 'of the RESP server', metricsPort: 'if there is one', tookMs: 'since the start' },
   },
+  'certificates-read': {
+    level: 'info',
+    text: 'the certificate, its key and the authorities were read, at the start or after a change: new connections use them',
+    fields: { certificateDays: 'until it expires', authorityDays: 'the same' },
+  },
+  'certificates-end': {
+    level: 'warn',
+    text: 'the certificate or authority that was just read expires within two weeks, or has expired',
+    fields: { days: 'that are left; negative when it has expired' },
+  },
+  'reload-failed': {
+    level: 'error',
+    text: 'changed files with certificates or secrets cannot be used: the earlier ones stay in force',
+    fields: { problem: 'the file, and its fault' },
+  },
+  'handshake-failed': {
+    level: 'warn',
+    text: 'the TLS handshake of a client failed',
+    fields: {
+      client: 'its address',
+      why: '',
+      untold: 'how many failed since the last such line, which comes every ten seconds at most',
+    },
+  },
   'founder-asked': {
     level: 'info',
     text: 'another node has come to the ring that is founded here',

@@ -34,6 +34,24 @@ export const RESP_METRICS: readonly Metric[] = metricsOf({
     help: 'Connections turned away because the limit was reached.',
     read: ({ info }) => info.refusedConnections,
   },
+  torc_connections_waiting: {
+    help: 'New connections that wait for their turn under --connection-rate or --tls-connection-rate, or shake hands.',
+    read: ({ info }) => info.waitingConnections(),
+  },
+  torc_tls_handshakes_failed_total: {
+    help: 'TLS handshakes of clients that failed. The event handshake-failed says why.',
+    read: ({ info }) => info.failedHandshakes(),
+  },
+  torc_tls_days_left: {
+    help: 'Whole days until the certificate of the node, or its authority, expires; negative after that. Only with TLS.',
+    labels: ['of'],
+    read: ({ info }) => {
+      const { certificateDays: certificate, authorityDays: authority } = info.certificateDays() ?? {};
+      return Object.entries({ certificate, authority }).flatMap(([of, days]) =>
+        days === undefined ? [] : [[{ of }, days] as const],
+      );
+    },
+  },
   torc_client_received_bytes_total: {
     help: 'Bytes that came from clients.',
     read: ({ info }) => info.traffic.inputBytes,

@@ -4,6 +4,7 @@ import { inspect } from 'node:util';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
+import type { Endpoint } from './endpoint.ts';
 import { isLoopback } from './loopback.ts';
 
 /** A ring of 16384 partitions takes half a MiB. */
@@ -24,11 +25,6 @@ export class AskError extends Error {
   get line(): string {
     return this.next === '' ? this.message : `${this.message}: ${this.next}`;
   }
-}
-
-export interface Endpoint {
-  readonly host: string;
-  readonly port: number;
 }
 
 /** `host:port`. Anything else is an `AskError`. */

@@ -2,7 +2,7 @@
  * The RESP server: listens, keeps its connections, and tells those that hold replies when batches end.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import { createServer, type Server, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import type { NodeListener, TorcNode } from '@torc/node/node';
 import type { CommandRunner } from '@torc/node/leader/led-command';
 import type { RespLimits } from '@torc/wire/resp/limits';
@@ -22,14 +22,13 @@ import { LedRunner } from './forwarding/runner.ts';
 import type { RingHost } from './ring/ring-host.ts';
 import { processInfo } from './info/process-info.ts';
 import { TurnQueue } from './connection/turn-queue.ts';
-import { readInPlace } from '../net/read-in-place.ts';
+import { type ClientPortOptions, ClientPorts } from '../net/client-ports.ts';
+import type { Certificates } from '../tls/certificates.ts';
+import { daysLeft } from '../tls/expiry.ts';
 import { Saves, type SavePorts } from '../directory/saves.ts';
 import { ScanCursors } from './commands/keys/scan-cursors.ts';
 
-export interface RespServerOptions {
-  readonly host: string;
-  /** 0 picks a free port. */
-  readonly port: number;
+export interface RespServerOptions extends ClientPortOptions {
   readonly maxConnections: number;
   /** How many of them the system has room for just now. */
   readonly roomForClients?: () => number;
@@ -49,6 +48,8 @@ export interface RespServerOptions {
   readonly memoryBytes: number;
   /** A connection ends for the memory that it takes. */
   readonly cut?: (cut: ClientCut) => void;
+  /** For clients, peers or both. */
+  readonly certificates?: Certificates | undefined;
   /** Of a node of a ring. */
   readonly ringHost?: RingHost;
 }
@@ -62,9 +63,6 @@ const CLOSE_MS = 2000;
 /** Clients that are told at a time that there is no room for them. */
 const MOST_TOLD = 16;
 
-/** A client that has gone without a word is found out by probes after so long a silence. */
-const KEEP_ALIVE_MS = 300_000;
-
 /** Of all connections together, beyond which those that stand still are cut. Of commands it is half of the memory budget, in these bounds. */
 const LEAST_UNFINISHED_BYTES: number = 64 * 1024 * 1024;
 const MOST_UNFINISHED_BYTES: number = 256 * 1024 * 1024;
@@ -76,13 +74,6 @@ const WAITING_SHARE = 0.25;
 /** Replies gathered by all connections before they are sent without waiting for the end of the turn: clients go on meanwhile. */
 const FLUSH_BYTES = 64 * 1024;
 
-const TAKEN_SO = {
-  allowHalfOpen: true,
-  pauseOnConnect: true,
-  keepAlive: true,
-  keepAliveInitialDelay: KEEP_ALIVE_MS,
-};
-
 export class RespServer implements NodeListener, ConnectionHost {
   readonly node: TorcNode;
   readonly ringHost: RingHost | undefined;
@@ -92,7 +83,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   readonly unsent: HeldMemory<Connection> = new HeldMemory(MOST_UNSENT_BYTES, (one) => one.dropOutput());
   readonly info: ServerInfo;
   readonly #options: RespServerOptions;
-  readonly #server: Server;
+  readonly ports: ClientPorts;
   readonly #connections = new Map<number, Connection>();
   readonly clock: Clock;
   readonly mostWaitingBytes: number;
@@ -138,14 +129,10 @@ export class RespServer implements NodeListener, ConnectionHost {
     const half = Math.max(LEAST_UNFINISHED_BYTES, options.memoryBytes / 2);
     this.unfinished = new HeldMemory(Math.min(half, MOST_UNFINISHED_BYTES), (one) => one.dropInput());
     this.mostWaitingBytes = this.unfinished.mostBytes * WAITING_SHARE;
-    this.#server = createServer(TAKEN_SO, (given) => {
-      const socket = readInPlace(given);
-      this.#open += 1;
-      socket.once('close', () => {
-        this.#open -= 1;
-        if (this.#open === 0) this.#whenEmpty();
-      });
-      this.accept(socket);
+    this.ports = new ClientPorts(clock, options, {
+      room: () => Math.min(options.maxConnections, this.#fileRoom()) - this.#connections.size,
+      take: (socket) => this.accept(this.#counted(socket)),
+      refuse: (socket, canBeTold) => this.#refuse(this.#counted(socket), canBeTold),
     });
     this.info = {
       ...processInfo(),
@@ -153,6 +140,10 @@ export class RespServer implements NodeListener, ConnectionHost {
       startedWallMs: node.wallMs(),
       port: options.port,
       host: options.host,
+      tlsPort: undefined,
+      certificateDays: () => options.certificates && daysLeft(options.certificates.value, Date.now()),
+      waitingConnections: () => this.ports.waiting,
+      failedHandshakes: () => this.ports.failedHandshakes,
       version: options.version,
       runId: options.runId,
       directory: options.directory,
@@ -192,18 +183,10 @@ export class RespServer implements NodeListener, ConnectionHost {
   }
 
   /** Listens; resolves with the port. Rejects with the system's error, `EADDRINUSE` when the port is taken. */
-  listen(): Promise<number> {
-    const { host, port } = this.#options;
-    return new Promise((resolve, reject) => {
-      this.#server.once('error', reject);
-      this.#server.listen({ host, port, backlog: 511 }, () => {
-        this.#server.off('error', reject);
-        const address = this.#server.address();
-        const bound = typeof address === 'object' && address !== null ? address.port : port;
-        Object.assign(this.info, { port: bound });
-        resolve(bound);
-      });
-    });
+  async listen(): Promise<number> {
+    const bound = await this.ports.listen();
+    Object.assign(this.info, bound);
+    return bound.port;
   }
 
   /** Only sends what may leave now: this is called from within the log, where no command may run. */
@@ -233,7 +216,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   /** Nothing more can be promised: no answer leaves, every connection is cut. */
   stopped(): void {
     for (const connection of this.#connections.values()) connection.socket.destroy();
-    this.#server.close();
+    void this.ports.close();
   }
 
   parked(connection: Connection): void {
@@ -281,7 +264,7 @@ export class RespServer implements NodeListener, ConnectionHost {
 
   /** Takes no new connection and no further command. */
   finish(): void {
-    this.#server.close();
+    void this.ports.close();
     for (const connection of this.#connections.values()) connection.finish();
   }
 
@@ -304,9 +287,7 @@ export class RespServer implements NodeListener, ConnectionHost {
 
   /** Waits for the connections to end, and cuts those that do not. */
   async close(): Promise<void> {
-    const closed = new Promise<void>((resolve) => {
-      this.#server.close(() => resolve());
-    });
+    const closed = this.ports.close();
     const empty = new Promise<void>((resolve) => {
       this.#whenEmpty = resolve;
       if (this.#open === 0) resolve();
@@ -341,20 +322,35 @@ export class RespServer implements NodeListener, ConnectionHost {
 
   /** Takes a connection: those that come in, and in tests whatever behaves as a socket. */
   accept(socket: Socket): void {
-    const room = this.#options.roomForClients?.() ?? Number.POSITIVE_INFINITY;
-    if (this.#connections.size >= Math.min(this.#options.maxConnections, room)) {
-      this.info.refusedConnections += 1;
-      // Each has a file open until it has closed: where those are short, not all are told.
-      if (this.#open > room + MOST_TOLD) return void socket.destroy();
-      socket.on('error', () => socket.destroy());
-      socket.write('-ERR max number of clients reached\r\n');
-      return endSlowly(socket);
-    }
+    const isFull = this.#connections.size >= Math.min(this.#options.maxConnections, this.#fileRoom());
+    if (isFull) return this.#refuse(socket, true);
     this.info.totalConnections += 1;
     const connection = new Connection(this, socket, this.info.totalConnections);
     connection.session.openedMs = this.clock.monotonicMs();
     connection.session.lastInputMs = connection.session.openedMs;
     this.#connections.set(connection.session.id, connection);
+  }
+
+  #refuse(socket: Socket, canBeTold: boolean): void {
+    this.info.refusedConnections += 1;
+    // Each has a file open until it has closed: where those are short, not all are told.
+    if (!canBeTold || this.#open + this.ports.waiting > this.#fileRoom() + MOST_TOLD) return void socket.destroy();
+    socket.on('error', () => socket.destroy());
+    socket.write('-ERR max number of clients reached\r\n');
+    endSlowly(socket);
+  }
+
+  #fileRoom(): number {
+    return this.#options.roomForClients?.() ?? Number.POSITIVE_INFINITY;
+  }
+
+  #counted(socket: Socket): Socket {
+    this.#open += 1;
+    socket.once('close', () => {
+      this.#open -= 1;
+      if (this.#open === 0) this.#whenEmpty();
+    });
+    return socket;
   }
 
   #factsOf(connection: Connection): ClientFacts {

@@ -3,6 +3,7 @@ import type { ClientPause } from './clients/client-pause.ts';
 import type { ClientFacts } from './clients/clients.ts';
 import type { CommandStats } from './info/command-stats.ts';
 import type { Saves } from '../directory/saves.ts';
+import type { CertificateDays } from '../tls/expiry.ts';
 import type { ScanCursors } from './commands/keys/scan-cursors.ts';
 
 export interface Traffic {
@@ -21,6 +22,13 @@ export interface ServerInfo {
   readonly startedWallMs: number;
   readonly port: number;
   readonly host: string;
+  /** The same as `port` where TLS has taken the place of the plain port. */
+  readonly tlsPort: number | undefined;
+  /** `undefined`: the node has no certificate. */
+  certificateDays(): CertificateDays | undefined;
+  /** Connections that wait for their admission, or are in their TLS handshake. */
+  waitingConnections(): number;
+  failedHandshakes(): number;
   readonly version: string;
   readonly runId: string;
   readonly directory: string;

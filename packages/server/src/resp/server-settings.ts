@@ -39,7 +39,7 @@ export const SETTINGS: readonly Setting[] = [
   // Of replies that were not taken, all connections.
   { name: 'maxmemory-clients', value: (info) => info.unsent.mostBytes },
   { name: 'maxmemory-policy', value: () => 'noeviction' },
-  { name: 'port', value: (info) => info.port },
+  { name: 'port', value: (info) => (info.port === info.tlsPort ? 0 : info.port) },
   { name: 'proto-max-bulk-len', value: (info) => info.maxBulkBytes },
   { name: 'requirepass', value: () => '' },
   { name: 'save', value: () => '' },
@@ -58,4 +58,5 @@ export const SETTINGS: readonly Setting[] = [
     change: { least: 0, most: MOST_SLOW_ENTRIES, set: (info, value) => (info.stats.slowLog.maxLength = value) },
   },
   { name: 'timeout', value: () => 0 },
+  { name: 'tls-port', value: (info) => info.tlsPort ?? 0 },
 ];

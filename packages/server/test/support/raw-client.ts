@@ -4,6 +4,7 @@
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 import { ReplyReader, type Reply } from './reply-reader.ts';
 
 type Argument = string | Uint8Array;
@@ -33,6 +34,13 @@ export class RawClient implements Disposable {
     const socket = connect({ host: '127.0.0.1', port, allowHalfOpen: options.halfOpen ?? false });
     const client = new RawClient(socket);
     await once(socket, 'connect', { signal: AbortSignal.timeout(connectLimitMs) });
+    return client;
+  }
+
+  static async connectTls(port: number, options: ConnectionOptions): Promise<RawClient> {
+    const socket = connectTls({ host: '127.0.0.1', port, ...options });
+    const client = new RawClient(socket);
+    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(connectLimitMs) });
     return client;
   }
 

@@ -162,8 +162,21 @@ function torcSection(
       torc_unsent_reply_bytes: info.unsent.bytes,
       torc_unsent_reply_cut: info.unsent.cutOff,
       torc_protocol_errors: info.brokenInput,
+      torc_connections_waiting: info.waitingConnections(),
+      ...tlsFields(info),
       ...(host === undefined ? {} : ringFields(host)),
     },
+  };
+}
+
+function tlsFields(info: ServerInfo): InfoSection['fields'] {
+  const days = info.certificateDays();
+  if (days === undefined) return {};
+  return {
+    torc_tls_port: info.tlsPort ?? 0,
+    torc_tls_handshakes_failed: info.failedHandshakes(),
+    torc_tls_certificate_days: days.certificateDays,
+    ...(days.authorityDays !== undefined && { torc_tls_authority_days: days.authorityDays }),
   };
 }
 

@@ -12,6 +12,7 @@ const STATUS_VERSION = 1;
 
 export function statusOf(node: TorcNode, info: ServerInfo, host: RingHost | undefined): Status {
   const { engine, keysByDb } = node.figures();
+  const tls = info.certificateDays();
   const status = {
     statusVersion: STATUS_VERSION,
     version: info.version,
@@ -35,6 +36,7 @@ export function statusOf(node: TorcNode, info: ServerInfo, host: RingHost | unde
     },
     timeMs: node.wallMs(),
     clockAheadMs: node.clockAheadMs(),
+    ...(tls && { tls }),
   };
   if (host === undefined) return status;
   const ring = host.ring.status();

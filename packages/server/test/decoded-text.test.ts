@@ -1,7 +1,7 @@
 /** A file of settings is the same text whatever editor or shell saved it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodedText } from '../../src/settings/config-text.ts';
+import { decodedText } from '../src/process/decoded-text.ts';
 
 const TEXT = '# für alle\nport = 7379\nmemory = "2gb"\n';
 const WINDOWS = TEXT.replaceAll('\n', '\r\n');

@@ -1,0 +1,23 @@
+/** The end of a node's certificates, for `torc status`. */
+import type { Status } from '@torc/server/status';
+import { WARNING_DAYS } from '@torc/server/tls/expiry';
+import { countText } from '../table.ts';
+
+/** Until the node's certificate or its authority ends; `undefined` without TLS. */
+export function certificateCell({ tls }: Status): string | undefined {
+  if (tls === undefined) return undefined;
+  const days = Math.min(tls.certificateDays, tls.authorityDays ?? Infinity);
+  return days < 0 ? 'expired' : countText(days, 'day');
+}
+
+export function certificateProblems(node: string, { tls }: Status): string[] {
+  const files = [
+    ['certificate', tls?.certificateDays],
+    ['authority', tls?.authorityDays],
+  ] as const;
+  return files.flatMap(([what, days = Infinity]) => {
+    if (days >= WARNING_DAYS) return [];
+    const when = days < 0 ? 'has expired' : `expires in ${countText(days, 'day')}`;
+    return [`the ${what} of ${node} ${when}: replace the files; the node reads them by itself`];
+  });
+}

@@ -1,0 +1,55 @@
+/** The settings of TLS, under Redis's names, and whether they fit together. */
+import { DEFAULT_TLS_CONNECTION_RATE } from '@torc/server/serve-defaults';
+import { choice, option, text, whole, type Setting, type StartOptions } from './setting.ts';
+
+export const TLS_SETTINGS: readonly Setting[] = [
+  whole(
+    'tls-port',
+    'RESP port with TLS, beside --port; in its place with the same number, or with --port 0',
+    undefined,
+    [0, 65_535],
+    option('tlsPort'),
+  ),
+  text('tls-cert-file', 'file', 'certificate of this node, in PEM', undefined, option('tlsCertFile')),
+  text('tls-key-file', 'file', 'its private key', undefined, option('tlsKeyFile')),
+  text('tls-ca-cert-file', 'file', 'authorities whose certificates are accepted', undefined, option('tlsCaCertFile')),
+  {
+    ...choice(
+      'tls-auth-clients',
+      'whether clients need a certificate on the TLS port',
+      'yes',
+      ['yes', 'no', 'optional'],
+      option('tlsAuthClients'),
+    ),
+    takes: 'need',
+  },
+  whole(
+    'tls-connection-rate',
+    'TLS handshakes begun in a second; more clients wait',
+    DEFAULT_TLS_CONNECTION_RATE,
+    [1, 1_000_000],
+    option('tlsConnectionRate'),
+  ),
+];
+
+/** One line for each thing that is missing. */
+export function tlsProblems({
+  tlsPort,
+  tlsCertFile,
+  tlsKeyFile,
+  tlsCaCertFile,
+  tlsAuthClients,
+}: StartOptions): string[] {
+  if (tlsPort === undefined) {
+    const isUnused = (tlsCertFile ?? tlsKeyFile) !== undefined;
+    return isUnused ? ['a certificate is set, and nothing would use it: add --tls-port'] : [];
+  }
+  const problems: string[] = [];
+  if (tlsCertFile === undefined || tlsKeyFile === undefined) {
+    problems.push('TLS needs --tls-cert-file and --tls-key-file; torc cert makes them');
+  }
+  if (tlsCaCertFile === undefined && tlsAuthClients !== 'no') {
+    problems.push('certificates of clients are checked against --tls-ca-cert-file: set it, or --tls-auth-clients no');
+  }
+  return problems;
+}

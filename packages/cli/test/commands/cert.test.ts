@@ -1,0 +1,43 @@
+/** `torc cert`: its files are what TLS takes, and none is replaced by mistake. */
+import assert from 'node:assert/strict';
+import { readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { loadCertificates } from '@torc/server/tls/certificates';
+import { Place } from '../running-torc.ts';
+
+const place = new Place();
+const path = (name: string): string => join(place.folder, 'certs', name);
+after(() => place.remove());
+
+test('an authority, a node and a client', async () => {
+  assert.match((await place.sh('torc cert node n1')).err, /there is no certs\/ca\.key: run torc cert init first/);
+  const made = await place.sh(
+    "torc cert init --days 30 && torc cert node n1 --host 'DB1.example.com, 192.0.2.1' --host [2001:db8::1] && torc cert client app --json",
+  );
+  assert.equal(made.code, 0, made.err);
+  const files = { certFile: path('n1.crt'), keyFile: path('n1.key'), caFile: path('ca.crt') };
+  const { own, expiresMs, authorityExpiresMs } = loadCertificates(files, 'n1').value;
+  assert.equal(expiresMs, authorityExpiresMs, 'no certificate outlives its authority');
+  for (const host of ['n1', 'db1.example.com', 'localhost']) assert.equal(own.checkHost(host), host);
+  for (const address of ['192.0.2.1', '2001:db8::1', '::1']) assert.equal(own.checkIP(address), address);
+  for (const key of ['ca.key', 'n1.key', 'app.key']) assert.equal(statSync(path(key)).mode & 0o777, 0o600);
+  assert.match(made.text, /"certFile": "certs\/app\.crt"/);
+});
+
+test('files that are there stay, unless they are renewed', async () => {
+  const before = readFileSync(path('app.key'), 'utf8');
+  for (const [line, code, why] of [
+    ['torc cert init --force', 1, /an authority is never replaced/],
+    ['torc cert client app', 1, /--force renews it/],
+    ['torc cert client CA --force', 2, /names the files of the authority/],
+    ['torc cert node ../n1', 2, /is no name/],
+  ] as const) {
+    const ran = await place.sh(line);
+    assert.equal(ran.code, code, line);
+    assert.match(ran.err, why);
+  }
+  assert.equal(readFileSync(path('app.key'), 'utf8'), before);
+  assert.equal((await place.sh('torc cert client app --force')).code, 0);
+  assert.notEqual(readFileSync(path('app.key'), 'utf8'), before);
+});

@@ -1,0 +1,124 @@
+/** The ports for clients, plain and TLS: a connection waits for its admission, shakes hands, and is then handed on. */
+import { createServer, type Socket } from 'node:net';
+import type { Clock } from '@torc/base/ports/clock';
+import { DEFAULT_CONNECTION_RATE, DEFAULT_TLS_CONNECTION_RATE } from '../serve-defaults.ts';
+import type { ClientTls } from '../tls/node-tls.ts';
+import { TlsAcceptor } from '../tls/tls-acceptor.ts';
+import { Admission } from './admission.ts';
+import { Listeners } from './listen.ts';
+import { readInPlace } from './read-in-place.ts';
+
+/** Published in `docs/operating/limits.md`. */
+const HANDSHAKE_MS = 10_000;
+const MOST_KNOWN = 10_000;
+/** A client that has gone without a word is found out by probes after so long a silence. */
+const KEEP_ALIVE_MS = 300_000;
+
+const TAKEN_SO = { allowHalfOpen: true, pauseOnConnect: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS };
+
+export interface ClientPortOptions {
+  readonly host: string;
+  /** All addresses to listen on; `host` alone without it. */
+  readonly bind?: readonly string[];
+  /** 0 picks a free port. */
+  readonly port: number;
+  readonly tls?: ClientTls | undefined;
+  /** New connections in a second. */
+  readonly connectionRate?: number | undefined;
+  readonly tlsConnectionRate?: number | undefined;
+}
+
+export interface ClientTaker {
+  /** How many more connections it would take. */
+  room(): number;
+  take(socket: Socket): void;
+  /** There is no room for the connection, or it waited too long. `canBeTold`: it speaks no TLS. */
+  refuse(socket: Socket, canBeTold: boolean): void;
+}
+
+export class ClientPorts {
+  failedHandshakes = 0;
+  readonly #options: ClientPortOptions;
+  readonly #taker: ClientTaker;
+  readonly #admissions: Admission<Socket>[] = [];
+  readonly #listeners: Listeners[] = [];
+  readonly #shaking = new Set<Socket>();
+  /** Addresses that have authenticated, the most recent last. */
+  readonly #known = new Set<string>();
+  readonly #clock: Clock;
+
+  constructor(clock: Clock, options: ClientPortOptions, taker: ClientTaker) {
+    this.#clock = clock;
+    this.#options = options;
+    this.#taker = taker;
+  }
+
+  /** Connections that wait for their admission, or are in their handshake. */
+  get waiting(): number {
+    return this.#admissions.reduce((sum, { waiting }) => sum + waiting, this.#shaking.size);
+  }
+
+  /** Gives the ports that were bound. Rejects with the system's error. */
+  async listen(): Promise<{ readonly port: number; readonly tlsPort: number | undefined }> {
+    const { port, tls, connectionRate = DEFAULT_CONNECTION_RATE } = this.#options;
+    try {
+      const tlsPort = tls && (await this.#listenTls(tls));
+      if (tlsPort === port) return { port, tlsPort };
+      const admit = (socket: Socket): void => this.#taker.take(readInPlace(socket));
+      const refuse = (socket: Socket): void => this.#taker.refuse(readInPlace(socket), true);
+      return { port: await this.#open(port, connectionRate, admit, refuse), tlsPort };
+    } catch (error) {
+      void this.close();
+      throw error;
+    }
+  }
+
+  /** From now on connections from this address go first. */
+  authenticated(address: string): void {
+    this.#known.delete(address);
+    this.#known.add(address);
+    if (this.#known.size > MOST_KNOWN) this.#known.delete(this.#known.values().next().value as string);
+  }
+
+  /** Cuts the connections that were not handed on yet. */
+  async close(): Promise<void> {
+    for (const socket of [...this.#admissions.flatMap((one) => one.close()), ...this.#shaking]) socket.destroy();
+    await Promise.all(this.#listeners.map((one) => one.close()));
+  }
+
+  #listenTls({ port, certificates, authClients, failed }: ClientTls): Promise<number> {
+    const acceptor = new TlsAcceptor(certificates, authClients, 'TLSv1.2');
+    const admit = async (socket: Socket): Promise<void> => {
+      const client = socket.remoteAddress ?? '';
+      const late = this.#clock.setTimer(HANDSHAKE_MS, () => socket.destroy());
+      this.#shaking.add(socket);
+      const outcome = await acceptor.accept(socket);
+      this.#shaking.delete(socket);
+      late.cancel();
+      if ('problem' in outcome) {
+        this.failedHandshakes += 1;
+        return failed(client, outcome.problem);
+      }
+      if (outcome.hasCertificate) this.authenticated(client);
+      this.#taker.take(outcome.socket);
+    };
+    const { tlsConnectionRate = DEFAULT_TLS_CONNECTION_RATE } = this.#options;
+    const refuse = (socket: Socket): void => this.#taker.refuse(socket, false);
+    return this.#open(port, tlsConnectionRate, (socket) => void admit(socket), refuse);
+  }
+
+  #open(port: number, perSecond: number, admit: OnSocket, refuse: OnSocket): Promise<number> {
+    const admission = new Admission({ clock: this.#clock, perSecond, admit, refuse });
+    const arrive = (socket: Socket): void => {
+      socket.on('error', () => socket.destroy());
+      const isKnown = this.#known.size > 0 && this.#known.has(socket.remoteAddress ?? '');
+      admission.arrive(socket, { isKnown, hasRoom: this.waiting < this.#taker.room() });
+    };
+    const listeners = new Listeners(() => createServer(TAKEN_SO, arrive));
+    this.#admissions.push(admission);
+    this.#listeners.push(listeners);
+    return listeners.listen(this.#options.bind ?? [this.#options.host], port);
+  }
+}
+
+type OnSocket = (socket: Socket) => void;

@@ -1,0 +1,85 @@
+/**
+ * Files with certificates, keys or secrets: read at the start, and again when their text has changed. The text is compared,
+ * not times or inodes, because Kubernetes and renewal tools replace such files through links.
+ */
+import { readFileSync, statSync } from 'node:fs';
+import { decodedText } from './decoded-text.ts';
+import { codeOf } from './error-code.ts';
+
+/** Published in `docs/operating/limits.md`. */
+const LOOK_MS = 1000;
+const MOST_BYTES = 1024 * 1024;
+
+/** A file cannot be used. The message names it and the remedy, and nothing of its content. */
+export class CredentialError extends Error {
+  override readonly name = 'CredentialError';
+}
+
+export interface ReloadListener {
+  reloaded(): void;
+  /** The earlier content stays in force. */
+  failed(problem: string): void;
+}
+
+export class CredentialFiles<T> {
+  #value: T;
+  readonly #paths: readonly string[];
+  readonly #parse: (texts: readonly string[]) => T;
+  #texts: readonly string[];
+  #problem = '';
+  #isReported = false;
+  #timer: NodeJS.Timeout | undefined;
+
+  /** Throws a `CredentialError`, and so does `parse`. */
+  constructor(paths: readonly string[], parse: (texts: readonly string[]) => T) {
+    this.#paths = paths;
+    this.#parse = parse;
+    this.#texts = paths.map(credentialText);
+    this.#value = parse(this.#texts);
+  }
+
+  get value(): T {
+    return this.#value;
+  }
+
+  watch(listener: ReloadListener): void {
+    this.#timer = setInterval(() => this.look(listener), LOOK_MS).unref();
+  }
+
+  /** A problem is reported once, when two looks in a row met it: a certificate and its key change one after the other. */
+  look(listener: ReloadListener): void {
+    try {
+      const texts = this.#paths.map(credentialText);
+      if (texts.some((text, at) => text !== this.#texts[at])) {
+        this.#value = this.#parse(texts);
+        this.#texts = texts;
+        listener.reloaded();
+      }
+      this.#problem = '';
+    } catch (error) {
+      if (!(error instanceof CredentialError)) throw error;
+      const isRepeated = error.message === this.#problem;
+      if (isRepeated && !this.#isReported) listener.failed(error.message);
+      this.#isReported = isRepeated;
+      this.#problem = error.message;
+    }
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+  }
+}
+
+/** Throws a `CredentialError`. */
+export function credentialText(path: string): string {
+  try {
+    const stat = statSync(path);
+    if (stat.isFile() && stat.size <= MOST_BYTES) return decodedText(readFileSync(path));
+  } catch (error) {
+    const code = codeOf(error);
+    if (code === 'ENOENT') throw new CredentialError(`${path}: there is no such file`);
+    const cure = code === 'EACCES' ? ': give it to the user that runs torc' : '';
+    throw new CredentialError(`${path} cannot be read (${code})${cure}`);
+  }
+  throw new CredentialError(`${path} is not a file of at most 1 MiB`);
+}

@@ -1,0 +1,64 @@
+/** From the TLS settings of a node to its certificates, and their lines in the log. */
+import type { NodeLog } from '../log/node-log.ts';
+import { Seldom } from '../log/seldom.ts';
+import { CredentialError } from '../process/credential-files.ts';
+import { type Certificates, loadCertificates } from './certificates.ts';
+import { daysLeft, WARNING_DAYS } from './expiry.ts';
+import type { ClientCertificates } from './tls-acceptor.ts';
+
+/** Under the names that Redis has for them. */
+export interface TlsOptions {
+  /** 0 picks a free one. With the number of the plain port, TLS takes its place. */
+  readonly tlsPort?: number;
+  readonly tlsCertFile?: string;
+  readonly tlsKeyFile?: string;
+  readonly tlsCaCertFile?: string;
+  /** `yes` without it. */
+  readonly tlsAuthClients?: ClientCertificates;
+}
+
+export interface ClientTls {
+  /** 0 picks a free one. With the number of the plain port, TLS takes its place. */
+  readonly port: number;
+  readonly certificates: Certificates;
+  readonly authClients: ClientCertificates;
+  /** A handshake failed. */
+  readonly failed: (client: string, why: string) => void;
+}
+
+/** `undefined`: the node has none. `node`: the member that they have to name. Throws a `CredentialError`. */
+export function certificatesOf(options: TlsOptions, node?: string): Certificates | undefined {
+  const { tlsCertFile: certFile, tlsKeyFile: keyFile, tlsCaCertFile: caFile } = options;
+  if (certFile === undefined || keyFile === undefined) return undefined;
+  return loadCertificates({ certFile, keyFile, ...(caFile !== undefined && { caFile }) }, node);
+}
+
+/** `undefined`: clients get no TLS. */
+export function clientTls(
+  options: TlsOptions,
+  certificates: Certificates | undefined,
+  log: NodeLog,
+): ClientTls | undefined {
+  const { tlsPort: port, tlsAuthClients: authClients = 'yes' } = options;
+  if (port === undefined) return undefined;
+  if (certificates === undefined) throw new CredentialError('--tls-port needs --tls-cert-file and --tls-key-file');
+  const seldom = new Seldom(() => performance.now());
+  const failed = (client: string, why: string): void =>
+    seldom.emit((untold) => log.emit('handshake-failed', { client, why, untold }));
+  return { port, certificates, authClients, failed };
+}
+
+/** Reads the files again when they change, until the certificates are closed. */
+export function watchCertificates(certificates: Certificates, log: NodeLog): void {
+  const report = (): void => {
+    const { certificateDays, authorityDays } = daysLeft(certificates.value, Date.now());
+    const days = Math.min(certificateDays, authorityDays ?? Infinity);
+    log.emit('certificates-read', { certificateDays, authorityDays });
+    if (days < WARNING_DAYS) log.emit('certificates-end', { days });
+  };
+  report();
+  certificates.watch({
+    reloaded: report,
+    failed: (problem) => log.emit('reload-failed', { problem }),
+  });
+}

@@ -1,0 +1,85 @@
+/** The server's side of TLS handshakes, on connections that were accepted elsewhere, with the certificates of the moment. */
+import type { Socket } from 'node:net';
+import { createServer, type SecureVersion, type Server, type TLSSocket } from 'node:tls';
+import type { Certificates, LoadedCertificates } from './certificates.ts';
+import { tlsProblem } from './tls-problem.ts';
+
+/** Whether the other side has to show a certificate, in the words of Redis's `tls-auth-clients`. */
+export type ClientCertificates = 'yes' | 'no' | 'optional';
+
+export type HandshakeOutcome =
+  | { readonly socket: TLSSocket; readonly hasCertificate: boolean }
+  | { readonly problem: string };
+
+export class TlsAcceptor {
+  readonly #certificates: Certificates;
+  readonly #wanted: ClientCertificates;
+  readonly #minVersion: SecureVersion;
+  /** By the addresses of their connections: the runtime does not say which socket a handshake began with. */
+  readonly #pending = new Map<string, (outcome: HandshakeOutcome) => void>();
+  #current: { readonly loaded: LoadedCertificates; readonly server: Server } | undefined;
+
+  constructor(certificates: Certificates, wanted: ClientCertificates, minVersion: SecureVersion) {
+    this.#certificates = certificates;
+    this.#wanted = wanted;
+    this.#minVersion = minVersion;
+  }
+
+  /** After a problem the connection is over. The caller bounds the time, by destroying `socket`. */
+  accept(socket: Socket): Promise<HandshakeOutcome> {
+    const key = keyOf(socket);
+    if (socket.destroyed || socket.remotePort === undefined || this.#pending.has(key)) {
+      socket.destroy();
+      return Promise.resolve({ problem: UNFINISHED });
+    }
+    return new Promise((resolve) => {
+      const closed = (): void => settle({ problem: UNFINISHED });
+      const settle = (outcome: HandshakeOutcome): void => {
+        this.#pending.delete(key);
+        socket.off('close', closed);
+        resolve(outcome);
+      };
+      this.#pending.set(key, settle);
+      socket.once('close', closed);
+      // A connection that is closed in the handshake must not stay half open.
+      socket.allowHalfOpen = false;
+      this.#server().emit('connection', socket);
+    });
+  }
+
+  /** New files get a new server, so that no session is resumed that an authority of the old ones vouched for. */
+  #server(): Server {
+    const loaded = this.#certificates.value;
+    if (this.#current?.loaded === loaded) return this.#current.server;
+    const requestCert = this.#wanted !== 'no';
+    // Certificates are judged in `#secured`, where the reason of a refusal is known.
+    const options = { ...loaded.pem, minVersion: this.#minVersion, requestCert, rejectUnauthorized: false };
+    const server = createServer(options, (socket) => this.#secured(socket));
+    server.on('tlsClientError', (error, socket) => {
+      this.#pending.get(keyOf(socket))?.({ problem: tlsProblem(error) });
+      socket.destroy();
+    });
+    this.#current = { loaded, server };
+    return server;
+  }
+
+  #secured(socket: TLSSocket): void {
+    socket.on('error', () => socket.destroy());
+    const settle = this.#pending.get(keyOf(socket));
+    // `authorized` alone is not enough: it is true for a resumed session that never had a certificate.
+    const hasCertificate = this.#wanted !== 'no' && socket.getPeerX509Certificate() !== undefined;
+    const isAccepted = hasCertificate ? socket.authorized : this.#wanted !== 'yes';
+    if (isAccepted && settle !== undefined) {
+      socket.allowHalfOpen = true;
+      return settle({ socket, hasCertificate });
+    }
+    settle?.({ problem: hasCertificate ? tlsProblem(socket.authorizationError) : 'it has no certificate' });
+    socket.destroy();
+  }
+}
+
+const UNFINISHED = 'it did not finish its handshake';
+
+function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
+  return `${remoteAddress} ${remotePort} ${localAddress}`;
+}

@@ -1,0 +1,79 @@
+/** The rate of new connections, their order, and that none is forgotten: on a clock that the test moves. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimRandom } from '@torc/sim/random';
+import { Admission, MOST_WAIT_MS } from '../../src/net/admission.ts';
+
+class Bench {
+  readonly admitted: (readonly [name: string, atMs: number])[] = [];
+  readonly refused: string[] = [];
+  readonly admission: Admission<string>;
+  #nowMs = 0;
+  #timer: { readonly dueMs: number; readonly run: () => void } | undefined;
+
+  constructor(perSecond: number) {
+    const setTimer = (delayMs: number, run: () => void): { cancel(): void } => {
+      this.#timer = { dueMs: this.#nowMs + delayMs, run };
+      return { cancel: () => (this.#timer = undefined) };
+    };
+    this.admission = new Admission({
+      clock: { monotonicMs: () => this.#nowMs, setTimer },
+      perSecond,
+      admit: (name) => this.admitted.push([name, this.#nowMs]),
+      refuse: (name) => this.refused.push(name),
+    });
+  }
+
+  /** Names that begin with k are known. */
+  arrive(name: string, hasRoom: boolean = true): void {
+    this.admission.arrive(name, { isKnown: name.startsWith('k'), hasRoom });
+  }
+
+  pass(ms: number): void {
+    const endMs = this.#nowMs + ms;
+    for (let timer = this.#timer; timer !== undefined && timer.dueMs <= endMs; timer = this.#timer) {
+      this.#timer = undefined;
+      this.#nowMs = timer.dueMs;
+      timer.run();
+    }
+    this.#nowMs = endMs;
+  }
+}
+
+test('no span of time has more than the rate and a burst, and each connection has one end', () => {
+  for (let seed = 0; seed < 20; seed += 1) {
+    const random = new SimRandom(`admission ${seed}`);
+    const perSecond = 1 + random.below(500);
+    const bench = new Bench(perSecond);
+    for (let i = 0; i < 400; i += 1) {
+      bench.arrive(`${random.chance(0.5) ? 'k' : 's'}${i}`, random.chance(0.9));
+      if (random.chance(0.05)) bench.pass(random.below(500));
+    }
+    bench.pass(2 * MOST_WAIT_MS);
+    const ends = [...bench.admitted.map(([name]) => name), ...bench.refused];
+    assert.deepEqual([ends.length, new Set(ends).size], [400, 400], `seed ${seed}`);
+    for (const [from, [, fromMs]] of bench.admitted.entries()) {
+      const most = (toMs: number): number => ((toMs - fromMs) * perSecond) / 1000 + Math.max(1, perSecond / 50) + 1e-6;
+      assert.ok(
+        bench.admitted.slice(from).every(([, toMs], at) => at + 1 <= most(toMs)),
+        `seed ${seed}`,
+      );
+    }
+  }
+});
+
+test('known addresses pass a crowd of strangers, and leave them every eighth turn', () => {
+  const bench = new Bench(50);
+  for (let i = 0; i < 100; i += 1) bench.arrive('s');
+  for (let i = 0; i < 20; i += 1) bench.arrive('k');
+  bench.pass(490);
+  assert.equal(bench.admitted.map(([name]) => name).join(''), 'skkkkkkskkkkkkkskkkkkkkss');
+});
+
+test('without room a known address takes the place of the last stranger, and a stranger is refused', () => {
+  const bench = new Bench(1);
+  for (const name of ['s1', 's2', 's3']) bench.arrive(name);
+  for (const name of ['s4', 'k1', 'k2', 'k3']) bench.arrive(name, false);
+  assert.deepEqual(bench.refused, ['s4', 's3', 's2', 'k3']);
+  assert.deepEqual(bench.admission.close(), ['k1', 'k2']);
+});

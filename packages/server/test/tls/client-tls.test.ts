@@ -1,0 +1,125 @@
+/** A node's TLS port: who gets in, what is said about the certificate, and its renewal under open connections. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, type Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { after, before, describe, test } from 'node:test';
+import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
+import { Listeners } from '../../src/net/listen.ts';
+import { loadCertificates } from '../../src/tls/certificates.ts';
+import { TlsAcceptor } from '../../src/tls/tls-acceptor.ts';
+import { DAY_MS, TestAuthority, tlsPortOf, type IssuedFiles } from '../support/certificates.ts';
+import { freePorts } from '../support/free-ports.ts';
+import { torcOnly } from '../support/launch.ts';
+import { encode, RawClient } from '../support/raw-client.ts';
+import { textOf } from '../support/reply-reader.ts';
+import { TorcProcess } from '../support/torc-process.ts';
+import { until } from '../support/until.ts';
+
+const LIMIT_MS = 30_000;
+
+async function ping(port: number, options: ConnectionOptions): Promise<string> {
+  using client = await RawClient.connectTls(port, options);
+  return textOf(await client.command('PING'));
+}
+
+describe('the TLS port', { skip: torcOnly }, () => {
+  let authority: TestAuthority;
+  let other: TestAuthority;
+  let own: IssuedFiles;
+  let app: IssuedFiles;
+  let node: TorcProcess;
+  let port = 0;
+  before(async () => {
+    [authority, other] = await Promise.all([TestAuthority.make(), TestAuthority.make()]);
+    [own, app] = await Promise.all([authority.node('n1'), authority.client('app')]);
+    node = await TorcProcess.start('--tls-port', '0', '--metrics-port', '0', ...own.flags);
+    port = tlsPortOf(node);
+  });
+  after(async () => {
+    await node.remove();
+    for (const one of [authority, other]) one[Symbol.dispose]();
+  });
+
+  test('serves beside the plain one, with TLS 1.2 and 1.3, large values and long pipelines', async () => {
+    using plain = await RawClient.connect(node.port);
+    for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
+      using client = await RawClient.connectTls(port, { ...app.pem, maxVersion });
+      const value = randomBytes(300_000);
+      assert.equal(textOf(await client.command('SET', 'k', value)), 'OK');
+      const replies = await client.sendMany(Buffer.concat(Array.from({ length: 40 }, () => encode(['GET', 'k']))), 40);
+      for (const reply of [...replies, await plain.command('GET', 'k')]) assert.ok(value.equals(reply as Buffer));
+    }
+  });
+
+  test('answers a client that has closed its side', async () => {
+    using client = await RawClient.connectTls(port, app.pem);
+    const reply = client.command('SET', 'last', 'word');
+    client.socket.end();
+    assert.equal(textOf(await reply), 'OK');
+  });
+
+  test('turns away a client without a certificate, with a foreign or an expired one, or without TLS', async () => {
+    const ca = authority.cert;
+    const expired = await authority.client('old', { endsMs: Date.now() - DAY_MS });
+    for (const options of [{ ca }, { ...(await other.client('app')).pem, ca }, expired.pem]) {
+      await assert.rejects(ping(port, options));
+    }
+    using plain = await RawClient.connect(port);
+    await assert.rejects(plain.command('PING'));
+    using client = await RawClient.connectTls(port, app.pem);
+    assert.match(textOf(await client.command('INFO', 'torc')), /torc_tls_handshakes_failed:4\r/);
+    assert.match(node.output, /"event":"handshake-failed","client":"127.0.0.1","why":"it has no certificate"/);
+  });
+
+  test('takes a renewed certificate without dropping a connection, and tells its days', async () => {
+    using open = await RawClient.connectTls(port, app.pem);
+    assert.match(textOf(await open.command('INFO')), /torc_tls_certificate_days:100\r\ntorc_tls_authority_days:1000\r/);
+    await authority.node('n1', { endsMs: Date.now() + 5.5 * DAY_MS });
+    await until('it is read', LIMIT_MS, () => node.output.includes('"certificates-end","days":5') || undefined);
+    assert.match(textOf(await open.command('TORC.STATUS')), /"tls":\{"certificateDays":5,"authorityDays":1000\}/);
+    using later = await RawClient.connectTls(port, app.pem);
+    const [first, second] = [open, later].map(({ socket }) => (socket as TLSSocket).getPeerCertificate().serialNumber);
+    assert.notEqual(first, second);
+    const metrics = await fetch(/^torc metrics (\S+)/m.exec(node.output)?.[1] ?? '');
+    assert.match(await metrics.text(), /^torc_tls_days_left\{of="certificate"\} 5$/m);
+  });
+
+  test('takes the place of the plain port, where certificates of clients may be optional', async () => {
+    const [only = 0] = await freePorts(1);
+    await using alone = await TorcProcess.start(
+      '--tls-port',
+      `${only}`,
+      '--tls-auth-clients',
+      'optional',
+      ...own.flags,
+    );
+    const ca = authority.cert;
+    assert.equal(alone.port, only);
+    assert.deepEqual([await ping(only, { ca }), await ping(only, app.pem)], ['PONG', 'PONG']);
+    await assert.rejects(ping(only, { ...(await other.client('app')).pem, ca }));
+    using silent = await RawClient.connect(only);
+    assert.equal(await alone.stop(), 0, 'a handshake that never comes does not hold up a stop');
+    await silent.closed;
+  });
+});
+
+test('a resumed session has a certificate only if its first handshake had one', async () => {
+  using authority = await TestAuthority.make();
+  const acceptor = new TlsAcceptor(loadCertificates(await authority.node('n1')), 'optional', 'TLSv1.2');
+  const answer = async (socket: Socket): Promise<void> => {
+    const outcome = await acceptor.accept(socket);
+    if ('socket' in outcome) outcome.socket.end(`${outcome.socket.isSessionReused()} ${outcome.hasCertificate}`);
+  };
+  const listeners = new Listeners(() => createServer((socket) => void answer(socket)));
+  const port = await listeners.listen(['127.0.0.1'], 0);
+  const resumed = async (options: ConnectionOptions): Promise<string> => {
+    const first = connect({ host: '127.0.0.1', port, ...options }).resume();
+    const [session] = (await once(first, 'session')) as [Buffer];
+    return text(connect({ host: '127.0.0.1', port, ca: options.ca, session }));
+  };
+  const outcomes = [await resumed((await authority.client('app')).pem), await resumed({ ca: authority.cert })];
+  await listeners.close();
+  assert.deepEqual(outcomes, ['true true', 'true false']);
+});
