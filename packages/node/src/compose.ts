@@ -57,7 +57,7 @@ export async function compose(
     parts.engine.keptLog.keepFrom(() => 0);
     const start = { boot: node.identity.boot, life: ports.random.fork('life').uint32() };
     await files.starts.add(start);
-    member = joinRing({ node, parts, files, start, listener, random: ports.random }, membership);
+    member = joinRing({ node, parts, files, start, listener, random: ports.random, disk: ports.disk }, membership);
   }
   return node;
 }

@@ -1,4 +1,5 @@
 /** The replication of a node that is a member of a ring: its peers, the topology, leaders and followers. */
+import type { Disk } from '@torc/base/ports/disk';
 import type { Random } from '@torc/base/ports/random';
 import { FEATURES, type PeerIdentity, type Transport } from '@torc/base/ports/transport';
 import { SilenceDetector } from '@torc/cluster/failure/detector';
@@ -16,6 +17,8 @@ import { Peers } from './peers/peers.ts';
 import { RingView } from './membership/ring-view.ts';
 import { PlacementAuthority } from './membership/authority.ts';
 import type { ClusterFiles } from './membership/cluster-files.ts';
+import { GossipHost } from './membership/gossip-host.ts';
+import { OwnFacts } from './own-facts.ts';
 import { Cursors } from './scan/cursor.ts';
 import { RingScan } from './scan/ring-scan.ts';
 import { PlacementRequests } from './membership/placement-requests.ts';
@@ -32,6 +35,8 @@ export interface Membership {
   readonly topology: Topology;
   /** The number of this start is at least this: where it is also kept beside the engine. */
   readonly boot?: number;
+  /** The version of the program, which gossip tells the other members. */
+  readonly release?: string;
   readonly withoutMajority?: WithoutMajority | undefined;
   readonly leaderPlacement?: LeaderPlacement | undefined;
   /** Opens the connections of this start. The node closes them. */
@@ -42,6 +47,7 @@ export interface Member {
   readonly node: TorcNode;
   readonly ring: RingView;
   readonly peers: Peers;
+  readonly gossip: GossipHost;
   readonly recoveryStatus: RecoveryStatus;
   readonly heard: HeardStarts;
   /** Begins when a server gives it a runner for commands. */
@@ -59,23 +65,18 @@ interface Opened {
   readonly start: StartName;
   readonly listener: NodeListener;
   readonly random: Random;
+  readonly disk: Disk;
 }
 
 /** Begins to look for the node's peers. */
-export function joinRing({ node, parts, files, start, listener, random }: Opened, membership: Membership): Member {
-  const { engine, recordStore, stamps } = parts;
+export function joinRing(opened: Opened, membership: Membership): Member {
+  const { node, parts, files, start, listener, random, disk } = opened;
+  const { recordStore, stamps } = parts;
   const { clock, probe } = parts.ports;
   const ring = ringView(parts, files);
   const detector = new SilenceDetector();
-  const recoveryStatus = new RecoveryStatus({
-    probe,
-    hasMet: () => files.starts.hasMet,
-    others: () => ring.topology.members.map(({ actor }) => actor).filter((other) => other !== ring.actor),
-    isDown: (other) => detector.isDown(other, clock.monotonicMs()),
-  });
+  const recoveryStatus = recoveryStatusOf(opened, ring, detector);
   const { boot, life } = start;
-  if (boot > 1 && (files.isMarked || engine.recovery.gaps.length > 0)) recoveryStatus.suspect('marked');
-  else files.marker.remove();
   const { clusterId } = ring.topology;
   const name = ring.self?.id ?? '';
   const transport = membership.transport({
@@ -94,7 +95,7 @@ export function joinRing({ node, parts, files, start, listener, random }: Opened
   const forgotDots = forgetting(stamps, recordStore);
   const forgetCopies = (): boolean => leaders.recovery.forgetCopies();
   const startCheck = new StartCheck({ ...shared, ...files, requests, start, forgotDots, forgetCopies });
-  const { withoutMajority = 'serve', leaderPlacement = 'follow-clients' } = membership;
+  const { withoutMajority = 'serve', leaderPlacement = 'follow-clients', release } = membership;
   const agreed = (batch: number): void => listener.durable(batch);
   const abandoned = (above: number): void => listener.abandoned?.(above);
   const leaders = new LeaderRing(
@@ -102,7 +103,9 @@ export function joinRing({ node, parts, files, start, listener, random }: Opened
     parts,
   );
   const cursors = new Cursors(clusterId);
-  const listening = { ...shared, stamps, node, cursors, authority, startCheck, leaders };
+  const facts = new OwnFacts({ clock, disk, ring, leaders, formatNumber: FORMAT_NUMBER, release });
+  const gossip = new GossipHost({ ...shared, stamps, boot, random: random.fork('gossip'), facts: () => facts.read() });
+  const listening = { ...shared, gossip, stamps, node, cursors, authority, startCheck, leaders };
   peers.begin();
   startCheck.begin();
   const leave = async (): Promise<void> => {
@@ -110,7 +113,21 @@ export function joinRing({ node, parts, files, start, listener, random }: Opened
     for (const sender of [leaders, startCheck, peers]) sender.close();
     await transport.close();
   };
-  return { scans: new RingScan(listening), node, ring, peers, recoveryStatus, leaders, heard: files.heard, leave };
+  const scans = new RingScan(listening);
+  return { scans, node, ring, peers, gossip, recoveryStatus, leaders, heard: files.heard, leave };
+}
+
+function recoveryStatusOf({ parts, files, start }: Opened, ring: RingView, detector: SilenceDetector): RecoveryStatus {
+  const { clock, probe } = parts.ports;
+  const status = new RecoveryStatus({
+    probe,
+    hasMet: () => files.starts.hasMet,
+    others: () => ring.topology.members.map(({ actor }) => actor).filter((other) => other !== ring.actor),
+    isDown: (other) => detector.isDown(other, clock.monotonicMs()),
+  });
+  if (start.boot > 1 && (files.isMarked || parts.engine.recovery.gaps.length > 0)) status.suspect('marked');
+  else files.marker.remove();
+  return status;
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Who answers what a peer says. */
 import type { StampSource } from './time/stamp-source.ts';
 import type { PlacementAuthority } from './membership/authority.ts';
+import type { GossipHost } from './membership/gossip-host.ts';
 import { fetchRecord } from './peers/fetch-record.ts';
 import type { PeerListener, Peers } from './peers/peers.ts';
 import { listKeys, type ScanParts } from './scan/key-lister.ts';
@@ -12,6 +13,7 @@ export interface Listening extends ScanParts {
   readonly peers: Peers;
   readonly authority: PlacementAuthority;
   readonly startCheck: StartCheck;
+  readonly gossip: GossipHost;
 }
 
 /** `parts` is asked with each message: the peers, which hear it, are there before most of them. */
@@ -28,6 +30,7 @@ export function peerListener(parts: () => Listening): PeerListener {
       const { clock, leaders, peers, ring, stamps } = parts();
       if (message.kind === 'lead') return leaders.received(from, message.body);
       if (message.kind === 'run') return leaders.onMessage(from, message.body);
+      if (message.kind === 'gossip') return parts().gossip.received(from, message.body);
       spreadTopology(clock, ring, peers, stamps, from, message);
       return true;
     },
@@ -35,6 +38,7 @@ export function peerListener(parts: () => Listening): PeerListener {
       parts().startCheck.reached(peer);
       parts().leaders.reached(peer);
     },
+    round: () => parts().gossip.round(),
     lost: (peer) => parts().leaders.lost(peer),
     left: (peer) => parts().leaders.left(peer),
   };

@@ -98,7 +98,7 @@ export class TorcServer {
 
   /** Recovers the directory and serves. Everything taken is let go of again when it rejects. */
   static async start(options: ServeOptions): Promise<TorcServer> {
-    const { logger, peering, withoutMajority } = options;
+    const { logger, peering, version: release, withoutMajority } = options;
     // Clients that add up the keys of all masters need each master to be the leader.
     const leaderPlacement = options.keyScope === 'node' ? 'spread' : options.leaderPlacement;
     const own = peering && ownPlace(peering);
@@ -119,7 +119,12 @@ export class TorcServer {
       runtime.starting(options.version);
       const { ports } = runtime;
       const membership = peering &&
-        peerPort && { ...(await membershipOf(peering, peerPort, ports, log)), withoutMajority, leaderPlacement };
+        peerPort && {
+          ...(await membershipOf(peering, peerPort, ports, log)),
+          withoutMajority,
+          leaderPlacement,
+          release,
+        };
       if (membership === undefined) requireLone(ports.disk);
       // Before there is a node: with room for no client there is to be none.
       const serving = respOptions({ ...options, host, port }, runtime, certificates);

@@ -65,6 +65,8 @@ export const PLANTED_BUGS = [
   'leader-horizon-without-hints',
   'leader-old-copies-alike',
   'leader-old-copies-not-gathered',
+  'detector-on-wall-clock',
+  'accusation-undeniable',
 ] as const;
 
 export type PlantedBug = (typeof PLANTED_BUGS)[number];

@@ -89,8 +89,11 @@ export type CloseReason = 'refused' | 'wrong-peer' | 'leaders-differ' | 'timed-o
 /** Of a node whose partitions have leaders. It understands no request of one without, nor that one its frames. */
 export const LEADERS = 'leaders';
 
+/** Of a node that understands the message `gossip`. */
+export const GOSSIP = 'gossip';
+
 /** The features that a node announces. */
-export const FEATURES: readonly string[] = [LEADERS];
+export const FEATURES: readonly string[] = [LEADERS, GOSSIP];
 
 export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {
   return a.features.includes(LEADERS) !== b.features.includes(LEADERS);

@@ -4,6 +4,7 @@ import type { Status } from '@torc/server/status';
 import { askStatus, type AskedStatus } from '../ask-node.ts';
 import { certificateProblems } from './certificate-text.ts';
 import { clockProblem, setBackProblem } from './clock-text.ts';
+import { silenceProblem } from './gossip-text.ts';
 
 export type Ring = NonNullable<Status['ring']>;
 
@@ -84,7 +85,7 @@ export function problemsOf({ ring, answers }: ClusterView): string[] {
     problems.push(...leaderProblems(node, answer.ring?.leaders, ring), ...certificateProblems(node, answer));
     problems.push(...setBackProblem(node, answer), ...clockProblem(node, answer, ring.node, answers.get(ring.node)));
   }
-  return problems;
+  return [...problems, ...ring.members.flatMap(silenceProblem)];
 }
 
 function leaderProblems(node: string, leaders: Ring['leaders'], { members }: Ring): string[] {

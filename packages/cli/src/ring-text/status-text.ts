@@ -5,12 +5,13 @@ import { countText, figure, renderTable, sizeCell, sizeText } from '../table.ts'
 import { paint } from '../terminal.ts';
 import { certificateCell, certificateProblems } from './certificate-text.ts';
 import { setBackProblem } from './clock-text.ts';
+import { durationText } from './duration-text.ts';
 import { problemsOf, type ClusterView } from './cluster-view.ts';
 
 export function statusText(view: ClusterView): string {
   const { ring, places, answers } = view;
   const hasTls = [...answers.values()].some((answer) => 'tls' in answer);
-  const rows = ring.members.map(({ node, host, rack, dc, isUp, seats, firstSeats, fillingSeats }) => {
+  const rows = ring.members.map(({ node, host, rack, dc, gossip, isUp, seats, firstSeats, fillingSeats }) => {
     const place = places[node];
     const answer = answers.get(node);
     const own = answer instanceof AskError ? undefined : answer;
@@ -30,7 +31,8 @@ export function statusText(view: ClusterView): string {
       'SYNC P99': own && figure(`${own.engine.syncP99Ms.toFixed(2)} ms`),
       EXCHANGES: own && (exchanges.join(', ') || 'none yet'),
       ...(hasTls && { CERTIFICATE: own && certificateCell(own) }),
-      UP: own && uptimeText(own.uptimeSeconds),
+      UP: own && durationText(own.uptimeSeconds),
+      GOSSIP: gossip?.gossips === true ? gossip.health : undefined,
     };
   });
   const problems = problemsOf(view);
@@ -42,7 +44,7 @@ export function statusText(view: ClusterView): string {
 export function aloneText(status: Status): string {
   const { version, engine, uptimeSeconds, connections, diskBytes = engine.tableBytes } = status;
   const facts = [
-    `a node that is alone, Torc ${version}, up ${uptimeText(uptimeSeconds)}`,
+    `a node that is alone, Torc ${version}, up ${durationText(uptimeSeconds)}`,
     `${countText(engine.keys, 'key')}, ${sizeText(diskBytes)} on the disk, ${countText(engine.tables, 'table')}, ${countText(connections, 'connection')}`,
     ...(status.tls === undefined ? [] : [`certificate: ${certificateCell(status)}`]),
   ];
@@ -67,10 +69,4 @@ function stateOf(answer: Status | undefined): string {
 function verdict(problems: readonly string[]): string {
   if (problems.length === 0) return `${paint('green', 'all is well')}\n`;
   return problems.map((problem) => `${paint('yellow', 'not well:')} ${problem}\n`).join('');
-}
-
-function uptimeText(seconds: number): string {
-  if (seconds < 120) return `${seconds} s`;
-  if (seconds < 7200) return `${Math.floor(seconds / 60)} min`;
-  return seconds < 172_800 ? `${Math.floor(seconds / 3600)} h` : `${Math.floor(seconds / 86_400)} d`;
 }

@@ -1,21 +1,26 @@
 /**
- * The failure detector: a peer is down when it refused a connection or was silent for a second. Down never means
- * removed, only that no request waits for it.
+ * Whether this node reaches a peer, by its own evidence alone: not if the peer refused a connection, or has been silent
+ * for a second although it was asked. Requests are routed by this. The verdict of the ring is that of gossip.
  */
 
-/** Monotonic ms. Four beats are missed by then. */
+/** Monotonic ms. */
 export const SILENT_MS = 1000;
+
+/** A peer that had no reason to speak has so long for its answer. */
+export const ANSWER_MS = 750;
 
 /** So long after it said that it runs a node is taken to run still. */
 export const SURE_MS = 500;
 
-interface LastContact {
-  atMs: number;
+interface Contact {
+  heardMs: number;
+  /** When it was first asked since then; infinite: it owes no answer. */
+  askedMs: number;
   isRefused: boolean;
 }
 
 export class SilenceDetector {
-  readonly #heard = new Map<number, LastContact>();
+  readonly #contacts = new Map<number, Contact>();
   /** When this node last said that it runs. */
   #ranMs = Number.POSITIVE_INFINITY;
 
@@ -25,30 +30,48 @@ export class SilenceDetector {
    */
   runs(nowMs: number): void {
     const sleptMs = nowMs - this.#ranMs - SURE_MS;
-    if (sleptMs > 0) for (const heard of this.#heard.values()) heard.atMs = Math.min(heard.atMs + sleptMs, nowMs);
     this.#ranMs = nowMs;
+    if (sleptMs <= 0) return;
+    for (const contact of this.#contacts.values()) {
+      contact.heardMs = Math.min(contact.heardMs + sleptMs, nowMs);
+      if (Number.isFinite(contact.askedMs)) contact.askedMs = Math.min(contact.askedMs + sleptMs, nowMs);
+    }
   }
 
   heard(actor: number, nowMs: number): void {
-    this.#heard.set(actor, { atMs: nowMs, isRefused: false });
+    const contact = this.#at(actor, nowMs);
+    contact.heardMs = nowMs;
+    contact.askedMs = Number.POSITIVE_INFINITY;
+    contact.isRefused = false;
+  }
+
+  /** It was sent something that it answers at once, or there is no connection to send that on. */
+  asked(actor: number, nowMs: number): void {
+    const contact = this.#at(actor, nowMs);
+    contact.askedMs = Math.min(contact.askedMs, nowMs);
   }
 
   refused(actor: number, nowMs: number): void {
     this.#at(actor, nowMs).isRefused = true;
   }
 
-  /** A node that is asked about for the first time gets the benefit of the doubt for as long as any other. */
-  isDown(actor: number, nowMs: number): boolean {
-    const { atMs, isRefused } = this.#at(actor, nowMs);
-    return isRefused || Math.min(nowMs, this.#ranMs + SURE_MS) - atMs >= SILENT_MS;
+  owesAnswer(actor: number): boolean {
+    return Number.isFinite(this.#contacts.get(actor)?.askedMs);
   }
 
-  #at(actor: number, nowMs: number): LastContact {
-    let heard = this.#heard.get(actor);
-    if (heard === undefined) {
-      heard = { atMs: nowMs, isRefused: false };
-      this.#heard.set(actor, heard);
+  /** A node that is asked about for the first time gets the benefit of the doubt for as long as any other. */
+  isDown(actor: number, nowMs: number): boolean {
+    const { heardMs, askedMs, isRefused } = this.#at(actor, nowMs);
+    const awakeMs = Math.min(nowMs, this.#ranMs + SURE_MS);
+    return isRefused || (awakeMs - heardMs >= SILENT_MS && awakeMs - askedMs >= ANSWER_MS);
+  }
+
+  #at(actor: number, nowMs: number): Contact {
+    let contact = this.#contacts.get(actor);
+    if (contact === undefined) {
+      contact = { heardMs: nowMs, askedMs: nowMs, isRefused: false };
+      this.#contacts.set(actor, contact);
     }
-    return heard;
+    return contact;
   }
 }

@@ -1,7 +1,7 @@
-/** The stand-in for a failure detector: silence for a second, or a refused connection. */
+/** Whether a node reaches a peer: not after a second of silence, or a refused connection. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SILENT_MS, SilenceDetector, SURE_MS } from '../../src/failure/detector.ts';
+import { ANSWER_MS, SILENT_MS, SilenceDetector, SURE_MS } from '../../src/failure/detector.ts';
 
 test('a node that was never heard of is up until it has been silent for a second', () => {
   const detector = new SilenceDetector();
@@ -16,6 +16,7 @@ test('whatever comes from a node makes it up again, for a second', () => {
   assert.equal(detector.isDown(2, 0), false);
   assert.equal(detector.isDown(2, 2000), true);
   detector.heard(2, 2500);
+  detector.asked(2, 2600);
   assert.equal(detector.isDown(2, 2500 + SILENT_MS - 1), false);
   assert.equal(detector.isDown(2, 2500 + SILENT_MS), true);
 });
@@ -33,7 +34,9 @@ test('time in which this node itself did not run is no silence of others', () =>
   const detector = new SilenceDetector();
   detector.runs(1000);
   detector.heard(2, 1000);
+  detector.asked(2, 1000);
   detector.heard(3, 300);
+  detector.asked(3, 300);
   // It wakes up after ten seconds, and is asked before it has said that it runs.
   assert.equal(detector.isDown(2, 11_000), false);
   assert.equal(detector.isDown(3, 11_000), true, 'silent for too long before');
@@ -41,4 +44,14 @@ test('time in which this node itself did not run is no silence of others', () =>
   assert.equal(detector.isDown(2, 11_000), false);
   assert.equal(detector.isDown(2, 11_000 + SILENT_MS - SURE_MS - 1), false);
   assert.equal(detector.isDown(2, 11_000 + SILENT_MS - SURE_MS), true, 'and has not been heard of since');
+});
+
+test('a peer that was asked nothing may be silent for ever, and then has time to answer', () => {
+  const detector = new SilenceDetector();
+  detector.heard(2, 0);
+  assert.equal(detector.isDown(2, 60_000), false);
+  detector.asked(2, 60_000);
+  detector.asked(2, 60_500);
+  assert.equal(detector.isDown(2, 60_000 + ANSWER_MS - 1), false);
+  assert.equal(detector.isDown(2, 60_000 + ANSWER_MS), true);
 });

@@ -5,6 +5,7 @@ import type { Clock } from '@torc/base/ports/clock';
 import { levelText, LevelError, parseLevel, type Level } from '@torc/base/level';
 import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
+import type { GossipFigures } from '../membership/gossip-host.ts';
 import type { Rejected } from '../outcome.ts';
 import type { LinkFigures } from '../peers/peer-link.ts';
 import { canServe, hasMet, isBalanced } from './readiness.ts';
@@ -48,6 +49,7 @@ export interface RingFigures {
   readonly exchanges: ReadonlyMap<string, number>;
   readonly requests: RequestCounts;
   readonly links: readonly LinkFigures[];
+  readonly gossip: GossipFigures;
   readonly leaders: LeaderStatus;
 }
 
@@ -158,6 +160,7 @@ export class RingApi {
       exchanges: leaders.joins,
       requests: leaders.counts,
       links: peers.links(),
+      gossip: this.#member.gossip.figures(),
       leaders: leaderStatus(this.#member, leaders),
     };
   }

@@ -6,6 +6,7 @@
 import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { LeaderRing } from '../leader/leader-ring.ts';
 import type { Member } from '../member.ts';
+import type { GossipStatus } from '../membership/gossip-host.ts';
 
 export interface MemberStatus {
   readonly node: string;
@@ -15,7 +16,10 @@ export interface MemberStatus {
   readonly dc: string;
   readonly weight: number;
   readonly state: TopologyMember['state'];
+  /** Whether the node that answers reaches it. */
   readonly isUp: boolean;
+  /** Absent in the answers of releases without gossip. */
+  readonly gossip?: GossipStatus;
   /**
    * Replicas it holds, over all classes; of how many partitions it is the first replica; how many of its replicas are
    * rebuilding.
@@ -112,7 +116,7 @@ export function leaderStatus(
 }
 
 /** How each member is. Goes through the placements once, however many members there are: it is asked for at every scrape. */
-export function memberStatuses({ ring, peers }: Pick<Member, 'ring' | 'peers'>): MemberStatus[] {
+export function memberStatuses({ gossip, ring, peers }: Pick<Member, 'gossip' | 'ring' | 'peers'>): MemberStatus[] {
   const { members, classes } = ring.topology;
   const held = new Map(members.map(({ actor }) => [actor, { seats: 0, firstSeats: 0, fillingSeats: 0 }]));
   for (const { placements } of classes) {
@@ -135,6 +139,7 @@ export function memberStatuses({ ring, peers }: Pick<Member, 'ring' | 'peers'>):
     weight,
     state,
     isUp: actor === ring.actor || !peers.isDown(actor),
+    gossip: gossip.statusOf(actor),
     ...(held.get(actor) ?? { seats: 0, firstSeats: 0, fillingSeats: 0 }),
   }));
 }

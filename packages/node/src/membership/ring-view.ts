@@ -111,7 +111,7 @@ export class RingView {
   /**
    * Takes a newer document of the same cluster: first to the disk, then into use, since a node that went back to an older
    * placement would accept what it has refused. Settles with whether this one, or a newer one, is in use. A disk that does
-   * not take it changes nothing: the next beat brings it again.
+   * not take it changes nothing: gossip brings it again.
    */
   adopt(topology: Topology): Promise<boolean> {
     if (topology.clusterId !== this.#topology.clusterId) return Promise.resolve(false);

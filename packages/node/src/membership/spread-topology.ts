@@ -1,4 +1,4 @@
-/** Spreads a newer topology: a heartbeat names the epoch, and a node that is behind asks for the document. */
+/** Spreads a newer topology: beats and gossip name the epoch, and a node that is behind asks for the document. */
 import type { Clock } from '@torc/base/ports/clock';
 import { runAside } from '@torc/storage/run-aside';
 import type { PeerMessage } from '@torc/wire/peer/messages';

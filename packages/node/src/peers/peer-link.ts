@@ -9,13 +9,17 @@ export interface Link {
   readonly address: string;
   connection: Connection | undefined;
   isOpen: boolean;
+  /** False: the peer ran a release without gossip when it was last reached. */
+  gossips: boolean;
+  /** Something was sent in this round, or gossip doubts the peer: it is asked for a sign of life. */
+  isWanted: boolean;
   backoffMs: number;
   retry: Timer | undefined;
   readonly waiting: Map<number, Waiting>;
 }
 
 export function closedLink(actor: number, address: string, backoffMs: number): Link {
-  const state = { connection: undefined, isOpen: false, retry: undefined };
+  const state = { connection: undefined, isOpen: false, gossips: true, isWanted: false, retry: undefined };
   return { actor, address, backoffMs, waiting: new Map(), ...state };
 }
 

@@ -1,14 +1,17 @@
 /**
- * The other nodes: a connection to each, requests and their replies, beats, and who is held to be down.
+ * The other nodes: a connection to each, requests and their replies, and which of them are reached.
  *
  * Requests go out on the connection that this node opened; replies come back on it. What a peer asks comes in on the
  * connection that the peer opened. Nothing is retried here: a request whose connection is lost may have been carried out.
+ *
+ * A beat asks a peer for a sign of life. It goes only to peers that are in use, that owe an answer, or that lack gossip.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Random } from '@torc/base/ports/random';
-import type { Connection, ConnectionHandler, Transport } from '@torc/base/ports/transport';
+import { type Connection, type ConnectionHandler, GOSSIP, type Transport } from '@torc/base/ports/transport';
 import { CodecError } from '@torc/base/errors';
 import type { SilenceDetector } from '@torc/cluster/failure/detector';
+import { ROUND_MS } from '@torc/cluster/gossip/gossip';
 import { runAside } from '@torc/storage/run-aside';
 import { encodeMessageInto, LEAD_BODY_AT, messageBytes } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
@@ -27,9 +30,6 @@ import {
 } from './peer-request.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import { Speaking } from './speaking.ts';
-
-/** Four of them make the silence after which a node is held down. */
-const BEAT_MS = 250;
 
 const FIRST_BACKOFF_MS = 50;
 const MOST_BACKOFF_MS = 2000;
@@ -70,6 +70,8 @@ export interface PeerListener {
   lost(actor: number): void;
   /** The connection is gone on which the peer sent what is answered with `sendBack`. */
   left(actor: number): void;
+  /** A round of gossip is due. */
+  round(): void;
 }
 
 export class Peers {
@@ -81,7 +83,7 @@ export class Peers {
   readonly unlike: Set<number> = new Set();
   /** By actor, how many of its requests are under way here. */
   readonly #served = new Map<number, number>();
-  #beat: Timer | undefined;
+  #round: Timer | undefined;
   #lastId = 0;
   #isClosed = false;
 
@@ -96,9 +98,10 @@ export class Peers {
   begin(): void {
     this.#ports.transport.listen((connection) => this.#incoming(connection));
     this.#meetMembers();
-    this.#beatSoon();
+    this.#roundSoon();
   }
 
+  /** Whether this node itself fails to reach the peer, whatever gossip says. */
   isDown(actor: number): boolean {
     return this.#parts.detector.isDown(actor, this.#ports.clock.monotonicMs());
   }
@@ -129,6 +132,7 @@ export class Peers {
     const request = { ...ask, id, remainingMs, stamp: this.#parts.stamps.last } as PeerRequest;
     const waiting = new Waiting(link.waiting, id, this.#parts.deadlines, onReply);
     link.waiting.set(id, waiting);
+    link.isWanted = true;
     this.#parts.deadlines.set(waiting, deadlineMs);
     if (!this.#send(link.connection, request)) waiting.resolve('unreachable');
   }
@@ -136,7 +140,27 @@ export class Peers {
   /** Tells a peer something that has no reply; it may not arrive. False: it will not. */
   send(actor: number, message: PeerMessage): boolean {
     const link = this.#links.get(actor);
-    return this.#sendNow(link?.isOpen === true ? link.connection : undefined, message);
+    if (link?.isOpen !== true) return false;
+    link.isWanted = true;
+    return this.#sendNow(link.connection, message);
+  }
+
+  gossips(actor: number): boolean {
+    return this.#links.get(actor)?.gossips === true;
+  }
+
+  /** Sends gossip, but not to a release that would close the connection for it. */
+  gossip(actor: number, body: Uint8Array, wantsAnswer: boolean): void {
+    const link = this.#links.get(actor);
+    if (link?.connection === undefined || !link.isOpen || !link.gossips) return;
+    this.#send(link.connection, { kind: 'gossip', stamp: this.#parts.stamps.last, body });
+    if (wantsAnswer) this.#asked(link);
+  }
+
+  /** Finds out within a second whether the peer is reached. */
+  check(actor: number): void {
+    const link = this.#links.get(actor);
+    if (link !== undefined) link.isWanted = true;
   }
 
   /** As `tell`, on the connection that the peer opened and spoke on last: in order with what came there. */
@@ -150,7 +174,7 @@ export class Peers {
 
   close(): void {
     this.#isClosed = true;
-    this.#beat?.cancel();
+    this.#round?.cancel();
     // What was asked may have been carried out: who waits must not say that nothing was sent.
     for (const link of this.#links.values()) this.#drop(link, 'lost');
     this.#links.clear();
@@ -204,6 +228,7 @@ export class Peers {
     const connection = transport.connect(link.address, 'urgent', {
       opened: () => {
         link.isOpen = true;
+        link.gossips = connection.peer?.features.includes(GOSSIP) === true;
         this.unlike.delete(link.actor);
         this.#heard(link.actor);
         this.#sendBeat(link);
@@ -324,17 +349,31 @@ export class Peers {
     this.#parts.detector.heard(actor, this.#ports.clock.monotonicMs());
   }
 
-  #beatSoon(): void {
-    this.#parts.detector.runs(this.#ports.clock.monotonicMs());
-    this.#beat = this.#ports.clock.setTimer(BEAT_MS, () => {
-      for (const link of this.#links.values()) this.#sendBeat(link);
-      this.#beatSoon();
+  #asked({ actor }: Link): void {
+    this.#parts.detector.asked(actor, this.#ports.clock.monotonicMs());
+  }
+
+  #roundSoon(): void {
+    const { clock } = this.#ports;
+    const { detector } = this.#parts;
+    detector.runs(clock.monotonicMs());
+    this.#round = clock.setTimer(ROUND_MS, () => {
+      this.#roundSoon();
+      for (const link of this.#links.values()) {
+        if (!link.isOpen || !link.gossips || detector.owesAnswer(link.actor)) this.#sendBeat(link);
+      }
+      this.#parts.round();
+      // A ping of gossip does for a beat.
+      for (const link of this.#links.values()) {
+        if (link.isWanted && !detector.owesAnswer(link.actor)) this.#sendBeat(link);
+        link.isWanted = false;
+      }
     });
   }
 
   #sendBeat(link: Link): void {
-    if (link.connection === undefined || !link.isOpen) return;
-    this.#send(link.connection, this.#ownBeat());
+    this.#asked(link);
+    if (link.connection !== undefined && link.isOpen) this.#send(link.connection, this.#ownBeat());
   }
 
   #ownBeat(): PeerMessage {

@@ -125,10 +125,25 @@ export const EVENTS = {
   },
   'peer-lost': {
     level: 'warn',
-    text: 'a member counts as down: it was silent for a second, or refuses connections',
+    text: 'this node does not reach a member: it was silent for a second, or refuses connections',
     fields: { peer: 'its name' },
   },
-  'peer-back': { level: 'info', text: 'a member is up again', fields: { peer: 'its name', downMs: '' } },
+  'peer-back': { level: 'info', text: 'this node reaches a member again', fields: { peer: 'its name', downMs: '' } },
+  'member-down': {
+    level: 'warn',
+    text: 'gossip marks a member down: its heartbeat counter stood still, and it did not deny that',
+    fields: { peer: 'its name', accusers: 'the members that saw it', silentMs: 'since its last heartbeat came here' },
+  },
+  'member-alive': {
+    level: 'info',
+    text: 'a member that gossip had marked down is alive: it has started again, or denied it',
+    fields: { peer: 'its name', downMs: '' },
+  },
+  'accusation-denied': {
+    level: 'info',
+    text: 'this node was suspected or marked down, and denied it: it had stalled, or was cut off',
+    fields: { denials: 'since the start' },
+  },
   'clock-differs': {
     level: 'warn',
     text: 'the clock of a member is a second or more away from that of this node: keys expire at another time there',

@@ -7,6 +7,7 @@ import { CLOCKS_DIFFER_MS } from '@torc/base/clock-reading';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { RingApi, RingFigures } from '@torc/node/api/ring-api';
 import type { NodeFigures } from '@torc/node/node';
+import { GossipWatch } from './gossip-watch.ts';
 import type { NodeLog } from './node-log.ts';
 import { Spell } from './spell.ts';
 
@@ -49,6 +50,7 @@ export class NodeWatch {
   #leaderlessFromMs: number | undefined;
   /** Members that were reached, and whether they are down. */
   readonly #met = new Map<number, Spell>();
+  readonly #gossip: GossipWatch;
   readonly #full = new Spell(ROOM_MS);
   readonly #slowed = new Spell(FREE_MS);
   readonly #sloppy = new Spell(SLOPPY_MS);
@@ -70,6 +72,7 @@ export class NodeWatch {
     this.#clocksAhead = clocksAhead;
     this.#clock = clock;
     this.#log = log;
+    this.#gossip = new GossipWatch(log);
     this.#node = node;
     this.#ring = ring;
     this.#beganMs = clock.monotonicMs();
@@ -119,10 +122,11 @@ export class NodeWatch {
   }
 
   #lookAtRing(ring: WatchedRing): void {
-    const { leaders, members, links, recoveryStatus } = ring.figures();
+    const { gossip, leaders, members, links, recoveryStatus } = ring.figures();
     const open = new Set(links.filter(({ isOpen }) => isOpen).map(({ actor }) => actor));
     for (const actor of open) if (!this.#met.has(actor)) this.#met.set(actor, new Spell());
     for (const { actor, node, isUp } of members) if (actor !== ring.actor) this.#lookAtPeer(actor, node, isUp);
+    this.#gossip.look({ gossip, members }, this.#clock.monotonicMs());
     if (this.#recoveryStatus !== undefined && recoveryStatus !== this.#recoveryStatus) {
       this.#log.emit('standing-changed', { from: this.#recoveryStatus, to: recoveryStatus });
     }

@@ -8,6 +8,7 @@ type Ring = NonNullable<Observation['ring']>;
 
 const KINDS: readonly RequestKind[] = ['read', 'write'];
 const RECOVERY_STATES: readonly Ring['recoveryStatus'][] = ['new', 'sound', 'suspect'];
+const HEALTHS: readonly string[] = ['alive', 'suspect', 'down'];
 const EXCHANGE_ENDS: readonly string[] = ['equal', 'complete', 'aborted'];
 
 /** Outcomes that are shown as 0 before their first request. */
@@ -19,9 +20,27 @@ const ENDS: Readonly<Record<RequestKind, readonly EndedHow[]>> = {
 
 export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
   torc_ring_member_up: {
-    help: 'Whether this node holds a member to be up, itself included. Nodes may differ for a second, and when the network is cut.',
+    help: 'Whether this node reaches a member, itself included. Nodes may differ for a second, and when the network is cut.',
     labels: ['member'],
     read: ({ members }) => members.map(({ node, isUp }) => [{ member: node }, Number(isUp)]),
+  },
+  torc_gossip_members: {
+    help: 'Members by their health in gossip, this node included. All nodes agree within a second or so, unless the network is cut.',
+    labels: ['health'],
+    read: ({ members }) =>
+      HEALTHS.map((health) => [{ health }, members.filter(({ gossip }) => gossip?.health === health).length]),
+  },
+  torc_gossip_sent_bytes_total: {
+    help: 'Bytes of gossip that this node sent. The rate does not grow with the ring: about 5 kB a second, and more while news spreads.',
+    read: ({ gossip }) => gossip.sentBytes,
+  },
+  torc_gossip_denials_total: {
+    help: 'How often this node denied that it is suspect or down. It grows when the node stalls or is cut off.',
+    read: ({ gossip }) => gossip.denials,
+  },
+  torc_gossip_stretch_ratio: {
+    help: 'By how much this node stretches the timeouts of its failure detector, because its own event loop ran late: 1 to 8.',
+    read: ({ gossip }) => gossip.stretch,
   },
   torc_ring_standing: {
     help: '1 for the recovery status of this node. new: it has not met the others, suspect: it may lack acknowledged writes. Only a sound one votes.',

@@ -13,7 +13,7 @@ not change between versions, \`msg\`, and the fields below, with their units las
 not known is left out. Keys and values of clients are never in a line.
 
 \`\`\`
-{"level":"warn","time":"2026-01-01T12:30:00.123Z","node":"n1","event":"peer-lost","peer":"n2","msg":"a member counts as down: …"}
+{"level":"warn","time":"2026-01-01T12:30:00.123Z","node":"n1","event":"peer-lost","peer":"n2","msg":"this node does not reach a member: …"}
 \`\`\`
 
 This page is made from the table that the code logs by (\`packages/server/src/log/events.ts\`), and a test holds it to that. For cures, see

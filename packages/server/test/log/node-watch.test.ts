@@ -185,6 +185,7 @@ class FakeRing implements WatchedRing {
         { ...member, node: 'n2', actor: 2, isUp: this.isUp },
       ],
       links: [{ actor: 2, isOpen: this.isOpen, queuedBytes: 0, waiting: 0 }],
+      gossip: { denials: 0 },
       recoveryStatus: this.recoveryStatus,
       leaders: this.leaders,
     } as unknown as RingFigures;

@@ -1,5 +1,6 @@
 /** The bytes between nodes in words, read with the nodes' own decoders. */
 import { decodeRecord } from '@torc/base/record/codec';
+import { decodeGossip } from '@torc/cluster/gossip/codec';
 import { decodeLeader } from '@torc/cluster/leader/codec';
 import { unpack } from '@torc/cluster/leader/entries';
 import type { Ballot, Frame, HintMessage, Inventory, Message } from '@torc/cluster/leader/messages';
@@ -14,7 +15,7 @@ import { ReplyReader, textOf } from '../support/reply-reader.ts';
 
 const MOST_LISTED = 3;
 
-/** No line for heartbeats, greetings and topologies. */
+/** No line for beats, gossip, greetings and topologies. */
 export function messageLines(bytes: Uint8Array): readonly string[] {
   const message = decodeMessage(bytes, 0, bytes.length);
   if (message.kind === 'lead') return leaderLines(decodeLeader(message.body));
@@ -24,6 +25,20 @@ export function messageLines(bytes: Uint8Array): readonly string[] {
   return run.results.map(
     ({ what, reply }) => `result: ${what === 'answered' && reply.length > 0 ? replyText(reply) : what}`,
   );
+}
+
+/** The gossip that concerns one member, named `n` and its number. No line for any other message. */
+export function gossipLines(bytes: Uint8Array, actor: number): readonly string[] {
+  const message = decodeMessage(bytes, 0, bytes.length);
+  if (message.kind !== 'gossip') return [];
+  const { type, third, entries } = decodeGossip(message.body);
+  if (type === 'probe') return [`ping n${third} for me`];
+  if (type === 'ping' && third > 0) return [`ping, for n${third}`];
+  const entry = entries.find((one) => one.actor === actor);
+  if (entry === undefined) return [];
+  const accusers = entry.accusers.toSorted((a, b) => a - b).map((accuser) => `n${accuser}`);
+  if (accusers.length > 0) return [`n${actor} is ${entry.health}; accused by ${accusers.join(', ')}`];
+  return [`n${actor} is alive: incarnation ${entry.incarnation}, heartbeat ${entry.counter}`];
 }
 
 export function replyText(bytes: Uint8Array): string {

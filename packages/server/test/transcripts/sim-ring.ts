@@ -54,6 +54,8 @@ interface Process {
   server?: RespServer;
 }
 
+type LinesOf = (bytes: Uint8Array, from: string, to: string) => readonly string[];
+
 /** Sends an inline command on one connection, and lets time pass until its reply is there. */
 type Client = (command: string) => Promise<string>;
 
@@ -68,6 +70,7 @@ export class SimRing {
   readonly #lines: string[] = [];
   #beganMs: number | undefined;
   #isShown = false;
+  #linesOf: LinesOf = messageLines;
   #starts = 0;
 
   /** Resolves when the first election is long over. */
@@ -90,6 +93,17 @@ export class SimRing {
     this.#isShown = true;
     await action();
     this.#isShown = false;
+  }
+
+  /** From now on messages are put into words by this. */
+  describeBy(linesOf: LinesOf): void {
+    this.#linesOf = linesOf;
+  }
+
+  /** Its timers and its messages wait. */
+  stall(name: Name, ms: number): void {
+    this.#note(name, undefined, `stands still for ${ms / 1000} s`);
+    this.#processes.get(name)?.clock.block(ms);
   }
 
   pass(ms: number): Promise<void> {
@@ -140,7 +154,7 @@ export class SimRing {
       stopped: (error) => assert.fail(error),
     };
     const onSend = (to: string, bytes: Uint8Array): void => {
-      if (this.#isShown) for (const line of messageLines(bytes)) this.#note(name, to, line);
+      if (this.#isShown) for (const line of this.#linesOf(bytes, name, to)) this.#note(name, to, line);
     };
     const ports = enginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
     const composed = compose(ports, listener, OPTIONS, {

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { gossipLines } from './message-text.ts';
 import { SimRing } from './sim-ring.ts';
 
 const PAGE = new URL('../../../../docs/concepts/transcripts.md', import.meta.url);
@@ -81,6 +82,21 @@ transcript('A hint is handed over', async (ring) => {
   cut.heal();
   await ring.show('The network is whole again.', () => ring.pass(3000));
   assert.equal(await ring.connect('n1')('GET colour'), 'blue');
+});
+
+transcript('Gossip marks n2 down', async (ring) => {
+  const said = new Set<string>();
+  // Each node says the same four times a second: only the first time is shown.
+  const isNew = (line: string): boolean => !said.has(line) && said.add(line).size > 0;
+  ring.describeBy((bytes, from, to) =>
+    gossipLines(bytes, 2).filter((line) => isNew(`${from} ${to} ${line.replace(/heartbeat \d+/, '')}`)),
+  );
+  await ring.show('All is well.', () => ring.pass(250));
+  await ring.show('The heartbeat counter of n2 stops.', () => {
+    ring.stall('n2', 5000);
+    return ring.pass(4990);
+  });
+  await ring.show('n2 goes on, reads that it is accused, and denies it.', () => ring.pass(1000));
 });
 
 transcript('A replica returns soon', (ring) => absence(ring, 0, 'n3 starts again. It has missed one write.'));

@@ -8,6 +8,7 @@ import { OneKeyModel, type BrokenRules } from '../models/one-key.ts';
 import { SimRandom } from '../random.ts';
 import { ClusterRun } from '../cluster/cluster-run.ts';
 import { drawPlan } from '../cluster/plan-draw.ts';
+import { runGossip } from '../gossip/gossip-run.ts';
 import { runOnEngines } from '../leader/engine-leader-run.ts';
 import { LeaderRun } from '../leader/leader-run.ts';
 import { type LeaderRunOptions, ringOf } from '../leader/rings.ts';
@@ -132,6 +133,12 @@ const engineLeaderRun: Catcher = {
   },
 };
 
+const gossipRun: Catcher = {
+  name: 'gossip run: detection and recovery',
+  cost: 1,
+  run: (seed, planted) => Promise.resolve(runGossip(seed, planted)),
+};
+
 const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'ack-before-sync': nodeRun,
   'sync-result-ignored': nodeRun,
@@ -187,6 +194,8 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'leader-horizon-without-hints': leaderRun,
   'leader-old-copies-alike': oldRun,
   'leader-old-copies-not-gathered': oldRun,
+  'detector-on-wall-clock': gossipRun,
+  'accusation-undeniable': gossipRun,
 };
 
 export interface Catch {

@@ -13,6 +13,8 @@ export function unhealed(world: ClusterWorld, keys: readonly BucketKey[]): reado
     // An idle leader does not notice a silent follower, so the figures below may look sound before a link is back.
     const away = world.members.find(({ actor }) => !member.leaders.router.routes.isReachable(actor));
     if (away !== undefined) return [`${id} does not reach ${away.id}`];
+    const accused = world.members.find(({ actor }) => member.gossip.statusOf(actor).health !== 'alive');
+    if (accused !== undefined) return [`gossip at ${id} does not hold ${accused.id} alive`];
     const { leaderless, behind } = member.leaders.overview;
     if (leaderless > 0) return [`${id} has ${leaderless} partitions without a leader`];
     if (!isWhole(member)) return [`${id} is not rebuilt`];

@@ -84,4 +84,5 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   'listed-keys': [21, struct({ ...reply, next: u53, keys: list(key, 'pageEntries') })],
   fetch: [22, struct({ ...request, bucket: u16, key })],
   fetched: [23, struct({ ...reply, record: optional(blob('recordBytes')) })],
+  gossip: [32, envelope],
 };

@@ -115,7 +115,7 @@ export interface TopologyIs extends Sent {
   readonly document: Uint8Array;
 }
 
-/** The sender is alive. */
+/** The sender is alive, and asks for a sign of life. */
 export interface Beat extends Sent {
   readonly kind: 'beat';
   /** Of the topology it knows: u53. */
@@ -137,6 +137,12 @@ export interface Lead extends Sent {
 /** Clients' commands for the leader of their keys, or what became of such commands; in bytes of their own. */
 export interface Run extends Sent {
   readonly kind: 'run';
+  readonly body: Uint8Array;
+}
+
+/** Only to a peer with the feature `gossip`; in bytes of its own (`docs/protocols/gossip-messages.md`). */
+export interface GossipEnvelope extends Sent {
+  readonly kind: 'gossip';
   readonly body: Uint8Array;
 }
 
@@ -193,6 +199,7 @@ export type PeerMessage =
   | WantTopology
   | TopologyIs
   | Beat
+  | GossipEnvelope
   | ListKeys
   | ListedKeys
   | Greet

@@ -69,6 +69,7 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     replicas: fc.array(fields({ placementClass: code, partition: u16, placement: u32 }), { maxLength: 5 }),
   }),
   'replicas-changed': fields({ kind: only('replicas-changed'), ...reply, document: bytes }),
+  gossip: fields({ kind: only('gossip'), stamp: u53, body: bytes }),
   lead: fields({ kind: only('lead'), stamp: u53, body: bytes }),
   run: fields({ kind: only('run'), stamp: u53, body: bytes }),
 };

@@ -42,6 +42,7 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     replicas: [{ placementClass: 'main', partition: 201, placement: 3 }],
   },
   'replicas-changed': { kind: 'replicas-changed', ...reply, document: asciiBytes('document') },
+  gossip: { kind: 'gossip', stamp: STAMP, body: asciiBytes('body') },
   lead: { kind: 'lead', stamp: STAMP, body: asciiBytes('body') },
   run: { kind: 'run', stamp: STAMP, body: asciiBytes('body') },
 };

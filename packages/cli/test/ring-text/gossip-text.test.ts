@@ -1,0 +1,25 @@
+/** The problems that `torc status` takes from gossip. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { silenceProblem } from '../../src/ring-text/gossip-text.ts';
+
+type Member = Parameters<typeof silenceProblem>[0];
+
+function memberOf(gossip: object | undefined): Member {
+  return {
+    node: 'n2',
+    gossip: gossip && { gossips: true, accusers: ['n1', 'n3'], silentMs: 185_000, ...gossip },
+  } as unknown as Member;
+}
+
+test('a member that is marked down is named, with its accusers and since when it has been silent', () => {
+  assert.match(
+    silenceProblem(memberOf({ health: 'down' })).join(),
+    /^n2 has been silent for 3 min or more, and n1 and n3 marked it down/,
+  );
+});
+
+test('a suspect is no problem yet, and neither is the answer of a release without gossip', () => {
+  assert.deepEqual(silenceProblem(memberOf({ health: 'suspect' })), []);
+  assert.deepEqual(silenceProblem(memberOf(undefined)), []);
+});

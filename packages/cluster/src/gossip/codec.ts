@@ -1,0 +1,106 @@
+/** Gossip as bytes: `docs/protocols/gossip-messages.md`. */
+import { assert } from '@torc/base/assert';
+import { ByteReader } from '@torc/base/byte-reader';
+import { ByteWriter } from '@torc/base/byte-writer';
+import {
+  CONFIRMATIONS,
+  type Entry,
+  type Facts,
+  GOSSIP_TYPES,
+  type GossipMessage,
+  HEALTHS,
+  MOST_ENTRIES,
+} from './messages.ts';
+
+const RELEASE_BYTES = 32;
+const QUESTION_MARK = 0x3f;
+
+/** Messages are written here and then copied, so that each takes one allocation of its own size. */
+const ROOM = new Uint8Array(4096);
+
+export function encodeGossip({ type, third, entries }: GossipMessage): Uint8Array {
+  assert(entries.length > 0 && entries.length <= MOST_ENTRIES, 'a gossip message has 1 to 16 entries');
+  const writer = new ByteWriter(ROOM);
+  writer.u8(GOSSIP_TYPES.indexOf(type) + 1);
+  writer.varint(third);
+  writer.u8(entries.length);
+  for (const entry of entries) writeEntry(writer, entry);
+  return writer.bytes.slice(0, writer.end);
+}
+
+/** Throws a `CodecError`. */
+export function decodeGossip(bytes: Uint8Array): GossipMessage {
+  const reader: ByteReader = new ByteReader('a gossip message', bytes);
+  const type = reader.choice(GOSSIP_TYPES, 'type', 1);
+  const third = reader.varint();
+  const count = reader.u8();
+  reader.require(count > 0 && count <= MOST_ENTRIES, 'too few or too many entries');
+  const entries: Entry[] = [];
+  while (entries.length < count) entries.push(readEntry(reader));
+  reader.finish();
+  return { type, third, entries };
+}
+
+function writeEntry(writer: ByteWriter, { actor, incarnation, counter, health, accusers, facts }: Entry): void {
+  assert(accusers.length <= CONFIRMATIONS, 'an entry names two accusers at most');
+  writer.varint(actor);
+  writer.varint(incarnation);
+  writer.varint(counter);
+  writer.u8(HEALTHS.indexOf(health));
+  writer.u8(accusers.length);
+  for (const accuser of accusers) writer.varint(accuser);
+  const lengthAt = writer.grow(1);
+  writeFacts(writer, facts);
+  writer.bytes[lengthAt] = writer.end - lengthAt - 1;
+}
+
+function readEntry(reader: ByteReader): Entry {
+  const [actor, incarnation, counter] = [reader.varint(), reader.varint(), reader.varint()];
+  // A denial needs a higher number.
+  reader.require(incarnation < Number.MAX_SAFE_INTEGER, 'an incarnation that cannot be raised');
+  const health = reader.choice(HEALTHS, 'health');
+  const count = reader.u8();
+  reader.require(count <= CONFIRMATIONS, 'too many accusers');
+  const accusers: number[] = [];
+  while (accusers.length < count) accusers.push(reader.varint());
+  const end = reader.u8() + reader.at;
+  const facts = readFacts(reader);
+  reader.require(reader.at <= end, 'facts that are longer than their length');
+  // A later release may tell more.
+  if (reader.at < end) reader.raw(end - reader.at);
+  return { actor, incarnation, counter, health, accusers, facts };
+}
+
+function writeFacts(writer: ByteWriter, facts: Facts): void {
+  writer.varint(facts.epoch);
+  writer.varint(facts.formatNumber);
+  writer.varint(facts.commandsPerSecond);
+  writer.varint(facts.freeMiB);
+  writer.varint(facts.hints);
+  writer.varint(facts.oldestStamp);
+  writer.varint(facts.horizon);
+  const length = Math.min(facts.release.length, RELEASE_BYTES);
+  writer.u8(length);
+  for (let at = 0; at < length; at += 1) {
+    const code = facts.release.charCodeAt(at);
+    writer.u8(isPrintable(code) ? code : QUESTION_MARK);
+  }
+}
+
+function readFacts(reader: ByteReader): Facts {
+  const [epoch, formatNumber, commandsPerSecond] = [reader.varint(), reader.varint(), reader.varint()];
+  const [freeMiB, hints, oldestStamp, horizon] = [reader.varint(), reader.varint(), reader.varint(), reader.varint()];
+  const length = reader.u8();
+  reader.require(length <= RELEASE_BYTES, 'a release that is too long');
+  let release = '';
+  while (release.length < length) {
+    const code = reader.u8();
+    reader.require(isPrintable(code), 'a release that is not printable ASCII');
+    release += String.fromCharCode(code);
+  }
+  return { epoch, formatNumber, release, commandsPerSecond, freeMiB, hints, oldestStamp, horizon };
+}
+
+function isPrintable(code: number): boolean {
+  return code >= 0x20 && code <= 0x7e;
+}

@@ -1,0 +1,188 @@
+/**
+ * Gossip and failure detection at one node: `docs/concepts/gossip.md`. The host calls `round` every `ROUND_MS`, and
+ * `receive` with each message. Messages may be lost, late, doubled and out of order.
+ *
+ * 1. In each round a node raises its counter, and pings the three members that it watches and two random ones. So the
+ *    work of a node does not grow with the ring, and every member has watchers.
+ * 2. Only a watcher accuses and convicts. It pings the accused with the accusation, so a denial reaches it in one round
+ *    trip, and the time to deny need not grow with the ring.
+ * 3. Every message to a member that is not held alive tells it so, and members that are down are pinged like others.
+ */
+import type { Clock } from '@torc/base/ports/clock';
+import type { Probe } from '@torc/base/ports/probe';
+import type { Random } from '@torc/base/ports/random';
+import { LocalHealth } from '../failure/local-health.ts';
+import { Watch } from '../failure/watch.ts';
+import { asHearsay, isLater, unheardEntry } from './entries.ts';
+import { MemberList } from './member-list.ts';
+import { CONFIRMATIONS, type Entry, type Facts, type GossipMessage } from './messages.ts';
+
+export const ROUND_MS = 250;
+
+const WATCHED = 3;
+/** Suspects are watched on top of the three, so that a row of dead members is found at once. */
+const MOST_WATCHED = 6;
+const RANDOM_PINGS = 2;
+const HELPERS = 3;
+/** Indirect probes that a node begins in one round, and that it carries out for others. */
+const MOST_PROBES = 2;
+const MOST_HELPED = 8;
+/** Draws for each random member that is wanted: most may be unfit. */
+const DRAWS = 4;
+/** A start begins above the denials of the starts before it. */
+const INCARNATIONS_PER_BOOT = 2 ** 16;
+
+export interface GossipParts {
+  readonly actor: number;
+  /** The number of this start, from the disk. */
+  readonly boot: number;
+  readonly clock: Pick<Clock, 'monotonicMs' | 'wallMs'>;
+  readonly random: Random;
+  readonly probe: Probe;
+  /** False for a member whose release lacks gossip: it is neither pinged nor accused. */
+  gossips(actor: number): boolean;
+  send(to: number, message: GossipMessage): void;
+  /** The entry of another member has changed. */
+  onChange(entry: Entry, before: Entry): void;
+}
+
+export class Gossip {
+  readonly #parts: GossipParts;
+  readonly #list: MemberList;
+  readonly #health: LocalHealth;
+  readonly #nowMs: () => number;
+  readonly #neverDenies: boolean;
+  #watches = new Map<number, Watch>();
+  #own: Entry;
+  #helped = 0;
+  /** Accusations against this node that it has denied since it started. */
+  denials = 0;
+
+  constructor(parts: GossipParts) {
+    const { actor, boot, clock, probe } = parts;
+    this.#parts = parts;
+    this.#list = new MemberList(actor);
+    this.#nowMs = probe.planted('detector-on-wall-clock') ? () => clock.wallMs() : () => clock.monotonicMs();
+    this.#neverDenies = probe.planted('accusation-undeniable');
+    this.#health = new LocalHealth(this.#nowMs(), ROUND_MS);
+    this.#own = { ...unheardEntry(actor), incarnation: boot * INCARNATIONS_PER_BOOT };
+  }
+
+  /** By how much this node's timeouts are stretched, because it ran late itself. */
+  get stretch(): number {
+    return this.#health.stretch;
+  }
+
+  /** Undefined: that is no member. */
+  entryOf(actor: number): Entry | undefined {
+    return actor === this.#own.actor ? this.#own : this.#list.get(actor);
+  }
+
+  setMembers(actors: readonly number[]): void {
+    this.#list.setMembers(actors);
+  }
+
+  round(facts: Facts): void {
+    this.#health.tick(this.#nowMs());
+    this.#own = { ...this.#own, counter: this.#own.counter + 1, facts };
+    this.#helped = 0;
+    this.#chooseWatched();
+    this.#judge();
+    const others = this.#draw(RANDOM_PINGS, ({ actor }) => !this.#watches.has(actor));
+    for (const actor of [...this.#watches.keys(), ...others]) this.#send(actor, 'ping', 0);
+  }
+
+  receive(from: number, { type, third, entries }: GossipMessage): void {
+    if (this.#list.get(from) === undefined) return;
+    const outdated = entries.filter((told) => this.#take(told, from)).map(({ actor }) => actor);
+    if (type === 'ping') this.#send(from, 'ack', third, outdated);
+    if (type === 'report' || this.#list.get(third) === undefined || !this.#parts.gossips(third)) return;
+    if (type === 'ack') this.#send(third, 'report', from, [from]);
+    if (type === 'probe' && this.#helped < MOST_HELPED) {
+      this.#helped += 1;
+      this.#send(third, 'ping', from);
+    }
+  }
+
+  /** Answers whether the sender has to be corrected. */
+  #take(told: Entry, from: number): boolean {
+    if (told.actor === this.#own.actor) this.#denyIfWrong(told);
+    const known = this.#list.get(told.actor);
+    if (known === undefined) return false;
+    this.#merge(known, asHearsay(told));
+    // A member that tells of itself what is older than its entry here may have started on an older disk.
+    return told.actor === from ? isLater(known, told) : known.incarnation > told.incarnation;
+  }
+
+  /** An entry that is ahead of this node's own stems from a start that its disk has forgotten. */
+  #denyIfWrong(told: Entry): void {
+    const own = this.#own;
+    const isAccused = told.health !== 'alive' && told.incarnation >= own.incarnation;
+    if (this.#neverDenies || !(isAccused || isLater(told, own))) return;
+    this.#own = { ...own, incarnation: told.incarnation + 1 };
+    if (isAccused) this.denials += 1;
+    this.#parts.probe.reached(isAccused ? 'gossip: denied' : 'gossip: incarnation caught up');
+  }
+
+  #merge(known: Entry, told: Entry): void {
+    const entry = this.#list.merge(known, told);
+    if (entry === known) return;
+    const hasRisen = entry.incarnation > known.incarnation || (entry.health === 'alive' && isLater(entry, known));
+    if (hasRisen) this.#watches.get(entry.actor)?.counterRose(this.#awakeMs());
+    this.#parts.onChange(entry, known);
+  }
+
+  #chooseWatched(): void {
+    const watches = new Map<number, Watch>();
+    let alive = 0;
+    for (const actor of this.#list.successors) {
+      if (alive === WATCHED || watches.size === MOST_WATCHED) break;
+      const { health } = this.#list.get(actor) as Entry;
+      if (health === 'down' || !this.#parts.gossips(actor)) continue;
+      if (health === 'alive') alive += 1;
+      watches.set(actor, this.#watches.get(actor) ?? new Watch(this.#awakeMs(), ROUND_MS));
+    }
+    this.#watches = watches;
+  }
+
+  #judge(): void {
+    const self = this.#own.actor;
+    let probes = 0;
+    for (const [actor, watch] of this.#watches) {
+      const known = this.#list.get(actor) as Entry;
+      const isConfirmed = known.accusers.filter((accuser) => accuser !== self).length >= CONFIRMATIONS - 1;
+      const judgement = watch.judge(this.#awakeMs(), this.#health.stretch, isConfirmed);
+      if (judgement === 'probe' && probes < MOST_PROBES) {
+        probes += 1;
+        const helpers = this.#draw(HELPERS, (entry) => entry.actor !== actor && entry.health === 'alive');
+        for (const helper of helpers) this.#send(helper, 'probe', actor);
+      } else if (judgement === 'accuse' || judgement === 'convict') {
+        if (judgement === 'convict') this.#parts.probe.reached('gossip: convicted');
+        this.#merge(known, { ...known, health: judgement === 'accuse' ? 'suspect' : 'down', accusers: [self] });
+      }
+    }
+  }
+
+  /** Up to `count` random members that fit. A small ring is searched whole. */
+  #draw(count: number, fits: (entry: Entry) => boolean): number[] {
+    const { successors } = this.#list;
+    const drawn = new Set<number>();
+    const isSmall = successors.length <= count * DRAWS;
+    const first = isSmall && successors.length > 0 ? this.#parts.random.below(successors.length) : 0;
+    for (let draw = 0; draw < Math.min(count * DRAWS, successors.length) && drawn.size < count; draw += 1) {
+      const at = isSmall ? (first + draw) % successors.length : this.#parts.random.below(successors.length);
+      const actor = successors[at] as number;
+      if (fits(this.#list.get(actor) as Entry) && this.#parts.gossips(actor)) drawn.add(actor);
+    }
+    return [...drawn];
+  }
+
+  #send(to: number, type: GossipMessage['type'], third: number, wanted: readonly number[] = []): void {
+    const isAccused = this.#list.get(to)?.health !== 'alive';
+    this.#parts.send(to, { type, third, entries: this.#list.select(this.#own, isAccused ? [to, ...wanted] : wanted) });
+  }
+
+  #awakeMs(): number {
+    return this.#health.awakeMs(this.#nowMs());
+  }
+}

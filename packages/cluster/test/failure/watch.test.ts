@@ -1,0 +1,49 @@
+/** The steps from a counter that stands still to a verdict, and the doubt of a node about itself. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LocalHealth } from '../../src/failure/local-health.ts';
+import { type Judgement, Watch } from '../../src/failure/watch.ts';
+
+/** After how many ms of silence each step begins. */
+function steps(
+  intervals: readonly number[],
+  stretch: number,
+  isConfirmed: boolean,
+): Partial<Record<Judgement, number>> {
+  const watch = new Watch(0, 250);
+  let lastMs = 0;
+  for (const ms of intervals) watch.counterRose((lastMs += ms));
+  const began: Partial<Record<Judgement, number>> = {};
+  for (let ms = 0; ms < 60_000; ms += 250) began[watch.judge(lastMs + ms, stretch, isConfirmed)] ??= ms;
+  return began;
+}
+
+const PUNCTUAL = Array.from({ length: 40 }, () => 250);
+
+test('a punctual member is probed after a second, accused half a second later, and convicted after four', () => {
+  assert.deepEqual(steps(PUNCTUAL, 1, true), { calm: 0, probe: 1000, accuse: 1500, convict: 4000 });
+});
+
+test('a lone accuser waits four times as long for a denial', () => {
+  assert.equal(steps(PUNCTUAL, 1, false).convict, 11_500);
+});
+
+test('a member whose heartbeats come irregularly is suspected later', () => {
+  const irregular = PUNCTUAL.map((ms, at) => (at % 4 === 0 ? 1000 : ms));
+  assert.equal(steps(irregular, 1, true).probe, 2250);
+});
+
+test('a node that ran late stretches every step', () => {
+  assert.deepEqual(steps(PUNCTUAL, 2, true), { calm: 0, probe: 1750, accuse: 2750, convict: 7750 });
+});
+
+test('a pause of the node counts as two rounds, and its stretch wears off', () => {
+  const health = new LocalHealth(0, 250);
+  health.tick(250);
+  assert.deepEqual([health.awakeMs(250), health.stretch], [250, 1]);
+  assert.equal(health.awakeMs(60_000), 750);
+  health.tick(60_000);
+  assert.deepEqual([health.awakeMs(60_000), health.stretch], [750, 8]);
+  for (let round = 1; round <= 20; round += 1) health.tick(60_000 + 250 * round);
+  assert.equal(health.stretch, 1);
+});

@@ -1,0 +1,69 @@
+/** Gossip as bytes: the documented example, round trips, and bytes that are no message. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { CodecError } from '@torc/base/errors';
+import fc from 'fast-check';
+import { decodeGossip, encodeGossip } from '../../src/gossip/codec.ts';
+import { GOSSIP_TYPES, type GossipMessage, HEALTHS, NO_FACTS } from '../../src/gossip/messages.ts';
+
+const PAGE = readFileSync(new URL('../../../../docs/protocols/gossip-messages.md', import.meta.url), 'utf8');
+const FACTS = { ...NO_FACTS, epoch: 5, formatNumber: 1, release: '0.1.0', commandsPerSecond: 300, freeMiB: 100 };
+const EXAMPLE: GossipMessage = {
+  type: 'ping',
+  third: 0,
+  entries: [
+    { actor: 1, incarnation: 65_536, counter: 40, health: 'alive', accusers: [], facts: FACTS },
+    { actor: 2, incarnation: 65_537, counter: 12, health: 'down', accusers: [1, 3], facts: NO_FACTS },
+  ],
+};
+
+const number = fc.oneof(fc.nat(200), fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER - 1 }));
+const plain = { noNullPrototype: true };
+const numbers = { epoch: number, formatNumber: number, commandsPerSecond: number, freeMiB: number, hints: number };
+const facts = fc.record(
+  { ...numbers, oldestStamp: number, horizon: number, release: fc.string({ maxLength: 32 }) },
+  plain,
+);
+const state = { health: fc.constantFrom(...HEALTHS), accusers: fc.array(number, { maxLength: 2 }) };
+const entry = fc.record({ actor: number, incarnation: number, counter: number, ...state, facts }, plain);
+const entries = fc.array(entry, { minLength: 1, maxLength: 16 });
+const message = fc.record({ type: fc.constantFrom(...GOSSIP_TYPES), third: number, entries }, plain);
+
+test('the documented bytes are what the code writes and reads', () => {
+  const pairs = [...PAGE.matchAll(/^[\da-f]{4} {2}((?:[\da-f]{2} )*[\da-f]{2}) {2}/gm)].flatMap(([, hex = '']) =>
+    hex.split(' '),
+  );
+  const bytes = Uint8Array.from(pairs, (pair) => Number.parseInt(pair, 16));
+  assert.deepEqual(encodeGossip(EXAMPLE), bytes);
+  assert.deepEqual(decodeGossip(bytes), EXAMPLE);
+});
+
+test('every message comes back as it was sent', () => {
+  fc.assert(
+    fc.property(message, (sent) => assert.deepEqual(decodeGossip(encodeGossip(sent)), sent)),
+    { seed: 1 },
+  );
+});
+
+test('a message that is cut short is a CodecError, and a changed one that or a message that can be passed on', () => {
+  const property = fc.property(message, fc.nat(), fc.nat(255), (sent, at, byte) => {
+    const bytes = encodeGossip(sent);
+    assert.throws(() => decodeGossip(bytes.subarray(0, at % bytes.length)), CodecError);
+    bytes[at % bytes.length] = byte;
+    try {
+      encodeGossip(decodeGossip(bytes));
+    } catch (error) {
+      assert.ok(error instanceof CodecError, String(error));
+    }
+  });
+  fc.assert(property, { seed: 1, numRuns: 300 });
+});
+
+test('facts that a later release adds are passed over', () => {
+  const bytes = Uint8Array.of(...encodeGossip(EXAMPLE), 0xaa, 0xbb);
+  const lengthAt = bytes.length - 2 - 8 - 1;
+  assert.equal(bytes[lengthAt], 8);
+  bytes[lengthAt] = 10;
+  assert.deepEqual(decodeGossip(bytes), EXAMPLE);
+});

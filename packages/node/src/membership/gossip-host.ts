@@ -1,0 +1,132 @@
+/** Gossip on a member: the state machine of `@torc/cluster/gossip` with the node's connections, clock and topology. */
+import { CodecError } from '@torc/base/errors';
+import type { Clock } from '@torc/base/ports/clock';
+import type { Probe } from '@torc/base/ports/probe';
+import type { Random } from '@torc/base/ports/random';
+import { decodeGossip, encodeGossip } from '@torc/cluster/gossip/codec';
+import { isLater, unheardEntry } from '@torc/cluster/gossip/entries';
+import { Gossip } from '@torc/cluster/gossip/gossip';
+import type { Entry, Facts, GossipMessage, Health } from '@torc/cluster/gossip/messages';
+import type { Peers } from '../peers/peers.ts';
+import type { StampSource } from '../time/stamp-source.ts';
+import type { RingView } from './ring-view.ts';
+
+export interface GossipHostParts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly probe: Probe;
+  readonly ring: RingView;
+  readonly peers: Peers;
+  readonly stamps: StampSource;
+  readonly boot: number;
+  /** Asked once a round. */
+  facts(): Facts;
+}
+
+/** A member as gossip shows it. The names of the fields are published, in `torc status --json`. */
+export interface GossipStatus {
+  readonly health: Health;
+  /** False: its release lacks gossip, and its health says only whether this node reaches it. */
+  readonly gossips: boolean;
+  /** The names of the members that saw its heartbeat counter stand still. */
+  readonly accusers: readonly string[];
+  readonly incarnation: number;
+  readonly heartbeat: number;
+  /** Since this node saw that counter rise; if it never did, since this node started. */
+  readonly silentMs: number;
+  /** As it last told them. Absent: it has told nothing since this node started. */
+  readonly facts?: Facts;
+}
+
+/** Counts are since the start. */
+export interface GossipFigures {
+  readonly sentBytes: number;
+  readonly denials: number;
+  readonly stretch: number;
+}
+
+export class GossipHost {
+  readonly #parts: GossipHostParts;
+  readonly #gossip: Gossip;
+  readonly #beganMs: number;
+  /** By actor: when its counter last rose here. */
+  readonly #roseMs = new Map<number, number>();
+  #sentBytes = 0;
+
+  constructor(parts: GossipHostParts) {
+    const { clock, peers, ring } = parts;
+    this.#parts = parts;
+    this.#beganMs = clock.monotonicMs();
+    this.#gossip = new Gossip({
+      ...parts,
+      actor: ring.actor,
+      gossips: (actor) => peers.gossips(actor),
+      send: (to, message) => this.#send(to, message),
+      onChange: (entry, before) => this.#changed(entry, before),
+    });
+    const meetMembers = (): void => this.#gossip.setMembers(ring.topology.members.map(({ actor }) => actor));
+    meetMembers();
+    ring.onChange(meetMembers);
+  }
+
+  round(): void {
+    this.#gossip.round(this.#parts.facts());
+  }
+
+  /** False: that was no gossip. */
+  received(from: number, body: Uint8Array): boolean {
+    const { peers, ring, stamps } = this.#parts;
+    const message = decoded(body);
+    if (message === undefined) return false;
+    this.#gossip.receive(from, message);
+    if ((message.entries[0]?.facts.epoch ?? 0) > ring.epoch) {
+      peers.send(from, { kind: 'want-topology', stamp: stamps.last, epoch: ring.epoch });
+    }
+    return true;
+  }
+
+  statusOf(actor: number): GossipStatus {
+    const { clock, peers, ring } = this.#parts;
+    const isSelf = actor === ring.actor;
+    const gossips = isSelf || peers.gossips(actor);
+    const entry = (gossips ? this.#gossip.entryOf(actor) : undefined) ?? unheardEntry(actor);
+    return {
+      health: !gossips && peers.isDown(actor) ? 'down' : entry.health,
+      gossips,
+      accusers: entry.accusers.map((accuser) => ring.member(accuser)?.id ?? String(accuser)).sort(),
+      incarnation: entry.incarnation,
+      heartbeat: entry.counter,
+      silentMs: isSelf ? 0 : Math.round(clock.monotonicMs() - (this.#roseMs.get(actor) ?? this.#beganMs)),
+      ...(entry.counter > 0 ? { facts: entry.facts } : {}),
+    };
+  }
+
+  figures(): GossipFigures {
+    const { denials, stretch } = this.#gossip;
+    return { sentBytes: this.#sentBytes, denials, stretch };
+  }
+
+  #send(to: number, message: GossipMessage): void {
+    const { peers } = this.#parts;
+    if (!peers.isConnected(to)) return;
+    const body = encodeGossip(message);
+    this.#sentBytes += body.length;
+    peers.gossip(to, body, message.type === 'ping');
+  }
+
+  #changed(entry: Entry, before: Entry): void {
+    const { clock, peers } = this.#parts;
+    if (isLater(entry, before) && entry.health === 'alive') this.#roseMs.set(entry.actor, clock.monotonicMs());
+    // Hearsay takes no member out of the routes: this node tries for itself.
+    if (entry.health !== before.health) peers.check(entry.actor);
+  }
+}
+
+function decoded(body: Uint8Array): GossipMessage | undefined {
+  try {
+    return decodeGossip(body);
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    return undefined;
+  }
+}

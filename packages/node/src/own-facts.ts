@@ -1,0 +1,61 @@
+/** The facts that a member tells about itself by gossip. */
+import { DiskError } from '@torc/base/errors';
+import type { Clock } from '@torc/base/ports/clock';
+import type { Disk } from '@torc/base/ports/disk';
+import type { Facts } from '@torc/cluster/gossip/messages';
+import type { LeaderRing } from './leader/leader-ring.ts';
+import type { RingView } from './membership/ring-view.ts';
+
+/** Load and free space are measured so often. */
+const MEASURE_MS = 5000;
+
+export interface OwnFactsParts {
+  readonly clock: Clock;
+  readonly disk: Disk;
+  readonly ring: RingView;
+  readonly leaders: LeaderRing;
+  readonly formatNumber: number;
+  readonly release: string | undefined;
+}
+
+export class OwnFacts {
+  readonly #parts: OwnFactsParts;
+  #measuredMs = Number.NEGATIVE_INFINITY;
+  #commands = 0;
+  #commandsPerSecond = 0;
+  #freeMiB = 0;
+
+  constructor(parts: OwnFactsParts) {
+    this.#parts = parts;
+  }
+
+  read(): Facts {
+    const { clock, formatNumber, leaders, release = '', ring } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    if (nowMs - this.#measuredMs >= MEASURE_MS) this.#measure(nowMs);
+    return {
+      epoch: ring.epoch,
+      formatNumber,
+      release,
+      commandsPerSecond: this.#commandsPerSecond,
+      freeMiB: this.#freeMiB,
+      hints: leaders.hintCount,
+      oldestStamp: 0,
+      horizon: 0,
+    };
+  }
+
+  #measure(nowMs: number): void {
+    const { read, write } = this.#parts.leaders.counts.routes;
+    const commands = [...Object.values(read), ...Object.values(write)].reduce((sum, count) => sum + count, 0);
+    this.#commandsPerSecond = Math.round((1000 * (commands - this.#commands)) / (nowMs - this.#measuredMs));
+    this.#commands = commands;
+    this.#measuredMs = nowMs;
+    try {
+      this.#freeMiB = Math.min(Math.floor(this.#parts.disk.freeBytes() / 2 ** 20), Number.MAX_SAFE_INTEGER);
+    } catch (error) {
+      // The last figure stays: the engine reports a disk that fails.
+      if (!(error instanceof DiskError)) throw error;
+    }
+  }
+}

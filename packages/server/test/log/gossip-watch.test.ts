@@ -1,0 +1,20 @@
+/** The verdicts of gossip in the log. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { RingFigures } from '@torc/node/api/ring-api';
+import { GossipWatch } from '../../src/log/gossip-watch.ts';
+
+test('a verdict, its end and a denial are logged once each, and a suspicion not at all', () => {
+  const lines: unknown[] = [];
+  const watch = new GossipWatch({ emit: (event, fields) => void lines.push([event, fields]) });
+  for (const [at, health] of ['alive', 'suspect', 'down', 'down', 'alive', 'alive'].entries()) {
+    const gossip = { health, gossips: true, accusers: ['n1', 'n3'], silentMs: 4000 };
+    const figures = { gossip: { denials: at < 4 ? 0 : 1 }, members: [{ actor: 2, node: 'n2', gossip }] };
+    watch.look(figures as unknown as RingFigures, 1000 * at);
+  }
+  assert.deepEqual(lines, [
+    ['member-down', { peer: 'n2', accusers: 'n1,n3', silentMs: 4000 }],
+    ['accusation-denied', { denials: 1 }],
+    ['member-alive', { peer: 'n2', downMs: 2000 }],
+  ]);
+});

@@ -1,0 +1,104 @@
+/** The figures of gossip at one size of a ring: `docs/concepts/gossip.md` has them, by `npm run gossip`. */
+import { ROUND_MS } from '@torc/cluster/gossip/gossip';
+import { type GossipNode, GossipWorld } from './gossip-world.ts';
+
+const WARM_UP_MS = 3000;
+const MOST_WAIT_MS = 120_000;
+const STALL = { ms: 2000, everyMs: 10_000 };
+
+export interface CrashFigures {
+  /** Sent by a node while all are well: the bodies of the messages. */
+  readonly bytesPerSecond: number;
+  readonly messagesPerSecond: number;
+  /** From a crash until the first node marks the member down, and until the last one does. Means. */
+  readonly firstMs: number;
+  readonly allMs: number;
+  /** From the first verdict until all know. */
+  readonly rounds: number;
+}
+
+export interface FalseAlarms {
+  /** Members that ran and that some node suspected, counted once for each incarnation; and marked down. */
+  readonly suspected: number;
+  readonly down: number;
+}
+
+export interface MassFailure {
+  readonly allMs: number;
+  /** Until then: the mean of the survivors, and the busiest of them. */
+  readonly bytesPerSecond: number;
+  readonly mostBytesPerSecond: number;
+  readonly mostMessagesPerSecond: number;
+  /** Survivors that some node marked down. */
+  readonly falselyDown: number;
+}
+
+/** Crashes random members, one at a time. */
+export function measureCrashes(nodes: number, seed: number, crashes: number): CrashFigures {
+  const world = warmWorld(nodes, seed, 0);
+  world.pass(WARM_UP_MS);
+  const bytesPerSecond = mean(world.nodes.map(({ sentBytes }) => (1000 * sentBytes) / WARM_UP_MS));
+  const messagesPerSecond = mean(world.nodes.map(({ sentMessages }) => (1000 * sentMessages) / WARM_UP_MS));
+  const times = Array.from({ length: crashes }, () => {
+    const victim = world.random.pick(world.nodes);
+    const crashedMs = world.nowMs;
+    const verdicts: number[] = [];
+    world.onHealth = (_, { actor, health }) => {
+      if (actor === victim.actor && health === 'down') verdicts.push(world.nowMs - crashedMs);
+    };
+    world.crash(victim);
+    const isKnown = world.until(() => world.allHold([victim], 'down'), MOST_WAIT_MS) < MOST_WAIT_MS;
+    world.start(victim);
+    world.until(() => world.allHold([victim], 'alive'), MOST_WAIT_MS);
+    world.pass(1000);
+    return { firstMs: verdicts[0] ?? Infinity, allMs: isKnown ? (verdicts.at(-1) as number) : Infinity };
+  });
+  const [firstMs, allMs] = [mean(times.map((one) => one.firstMs)), mean(times.map((one) => one.allMs))];
+  return { bytesPerSecond, messagesPerSecond, firstMs, allMs, rounds: (allMs - firstMs) / ROUND_MS };
+}
+
+/** Nobody crashes, and one message in twenty is lost. With `stalls`, one member also stalls 2 s in every 10. */
+export function measureFalseAlarms(nodes: number, seed: number, forMs: number, stalls: boolean): FalseAlarms {
+  const world = warmWorld(nodes, seed, 0.05);
+  const alarms = { alive: new Set<string>(), suspect: new Set<string>(), down: new Set<string>() };
+  world.onHealth = (_, { actor, incarnation, health }) => alarms[health].add(`${actor} ${incarnation}`);
+  const staller = world.random.pick(world.nodes);
+  for (let passedMs = 0; passedMs < forMs; passedMs += STALL.everyMs) {
+    if (stalls) world.stall(staller, STALL.ms);
+    world.pass(STALL.everyMs);
+  }
+  return { suspected: alarms.suspect.size, down: alarms.down.size };
+}
+
+/** A random quarter of the members crashes in one moment. */
+export function measureMassFailure(nodes: number, seed: number): MassFailure {
+  const world = warmWorld(nodes, seed, 0);
+  const dead = new Set<GossipNode>();
+  while (dead.size < Math.ceil(nodes / 4)) dead.add(world.random.pick(world.nodes));
+  for (const node of dead) world.crash(node);
+  const falselyDown = new Set<number>();
+  world.onHealth = (_, { actor, health }) => {
+    if (health === 'down' && !dead.has(world.node(actor))) falselyDown.add(actor);
+  };
+  const allMs = world.until(() => world.allHold([...dead], 'down'), MOST_WAIT_MS);
+  const bytes = world.running.map(({ sentBytes }) => (1000 * sentBytes) / allMs);
+  const messages = world.running.map(({ sentMessages }) => (1000 * sentMessages) / allMs);
+  return {
+    allMs,
+    bytesPerSecond: mean(bytes),
+    mostBytesPerSecond: Math.max(...bytes),
+    mostMessagesPerSecond: Math.max(...messages),
+    falselyDown: falselyDown.size,
+  };
+}
+
+function warmWorld(nodes: number, seed: number, loss: number): GossipWorld {
+  const world = new GossipWorld({ seed, nodes, loss });
+  world.pass(WARM_UP_MS);
+  for (const node of world.nodes) [node.sentBytes, node.sentMessages] = [0, 0];
+  return world;
+}
+
+function mean(values: readonly number[]): number {
+  return values.reduce((sum, value) => sum + value, 0) / values.length;
+}

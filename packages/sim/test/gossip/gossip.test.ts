@@ -1,0 +1,102 @@
+/** Gossip by itself: its promises under faults, its figures at small sizes, and traps that other systems fell into. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runGossip } from '../../src/gossip/gossip-run.ts';
+import { GossipWorld } from '../../src/gossip/gossip-world.ts';
+import { measureCrashes, measureFalseAlarms, measureMassFailure } from '../../src/gossip/measurements.ts';
+
+function warmWorld(nodes: number): { readonly world: GossipWorld; readonly changes: string[] } {
+  const world = new GossipWorld({ seed: 1, nodes });
+  const changes: string[] = [];
+  world.pass(3000);
+  world.onHealth = (at, { actor, health }) => void changes.push(`${at}: ${actor} ${health}`);
+  return { world, changes };
+}
+
+test('under faults crashes are found, running members are not marked down, and all agree afterwards', () => {
+  for (let seed = 0; seed < 10; seed += 1) assert.deepEqual(runGossip(seed), [], `seed ${seed}`);
+});
+
+test('a crash is known everywhere within 5 s, and a node of 100 sends no more than one of 10', () => {
+  const [tiny, small, large] = [measureCrashes(3, 1, 2), measureCrashes(10, 1, 2), measureCrashes(100, 1, 1)];
+  for (const { allMs } of [tiny, small, large]) assert.ok(allMs < 5000, `${allMs} ms`);
+  assert.ok(large.rounds < Math.log2(100));
+  assert.ok(large.bytesPerSecond < 1.1 * small.bytesPerSecond);
+});
+
+test('at 5 % loss nobody is suspected, and a member that stalls 2 s in every 10 is not marked down', () => {
+  for (const nodes of [3, 30]) {
+    assert.deepEqual(measureFalseAlarms(nodes, 1, 30_000, false), { suspected: 0, down: 0 });
+    assert.equal(measureFalseAlarms(nodes, 1, 30_000, true).down, 0);
+  }
+});
+
+test('when a quarter dies at once, no survivor sends many more messages than before', () => {
+  const { allMs, mostMessagesPerSecond, falselyDown } = measureMassFailure(60, 1);
+  assert.ok(allMs < 10_000 && mostMessagesPerSecond < 60, `${allMs} ms, ${mostMessagesPerSecond} messages a second`);
+  assert.equal(falselyDown, 0);
+});
+
+test('a member that one watcher cannot reach is vouched for by indirect probes', () => {
+  const { world, changes } = warmWorld(60);
+  const pinged = new Map<number, number>();
+  let reports = 0;
+  world.onSend = (from, to, { type }) => {
+    if (from === 1 && type === 'ping') pinged.set(to, (pinged.get(to) ?? 0) + 1);
+    if (to === 1 && type === 'report') reports += 1;
+  };
+  world.pass(2000);
+  const [watched] = [...pinged].sort((a, b) => b[1] - a[1])[0] ?? [];
+  world.isCut = (from, to) => (from === 1 && to === watched) || (to === 1 && from === watched);
+  world.pass(10_000);
+  assert.ok(reports > 0);
+  assert.deepEqual(changes, []);
+});
+
+test('trap: members that were marked down at a high incarnation all start again with their first', () => {
+  const { world } = warmWorld(10);
+  const victims = world.nodes.slice(0, 5);
+  for (const victim of victims) {
+    victim.boot = 100;
+    world.start(victim);
+  }
+  world.pass(3000);
+  for (const victim of victims) world.crash(victim);
+  assert.ok(world.until(() => world.allHold(victims, 'down'), 20_000) < 20_000);
+  for (const victim of victims) {
+    victim.boot = 0;
+    world.start(victim);
+  }
+  assert.ok(world.until(() => world.allHold(victims, 'alive'), 2000) < 2000);
+});
+
+test('trap: one sick accuser gets no member marked down at another node', () => {
+  const { world, changes } = warmWorld(20);
+  // It hears nothing, and is heard by all.
+  world.isCut = (_, to) => to === 1;
+  world.pass(40_000);
+  assert.ok(changes.some((change) => /^1: \d+ down/.test(change)));
+  assert.deepEqual(
+    changes.filter((change) => change.endsWith('down') && !change.startsWith('1:')),
+    [],
+  );
+});
+
+test('trap: a node that wakes from a long pause accuses nobody', () => {
+  const { world, changes } = warmWorld(10);
+  world.stall(world.node(1), 60_000);
+  world.pass(65_000);
+  assert.deepEqual(
+    changes.filter((change) => !change.includes(': 1 ')),
+    [],
+  );
+  assert.ok(world.allHold(world.nodes, 'alive'));
+});
+
+test('the facts of a member reach all others', () => {
+  const { world } = warmWorld(30);
+  const node = world.node(7);
+  node.facts = { ...node.facts, freeMiB: 7 };
+  const isKnown = (): boolean => world.nodes.every(({ gossip }) => gossip?.entryOf(7)?.facts.freeMiB === 7);
+  assert.ok(world.until(isKnown, 5000) < 5000);
+});

@@ -1,0 +1,85 @@
+/** Gossip on whole members: its verdicts, what it costs, and members of a release that lacks it. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { type Connection, GOSSIP } from '@torc/base/ports/transport';
+import { decodeMessage } from '@torc/wire/peer/codec';
+import { SimConnection } from '../../src/network/connection.ts';
+import type { Story } from '../cluster/story.ts';
+import { assertRead, isLevel, start, startRing, writeAll } from '../recovery/ring.ts';
+
+function healthOf(story: Story, at: string, id: string): string {
+  return story.node(at).gossip.statusOf(story.sim(id).actor).health;
+}
+
+/** From now on lists each message as its receiver and its kind. */
+function tap(t: TestContext): string[] {
+  const sent: string[] = [];
+  const { send } = Object.getOwnPropertyDescriptors(SimConnection.prototype);
+  t.mock.method(
+    SimConnection.prototype,
+    'send',
+    function (this: Connection, bytes: Uint8Array, from: number, to: number) {
+      sent.push(`${this.peer?.node} ${decodeMessage(bytes, from, to).kind}`);
+      return send.value?.call(this, bytes, from, to);
+    },
+  );
+  return sent;
+}
+
+test('a killed leader is replaced long before gossip marks it down, and is alive again when it starts', async () => {
+  const story = await startRing('killed');
+  story.sim('a1').crash('process');
+  await writeAll(story, 'a2', 'b');
+  assert.equal(healthOf(story, 'a2', 'a1'), 'alive');
+  await story.until(() => healthOf(story, 'a2', 'a1') === 'down' && healthOf(story, 'a3', 'a1') === 'down', 5000);
+  const { accusers, silentMs } = story.node('a2').gossip.statusOf(1);
+  assert.deepEqual(accusers, ['a2', 'a3']);
+  assert.ok(silentMs >= 3500 && silentMs <= 5000, `${silentMs} ms`);
+  await start(story, 'a1');
+  await story.until(() => healthOf(story, 'a2', 'a1') === 'alive', 1000);
+});
+
+test('a member that one node cannot reach is out of its routes, and alive in gossip', async () => {
+  const story = await startRing('one link');
+  story.world.network.cut([story.sim('a1').host], [story.sim('a2').host]);
+  await story.until(() => story.node('a1').peers.isDown(2), 1100);
+  await story.world.pass(15_000);
+  assert.deepEqual([healthOf(story, 'a1', 'a2'), healthOf(story, 'a2', 'a1')], ['alive', 'alive']);
+  assert.equal(story.node('a2').gossip.figures().denials, 0);
+});
+
+test('an idle ring of twelve sends no beats, and each node learns of a silent member all the same', async (t) => {
+  const story = await startRing('idle', { nodes: 12 });
+  await story.world.pass(1000);
+  const sent = tap(t);
+  await story.world.pass(1000);
+  assert.deepEqual(
+    sent.filter((line) => !line.endsWith('gossip')),
+    [],
+  );
+  assert.ok(sent.length <= 12 * 42, `${sent.length} messages`);
+  story.cutOff('a12');
+  const others = story.world.members.slice(0, -1);
+  await story.until(() => others.every(({ running }) => running.peers.isDown(12)), 3500);
+});
+
+test('a member whose release lacks gossip is sent none, and is held alive exactly while it answers', async (t) => {
+  const story = await startRing('older release');
+  const { network } = story.world;
+  const open = network.open.bind(network);
+  story.sim('a3').crash('process');
+  t.mock.method(network, 'open', (options: Parameters<typeof open>[0]) => {
+    const features = options.identity.features.filter((feature) => feature !== GOSSIP);
+    return open({ ...options, identity: { ...options.identity, features } });
+  });
+  await start(story, 'a3');
+  t.mock.method(story.node('a3').gossip, 'round', () => {});
+  const sent = tap(t);
+  await story.until(() => isLevel(story));
+  await story.world.pass(15_000);
+  await assertRead(story, 'a3', 'a');
+  assert.ok(sent.includes('a3 beat') && !sent.includes('a3 gossip'));
+  assert.deepEqual([healthOf(story, 'a1', 'a3'), story.node('a1').peers.isDown(3)], ['alive', false]);
+  story.cutOff('a3');
+  await story.until(() => healthOf(story, 'a1', 'a3') === 'down', 1100);
+});
