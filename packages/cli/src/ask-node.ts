@@ -1,9 +1,10 @@
 /** Asks a running node one thing over RESP, and says for people why it was not answered. */
 import { readClock, type ClockReading } from '@torc/base/clock-reading';
 import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/connection/pipeline';
+import { addressOf } from '@torc/client/connection/redis-url';
+import { isDenial, setupOf, type Credentials } from '@torc/client/connection/setup';
 import { MACHINE } from '@torc/client/socket';
 import { AskError } from '@torc/server/net/ask-server';
-import { isLoopback } from '@torc/server/net/loopback';
 import type { Status } from '@torc/server/status';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
@@ -15,6 +16,7 @@ export interface Asked {
   readonly host: string;
   readonly port: number;
   readonly db?: number;
+  readonly credentials: Credentials;
 }
 
 export interface AskedStatus extends Status {
@@ -22,9 +24,10 @@ export interface AskedStatus extends Status {
   readonly clock?: ClockReading;
 }
 
-export async function askStatus(host: string, port: number): Promise<AskedStatus> {
+export async function askStatus({ host, port, credentials }: Asked): Promise<AskedStatus> {
+  const address = addressOf(host, port);
   const askedMs = Date.now();
-  const reply = await ask({ host, port }, ['TORC.STATUS']);
+  const reply = await ask({ host, port, credentials }, ['TORC.STATUS']);
   if (reply instanceof Uint8Array) {
     const answeredMs = Date.now();
     const status = JSON.parse(Buffer.from(reply).toString('utf8')) as Status;
@@ -32,49 +35,64 @@ export async function askStatus(host: string, port: number): Promise<AskedStatus
     return theirsMs === undefined ? status : { ...status, clock: readClock({ askedMs, answeredMs, theirsMs }) };
   }
   if (reply instanceof ErrorReply && reply.text.startsWith('ERR unknown command')) {
-    throw new AskError(`${host}:${port} does not know TORC.STATUS: it is not a Torc node, or an older one`);
+    throw new AskError(`${address} does not know TORC.STATUS: it is not a Torc node, or an older one`);
   }
   if (reply instanceof ErrorReply && reply.text.startsWith('LOADING')) {
-    throw new AskError(`${host}:${port} serves nobody yet: ${reply.text.slice('LOADING '.length)}`);
+    throw new AskError(`${address} serves nobody yet: ${reply.text.slice('LOADING '.length)}`);
   }
-  throw new AskError(`${host}:${port} answered ${JSON.stringify(reply).slice(0, 80)}`);
+  throw new AskError(`${address} answered ${JSON.stringify(reply).slice(0, 80)}`);
 }
 
-/** An error reply is an answer. Everything else that goes wrong is an `AskError`. */
-export async function ask({ host, port, db = 0 }: Asked, args: readonly (string | Uint8Array)[]): Promise<Reply> {
+/** An error reply is an answer, unless it is about the user. Everything else that goes wrong is an `AskError`. */
+export async function ask(
+  { host, port, db = 0, credentials }: Asked,
+  args: readonly (string | Uint8Array)[],
+  waitMs: number = WAIT_MS,
+): Promise<Reply> {
   const address = addressOf(host, port);
-  const select = db === 0 ? undefined : commandBytes(['SELECT', String(db)]);
-  const pipeline = new Pipeline(MACHINE, address, DEFAULT_PIPELINE_LIMITS, () => {}, select);
+  const pipeline = new Pipeline(MACHINE, address, DEFAULT_PIPELINE_LIMITS, () => {}, setupOf(credentials, db));
   let isLate = false;
   const timer = setTimeout(() => {
     isLate = true;
     pipeline.close();
-  }, WAIT_MS);
+  }, waitMs);
   try {
-    return await pipeline.ask(commandBytes(args), { isOver: false, leaves: () => {} });
+    const reply = await pipeline.ask(commandBytes(args), { isOver: false, leaves: () => {} });
+    if (reply instanceof ErrorReply && isDenial(reply.text)) throw refusedBy(address, reply.text);
+    return reply;
   } catch (error) {
     if (!(error instanceof ConnectionLost)) throw error;
     if (isLate)
-      throw new AskError(`${address} did not answer within ${WAIT_MS / 1000} s: is it stopped, or overloaded?`);
-    throw lostError(address, error);
+      throw new AskError(`${address} did not answer within ${waitMs / 1000} s: is it stopped, or overloaded?`);
+    throw lostError(address, error, credentials);
   } finally {
     clearTimeout(timer);
     pipeline.close();
   }
 }
 
-/** Nodes have no users yet, so all are on this machine. */
-export function addressOf(host: string, port: number): string {
-  if (!isLoopback(host)) throw new AskError(`${host}:${port} is not on this machine, where all nodes are`);
-  return `${host}:${port}`;
-}
-
 export function nobodyAt(address: string): AskError {
   return new AskError(`nobody listens on ${address}`, NEXT);
 }
 
-function lostError(address: string, { message, isRefusal }: ConnectionLost): AskError {
-  if (isRefusal) return new AskError(`${address} refused: ${message}`);
+export function refusedBy(address: string, reply: string): AskError {
+  const next = /^(NOAUTH|WRONGPASS) /.test(reply) ? 'log in with --user and --password-file, or with TORC_URL' : '';
+  return new AskError(`${address} refused: ${reply.replace(/\.$/, '')}`, next);
+}
+
+export function lostError(address: string, { message, isRefusal }: ConnectionLost, { tls }: Credentials): AskError {
+  if (isRefusal) return refusedBy(address, message);
   if (message.includes('ECONNREFUSED')) return nobodyAt(address);
-  return new AskError(`${address} cannot be asked: ${message}`);
+  return new AskError(`${address} cannot be asked: ${message}`, tlsAdvice(message, tls));
+}
+
+function tlsAdvice(why: string, tls: Credentials['tls']): string {
+  const isClosed = /closed the connection|ECONNRESET|EPIPE|not valid RESP/.test(why);
+  if (tls === undefined) return isClosed ? 'if that port speaks TLS, add --tls' : '';
+  if (/self.signed|unable to (verify|get)/.test(why)) return "name the nodes' authority with --tls-ca";
+  if (why.includes('does not match')) return 'use a host that the certificate names, or --tls-server-name';
+  if (/wrong version|packet length|not answered/.test(why)) return 'that port may not speak TLS';
+  return isClosed || why.includes('alert')
+    ? 'the node may want a certificate of its authority: --tls-cert, --tls-key'
+    : '';
 }

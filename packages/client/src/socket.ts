@@ -1,7 +1,10 @@
-/** The real machine under the client: TCP, the runtime's timers, random bytes. The one file of the client that does I/O. */
-import { randomBytes } from 'node:crypto';
-import { connect } from 'node:net';
+/** The real machine under the client: TCP and TLS, the runtime's timers, random bytes. The one file of the client that does I/O. */
+import { randomBytes, X509Certificate } from 'node:crypto';
+import { connect, isIP, type Socket } from 'node:net';
+import { checkServerIdentity, connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
+import { TorcError } from './api/errors.ts';
 import type { Machine } from './connection/machine.ts';
+import type { TlsOptions } from './connection/setup.ts';
 
 const LARGEST_DELAY_MS = 2 ** 31 - 1;
 const CONNECT_MS = 3000;
@@ -14,21 +17,22 @@ export const MACHINE: Machine = {
       return { cancel: () => clearTimeout(timer) };
     },
   },
-  dial(address, events) {
+  dial(address, events, tls) {
     const colon = address.lastIndexOf(':');
-    const socket = connect({ host: address.slice(0, colon), port: Number(address.slice(colon + 1)), noDelay: true });
+    const [host, port] = [address.slice(0, colon).replaceAll(/^\[|\]$/g, ''), Number(address.slice(colon + 1))];
+    const socket = (tls === undefined ? connect({ host, port }) : secured(host, port, tls)).setNoDelay(true);
     let why = 'the other side closed the connection';
     socket.setTimeout(CONNECT_MS, () => {
-      why = 'it did not open in time';
+      why = tls === undefined || socket.connecting ? 'it did not open in time' : 'the TLS handshake was not answered';
       socket.destroy();
     });
-    socket.on('connect', () => {
+    socket.on(tls === undefined ? 'connect' : 'secureConnect', () => {
       socket.setTimeout(0);
       events.opened();
     });
-    socket.on('data', (chunk) => events.data(chunk));
-    socket.on('error', (error) => {
-      why = error.message;
+    socket.on('data', (chunk: Buffer) => events.data(chunk));
+    socket.on('error', (error: Error) => {
+      why = problemOf(error);
     });
     socket.on('close', () => events.closed(why));
     return {
@@ -39,3 +43,44 @@ export const MACHINE: Machine = {
   freshBytes: (count) => randomBytes(count),
   fraction: () => Math.random(),
 };
+
+/** Parsing certificates takes longer than a handshake, so all connections of a client share the result. */
+const CONTEXTS = new WeakMap<TlsOptions, SecureContext>();
+
+/** Throws `invalid` for certificates or keys that cannot be used. */
+export function requireUsable(tls: TlsOptions): SecureContext {
+  const [ca, cert, key] = [tls.ca, tls.cert, tls.key].map((pem) => (pem === undefined ? pem : Buffer.from(pem)));
+  if ((cert === undefined) !== (key === undefined)) {
+    throw new TorcError('invalid', 'a client certificate and its key go together: give both');
+  }
+  let part = 'authority';
+  try {
+    // Node passes over an authority that is no certificate, and then trusts nobody.
+    if (ca !== undefined) void new X509Certificate(ca);
+    part = 'client certificate or its key';
+    const context = createSecureContext({ ca, cert, key });
+    CONTEXTS.set(tls, context);
+    return context;
+  } catch (error) {
+    const why = problemOf(error as Error);
+    throw new TorcError('invalid', `the ${part} cannot be used (${why}): it has to be the content of a PEM file`);
+  }
+}
+
+function secured(host: string, port: number, tls: TlsOptions): Socket {
+  const name = tls.serverName ?? host;
+  return connectTls({
+    host,
+    port,
+    secureContext: CONTEXTS.get(tls) ?? requireUsable(tls),
+    // An address is no server name (RFC 6066), and is checked all the same.
+    servername: isIP(name) === 0 ? name : '',
+    checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
+  });
+}
+
+/** OpenSSL's messages name its source files, and a name with several addresses fails with no message at all. */
+function problemOf(error: Error): string {
+  if ('library' in error && 'reason' in error) return `TLS: ${String(error.reason)}`;
+  return error instanceof AggregateError ? (error.errors as Error[]).map(problemOf).join(', ') : error.message;
+}

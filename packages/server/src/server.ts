@@ -13,6 +13,7 @@ import { requireFreePort } from './net/listen.ts';
 import { NodeLog } from './log/node-log.ts';
 import { Seldom } from './log/seldom.ts';
 import { requireLoopback } from './net/loopback.ts';
+import { openAccess, type UserSettings } from './open-users.ts';
 import { NodeRuntime, type NodeRuntimeOptions } from './runtime.ts';
 import { RespServer, type RespServerOptions } from './resp/resp-server.ts';
 import { savedCopies } from './directory/saved-copies.ts';
@@ -27,7 +28,7 @@ import type { RingHost, RingManners } from './resp/ring/ring-host.ts';
 import type { Certificates } from './tls/certificates.ts';
 import { certificatesOf, clientTls, type TlsOptions, watchCertificates } from './tls/node-tls.ts';
 
-export interface ServeOptions extends NodeRuntimeOptions, RingManners, TlsOptions {
+export interface ServeOptions extends NodeRuntimeOptions, RingManners, TlsOptions, UserSettings {
   readonly host: string;
   /** 0 picks a free port. */
   readonly port: number;
@@ -126,6 +127,7 @@ export class TorcServer {
           release,
         };
       if (membership === undefined) requireLone(ports.disk);
+      const access = await openAccess(options, runtime);
       // Before there is a node: with room for no client there is to be none.
       const serving = respOptions({ ...options, host, port }, runtime, certificates);
       const node = await compose(ports, runtime.listener, runtime.options, membership);
@@ -133,7 +135,8 @@ export class TorcServer {
       if (membership !== undefined) node.engine.log.pace.limits = REPLICATED;
       runtime.report(node.recovery);
       const ringHost = ringHostOf(node, runtime, options);
-      const resp = new RespServer(node, ports.clock, { ...serving, ...(ringHost && { ringHost }) });
+      const resp = new RespServer(node, ports.clock, { ...serving, access, ...(ringHost && { ringHost }) });
+      access.onAuthenticated = (address) => resp.ports.authenticated(address);
       runtime.server = resp;
       node.member?.leaders.begin(resp.runner);
       await resp.listen();
@@ -169,6 +172,7 @@ export class TorcServer {
     await resp.idle();
     await resp.node.close();
     await resp.close();
+    await resp.info.access.users.idle();
     await this.#runtime.close();
   }
 }

@@ -1,19 +1,37 @@
 /** The module `torc/client`: the client for a ring that runs somewhere else. It loads no engine. */
+import { env } from 'node:process';
 import type { Store } from '@torc/client/api/store';
 import { connectWith, type ConnectOptions } from '@torc/client/connect';
-import { MACHINE } from '@torc/client/socket';
+import { TorcError } from '@torc/client/api/errors';
+import { MACHINE, requireUsable } from '@torc/client/socket';
+import { readPasswordFile, TextFileError } from '@torc/server/process/text-file';
 
-/** Connects to a ring: learns who holds what from the nodes that are named, and follows changes from then on. */
-export function connect(options: ConnectOptions): Promise<Store> {
-  return connectWith(MACHINE, options);
+/** Connects to a ring: learns who holds what from the nodes that are named, and follows changes from then on. A text is the option `url`. */
+export async function connect(options: ConnectOptions | string = {}): Promise<Store> {
+  const { passwordFile, ...given }: ConnectOptions = typeof options === 'string' ? { url: options } : options;
+  const url = given.url ?? (given.nodes === undefined ? env['TORC_URL'] || undefined : undefined);
+  const password = given.password ?? (passwordFile === undefined ? undefined : passwordIn(passwordFile));
+  if (typeof given.tls === 'object') requireUsable(given.tls);
+  return connectWith(MACHINE, { ...given, url, password });
+}
+
+function passwordIn(path: string): string {
+  try {
+    return readPasswordFile(path);
+  } catch (error) {
+    if (!(error instanceof TextFileError)) throw error;
+    throw new TorcError('invalid', error.message);
+  }
 }
 
 export type { ConnectOptions };
+export type { TlsOptions } from '@torc/client/connection/setup';
 export type { Bytes, NodeBuffer, PlainBuffer } from '@torc/client/api/bytes';
 export type { CallOptions } from '@torc/client/api/call';
 export { Context } from '@torc/client/api/context';
 export type { Applied, Met, Reading, Resolution } from '@torc/client/api/driver';
-export { TorcError, UnknownOutcome, type TorcErrorCode } from '@torc/client/api/errors';
+export { TorcError };
+export { UnknownOutcome, type TorcErrorCode } from '@torc/client/api/errors';
 export type { Level } from '@torc/base/level';
 export { latest, unionOfSets, type Resolver } from '@torc/client/api/resolvers';
 export type { Session } from '@torc/client/api/session';

@@ -2,13 +2,13 @@
 import process from 'node:process';
 import { Command } from 'commander';
 import { SLOT_COUNT } from '@torc/base/position';
-import { AskError } from '@torc/server/net/ask-server';
-import { acceptLoss, findStuck, type StuckPartition } from '@torc/server/join/recover';
-import { askStatus } from '../ask-node.ts';
+import { AskError, replyText } from '@torc/server/net/ask-server';
+import { acceptLoss, findStuck, type AskNode, type StuckPartition } from '@torc/server/join/recover';
+import { ask, askStatus } from '../ask-node.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { teach } from '../teach.ts';
-import { type NodeFlags, nodeOptions } from '../flags/node-flags.ts';
+import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 
 interface RecoverFlags extends NodeFlags {
   readonly acceptLoss: boolean;
@@ -25,7 +25,7 @@ export function recoverCommand(): Command {
     .description(
       'Names the partitions that can elect no leader because most of their copies are lost, and what may be missing there. Changes nothing without --accept-loss. Every member has to run.',
     );
-  for (const option of nodeOptions()) command.addOption(option);
+  addNodeOptions(command);
   command.option('--accept-loss', 'continue with the remaining data; this cannot be undone', false);
   command.option('--json', 'print it as JSON', false);
   teach(command, {
@@ -38,16 +38,17 @@ export function recoverCommand(): Command {
   return command.action((flags: RecoverFlags) => reportErrors(() => recover(flags)));
 }
 
-async function recover({ host, port, json, acceptLoss: isAccepted }: RecoverFlags): Promise<number> {
-  const status = await askStatus(host, port);
+async function recover({ host, port, credentials, json, acceptLoss: isAccepted }: RecoverFlags): Promise<number> {
+  const status = await askStatus({ host, port, credentials });
   if (status.ring === undefined) throw new AskError(`${host}:${port} is alone, on no ring`, 'see torc fsck');
   const width = SLOT_COUNT / status.ring.partitions;
-  const found = await findStuck(status);
+  const askNode: AskNode = async (at, words, waitMs) => replyText(await ask({ ...at, credentials }, words, waitMs));
+  const found = await findStuck(status, askNode);
   const partitions = found.map(({ placementClass, partition, left, lost }): Shown => {
     return { placementClass, partition, slots: [partition * width, (partition + 1) * width - 1], left, lost };
   });
   if (!json) process.stdout.write(lossText(partitions));
-  const stuck = (isAccepted ? await acceptLoss(status, found) : found).length;
+  const stuck = (isAccepted ? await acceptLoss(status, found, askNode) : found).length;
   if (json) printJson({ partitions, recovered: found.length - stuck, stuck });
   else if (found.length > 0) process.stdout.write(`${verdict(isAccepted, stuck)}\n`);
   return stuck === 0 ? 0 : 1;

@@ -8,7 +8,7 @@ import { printJson } from '../print-json.ts';
 import { viewFrom, withLeaders } from '../ring-text/cluster-view.ts';
 import { balanceOf, ringText } from '../ring-text/ring-text.ts';
 import { teach } from '../teach.ts';
-import { type NodeFlags, nodeOptions } from '../flags/node-flags.ts';
+import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 
 export function ringCommand(): Command {
   const command = new Command('ring')
@@ -16,7 +16,7 @@ export function ringCommand(): Command {
     .description(
       'Show the replicas of each node: the ring as a picture, and replicas, weights, balance, racks and data centres as a table.',
     );
-  for (const option of nodeOptions()) command.addOption(option);
+  addNodeOptions(command);
   command.option(
     '--json',
     'print it as JSON: replicas by partition, actors in preference order, negative: rebuilding',
@@ -34,8 +34,8 @@ export function ringCommand(): Command {
   return command.action((flags: NodeFlags) => reportErrors(() => ring(flags)));
 }
 
-async function ring({ host, port, json }: NodeFlags): Promise<number> {
-  const asked = await askStatus(host, port);
+async function ring({ host, port, credentials, json }: NodeFlags): Promise<number> {
+  const asked = await askStatus({ host, port, credentials });
   const { ring: seen, places } = asked;
   if (seen === undefined) {
     throw new AskError(
@@ -44,7 +44,7 @@ async function ring({ host, port, json }: NodeFlags): Promise<number> {
     );
   }
   // Each member knows the leaders of what it has copies of.
-  const view = seen.leaders === undefined ? undefined : await viewFrom(asked);
+  const view = seen.leaders === undefined ? undefined : await viewFrom(asked, credentials);
   const found = view === undefined ? seen : withLeaders(view);
   if (json) printJson({ ring: found, places, balance: Object.fromEntries(balanceOf(found)) });
   else process.stdout.write(ringText(found));

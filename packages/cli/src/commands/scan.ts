@@ -1,7 +1,7 @@
 /** `torc scan`: the keys of a node or ring, as they come. */
 import { once } from 'node:events';
 import process from 'node:process';
-import { Glob } from '@torc/server/resp/values/glob';
+import { Glob } from '@torc/base/glob';
 import { Command, Option } from 'commander';
 import { addDataOptions, levelOption, keyOf, type KeyFlags } from '../flags/data-flags.ts';
 import { wholeIn } from '../flags/flag-values.ts';

@@ -8,7 +8,7 @@ import { printJson } from '../print-json.ts';
 import { problemsOf, viewFrom } from '../ring-text/cluster-view.ts';
 import { aloneProblems, aloneText, statusText } from '../ring-text/status-text.ts';
 import { teach } from '../teach.ts';
-import { type NodeFlags, nodeOptions } from '../flags/node-flags.ts';
+import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
 
 const WELL = 0;
 const NOT_WELL = 1;
@@ -17,7 +17,7 @@ export function statusCommand(): Command {
   const command = new Command('status')
     .summary('show the health of the nodes')
     .description('Show each member of a ring: up or down, replicas, keys, disk, exchanges; and any problems.');
-  for (const option of nodeOptions()) command.addOption(option);
+  addNodeOptions(command);
   command.option('--json', 'print it as JSON', false);
   teach(command, {
     examples: [
@@ -29,9 +29,9 @@ export function statusCommand(): Command {
   return command.action((flags: NodeFlags) => reportErrors(() => status(flags)));
 }
 
-async function status({ host, port, json }: NodeFlags): Promise<number> {
-  const asked = await askStatus(host, port);
-  const view = await viewFrom(asked);
+async function status({ host, port, credentials, json }: NodeFlags): Promise<number> {
+  const asked = await askStatus({ host, port, credentials });
+  const view = await viewFrom(asked, credentials);
   const problems = view === undefined ? aloneProblems(asked) : problemsOf(view);
   if (json) {
     const { ring, places } = asked;

@@ -4,7 +4,7 @@ import { checkLevel } from '@torc/client/api/levels';
 import { TorcError } from '@torc/client/api/errors';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { wholeIn } from './flag-values.ts';
-import { NODE_GROUP, nodeOptions, type NodeFlags } from './node-flags.ts';
+import { addNodeOptions, NODE_GROUP, type NodeFlags } from './node-flags.ts';
 
 export interface DataFlags extends NodeFlags {
   readonly db: number;
@@ -19,7 +19,7 @@ const LAST_DB = 65_279;
 
 export function addDataOptions(command: Command): void {
   command.option('--json', 'print JSON; bytes that are not UTF-8 are {"hex": "00ff"} there', false);
-  for (const option of nodeOptions()) command.addOption(option);
+  addNodeOptions(command);
   command.addOption(
     new Option('--db <number>', 'database, as SELECT takes it')
       .default(0)

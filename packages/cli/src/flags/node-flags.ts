@@ -1,6 +1,16 @@
-/** Which running node a command asks. */
+/**
+ * Which running node a command asks, and as whom. A flag wins over its variable. `--url` and `TORC_URL` fill in what no
+ * other flag says, and win over the other variables.
+ */
+import process from 'node:process';
+import { TorcError } from '@torc/client/api/errors';
+import { parseRedisUrl, type RedisUrl } from '@torc/client/connection/redis-url';
+import type { Credentials, TlsOptions } from '@torc/client/connection/setup';
+import { requireUsable } from '@torc/client/socket';
+import { decodedText } from '@torc/server/process/decoded-text';
+import { readPasswordFile, readTextFile, TextFileError } from '@torc/server/process/text-file';
 import { DEFAULT_PORT } from '@torc/server/serve-defaults';
-import { Option } from 'commander';
+import { Option, type Command } from 'commander';
 import { wholeIn } from './flag-values.ts';
 
 /** Exit code: no node was reached. */
@@ -9,19 +19,73 @@ export const NOT_ASKED = 2;
 export interface NodeFlags {
   readonly host: string;
   readonly port: number;
+  readonly credentials: Credentials;
   readonly json: boolean;
 }
 
 /** Of the options that say which node, in a help. */
 export const NODE_GROUP = 'Which node:';
+const LOGIN_GROUP = 'User and TLS:';
 
-export function nodeOptions(): readonly Option[] {
-  return [
-    new Option('--host <address>', 'where the node is').default('127.0.0.1').helpGroup(NODE_GROUP),
+const MOST_PEM_BYTES = 1024 * 1024;
+
+export function addNodeOptions(command: Command): void {
+  const node = [
+    new Option('--host <address>', 'where the node is').default('127.0.0.1'),
     new Option('--port <port>', 'RESP port of any node')
       .default(DEFAULT_PORT)
       .argParser(wholeIn(1, 65_535))
-      .env('TORC_PORT')
-      .helpGroup(NODE_GROUP),
+      .env('TORC_PORT'),
+    new Option('--url <url>', 'redis://user@host:port/db, or rediss:// for TLS').env('TORC_URL'),
   ];
+  const login = [
+    new Option('--user <name>', 'the user to log in as').env('TORC_USER'),
+    new Option('--password-file <file>', 'file with the password; or TORC_PASSWORD').env('TORC_PASSWORD_FILE'),
+    new Option('--tls', 'connect with TLS; implied by the options below'),
+    new Option('--tls-ca <file>', "the nodes' authority; the system's without").env('TORC_TLS_CA'),
+    new Option('--tls-cert <file>', 'certificate of this client').env('TORC_TLS_CERT'),
+    new Option('--tls-key <file>', 'its key').env('TORC_TLS_KEY'),
+    new Option('--tls-server-name <name>', "name in the nodes' certificates, if not the host").env(
+      'TORC_TLS_SERVER_NAME',
+    ),
+  ];
+  for (const option of node) command.addOption(option.helpGroup(NODE_GROUP));
+  for (const option of login) command.addOption(option.helpGroup(LOGIN_GROUP));
+  command.hook('preAction', () => {
+    try {
+      settleNode(command);
+    } catch (error) {
+      if (!(error instanceof TorcError || error instanceof TextFileError)) throw error;
+      command.error(`error: ${error.message}`);
+    }
+  });
+}
+
+/** Sets the values that `NodeFlags` promises. */
+function settleNode(command: Command): void {
+  const isFlag = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
+  const given = (name: string): string | undefined => String(command.getOptionValue(name) ?? '').trim() || undefined;
+  const url = urlOf(given('url'), isFlag('url'));
+  for (const [name, value] of Object.entries({ host: url?.host, port: url?.port, db: url?.bucket, user: url?.user })) {
+    if (value !== undefined && !isFlag(name)) command.setOptionValue(name, value);
+  }
+  const file = url?.password === undefined || isFlag('passwordFile') ? given('passwordFile') : undefined;
+  const variable = process.env['TORC_PASSWORD']?.replace(/[\r\n]+$/, '') || undefined;
+  const password = file === undefined ? (url?.password ?? variable) : readPasswordFile(file);
+  const [ca, cert, key] = ['tlsCa', 'tlsCert', 'tlsKey'].map((name) => pemIn(given(name)));
+  const tls: TlsOptions = { ca, cert, key, serverName: given('tlsServerName') };
+  const isTls = isFlag('tls') || url?.isTls === true || Object.values(tls).some((value) => value !== undefined);
+  if (isTls) requireUsable(tls);
+  const credentials: Credentials = { user: given('user'), password, tls: isTls ? tls : undefined };
+  command.setOptionValue('credentials', credentials);
+}
+
+function urlOf(text: string | undefined, isFlag: boolean): RedisUrl | undefined {
+  const url = text === undefined ? undefined : parseRedisUrl(text);
+  if (!isFlag || url?.password === undefined) return url;
+  throw new TorcError('invalid', 'ps shows a password in --url to everybody: use TORC_URL, or --password-file');
+}
+
+function pemIn(path: string | undefined): string | undefined {
+  return path === undefined ? undefined : decodedText(readTextFile(path, MOST_PEM_BYTES));
 }

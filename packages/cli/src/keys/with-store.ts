@@ -3,10 +3,12 @@ import process from 'node:process';
 import { TorcError, UnknownOutcome, type TorcErrorCode } from '@torc/client/api/errors';
 import type { Store } from '@torc/client/api/store';
 import { connectWith, type ConnectOptions } from '@torc/client/connect';
+import { ConnectionLost } from '@torc/client/connection/pipeline';
+import { addressOf } from '@torc/client/connection/redis-url';
 import { MACHINE } from '@torc/client/socket';
 import { InvalidArgumentError } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
-import { addressOf, nobodyAt, type Asked } from '../ask-node.ts';
+import { lostError, nobodyAt, refusedBy, type Asked } from '../ask-node.ts';
 import { NOT_ASKED } from '../flags/node-flags.ts';
 import { setExitCode } from '../exit.ts';
 
@@ -18,20 +20,22 @@ const NEXT: Partial<Readonly<Record<TorcErrorCode, string>>> = {
   'timed-out': 'try again; torc status says how the nodes are',
   full: 'make room on the disk; reads and deletes go on',
   damaged: 'stop the node and run torc fsck on its directory',
+  denied: 'ACL GETUSER shows the rights of a user',
   busy: 'ask for less at a time',
 };
 
 /** Connects to the ring behind a node, or to the node. An `AskError` when nobody is there. */
 export async function connectTo(
-  { host, port, db = 0 }: Asked,
+  { host, port, db = 0, credentials }: Asked,
   options: Omit<ConnectOptions, 'nodes' | 'bucket'> = {},
 ): Promise<Store> {
   const address = addressOf(host, port);
   try {
-    return await connectWith(MACHINE, { ...options, nodes: [address], bucket: db });
+    return await connectWith(MACHINE, { ...options, ...credentials, nodes: [address], bucket: db });
   } catch (error) {
     if (!(error instanceof TorcError)) throw error;
-    throw error.code === 'unavailable' ? nobodyAt(address) : new AskError(`${address} refused: ${error.message}`);
+    if (error.cause instanceof ConnectionLost) throw lostError(address, error.cause, credentials);
+    throw error.code === 'unavailable' ? nobodyAt(address) : refusedBy(address, error.message);
   }
 }
 

@@ -1,4 +1,5 @@
 /** All members of a ring, each asked for itself, and what is not well by that. */
+import type { Credentials } from '@torc/client/connection/setup';
 import { AskError } from '@torc/server/net/ask-server';
 import type { Status } from '@torc/server/status';
 import { askStatus, type AskedStatus } from '../ask-node.ts';
@@ -17,7 +18,7 @@ export interface ClusterView {
 }
 
 /** `undefined`: the node is alone. */
-export async function viewFrom(status: AskedStatus): Promise<ClusterView | undefined> {
+export async function viewFrom(status: AskedStatus, credentials: Credentials): Promise<ClusterView | undefined> {
   const { ring, places = {} } = status;
   if (ring === undefined) return undefined;
   const asked = ring.members.map(async ({ node }): Promise<[string, AskedStatus | AskError]> => {
@@ -25,7 +26,7 @@ export async function viewFrom(status: AskedStatus): Promise<ClusterView | undef
     if (node === ring.node) return [node, status];
     if (place === undefined) return [node, new AskError('nobody knows where it is')];
     try {
-      return [node, await askStatus(place.host, place.respPort)];
+      return [node, await askStatus({ host: place.host, port: place.respPort, credentials })];
     } catch (error) {
       if (!(error instanceof AskError)) throw error;
       return [node, error];

@@ -5,6 +5,7 @@
 import { accessSync, constants, existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { DamageError, DiskError } from '@torc/base/errors';
+import { readUsersFile } from '@torc/server/acl/users-file';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
 import { userOf } from '@torc/server/directory/directory-lock';
 import { MemoryDisk } from '@torc/server/ports/disk-memory';
@@ -30,6 +31,7 @@ export async function checkedStart({ start }: StartPlan): Promise<string> {
   try {
     const disk = isNew ? new MemoryDisk() : new ReadOnlyDisk(dataDirectory);
     if (start.forming === undefined) await checkDirectory(disk, peering);
+    readUsersFile(disk);
     const [damaged] = (peering ?? start.forming) === undefined || salvage ? [] : damagedMemberFiles(disk);
     if (damaged !== undefined) throw damaged;
     if (!isNew && !isInUse) {

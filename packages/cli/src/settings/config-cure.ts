@@ -38,6 +38,7 @@ export function cureOf(whole: string, settings: readonly Setting[]): string | un
   const bare = value.replace(/\s+#.*$/, '').replace(/[;,]\s*$/, '');
   const text = meant?.clean(bare.replaceAll(/[“”„«»]/g, '"').replace(/^"(?=[^"]*$)/, '')) ?? '';
   if (meant === undefined || !isValue(meant, text)) return `${form}${USUAL}`;
+  if (meant.isSecret === true) return `${form}write ${meant.name} = "…", with the secret in the quotes`;
   const cure = tomlLine(meant, meant.native === 'number' ? text.replace(/^0+(?=\d)/, '') : text);
   if (cure.replaceAll(' ', '') === whole.replaceAll(/[ \t]/g, '')) return undefined;
   return `${form}write ${cure}`;

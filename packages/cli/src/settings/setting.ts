@@ -31,6 +31,8 @@ export interface Setting {
   /** The TOML type that is accepted besides a string. */
   readonly native: 'number' | 'switch' | 'list' | 'none';
   readonly choices?: readonly string[];
+  /** Its value is never shown, and is refused as a flag. */
+  readonly isSecret?: boolean;
   /** The typed value in the one form that `read` takes; `plain` at least. */
   readonly clean: (typed: string) => string;
   /** Throws an `InvalidArgumentError` that says what would make sense. */
@@ -111,6 +113,13 @@ export function text(
     return into(given);
   };
   return { name, takes, about, usual, native: 'none', clean: plain, read };
+}
+
+/** Spaces and quotes belong to it; only a line end behind it does not. */
+export function secret(name: string, about: string, into: Into<string>): Setting {
+  const clean = (typed: string): string => typed.replace(/[\r\n]+$/, '');
+  const read = (given: string): StartOptions => (given === '' ? {} : into(given));
+  return { name, takes: 'secret', about, usual: undefined, native: 'none', isSecret: true, clean, read };
 }
 
 /** Several with commas between them; in a file also an array. */

@@ -34,6 +34,12 @@ export function settle(
     const found = find(setting, given, options);
     settled.push(found);
     if (found.text === undefined) continue;
+    if (setting.isSecret === true && found.source === 'flag') {
+      problems.push(
+        `${found.where}: ps shows flags to everybody; use ${found.where}-file or ${variableOf(setting.name)}`,
+      );
+      continue;
+    }
     try {
       options = withPart(options, setting.read(found.text));
     } catch (error) {

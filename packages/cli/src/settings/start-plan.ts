@@ -10,6 +10,7 @@ import { SettingsError } from './settings-error.ts';
 import type { StartOptions } from './setting.ts';
 import type { Settled } from './settled.ts';
 import { tlsProblems } from './tls-settings.ts';
+import { requireAclFile } from './user-settings.ts';
 
 /** Memtables: one takes writes, two are on their way to tables. */
 const MEMTABLES = 3;
@@ -24,6 +25,7 @@ export interface StartPlan {
 export function planStart(settled: readonly Settled[], options: StartOptions, version: string): StartPlan {
   requireMemory(options);
   requireTls(options);
+  requireAclFile(options);
   // Every setting with a default is there.
   const { logLevel = 'info', logFormat = 'json', ...given } = options;
   // As in Redis, port 0 beside a port for TLS means that there is no plain one.

@@ -3,6 +3,7 @@ import { existsSync, lstatSync, readdirSync, readlinkSync, statSync } from 'node
 import { join } from 'node:path';
 import process from 'node:process';
 import { DamageError, DiskError } from '@torc/base/errors';
+import { UsersError } from '@torc/server/acl/acl-file';
 import { codeOf, orElse } from '@torc/server/process/error-code';
 import { CredentialError } from '@torc/server/process/credential-files';
 import { FileLimitError } from '@torc/server/process/file-room';
@@ -13,7 +14,7 @@ import { PeerListError } from '@torc/server/join/peer-list';
 import { MetricsPortError } from '@torc/server/metrics/metrics-port-error';
 import { MembershipError } from '@torc/server/join/peering';
 
-const SAY_ALL = [UnsafeBindError, PeerListError, MetricsPortError, FileLimitError, CredentialError];
+const SAY_ALL = [UnsafeBindError, PeerListError, MetricsPortError, FileLimitError, CredentialError, UsersError];
 
 const MORE_FILES = 'too many files are open: raise the limit (ulimit -n), or stop the processes that hold them';
 

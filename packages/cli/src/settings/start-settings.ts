@@ -33,6 +33,7 @@ import {
   type StartOptions,
 } from './setting.ts';
 import { TLS_SETTINGS } from './tls-settings.ts';
+import { USER_SETTINGS } from './user-settings.ts';
 
 export interface SettingGroup {
   readonly title: string;
@@ -93,6 +94,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
       ),
     ],
   },
+  { title: 'Users', settings: USER_SETTINGS },
   { title: 'TLS', settings: TLS_SETTINGS },
   {
     title: 'Data',

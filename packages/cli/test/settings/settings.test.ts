@@ -80,7 +80,9 @@ test('the defaults are those of the engine', () => {
 });
 
 describe('every setting', () => {
-  for (const { name, usual, native } of ALL_SETTINGS) {
+  // A password is no flag, and its file has to exist: `commands/credentials.test.ts`.
+  const plain = ALL_SETTINGS.filter(({ name }) => !name.startsWith('requirepass'));
+  for (const { name, usual, native } of plain) {
     test(`${name}: flag before environment before file before default`, () => {
       const value = other(name, typeof usual === 'object' ? usual.says : usual);
       const given: Places = { file: `${name} = ${native === 'switch' ? value : JSON.stringify(value)}` };

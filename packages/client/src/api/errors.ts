@@ -5,6 +5,7 @@
 
 /**
  * - `invalid`: an argument is wrong, or over a limit.
+ * - `denied`: the node wants a password, the password is wrong, or the user lacks the right.
  * - `conflict`: the key has several values, and no resolver was given.
  * - `too-many-siblings`: the write would leave more siblings than are allowed: read, merge, write back.
  * - `full`: disk or memory of a node has no room.
@@ -22,6 +23,7 @@
  */
 export type TorcErrorCode =
   | 'invalid'
+  | 'denied'
   | 'conflict'
   | 'too-many-siblings'
   | 'full'

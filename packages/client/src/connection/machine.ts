@@ -1,5 +1,6 @@
 /** The client's ports: connections, time, ids. `../socket.ts` has the real ones. */
 import type { Clock } from '@torc/base/ports/clock';
+import type { TlsOptions } from './setup.ts';
 
 export interface LinkEvents {
   opened(): void;
@@ -19,7 +20,8 @@ export interface Link {
 /** No callback runs inside a call. */
 export interface Machine {
   readonly clock: Pick<Clock, 'monotonicMs' | 'setTimer'>;
-  dial(address: string, events: LinkEvents): Link;
+  /** `address`: `host:port`, with brackets around an IPv6 address. With `tls` it opens once the node's certificate is accepted. */
+  dial(address: string, events: LinkEvents, tls?: TlsOptions): Link;
   /** So many bytes that nobody else has drawn, and nobody will. */
   freshBytes(count: number): Uint8Array;
   /** A number in [0, 1). */

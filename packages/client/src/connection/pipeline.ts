@@ -7,12 +7,13 @@
  * 2. Pending requests are bounded in number and bytes; further ones are refused at once.
  * 3. A request that was given up before its bytes left never leaves. One that was given up later keeps its place, so
  *    that the replies behind it find their owners.
- * 4. The setup request, such as SELECT, is sent alone: nothing follows until it has succeeded.
+ * 4. The requests of the setup, AUTH and SELECT, are sent alone: nothing follows until they have succeeded.
  */
 import { CodecError } from '@torc/base/errors';
 import { DEFAULT_REPLY_LIMITS, ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import { ErrorReply, PushReply, type Reply } from '@torc/wire/resp/reply';
-import type { Link, Machine } from './machine.ts';
+import type { Link, LinkEvents, Machine } from './machine.ts';
+import type { Setup } from './setup.ts';
 
 export interface PipelineLimits {
   /** Requests that wait for their replies, those that have not left included. */
@@ -74,30 +75,33 @@ export class Pipeline {
   #bytes = 0;
   /** Requests may leave. */
   #isOpen = false;
+  /** Requests of the setup that have not been granted yet. */
+  #ungranted: number;
   #isFlushing = false;
   #ended: { readonly why: string; readonly isRefusal: boolean } | undefined;
   readonly #onEnd: (why: string) => void;
   #heard = 0;
   #isRetired = false;
 
-  /** `first`: a request that has to be granted before any other leaves. */
   constructor(
     machine: Machine,
     address: string,
     limits: PipelineLimits,
     onEnd: (why: string) => void,
-    first?: Uint8Array,
+    { requests, tls }: Setup = { requests: [], tls: undefined },
   ) {
     this.#limits = limits;
     this.#onEnd = onEnd;
-    this.#link = machine.dial(address, {
+    this.#ungranted = requests.length;
+    const events: LinkEvents = {
       opened: () => {
-        if (first === undefined) this.#open();
-        else this.#link.write(first);
+        if (requests.length === 0) this.#open();
+        else this.#link.write(Buffer.concat(requests));
       },
       data: (bytes) => this.#take(bytes),
       closed: (why) => this.#end(why),
-    });
+    };
+    this.#link = machine.dial(address, events, tls);
   }
 
   get hasEnded(): boolean {
@@ -188,7 +192,7 @@ export class Pipeline {
   }
 
   #answer(reply: Reply): void {
-    if (reply instanceof PushReply) return;
+    if (reply instanceof PushReply || this.#ended !== undefined) return;
     if (reply instanceof ErrorReply && reply.text.startsWith(TURNED_AWAY)) {
       for (const waiting of this.#waiting) waiting.hasLeft = false;
       this.#end(reply.text);
@@ -203,11 +207,13 @@ export class Pipeline {
     if (this.#isRetired) this.retire();
   }
 
-  /** The reply to what was asked first. */
+  /** The reply to a request of the setup. */
   #granted(reply: Reply): void {
-    if (!(reply instanceof ErrorReply)) return this.#open();
-    this.#end(reply.text, true);
-    this.#link.destroy();
+    this.#ungranted -= 1;
+    if (reply instanceof ErrorReply) {
+      this.#end(reply.text, true);
+      this.#link.destroy();
+    } else if (this.#ungranted === 0) this.#open();
   }
 
   #end(why: string, isRefusal = false): void {

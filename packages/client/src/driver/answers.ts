@@ -8,6 +8,8 @@ import type { Applied, Met, Reading, Resolution } from '../api/driver.ts';
 import { TorcError, UnknownOutcome, type TorcErrorCode } from '../api/errors.ts';
 
 const CODES: Readonly<Record<string, TorcErrorCode>> = {
+  NOAUTH: 'denied',
+  NOPERM: 'denied',
   DISKFULL: 'full',
   OOM: 'full',
   SIBLINGS: 'too-many-siblings',

@@ -1,8 +1,7 @@
 /**
  * One node of a ring, as the client sees it: a connection that is made when it is needed and again after a pause when it
- * broke, with the bucket and the levels of its connection.
+ * broke, with the user, the bucket and the levels of its connection.
  */
-import { asciiBytes } from '@torc/base/bytes';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import type { Call } from '../api/call.ts';
@@ -10,6 +9,7 @@ import { TorcError } from '../api/errors.ts';
 import type { Level } from '@torc/base/level';
 import { ConnectionLost, Pipeline, type PipelineLimits } from '../connection/pipeline.ts';
 import type { Machine } from '../connection/machine.ts';
+import type { Setup } from '../connection/setup.ts';
 import type { Argument } from '../driver/channel.ts';
 
 /** Published in `docs/operating/limits.md`. */
@@ -18,7 +18,7 @@ const MOST_PAUSE_MS = 2000;
 
 export interface EndpointOptions {
   readonly address: string;
-  readonly bucket: number;
+  readonly setup: Setup;
   readonly limits: PipelineLimits;
   /** Told when the connection ended. */
   readonly lost: () => void;
@@ -93,9 +93,8 @@ export class Endpoint {
 
   #connected(): Pipeline {
     if (this.#pipeline !== undefined && !this.#pipeline.hasEnded) return this.#pipeline;
-    const { address, bucket, limits } = this.#options;
-    const select = bucket === 0 ? undefined : commandBytes([asciiBytes('SELECT'), asciiBytes(String(bucket))]);
-    const pipeline = new Pipeline(this.#machine, address, limits, () => this.#ended(pipeline), select);
+    const { address, setup, limits } = this.#options;
+    const pipeline = new Pipeline(this.#machine, address, limits, () => this.#ended(pipeline), setup);
     this.#pipeline = pipeline;
     this.#connectionLevel = 'quorum';
     return pipeline;

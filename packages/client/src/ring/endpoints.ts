@@ -10,6 +10,7 @@ import { Call } from '../api/call.ts';
 import { TorcError } from '../api/errors.ts';
 import { ConnectionLost, PipelineFull, type PipelineLimits } from '../connection/pipeline.ts';
 import type { Machine } from '../connection/machine.ts';
+import { isDenial, type Setup } from '../connection/setup.ts';
 import { Endpoint } from './endpoint.ts';
 import { SlotTable } from './slot-table.ts';
 
@@ -20,7 +21,9 @@ const MOST_ENDPOINTS = 1024;
 
 export interface EndpointsOptions {
   readonly seeds: readonly string[];
-  readonly bucket: number;
+  readonly setup: Setup;
+  /** It logs in, so its user may lack rights. */
+  readonly hasLogin: boolean;
   readonly limits: PipelineLimits;
 }
 
@@ -36,6 +39,11 @@ export class Endpoints {
   #isClosed = false;
   /** The error of a node that refused this client. */
   #refusal: string | undefined;
+  /** Why the last node could not be reached. */
+  #loss: ConnectionLost | undefined;
+  /** The user may not ask for the slots: all calls go to the nodes that were named. */
+  #isUnmapped = false;
+  #levelDenial: string | undefined;
 
   constructor(machine: Machine, options: EndpointsOptions) {
     this.#machine = machine;
@@ -47,13 +55,19 @@ export class Endpoints {
     return this.#isPlain;
   }
 
-  /** Learns who holds what. Rejects with `unavailable` when no node that is known can be reached, with `invalid` when they refuse. */
+  /** The error of a node, if the user may not set the level of a connection. */
+  get levelDenial(): string | undefined {
+    return this.#levelDenial;
+  }
+
+  /** Learns who holds what. Rejects with `unavailable` when no known node can be reached, with `denied` or `invalid` when they refuse. */
   async begin(): Promise<void> {
     await this.#learn();
-    if (this.#table === undefined && !this.#isAlone) {
-      if (this.#refusal !== undefined) throw new TorcError('invalid', this.#refusal);
-      throw new TorcError('unavailable', `none of ${this.#options.seeds.join(', ')} can be reached`);
-    }
+    if (this.#table !== undefined || this.#isAlone || this.#isUnmapped) return;
+    if (this.#refusal !== undefined) throw new TorcError(isDenial(this.#refusal) ? 'denied' : 'invalid', this.#refusal);
+    const cause = this.#loss;
+    const why = cause === undefined ? '' : `: ${cause.message}`;
+    throw new TorcError('unavailable', `none of ${this.#options.seeds.join(', ')} can be reached${why}`, { cause });
   }
 
   /** The nodes to try for a key: its replicas, then the others, and recently failed ones last. */
@@ -72,7 +86,7 @@ export class Endpoints {
 
   /** Something was lost: the table may be behind. */
   doubt(): void {
-    if (!this.#isClosed) void this.#learn();
+    if (!this.#isClosed && !this.#isUnmapped) void this.#learn();
   }
 
   async close(): Promise<void> {
@@ -84,8 +98,8 @@ export class Endpoints {
   #endpoint(address: string): Endpoint {
     const known = this.#endpoints.get(address);
     if (known !== undefined) return known;
-    const { bucket, limits } = this.#options;
-    const endpoint = new Endpoint(this.#machine, { address, bucket, limits, lost: () => this.doubt() });
+    const { setup, limits } = this.#options;
+    const endpoint = new Endpoint(this.#machine, { address, setup, limits, lost: () => this.doubt() });
     this.#endpoints.set(address, endpoint);
     return endpoint;
   }
@@ -110,6 +124,7 @@ export class Endpoints {
         if (await this.#askOne(endpoint)) return;
       } catch (error) {
         if (error instanceof ConnectionLost && error.isRefusal) this.#refusal = error.message;
+        else if (error instanceof ConnectionLost) this.#loss = error;
         const isExpected = error instanceof TorcError || error instanceof CodecError;
         if (!(isExpected || error instanceof ConnectionLost || error instanceof PipelineFull)) throw error;
       }
@@ -119,20 +134,33 @@ export class Endpoints {
   async #askOne(endpoint: Endpoint): Promise<boolean> {
     const call = new Call(this.#machine.clock, {}, LEARN_WITHIN_MS, false);
     const reply = await call.run(() => endpoint.ask(['CLUSTER', 'SLOTS'], call));
-    if (reply instanceof ErrorReply) return false;
+    const isFirst = this.#table === undefined && !this.#isAlone;
+    if (reply instanceof ErrorReply) {
+      if (reply.code === 'NOAUTH') this.#refusal = reply.text;
+      if (reply.code !== 'NOPERM') return false;
+      if (isFirst) await this.#probeLevels(endpoint, call);
+      this.#isUnmapped = true;
+      return true;
+    }
     const table = SlotTable.of(reply);
     if (table.addresses.length > MOST_ENDPOINTS) throw new CodecError('a table of too many nodes');
     if (this.#table === undefined && table.addresses.length <= 1) {
       // The only node is asked where it was found: behind a tunnel, the address that it names may be another server's.
-      // The probe lacks its level, so it changes nothing: a node that knows levels answers with a syntax error.
-      const levels = await call.run(() => endpoint.ask(['TORC.LEVEL', 'READ'], call));
-      this.#isPlain = levels instanceof ErrorReply && levels.text !== 'ERR syntax error';
+      if (this.#levelDenial === undefined) await this.#probeLevels(endpoint, call);
       this.#isAlone = true;
       return true;
     }
+    if (isFirst && this.#options.hasLogin) await this.#probeLevels(endpoint, call);
     this.#table = table;
     this.#forgetAllBut([...table.addresses, ...this.#options.seeds]);
     return true;
+  }
+
+  /** The probe lacks its level, so it changes nothing: a node that knows levels answers with a syntax error. */
+  async #probeLevels(endpoint: Endpoint, call: Call): Promise<void> {
+    const reply = await call.run(() => endpoint.ask(['TORC.LEVEL', 'READ'], call));
+    if (reply instanceof ErrorReply && reply.code === 'NOPERM') this.#levelDenial = reply.text;
+    else this.#isPlain = reply instanceof ErrorReply && reply.text !== 'ERR syntax error';
   }
 
   #forgetAllBut(addresses: readonly string[]): void {

@@ -11,6 +11,7 @@ import type { Call } from '../api/call.ts';
 import { TorcError } from '../api/errors.ts';
 import { ConnectionLost, PipelineFull } from '../connection/pipeline.ts';
 import type { Machine } from '../connection/machine.ts';
+import { isDenial } from '../connection/setup.ts';
 import { errorOf, unknownOf } from '../driver/answers.ts';
 import type { Channel, Request } from '../driver/channel.ts';
 import type { Endpoint } from './endpoint.ts';
@@ -46,6 +47,11 @@ export class RingChannel implements Channel {
 
   /** Sends it, to one node after the other where that helps. */
   async ask(request: Request, call: Call): Promise<Reply> {
+    const { levelDenial } = this.#endpoints;
+    // Before it is sent: behind a refused TORC.LEVEL the command would run at another level.
+    if (levelDenial !== undefined && (request.connectionLevel ?? 'quorum') !== 'quorum') {
+      throw new TorcError('denied', levelDenial);
+    }
     const tried = new Set<string>();
     // Of a write: an attempt was lost after it had left, so that no later refusal says that nothing was written.
     let isOpen = false;
@@ -99,6 +105,9 @@ export class RingChannel implements Channel {
       if (error instanceof TorcError) return { error, mayTryAgain: false, isLost: false };
       if (!(error instanceof ConnectionLost)) throw error;
       const { hadLeft, message } = error;
+      if (error.isRefusal && isDenial(message)) {
+        return { error: new TorcError('denied', message), mayTryAgain: false, isLost: false };
+      }
       const lost = new TorcError('unavailable', `no node can be reached: ${message}`, { cause: error });
       return { error: lost, mayTryAgain: !hadLeft || !call.isWrite || mayRepeat, isLost: hadLeft };
     }

@@ -4,6 +4,7 @@
 import { CodecError } from '@torc/base/errors';
 import { positionOf, slotOf, SLOT_COUNT } from '@torc/base/position';
 import type { Reply } from '@torc/wire/resp/reply';
+import { addressOf } from '../connection/redis-url.ts';
 
 /** Ranges and replicas that are believed; a table has far fewer. */
 const MOST_RANGES = SLOT_COUNT;
@@ -33,7 +34,7 @@ export class SlotTable {
         throw new CodecError('no table of slots: a range is malformed');
       }
       slots.fill(replicas.length, from, to + 1);
-      replicas.push(places.map(addressOf));
+      replicas.push(places.map(addressIn));
     }
     return new SlotTable(slots, replicas);
   }
@@ -49,10 +50,10 @@ function isSlot(value: Reply | undefined): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= 0 && value < SLOT_COUNT;
 }
 
-function addressOf(place: Reply): string {
+function addressIn(place: Reply): string {
   const [host, port] = Array.isArray(place) ? (place as readonly Reply[]) : [];
   if (!(host instanceof Uint8Array) || host.length === 0 || typeof port !== 'number' || !(port > 0 && port < 65_536)) {
     throw new CodecError('no table of slots: a replica without an address');
   }
-  return `${Buffer.from(host).toString('latin1')}:${port}`;
+  return addressOf(Buffer.from(host).toString('latin1'), port);
 }

@@ -10,12 +10,14 @@ import { readSmallFile } from '@torc/node/membership/small-file';
 import { readTopology } from '@torc/node/membership/topology-file';
 import { decodeStarts } from '@torc/node/membership/start-list';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
+import { readUsersFile, USERS_FILE } from '../acl/users-file.ts';
 import { MEMBERS_FILE, readMembers } from './members-file.ts';
 
 const READS: readonly ((disk: Disk) => unknown)[] = [
   readIdentity,
   readMembers,
   readTopology,
+  readUsersFile,
   (disk) => readStarts(disk, STARTS_FILE),
   (disk) => readStarts(disk, HEARD_FILE),
 ];
@@ -23,7 +25,10 @@ const READS: readonly ((disk: Disk) => unknown)[] = [
 /** A start with `--salvage` puts these aside, and has the node filled before it votes. */
 const GIVEN_UP = [STARTS_FILE, HEARD_FILE];
 
-/** None in the directory of a node that is alone. */
+const USERS_CURE =
+  'Move the file away and start with --aclfile or --requirepass-file; a member also gets the users back from its peers';
+
+/** A node that is alone has only the users among these files. */
 export function damagedMemberFiles(disk: Disk): readonly DamageError[] {
   return READS.flatMap((read) => {
     try {
@@ -38,6 +43,7 @@ export function damagedMemberFiles(disk: Disk): readonly DamageError[] {
 
 /** The cure of a damaged file; `undefined` where `path` is none of these. */
 export function memberFileCure(path: string): string | undefined {
+  if (path === USERS_FILE) return USERS_CURE;
   if (path !== IDENTITY_FILE && !path.startsWith('cluster/')) return undefined;
   const copy = 'If this directory is a copy, copy it again';
   if (path === MEMBERS_FILE) return `${copy}; else start the node with --node and --peers`;

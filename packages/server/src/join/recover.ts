@@ -3,10 +3,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { groupBy } from '@torc/base/group-by';
 import type { NamedReport } from '@torc/node/leader/recovery/recovery';
 import { type StuckPartition, stuckPartitions } from '@torc/node/leader/recovery/stuck-partitions';
-import { AskError, askServer } from '../net/ask-server.ts';
+import { AskError } from '../net/ask-server.ts';
 import type { Status } from '../status.ts';
 
 export type { StuckPartition };
+
+/** Asks a node as the operator's user. Gives the reply's text, an error with `-` in front; rejects with an `AskError`. */
+export type AskNode = (at: { host: string; port: number }, words: readonly string[], waitMs: number) => Promise<string>;
 
 const WAIT_MS = 10_000;
 const NEXT = 'every member has to run, with an empty directory if its disk is gone';
@@ -16,9 +19,9 @@ const MOST_ROUNDS = 40;
 const ROUND_MS = 250;
 
 /** Rejects with an `AskError` unless every member reports all its replicas: a silent one may have the best copy. */
-export async function findStuck(status: Status): Promise<StuckPartition[]> {
+export async function findStuck(status: Status, ask: AskNode): Promise<StuckPartition[]> {
   const reports = (status.ring?.members ?? []).map(async ({ node, seats }) => {
-    const own = JSON.parse(await askMember(status, node, [])) as NamedReport[];
+    const own = JSON.parse(await askMember(status, ask, node, [])) as NamedReport[];
     if (own.length === seats) return [node, own] as const;
     throw new AskError(`${node} has not settled its recovery status yet`, 'see torc status, and try again');
   });
@@ -29,6 +32,7 @@ export async function findStuck(status: Status): Promise<StuckPartition[]> {
 export async function acceptLoss(
   status: Status,
   agreed: readonly StuckPartition[],
+  ask: AskNode,
 ): Promise<readonly StuckPartition[]> {
   const names = new Set(agreed.map(nameOf));
   let stuck = agreed;
@@ -37,11 +41,11 @@ export async function acceptLoss(
     const orders = groupBy(steps, ({ node, step, placementClass }) => `${node} ${step} ${placementClass}`);
     const sent = [...orders.values()].map((order) => {
       const { node, step, placementClass } = order[0] as (typeof steps)[number];
-      return askMember(status, node, [step, placementClass, order.map(({ partition }) => partition).join()]);
+      return askMember(status, ask, node, [step, placementClass, order.map(({ partition }) => partition).join()]);
     });
     await Promise.all(sent);
     await sleep(ROUND_MS);
-    stuck = (await findStuck(status)).filter((one) => names.has(nameOf(one)));
+    stuck = (await findStuck(status, ask)).filter((one) => names.has(nameOf(one)));
   }
   return stuck;
 }
@@ -50,11 +54,13 @@ function nameOf({ placementClass, partition }: StuckPartition): string {
   return `${partition} ${placementClass}`;
 }
 
-async function askMember({ places }: Status, node: string, words: readonly string[]): Promise<string> {
+async function askMember({ places }: Status, ask: AskNode, node: string, words: readonly string[]): Promise<string> {
   const place = places?.[node];
   if (place === undefined) throw new AskError(`nobody knows where ${node} is`);
   const endpoint = { host: place.host, port: place.respPort };
-  const answer = await askServer(endpoint, ['TORC.RECOVER', ...words], { waitMs: WAIT_MS, next: NEXT });
+  const answer = await ask(endpoint, ['TORC.RECOVER', ...words], WAIT_MS).catch((error: unknown) => {
+    throw error instanceof AskError && error.message.startsWith('nobody') ? new AskError(error.message, NEXT) : error;
+  });
   if (answer.startsWith('-')) throw new AskError(`${node} refused: ${answer.slice(1)}`);
   return answer;
 }

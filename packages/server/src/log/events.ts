@@ -198,6 +198,37 @@ export const EVENTS = {
     text: 'this node has not served a command without a majority for five seconds',
     fields: { tookMs: 'since it began to', hints: 'writes that it still keeps for a leader' },
   },
+  'access-denied': {
+    level: 'warn',
+    text: 'a login failed, or a user may not run a command: ACL LOG has each case',
+    fields: {
+      user: '(unknown) for a name that no user has',
+      client: 'its address',
+      reason: 'auth, command, key or database',
+      command: 'without its arguments',
+      untold: 'how many had this reason since its last line, which comes every ten seconds at most',
+    },
+  },
+  'users-changed': {
+    level: 'info',
+    text: 'a client changed users',
+    fields: { user: 'that did it', client: 'its address', command: 'without its arguments', users: 'their names' },
+  },
+  'users-received': {
+    level: 'info',
+    text: 'a peer told of changed users',
+    fields: { users: 'their names' },
+  },
+  'rules-without-effect': {
+    level: 'warn',
+    text: 'rules of a user name commands or categories that Torc lacks: they are kept, and may be typing errors',
+    fields: { user: '', rules: '' },
+  },
+  'requirepass-outdated': {
+    level: 'warn',
+    text: 'the user default does not accept the requirepass of this node: a later change, or another node, replaced it',
+    fields: {},
+  },
   'client-cut': {
     level: 'warn',
     text: 'a client was cut: the memory that it took was needed, or it never read its replies',

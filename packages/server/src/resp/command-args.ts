@@ -20,3 +20,8 @@ export function copyArgs(args: CommandArgs): CommandArgs {
     count,
   };
 }
+
+/** An argument with one character for each byte. */
+export function byteString({ bytes, starts, ends }: CommandArgs, arg: number): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1', starts[arg], ends[arg]);
+}

@@ -87,9 +87,12 @@ export interface Command {
   readonly places?: ((session: Session) => EngineKey[]) | undefined;
   /**
    * Work that does not fit into a turn. The connection stops until it settles; then the command is run, with the result in
-   * `session.brought`. `undefined`: there is none this time. Such a command does not run inside MULTI.
+   * `session.brought`. `undefined`: there is none this time. Such a command does not run inside MULTI,
+   * unless `mayQueue` says so.
    */
   readonly begin?: ((session: Session) => Promise<unknown> | undefined) | undefined;
+  /** Whether this call can do without its `begin`, so that MULTI may queue it. */
+  readonly mayQueue?: ((session: Session) => boolean) | undefined;
   /** It ended with a `Refusal` or with what the disk answered: what must not stay as it is, goes here. */
   readonly failed?: ((session: Session) => void) | undefined;
   /** Writes exactly one reply, or throws a `Refusal`. A partial reply is discarded when it throws. */

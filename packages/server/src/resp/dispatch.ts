@@ -1,8 +1,9 @@
 /**
- * From arguments to the call of a row: subcommands, the arity, MULTI, which keeps commands for later, and whether a
+ * From arguments to the call of a row: subcommands, the arity, rights, MULTI, which keeps commands for later, and whether a
  * member may run the command at once. Errors are answered here, in Redis's words and order.
  */
 import type { LeaderApi } from '@torc/node/leader/led-command';
+import { accessRefusal } from './access/refusal.ts';
 import type { Command } from './command.ts';
 import type { CommandTable } from './table/command-table.ts';
 import { failureText, unknownCommand, unknownSubcommand } from './refusals.ts';
@@ -16,6 +17,7 @@ export function dispatch(session: Session, table: CommandTable): Command | undef
   const base = table.find(args.bytes, args.starts[0] as number, args.ends[0] as number);
   const command = base?.subcommands === undefined || args.count < 2 ? base : subcommandOf(session, base);
   if (command !== undefined && arityFits(command, args.count)) {
+    if (session.isChecked && refusesAccess(session, command)) return undefined;
     if (session.transaction !== undefined && queued(session, command)) return undefined;
     const isDefault = session.readLevel === 'quorum' && session.writeLevel === 'quorum';
     return isDefault || !refusesLevel(session, command) ? command : undefined;
@@ -74,6 +76,18 @@ export function callCommand(session: Session, command: Command, several: boolean
     reply.error(text);
     command.failed?.(session);
   }
+}
+
+/** Answers a command that the connection's user may not run. A transaction then runs none of its commands. */
+function refusesAccess(session: Session, command: Command): boolean {
+  const refusal = accessRefusal(session, command);
+  if (refusal === undefined) return false;
+  const { info, reply, transaction } = session;
+  if (transaction?.isOpen === true) transaction.isSpoilt = true;
+  if (command.name === 'exec') endTransaction(session);
+  reply.error(command.name === 'exec' ? `EXECABORT Transaction discarded because of: ${refusal}` : refusal);
+  info.stats.rejected(command, reply.bytes, session.replyBegin);
+  return true;
 }
 
 /** On a lone node: answers a command on keys whose connection asks for more replicas than one. */

@@ -28,6 +28,8 @@ export const HALF_SENT =
 export const NOT_READ =
   'ERR other connections needed the memory of commands that waited here: read replies while you send';
 
+export const TOO_MUCH_BEFORE_LOGIN = 'NOAUTH too much was sent before authentication: send AUTH first';
+
 export function refusalReply(refusal: Refusal): string {
   return `${REFUSAL_CODES[refusal.code]} ${refusal.message}`;
 }
@@ -93,8 +95,8 @@ const INSTEAD: ReadonlyMap<string, string> = new Map(
         'Torc is not a replica and has none of Redis: it copies between its own nodes',
         'replicaof slaveof psync sync replconf failover role',
       ],
-      ['there are no users yet, so nothing to list; the node listens on the loopback address only', 'acl'],
       ['Torc loads no modules', 'module'],
+      ['INFO server has the version', 'lolwut'],
       ['look at SLOWLOG, LATENCY and INFO commandstats', 'monitor'],
     ] as const
   ).flatMap(([advice, names]) => names.split(' ').map((name): [string, string] => [name, advice])),
@@ -106,6 +108,8 @@ const INSTEAD_WITHIN: ReadonlyMap<string, string> = new Map(
     [
       ['Torc runs no scripts and no functions', 'script load exists kill debug'],
       ['Torc runs no scripts and no functions', 'function load delete list dump restore stats kill'],
+      ['LATENCY HISTORY has the figures', 'latency graph'],
+      ['look at MEMORY STATS', 'memory malloc-stats'],
       ['Torc notes no reads: a client cannot be told what changed', 'client tracking trackinginfo caching getredir'],
       [
         'nodes look after their slots themselves',
@@ -117,6 +121,11 @@ const INSTEAD_WITHIN: ReadonlyMap<string, string> = new Map(
     return rest.map((name): [string, string] => [`${container}|${name}`, advice]);
   }),
 );
+
+/** Whether Redis has this command, or `container|subcommand`, and Torc does not. */
+export function isUnsupported(name: string): boolean {
+  return INSTEAD.has(name) || INSTEAD_WITHIN.has(name);
+}
 
 /** Redis shows so much of the arguments. */
 const SHOWN_ARGS_CHARS = 128;

@@ -7,6 +7,9 @@ import type { NodeListener, TorcNode } from '@torc/node/node';
 import type { CommandRunner } from '@torc/node/leader/led-command';
 import type { RespLimits } from '@torc/wire/resp/limits';
 import { diskUse } from '../directory/disk-use.ts';
+import { Users } from '../acl/users.ts';
+import { ClientAccess } from './access/client-access.ts';
+import { catalogOf } from './access/command-catalog.ts';
 import { ClientPause } from './clients/client-pause.ts';
 import type { ClientCut } from './clients/client-cut.ts';
 import type { ClientFacts } from './clients/clients.ts';
@@ -50,6 +53,8 @@ export interface RespServerOptions extends ClientPortOptions {
   readonly cut?: (cut: ClientCut) => void;
   /** For clients, peers or both. */
   readonly certificates?: Certificates | undefined;
+  /** Without it there is the user `default` alone, and changes are not kept. */
+  readonly access?: ClientAccess;
   /** Of a node of a ring. */
   readonly ringHost?: RingHost;
 }
@@ -153,6 +158,7 @@ export class RespServer implements NodeListener, ConnectionHost {
       maxCommandBytes: options.limits.commandBytes,
       sync: options.sync,
       debugAllowed: options.debugAllowed,
+      access: options.access ?? openToAll(clock),
       stats: new CommandStats(
         () => clock.monotonicMs(),
         () => node.wallMs(),
@@ -172,6 +178,7 @@ export class RespServer implements NodeListener, ConnectionHost {
       totalCommands: 0,
       traffic: { inputBytes: 0, outputBytes: 0 },
       clients: () => [...this.#connections.values()].map((connection) => this.#factsOf(connection)),
+      client: (id) => this.#client(id),
       kill: (id) => void this.#connections.get(id)?.socket.destroy(),
     };
   }
@@ -353,6 +360,11 @@ export class RespServer implements NodeListener, ConnectionHost {
     return socket;
   }
 
+  #client(id: number): ClientFacts | undefined {
+    const connection = this.#connections.get(id);
+    return connection && this.#factsOf(connection);
+  }
+
   #factsOf(connection: Connection): ClientFacts {
     const { socket, session } = connection;
     const nowMs = this.clock.monotonicMs();
@@ -371,4 +383,8 @@ export class RespServer implements NodeListener, ConnectionHost {
 
 function addressOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress ?? ''}:${remotePort ?? 0}`;
+}
+
+function openToAll(clock: Clock): ClientAccess {
+  return new ClientAccess(new Users({ catalog: catalogOf(COMMANDS), wallMs: () => clock.wallMs() }), clock);
 }

@@ -1,4 +1,5 @@
 /** The server as administrative commands see it. */
+import type { ClientAccess } from './access/client-access.ts';
 import type { ClientPause } from './clients/client-pause.ts';
 import type { ClientFacts } from './clients/clients.ts';
 import type { CommandStats } from './info/command-stats.ts';
@@ -39,6 +40,7 @@ export interface ServerInfo {
   /** When writes are synced, in Redis's words. */
   readonly sync: 'always' | 'everysec';
   readonly debugAllowed: boolean;
+  readonly access: ClientAccess;
   readonly stats: CommandStats;
   readonly pauses: ClientPause;
   readonly saves: Saves;
@@ -70,6 +72,7 @@ export interface ServerInfo {
   cpuSeconds(): { readonly user: number; readonly system: number };
   /** Clients in the order in which they came. */
   clients(): readonly ClientFacts[];
+  client(id: number): ClientFacts | undefined;
   /** Ends a connection: at once, or for the one that asks when it has been answered. */
   kill(id: number): void;
 }

@@ -1,5 +1,6 @@
 /** The settings of CONFIG GET, under Redis's names. A few can be set while the node runs. */
 import { MOST_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
+import { MOST_ACL_LOG_ENTRIES } from '../acl/acl-log.ts';
 import type { ServerInfo } from './server-info.ts';
 import { MOST_SLOW_ENTRIES } from './info/slow-log.ts';
 
@@ -15,6 +16,12 @@ export interface Setting {
 }
 
 export const SETTINGS: readonly Setting[] = [
+  { name: 'aclfile', value: (info) => info.access.users.aclFile ?? '' },
+  {
+    name: 'acllog-max-len',
+    value: (info) => info.access.log.maxLength,
+    change: { least: 0, most: MOST_ACL_LOG_ENTRIES, set: (info, value) => (info.access.log.maxLength = value) },
+  },
   { name: 'appendfsync', value: (info) => info.sync },
   { name: 'appendonly', value: () => 'yes' },
   { name: 'bind', value: (info) => info.host },
@@ -41,7 +48,8 @@ export const SETTINGS: readonly Setting[] = [
   { name: 'maxmemory-policy', value: () => 'noeviction' },
   { name: 'port', value: (info) => (info.port === info.tlsPort ? 0 : info.port) },
   { name: 'proto-max-bulk-len', value: (info) => info.maxBulkBytes },
-  { name: 'requirepass', value: () => '' },
+  // Only its hash is kept. CONFIG SET changes the user `default`.
+  { name: 'requirepass', value: (info) => (info.access.users.default.user.isNopass ? '' : '(redacted)') },
   { name: 'save', value: () => '' },
   {
     name: 'slowlog-log-slower-than',

@@ -8,6 +8,8 @@ import { NextVersion, ReadView } from '@torc/node/replica/views';
 import type { Level } from '@torc/node/api/ring-api';
 import { printableText } from '@torc/base/bytes';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import type { KeyFilter } from '../acl/rights.ts';
+import type { Account } from '../acl/users.ts';
 import type { Command } from './command.ts';
 import type { CommandArgs } from './command-args.ts';
 import { keyArguments } from './table/command-keys.ts';
@@ -34,12 +36,18 @@ export class Session {
   readonly next: NextVersion = new NextVersion();
   db = 0;
   name = '';
+  /** Whether its commands have to be checked: it has not authenticated, or its user may not do everything. */
+  isChecked = false;
+  /** `undefined`: it has not authenticated, or no client has this session. */
+  account: Account | undefined;
   /** The batch that the current reply waits for; 0 for none. */
   waitBatch = 0;
   /** Between MULTI and EXEC, and from WATCH on. */
   transaction: Transaction | undefined;
   /** What the ring answered of the command's keys, by argument: they are looked at in place of what this node holds. */
   reads: ReadonlyMap<number, Uint8Array | undefined> | undefined;
+  /** The command whose `begin` has been called, until it has run. */
+  begun: Command | undefined;
   /** What `Command.begin` brought. */
   brought: unknown;
   /** CLIENT REPLY: whether replies leave. `skip` holds for the next command, `skipping` for the present one. */
@@ -93,7 +101,13 @@ export class Session {
 
   /** Where the client is, for the slow log. */
   address(): string {
-    return this.info.clients().find(({ session }) => session === this)?.address ?? '';
+    return this.info.client(this.id)?.address ?? '';
+  }
+
+  /** The keys that a command which lists keys may show; `undefined`: all. */
+  visibleKeys(): KeyFilter | undefined {
+    if (!this.isChecked) return undefined;
+    return this.account === undefined ? () => false : this.account.rights.readable(this.db);
   }
 
   /** The reply rests on everything written so far, by anybody. */

@@ -42,6 +42,8 @@ export class Transaction {
   isOpen = false;
   /** A command was refused while it was queued: EXEC refuses too. */
   isSpoilt = false;
+  /** For the check of rights: the database that the last queued SELECT picks. */
+  db: number | undefined;
   readonly queue: QueuedCommand[] = [];
   readonly #watched: WatchedKey[] = [];
   readonly #names = new Set<string>();
@@ -128,7 +130,8 @@ const AT_ONCE: ReadonlySet<string> = new Set(['exec', 'discard', 'multi', 'watch
 export function queued(session: Session, command: Command): boolean {
   const { transaction, reply } = session;
   if (transaction === undefined || !transaction.isOpen || AT_ONCE.has(command.name)) return false;
-  if (command.begin !== undefined || command.flags.includes('no_multi')) {
+  const needsBegin = command.begin !== undefined && command.mayQueue?.(session) !== true;
+  if (needsBegin || command.flags.includes('no_multi')) {
     transaction.isSpoilt = true;
     reply.error('ERR Command not allowed inside a transaction');
   } else if (!transaction.enqueue(command, session.args)) {

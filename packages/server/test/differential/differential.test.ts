@@ -22,6 +22,7 @@ import { SCANS } from './scripts/scans.ts';
 import { SERVER } from './scripts/server.ts';
 import { TABLE } from './scripts/table.ts';
 import { TRANSACTIONS } from './scripts/transactions.ts';
+import { USERS } from './scripts/users.ts';
 import { runStream, STREAMED } from './stream.ts';
 
 const seeds = Number(process.env['TORC_DIFFERENTIAL_SEEDS'] ?? 2);
@@ -38,10 +39,13 @@ const ONLY_ERRORS: ReadonlySet<string> = new Set([
   'debug',
   'shutdown',
   'config|rewrite',
+  // Nor an ACL file: `rights.test.ts` compares these two.
+  'acl|load',
+  'acl|save',
 ]);
 
 /** The last one shows what is meant to differ. */
-const SCRIPTS = [CONNECTION, CLIENTS, TRANSACTIONS, SCANS, COMPLAINTS, CHANGES, SERVER, TABLE, DIFFERENCES];
+const SCRIPTS = [CONNECTION, CLIENTS, TRANSACTIONS, SCANS, COMPLAINTS, CHANGES, SERVER, TABLE, USERS, DIFFERENCES];
 
 const skip = againstRedis ? 'Torc is what is compared' : redisServerMissing;
 

@@ -39,6 +39,11 @@ const UNORDERED: Rule = {
     torc.kind === redis.kind && line({ ...torc, parts: sorted(torc) }) === line({ ...redis, parts: sorted(redis) }),
 };
 
+const NO_ACL_FILE: Rule = {
+  why: 'each says its own way to get an ACL file',
+  allows: (torc, redis) => torc.text?.split('.')[0] === redis.text?.split('.')[0],
+};
+
 function sorted({ parts }: ReplyTree): ReplyTree[] {
   return [...parts].sort((a, b) => (line(a) < line(b) ? -1 : 1));
 }
@@ -108,6 +113,14 @@ export const RULES: ReadonlyMap<string, Rule> = new Map([
   ['command|list', sameKind('Torc lists its own commands')],
   ['command|count', sameKind('Torc counts its own commands')],
   ['command|docs', sameKind('summaries are Torc’s own; since, group and complexity are compared by a script')],
+  [
+    'acl|genpass',
+    { why: 'it is random', allows: (torc, redis) => torc.kind === '$' && torc.text?.length === redis.text?.length },
+  ],
+  ['acl|cat', UNORDERED],
+  ['acl|log', sameShape('ages and addresses are those of each server')],
+  ['acl|load', NO_ACL_FILE],
+  ['acl|save', NO_ACL_FILE],
   ['bgsave', sameKind('how far an earlier one is, differs')],
   [
     'config|set',
@@ -116,9 +129,19 @@ export const RULES: ReadonlyMap<string, Rule> = new Map([
       allows: (torc, redis) => torc.kind === '-' && redis.kind === '+',
     },
   ],
-  ...['client', 'command', 'config', 'slowlog', 'latency', 'memory', 'object', 'script', 'function', 'cluster'].map(
-    (name): [string, Rule] => [`${name}|help`, HELP],
-  ),
+  ...[
+    'acl',
+    'client',
+    'command',
+    'config',
+    'slowlog',
+    'latency',
+    'memory',
+    'object',
+    'script',
+    'function',
+    'cluster',
+  ].map((name): [string, Rule] => [`${name}|help`, HELP]),
 ]);
 
 function withoutOwn({ parts, ...rest }: ReplyTree): string {

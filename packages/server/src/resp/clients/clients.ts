@@ -1,4 +1,6 @@
 /** The description of clients in CLIENT LIST and CLIENT INFO, and their types for filters. */
+import { shown } from '../../acl/acl-file.ts';
+import { DEFAULT_USER } from '../../acl/user.ts';
 import type { Session } from '../session.ts';
 
 export interface ClientFacts {
@@ -45,7 +47,7 @@ export function clientLine(facts: ClientFacts): string {
     ['tot-mem', inputBytes + session.reply.bytes.length + unsentBytes],
     ['events', 'r'],
     ['cmd', session.command === '' ? 'NULL' : session.command],
-    ['user', 'default'],
+    ['user', shown(session.account?.name ?? DEFAULT_USER)],
     ['redir', -1],
     ['resp', session.reply.protocol],
     ['lib-name', session.libraryName],

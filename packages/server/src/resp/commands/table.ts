@@ -22,6 +22,7 @@ import { randomkey } from './keys/randomkey.ts';
 import { RENAME_ROWS } from './keys/rename.ts';
 import { scan } from './keys/scan.ts';
 import { TTL_ROWS } from './keys/ttl.ts';
+import { acl } from './server/acl.ts';
 import { command } from './server/command.ts';
 import { config } from './server/config.ts';
 import { debug } from './server/debug.ts';
@@ -72,6 +73,7 @@ export const COMMANDS: CommandTable = new CommandTable([
   ...family('transactions', [exec, ...MULTI_ROWS, ...WATCH_ROWS]),
   ...family('connection', [client, ...HELLO_ROWS, ...PING_ROWS, ...STATE_ROWS, wait]),
   ...family('server', [
+    acl,
     command,
     config,
     debug,

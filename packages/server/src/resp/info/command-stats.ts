@@ -4,9 +4,9 @@
  */
 import { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Command } from '../command.ts';
-import { copyArgs, type CommandArgs } from '../command-args.ts';
+import type { CommandArgs } from '../command-args.ts';
 import { LatencyEvents } from './latency-events.ts';
-import { SlowLog } from './slow-log.ts';
+import { SlowLog, withoutSecrets } from './slow-log.ts';
 
 /** So many different codes of errors are told apart; the codes of Torc are a fixed few. */
 const MOST_ERROR_CODES = 128;
@@ -104,7 +104,13 @@ export class CommandStats {
   #note(command: Command, tookUs: number, caller: Caller): void {
     if (tookUs >= this.slowLog.thresholdUs && this.slowLog.thresholdUs >= 0 && !isSilent(command)) {
       const { args, name } = caller;
-      this.slowLog.add({ args: copyArgs(args), name, address: caller.address(), tookUs, wallMs: this.#wallMs() });
+      this.slowLog.add({
+        args: withoutSecrets(command, args),
+        name,
+        address: caller.address(),
+        tookUs,
+        wallMs: this.#wallMs(),
+      });
     }
     if (tookUs >= this.latency.thresholdMs * 1000 && this.latency.thresholdMs > 0) {
       this.latency.add('command', Math.round(tookUs / 1000), this.#wallMs());

@@ -78,6 +78,7 @@ export function dataInMemoryBytes({ engine: { memtableUsedBytes, memory } }: Nod
 }
 
 function statsFields(info: ServerInfo): InfoSection['fields'] {
+  const denied = info.access.log.totals;
   return {
     total_connections_received: info.totalConnections,
     total_commands_processed: info.totalCommands,
@@ -85,6 +86,10 @@ function statsFields(info: ServerInfo): InfoSection['fields'] {
     total_net_output_bytes: info.traffic.outputBytes,
     rejected_connections: info.refusedConnections,
     evicted_clients: info.unfinished.cutOff + info.unsent.cutOff,
+    acl_access_denied_auth: denied.auth,
+    acl_access_denied_cmd: denied.command,
+    acl_access_denied_key: denied.key,
+    acl_access_denied_db: denied.database,
   };
 }
 

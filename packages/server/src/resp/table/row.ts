@@ -86,6 +86,7 @@ function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]
     subcommands,
     places: row.places,
     begin: row.begin,
+    mayQueue: row.mayQueue,
     failed: row.failed,
     run: row.run,
     onRing: row.onRing,

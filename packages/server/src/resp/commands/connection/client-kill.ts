@@ -1,5 +1,6 @@
 /** CLIENT KILL address, or filters of which all have to fit. */
 import { type ClientFacts, clientType } from '../../clients/clients.ts';
+import { byteString } from '../../command-args.ts';
 import { SYNTAX_ERROR } from '../../command.ts';
 import type { Session } from '../../session.ts';
 import type { Subcommand } from '../../table/row.ts';
@@ -70,5 +71,8 @@ function parseFilter(session: Session, at: number): Filter | string {
   if (session.isWord(at, 'addr')) return ({ address }) => address === text;
   if (session.isWord(at, 'laddr')) return ({ localAddress }) => localAddress === text;
   if (!session.isWord(at, 'user')) return SYNTAX_ERROR;
-  return text === 'default' ? () => true : `ERR No such user '${text}'`;
+  const { users } = session.info.access;
+  const account = users.find(byteString(session.args, at + 1));
+  if (account === undefined) return `ERR No such user '${text}'`;
+  return (client) => (client.session.account ?? users.default) === account;
 }

@@ -37,7 +37,7 @@ export const client: Container = {
       since: '6.2.0',
       summary: 'Describes the connection.',
       run(session): void {
-        const facts = session.info.clients().find((client) => client.session === session);
+        const facts = session.info.client(session.id);
         session.reply.verbatim(facts === undefined ? '' : `${clientLine(facts)}\n`);
       },
     },

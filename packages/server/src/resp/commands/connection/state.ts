@@ -20,10 +20,11 @@ const reset: Row = {
   name: 'reset',
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
   since: '6.2.0',
-  summary: 'Resets the connection: transaction, bucket, protocol, name.',
+  summary: 'Resets the connection: transaction, user, bucket, protocol, name.',
   comesAfterAll: true,
   run(session): void {
     session.transaction = undefined;
+    session.info.access.begin(session);
     session.db = 0;
     session.name = '';
     session.noEvict = false;

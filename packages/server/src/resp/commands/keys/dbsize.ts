@@ -18,10 +18,12 @@ export const dbsize: Row = {
   /** Every key is walked: a count of what each node holds would count copies, and what it lacks. */
   async onRing(session) {
     let count = 0;
-    const failed = await eachKey(session, {}, () => {
+    const counted = (): boolean => {
       count += 1;
       return false;
-    });
+    };
+    // All keys, whatever the user may read: a lone node counts so, too.
+    const failed = await eachKey(session, {}, counted, () => true);
     return failed ?? ((reply) => reply.integer(count));
   },
 };

@@ -1,6 +1,6 @@
 /** KEYS pattern: every key that matches; SCAN is the better way. */
 import { answerError } from '../../ring/outcomes.ts';
-import { Glob } from '../../values/glob.ts';
+import { Glob } from '@torc/base/glob';
 import type { Row } from '../../table/row.ts';
 import { deferred, eachKey } from './walk.ts';
 

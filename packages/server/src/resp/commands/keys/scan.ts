@@ -1,7 +1,8 @@
 /** SCAN cursor [MATCH pattern] [COUNT n] [TYPE name]: a page of keys, and where the next one begins. */
+import type { KeyFilter } from '../../../acl/rights.ts';
 import { SYNTAX_ERROR, NOT_AN_INTEGER } from '../../command.ts';
 import type { Render } from '../../ring/parked-replies.ts';
-import { Glob } from '../../values/glob.ts';
+import { Glob } from '@torc/base/glob';
 import { clampToSafe } from '../../values/int64.ts';
 import { keyScope } from '../../forwarding/key-scope.ts';
 import { answerError, failure } from '../../ring/outcomes.ts';
@@ -14,6 +15,7 @@ interface Asked {
   count: number;
   glob: Glob | undefined;
   isStrings: boolean;
+  readonly isVisible: KeyFilter | undefined;
 }
 
 const DEFAULT_COUNT = 10;
@@ -49,8 +51,10 @@ function page(cursor: number, keys: Uint8Array[]): Render {
   return (reply) => reply.value([String(cursor), keys]);
 }
 
-function isWanted({ glob, isStrings }: Asked, bytes: Uint8Array, start: number, end: number): boolean {
-  return isStrings && (glob === undefined || glob.matches(bytes, start, end));
+function isWanted({ glob, isStrings, isVisible }: Asked, bytes: Uint8Array, start: number, end: number): boolean {
+  return (
+    isStrings && (glob === undefined || glob.matches(bytes, start, end)) && isVisible?.(bytes, start, end) !== false
+  );
 }
 
 async function localPage({ db, node, info }: Session, asked: Asked): Promise<Render> {
@@ -81,6 +85,7 @@ function parse(session: Session): Asked | string {
     count: DEFAULT_COUNT,
     glob: undefined,
     isStrings: true,
+    isVisible: session.visibleKeys(),
   };
   for (let at = 2; at < args.count; at += 2) {
     if (at + 1 >= args.count) return SYNTAX_ERROR;

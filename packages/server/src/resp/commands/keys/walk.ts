@@ -1,5 +1,6 @@
 /** For commands that walk the keys of a bucket: they are written once, for a lone node and for a ring. */
 import { positionOf } from '@torc/base/position';
+import type { KeyFilter } from '../../../acl/rights.ts';
 import type { Command } from '../../command.ts';
 import { keyScope } from '../../forwarding/key-scope.ts';
 import { failure } from '../../ring/outcomes.ts';
@@ -17,15 +18,17 @@ export function deferred(
 }
 
 /**
- * Visits keys in the order of their positions until `visit` returns true; their bytes are valid during the call. A walk
- * without `to` is subject to `--key-scope`. Resolves with the error reply if the walk failed.
+ * Visits the keys that the user may read, in the order of their positions, until `visitor` returns true; their bytes
+ * are valid during the call. A walk without `to` is subject to `--key-scope`. Resolves with the error reply if the walk failed.
  */
 export async function eachKey(
   session: Session,
   { from = 0, to }: { readonly from?: number; readonly to?: number },
-  visit: (bytes: Uint8Array, start: number, end: number) => boolean,
+  visitor: KeyFilter,
+  isVisible: KeyFilter | undefined = session.visibleKeys(),
 ): Promise<Render | undefined> {
   const { db, host, node } = session;
+  const visit: KeyFilter = isVisible === undefined ? visitor : (...key) => isVisible(...key) && visitor(...key);
   if (host === undefined) {
     await node.keys(db, { from, to: to ?? LAST_POSITION, most: Infinity }, (key) =>
       visit(key.bytes, key.start, key.end),

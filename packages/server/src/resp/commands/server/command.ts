@@ -4,7 +4,7 @@ import { COMMANDS } from '../table.ts';
 import { type Command, SYNTAX_ERROR } from '../../command.ts';
 import { documentCommand, describeCommand, categoriesOf, statuses } from '../../table/command-description.ts';
 import type { Session } from '../../session.ts';
-import { Glob } from '../../values/glob.ts';
+import { Glob } from '@torc/base/glob';
 import { arityFits } from '../../dispatch.ts';
 import type { Container } from '../../table/row.ts';
 

@@ -1,11 +1,16 @@
 /** CONFIG: reads and changes settings. */
 import { asciiBytes } from '@torc/base/bytes';
+import { DEFAULT_USER } from '../../../acl/user.ts';
+import { byteString } from '../../command-args.ts';
+import { isError } from '../../forwarding/reply-parts.ts';
+import type { Render } from '../../ring/parked-replies.ts';
 import { SETTINGS, type Setting } from '../../server-settings.ts';
-import { Glob } from '../../values/glob.ts';
+import { Glob } from '@torc/base/glob';
 import { wrongArity } from '../../dispatch.ts';
 import { clampToSafe } from '../../values/int64.ts';
 import type { Session } from '../../session.ts';
 import type { Container } from '../../table/row.ts';
+import { changeUsers } from './change-users.ts';
 
 export const config: Container = {
   name: 'config',
@@ -42,44 +47,71 @@ export const config: Container = {
         session.reply.error('ERR The server is running without a config file');
       },
     },
-    /** CONFIG SET name value [name value …]: all or none, until the process ends. */
+    /** CONFIG SET name value [name value …]: all or none. */
     set: {
       tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
       summary: 'Changes runtime settings until the next start.',
       complexity: 'O(N)',
       syntax: '{parameter value} ...',
+      mayQueue: (session) => passwordOf(planAll(session)) === undefined,
+      begin(session) {
+        const password = passwordOf(planAll(session));
+        if (password === undefined) return undefined;
+        const rules = password === '' ? ['nopass'] : ['resetpass', `>${password}`];
+        return changeUsers(session, 'config|set', (users) => users.setUser(DEFAULT_USER, rules));
+      },
       run(session): void {
-        const { args, reply } = session;
-        if (args.count % 2 !== 0) return reply.error(wrongArity({ name: 'config|set' }));
-        const changes: (() => void)[] = [];
-        const named = new Set<string>();
-        for (let at = 2; at < args.count; at += 2) {
-          const name = session.text(at);
-          const setting = SETTINGS.find((one) => one.name === name.toLowerCase());
-          if (setting === undefined) {
-            return reply.error(`ERR Unknown option or number of arguments for CONFIG SET - '${name}'`);
-          }
-          const problem = named.has(setting.name) ? 'duplicate parameter' : plan(session, setting, at + 1, changes);
-          if (problem !== undefined) {
-            return reply.error(`ERR CONFIG SET failed (possibly related to argument '${name}') - ${problem}`);
-          }
-          named.add(setting.name);
-        }
-        for (const change of changes) change();
-        reply.ok();
+        const { brought, reply } = session;
+        const planned = planAll(session);
+        if (typeof planned === 'string') return reply.error(planned);
+        const begin = reply.end;
+        if (planned.password === undefined) reply.ok();
+        else (brought as Render)(reply);
+        if (!isError(reply.bytes.subarray(begin))) for (const change of planned.changes) change();
       },
     },
   },
 };
 
+interface Planned {
+  readonly changes: (() => void)[];
+  /** The new `requirepass`, as a byte string. It is a change of the user `default`, and so durable. */
+  password: string | undefined;
+}
+
+/** A string is an error reply. */
+function planAll(session: Session): Planned | string {
+  const { args } = session;
+  if (args.count % 2 !== 0) return wrongArity({ name: 'config|set' });
+  const planned: Planned = { changes: [], password: undefined };
+  const named = new Set<string>();
+  for (let at = 2; at < args.count; at += 2) {
+    const name = session.text(at);
+    const setting = SETTINGS.find((one) => one.name === name.toLowerCase());
+    if (setting === undefined) return `ERR Unknown option or number of arguments for CONFIG SET - '${name}'`;
+    const problem = named.has(setting.name) ? 'duplicate parameter' : plan(session, setting, at + 1, planned);
+    if (problem !== undefined) return `ERR CONFIG SET failed (possibly related to argument '${name}') - ${problem}`;
+    named.add(setting.name);
+  }
+  return planned;
+}
+
+function passwordOf(planned: Planned | string): string | undefined {
+  return typeof planned === 'string' ? undefined : planned.password;
+}
+
 /** Adds the change; what is wrong with it, if anything is. */
-function plan(session: Session, { change }: Setting, arg: number, changes: (() => void)[]): string | undefined {
+function plan(session: Session, { name, change }: Setting, arg: number, planned: Planned): string | undefined {
+  if (name === 'requirepass') {
+    planned.password = byteString(session.args, arg);
+    return undefined;
+  }
   if (change === undefined) return "can't set immutable config";
   const value = session.int64(arg);
   if (value === undefined) return "argument couldn't be parsed into an integer";
   if (value < change.least || value > change.most) {
     return `argument must be between ${change.least} and ${change.most} inclusive`;
   }
-  changes.push(() => change.set(session.info, clampToSafe(value)));
+  planned.changes.push(() => change.set(session.info, clampToSafe(value)));
   return undefined;
 }

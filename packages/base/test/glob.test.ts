@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import { Glob } from '../../src/resp/values/glob.ts';
+import { Glob } from '../src/glob.ts';
 
 const matches = (pattern: string, text: string): boolean => {
   const bytes = Buffer.from(`<${text}>`, 'latin1');

@@ -1,0 +1,43 @@
+/** The settings of `torc start` about users: `docs/operating/users.md`. */
+import { DamageError } from '@torc/base/errors';
+import { UsersError } from '@torc/server/acl/acl-file';
+import { usersAtStart } from '@torc/server/open-users';
+import { readPasswordFile, TextFileError } from '@torc/server/process/text-file';
+import { InvalidArgumentError } from 'commander';
+import { option, secret, text, type Setting, type StartOptions } from './setting.ts';
+import { SettingsError } from './settings-error.ts';
+
+export const USER_SETTINGS: readonly Setting[] = [
+  secret('requirepass', 'password of the user default; never as a flag, where ps would show it', option('requirepass')),
+  text(
+    'requirepass-file',
+    'file',
+    'file with the password of the user default; wins over requirepass',
+    undefined,
+    (path) => ({
+      requirepass: passwordIn(path),
+    }),
+  ),
+  text('aclfile', 'file', "users and their rights, in Redis's syntax", undefined, option('aclFile')),
+];
+
+/** Throws a `SettingsError` that names the lines that are wrong. */
+export function requireAclFile({ aclFile, dataDirectory = '' }: StartOptions): void {
+  try {
+    if (aclFile !== undefined) usersAtStart({ aclFile, dataDirectory });
+  } catch (error) {
+    // The start reports it, with its cure.
+    if (error instanceof DamageError) return;
+    if (!(error instanceof UsersError)) throw error;
+    throw new SettingsError([error.message]);
+  }
+}
+
+function passwordIn(path: string): string {
+  try {
+    return readPasswordFile(path);
+  } catch (error) {
+    if (!(error instanceof TextFileError)) throw error;
+    throw new InvalidArgumentError(error.message);
+  }
+}

@@ -1,0 +1,55 @@
+/** URLs as Redis's clients take them: `redis://user:password@host:port/db`, and `rediss://` for TLS. */
+import { TorcError } from '../api/errors.ts';
+
+/** The port that the scheme implies, so that one URL names one server in every client. */
+const SCHEME_PORT = 6379;
+const FORM = 'a URL has the form redis://user:password@host:port/db, or rediss:// for TLS';
+
+export interface RedisUrl {
+  /** An IPv6 address without brackets. */
+  readonly host: string;
+  readonly port: number;
+  readonly isTls: boolean;
+  readonly user: string | undefined;
+  readonly password: string | undefined;
+  readonly bucket: number | undefined;
+}
+
+/** Throws `invalid`, with a message that shows nothing of the URL: it may hold a password. */
+export function parseRedisUrl(text: string): RedisUrl {
+  const bare = text.trim().replace(/^(["'])(.*)\1$/, '$2');
+  const url = /^rediss?:\/\//i.test(bare) && URL.canParse(bare) ? new URL(bare) : undefined;
+  if (
+    url === undefined ||
+    url.hostname === '' ||
+    url.port === '0' ||
+    !/^(\/\d{0,5})?$/.test(url.pathname + url.search + url.hash)
+  ) {
+    throw new TorcError(
+      'invalid',
+      `${FORM}, without options; in a password, / ? # and % are written %2F %3F %23 and %25`,
+    );
+  }
+  return {
+    host: url.hostname.replaceAll(/^\[|\]$/g, ''),
+    port: url.port === '' ? SCHEME_PORT : Number(url.port),
+    isTls: url.protocol === 'rediss:',
+    user: decoded(url.username),
+    password: decoded(url.password),
+    bucket: url.pathname.length > 1 ? Number(url.pathname.slice(1)) : undefined,
+  };
+}
+
+/** `host:port`, with brackets around an IPv6 address. */
+export function addressOf(host: string, port: number): string {
+  return `${host.includes(':') && !host.startsWith('[') ? `[${host}]` : host}:${port}`;
+}
+
+function decoded(part: string): string | undefined {
+  try {
+    return part === '' ? undefined : decodeURIComponent(part);
+  } catch (error) {
+    if (!(error instanceof URIError)) throw error;
+    throw new TorcError('invalid', 'in the user and the password of a URL, % is written %25');
+  }
+}

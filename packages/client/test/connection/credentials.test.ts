@@ -1,0 +1,71 @@
+/** URLs, logging in, and users who lack a right that the client would use. */
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { connectWith } from '../../src/connect.ts';
+import { parseRedisUrl } from '../../src/connection/redis-url.ts';
+import { FakeMachine, slotsReply } from '../support/fake-machine.ts';
+
+const NOPERM = '-NOPERM this user has no permissions\r\n';
+
+/** A ring of two whose replies are those of `replies`, by the command's name, and otherwise OK. */
+function ring(replies: Readonly<Record<string, string>>): FakeMachine {
+  const usual: Readonly<Record<string, string>> = {
+    CLUSTER: slotsReply([[0, 16383, ['a:1', 'b:1']]]),
+    'TORC.LEVEL': '-ERR syntax error\r\n',
+    DEL: ':1\r\n',
+  };
+  return new FakeMachine(([name = '']) => replies[name] ?? usual[name] ?? '+OK\r\n');
+}
+
+it('a URL is read as other Redis clients read it', () => {
+  const full = { host: '::1', port: 7379, isTls: true, user: 'a b', password: 'p/ä@', bucket: 3 };
+  assert.deepEqual(parseRedisUrl(' "REDISS://a%20b:p%2Fä@@[::1]:7379/3"\r\n'), full);
+  const bare = { host: 'db', port: 6379, isTls: false, user: undefined, password: 'p', bucket: undefined };
+  assert.deepEqual(parseRedisUrl('redis://:p@db/'), bare);
+  for (const url of [
+    'db:7379',
+    'http://:secret@db',
+    'redis://:secret/x@db',
+    'redis://:secret%@db',
+    'redis://db?secret',
+    'redis://',
+  ]) {
+    assert.throws(() => parseRedisUrl(url), { code: 'invalid', message: /^(?!.*secret)/ }, url);
+  }
+});
+
+it('every connection logs in and selects before anything else', async () => {
+  const machine = ring({});
+  const store = await machine.drive(connectWith(machine, { url: 'redis://app:p@seed:1/2' }));
+  await machine.drive(store.delete('k'));
+  for (const address of ['seed:1', 'a:1']) {
+    const seen = machine.seen.filter((line) => line.startsWith(address));
+    assert.deepEqual(seen.slice(0, 2), [`${address} AUTH app p`, `${address} SELECT 2`]);
+  }
+});
+
+it('a missing or wrong password is denied', async () => {
+  const wrong = ring({ AUTH: '-WRONGPASS no\r\n', SELECT: '-NOAUTH no\r\n' });
+  await assert.rejects(wrong.drive(connectWith(wrong, { url: 'redis://:p@a:1/2' })), {
+    code: 'denied',
+    message: /WRONGPASS/,
+  });
+  const missing = ring({ CLUSTER: '-NOAUTH no\r\n' });
+  await assert.rejects(missing.drive(connectWith(missing, { nodes: ['a:1'] })), { code: 'denied' });
+});
+
+it('without the right to ask for slots, calls go to the named node, and it is asked once', async () => {
+  const machine = ring({ CLUSTER: NOPERM });
+  const store = await machine.drive(connectWith(machine, { nodes: ['seed:1'], password: 'p' }));
+  machine.nowMs += 60_000;
+  await machine.drive(store.delete('k'));
+  assert.equal(machine.seen.filter((line) => line.includes('CLUSTER')).length, 1);
+  assert.equal(machine.seen.at(-1), 'seed:1 DEL k');
+});
+
+it('without the right to set a level, nothing runs at another level than was asked for', async () => {
+  const machine = ring({ 'TORC.LEVEL': NOPERM });
+  const store = await machine.drive(connectWith(machine, { nodes: ['a:1'], password: 'p' }));
+  await assert.rejects(machine.drive(store.delete('k', { level: 'all' })), { code: 'denied' });
+  assert.ok(!machine.seen.some((line) => line.includes('DEL')));
+});

@@ -1,0 +1,97 @@
+/** The ACL file, in Redis's syntax: a line `user NAME RULE…` for each user. No message shows a word that may be a password. */
+import { statSync } from 'node:fs';
+import { open, realpath, rename, rm, stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { pid } from 'node:process';
+import { printableText } from '@torc/base/bytes';
+import { decodedText } from '../process/decoded-text.ts';
+import { codeOf, orElse } from '../process/error-code.ts';
+import { readTextFile, TextFileError } from '../process/text-file.ts';
+import type { Catalog } from './catalog.ts';
+import { applyRules, isUserName, lowerCase, RuleError } from './rules.ts';
+import { NEW_USER, type User } from './user.ts';
+
+/** Published in `docs/operating/limits.md`. */
+const MOST_BYTES = 4 * 1024 * 1024;
+const MOST_PROBLEMS_TOLD = 5;
+
+/** A change of users that was refused. The message says what to do. */
+export class UsersError extends Error {
+  override readonly name = 'UsersError';
+}
+
+/** Throws a `UsersError` that names the lines that are wrong. */
+export function readAclFile(path: string, catalog: Catalog): ReadonlyMap<string, User> {
+  // It is read more than once, and a pipe is empty the second time.
+  if (orElse(false, () => !statSync(path).isFile()))
+    throw new UsersError(`${path}: an ACL file has to be a regular file`);
+  try {
+    return parseAclFile(readTextFile(path, MOST_BYTES), path, catalog);
+  } catch (error) {
+    if (!(error instanceof TextFileError)) throw error;
+    throw new UsersError(error.message);
+  }
+}
+
+export function parseAclFile(bytes: Buffer, path: string, catalog: Catalog): ReadonlyMap<string, User> {
+  const decoded = decodedText(bytes);
+  // Redis writes patterns as they are, so bytes that are no text stay.
+  const text = (decoded.includes('\uFFFD') ? bytes : Buffer.from(decoded)).toString('latin1');
+  const users = new Map<string, User>();
+  const problems: string[] = [];
+  for (const [index, line] of text.split('\n').entries()) {
+    const words = line.split(/[ \t\r]+/).filter((word) => word !== '');
+    if (words[0] === undefined || words[0].startsWith('#')) continue;
+    const problem = addUser(users, words, catalog);
+    if (problem !== undefined) problems.push(`${path}, line ${index + 1}: ${problem}`);
+  }
+  if (problems.length === 0) return users;
+  const more = problems.length > MOST_PROBLEMS_TOLD ? [`${problems.length - MOST_PROBLEMS_TOLD} more lines`] : [];
+  throw new UsersError([...problems.slice(0, MOST_PROBLEMS_TOLD), ...more].join('; '));
+}
+
+/** Returns the problem of the line, if it has one. */
+function addUser(users: Map<string, User>, words: readonly string[], catalog: Catalog): string | undefined {
+  const [keyword = '', name = '', ...rules] = words;
+  if (lowerCase(keyword) !== 'user' || !isUserName(name)) return 'a line begins with "user" and a name';
+  if (users.has(name)) return `the user ${shown(name)} has a line already`;
+  try {
+    users.set(name, applyRules(NEW_USER, rules, { catalog, keepsUnknown: true }));
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof RuleError)) throw error;
+    // By its place: a password with a space in it falls apart into words of any kind.
+    return `rule ${rules.indexOf(error.rule.split(' ')[0] as string) + 1} of ${shown(name)}: ${error.message}`;
+  }
+}
+
+/** A byte string in printable ASCII. */
+export function shown(text: string): string {
+  return printableText(Buffer.from(text, 'latin1'));
+}
+
+/** Replaces the file whole and durably, behind a link too. It keeps its mode; a new one is for its owner alone. */
+export async function writeAclFile(path: string, lines: readonly string[]): Promise<void> {
+  const target = await realpath(path).catch(() => path);
+  const temporary = `${target}.${pid}.tmp`;
+  try {
+    const mode = ((await stat(target).catch(() => undefined))?.mode ?? 0o600) & 0o777;
+    await synced(temporary, 'w', Buffer.from(lines.map((line) => `${line}\n`).join(''), 'latin1'), mode);
+    await rename(temporary, target);
+    await synced(dirname(target), 'r');
+  } catch (error) {
+    if (!(error instanceof Error) || codeOf(error) === '') throw error;
+    await rm(temporary, { force: true }).catch(() => undefined);
+    throw new UsersError(`${path} cannot be written: ${error.message}. The users are durable without it`);
+  }
+}
+
+async function synced(path: string, flags: string, bytes?: Buffer, mode?: number): Promise<void> {
+  const file = await open(path, flags, mode);
+  try {
+    if (bytes !== undefined) await file.writeFile(bytes);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}

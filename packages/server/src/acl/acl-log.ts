@@ -1,0 +1,55 @@
+/** The entries of ACL LOG: failed logins and denied commands, the newest first. Repeats within a minute are one entry. */
+
+export type DenialReason = 'auth' | 'command' | 'key' | 'database';
+
+export interface Denied {
+  readonly reason: DenialReason;
+  readonly context: 'toplevel' | 'multi';
+  /** The command, the key or the database; a byte string. */
+  readonly object: string;
+  readonly username: string;
+  /** The line of CLIENT LIST. */
+  readonly clientInfo: string;
+}
+
+export interface AclLogEntry extends Denied {
+  readonly count: number;
+  /** Of the last repeat, by the monotonic clock. */
+  readonly atMs: number;
+}
+
+/** Published in `docs/operating/limits.md`. */
+export const MOST_ACL_LOG_ENTRIES = 10_000;
+const SAME_WITHIN_MS = 60_000;
+
+/** A denial is compared with so many of the newest entries. */
+const COMPARED = 10;
+
+export class AclLog {
+  /** Since the start: RESET leaves them. */
+  readonly totals: Record<DenialReason, number> = { auth: 0, command: 0, key: 0, database: 0 };
+  maxLength = 128;
+  #entries: AclLogEntry[] = [];
+
+  get entries(): readonly AclLogEntry[] {
+    return this.#entries;
+  }
+
+  add(denied: Denied, atMs: number): void {
+    this.totals[denied.reason] += 1;
+    const at = this.#entries
+      .slice(0, COMPARED)
+      .findIndex((entry) => isSame(entry, denied) && atMs - entry.atMs <= SAME_WITHIN_MS);
+    const [earlier] = at < 0 ? [] : this.#entries.splice(at, 1);
+    this.#entries.unshift({ ...denied, count: (earlier?.count ?? 0) + 1, atMs });
+    this.#entries.length = Math.min(this.#entries.length, this.maxLength);
+  }
+
+  reset(): void {
+    this.#entries = [];
+  }
+}
+
+function isSame(a: Denied, b: Denied): boolean {
+  return a.reason === b.reason && a.context === b.context && a.object === b.object && a.username === b.username;
+}

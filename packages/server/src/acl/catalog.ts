@@ -1,0 +1,21 @@
+/** The commands and categories that rules can name. */
+
+/** Redis's categories, in its order. Torc has no commands in some of them. */
+export const CATEGORIES: readonly string[] = [
+  'keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub',
+  'admin fast slow blocking dangerous connection transaction scripting',
+].flatMap((names) => names.split(' '));
+
+export interface CatalogEntry {
+  /** Lower case; `container|name` for a subcommand. */
+  readonly name: string;
+  readonly categories: readonly string[];
+  readonly isContainer: boolean;
+}
+
+export interface Catalog {
+  /** Torc's commands and subcommands, by name. */
+  readonly commands: ReadonlyMap<string, CatalogEntry>;
+  /** Whether Redis has this command or subcommand, and Torc does not. */
+  lacks(name: string): boolean;
+}

@@ -1,0 +1,182 @@
+/**
+ * Redis's ACL rules: words that change a user, from left to right. Errors are in Redis's words.
+ *
+ * `userRules` of the result, split at spaces and applied to a new user, gives the same user again. The ACL file and the
+ * users document rest on that, so a word that would not survive it is refused.
+ */
+import { CATEGORIES, type Catalog } from './catalog.ts';
+import { ALL_KEYS, hashOf, NEW_USER, NO_RIGHTS, READ, WRITE, type Selector, type User } from './user.ts';
+
+const SYNTAX = 'Syntax error';
+const UNKNOWN = 'Unknown command or category name in ACL';
+const BAD_HASH = 'The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters';
+const NO_SUCH_PASSWORD = 'The password you are trying to remove from the user does not exist';
+
+/** Not `\s`: that also matches the byte 0xa0, which is a part of many UTF-8 characters. */
+// oxlint-disable-next-line no-control-regex
+const BLANK = /[\0\t-\r ]/;
+
+export class RuleError extends Error {
+  override readonly name = 'RuleError';
+  /** The word that was refused. It may hold a password. */
+  readonly rule: string;
+
+  constructor(rule: string, message: string) {
+    super(message);
+    this.rule = rule;
+  }
+}
+
+export const UNMATCHED = 'Unmatched parenthesis in acl selector';
+
+export interface Vocabulary {
+  readonly catalog: Catalog;
+  /** A name that neither Torc nor Redis 7.0 knows is kept, too: files come from newer servers and from modules. */
+  readonly keepsUnknown: boolean;
+}
+
+export function isUserName(name: string): boolean {
+  return name !== '' && !BLANK.test(name);
+}
+
+/** Throws a `RuleError`. A selector may be one word, or stand in several. */
+export function applyRules(user: User, words: readonly string[], vocabulary: Vocabulary): User {
+  return joinSelectors(words).reduce((before, rule) => applyRule(before, rule, vocabulary), user);
+}
+
+/** The rules of a user that name a command or category of which Torc has nothing. */
+export function rulesWithoutEffect({ root, selectors }: User, { commands }: Catalog): string[] {
+  const categories = new Set(['all', ...[...commands.values()].flatMap((entry) => entry.categories)]);
+  const hasEffect = (target: string): boolean => {
+    if (target.startsWith('@')) return categories.has(target.slice(1));
+    return commands.has(target) || commands.get(containerOf(target))?.isContainer === false;
+  };
+  const rules = [root, ...selectors].flatMap((selector) => selector.commands);
+  return [...new Set(rules.filter((rule) => !hasEffect(rule.slice(1))))];
+}
+
+function joinSelectors(words: readonly string[]): string[] {
+  const rules: string[] = [];
+  for (let at = 0; at < words.length; at += 1) {
+    const first = at;
+    const opening = words[first] as string;
+    while (opening.startsWith('(') && words[at]?.endsWith(')') === false) at += 1;
+    if (at === words.length) throw new RuleError(opening, UNMATCHED);
+    rules.push(words.slice(first, at + 1).join(' '));
+  }
+  return rules;
+}
+
+function applyRule(user: User, rule: string, vocabulary: Vocabulary): User {
+  const word = lowerCase(rule);
+  if (word === '') return user;
+  if (word === 'on' || word === 'off') return { ...user, isOn: word === 'on' };
+  if (word === 'nopass' || word === 'resetpass') return { ...user, isNopass: word === 'nopass', hashes: [] };
+  if (word === 'sanitize-payload' || word === 'skip-sanitize-payload') return { ...user, sanitize: word };
+  if (word === 'clearselectors') return { ...user, selectors: [] };
+  if (word === 'reset') return { ...NEW_USER, sanitize: 'sanitize-payload' };
+  if (/^[><#!]/.test(rule)) return applyPassword(user, rule);
+  if (rule.startsWith('(')) return { ...user, selectors: [...user.selectors, parseSelector(rule, vocabulary)] };
+  return { ...user, root: applyRight(user.root, rule, vocabulary) };
+}
+
+function applyPassword(user: User, rule: string): User {
+  const isHash = /^[#!]/.test(rule);
+  if (isHash && !/^.[\da-f]{64}$/.test(rule)) throw new RuleError(rule, BAD_HASH);
+  const hash = isHash ? rule.slice(1) : hashOf(Buffer.from(rule.slice(1), 'latin1'));
+  if (/^[>#]/.test(rule)) return { ...user, isNopass: false, hashes: [...new Set([...user.hashes, hash])] };
+  if (!user.hashes.includes(hash)) throw new RuleError(rule, NO_SUCH_PASSWORD);
+  return { ...user, hashes: user.hashes.filter((other) => other !== hash) };
+}
+
+function parseSelector(rule: string, vocabulary: Vocabulary): Selector {
+  const words = rule.slice(1, -1).split(' ');
+  // In a file such a word would end the selector.
+  if (words.some((word) => word.endsWith(')'))) throw new RuleError(rule, SYNTAX);
+  try {
+    return words.filter((word) => word !== '').reduce((made, word) => applyRight(made, word, vocabulary), NO_RIGHTS);
+  } catch (error) {
+    if (!(error instanceof RuleError)) throw error;
+    throw new RuleError(rule, error.message);
+  }
+}
+
+const ALIASES: ReadonlyMap<string, string> = new Map([
+  ['allkeys', '~*'],
+  ['allchannels', '&*'],
+  ['allcommands', '+@all'],
+  ['nocommands', '-@all'],
+]);
+
+function applyRight(selector: Selector, given: string, vocabulary: Vocabulary): Selector {
+  const word = lowerCase(given);
+  const rule = ALIASES.get(word) ?? given;
+  if (BLANK.test(rule)) throw new RuleError(rule, SYNTAX);
+  if (word === 'resetkeys') return { ...selector, keys: [] };
+  if (word === 'resetchannels') return { ...selector, channels: [] };
+  if (word === 'alldbs' || word === 'resetdbs') return { ...selector, databases: word === 'alldbs' ? undefined : [] };
+  if (/^db=\d{1,5}(,\d{1,5})*$/.test(word)) {
+    return { ...selector, databases: [...new Set(word.slice(3).split(',').map(Number))].sort((a, b) => a - b) };
+  }
+  if (/^[~%]/.test(rule)) return { ...selector, keys: withKeys(selector, rule) };
+  if (rule.startsWith('&')) return { ...selector, channels: withChannel(selector, rule) };
+  if (/^[+-]/.test(rule)) return { ...selector, commands: withCommand(selector, rule, vocabulary) };
+  throw new RuleError(rule, SYNTAX);
+}
+
+function withKeys({ keys }: Selector, rule: string): Selector['keys'] {
+  if (rule === '~*') return [ALL_KEYS];
+  if (keys.includes(ALL_KEYS)) throw new RuleError(rule, afterAll('allkeys', 'resetkeys', 'patterns'));
+  const [, letters = 'rw', pattern] = /^(?:%([rw]+))?~(.*)$/is.exec(rule) ?? [];
+  if (pattern === undefined) throw new RuleError(rule, SYNTAX);
+  const known = keys.find((key) => key.pattern === pattern);
+  const access = (/r/i.test(letters) ? READ : 0) | (/w/i.test(letters) ? WRITE : 0) | (known?.access ?? 0);
+  if (pattern === '*' && access === ALL_KEYS.access) return [ALL_KEYS];
+  const added = { pattern, access };
+  return known === undefined ? [...keys, added] : keys.map((key) => (key === known ? added : key));
+}
+
+function withChannel({ channels }: Selector, rule: string): Selector['channels'] {
+  if (rule === '&*') return ['*'];
+  if (channels.includes('*')) throw new RuleError(rule, afterAll('allchannels', 'resetchannels', 'channels'));
+  return [...new Set([...channels, rule.slice(1)])];
+}
+
+function afterAll(flag: string, reset: string, things: string): string {
+  return `Adding a pattern after the * pattern (or the '${flag}' flag) is not valid and does not have any effect. Try '${reset}' to start with an empty list of ${things}`;
+}
+
+/** Earlier rules that the new one overrides entirely are left out, so the list does not grow with repeated changes. */
+function withCommand({ commands }: Selector, given: string, vocabulary: Vocabulary): Selector['commands'] {
+  const rule = lowerCase(given);
+  const target = rule.slice(1);
+  if (target === '@all') return [rule];
+  const problem = problemOf(rule, vocabulary);
+  if (problem !== undefined) throw new RuleError(given, problem);
+  const kept = commands.filter((other) => other.slice(1) !== target && !other.startsWith(`${target}|`, 1));
+  return [...kept, rule];
+}
+
+function problemOf(rule: string, { catalog, keepsUnknown }: Vocabulary): string | undefined {
+  const target = rule.slice(1);
+  const unknown = keepsUnknown && /^@?[\w.|-]+$/.test(target) ? undefined : UNKNOWN;
+  if (target.startsWith('@')) return CATEGORIES.includes(target.slice(1)) ? undefined : unknown;
+  if (catalog.commands.has(target) || catalog.lacks(target)) return undefined;
+  const bar = target.lastIndexOf('|');
+  const parent = bar < 0 ? undefined : catalog.commands.get(target.slice(0, bar));
+  if (parent === undefined) return catalog.lacks(containerOf(target)) ? undefined : unknown;
+  if (rule.startsWith('-')) return parent.isContainer ? unknown : UNKNOWN;
+  if (parent.name.includes('|')) return 'Allowing first-arg of a subcommand is not supported';
+  if (target.endsWith('|')) return SYNTAX;
+  return parent.isContainer ? unknown : undefined;
+}
+
+/** `config` of `config|get`; a name without a bar is its own. */
+export function containerOf(name: string): string {
+  return name.split('|', 1)[0] as string;
+}
+
+/** Of ASCII letters only: other bytes stay as they are. */
+export function lowerCase(text: string): string {
+  return text.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase());
+}

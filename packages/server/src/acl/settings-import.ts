@@ -1,0 +1,56 @@
+/**
+ * How `requirepass` and the ACL file become users at a start.
+ *
+ * 1. Only what differs from the last import counts as a change. So a restart does not undo ACL SETUSER.
+ * 2. A new directory's import is older than every change. So a replaced node with an old file brings nobody back.
+ * 3. A setting that is left out changes nothing, and `default` is never deleted. So a start without the settings does
+ *    not open the ring.
+ */
+import { DEFAULT_USER, hashOf, userRules, withOnlyPassword, type User } from './user.ts';
+import { FIRST_STAMP, nextStamp, withChanges } from './users-document.ts';
+import type { Imported, StoredUsers } from './users-file.ts';
+
+export interface SettingsUsers {
+  /** The users of the ACL file, if one is set. */
+  readonly file: ReadonlyMap<string, User> | undefined;
+  /** The hash of the password of `default`, if one is set. */
+  readonly requirepass: string | undefined;
+}
+
+export const NO_USERS: StoredUsers = { document: new Map(), imported: { file: new Map(), requirepass: undefined } };
+
+/** `defaultUser`: as `stored` has it. Returns `stored` itself when the settings say nothing new. */
+export function importSettings(
+  stored: StoredUsers,
+  settings: SettingsUsers,
+  { defaultUser, wallMs }: { readonly defaultUser: User; readonly wallMs: number },
+): StoredUsers {
+  const { document, imported: before } = stored;
+  const imported = importedOf(settings, before);
+  const users = new Map<string, User | undefined>();
+  for (const [name, user] of settings.file ?? []) {
+    if (imported.file.get(name) !== before.file.get(name)) users.set(name, user);
+  }
+  for (const name of before.file.keys())
+    if (!imported.file.has(name) && name !== DEFAULT_USER) users.set(name, undefined);
+  if (settings.requirepass !== undefined && (imported.requirepass !== before.requirepass || users.has(DEFAULT_USER))) {
+    users.set(DEFAULT_USER, withOnlyPassword(users.get(DEFAULT_USER) ?? defaultUser, settings.requirepass));
+  }
+  if (users.size === 0) return stored;
+  const changes = [...users]
+    .map(([name, user]) => [name, user && userRules(user)] as const)
+    .filter(([name, rules]) => rules !== document.get(name)?.rules);
+  const stamp = document.size === 0 ? FIRST_STAMP : nextStamp(document, wallMs);
+  return { document: withChanges(document, new Map(changes), stamp), imported };
+}
+
+export function importedOf({ file, requirepass }: SettingsUsers, before: Imported): Imported {
+  return {
+    file: file === undefined ? before.file : new Map([...file].map(([name, user]) => [name, digest(userRules(user))])),
+    requirepass: requirepass === undefined ? before.requirepass : digest(requirepass),
+  };
+}
+
+function digest(text: string): string {
+  return hashOf(Buffer.from(text, 'latin1')).slice(0, 32);
+}

@@ -1,0 +1,71 @@
+/**
+ * The users of a ring as one small value that nodes exchange and merge: `docs/formats/users.md`.
+ *
+ * 1. `merge` is commutative, associative and idempotent, so nodes that have heard the same changes agree, in any order.
+ * 2. For each name the entry with the highest stamp wins, whole. Of equal stamps a deletion wins, then the greater text.
+ * 3. A deleted user stays as a tombstone, so a node that was down does not bring the user back.
+ * 4. A change is stamped above every entry that its node knows, so it wins over those whatever the clocks say.
+ */
+import { CodecError } from '@torc/base/errors';
+
+export interface UserEntry {
+  /** Milliseconds since 1970, or more. */
+  readonly stamp: number;
+  /** As `userRules` writes them; `undefined`: deleted. */
+  readonly rules: string | undefined;
+}
+
+export type UsersDocument = ReadonlyMap<string, UserEntry>;
+
+/** New rules by name; `undefined` deletes. */
+export type UserChanges = ReadonlyMap<string, string | undefined>;
+
+/** The stamp of the users that a new directory takes from its settings: every change in the ring is newer. */
+export const FIRST_STAMP = 1;
+
+const HEAD = 'torc users 1\n';
+const LINE = /^(?:user ([1-9]\d{0,14}) ([^ ]+) (.+)|deleted ([1-9]\d{0,14}) ([^ ]+))$/s;
+
+/** Returns `own` itself when `other` has nothing newer. */
+export function merge(own: UsersDocument, other: UsersDocument): UsersDocument {
+  const newer = [...other].filter(([name, entry]) => wins(entry, own.get(name)));
+  return newer.length === 0 ? own : new Map([...own, ...newer]);
+}
+
+function wins(entry: UserEntry, over: UserEntry | undefined): boolean {
+  if (over === undefined) return true;
+  if (entry.stamp !== over.stamp) return entry.stamp > over.stamp;
+  return over.rules !== undefined && (entry.rules === undefined || entry.rules > over.rules);
+}
+
+export function nextStamp(document: UsersDocument, wallMs: number): number {
+  let stamp = Math.max(Math.floor(wallMs), FIRST_STAMP + 1);
+  for (const entry of document.values()) stamp = Math.max(stamp, entry.stamp + 1);
+  return stamp;
+}
+
+export function withChanges(document: UsersDocument, changes: UserChanges, stamp: number): UsersDocument {
+  return new Map([...document, ...[...changes].map(([name, rules]) => [name, { stamp, rules }] as const)]);
+}
+
+/** A byte string. Equal documents have equal texts. */
+export function documentText(document: UsersDocument): string {
+  const lines = [...document]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([name, { stamp, rules }]) =>
+      rules === undefined ? `deleted ${stamp} ${name}\n` : `user ${stamp} ${name} ${rules}\n`,
+    );
+  return HEAD + lines.join('');
+}
+
+/** Throws a `CodecError` for any text that `documentText` does not write. The rules are not looked at. */
+export function parseDocument(text: string): UsersDocument {
+  if (!text.startsWith(HEAD)) throw new CodecError('it is no users document of version 1');
+  const document = new Map<string, UserEntry>();
+  for (const line of text.slice(HEAD.length).split('\n').slice(0, -1)) {
+    const [, stamp, name, rules, deletedStamp, deletedName] = LINE.exec(line) ?? [];
+    document.set(name ?? deletedName ?? '', { stamp: Number(stamp ?? deletedStamp), rules });
+  }
+  if (document.has('') || documentText(document) !== text) throw new CodecError('a line of the users is malformed');
+  return document;
+}

@@ -1,0 +1,62 @@
+/** The file `users` of a data directory: the users document, and what the settings said last. `docs/formats/users.md`. */
+import { crc32c } from '@torc/base/crc32c';
+import { CodecError, DamageError } from '@torc/base/errors';
+import type { Disk } from '@torc/base/ports/disk';
+import { readSmallFile, replaceSmallFile } from '@torc/node/membership/small-file';
+import { documentText, parseDocument, type UsersDocument } from './users-document.ts';
+
+export const USERS_FILE = 'users';
+
+/** Far more than the limits on users let a file grow. */
+const MOST_BYTES = 32 * 1024 * 1024;
+
+/** Digests of what this node's settings said when they were last taken in. A start takes in only what differs. */
+export interface Imported {
+  /** Of the rules of each user in the ACL file. */
+  readonly file: ReadonlyMap<string, string>;
+  readonly requirepass: string | undefined;
+}
+
+export interface StoredUsers {
+  readonly document: UsersDocument;
+  readonly imported: Imported;
+}
+
+/** `undefined`: there is none. Anything but what was written is a `DamageError`. */
+export function readUsersFile(disk: Disk): StoredUsers | undefined {
+  const bytes = readSmallFile(disk, USERS_FILE, MOST_BYTES);
+  return bytes && decodeUsersFile(bytes);
+}
+
+export function decodeUsersFile(bytes: Uint8Array): StoredUsers {
+  try {
+    const stored = parse(Buffer.from(bytes).toString('latin1'));
+    if (bytesOf(stored).equals(bytes)) return stored;
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+  }
+  throw new DamageError(USERS_FILE, 0, 'it does not say which users there are');
+}
+
+/** Settles when it is durable. */
+export function writeUsersFile(disk: Disk, stored: StoredUsers): Promise<void> {
+  return replaceSmallFile(disk, USERS_FILE, bytesOf(stored));
+}
+
+function parse(text: string): StoredUsers {
+  const end = text.search(/^(aclfile|requirepass|sum) /m);
+  const rest = text.slice(end);
+  const file = [...rest.matchAll(/^aclfile (\w+) (.+)$/gm)].map(
+    ([, digest = '', name = '']) => [name, digest] as const,
+  );
+  const imported = { file: new Map(file), requirepass: /^requirepass (\w+)$/m.exec(rest)?.[1] };
+  return { document: parseDocument(text.slice(0, end)), imported };
+}
+
+function bytesOf({ document, imported: { file, requirepass } }: StoredUsers): Buffer {
+  const lines = [...file].map(([name, digest]) => `aclfile ${digest} ${name}\n`);
+  if (requirepass !== undefined) lines.push(`requirepass ${requirepass}\n`);
+  const body = Buffer.from(documentText(document) + lines.join(''), 'latin1');
+  const sum = crc32c(body, 0, body.length).toString(16).padStart(8, '0');
+  return Buffer.concat([body, Buffer.from(`sum ${sum}\n`)]);
+}

@@ -1,0 +1,266 @@
+/**
+ * The users of this node: in memory for every check, durable in the data directory, and on a ring merged with the peers'.
+ *
+ * 1. A check asks nobody, so a node that is cut off goes on checking passwords.
+ * 2. Changes run one at a time. One that is made here is durable before it is in force, and before a peer hears of it.
+ * 3. A peer's change is in force at once, also when the disk is full: a revoked password must not wait for room.
+ * 4. An `Account` stays the same object while its user exists, so connections see every change.
+ */
+import { readAclFile, UsersError, writeAclFile } from './acl-file.ts';
+import type { Catalog } from './catalog.ts';
+import { Rights } from './rights.ts';
+import { applyRules, RuleError } from './rules.ts';
+import { importedOf, importSettings, NO_USERS, type SettingsUsers } from './settings-import.ts';
+import { acceptsPassword, DEFAULT_USER, NEW_USER, OPEN_USER, userRules, withOnlyPassword, type User } from './user.ts';
+import { documentText, merge, nextStamp, parseDocument, withChanges, type UsersDocument } from './users-document.ts';
+import type { Imported, StoredUsers } from './users-file.ts';
+
+/** Of the document, tombstones included. Published in `docs/operating/limits.md`. */
+const MOST_DOCUMENT_BYTES = 4 * 1024 * 1024;
+const MOST_USER_BYTES = 64 * 1024;
+
+export interface Account {
+  readonly name: string;
+  user: User;
+  rights: Rights;
+}
+
+export interface UsersParts {
+  readonly catalog: Catalog;
+  readonly wallMs: () => number;
+  /** As the data directory has them. */
+  readonly stored?: StoredUsers | undefined;
+  /** Settles when they are durable. Without it the users live in memory alone. */
+  readonly write?: (stored: StoredUsers) => Promise<void>;
+  readonly aclFile?: string | undefined;
+  /** The hash of the password that the settings give `default`. */
+  readonly requirepass?: string | undefined;
+}
+
+/** New users by name; `undefined` deletes. */
+type Edits = ReadonlyMap<string, User | undefined>;
+
+/** Called with the users whose rules have changed. */
+type Watcher = (names: readonly string[], cause: 'here' | 'peer') => void;
+
+export class Users {
+  /** On a ring: settles when the peers that can be reached have the document, or after a bounded wait. */
+  spread: () => Promise<void> = () => Promise.resolve();
+  readonly #parts: UsersParts;
+  readonly #accounts = new Map<string, Account>();
+  readonly #watchers: Watcher[] = [];
+  #stored: StoredUsers = NO_USERS;
+  #durable: StoredUsers;
+  #bytes: Uint8Array | undefined;
+  #last: Promise<unknown> = Promise.resolve();
+
+  /** Takes the settings in, and writes nothing. Throws a `UsersError` for a bad ACL file. */
+  constructor(parts: UsersParts) {
+    this.#parts = parts;
+    this.#setAccount(DEFAULT_USER, OPEN_USER);
+    this.#durable = parts.stored ?? NO_USERS;
+    this.#adopt(this.#durable);
+    const now = { defaultUser: this.default.user, wallMs: parts.wallMs() };
+    this.#adopt(importSettings(this.#stored, this.#settings(), now));
+  }
+
+  get catalog(): Catalog {
+    return this.#parts.catalog;
+  }
+
+  get aclFile(): string | undefined {
+    return this.#parts.aclFile;
+  }
+
+  get default(): Account {
+    return this.#accounts.get(DEFAULT_USER) as Account;
+  }
+
+  /** Sorted by name. */
+  get accounts(): readonly Account[] {
+    return [...this.#accounts.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /** The users as whom anybody can log in. */
+  get openUsers(): readonly string[] {
+    return this.accounts.filter(({ user }) => user.isOn && user.isNopass).map(({ name }) => name);
+  }
+
+  /** Whether every client needs a password. */
+  get needsPassword(): boolean {
+    return this.openUsers.length === 0;
+  }
+
+  /** Whether `default` is the only user, and needs no password. */
+  get isUnused(): boolean {
+    return this.#accounts.size === 1 && !this.needsPassword;
+  }
+
+  /** The lines of ACL LIST. */
+  get lines(): readonly string[] {
+    return this.accounts.map(({ name, user }) => `user ${name} ${userRules(user)}`);
+  }
+
+  /** The document for peers: the same object until it changes. `undefined`: nobody has changed a user yet. */
+  get bytes(): Uint8Array | undefined {
+    return this.#bytes;
+  }
+
+  watch(watcher: Watcher): void {
+    this.#watchers.push(watcher);
+  }
+
+  find(name: string): Account | undefined {
+    return this.#accounts.get(name);
+  }
+
+  /** The account, if the password is right. A name that does not exist takes as long. */
+  authenticate(name: string, password: Uint8Array): Account | undefined {
+    const account = this.#accounts.get(name);
+    return acceptsPassword(account?.user ?? NEW_USER, password) ? account : undefined;
+  }
+
+  /** Settles when what is in force is durable. */
+  persist(): Promise<void> {
+    return this.#inTurn(() => this.#write(this.#stored));
+  }
+
+  /** Rejects with a `RuleError`, a `UsersError` or a `DiskError`, as the changes below do; then nothing has changed. */
+  async setUser(name: string, rules: readonly string[]): Promise<readonly string[]> {
+    const vocabulary = { catalog: this.#parts.catalog, keepsUnknown: false };
+    if (rules.reduce((sum, { length }) => sum + length + 1, 0) > MOST_USER_BYTES) throw tooLong();
+    return this.#change(() => ({
+      edits: new Map([[name, applyRules(this.find(name)?.user ?? NEW_USER, rules, vocabulary)]]),
+    }));
+  }
+
+  /** Resolves with the names of those that existed. */
+  async deleteUsers(names: readonly string[]): Promise<readonly string[]> {
+    if (names.includes(DEFAULT_USER)) throw new UsersError(`The '${DEFAULT_USER}' user cannot be removed`);
+    return this.#change(() => ({
+      edits: new Map(names.filter((name) => this.#accounts.has(name)).map((name) => [name, undefined])),
+    }));
+  }
+
+  /** Makes the users those of the ACL file. `default` stays as it is unless the file has a line for it. */
+  load(): Promise<readonly string[]> {
+    return this.#change(() => {
+      this.#requireFile();
+      const settings = this.#settings();
+      const edits = new Map<string, User | undefined>(this.accounts.map(({ name }) => [name, undefined]));
+      edits.delete(DEFAULT_USER);
+      for (const [name, user] of settings.file ?? []) {
+        const hash = name === DEFAULT_USER ? settings.requirepass : undefined;
+        edits.set(name, hash === undefined ? user : withOnlyPassword(user, hash));
+      }
+      return { edits, imported: importedOf(settings, this.#stored.imported) };
+    });
+  }
+
+  /** Writes the users into this node's ACL file. */
+  save(): Promise<void> {
+    return this.#inTurn(async () => {
+      await writeAclFile(this.#requireFile(), this.lines);
+      const file = new Map(this.accounts.map(({ name, user }) => [name, user]));
+      const { document, imported } = this.#stored;
+      this.#stored = { document, imported: importedOf({ file, requirepass: undefined }, imported) };
+      await this.#write(this.#stored);
+    });
+  }
+
+  /** Takes a peer's document in, and settles when the result is durable. Rejects with a `CodecError` or a `DiskError`. */
+  merge(bytes: Uint8Array): Promise<void> {
+    return this.#inTurn(() => {
+      const document = merge(this.#stored.document, parseDocument(Buffer.from(bytes).toString('latin1')));
+      if (document !== this.#stored.document) this.#tell(this.#adopt({ ...this.#stored, document }), 'peer');
+      return this.#write(this.#stored);
+    });
+  }
+
+  /** Settles when no write is under way. */
+  async idle(): Promise<void> {
+    await this.#last;
+  }
+
+  async #change(plan: () => { readonly edits: Edits; readonly imported?: Imported }): Promise<readonly string[]> {
+    const names = await this.#inTurn(async () => {
+      const { edits, imported = this.#stored.imported } = plan();
+      if (edits.size === 0) return [];
+      const stored = { document: this.#edited(edits), imported };
+      await this.#write(stored);
+      this.#tell(this.#adopt(stored), 'here');
+      return [...edits.keys()];
+    });
+    await this.spread();
+    return names;
+  }
+
+  /** An edit that changes nothing is stamped, too: it has to win over a change that this node has not heard of yet. */
+  #edited(edits: Edits): UsersDocument {
+    const { document } = this.#stored;
+    const changes = new Map([...edits].map(([name, user]) => [name, user && userRules(user)]));
+    for (const [name, rules = ''] of changes) if (name.length + rules.length > MOST_USER_BYTES) throw tooLong();
+    const edited = withChanges(document, changes, nextStamp(document, this.#parts.wallMs()));
+    if (documentText(edited).length <= Math.max(MOST_DOCUMENT_BYTES, this.#bytes?.length ?? 0)) return edited;
+    throw new UsersError(`all users together have at most ${MOST_DOCUMENT_BYTES} bytes of rules: delete some`);
+  }
+
+  #tell(...change: Parameters<Watcher>): void {
+    for (const watcher of this.#watchers) watcher(...change);
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#last.then(work);
+    this.#last = Promise.allSettled([done]);
+    return done;
+  }
+
+  async #write(stored: StoredUsers): Promise<void> {
+    if (stored !== this.#durable) await this.#parts.write?.(stored);
+    this.#durable = stored;
+  }
+
+  /** Puts it in force. Returns the names whose rules differ. */
+  #adopt(stored: StoredUsers): string[] {
+    const { document } = stored;
+    const changed = [...document].filter(([name, { rules }]) => rules !== this.#stored.document.get(name)?.rules);
+    for (const [name, { rules }] of changed) {
+      if (rules === undefined && name !== DEFAULT_USER) this.#accounts.delete(name);
+      else this.#setAccount(name, this.#parsed(rules ?? ''));
+    }
+    this.#stored = stored;
+    this.#bytes = document.size === 0 ? undefined : Buffer.from(documentText(document), 'latin1');
+    return changed.map(([name]) => name);
+  }
+
+  /** Rules of a newer release that are not understood here give no rights. They stay in the document. */
+  #parsed(rules: string): User {
+    try {
+      return applyRules(NEW_USER, rules.split(' '), { catalog: this.#parts.catalog, keepsUnknown: true });
+    } catch (error) {
+      if (!(error instanceof RuleError)) throw error;
+      return NEW_USER;
+    }
+  }
+
+  #setAccount(name: string, user: User): void {
+    const account = { name, user, rights: new Rights(user, this.#parts.catalog) };
+    this.#accounts.set(name, Object.assign(this.#accounts.get(name) ?? account, account));
+  }
+
+  #settings(): SettingsUsers {
+    const { aclFile, catalog, requirepass } = this.#parts;
+    return { file: aclFile === undefined ? undefined : readAclFile(aclFile, catalog), requirepass };
+  }
+
+  #requireFile(): string {
+    if (this.aclFile !== undefined) return this.aclFile;
+    throw new UsersError(
+      'This Redis instance is not configured to use an ACL file. Start the node with --aclfile; users are durable without one',
+    );
+  }
+}
+
+function tooLong(): UsersError {
+  return new UsersError(`a user has at most ${MOST_USER_BYTES} bytes of name and rules`);
+}

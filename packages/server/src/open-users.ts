@@ -1,0 +1,77 @@
+/** The users of a node that starts: from its directory and its settings. Their changes and denials go to the log. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Clock } from '@torc/base/ports/clock';
+import { shown } from './acl/acl-file.ts';
+import { rulesWithoutEffect } from './acl/rules.ts';
+import { acceptsPassword, DEFAULT_USER, hashOf } from './acl/user.ts';
+import { decodeUsersFile, readUsersFile, USERS_FILE, writeUsersFile } from './acl/users-file.ts';
+import { Users, type UsersParts } from './acl/users.ts';
+import type { NodeLog } from './log/node-log.ts';
+import { Seldom } from './log/seldom.ts';
+import { orElse } from './process/error-code.ts';
+import { ClientAccess, namesText, type Audit } from './resp/access/client-access.ts';
+import { catalogOf } from './resp/access/command-catalog.ts';
+import { COMMANDS } from './resp/commands/table.ts';
+import type { NodeRuntime } from './runtime.ts';
+
+export interface UserSettings {
+  /** The password of the user `default`. */
+  readonly requirepass?: string;
+  /** The path of a file of users in Redis's syntax. */
+  readonly aclFile?: string;
+}
+
+/** Makes the settings' users durable. Rejects with a `UsersError`, a `DamageError` or a `DiskError`. */
+export async function openAccess(settings: UserSettings, { log, ports }: NodeRuntime): Promise<ClientAccess> {
+  const { clock, disk } = ports;
+  const users = new Users({
+    ...partsOf(settings),
+    wallMs: () => clock.wallMs(),
+    stored: readUsersFile(disk),
+    write: (stored) => writeUsersFile(disk, stored),
+  });
+  await users.persist();
+  const tell = (names: readonly string[]): void => {
+    tellRulesWithoutEffect(users, names, log);
+    const { requirepass } = settings;
+    if (requirepass === undefined || !names.includes(DEFAULT_USER)) return;
+    if (!acceptsPassword(users.default.user, Buffer.from(requirepass))) log.emit('requirepass-outdated', {});
+  };
+  tell(users.accounts.map(({ name }) => name));
+  users.watch((names, cause) => {
+    if (cause === 'peer' && names.length > 0) log.emit('users-received', { users: namesText(names) });
+    tell(names);
+  });
+  return new ClientAccess(users, clock, auditOf(log, clock));
+}
+
+/** The users that a start with these settings would have. Writes nothing, and does not need the directory's lock. */
+export function usersAtStart(settings: UserSettings & { readonly dataDirectory: string }): Users {
+  // A directory that cannot be read is reported by the start itself.
+  const bytes = orElse(undefined, () => readFileSync(join(settings.dataDirectory, USERS_FILE)));
+  return new Users({ ...partsOf(settings), wallMs: () => Date.now(), stored: bytes && decodeUsersFile(bytes) });
+}
+
+function partsOf({ aclFile, requirepass }: UserSettings): Omit<UsersParts, 'wallMs'> {
+  const hash = requirepass === undefined ? undefined : hashOf(Buffer.from(requirepass));
+  return { catalog: catalogOf(COMMANDS), aclFile, requirepass: hash };
+}
+
+function tellRulesWithoutEffect(users: Users, names: readonly string[], log: NodeLog): void {
+  for (const name of names) {
+    const user = users.find(name)?.user;
+    const rules = user === undefined ? [] : rulesWithoutEffect(user, users.catalog);
+    if (rules.length > 0) log.emit('rules-without-effect', { user: shown(name), rules: shown(rules.join(' ')) });
+  }
+}
+
+/** Each kind of denial has its own pause, so a flood of one kind does not hide the others. */
+function auditOf(log: NodeLog, clock: Clock): Audit {
+  const pause = (): Seldom => new Seldom(() => clock.monotonicMs());
+  const pauses = { auth: pause(), command: pause(), key: pause(), database: pause() };
+  return {
+    denied: (fields) => pauses[fields.reason].emit((untold) => log.emit('access-denied', { ...fields, untold })),
+    changed: (fields) => log.emit('users-changed', fields),
+  };
+}

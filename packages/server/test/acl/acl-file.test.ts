@@ -1,0 +1,51 @@
+/** ACL files and password files as people bring them. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseAclFile } from '../../src/acl/acl-file.ts';
+import { userRules } from '../../src/acl/user.ts';
+import { readPasswordFile } from '../../src/process/text-file.ts';
+import { catalogOf } from '../../src/resp/access/command-catalog.ts';
+import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { SecretFiles } from '../support/user-talk.ts';
+
+const catalog = catalogOf(COMMANDS);
+
+function linesOf(bytes: Buffer): string[] {
+  return [...parseAclFile(bytes, 'users.acl', catalog)].map(([name, user]) => `${name} ${userRules(user)}`);
+}
+
+function savedBy(text: string): Buffer[] {
+  const windows = `\uFEFF${text.replaceAll('\n', '\r\n')}`;
+  return [Buffer.from(windows), Buffer.from(windows, 'utf16le'), Buffer.from(windows, 'utf16le').swap16()];
+}
+
+test('byte-order marks, UTF-16, CRLF, capitals, comments and empty lines change nothing', () => {
+  const clean = linesOf(Buffer.from('user app on >pässword ~à:* +@read (+set ~b)\nuser default off\n'));
+  const brought = '# the shop\n\n  USER app\tON  >pässword ~à:* +@READ ( +SET ~b )  \nuser default off';
+  for (const bytes of savedBy(brought)) assert.deepEqual(linesOf(bytes), clean);
+});
+
+test('a pattern that is no UTF-8 keeps its bytes', () => {
+  assert.match(linesOf(Buffer.from('user a ~\xff\xfe*\n', 'latin1')).join(), /~\xff\xfe\*/);
+});
+
+test('each wrong line is named, and no word of it that could be a password', () => {
+  const text = 'user a on >correct horse\nhunter2\nuser b on\nuser b off\nuser c (+get\nuser d <hunter2\n';
+  assert.throws(
+    () => linesOf(Buffer.from(text)),
+    ({ message }: Error) => {
+      assert.match(message, /line 1: rule 3 of a: Syntax error; .*line 2: .*line 4: .*line 5: .*line 6: /);
+      assert.doesNotMatch(message, /correct|horse|hunter2/);
+      return true;
+    },
+  );
+});
+
+test('a password file has one line, in any encoding', () => {
+  using files = new SecretFiles();
+  for (const bytes of savedBy('\nsé cret\n\n')) assert.equal(readPasswordFile(files.write('p', bytes)), 'sé cret');
+  assert.throws(() => readPasswordFile(files.write('p', '\n')), /it is empty/);
+  assert.throws(() => readPasswordFile(files.write('p', 'a\nb\n')), /it has 2 lines/);
+  assert.throws(() => readPasswordFile(files.write('p', 'x'.repeat(5000))), /more than 4096 bytes/);
+  assert.throws(() => readPasswordFile(`${files.folder}/none`), /no such file/);
+});

@@ -1,0 +1,86 @@
+/** The description of a user is that user again, and a shortened list of rules decides as the whole one does. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import * as fc from 'fast-check';
+import { Rights, type Needs } from '../../src/acl/rights.ts';
+import { applyRules, RuleError, rulesWithoutEffect } from '../../src/acl/rules.ts';
+import { NEW_USER, OPEN_USER, userRules, type User } from '../../src/acl/user.ts';
+import { catalogOf } from '../../src/resp/access/command-catalog.ts';
+import { COMMANDS } from '../../src/resp/commands/table.ts';
+
+const catalog = catalogOf(COMMANDS);
+const strict = { catalog, keepsUnknown: false };
+const lenient = { catalog, keepsUnknown: true };
+
+const COMMAND_RULES = ['@all', '@read', '@admin', '@hash', 'get', 'hset', 'config', 'config|get', 'select'].flatMap(
+  (target) => [`+${target}`, `-${target}`],
+);
+const WORDS = [
+  ...COMMAND_RULES,
+  ...'on off nopass resetpass reset >a >b <a allkeys resetkeys &c allchannels resetchannels +select|1'.split(' '),
+  ...'db=0 db=3,1 alldbs resetdbs clearselectors ( ) () (+get ~x) ~* %R~* %W~* ~\xa0\xff'.split(' '),
+];
+const oddWord = fc
+  .tuple(
+    fc.constantFrom('~', '%R~', '%w~', '&', '+get|', '(~', '(+set ~'),
+    fc.string({ unit: fc.constantFrom('a', ')', '(', ' ', '*', '\n', '|'), maxLength: 3 }),
+  )
+  .map((parts) => parts.join(''));
+
+function tolerant(user: User, words: readonly string[]): User {
+  try {
+    return applyRules(user, words, strict);
+  } catch (error) {
+    if (!(error instanceof RuleError)) throw error;
+    return user;
+  }
+}
+
+function needs(command: string, first?: string): Needs {
+  return { command, firstArgument: () => first, databases: [], bytes: new Uint8Array(0), keys: [], everyKey: 0 };
+}
+
+test('the rules of any user, read again, give the same user', () => {
+  const change = fc.array(fc.oneof(fc.constantFrom(...WORDS), oddWord), { maxLength: 3 });
+  fc.assert(
+    fc.property(fc.array(change, { maxLength: 20, size: 'max' }), (changes) => {
+      const user = changes.reduce(tolerant, NEW_USER);
+      assert.deepEqual(applyRules(NEW_USER, userRules(user).split(' '), lenient), user);
+      assert.doesNotMatch(userRules(user), /\n/);
+    }),
+    { numRuns: 500, seed: 1 },
+  );
+});
+
+test('dropping overridden rules changes no verdict', () => {
+  const asked = [needs('get'), needs('set'), needs('config|get'), needs('config|set'), needs('select', '1')];
+  fc.assert(
+    fc.property(fc.array(fc.constantFrom(...COMMAND_RULES, '+select|1'), { maxLength: 12 }), (rules) => {
+      const whole = new Rights({ ...NEW_USER, root: { ...NEW_USER.root, commands: ['-@all', ...rules] } }, catalog);
+      const shortened = new Rights(applyRules(NEW_USER, rules, strict), catalog);
+      for (const one of asked) assert.deepEqual(shortened.denial(one), whole.denial(one), one.command);
+    }),
+    { numRuns: 500, seed: 2 },
+  );
+});
+
+test('a user is unlimited only with all commands, keys and databases', () => {
+  const isUnlimited = (rules: string): boolean =>
+    new Rights(applyRules(OPEN_USER, rules.split(' '), strict), catalog).isUnlimited;
+  for (const rules of ['on', '+get resetchannels', 'resetkeys %R~* %W~*', '-@all (+@all ~*)'])
+    assert.ok(isUnlimited(rules), rules);
+  for (const rules of ['-get', 'db=0', 'resetkeys ~a*', 'resetkeys %R~*', '-@all +get'])
+    assert.ok(!isUnlimited(rules), rules);
+});
+
+test('rules about commands that Torc lacks are kept and named; a file may name unknown ones, too', () => {
+  const user = applyRules(
+    NEW_USER,
+    '+hset +@hash +get +select|1 -xgroup|create -client|tracking +@read'.split(' '),
+    strict,
+  );
+  assert.deepEqual(rulesWithoutEffect(user, catalog), ['+hset', '+@hash', '-xgroup|create', '-client|tracking']);
+  assert.throws(() => applyRules(NEW_USER, ['+json.get'], strict), /Unknown command/);
+  const fromFile = applyRules(NEW_USER, ['+json.get', '+@json'], lenient);
+  assert.deepEqual(rulesWithoutEffect(fromFile, catalog), ['+json.get', '+@json']);
+});

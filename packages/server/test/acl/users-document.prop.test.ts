@@ -1,0 +1,59 @@
+/** The numbered claims of the users document, and its text. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { CodecError } from '@torc/base/errors';
+import * as fc from 'fast-check';
+import {
+  documentText,
+  merge,
+  nextStamp,
+  parseDocument,
+  withChanges,
+  type UsersDocument,
+} from '../../src/acl/users-document.ts';
+
+const name = fc.constantFrom('a', 'b', 'sum', '\xe4\xa0');
+const rules = fc.constantFrom(undefined, 'on -@all', 'off ~\x85 -@all');
+const document = fc
+  .array(fc.tuple(name, fc.record({ stamp: fc.integer({ min: 1, max: 3 }), rules })))
+  .map((entries): UsersDocument => new Map(entries));
+const RUNS = { numRuns: 500, seed: 1 };
+
+test('merging is commutative, associative and idempotent', () => {
+  fc.assert(
+    fc.property(document, document, document, (a, b, c) => {
+      assert.equal(documentText(merge(a, b)), documentText(merge(b, a)));
+      assert.equal(documentText(merge(merge(a, b), c)), documentText(merge(a, merge(b, c))));
+      const both = merge(a, b);
+      assert.equal(merge(both, b), both);
+    }),
+    RUNS,
+  );
+});
+
+test('a change, a deletion too, wins over all that its node knew, whatever its clock says', () => {
+  fc.assert(
+    fc.property(document, name, rules, fc.nat(5), (before, who, now, wallMs) => {
+      const after = withChanges(before, new Map([[who, now]]), nextStamp(before, wallMs));
+      assert.equal(merge(before, after).get(who)?.rules, now);
+    }),
+    RUNS,
+  );
+});
+
+test('a text is read as it was written, and a changed one is another document or refused', () => {
+  fc.assert(
+    fc.property(document, fc.nat(), fc.constantFrom('', ' ', '\n', '0', 'x'), (written, place, put) => {
+      const text = documentText(written);
+      assert.equal(documentText(parseDocument(text)), text);
+      const at = place % text.length;
+      const changed = text.slice(0, at) + put + text.slice(at + 1);
+      try {
+        assert.equal(documentText(parseDocument(changed)), changed);
+      } catch (error) {
+        if (!(error instanceof CodecError)) throw error;
+      }
+    }),
+    RUNS,
+  );
+});

@@ -1,0 +1,156 @@
+/** The users of a node over restarts, changed settings, a full disk, and beside other nodes. */
+import assert from 'node:assert/strict';
+import { readFileSync, statSync, rmSync } from 'node:fs';
+import { test } from 'node:test';
+import { DamageError, DiskError } from '@torc/base/errors';
+import { hashOf } from '../../src/acl/user.ts';
+import { decodeUsersFile, readUsersFile, writeUsersFile } from '../../src/acl/users-file.ts';
+import { Users } from '../../src/acl/users.ts';
+import { MemoryDisk } from '../../src/ports/disk-memory.ts';
+import { catalogOf } from '../../src/resp/access/command-catalog.ts';
+import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { SecretFiles } from '../support/user-talk.ts';
+
+const catalog = catalogOf(COMMANDS);
+let wallMs = 1000;
+
+class Directory {
+  readonly disk = new MemoryDisk();
+  isFull = false;
+
+  async start({ aclFile, password }: { aclFile?: string; password?: string } = {}): Promise<Users> {
+    const users = new Users({
+      catalog,
+      wallMs: () => (wallMs += 10),
+      stored: readUsersFile(this.disk),
+      write: (stored) =>
+        this.isFull ? Promise.reject(new DiskError('full', 'users', 'no room')) : writeUsersFile(this.disk, stored),
+      aclFile,
+      requirepass: password === undefined ? undefined : hashOf(Buffer.from(password)),
+    });
+    await users.persist();
+    return users;
+  }
+}
+
+const accepts = (users: Users, name: string, password: string): boolean =>
+  users.authenticate(name, Buffer.from(password)) !== undefined;
+const namesOf = (users: Users): string => users.accounts.map(({ name }) => name).join(' ');
+const tell = (from: Users, to: Users): Promise<void> => to.merge(from.bytes as Uint8Array);
+
+test('without settings and changes there is no file, and nothing to tell peers', async () => {
+  const directory = new Directory();
+  const users = await directory.start();
+  assert.deepEqual([directory.disk.list(''), users.bytes, users.needsPassword], [[], undefined, false]);
+});
+
+test('a restart with the same settings keeps later changes, and a changed setting wins', async () => {
+  const directory = new Directory();
+  await (await directory.start({ password: 'one' })).setUser('default', ['resetpass', '>two']);
+  const again = await directory.start({ password: 'one' });
+  assert.deepEqual([accepts(again, 'default', 'one'), accepts(again, 'default', 'two')], [false, true]);
+  const changed = await directory.start({ password: 'three' });
+  assert.deepEqual([accepts(changed, 'default', 'two'), accepts(changed, 'default', 'three')], [false, true]);
+});
+
+test('a start without its settings opens nothing', async () => {
+  using files = new SecretFiles();
+  const directory = new Directory();
+  await directory.start({ aclFile: files.write('acl', 'user default off\nuser a on >a\n') });
+  assert.equal(namesOf(await directory.start()), 'a default');
+  assert.ok((await directory.start({ aclFile: files.write('acl', 'user a on >a\n') })).needsPassword);
+});
+
+test('a start takes in the lines that changed, and leaves the other users alone', async () => {
+  using files = new SecretFiles();
+  const directory = new Directory();
+  const first = await directory.start({ aclFile: files.write('acl', 'user a on >a\nuser b on >b\nuser c on >c\n') });
+  await first.setUser('a', ['off']);
+  await first.setUser('d', ['on', '>d']);
+  const second = await directory.start({ aclFile: files.write('acl', 'user a on >a\nuser b on >new\n') });
+  assert.equal(namesOf(second), 'a b d default');
+  assert.deepEqual(
+    [accepts(second, 'a', 'a'), accepts(second, 'b', 'b'), accepts(second, 'b', 'new')],
+    [false, false, true],
+  );
+  await second.load();
+  assert.equal(namesOf(second), 'a b default');
+  assert.ok(accepts(second, 'a', 'a'));
+});
+
+test('requirepass replaces the passwords of the default user of the file', async () => {
+  using files = new SecretFiles();
+  const aclFile = files.write('acl', 'user default on nopass ~* +@read\n');
+  const users = await new Directory().start({ aclFile, password: 'p' });
+  assert.ok(users.needsPassword);
+  await users.load();
+  assert.match(users.lines.join(), /^user default on #\w{64} ~\* resetchannels -@all \+@read$/);
+});
+
+test('a saved file is private, and is no change at the next start', async () => {
+  using files = new SecretFiles();
+  const directory = new Directory();
+  const aclFile = files.write('acl', '');
+  const users = await directory.start({ aclFile });
+  await users.setUser('a', ['on', '>a']);
+  rmSync(aclFile);
+  await users.save();
+  assert.equal(readFileSync(aclFile, 'latin1'), `${users.lines.join('\n')}\n`);
+  assert.equal(statSync(aclFile).mode & 0o777, 0o600);
+  await users.deleteUsers(['a']);
+  assert.equal(namesOf(await directory.start({ aclFile })), 'default');
+});
+
+test('a new directory with an old file brings no user and no password back', async () => {
+  using files = new SecretFiles();
+  const settings = { aclFile: files.write('acl', 'user a on >a\n'), password: 'old' };
+  const member = await new Directory().start(settings);
+  await member.deleteUsers(['a']);
+  await member.setUser('default', ['resetpass', '>new']);
+  const replaced = await new Directory().start(settings);
+  await tell(replaced, member);
+  await tell(member, replaced);
+  for (const users of [member, replaced]) {
+    assert.deepEqual([namesOf(users), accepts(users, 'default', 'old')], ['default', false]);
+  }
+});
+
+test('on a full disk a change here is refused, and one of a peer is in force and written later', async () => {
+  const directory = new Directory();
+  const [users, peer] = [await directory.start(), await new Directory().start()];
+  directory.isFull = true;
+  await assert.rejects(users.setUser('a', ['on']), DiskError);
+  await peer.setUser('b', ['on']);
+  await assert.rejects(tell(peer, users), DiskError);
+  assert.equal(namesOf(users), 'b default');
+  directory.isFull = false;
+  await tell(peer, users);
+  assert.equal(namesOf(await directory.start()), 'b default');
+});
+
+test('rules of a newer release give no rights here, and are passed on unchanged', async () => {
+  const users = await new Directory().start();
+  const bytes = Buffer.from('torc users 1\nuser 5 a on nopass +@all ~* only-on-mondays\n');
+  await users.merge(bytes);
+  assert.ok(!accepts(users, 'a', ''));
+  assert.deepEqual(users.bytes, bytes);
+});
+
+test('a user, and all users, have a limit; at the limit users can be deleted', async () => {
+  const users = new Users({ catalog, wallMs: () => wallMs });
+  await assert.rejects(users.setUser('a', [`~${'x'.repeat(70_000)}`]), /at most 65536 bytes/);
+  const lines = Array.from({ length: 70 }, (_, at) => `user 5 u${at + 10} off ~${'x'.repeat(60_000)} -@all\n`);
+  await users.merge(Buffer.from(`torc users 1\n${lines.join('')}`));
+  await assert.rejects(users.setUser('a', ['on']), /delete some/);
+  assert.deepEqual(await users.deleteUsers(['u10']), ['u10']);
+});
+
+test('the file of version 1 is read, and every flipped bit of it is damage', () => {
+  const bytes = readFileSync(new URL('../fixtures/users-1', import.meta.url));
+  const users = new Users({ catalog, wallMs: () => wallMs, stored: decodeUsersFile(bytes) });
+  assert.deepEqual([namesOf(users), accepts(users, 'app', 'secret')], ['app default', true]);
+  for (let bit = 0; bit < bytes.length * 8; bit += 1) {
+    const flipped = Uint8Array.from(bytes, (byte, at) => (at === bit >> 3 ? byte ^ (1 << (bit & 7)) : byte));
+    assert.throws(() => decodeUsersFile(flipped), DamageError);
+  }
+});

@@ -1,0 +1,139 @@
+/**
+ * The table of rights: for each of many users, every command that both servers have is judged by ACL DRYRUN on Torc and
+ * on redis-server. The commands are made up from the rows' syntax, so options that change the access are among them.
+ */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { after, before, describe, test } from 'node:test';
+import { CATEGORIES } from '../../src/acl/catalog.ts';
+import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { againstRedis } from '../support/launch.ts';
+import { TorcProcess } from '../support/torc-process.ts';
+import { SecretFiles } from '../support/user-talk.ts';
+import { makeCommand } from './arguments.ts';
+import { Pair, type Sent } from './pair.ts';
+import { Seeded } from './random.ts';
+import { RedisProcess, redisServerMissing } from './redis-process.ts';
+import { line } from './reply-tree.ts';
+import { ONLY_TORC } from './rules.ts';
+
+const ROWS = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).filter(({ name }) => !ONLY_TORC.has(name));
+
+/** Each row once, with as few arguments as it takes. */
+const SHORTEST = ROWS.map(({ name, arity }) => {
+  const words = name.split('|');
+  return [...words, ...Array.from({ length: Math.abs(arity) - words.length }, () => '1')];
+});
+
+/** Torc lets only a user who may write every key flush. */
+const STRICTER = /^\$"This user has no permissions to write every key, as 'flush(db|all)' does"$/;
+
+describe('rights are those of redis-server', {
+  skip: againstRedis ? 'Torc is what is compared' : redisServerMissing,
+}, () => {
+  const files = new SecretFiles();
+  const [torcFile, redisFile] = [files.write('torc.acl', ''), files.write('redis.acl', '')];
+  let torc: TorcProcess;
+  let redis: RedisProcess;
+  let pair: Pair;
+  before(async () => {
+    [torc, redis] = await Promise.all([
+      TorcProcess.start('--aclfile', torcFile),
+      RedisProcess.start('--aclfile', redisFile),
+    ]);
+    pair = await Pair.open(torc.port, redis.port, 2);
+  });
+  after(async () => {
+    pair[Symbol.dispose]();
+    await Promise.all([torc.remove(), redis[Symbol.asyncDispose]()]);
+    files[Symbol.dispose]();
+  });
+
+  async function setUser(rules: readonly string[]): Promise<void> {
+    const set = await pair.one('ACL', 'SETUSER', 'u', 'reset', ...rules);
+    assert.deepEqual([line(set.torc), line(set.redis)], ['+"OK"', '+"OK"'], rules.join(' '));
+  }
+
+  /** Returns how many were allowed. */
+  async function compare(commands: readonly Sent[], about: string): Promise<number> {
+    const replies = await pair.send(commands.map((command) => ['ACL', 'DRYRUN', 'u', ...command]));
+    for (const [at, { torc: ours, redis: theirs }] of replies.entries()) {
+      if (STRICTER.test(line(ours)) && line(theirs) === '+"OK"') continue;
+      // Redis ends the name of a key at a zero byte.
+      assert.equal(line(ours).replace('\\u0000\\r\\nÿ', ''), line(theirs), `${about}: ${commands[at]?.join(' ')}`);
+    }
+    return replies.filter(({ redis: theirs }) => theirs.kind === '+').length;
+  }
+
+  test('every category, given and taken, against every command', async (context) => {
+    let allowed = 0;
+    for (const category of CATEGORIES) {
+      for (const rules of [
+        ['~*', `+@${category}`],
+        ['~*', '+@all', `-@${category}`],
+      ]) {
+        await setUser(rules);
+        allowed += await compare(SHORTEST, rules.join(' '));
+      }
+    }
+    context.diagnostic(
+      `${CATEGORIES.length * 2 * ROWS.length} verdicts on ${ROWS.length} commands, ${allowed} of them allowed`,
+    );
+    assert.ok(allowed > CATEGORIES.length * ROWS.length);
+  });
+
+  test('reading and writing by key pattern, for every command with keys', async () => {
+    const random = new Seeded(1);
+    const keyed = ROWS.filter(({ keySpecs }) => keySpecs !== undefined);
+    const madeUp = keyed.flatMap((row) => Array.from({ length: 16 }, () => makeCommand(row, random)));
+    // In Redis `%R~*` does not cover the empty key; in Torc it does.
+    const commands = madeUp.filter((command) => command.every(({ length }) => length > 0));
+    for (const keys of ['', '%R~*', '%W~*', '%R~[a-b]* %W~[b-z]*', '~?', '%R~a* (+@all %W~*)']) {
+      await setUser(['+@all', ...keys.split(' ')]);
+      await compare(commands, keys);
+    }
+  });
+
+  test('random sequences of rules about commands, subcommands and categories', async () => {
+    const random = new Seeded(2);
+    const targets = [
+      '@all',
+      '@read',
+      '@fast',
+      '@admin',
+      '@slow',
+      'get',
+      'client',
+      'client|id',
+      'config',
+      'config|get',
+      'select',
+    ];
+    const words = [...targets.flatMap((target) => [`+${target}`, `-${target}`]), '+select|1', '(+@write ~*)'];
+    for (let round = 0; round < 60; round += 1) {
+      const rules = ['~*', ...Array.from({ length: 6 }, () => random.pick(words))];
+      await setUser(rules);
+      await compare(SHORTEST, rules.join(' '));
+    }
+  });
+
+  test('every command of Redis can be named in a rule', async () => {
+    const { redis: names } = await pair.one('COMMAND', 'LIST');
+    await setUser(names.parts.map(({ text }) => `+${text}`));
+  });
+
+  test('each loads the ACL file that the other saved', async () => {
+    await setUser(
+      'on >p ~1 %R~a* &news +@all -@dangerous +hset -client +client|id -xgroup|create (+keys %W~b)'.split(' '),
+    );
+    await pair.one('ACL', 'SAVE');
+    const [ours, theirs] = [readFileSync(torcFile), readFileSync(redisFile)];
+    files.write('torc.acl', theirs);
+    files.write('redis.acl', ours);
+    await pair.one('ACL', 'DELUSER', 'u');
+    assert.equal(line((await pair.one('ACL', 'LOAD')).torc), '+"OK"');
+    pair[Symbol.dispose]();
+    pair = await Pair.open(torc.port, redis.port, 2);
+    assert.ok((await compare(SHORTEST, 'loaded')) > 50);
+  });
+});

@@ -1,0 +1,130 @@
+/** Users on one node, as clients meet them: where Torc promises more than Redis, and what no comparison shows. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { torcOnly } from '../support/launch.ts';
+import { encode, RawClient } from '../support/raw-client.ts';
+import { TorcProcess } from '../support/torc-process.ts';
+import { until } from '../support/until.ts';
+import { canLogIn, loggedIn, say, SecretFiles, textOf } from '../support/user-talk.ts';
+
+describe('a node with users', { skip: torcOnly }, () => {
+  const files = new SecretFiles();
+  let node: TorcProcess;
+  let admin: RawClient;
+  before(async () => {
+    const acl = files.write('users.acl', 'user app on >app-secret ~app:* +@all -@admin +hset\n');
+    node = await TorcProcess.start('--requirepass-file', files.write('password', 'admin-secret\n'), '--aclfile', acl);
+    admin = await loggedIn(node.port, 'admin-secret');
+  });
+  after(async () => {
+    admin[Symbol.dispose]();
+    await node.remove();
+    files[Symbol.dispose]();
+  });
+
+  async function userWith(name: string, rules: string): Promise<RawClient> {
+    assert.equal(await say(admin, `ACL SETUSER ${name} reset on >${name}-secret ${rules}`), 'OK');
+    return loggedIn(node.port, `${name} ${name}-secret`);
+  }
+
+  test('commands that list keys show only keys that the user may read, and a flush needs all keys', async () => {
+    await say(admin, 'MSET app:{t} 1 other:{t} 2 other:2 3');
+    using app = await loggedIn(node.port, 'app app-secret');
+    const slot = await say(app, 'CLUSTER KEYSLOT t');
+    for (const line of ['KEYS *', 'RANDOMKEY', `CLUSTER GETKEYSINSLOT ${slot} 10`])
+      assert.equal(await say(app, line), 'app:{t}');
+    assert.equal(await say(app, 'SCAN 0 COUNT 100'), '0 app:{t}');
+    for (const line of ['FLUSHDB', 'FLUSHALL', 'TORC.GET other:2', 'TORC.EXPLAIN other:2', 'TORC.SIBLINGS other:2']) {
+      assert.match(await say(app, line), /^-NOPERM/, line);
+    }
+    assert.equal(await say(admin, 'DBSIZE'), '3');
+  });
+
+  test('a user of some databases reaches no other, by any command', async () => {
+    using client = await userWith('one', '~* +@all db=1,2');
+    for (const line of ['GET k', 'DBSIZE', 'SCAN 0', 'FLUSHDB', 'CLUSTER COUNTKEYSINSLOT 1', 'SELECT 3']) {
+      assert.match(await say(client, line), /^-NOPERM .* database [03]$/, line);
+    }
+    for (const line of ['SELECT 1', 'SET k v']) assert.equal(await say(client, line), 'OK');
+    for (const line of ['MOVE k 0', 'COPY k c db 0', 'COPY k c DB 2 DB 0', 'FLUSHALL']) {
+      assert.match(await say(client, line), /^-NOPERM/, line);
+    }
+    assert.equal(await say(client, 'COPY k c DB 2'), '1');
+  });
+
+  test('a transaction is judged in the database that it selects', async () => {
+    using client = await userWith('two', '+@all db=0,1 ~mine (+@all db=1 ~*)');
+    for (const line of ['MULTI', 'SELECT 1', 'SET any 1']) assert.doesNotMatch(await say(client, line), /^-/);
+    assert.equal(await say(client, 'EXEC'), 'OK OK');
+    for (const line of ['MULTI', 'SELECT 0']) await say(client, line);
+    assert.match(await say(client, 'SET any 1'), /^-NOPERM/);
+  });
+
+  test('a right that is taken between MULTI and EXEC aborts the whole transaction', async () => {
+    using client = await userWith('queued', '~* +@all');
+    for (const line of ['MULTI', 'SET kept 1', 'SET taken 1']) await say(client, line);
+    await say(admin, 'ACL SETUSER queued resetkeys ~kept');
+    assert.match(await say(client, 'EXEC'), /^-EXECABORT .*NOPERM/);
+    assert.equal(await say(admin, 'EXISTS kept taken'), '0');
+    await say(client, 'MULTI');
+    assert.match(await say(client, 'AUTH guess'), /not allowed inside a transaction/);
+  });
+
+  test('a user who gives up a right, or is deleted, gets the reply to that and no more', async () => {
+    using first = await userWith('leaves', '~* +@all');
+    using second = await loggedIn(node.port, 'leaves leaves-secret');
+    assert.equal(await say(first, 'ACL SETUSER leaves -acl|setuser'), 'OK');
+    assert.match(await say(first, 'ACL SETUSER leaves +@all'), /^-NOPERM/);
+    assert.equal(await say(first, 'ACL DELUSER leaves'), '1');
+    await Promise.all([first.closed, second.closed]);
+  });
+
+  test('before AUTH a client may send little; with AUTH in front, a long pipeline', async () => {
+    const large = encode(['SET', 'large', 'x'.repeat(200_000)]);
+    using stranger = await RawClient.connect(node.port);
+    assert.match(textOf(await stranger.send(large)), /^-NOAUTH too much/);
+    await stranger.closed;
+    using known = await RawClient.connect(node.port);
+    assert.equal(textOf(await known.sendMany(Buffer.concat([encode(['AUTH', 'admin-secret']), large]), 2)), 'OK OK');
+  });
+
+  test('wrong passwords wait longer and longer, in a pipeline too, while others are served', async () => {
+    using guesser = await RawClient.connect(node.port);
+    const beganMs = performance.now();
+    const guesses = guesser.sendMany('AUTH guess-secret\r\n'.repeat(6), 6);
+    assert.ok(await canLogIn(node.port, 'app app-secret'));
+    assert.match(textOf(await guesses), /^(-WRONGPASS[^.]*\. ?){6}$/);
+    assert.ok(performance.now() - beganMs > 600);
+    assert.match(
+      await say(admin, 'ACL LOG 1'),
+      /^count 6 reason auth context toplevel object AUTH username default .*addr=127/,
+    );
+    assert.match(await say(admin, 'INFO stats'), /acl_access_denied_auth:6/);
+  });
+
+  test('no password shows in replies, the log, the process list or the directory', async () => {
+    await say(admin, 'CONFIG SET slowlog-log-slower-than 0');
+    using client = await userWith('logged', '+@connection');
+    for (const line of ['HELLO 2 AUTH logged logged-secret', 'AUTH name-secret x', 'GET key']) await say(client, line);
+    await say(admin, 'CONFIG SET requirepass admin-secret');
+    const asked = ['SLOWLOG GET 100', 'CONFIG GET *', 'CLIENT LIST', 'ACL LOG 100', 'ACL LIST', 'INFO everything'];
+    const replies = await Promise.all(asked.map((line) => say(admin, line)));
+    assert.match(replies.join(), /AUTH \(redacted\).*user=logged/s);
+    await until('the audit event', 10_000, () => node.output.includes('"command":"config|set"') || undefined);
+    const files = [`/proc/${node.pid}/cmdline`, join(node.folder, 'users')].map((path) => readFileSync(path, 'latin1'));
+    assert.doesNotMatch([...replies, node.output, ...files].join('\n'), /-secret/);
+    assert.match(node.output, /"event":"access-denied","user":"default","client":"127[^"]*","reason":"auth"/);
+    assert.match(node.output, /"event":"rules-without-effect","user":"app","rules":"\+hset"/);
+  });
+
+  test('an acknowledged change survives kill -9', async () => {
+    await say(admin, 'ACL SETUSER late on >late-secret');
+    assert.equal(await say(admin, 'ACL DELUSER app'), '1');
+    await node.kill();
+    await node.restart();
+    assert.ok(await canLogIn(node.port, 'late late-secret'));
+    assert.ok(!(await canLogIn(node.port, 'app app-secret')));
+  });
+});

@@ -1,0 +1,46 @@
+/** For tests of users: connections that log in, replies as plain text, and files with secrets. */
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { RawClient } from './raw-client.ts';
+import { ErrorReply, type Reply } from './reply-reader.ts';
+
+/** An error has a `-` in front; the parts of a list stand between spaces. */
+export function textOf(reply: Reply): string {
+  if (reply instanceof ErrorReply) return `-${reply.message}`;
+  if (reply instanceof Map) return [...reply].flat().map(textOf).join(' ');
+  return Array.isArray(reply) ? reply.map(textOf).join(' ') : String(reply);
+}
+
+/** Sends the words of a line as one command. */
+export async function say(client: RawClient, line: string): Promise<string> {
+  return textOf(await client.command(...line.split(' ')));
+}
+
+/** `login`: the arguments of AUTH. */
+export async function loggedIn(port: number, login: string): Promise<RawClient> {
+  const client = await RawClient.connect(port);
+  assert.equal(await say(client, `AUTH ${login}`), 'OK');
+  return client;
+}
+
+export async function canLogIn(port: number, login: string): Promise<boolean> {
+  using client = await RawClient.connect(port);
+  return (await say(client, `AUTH ${login}`)) === 'OK';
+}
+
+export class SecretFiles implements Disposable {
+  readonly folder: string = mkdtempSync(join(tmpdir(), 'torc-users-'));
+
+  /** Returns the path. */
+  write(name: string, content: string | Uint8Array): string {
+    const path = join(this.folder, name);
+    writeFileSync(path, content);
+    return path;
+  }
+
+  [Symbol.dispose](): void {
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+}
