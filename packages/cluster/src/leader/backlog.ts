@@ -30,7 +30,7 @@ const MOST_SPARE = 3;
 
 /** Entries of one term, in `[start, end)`. */
 class Chunk {
-  readonly term: Term;
+  term: Term;
   readonly bytes: Uint8Array;
   readonly words: DataView;
   readonly roomBytes: number;
@@ -45,6 +45,16 @@ class Chunk {
     this.bytes = bytes;
     this.words = wordsOf(bytes);
     this.roomBytes = bytes.length;
+  }
+
+  /** Empties it for the entries of a term. */
+  reuse(term: Term): this {
+    this.term = term;
+    this.start = 0;
+    this.end = 0;
+    this.number = 0;
+    this.sizeBytes = 0;
+    return this;
   }
 
   /** Where its entries begin that come after a position. */
@@ -64,7 +74,7 @@ export class Backlog {
   #chunks: Chunk[] = [];
   /** The chunk that takes entries. */
   #open: Chunk | undefined;
-  readonly #spare: Uint8Array[] = [];
+  readonly #spare: Chunk[] = [];
   #since: Position;
   #term: Term;
   #sizeBytes = 0;
@@ -120,7 +130,7 @@ export class Backlog {
   #nextChunk(leastBytes: number): Chunk {
     const roomBytes = Math.min(Math.max(this.#sizeBytes >> 2, CHUNK_BYTES.least), CHUNK_BYTES.most);
     const spare = leastBytes <= CHUNK_BYTES.most ? this.#spare.pop() : undefined;
-    this.#open = new Chunk(this.#term, spare ?? new Uint8Array(Math.max(leastBytes, roomBytes)));
+    this.#open = spare?.reuse(this.#term) ?? new Chunk(this.#term, new Uint8Array(Math.max(leastBytes, roomBytes)));
     this.#chunks.push(this.#open);
     return this.#open;
   }
@@ -175,7 +185,7 @@ export class Backlog {
       if (first.start < first.end) continue;
       this.#chunks.shift();
       if (first === this.#open) this.#open = undefined;
-      if (bytes.length === CHUNK_BYTES.most && this.#spare.length < MOST_SPARE) this.#spare.push(bytes);
+      if (bytes.length === CHUNK_BYTES.most && this.#spare.length < MOST_SPARE) this.#spare.push(first);
     }
   }
 

@@ -10,6 +10,7 @@
  * these two settings are read whenever the heap is about to grow. They hold for the whole process, workers included, so a
  * program that has a node in it decides for itself.
  */
+import process from 'node:process';
 import { setFlagsFromString } from 'node:v8';
 
 const OLD_GROWTH_PERCENT = 30;
@@ -17,8 +18,19 @@ const OLD_GROWTH_PERCENT = 30;
 /** To be called early: a young generation that has grown is not made smaller. */
 export function keepHeapSmall(): void {
   setFlagsFromString('--semi-space-growth-factor=1');
-  // So little is collected at once that helper threads only add a wait for them, a long one on a busy machine.
-  // Not marking: the runtime aborts when that is switched after its start.
-  for (const phase of ['scavenge', 'compaction', 'pointer-update']) setFlagsFromString(`--no-parallel-${phase}`);
   setFlagsFromString(`--heap-growing-percent=${OLD_GROWTH_PERCENT}`);
+  keepCollectionsShort();
+}
+
+/**
+ * A heap this small is collected in a few ms, unless the collector moves old objects or waits for its helper threads.
+ * On a busy machine such a wait takes 20 to 90 ms. Marking and sweeping keep their threads, because those two cannot be
+ * switched safely once the runtime has started.
+ */
+function keepCollectionsShort(): void {
+  const off = ['compact', 'parallel-scavenge', 'parallel-compaction', 'parallel-pointer-update'];
+  off.push('concurrent-array-buffer-sweeping');
+  // An older runtime prints an error for a flag that it does not know.
+  if (Number.parseInt(process.versions.node, 10) >= 26) off.push('parallel-gc-clearing');
+  for (const flag of off) setFlagsFromString(`--no-${flag}`);
 }

@@ -8,6 +8,8 @@
  * 2. A block from `get` or `put` stays as it is for the rest of the turn, evicted or not.
  *    Nobody but the cache writes into it.
  * 3. `get` makes no object.
+ * 4. The blocks of dropped tables leave a few hundred a turn, and before any other block. A compaction drops tens of
+ *    thousands at once, which would stop the event loop for 10 to 40 ms.
  */
 import { copyBytes } from '@torc/base/bytes';
 import { BlockMemory, sizeFor } from './block-memory.ts';
@@ -29,6 +31,9 @@ const LEAST_SPARE_SHARE = 1 / 16;
 const MOST_SPARE_SHARE = 1 / 3;
 const SPARE_TURNS = 256;
 
+/** Blocks of dropped tables that leave in one turn without being pushed out. */
+export const DROPS_PER_TURN = 512;
+
 const TWO_32 = 4294967296;
 
 export interface BlockCacheParts {
@@ -41,6 +46,9 @@ export class BlockCache {
   readonly #slots = new BlockSlots();
   readonly #memory: BlockMemory;
   readonly #eviction = new SegmentedLru();
+  /** Tables that were dropped, and may still have blocks here. */
+  readonly #dropped: number[] = [];
+  #dropsLeft = DROPS_PER_TURN;
   #limitBytes = 0;
   /** Of the limit, what blocks may take, and what buffers between two blocks may. */
   #blockLimit = 0;
@@ -121,11 +129,11 @@ export class BlockCache {
     return block;
   }
 
-  /** Forgets a table's blocks; the work is that of the blocks held. */
+  /** Nobody asks for this table's blocks again. */
   dropTable(tableNumber: number): void {
-    for (let slot = this.#slots.firstOf(tableNumber); slot >= 0; slot = this.#slots.firstOf(tableNumber)) {
-      this.#remove(slot);
-    }
+    if (this.#slots.firstOf(tableNumber) < 0) return;
+    this.#dropped.push(tableNumber);
+    this.#dropSome();
   }
 
   resize(limitBytes: number): void {
@@ -137,6 +145,8 @@ export class BlockCache {
   /** The turn is over: blocks from `get` and `put` are no longer read. */
   turnEnded(): void {
     const leftBytes = this.#memory.turnEnded();
+    this.#dropsLeft = DROPS_PER_TURN;
+    this.#dropSome();
     this.#largestTurnBytes = Math.max(this.#largestTurnBytes, leftBytes);
     this.#turns += 1;
     if (leftBytes > this.#spareLimit) this.#divide(leftBytes);
@@ -190,8 +200,26 @@ export class BlockCache {
     this.#memory.retire(block);
   }
 
+  #dropSome(): void {
+    while (this.#dropsLeft > 0 && this.#dropOne()) this.#dropsLeft -= 1;
+  }
+
+  /** False: no block of a dropped table is left. */
+  #dropOne(): boolean {
+    for (let table = this.#dropped.at(-1); table !== undefined; table = this.#dropped.at(-1)) {
+      const slot = this.#slots.firstOf(table);
+      if (slot >= 0) {
+        this.#remove(slot);
+        return true;
+      }
+      this.#dropped.pop();
+    }
+    return false;
+  }
+
   #evictTo(bytes: number): void {
     while (this.#blockBytes > bytes) {
+      if (this.#dropOne()) continue;
       const victim = this.#eviction.victim();
       if (victim < 0) return;
       this.#remove(victim);

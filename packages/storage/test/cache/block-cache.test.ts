@@ -1,7 +1,7 @@
 /** The block cache at its limits: the order of leaving, dropped tables, buffers used again. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BLOCK_OVERHEAD_BYTES, BlockCache } from '../../src/cache/block-cache.ts';
+import { BLOCK_OVERHEAD_BYTES, BlockCache, DROPS_PER_TURN } from '../../src/cache/block-cache.ts';
 import { BlockMemory, sizeFor } from '../../src/cache/block-memory.ts';
 
 const BLOCK = new Uint8Array(1024);
@@ -70,6 +70,27 @@ test('a dropped table leaves nothing, and touches no other', () => {
   assert.equal(present(cache, 1, 100).length, 0);
   assert.equal(present(cache, 0xffffffff, 100).length, 100);
   assert.equal(cache.evictions, 0);
+});
+
+test('the blocks of dropped tables leave over several turns', () => {
+  const cache = cacheFor(4 * DROPS_PER_TURN);
+  for (const table of [1, 2, 3]) for (let n = 0; n < DROPS_PER_TURN; n += 1) cache.put(table, n, BLOCK);
+  cache.dropTable(1);
+  cache.dropTable(2);
+  assert.equal(cache.count, 2 * DROPS_PER_TURN);
+  cache.turnEnded();
+  assert.equal(cache.count, DROPS_PER_TURN);
+  assert.equal(present(cache, 3, DROPS_PER_TURN).length, DROPS_PER_TURN);
+});
+
+test('no block is evicted while a dropped table has one', () => {
+  const cache = cacheFor(4 * DROPS_PER_TURN);
+  for (let n = 0; n < DROPS_PER_TURN; n += 1) cache.put(1, n, BLOCK);
+  for (let n = 0; n < 3 * DROPS_PER_TURN; n += 1) cache.put(2, n, BLOCK);
+  cache.dropTable(2);
+  for (let n = 0; n < 3 * DROPS_PER_TURN; n += 1) cache.put(3, n, BLOCK);
+  assert.equal(cache.evictions, 0);
+  assert.equal(present(cache, 1, DROPS_PER_TURN).length, DROPS_PER_TURN);
 });
 
 test('a smaller limit evicts at once, the cold first', () => {
