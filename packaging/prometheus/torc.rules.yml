@@ -130,6 +130,12 @@ groups:
         annotations:
           summary: 'what {{ $labels.instance }} sends to {{ $labels.member }} piles up'
 
+      - alert: TorcReplicasDiffer
+        expr: increase(torc_tree_comparisons_total{verdict="differs"}[1h]) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $labels.instance }} has found a follower with other records'
+
       - alert: TorcMemoryShort
         expr: torc_memory_over_budget_bytes > 0
         for: 10m

@@ -21,6 +21,15 @@ export const EXIT_CODES: readonly ExitRow[] = [
   { commands: ['explain'], means: ['told', 'the node refused, and the message says why', NOT_ASKED] },
   { commands: ['bench'], means: ['every request was answered, and rightly', 'some were not', NOT_ASKED] },
   { commands: ['status'], means: ['all is well', 'there are problems, listed with their remedies', NOT_ASKED] },
+  { commands: ['converge'], means: ['every replica has every write', 'not yet, or the time is up', NOT_ASKED] },
+  {
+    commands: ['verify', 'repair'],
+    means: [
+      'all replicas are equal, or the repair has begun',
+      'some differ, or could not be compared',
+      'the command was not understood, no node was reached, or the node is alone, on no ring',
+    ],
+  },
   {
     commands: ['recover'],
     means: [

@@ -99,7 +99,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const agreed = (batch: number): void => listener.durable(batch);
   const abandoned = (above: number): void => listener.abandoned?.(above);
   const leaders = new LeaderRing(
-    { ...shared, requests, life, withoutMajority, leaderPlacement, agreed, abandoned },
+    { ...shared, requests, life, withoutMajority, leaderPlacement, agreed, abandoned, random: random.fork('trees') },
     parts,
   );
   const cursors = new Cursors(clusterId);

@@ -24,7 +24,8 @@ export function peerListener(parts: () => Listening): PeerListener {
       if (request.kind === 'list-keys') return listKeys(parts(), request, deadlineMs);
       if (request.kind === 'greet') return startCheck.serve(from, request);
       if (request.kind === 'change-replicas') return authority.serve(from, request, deadlineMs);
-      return fetchRecord(node, request.bucket, request.key);
+      if (request.kind === 'fetch') return fetchRecord(node, request.bucket, request.key);
+      return parts().leaders.antiEntropy.follower.serve(from, request);
     },
     onMessage: (from, message) => {
       const { clock, leaders, peers, ring, stamps } = parts();

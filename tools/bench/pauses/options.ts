@@ -20,8 +20,9 @@ export interface PausesOptions {
 export const pausesHelp = `npm run bench -- pauses [options]
 
 Three nodes are filled with keys. Then half of the connections overwrite them and half read them, as fast as the ring
-answers, so that memtables are flushed and tables compacted. Reports each node's longest garbage collection and the
-longest stalls of its event loop, with waits for a processor and for the disk set apart. Needs Linux.
+answers, so that memtables are flushed and tables compacted. Every 45 s all replicas are compared by Merkle trees.
+Reports each node's longest garbage collection and the longest stalls of its event loop, with waits for a processor and
+for the disk set apart. Needs Linux.
 
   --minutes M       length of the load (10)
   --rate N          at most so many SETs a second, and as many GETs: for machines with fewer cores than busy threads

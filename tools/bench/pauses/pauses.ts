@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Redis } from 'ioredis';
 import { Progress } from '../../progress.ts';
 import { startRing } from '../cluster/contenders/torc.ts';
 import { fillCluster, runClusterLoad, type Share, sharesOf } from '../cluster/load.ts';
@@ -15,6 +16,7 @@ import { type Pause, summarise, WRITE_EVERY_MS } from './pause.ts';
 import { type Loads, type NodePauses, pausesReport, type Work } from './report.ts';
 
 const WARM_SECONDS = 5;
+const REPAIR_EVERY_MS = 45_000;
 
 export async function benchPauses(options: PausesOptions): Promise<void> {
   const dataRoot = makeDataRoot(options.dataFolder);
@@ -40,8 +42,10 @@ export async function benchPauses(options: PausesOptions): Promise<void> {
   const lengthMs = options.minutes * 60_000;
   const progress = new Progress('pauses', lengthMs);
   const timer = setInterval(() => progress.at(Date.now() - beganMs), 1000);
+  const repairs = setInterval(() => void Promise.all(ring.ports.map(beginRepair)), REPAIR_EVERY_MS);
   const loads = await runMixedLoad(shares, options, lengthMs / 1000);
   clearInterval(timer);
+  clearInterval(repairs);
 
   await sleep(2 * WRITE_EVERY_MS);
   const after = await Promise.all(metricsPorts.map(metricsAt));
@@ -70,6 +74,12 @@ async function runMixedLoad(
   return { SET, GET };
 }
 
+/** The node compares Merkle trees with the followers of all its partitions. */
+async function beginRepair(port: number): Promise<void> {
+  const client = new Redis({ host: '127.0.0.1', port });
+  await client.call('TORC.REPAIR').finally(() => client.disconnect());
+}
+
 async function metricsAt(port: number): Promise<string> {
   return (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
 }
@@ -80,6 +90,8 @@ function workBetween(before: string, after: string): Work {
   return {
     flushes: growth(/^torc_job_duration_seconds_count\{kind="flush"\} (\d+)/m),
     compactions: growth(/^torc_compaction_steps_total (\d+)/m),
+    equalTrees: growth(/^torc_tree_comparisons_total\{verdict="equal"\} (\d+)/m),
+    differingTrees: growth(/^torc_tree_comparisons_total\{verdict="differs"\} (\d+)/m),
     terms: growth(/^torc_leader_terms_total (\d+)/m),
   };
 }

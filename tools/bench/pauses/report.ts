@@ -8,7 +8,7 @@ import { AIM_MS, type ExplainedStall, LEAST_STALL_MS, type PauseSummary } from '
 export type Loads = Readonly<Record<ClusterCommand, LoadResult>>;
 
 /** A node's background work during the load. */
-export type Work = Readonly<Record<'flushes' | 'compactions' | 'terms', number>>;
+export type Work = Readonly<Record<'flushes' | 'compactions' | 'equalTrees' | 'differingTrees' | 'terms', number>>;
 
 export interface NodePauses extends Work, PauseSummary {
   readonly name: string;
@@ -21,6 +21,8 @@ const SHOWN_STALLS = 4;
 const FIGURES: Readonly<Record<string, (node: NodePauses) => number>> = {
   flushes: (node) => node.flushes,
   compactions: (node) => node.compactions,
+  'comparisons of trees: equal': (node) => node.equalTrees,
+  '  different': (node) => node.differingTrees,
   'new terms': (node) => node.terms,
   'garbage collections': (node) => node.collections,
   'longest collection': (node) => node.longestCollectionMs,
@@ -65,7 +67,8 @@ export function pausesReport(options: PausesOptions, loads: Loads, nodes: readon
 
 function verdictOf(nodes: readonly NodePauses[]): string {
   if (nodes.some((node) => longest(node, 'ownMs') > AIM_MS)) return 'MISSED';
-  return nodes.every(({ compactions }) => compactions > 0) ? 'met' : 'not shown, because a node did not compact';
+  const isShown = nodes.every(({ compactions, equalTrees }) => compactions > 0 && equalTrees > 0);
+  return isShown ? 'met' : 'not shown, because a node did not compact, or compared no trees';
 }
 
 function longest({ stalls }: NodePauses, part: Part): number {

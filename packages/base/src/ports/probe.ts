@@ -65,6 +65,8 @@ export const PLANTED_BUGS = [
   'leader-horizon-without-hints',
   'leader-old-copies-alike',
   'leader-old-copies-not-gathered',
+  'tree-of-keys-only',
+  'trees-at-different-positions',
   'detector-on-wall-clock',
   'accusation-undeniable',
 ] as const;

@@ -92,8 +92,11 @@ export const LEADERS = 'leaders';
 /** Of a node that understands the message `gossip`. */
 export const GOSSIP = 'gossip';
 
+/** Of a node that compares partitions by Merkle trees. */
+export const TREES = 'trees';
+
 /** The features that a node announces. */
-export const FEATURES: readonly string[] = [LEADERS, GOSSIP];
+export const FEATURES: readonly string[] = [LEADERS, GOSSIP, TREES];
 
 export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {
   return a.features.includes(LEADERS) !== b.features.includes(LEADERS);

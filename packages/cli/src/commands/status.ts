@@ -6,6 +6,7 @@ import { askStatus } from '../ask-node.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { problemsOf, viewFrom } from '../ring-text/cluster-view.ts';
+import { pendingOf } from '../ring-text/pending.ts';
 import { aloneProblems, aloneText, statusText } from '../ring-text/status-text.ts';
 import { teach } from '../teach.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
@@ -36,7 +37,9 @@ async function status({ host, port, credentials, json }: NodeFlags): Promise<num
   if (json) {
     const { ring, places } = asked;
     const nodes = view === undefined ? undefined : [...view.answers].map(([node, answer]) => nodeJson(node, answer));
-    printJson(view === undefined ? { ...asked, problems } : { ring, places, nodes, problems });
+    printJson(
+      view === undefined ? { ...asked, problems } : { ring, places, nodes, pending: pendingOf(view), problems },
+    );
   } else process.stdout.write(view === undefined ? aloneText(asked) : statusText(view));
   return problems.length === 0 ? WELL : NOT_WELL;
 }

@@ -6,6 +6,7 @@ import { paint } from '../terminal.ts';
 import { certificateCell, certificateProblems } from './certificate-text.ts';
 import { setBackProblem } from './clock-text.ts';
 import { durationText } from './duration-text.ts';
+import { countOf, pendingOf, pendingText } from './pending.ts';
 import { problemsOf, type ClusterView } from './cluster-view.ts';
 
 export function statusText(view: ClusterView): string {
@@ -25,6 +26,7 @@ export function statusText(view: ClusterView): string {
       FIRST: firstSeats,
       LEADS: own?.ring?.leaders?.leads,
       REBUILDING: fillingSeats,
+      ...(pendingOf(view).behind > 0 && { LACKS: lackText(node, view) }),
       KEYS: own && figure(own.engine.keys.toLocaleString('en')),
       DISK: sizeCell(own?.diskBytes ?? own?.engine.tableBytes),
       MEMORY: sizeCell(own?.residentBytes),
@@ -37,7 +39,7 @@ export function statusText(view: ClusterView): string {
   });
   const problems = problemsOf(view);
   const head = `cluster ${ring.clusterId}, topology ${ring.epoch}, ${ring.partitions} partitions, as ${ring.node} sees it\n\n`;
-  return `${head}${renderTable(rows)}\n${verdict(problems)}`;
+  return `${head}${renderTable(rows)}\n${pendingLine(view)}${verdict(problems)}`;
 }
 
 /** A node that is alone. */
@@ -59,6 +61,25 @@ export function aloneProblems(status: Status): string[] {
     ...setBackProblem('the node', status),
     ...certificateProblems('the node', status),
   ];
+}
+
+/** What a member lacks by the word of its leaders: replicas that are behind, and the writes that they missed. */
+function lackText(node: string, { answers }: ClusterView): string | undefined {
+  let [replicas, writes] = [0, 0];
+  for (const answer of answers.values()) {
+    const leaders = answer instanceof AskError ? undefined : answer.ring?.leaders;
+    replicas += leaders?.behind[node] ?? 0;
+    writes += leaders?.missed?.[node] ?? 0;
+  }
+  return replicas === 0 ? undefined : `${countText(writes, 'write')} in ${countText(replicas, 'replica')}`;
+}
+
+function pendingLine(view: ClusterView): string {
+  const pending = pendingOf(view);
+  // Members that are absent are among the problems.
+  return countOf(pending) === pending.absent.length
+    ? ''
+    : `${countOf(pending)} to go until the ring has converged: ${pendingText(pending)}\n`;
 }
 
 function stateOf(answer: Status | undefined): string {

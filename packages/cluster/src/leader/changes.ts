@@ -34,6 +34,18 @@ export interface KeyRoom {
   readonly roomBytes: number;
 }
 
+/** Keys from `from` up to, and without, `to`; without `to`, up to the end. */
+export interface Range {
+  readonly from: Uint8Array;
+  readonly to?: Uint8Array;
+}
+
+/** A search for the differences between the leader's copy of a partition and a follower's, which goes on by itself. */
+export interface Comparison {
+  /** In the order of their keys. `all`: the search failed, or is not worth it. Undefined: it is under way. */
+  readonly differing: readonly Range[] | 'all' | undefined;
+}
+
 export interface Page {
   /** Replaces everything in a range of the partition. */
   readonly changes: Changes;
@@ -60,8 +72,11 @@ export interface Copies {
   eachKey(lists: readonly Keys[]): Keys[];
   /** What these keys have here now, absent ones too; undefined: something is being loaded, and is there at a later call. */
   valuesOf(partition: number, keys: readonly Keys[]): Changes | undefined;
-  /** A part of the whole partition, from its beginning or from `next` of the page before; undefined as above. */
-  page(partition: number, from: Uint8Array | undefined): Page | undefined;
+  /**
+   * A part of the whole partition, or of these ranges of it: from the beginning, or from `next` of the page before.
+   * Undefined as above.
+   */
+  page(partition: number, from: Uint8Array | undefined, within?: readonly Range[]): Page | undefined;
   /**
    * Merges every record of a page with the one that is here, by record rules. `changed` is given what that changed, record by record, and says with which
    * frame it leaves. False: there was no room for all of them.

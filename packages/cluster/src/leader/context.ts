@@ -2,7 +2,7 @@
  * What the parts of the protocol on one node share.
  */
 import type { Probe } from '@torc/base/ports/probe';
-import type { Copies } from './changes.ts';
+import type { Comparison, Copies } from './changes.ts';
 import { type Flaws, flawsOf } from './flaws.ts';
 import { Horizon } from './horizon.ts';
 import { Incoming } from './incoming.ts';
@@ -51,10 +51,14 @@ export interface ContextParts {
   readonly onJoin?: (outcome: 'equal' | 'complete' | 'aborted') => void;
   /** Whether the copy here has a damaged block that is not given up yet. */
   readonly isDamaged?: (partition: number) => boolean;
+  /** Begins to compare the copy here with one that is being replaced by it. Without this all of it is sent. */
+  readonly compare?: (partition: number, follower: number) => Comparison;
 }
 
 /** So many streams begin between two beginnings at most. */
 const STREAMS_EACH = 2 ** 24;
+
+export const ALL_DIFFERS: Comparison = { differing: 'all' };
 
 const MOST_DOUBLINGS = 3;
 
@@ -68,6 +72,7 @@ export class Context {
   readonly stamp: () => number;
   readonly onJoin: ContextParts['onJoin'];
   readonly isDamaged: (partition: number) => boolean;
+  readonly compare: (partition: number, follower: number) => Comparison;
   /** By node, this one too: its `Ack.condition`, unless that is 0. */
   readonly conditions: Map<number, number> = new Map();
   readonly flaws: Flaws;
@@ -89,7 +94,9 @@ export class Context {
   /** Streams that began before, at most. */
   readonly streamsBefore: number;
 
-  constructor({ node, boot, copies, options, probe, stamp, nowMs, onJoin, isDamaged, begunAgain = 0 }: ContextParts) {
+  constructor(parts: ContextParts) {
+    const { node, boot, copies, options, probe, stamp, nowMs, onJoin, isDamaged, compare, begunAgain = 0 } = parts;
+    this.compare = compare ?? (() => ALL_DIFFERS);
     this.node = node;
     this.boot = boot;
     this.copies = copies;

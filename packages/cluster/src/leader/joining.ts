@@ -8,13 +8,17 @@
  *    acknowledged write rests on, and the follower puts all pieces in place together.
  * 4. Before the pieces the leader sends once more what it does not know to be committed. So the follower can name its own tail when the last piece is
  *    there, even if that is too much for the join that ends the pieces: however much there is, every frame is small enough.
+ * 5. The pieces have only the ranges in which the two copies differ. They are compared once the follower takes the
+ *    partition's changes, at any moments from then on: a key that changes afterwards travels in a frame, and a key that
+ *    does not is equal if its range was.
+ * 6. A copy that has diverged is gathered first, as an old one is: the leader may be the replica that lost a record.
  */
 import { type Changes, rangeOf } from './changes.ts';
 import { isCommitted } from './commits.ts';
-import type { Context } from './context.ts';
+import { ALL_DIFFERS, type Context } from './context.ts';
 import type { Led } from './led.ts';
 import type { OldCopies } from './old-copies.ts';
-import { commitOf } from './marks.ts';
+import { commitOf, type CopyState } from './marks.ts';
 import type { Outgoing, Stage } from './outgoing.ts';
 import type { Position } from './position.ts';
 
@@ -64,6 +68,11 @@ export class Joining {
       const stage = stream.stageOf(partition);
       if (role?.state !== 'leads' || stage === undefined) continue;
       const isPiece = stage.at === 'copied' && !stage.isLast;
+      if (isPiece && stage.comparison !== undefined && stage.comparison.differing === undefined) {
+        // The comparison has a deadline, and ends with its connection.
+        role.led.progressMs = this.#context.nowMs;
+        continue;
+      }
       if (isPiece ? sentBytes > PIECES_BYTES || loading >= MOST_LOADING : sentBytes > JOINS_BYTES) {
         role.led.progressMs = Math.max(role.led.progressMs, stream.ackedSentMs);
         continue;
@@ -99,8 +108,9 @@ export class Joining {
     const { backlog } = led.replica;
     const isOld = has.state === 'old';
     const isAlike = isOld && this.#oldCopies.isAlike(led.replica, has);
-    if (isOld && !isAlike && !isGathered) return this.#oldCopies.begin(stream, led, has);
-    if (copy === undefined && (isAlike || has.state === 'whole') && backlog.reaches(has.commit)) {
+    const hasDiverged = has.state === 'whole' && stream.diverged.has(led.partition);
+    if (((isOld && !isAlike) || hasDiverged) && !isGathered) return this.#oldCopies.begin(stream, led, has);
+    if (copy === undefined && !hasDiverged && (isAlike || has.state === 'whole') && backlog.reaches(has.commit)) {
       const { copies } = this.#context;
       const keys = copies.keysOf(flaws.joinWithoutBacklog ? [] : backlog.after(has.commit));
       const changes = copies.valuesOf(led.partition, flaws.joinWithoutTail ? [keys] : [keys, has.tail]);
@@ -118,14 +128,17 @@ export class Joining {
       return stream.enter(led.partition, { ...stage, copy: { touched, untilMs } });
     probe.reached('leader: a follower is copied');
     if (isOld && inPlace && !isMerge) stream.addSettled(led.partition);
-    this.#begin(stream, led, inPlace, isOld);
+    this.#begin(stream, led, inPlace, has.state);
   }
 
-  #begin(stream: Outgoing, { partition, replica, term }: Led, inPlace: boolean, isOld: boolean): void {
+  #begin(stream: Outgoing, { partition, replica, term }: Led, inPlace: boolean, state: CopyState): void {
+    stream.diverged.delete(partition);
     stream.addPiece({ partition, term, changes: NOTHING, isFirst: true, inPlace });
     const tail = this.#context.copies.eachKey(replica.tail());
     const number = this.#next();
-    stream.enter(partition, { at: 'copied', tail, from: undefined, isLast: false, inPlace, isOld, number });
+    const isOld = state === 'old';
+    const comparison = isOld || state === 'empty' ? ALL_DIFFERS : undefined;
+    stream.enter(partition, { at: 'copied', tail, comparison, from: undefined, isLast: false, inPlace, isOld, number });
   }
 
   #copied(stream: Outgoing, led: Led, stage: Extract<Stage, { at: 'copied' }>): void {
@@ -154,7 +167,11 @@ export class Joining {
       }
       return;
     }
-    const page = copies.page(partition, stage.from);
+    if (stage.comparison === undefined)
+      return stream.enter(partition, { ...stage, comparison: this.#context.compare(partition, stream.to) });
+    const { differing } = stage.comparison;
+    if (differing === undefined) return;
+    const page = copies.page(partition, stage.from, differing === 'all' ? undefined : differing);
     if (page === undefined) return;
     stream.addPiece({ partition, term, changes: page.changes, isFirst: false, inPlace });
     stream.enter(partition, { ...stage, from: page.next, isLast: page.next === undefined, number: this.#next() });

@@ -131,6 +131,7 @@ export class Leading {
     this.#isDirty = true;
     if (isCommitted(led, led.touched) && led.waits.length === 0) led.waitingSinceMs = this.#context.nowMs;
     led.touched = number;
+    led.writes += 1;
     group.touched = number;
     backlog.addRange(number, words, start, end);
     if (backlog.isOver(options.backlogBytes)) replica.trim(options);
@@ -342,6 +343,11 @@ export class Leading {
     if (!led.isBusy) led.group?.busy.delete(led);
   }
 
+  /** A level follower turned out to have other records: it counts no more until its copy is replaced. */
+  diverged(partition: number, follower: number): void {
+    if (this.streamTo(follower)?.diverge(partition) === true) this.#regroup(partition);
+  }
+
   /** The follower does not follow in this partition. */
   #parted(stream: Outgoing, { partition, term }: Question, acked: number): void {
     const led = this.byPartition.get(partition);
@@ -362,6 +368,7 @@ export class Leading {
     if (led === undefined) return;
     const before = led.group;
     this.#commits.regroup(led, this.#streams, this.#synced);
+    led.noteAbsences(this.#context.node);
     if (led.group !== undefined && led.group !== before) led.group.advancedMs ||= this.#context.nowMs;
     this.#settle(led);
   }

@@ -25,6 +25,10 @@ export class Led {
   /** The last frame that changed something here. */
   touched: number;
   group: Group | undefined;
+  /** Entries of this term. */
+  writes = 0;
+  /** By follower that is not level: `writes` when it last was, or 0. */
+  readonly absentSince: Map<number, number> = new Map();
   serves = false;
   /** Takes no new commands: it hands over, or a majority has been silent for too long. */
   isHolding = false;
@@ -56,6 +60,15 @@ export class Led {
 
   get runsCommands(): boolean {
     return this.serves && !this.isHolding && !this.isDraining && !this.isLeaving;
+  }
+
+  /** To be called when `group` has changed. */
+  noteAbsences(leader: number): void {
+    for (const { node } of this.replica.placement.replicas) {
+      if (node === leader || this.group?.followers.some(({ to }) => to === node) === true)
+        this.absentSince.delete(node);
+      else if (!this.absentSince.has(node)) this.absentSince.set(node, this.writes);
+    }
   }
 
   /** Whether the next commit matters to anybody. */

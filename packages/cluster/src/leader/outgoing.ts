@@ -5,7 +5,7 @@
  * differs, `copied` piece by piece and then `joined`. It counts for majorities once the number of its join is acknowledged.
  */
 import { PartitionMap } from '../ring/partition-map.ts';
-import type { ChangeRange, Keys } from './changes.ts';
+import type { ChangeRange, Comparison, Keys } from './changes.ts';
 import { EntriesWriter } from './entries.ts';
 import type { StreamName } from './marks.ts';
 import type { Frame, FrameCommand, Inquiry, Inventory, Join, Piece, Question } from './messages.ts';
@@ -38,6 +38,8 @@ export type Stage =
       readonly at: 'copied';
       /** Keys that were not known to be committed when it began: their records are sent once more, before the pieces. */
       readonly tail: Keys[];
+      /** Says which ranges the pieces have. Undefined: it begins when the follower takes this partition's changes. */
+      readonly comparison: Comparison | undefined;
       /** Where the next piece begins. */
       readonly from: Uint8Array | undefined;
       /** All pieces are sent; the join is next. */
@@ -61,6 +63,8 @@ export class Outgoing {
   sentMs: number = Number.NEGATIVE_INFINITY;
   /** A frame is wanted even if it carries nothing: for what its acknowledgement says. */
   isWanted = false;
+  /** Partitions in which the follower was level, and had other records all the same. */
+  readonly diverged: Set<number> = new Set();
   readonly #stages = new Map<number, Stage>();
   /** Partitions that are not joined yet. */
   readonly #unfinished = new Set<number>();
@@ -109,11 +113,20 @@ export class Outgoing {
     }
   }
 
+  /** The partition begins anew, as one of `diverged`. False: it is not level, so its copy is being mended anyway. */
+  diverge(partition: number): boolean {
+    if (!this.isLevel(partition)) return false;
+    this.diverged.add(partition);
+    this.enter(partition, { at: 'unknown', fromMs: 0 });
+    return true;
+  }
+
   /** The partition is led no more. False: it never was on this stream. */
   leave(partition: number): boolean {
     this.#unfinished.delete(partition);
     this.#joining.delete(partition);
     this.#carried.set(partition, false);
+    this.diverged.delete(partition);
     const isOf = (item: { readonly partition: number }): boolean => item.partition !== partition;
     this.#entries.remove(partition);
     this.#commands = this.#commands.filter(isOf);

@@ -8,6 +8,7 @@ import type { Leading } from './leading.ts';
 import { type CopyState, positionOf } from './marks.ts';
 import { NOWHERE } from './position.ts';
 import type { RecoveryStep, ReplicaReport } from './recovery-plan.ts';
+import { compareTerms, type Term } from './term.ts';
 
 /** Replicas that merge what is left wait so long before an election, until the operator's word has reached them all. */
 const MERGE_AFTER_MS = 2000;
@@ -74,6 +75,23 @@ export class ReplicaCare {
     replica.copy = { ...replica.copy, state: state === 'whole' ? 'damaged' : state === 'old' ? 'empty' : state };
     copies.markPartition(partition, replica.mark);
     this.#following.acknowledgeAgain();
+  }
+
+  /** The followers that have every frame of a partition which is led here, or will have without another step. */
+  levelFollowers(partition: number): number[] {
+    return this.#leading.byPartition.get(partition)?.group?.followers.map(({ to }) => to) ?? [];
+  }
+
+  /** How the replica here follows the leader of this term; undefined: it does not. */
+  following(partition: number, term: Term): 'joined' | 'copying' | undefined {
+    const role = this.#context.replicas.get(partition)?.role;
+    if (role?.state !== 'follows' || compareTerms(role.term, term) !== 0) return undefined;
+    return role.copying === undefined ? 'joined' : 'copying';
+  }
+
+  /** A level follower has other records than its leader here. Both get the merge of the two copies. */
+  repair(partition: number, follower: number): void {
+    this.#leading.diverged(partition, follower);
   }
 
   reportOf(partition: number): ReplicaReport | undefined {

@@ -32,12 +32,16 @@ function ledWith(partition: number, serves: boolean, ...level: readonly number[]
     stream.ack(1, 0);
   }
   new Commits(false).regroup(led, streams, 1);
+  led.noteAbsences(1);
+  led.writes = 10;
+  led.touched = 5;
   return replica;
 }
 
 test('a leader counts from when it serves, and tells which followers are behind', () => {
   const replicas = [ledWith(1, true, 2, 3), ledWith(2, true, 2), ledWith(3, false), replicaOf(4)];
-  const overview = overviewOf({ node: 1, replicas: new Map(replicas.map((one) => [one.partition, one])) });
+  const row = { from: 1, name: { boot: 1, count: 0 }, number: 6, committed: 0, horizon: 0 };
+  const overview = overviewOf({ row, replicas: new Map(replicas.map((one) => [one.partition, one])) });
   assert.deepEqual(overview, {
     leads: 2,
     follows: 0,
@@ -46,5 +50,10 @@ test('a leader counts from when it serves, and tells which followers are behind'
       [3, 2],
       [2, 1],
     ]),
+    missed: new Map([
+      [3, 20],
+      [2, 10],
+    ]),
+    frames: { last: 6, replicated: 1 },
   });
 });

@@ -13,6 +13,8 @@ import type { RequestCounts } from '../routing/request-counts.ts';
 import { firstCursor } from '../scan/cursor.ts';
 import type { ScannedKeys } from '../scan/ring-scan.ts';
 import type { RecoveryState } from '../replica/recovery-status.ts';
+import type { ComparisonFigures } from '../anti-entropy/anti-entropy.ts';
+import { comparePartition, type PartitionReport } from './compare-partition.ts';
 import { explainOnRing } from './explain-on-ring.ts';
 import {
   leaderStatus,
@@ -51,6 +53,7 @@ export interface RingFigures {
   readonly links: readonly LinkFigures[];
   readonly gossip: GossipFigures;
   readonly leaders: LeaderStatus;
+  readonly comparisons: ComparisonFigures;
 }
 
 export class RingApi {
@@ -80,6 +83,16 @@ export class RingApi {
   /** Where a key lives, what each of its replicas holds, and what a read at this level meets: lines for a person. */
   explain(bucket: number, key: Uint8Array, level: Level): Promise<string[]> {
     return explainOnRing(this.#member, bucket, key, level, this.#deadlineMs());
+  }
+
+  /** Compares a partition that this node leads with its followers. Undefined: there is no such partition. */
+  compare(placementClass: string, index: number, aim: 'verify' | 'repair'): Promise<PartitionReport | undefined> {
+    return comparePartition(this.#member, placementClass, index, aim);
+  }
+
+  /** Begins to compare and repair all partitions that this node leads. Gives how many wait for that. */
+  repairAll(): number {
+    return this.#member.leaders.antiEntropy.repairAll();
   }
 
   /** Database numbers. */
@@ -162,6 +175,7 @@ export class RingApi {
       links: peers.links(),
       gossip: this.#member.gossip.figures(),
       leaders: leaderStatus(this.#member, leaders),
+      comparisons: leaders.antiEntropy.figures,
     };
   }
 

@@ -47,6 +47,10 @@ export interface LeaderStatus {
   readonly leaderless: number;
   /** By name: in how many partitions that it leads a follower is not level with it. */
   readonly behind: Readonly<Record<string, number>>;
+  /** By name: the writes that those partitions took without that follower, at least. Absent in earlier releases. */
+  readonly missed?: Readonly<Record<string, number>>;
+  /** The number of its last frame, and up to which one its level followers lack nothing. Absent in earlier releases. */
+  readonly frames?: { readonly last: number; readonly replicated: number };
   /** How often it began to lead a partition since it started. */
   readonly terms: number;
   /** Writes that it keeps until a leader has committed them. */
@@ -102,13 +106,16 @@ export function leaderStatus(
   { ring }: Pick<Member, 'ring'>,
   { hintCount, overview, router, terms }: LeaderRing,
 ): LeaderStatus {
-  const { behind, follows, leaderless, leads } = overview;
-  const named = [...behind].map(([actor, partitions]) => [ring.member(actor)?.id ?? String(actor), partitions]);
+  const { behind, follows, frames, leaderless, leads, missed } = overview;
+  const named = (counts: ReadonlyMap<number, number>): Record<string, number> =>
+    Object.fromEntries([...counts].map(([actor, count]) => [ring.member(actor)?.id ?? String(actor), count]));
   return {
     leads,
     follows,
     leaderless,
-    behind: Object.fromEntries(named) as Record<string, number>,
+    behind: named(behind),
+    missed: named(missed),
+    frames,
     terms,
     hints: hintCount,
     sloppyCommands: router.sloppyCommands,

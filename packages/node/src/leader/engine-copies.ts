@@ -7,7 +7,7 @@
  * - calls `refused` when the engine has taken a batch back, and then asks anew for what it finds.
  */
 import { DamageError } from '@torc/base/errors';
-import type { ChangeRange, Changes, Copies, Keys, Page } from '@torc/cluster/leader/changes';
+import type { ChangeRange, Changes, Copies, Keys, Page, Range } from '@torc/cluster/leader/changes';
 import { type Entries, unpack } from '@torc/cluster/leader/entries';
 import type { Found } from '@torc/cluster/leader/leadership';
 import type { PartitionMark, StreamMark } from '@torc/cluster/leader/marks';
@@ -146,8 +146,13 @@ export class EngineCopies implements Copies {
     return this.#records.valuesOf(partition, keys);
   }
 
-  page(partition: number, from: Uint8Array | undefined): Page | undefined {
-    return this.#records.page(partition, this.#partitions().rangesOf(partition), from);
+  page(partition: number, from: Uint8Array | undefined, within?: readonly Range[]): Page | undefined {
+    return this.#records.page(partition, within ?? this.#partitions().rangesOf(partition), from);
+  }
+
+  /** Whether records of the partition may still vanish, because it was dropped. */
+  isDropping(partition: number): boolean {
+    return this.#dropped.has(partition);
   }
 
   drop(partition: number): void {

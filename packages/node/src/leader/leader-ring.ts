@@ -10,6 +10,8 @@ import { assert } from '@torc/base/assert';
 import { CodecError } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
+import type { Random } from '@torc/base/ports/random';
+import type { Comparison } from '@torc/cluster/leader/changes';
 import { decodeLeader, encodeLeader } from '@torc/cluster/leader/codec';
 import { LEADER_OPTIONS } from '@torc/cluster/leader/context';
 import type { LeaderPlacement } from '@torc/cluster/leader/gathering';
@@ -18,6 +20,7 @@ import type { Message } from '@torc/cluster/leader/messages';
 import { NO_OVERVIEW, type Overview } from '@torc/cluster/leader/overview';
 import type { Term } from '@torc/cluster/leader/term';
 import type { Level } from '@torc/base/level';
+import { AntiEntropy } from '../anti-entropy/anti-entropy.ts';
 import type { NodeParts } from '../node.ts';
 import type { Deadlines } from '../time/deadlines.ts';
 import { rejected, type Rejected } from '../outcome.ts';
@@ -48,6 +51,7 @@ const BOOTS_PER_EPOCH = 2 ** 20;
 export interface LeaderRingParts {
   readonly clock: Clock;
   readonly probe: Probe;
+  readonly random: Random;
   readonly ring: RingView;
   readonly peers: Peers;
   readonly deadlines: Deadlines;
@@ -76,6 +80,7 @@ export class LeaderRing implements LeaderApi {
   /** How often replicas here came level with a leader, by outcome. */
   readonly joins: Map<string, number> = new Map();
   readonly recovery: Recovery;
+  readonly antiEntropy: AntiEntropy;
   readonly #streams: WaitingStreams;
   /** What was told last. */
   #agreedBatch = 0;
@@ -110,6 +115,7 @@ export class LeaderRing implements LeaderApi {
       leadership: () => this.#leadership,
       isBehindDisk: () => this.#isBehindDisk,
     });
+    this.antiEntropy = this.#makeAntiEntropy();
     this.#leadership = this.#makeLeadership();
     this.#copies.onMerged = (number) => this.#frames.wrote(engine.openBatch, number);
     this.router = new Router({
@@ -154,6 +160,7 @@ export class LeaderRing implements LeaderApi {
     engine.pending.waitFor(this.#frames);
     engine.beforeBatch(() => this.#sendFrames());
     this.#tick();
+    this.antiEntropy.begin();
   }
 
   partitionAt(db: number, position: number): number | undefined {
@@ -258,6 +265,19 @@ export class LeaderRing implements LeaderApi {
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
+    this.antiEntropy.close();
+  }
+
+  #makeAntiEntropy(): AntiEntropy {
+    return new AntiEntropy({
+      ...this.#parts,
+      node: this.#node,
+      partitions: () => this.#placing.partitions,
+      leadership: () => (this.#isBehindDisk || this.#isClosed ? undefined : this.#leadership),
+      isUnsteady: (partition) => this.recovery.damage.has(partition) || this.#copies.isDropping(partition),
+      activity: () => this.#node.engine.log.batches + this.counts.localReads,
+      wake: () => this.#turnSoon(),
+    });
   }
 
   #makeLeadership(): Leadership {
@@ -268,6 +288,7 @@ export class LeaderRing implements LeaderApi {
       boot: this.#parts.ring.epoch * BOOTS_PER_EPOCH + identity.boot,
       isDamaged: (partition: number): boolean => this.recovery.damage.has(partition),
       onJoin: (outcome: string): void => void this.joins.set(outcome, (this.joins.get(outcome) ?? 0) + 1),
+      compare: (partition: number, follower: number): Comparison => this.antiEntropy.compare(partition, follower),
       copies: this.#copies,
       options: LEADER_OPTIONS,
       probe,

@@ -145,6 +145,11 @@ export class Peers {
     return this.#sendNow(link.connection, message);
   }
 
+  /** False also while there is no connection to the peer. */
+  hasFeature(actor: number, feature: string): boolean {
+    return this.#links.get(actor)?.connection?.peer?.features.includes(feature) === true;
+  }
+
   gossips(actor: number): boolean {
     return this.#links.get(actor)?.gossips === true;
   }

@@ -193,6 +193,16 @@ export const EVENTS = {
     text: 'this node serves plain commands without a majority: reads may be old, and writes are kept as hints',
     fields: {},
   },
+  'replicas-differ': {
+    level: 'error',
+    text: 'a follower has other records than this node at the same log position, by a faulty disk or a bug',
+    fields: {
+      comparisons: 'that found a difference since the last such line',
+      peer: 'the follower of the last of them',
+      partition: 'its partition',
+      leaves: 'of the Merkle trees, that differ there',
+    },
+  },
   'sloppy-ended': {
     level: 'info',
     text: 'this node has not served a command without a majority for five seconds',

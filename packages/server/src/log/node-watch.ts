@@ -55,6 +55,7 @@ export class NodeWatch {
   readonly #slowed = new Spell(FREE_MS);
   readonly #sloppy = new Spell(SLOPPY_MS);
   #sloppyCommands = 0;
+  #differences = 0;
   #damagedRanges = 0;
   readonly #setBack = new Spell();
   /** By member. */
@@ -122,7 +123,7 @@ export class NodeWatch {
   }
 
   #lookAtRing(ring: WatchedRing): void {
-    const { gossip, leaders, members, links, recoveryStatus } = ring.figures();
+    const { comparisons, gossip, leaders, members, links, recoveryStatus } = ring.figures();
     const open = new Set(links.filter(({ isOpen }) => isOpen).map(({ actor }) => actor));
     for (const actor of open) if (!this.#met.has(actor)) this.#met.set(actor, new Spell());
     for (const { actor, node, isUp } of members) if (actor !== ring.actor) this.#lookAtPeer(actor, node, isUp);
@@ -133,6 +134,7 @@ export class NodeWatch {
     this.#recoveryStatus = recoveryStatus;
     this.#lookAtLeaders(leaders.leaderless);
     this.#lookAtSloppy(leaders);
+    this.#lookAtComparisons(comparisons, members);
     this.#lookAtReplicas(members.find(({ actor }) => actor === ring.actor)?.fillingSeats ?? 0);
     this.#lookAtJoining(ring, () =>
       members.filter(({ actor }) => actor !== ring.actor && !open.has(actor)).map(({ node }) => node),
@@ -144,6 +146,14 @@ export class NodeWatch {
     this.#sloppyCommands = sloppyCommands;
     if (spell === 'began') this.#log.emit('sloppy-began', {});
     else if (spell !== undefined) this.#log.emit('sloppy-ended', { tookMs: spell, hints });
+  }
+
+  #lookAtComparisons({ differs, last }: RingFigures['comparisons'], members: RingFigures['members']): void {
+    if (last === undefined || differs === this.#differences) return;
+    const { follower, leaves, partition } = last;
+    const peer = members.find(({ actor }) => actor === follower)?.node ?? String(follower);
+    this.#log.emit('replicas-differ', { comparisons: differs - this.#differences, peer, partition, leaves });
+    this.#differences = differs;
   }
 
   #lookAtReplicas(rebuilding: number): void {

@@ -1,4 +1,5 @@
 /** Metrics of a member of a ring: the others as it sees them, its replicas, what became of requests, how full its queues are. */
+import { unconvergedOf } from '@torc/node/api/unconverged';
 import type { EndedHow, RequestKind } from '@torc/node/routing/request-counts';
 import { REJECTION_CODES } from '../resp/ring/outcomes.ts';
 import { type Metric, metricsOf, type Sample, withZeros } from './metric.ts';
@@ -9,6 +10,7 @@ type Ring = NonNullable<Observation['ring']>;
 const KINDS: readonly RequestKind[] = ['read', 'write'];
 const RECOVERY_STATES: readonly Ring['recoveryStatus'][] = ['new', 'sound', 'suspect'];
 const HEALTHS: readonly string[] = ['alive', 'suspect', 'down'];
+const VERDICTS = ['equal', 'differs', 'unknown'] as const;
 const EXCHANGE_ENDS: readonly string[] = ['equal', 'complete', 'aborted'];
 
 /** Outcomes that are shown as 0 before their first request. */
@@ -75,6 +77,27 @@ export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
       const others = members.filter((member) => member.node !== node);
       return others.map((member) => [{ member: member.node }, leaders.behind[member.node] ?? 0]);
     },
+  },
+  torc_leader_missed_writes: {
+    help: 'Writes that those partitions took without the member, at least: a new leader counts from 0. It falls to 0 as the member catches up.',
+    labels: ['member'],
+    read: ({ leaders, members, node }) => {
+      const others = members.filter((member) => member.node !== node);
+      return others.map((member) => [{ member: member.node }, leaders.missed?.[member.node] ?? 0]);
+    },
+  },
+  torc_ring_unconverged: {
+    help: "This node's share of the count of torc converge: followers that are behind, replicas without a leader, hints. The ring has converged when it is 0 on all nodes.",
+    labels: ['kind'],
+    read: ({ leaders }) => {
+      const { behind, leaderless, hints } = unconvergedOf(leaders);
+      return Object.entries({ behind, leaderless, hints }).map(([kind, count]) => [{ kind }, count]);
+    },
+  },
+  torc_tree_comparisons_total: {
+    help: 'Comparisons of a partition that this node leads with a follower, by verdict. differs means a faulty disk or a bug; unknown, that the follower was down, behind or damaged.',
+    labels: ['verdict'],
+    read: ({ comparisons }) => VERDICTS.map((verdict) => [{ verdict }, comparisons[verdict]]),
   },
   torc_leader_terms_total: {
     help: 'How often this node began to lead a partition. It stands still while no node dies, stops or falls silent.',

@@ -159,6 +159,8 @@ export const ONLY_TORC: ReadonlyMap<string, string> = new Map([
   ['torc.resolve', 'a command of Torc'],
   ['torc.siblings', 'a command of Torc'],
   ['torc.recover', 'a command of Torc'],
+  ['torc.repair', 'a command of Torc'],
+  ['torc.verify', 'a command of Torc'],
   ['torc.status', 'a command of Torc'],
   ['client|setinfo', 'Redis has it since 7.2, and clients send it to every server'],
   ['client|no-touch', 'Redis has it since 7.2'],

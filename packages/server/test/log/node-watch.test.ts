@@ -1,6 +1,7 @@
 /** What the log is told of changes on a node: once when something begins, once when it ends, with how long it lasted. */
 import assert from 'node:assert/strict';
 import { beforeEach, describe, test } from 'node:test';
+import type { ComparisonFigures } from '@torc/node/anti-entropy/anti-entropy';
 import type { RingFigures } from '@torc/node/api/ring-api';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
@@ -139,6 +140,16 @@ describe('the watch of a node', () => {
     ]);
   });
 
+  test('replicas that differ are logged once for each look that finds more', async () => {
+    const ring = Object.assign(new FakeRing(), { isUp: true, isOpen: true, isJoined: true });
+    watch(ring);
+    ring.comparisons = { equal: 5, differs: 2, unknown: 0, last: { partition: 7, follower: 2, leaves: 3 } };
+    await scheduler.runFor(2000);
+    assert.deepEqual(lines.take().slice(1), [
+      { event: 'replicas-differ', comparisons: 2, peer: 'n2', partition: 7, leaves: 3 },
+    ]);
+  });
+
   test('serving without a majority is logged once when it begins, and once when it ends', async () => {
     const ring = Object.assign(new FakeRing(), { isUp: true, isOpen: true, isJoined: true });
     watch(ring);
@@ -169,6 +180,7 @@ describe('the watch of a node', () => {
 
 /** A ring of n1, which looks, and n2. */
 class FakeRing implements WatchedRing {
+  comparisons: ComparisonFigures = { equal: 0, differs: 0, unknown: 0 };
   readonly actor = 1;
   isUp = false;
   isOpen = false;
@@ -180,6 +192,7 @@ class FakeRing implements WatchedRing {
   figures(): RingFigures {
     const member = { host: '', rack: '', dc: '', weight: 1, state: 'active', seats: 8, firstSeats: 4, fillingSeats: 0 };
     return {
+      comparisons: this.comparisons,
       members: [
         { ...member, node: 'n1', actor: 1, isUp: true, fillingSeats: this.fillingSeats },
         { ...member, node: 'n2', actor: 2, isUp: this.isUp },

@@ -6,6 +6,7 @@ import { unpack } from '@torc/cluster/leader/entries';
 import type { Ballot, Frame, HintMessage, Inventory, Message } from '@torc/cluster/leader/messages';
 import type { Position } from '@torc/cluster/leader/position';
 import type { Term } from '@torc/cluster/leader/term';
+import { FAN_OUT, parentOf, ROOT } from '@torc/cluster/merkle/tree';
 import { ChangeReader } from '@torc/node/leader/copies/change-list';
 import { decodeCommandMessage, type SentCommand } from '@torc/node/routing/command-codec';
 import { KEY_PREFIX_BYTES } from '@torc/storage/key';
@@ -19,6 +20,9 @@ const MOST_LISTED = 3;
 export function messageLines(bytes: Uint8Array): readonly string[] {
   const message = decodeMessage(bytes, 0, bytes.length);
   if (message.kind === 'lead') return leaderLines(decodeLeader(message.body));
+  if (message.kind === 'build-tree') return ['build your Merkle tree'];
+  if (message.kind === 'open-tree') return [`${nodesText(message.nodes)}: what is below?`];
+  if (message.kind === 'tree-nodes') return [`digests of ${nodesText(message.nodes.map(({ node }) => node))}`];
   if (message.kind !== 'run') return [];
   const run = decodeCommandMessage(message.body);
   if (run.type === 'commands') return run.commands.map(commandText);
@@ -68,7 +72,7 @@ function frameText(frame: Frame): string {
     ...unpack(frame.entries).map(({ changes }) => changesText(changes)),
     ...frame.commands.filter(({ reply }) => reply.length > 0).map(({ reply }) => `its reply is ${replyText(reply)}`),
     ...frame.questions.map(() => 'how far is your copy?'),
-    ...frame.pieces.map(({ changes, isFirst }) => (isFirst ? 'a full copy begins' : `piece ${changesText(changes)}`)),
+    ...frame.pieces.map(({ changes, isFirst }) => (isFirst ? 'a copy begins' : `piece ${changesText(changes)}`)),
     ...frame.joins.map(({ changes }) => `join ${changesText(changes)}`),
   ].join('; ');
 }
@@ -106,6 +110,13 @@ function changesText(changes: Uint8Array): string {
     items.push(version === undefined ? key : `${key}=${text(version.value)}`);
   }
   return `{${items.length > MOST_LISTED ? `${items.length} records` : items.join(', ')}}`;
+}
+
+/** A node of a Merkle tree is named by its path from the top of its bucket, in hex digits. */
+function nodesText(nodes: readonly number[]): string {
+  const pathOf = (node: number): string =>
+    parentOf(node) === ROOT ? 'top' : `${pathOf(parentOf(node))}.${((node - 1) % FAN_OUT).toString(16)}`;
+  return nodes.length > MOST_LISTED ? `${nodes.length} nodes` : nodes.map(pathOf).join(', ');
 }
 
 function positionText({ term, number }: Position): string {

@@ -102,17 +102,18 @@ transcript('Gossip marks n2 down', async (ring) => {
 transcript('A replica returns soon', (ring) => absence(ring, 0, 'n3 starts again. It has missed one write.'));
 
 transcript('A replica returns after a long absence', (ring) =>
-  absence(ring, 700, 'n3 starts again. It has missed 701 writes, with 700 kB of keys.'),
+  absence(ring, 700, 'n3 starts again. It has missed 700 writes of 1 kB, all to one key of 702.'),
 );
 
-async function absence(ring: SimRing, longKeys: number, comment: string): Promise<void> {
+async function absence(ring: SimRing, many: number, comment: string): Promise<void> {
   const ask = ring.connect('n1');
   await ask('SET shape round');
+  for (let n = 0; n < many; n += 1) await ask(`SET key:${n} ${'v'.repeat(100)}`);
   await ring.pass(200);
   ring.killAfter(0, 'n3');
   await ring.pass(200);
+  for (let n = 1; n < many; n += 1) await ask(`SET colour ${'v'.repeat(1000)}`);
   await ask('SET colour green');
-  for (let n = 0; n < longKeys; n += 1) await ask(`SET ${String(n).padStart(1000, 'k')} 1`);
   await ring.pass(200);
   await ring.show(comment, () => ring.startNode('n3').then(() => ring.pass(3000)));
   ring.network.isolate(['n3']);

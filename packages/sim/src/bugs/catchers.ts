@@ -17,6 +17,7 @@ import { CutRun } from '../runs/cut-run.ts';
 import { FlipRun } from '../runs/flip-run.ts';
 import { NodeRun } from '../runs/node-run.ts';
 import { FLUSHING_WEIGHTS, HARSH_TABLE_WEIGHTS, HARSH_WEIGHTS, type Weights } from '../runs/script.ts';
+import { runReturningFollower } from './returning-follower.ts';
 import { runUndoneCommand } from './undone-command.ts';
 
 export interface Catcher {
@@ -139,6 +140,12 @@ const gossipRun: Catcher = {
   run: (seed, planted) => Promise.resolve(runGossip(seed, planted)),
 };
 
+const returningFollower: Catcher = {
+  name: 'a follower returns: replicas are equal',
+  cost: 10,
+  run: runReturningFollower,
+};
+
 const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'ack-before-sync': nodeRun,
   'sync-result-ignored': nodeRun,
@@ -194,6 +201,8 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'leader-horizon-without-hints': leaderRun,
   'leader-old-copies-alike': oldRun,
   'leader-old-copies-not-gathered': oldRun,
+  'tree-of-keys-only': returningFollower,
+  'trees-at-different-positions': returningFollower,
   'detector-on-wall-clock': gossipRun,
   'accusation-undeniable': gossipRun,
 };

@@ -154,6 +154,8 @@ export class ClusterRun {
     for (const sample of this.#samples) this.#violations.push(...(await judgeDisks(sample)));
     for (const scan of this.#scans) this.#violations.push(...judgeScan(scan, this.log.calls));
     this.#probe.counts.set('judged: disks', this.#samples.length).set('judged: scans', this.#scans.length);
+    const diverged = this.#probe.counts.get('trees: differs') ?? 0;
+    if (diverged > 0) this.#violations.push(`${diverged} comparisons found a level follower unlike its leader`);
     const lostAtMs = Math.max(...this.#world.members.map((member) => member.lostAtMs));
     for (const [name, calls] of this.log.byKey()) {
       const { use } = calls[0] as Call;

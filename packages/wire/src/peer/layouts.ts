@@ -22,6 +22,7 @@ import {
   type ReplicaName,
   type StartName,
 } from './messages.ts';
+import type { KeysDigested, TreeNodes, TreeSubject } from './tree-messages.ts';
 
 type Kind = PeerMessage['kind'];
 type Body<K extends Kind> = Omit<Extract<PeerMessage, { kind: K }>, 'kind' | 'stamp'>;
@@ -39,6 +40,23 @@ const ranges = checked(
   list(struct<PositionRange>({ from: u32, to: u32 }), 'pageEntries'),
   (all) => all.length > 0 && all.every(({ from, to }, at) => from <= to && from > (all[at - 1]?.to ?? -1)),
   'ranges of positions are missing or out of order',
+);
+const term = struct<TreeSubject['term']>({ placement: u53, count: u53, node: u53 });
+const subject = {
+  partition: u32,
+  term,
+  isLevel: flag,
+  isUrgent: flag,
+  horizon: u53,
+  wallMs: u53,
+  key0: u32,
+  key1: u32,
+};
+const nodeNumbers = list(u32, 'openedNodes');
+const treeNodes = list(struct<TreeNodes['nodes'][0]>({ node: u32, low: u32, high: u32 }), 'pageEntries');
+const digests = list(
+  struct<KeysDigested['digests'][0]>({ key: blob('engineKeyBytes'), low: u32, high: u32 }),
+  'pageEntries',
 );
 
 /** No `struct`, since the flag of the topology stands apart from it, in front of the text. */
@@ -85,4 +103,9 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   fetch: [22, struct({ ...request, bucket: u16, key })],
   fetched: [23, struct({ ...reply, record: optional(blob('recordBytes')) })],
   gossip: [32, envelope],
+  'build-tree': [50, struct({ ...request, ...subject })],
+  'open-tree': [51, struct({ ...request, key0: u32, nodes: nodeNumbers })],
+  'tree-nodes': [52, struct({ ...reply, nodes: treeNodes })],
+  'digest-keys': [53, struct({ ...request, ...subject, leaves: nodeNumbers })],
+  'key-digests': [54, struct({ ...reply, digests, isCut: flag })],
 };

@@ -8,6 +8,8 @@ interface PeerLimits {
   /** A message as a whole. */
   readonly messageBytes: number;
   readonly keyBytes: number;
+  /** A key with its bucket and position. */
+  readonly engineKeyBytes: number;
   readonly recordBytes: number;
   /** A topology. */
   readonly documentBytes: number;
@@ -15,7 +17,9 @@ interface PeerLimits {
   readonly textBytes: number;
   /** For programs. */
   readonly codeBytes: number;
-  /** Of one page of a scan. */
+  /** Nodes of a Merkle tree that one request names. */
+  readonly openedNodes: number;
+  /** Of one page of a scan, or of digests. */
   readonly pageEntries: number;
   /** That one message says are filled. */
   readonly replicas: number;
@@ -24,10 +28,12 @@ interface PeerLimits {
 export const PEER_LIMITS: PeerLimits = {
   messageBytes: 24 * 1024 * 1024,
   keyBytes: 64 * 1024,
+  engineKeyBytes: 64 * 1024 + 6,
   recordBytes: 20 * 1024 * 1024,
   documentBytes: 8 * 1024 * 1024,
   textBytes: 512,
   codeBytes: 64,
+  openedNodes: 256,
   pageEntries: 4096,
   replicas: 4096,
 };

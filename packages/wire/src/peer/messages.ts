@@ -8,6 +8,7 @@
  * Every message carries the sender's stamp, to which the receiver advances, and every request how long its sender still
  * waits: as what is left and not as a time, because clocks differ.
  */
+import type { TreeMessage } from './tree-messages.ts';
 
 export interface Sent {
   /** The sender's. */
@@ -206,5 +207,6 @@ export type PeerMessage =
   | Greeted
   | ChangeReplicas
   | ReplicasChanged
+  | TreeMessage
   | Lead
   | Run;

@@ -40,6 +40,18 @@ const ranges = fc
     starts.toSorted((a, b) => a - b).map((from, at, all) => ({ from, to: (all[at + 1] ?? from + 1) - 1 })),
   );
 
+const subject = {
+  partition: u32,
+  term: fields({ placement: u53, count: u53, node: u53 }),
+  isLevel: fc.boolean(),
+  isUrgent: fc.boolean(),
+  horizon: u53,
+  wallMs: u53,
+  key0: u32,
+  key1: u32,
+};
+const few = <T>(item: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(item, { maxLength: 5 });
+
 export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerMessage> } = {
   fetch: fields({ kind: only('fetch'), ...request, bucket: u16, key: bytes }),
   fetched: fields({ kind: only('fetched'), ...reply }, { record: bytes }),
@@ -69,6 +81,16 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     replicas: fc.array(fields({ placementClass: code, partition: u16, placement: u32 }), { maxLength: 5 }),
   }),
   'replicas-changed': fields({ kind: only('replicas-changed'), ...reply, document: bytes }),
+  'build-tree': fields({ kind: only('build-tree'), ...request, ...subject }),
+  'open-tree': fields({ kind: only('open-tree'), ...request, key0: u32, nodes: few(u32) }),
+  'tree-nodes': fields({ kind: only('tree-nodes'), ...reply, nodes: few(fields({ node: u32, low: u32, high: u32 })) }),
+  'digest-keys': fields({ kind: only('digest-keys'), ...request, ...subject, leaves: few(u32) }),
+  'key-digests': fields({
+    kind: only('key-digests'),
+    ...reply,
+    digests: few(fields({ key: bytes, low: u32, high: u32 })),
+    isCut: fc.boolean(),
+  }),
   gossip: fields({ kind: only('gossip'), stamp: u53, body: bytes }),
   lead: fields({ kind: only('lead'), stamp: u53, body: bytes }),
   run: fields({ kind: only('run'), stamp: u53, body: bytes }),

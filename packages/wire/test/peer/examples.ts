@@ -10,6 +10,18 @@ const reply = { stamp: STAMP + 1, id: 7 };
 /** In the place of records and documents: what is inside does not matter to a message. */
 const RECORD = asciiBytes('record');
 
+const subject = {
+  partition: 201,
+  term: { placement: 1, count: 4, node: 2 },
+  isLevel: true,
+  isUrgent: false,
+  horizon: 0,
+  wallMs: 61000,
+  key0: 0x0a0b0c0d,
+  key1: 0x1f2e3d4c,
+};
+const digest = { low: 0x11223344, high: 0x55667788 };
+
 export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessage, { kind: K }> } = {
   fetch: { kind: 'fetch', ...request, bucket: 1, key: asciiBytes('user:1') },
   fetched: { kind: 'fetched', ...reply, record: RECORD },
@@ -42,6 +54,16 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     replicas: [{ placementClass: 'main', partition: 201, placement: 3 }],
   },
   'replicas-changed': { kind: 'replicas-changed', ...reply, document: asciiBytes('document') },
+  'build-tree': { kind: 'build-tree', ...request, ...subject },
+  'open-tree': { kind: 'open-tree', ...request, key0: subject.key0, nodes: [8192] },
+  'tree-nodes': { kind: 'tree-nodes', ...reply, nodes: [{ node: 8195, ...digest }] },
+  'digest-keys': { kind: 'digest-keys', ...request, ...subject, leaves: [9000] },
+  'key-digests': {
+    kind: 'key-digests',
+    ...reply,
+    digests: [{ key: Uint8Array.of(0, 0, 0xc9, 0x20, 0x70, 0x01, 0x62), ...digest }],
+    isCut: false,
+  },
   gossip: { kind: 'gossip', stamp: STAMP, body: asciiBytes('body') },
   lead: { kind: 'lead', stamp: STAMP, body: asciiBytes('body') },
   run: { kind: 'run', stamp: STAMP, body: asciiBytes('body') },

@@ -8,6 +8,7 @@ import { readU32 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { ENTRY_HEADER_BYTES, ENTRY_WHOLE, SAME_VALUES, writeEntryHeader } from '@torc/storage/commit-log/entry';
+import type { KeyRange } from '@torc/storage/key';
 
 /** Never in a log. */
 const RANGE = 15;
@@ -104,6 +105,15 @@ export function keyText(bytes: Uint8Array, start: number, end: number): string {
   let text = '';
   for (let at = start; at < end; at += 1) text += String.fromCharCode(bytes[at] as number);
   return text;
+}
+
+export function rangesIn(list: Uint8Array): KeyRange[] {
+  const ranges: KeyRange[] = [];
+  for (const reader = new ChangeReader(list); reader.next(); ) {
+    const { keyStart, keyEnd, end, isRange } = reader;
+    if (isRange) ranges.push({ from: list.subarray(keyStart, keyEnd), to: list.subarray(keyEnd, end) });
+  }
+  return ranges;
 }
 
 /** The keys of several lists, each once. */

@@ -42,6 +42,10 @@ export class DroppedPartitions {
     if (!this.#isRunning) void runAside(this.#clock, this.#run());
   }
 
+  has(partition: number): boolean {
+    return this.#dropped.some((dropped) => dropped.partition === partition);
+  }
+
   async #run(): Promise<void> {
     this.#isRunning = true;
     // Not from within this call: a drop commits what is open.

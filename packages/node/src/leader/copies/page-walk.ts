@@ -14,15 +14,20 @@ import { isAbsent } from '../../replica/record-putter.ts';
 import { ChangeWriter } from './change-list.ts';
 
 const PAGE_BYTES = 1024 * 1024;
+/** Each range costs the leader and the follower a search in every run of tables, within one turn. */
+const PAGE_RANGES = 64;
 const NO_END = new Uint8Array(0);
 
 export class PageWalk {
   readonly #engine: Engine;
   readonly #ranges: readonly KeyRange[];
+  /** Where the first range begins that is left for the next page. */
+  readonly #rest: Uint8Array | undefined;
 
   constructor(engine: Engine, ranges: readonly KeyRange[]) {
     this.#engine = engine;
-    this.#ranges = ranges;
+    this.#ranges = ranges.slice(0, PAGE_RANGES);
+    this.#rest = ranges[PAGE_RANGES]?.from;
   }
 
   /** Throws `NEEDS_LOAD` when the turn has no room for what has to be read. */
@@ -40,7 +45,7 @@ export class PageWalk {
       writer.list(records.written);
       if (next !== undefined) return { changes: writer.written, next };
     }
-    return { changes: writer.written, next: undefined };
+    return { changes: writer.written, next: this.#rest };
   }
 
   /** Gives the key with which the next page begins. */

@@ -10,7 +10,7 @@ import { FETCH_KEYS } from '@torc/storage/memtable/memtable';
 import { RecordView } from '@torc/storage/read/record-view';
 import { isAbsent, type RecordPutter } from '../../replica/record-putter.ts';
 import type { RecordStore } from '../../replica/record-store.ts';
-import { ChangeReader, ChangeWriter, keyList, keysIn, keyText } from './change-list.ts';
+import { ChangeReader, ChangeWriter, keyList, keysIn, keyText, rangesIn } from './change-list.ts';
 import type { Loads } from './loads.ts';
 import { PageWalk } from './page-walk.ts';
 import { eachRecordNow } from './record-scan.ts';
@@ -44,15 +44,15 @@ export class PartitionRecords {
   }
 
   #put(changes: Changes, isLevel: boolean): void {
+    if (!isLevel) this.#clear(changes);
     const reader = new ChangeReader(changes);
     const scout = new ChangeReader(changes);
     for (let count = this.#fetch(scout); count > 0; count = this.#fetch(scout)) {
       for (let i = 0; i < count && reader.next(); i += 1) {
-        const { keyStart, keyEnd, end } = reader;
+        const { keyEnd, end } = reader;
         const key = this.#ahead[i] as EngineKey;
-        if (reader.isRange) {
-          this.#clear({ from: changes.subarray(keyStart, keyEnd), to: changes.subarray(keyEnd, end) }, changes);
-        } else if (reader.isAbsent) this.#putter.putAbsent(key);
+        if (reader.isRange) continue;
+        if (reader.isAbsent) this.#putter.putAbsent(key);
         else this.#putter.put(key, changes, keyEnd, end, isLevel ? reader.change : undefined);
       }
     }
@@ -67,14 +67,18 @@ export class PartitionRecords {
     return count;
   }
 
-  /** Makes absent what is here in a range and not in the list. */
-  #clear(range: KeyRange, changes: Changes): void {
+  /** Makes absent what is here in the ranges of a list, and not in it. Writes last, since a write unsorts the memtable. */
+  #clear(changes: Changes): void {
+    const ranges = rangesIn(changes);
+    if (ranges.length === 0) return;
     const listed = new Set(keysIn([changes]).map((key) => keyText(key, 0, key.length)));
     const surplus: Uint8Array[] = [];
-    eachRecordNow(this.#engine, range, ({ keyBytes, keyStart, keyEnd, recordBytes, recordStart }) => {
-      if (isAbsent(recordBytes, recordStart) || listed.has(keyText(keyBytes, keyStart, keyEnd))) return;
-      surplus.push(keyBytes.slice(keyStart, keyEnd));
-    });
+    for (const range of ranges) {
+      eachRecordNow(this.#engine, range, ({ keyBytes, keyStart, keyEnd, recordBytes, recordStart }) => {
+        if (isAbsent(recordBytes, recordStart) || listed.has(keyText(keyBytes, keyStart, keyEnd))) return;
+        surplus.push(keyBytes.slice(keyStart, keyEnd));
+      });
+    }
     for (const key of surplus) this.#putter.putAbsent(this.#key.aimAt(key, 0, key.length));
   }
 

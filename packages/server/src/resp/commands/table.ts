@@ -41,6 +41,7 @@ import { mget } from './strings/mget.ts';
 import { MSET_ROWS } from './strings/mset.ts';
 import { RANGE_ROWS } from './strings/range.ts';
 import { SET_ROWS } from './strings/set.ts';
+import { torcRepair, torcVerify } from './torc/compare.ts';
 import { torcExplain } from './torc/explain.ts';
 import { torcGet } from './torc/get.ts';
 import { torcJoin } from './torc/join.ts';
@@ -94,6 +95,8 @@ export const COMMANDS: CommandTable = new CommandTable([
     torcLevel,
     torcPut,
     torcRecover,
+    torcRepair,
+    torcVerify,
     torcResolve,
     torcSiblings,
     torcStatus,

@@ -1,0 +1,87 @@
+/** `torc verify` and `torc repair`: every partition is compared on all its replicas, by Merkle trees. */
+import process from 'node:process';
+import { Command } from 'commander';
+import { AskError } from '@torc/server/net/ask-server';
+import { ask, askStatus } from '../ask-node.ts';
+import { compareRing } from '../convergence/compare-ring.ts';
+import { comparisonJson, comparisonText } from '../convergence/comparison-text.ts';
+import { barText, progressLine } from '../convergence/progress.ts';
+import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { reportErrors } from '../keys/with-store.ts';
+import { printJson } from '../print-json.ts';
+import { type ClusterView, viewFrom } from '../ring-text/cluster-view.ts';
+import { countText } from '../table.ts';
+import { teach } from '../teach.ts';
+
+export function verifyCommand(): Command {
+  const command = new Command('verify')
+    .summary('compare all replicas of all keys')
+    .description(
+      'Reads all replicas of all keys and reports where they differ. It changes nothing, and is exact under load.',
+    );
+  addNodeOptions(command);
+  command.option('--json', 'print it as JSON', false);
+  teach(command, {
+    examples: [
+      ['torc verify', 'names the keys that differ'],
+      ['torc verify --json | jq .partitions', ''],
+    ],
+  });
+  return command.action((flags: NodeFlags) => reportErrors(async () => compare(flags, await ringOf(flags), 'verify')));
+}
+
+export function repairCommand(): Command {
+  const command = new Command('repair')
+    .summary('compare all replicas now, and mend what differs')
+    .description(
+      'Compares all replicas now, as leaders do by themselves once a day. Replicas that differ both get the merge of their records.',
+    );
+  addNodeOptions(command);
+  command.option('--wait', 'wait until all are equal, with a progress bar', false);
+  command.option('--json', 'print it as JSON', false);
+  teach(command, {
+    examples: [
+      ['torc repair --wait', 'and say what was mended'],
+      ['torc repair', 'goes on in the background'],
+    ],
+  });
+  return command.action((flags: NodeFlags & { readonly wait: boolean }) =>
+    reportErrors(async () => {
+      const view = await ringOf(flags);
+      return flags.wait ? compare(flags, view, 'repair') : beginRepair(flags, view);
+    }),
+  );
+}
+
+async function ringOf(flags: NodeFlags): Promise<ClusterView> {
+  const view = await viewFrom(await askStatus(flags), flags.credentials);
+  if (view !== undefined) return view;
+  throw new AskError('the node is alone, so there is nothing to compare', 'torc fsck checks its directory');
+}
+
+async function compare(flags: NodeFlags, view: ClusterView, aim: 'verify' | 'repair'): Promise<number> {
+  const line = progressLine();
+  const onProgress = (settled: number, all: number): void => line.show(() => barText(settled, all));
+  const results = await compareRing(flags, view, aim, onProgress).finally(() => line.end());
+  if (flags.json) printJson(comparisonJson(results));
+  else process.stdout.write(comparisonText(results));
+  return results.every(({ verdict }) => verdict === 'equal') ? 0 : 1;
+}
+
+async function beginRepair({ credentials, json }: NodeFlags, { answers, places }: ClusterView): Promise<number> {
+  const skipped: string[] = [];
+  let partitions = 0;
+  for (const [node, answer] of answers) {
+    const place = answer instanceof AskError ? undefined : places[node];
+    const reply = place && (await ask({ host: place.host, port: place.respPort, credentials }, ['TORC.REPAIR']));
+    if (typeof reply === 'number') partitions += reply;
+    else skipped.push(node);
+  }
+  const left = skipped.length > 0 ? ` ${skipped.join(', ')} did not take part: see torc status.` : '';
+  if (json) printJson({ partitions, skipped });
+  else
+    process.stdout.write(
+      `The repair of ${countText(partitions, 'partition')} has begun; leaders log what differs.${left}\n`,
+    );
+  return skipped.length === 0 ? 0 : 1;
+}

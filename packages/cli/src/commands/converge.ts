@@ -1,0 +1,92 @@
+/** `torc converge`: whether every replica has every write and no hint is left, and a wait for that. */
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Command, Option } from 'commander';
+import { AskError } from '@torc/server/net/ask-server';
+import { askStatus } from '../ask-node.ts';
+import { countOf, hasConverged, type Pending, pendingOf, pendingText } from '../ring-text/pending.ts';
+import { progressLine } from '../convergence/progress.ts';
+import { parseDuration } from '../flags/flag-values.ts';
+import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { reportErrors } from '../keys/with-store.ts';
+import { printJson } from '../print-json.ts';
+import { type ClusterView, viewFrom } from '../ring-text/cluster-view.ts';
+import { teach } from '../teach.ts';
+
+const LOOK_MS = 200;
+
+/** Without `--wait`, the last frames have so long to reach the followers. */
+const FRAMES_MS = 1000;
+
+const NOTHING: Pending = { behind: 0, leaderless: 0, hints: 0, missedWrites: 0, absent: [] };
+
+interface ConvergeFlags extends NodeFlags {
+  readonly wait: boolean;
+  /** In ms. */
+  readonly timeout?: number;
+}
+
+export function convergeCommand(): Command {
+  const command = new Command('converge')
+    .summary('wait until every replica has every write')
+    .description(
+      'Says whether every replica has all writes that were made before this command, and no hint is left. It goes by log positions and reads no records: torc verify does that.',
+    );
+  addNodeOptions(command);
+  command.option('--wait', 'wait for that, with a count that falls', false);
+  const timeout = new Option('--timeout <time>', 'wait at most so long: seconds, or 90s, 5m, 1h');
+  command.addOption(timeout.argParser(parseDuration).implies({ wait: true }));
+  command.option('--json', 'print it as JSON', false);
+  teach(command, {
+    examples: [
+      ['torc converge --wait', 'before the next node is restarted'],
+      ['torc converge --timeout 5m --json', ''],
+    ],
+  });
+  return command.action((flags: ConvergeFlags) => reportErrors(() => converge(flags)));
+}
+
+async function converge(flags: ConvergeFlags): Promise<number> {
+  const first = await viewFrom(await askStatus(flags), flags.credentials);
+  const { converged, pending } =
+    first === undefined ? { converged: true, pending: NOTHING } : await watch(first, flags);
+  if (flags.json) printJson({ converged, pending: countOf(pending), ...pending });
+  else if (converged) process.stdout.write('converged: every replica has every write, and no hint is left\n');
+  else process.stdout.write(`not converged: ${pendingText(pending) || 'the last writes are under way'}\n`);
+  return converged ? 0 : 1;
+}
+
+async function watch(first: ClusterView, flags: ConvergeFlags): Promise<{ converged: boolean; pending: Pending }> {
+  const { wait, timeout = Number.POSITIVE_INFINITY } = flags;
+  const untilMs = performance.now() + (wait ? timeout : FRAMES_MS);
+  const line = progressLine();
+  try {
+    for (let view = first; ; ) {
+      const pending = pendingOf(view);
+      const count = countOf(pending);
+      if (performance.now() >= untilMs || (!wait && count > 0)) return { converged: false, pending };
+      if (count > 0) line.show(() => `${count} to go: ${pendingText(pending)}`);
+      await sleep(LOOK_MS);
+      const next = await viewAgain(view, flags);
+      if (hasConverged(view, next)) return { converged: true, pending };
+      view = next;
+    }
+  } finally {
+    line.end();
+  }
+}
+
+/** The node that was asked first may be the one that is restarted meanwhile, so any member will do. */
+async function viewAgain(view: ClusterView, flags: ConvergeFlags): Promise<ClusterView> {
+  const others = Object.values(view.places).map(({ host, respPort }) => ({ ...flags, host, port: respPort }));
+  let failure: unknown;
+  for (const asked of [flags, ...others]) {
+    try {
+      return (await viewFrom(await askStatus(asked), flags.credentials)) ?? view;
+    } catch (error) {
+      if (!(error instanceof AskError)) throw error;
+      failure ??= error;
+    }
+  }
+  throw failure;
+}

@@ -1,0 +1,96 @@
+/** Has every partition of a ring compared at its leader, one at a time on each node, and follows leaders that move. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { groupBy } from '@torc/base/group-by';
+import { AskError } from '@torc/server/net/ask-server';
+import type { FollowerReport, PartitionReport } from '@torc/server/convergence';
+import { ErrorReply } from '@torc/wire/resp/reply';
+import { ask, type Asked, askStatus } from '../ask-node.ts';
+import { type ClusterView, viewFrom, withLeaders } from '../ring-text/cluster-view.ts';
+
+/** As long as a leader waits for a follower's tree. */
+const COMPARE_MS = 3_600_000;
+const AGAIN_MS = 500;
+
+/** Partitions are given up when so many rounds in a row have settled none, while no repair is under way. */
+const MOST_IDLE_ROUNDS = 6;
+const MOST_REPAIR_ROUNDS = 1200;
+
+export interface PartitionResult {
+  readonly placementClass: string;
+  readonly partition: number;
+  /** By the last comparison. `unknown`: it has no leader, or a follower could not be compared. */
+  verdict: 'equal' | 'differs' | 'unknown';
+  /** Each follower that differed, with the leader of that moment; after a repair too. */
+  readonly differences: (FollowerReport & { readonly leader: string })[];
+  /** The followers that the last comparison had to leave out. */
+  skipped: readonly string[];
+}
+
+/** `onProgress` hears how many partitions are settled. A repair compares again until the replicas are equal. */
+export async function compareRing(
+  asked: Asked,
+  first: ClusterView,
+  aim: 'verify' | 'repair',
+  onProgress: (settled: number, all: number) => void,
+): Promise<readonly PartitionResult[]> {
+  const all = first.ring.classes.flatMap(({ name: placementClass, seats }) =>
+    seats.map((_, partition): PartitionResult => {
+      return { placementClass, partition, verdict: 'unknown', differences: [], skipped: [] };
+    }),
+  );
+  const open = new Set(all);
+  for (let [view, idleRounds] = [first, 0]; ; ) {
+    const before = open.size;
+    const rounds = [...byLeader(view, open)].map(async ([leader, results]) => {
+      const place = view.places[leader];
+      if (place === undefined) return;
+      for (const result of results) {
+        if (!(await compareOne({ ...asked, host: place.host, port: place.respPort }, leader, result, aim))) return;
+        if (result.verdict === 'equal' || (result.verdict === 'differs' && aim === 'verify')) open.delete(result);
+        onProgress(all.length - open.size, all.length);
+      }
+    });
+    await Promise.all(rounds);
+    idleRounds = open.size < before ? 0 : idleRounds + 1;
+    const isRepairing = [...open].some((result) => isBeingRepaired(result, view));
+    if (open.size === 0 || idleRounds >= (isRepairing ? MOST_REPAIR_ROUNDS : MOST_IDLE_ROUNDS)) return all;
+    await sleep(AGAIN_MS);
+    view = (await viewFrom(await askStatus(asked), asked.credentials)) ?? view;
+  }
+}
+
+function isBeingRepaired({ differences, skipped }: PartitionResult, { answers }: ClusterView): boolean {
+  return differences.length > 0 && skipped.every((node) => !(answers.get(node) instanceof AskError));
+}
+
+/** Partitions without a leader stand under the empty name. */
+function byLeader(
+  view: ClusterView,
+  results: Iterable<PartitionResult>,
+): ReadonlyMap<string, readonly PartitionResult[]> {
+  const { classes, members } = withLeaders(view);
+  return groupBy([...results], ({ placementClass, partition }) => {
+    const leader = classes.find(({ name }) => name === placementClass)?.leaders?.[partition];
+    const node = members.find(({ actor }) => actor === leader)?.node ?? '';
+    return view.answers.get(node) instanceof AskError ? '' : node;
+  });
+}
+
+/** False: the leader is gone. Throws when it refuses the command. */
+async function compareOne(at: Asked, leader: string, result: PartitionResult, aim: string): Promise<boolean> {
+  const words = [`TORC.${aim.toUpperCase()}`, result.placementClass, String(result.partition)];
+  const reply = await ask(at, words, COMPARE_MS).catch((error: unknown) => {
+    if (error instanceof AskError && !error.message.includes(' refused: ')) return undefined;
+    throw error;
+  });
+  if (reply instanceof ErrorReply && reply.text.startsWith('ERR'))
+    throw new AskError(`${leader} refused: ${reply.text}`, 'every member needs a release that compares replicas');
+  if (!(reply instanceof Uint8Array)) return false;
+  const { isLeader, followers } = JSON.parse(Buffer.from(reply).toString('utf8')) as PartitionReport;
+  const differing = followers.filter(({ verdict }) => verdict === 'differs');
+  const isNew = ({ node }: FollowerReport): boolean => !result.differences.some((known) => known.node === node);
+  result.differences.push(...differing.filter(isNew).map((follower) => ({ ...follower, leader })));
+  result.skipped = followers.filter(({ verdict }) => verdict === 'unknown').map(({ node }) => node);
+  result.verdict = differing.length > 0 ? 'differs' : isLeader && result.skipped.length === 0 ? 'equal' : 'unknown';
+  return true;
+}

@@ -1,0 +1,61 @@
+/** The results of `torc verify` and `torc repair --wait`, for people and as JSON. */
+import { jsonBytes, quoted } from '../keys/shown-bytes.ts';
+import { countText } from '../table.ts';
+import type { PartitionResult } from './compare-ring.ts';
+
+/** Of one follower in one partition. JSON has all that the leader named. */
+const SHOWN_KEYS = 5;
+
+type Difference = PartitionResult['differences'][0];
+
+export function comparisonJson(results: readonly PartitionResult[]): object {
+  const notable = results.filter(({ verdict, differences }) => verdict !== 'equal' || differences.length > 0);
+  const partitions = notable.map(({ differences, ...result }) => ({
+    ...result,
+    differences: differences.map(({ leader, node: follower, leaves, keys }) => ({
+      leader,
+      follower,
+      leaves,
+      keys: keys.map((one) => ({ ...one, key: jsonBytes(Buffer.from(one.key, 'hex')) })),
+    })),
+  }));
+  return { ...countsOf(results), partitions };
+}
+
+export function comparisonText(results: readonly PartitionResult[]): string {
+  const { equal, repaired, differ, unknown } = countsOf(results);
+  const skipped = [...new Set(results.flatMap((result) => result.skipped))];
+  const why = skipped.length > 0 ? `${skipped.join(', ')} did not take part` : 'they have no leader';
+  const lines = [
+    ...results.flatMap((result) => result.differences.flatMap((difference) => differenceLines(result, difference))),
+    `${countText(equal, 'partition')} of ${results.length} equal on all replicas${repaired > 0 ? `, ${repaired} after a repair` : ''}.`,
+    ...(differ > 0 ? [`Partitions that differ: ${differ}. To mend them: torc repair --wait`] : []),
+    ...(unknown > 0
+      ? [`Partitions not compared in full: ${unknown}, since ${why}. See torc status, and try again.`]
+      : []),
+  ];
+  return `${lines.join('\n')}\n`;
+}
+
+function countsOf(results: readonly PartitionResult[]): Record<'equal' | 'repaired' | 'differ' | 'unknown', number> {
+  const those = (wanted: PartitionResult['verdict']): PartitionResult[] =>
+    results.filter(({ verdict }) => verdict === wanted);
+  return {
+    equal: those('equal').length,
+    repaired: those('equal').filter(({ differences }) => differences.length > 0).length,
+    differ: those('differs').length,
+    unknown: those('unknown').length,
+  };
+}
+
+function differenceLines({ placementClass, partition }: PartitionResult, difference: Difference): string[] {
+  const { leader, node, leaves, keys } = difference;
+  const how = { leader: `missing on ${leader}`, follower: `missing on ${node}`, neither: 'different records' };
+  return [
+    `Partition ${partition} of class ${placementClass}: ${node} differs from its leader ${leader} in ${countText(leaves, 'range')}`,
+    ...keys
+      .slice(0, SHOWN_KEYS)
+      .map(({ db, key, lacking }) => `  db ${db} ${quoted(Buffer.from(key, 'hex'))}: ${how[lacking]}`),
+    ...(keys.length > SHOWN_KEYS ? ['  and more: see --json'] : []),
+  ];
+}

@@ -1,0 +1,23 @@
+/** Progress of long work on standard error: one line that is written over on a terminal, else a line now and then. */
+import process from 'node:process';
+import { type StatusLine, statusLine } from '../terminal.ts';
+
+const LINE_EVERY_MS = 2000;
+const BAR_WIDTH = 30;
+
+export function progressLine(): StatusLine {
+  if (process.stderr.isTTY) return statusLine();
+  let [shownMs, last] = [performance.now(), ''];
+  return {
+    show(text) {
+      if (performance.now() - shownMs < LINE_EVERY_MS || text() === last) return;
+      [shownMs, last] = [performance.now(), text()];
+      process.stderr.write(`${last}\n`);
+    },
+    end() {},
+  };
+}
+
+export function barText(done: number, all: number): string {
+  return `[${'#'.repeat(Math.floor((BAR_WIDTH * done) / all)).padEnd(BAR_WIDTH, '.')}] ${done} of ${all} partitions`;
+}

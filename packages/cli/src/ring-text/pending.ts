@@ -1,0 +1,60 @@
+/** How far a ring is from having every write on every replica, by what its members say of themselves. */
+import { AskError } from '@torc/server/net/ask-server';
+import { type Unconverged, unconvergedOf } from '@torc/server/convergence';
+import { countText } from '../table.ts';
+import type { ClusterView } from './cluster-view.ts';
+
+export interface Pending extends Unconverged {
+  /** Writes that the replicas which are behind lack, at least. */
+  readonly missedWrites: number;
+  /** Members that do not answer, or do not trust their disks yet. */
+  readonly absent: readonly string[];
+}
+
+export function pendingOf({ answers }: ClusterView): Pending {
+  const sum = { behind: 0, leaderless: 0, hints: 0, missedWrites: 0, absent: [] as string[] };
+  for (const [node, answer] of answers) {
+    const ring = answer instanceof AskError ? undefined : answer.ring;
+    const leaders = ring?.leaders;
+    // A node that has just started has no replicas yet, and would seem to lack nothing.
+    const held = leaders === undefined ? 0 : leaders.leads + leaders.follows + leaders.leaderless;
+    if (ring?.standing !== 'sound' || held < (ring.members.find((one) => one.node === node)?.seats ?? 0))
+      sum.absent.push(node);
+    if (leaders === undefined) continue;
+    const { behind, leaderless, hints } = unconvergedOf(leaders);
+    sum.behind += behind;
+    sum.leaderless += leaderless;
+    sum.hints += hints;
+    for (const writes of Object.values(leaders.missed ?? {})) sum.missedWrites += writes;
+  }
+  return sum;
+}
+
+/** The figure that falls to 0. */
+export function countOf({ behind, leaderless, hints, absent }: Pending): number {
+  return behind + leaderless + hints + absent.length;
+}
+
+export function pendingText({ behind, leaderless, hints, missedWrites, absent }: Pending): string {
+  const missed = missedWrites > 0 ? ` by ${countText(missedWrites, 'write')} or more` : '';
+  return [
+    ...(behind > 0 ? [`${countText(behind, 'replica')} behind${missed}`] : []),
+    ...(leaderless > 0 ? [`${countText(leaderless, 'replica')} without a leader`] : []),
+    ...(hints > 0 ? [countText(hints, 'hint')] : []),
+    ...(absent.length > 0 ? [`waiting for ${absent.join(', ')}`] : []),
+  ].join(', ');
+}
+
+/**
+ * Whether the ring has converged: nothing is pending in two views, and the followers have in the second one all that
+ * their leaders had in the first. So a ring under load converges too, for the writes before the first view.
+ */
+export function hasConverged(first: ClusterView, second: ClusterView): boolean {
+  if (countOf(pendingOf(first)) + countOf(pendingOf(second)) > 0) return false;
+  return [...second.answers].every(([node, now]) => {
+    const [before, after] = [first.answers.get(node), now].map((answer) =>
+      answer instanceof AskError ? undefined : answer?.ring?.leaders,
+    );
+    return before?.terms === after?.terms && (after?.frames?.replicated ?? 0) >= (before?.frames?.last ?? 0);
+  });
+}

@@ -1,0 +1,53 @@
+/** `torc converge`, `verify` and `repair` on a ring of processes, of which one is killed and one loses a record. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { freeRow } from '../../../server/test/support/free-ports.ts';
+import { forgetKey } from '../../../server/test/support/forget-key.ts';
+import { Place, type RunningTorc } from '../running-torc.ts';
+
+test('they say what a node lacks, wait for it, and find and mend a lost record', { timeout: 480_000 }, async (t) => {
+  const place = new Place();
+  t.after(() => place.remove());
+  const port = await freeRow(3);
+  const peers = [0, 1, 2].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();
+  const start = (n: number): Promise<RunningTorc> => {
+    const flags = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n}`;
+    return place.start(/^torc ready/m, 'start', ...flags.split(' '));
+  };
+  const run = async (line: string, wanted: number): Promise<string> => {
+    const { code, text, err } = await place.sh(line, port);
+    assert.equal(code, wanted, `${line}\n${text}${err}`);
+    return text;
+  };
+  const [, , third] = await Promise.all([start(1), start(2), start(3)]);
+  assert.match(await run('torc converge --wait', 0), /^converged/);
+
+  third.child.kill('SIGKILL');
+  await run('for key in a b c; do until torc put $key 1 --level strict; do sleep 0.2; done; done', 0);
+  assert.match(await run('torc status', 1), /n3 +down .* 3 writes in 256 replicas/);
+  assert.match(await run('torc converge --timeout 0.5', 1), /256 replicas behind by 3 writes or more, waiting for n3/);
+  assert.match(await run('torc verify', 1), /not compared in full: 256, since n3 did not take part/);
+  const back = await start(3);
+  const nothing = { pending: 0, behind: 0, leaderless: 0, hints: 0, missedWrites: 0, absent: [] };
+  assert.deepEqual(JSON.parse(await run('torc converge --wait --json', 0)), { converged: true, ...nothing });
+  assert.match(await run(`torc get c --level one --port ${port + 2}`, 0), /^1/);
+
+  assert.equal(await back.stop(), 0);
+  await forgetKey(join(place.folder, 'n3'), 'b');
+  await start(3);
+  await run('torc converge --wait', 0);
+  for (const _ of ['it changes nothing', 'so the second one finds the same']) {
+    assert.match(await run('torc verify', 1), /db 0 "b": missing on n3\n(.*\n)*Partitions that differ: 1\./);
+  }
+  assert.match(await run('torc repair --wait', 0), /256 partitions of 256 equal on all replicas, 1 after a repair/);
+  assert.match(await run(`torc get b --level one --port ${port + 2}`, 0), /^1/);
+  assert.deepEqual(JSON.parse(await run('torc verify --json', 0)), {
+    equal: 256,
+    repaired: 0,
+    differ: 0,
+    unknown: 0,
+    partitions: [],
+  });
+  assert.match(await run('torc repair', 0), /^The repair of \d+ partitions has begun/);
+});

@@ -1,0 +1,141 @@
+/**
+ * The Merkle tree of one replica of a partition.
+ *
+ * ```
+ *   root ── a subtree for each bucket ── 16 ── 256 ── 4,096 leaves, each an equal arc of the partition's positions
+ * ```
+ *
+ * 1. A node's digest is the sum of the digests of all records below it, in two words. So records may come in any order.
+ * 2. Sums are safe because the digests of records are keyed anew for each comparison: nobody can choose records that
+ *    cancel each other, and a collision, one in 2^64, does not come again.
+ * 3. A node without records is never named, so an empty bucket costs nothing.
+ */
+import { assert } from '@torc/base/assert';
+import { halfSipHash13 } from '@torc/base/hash';
+
+const FAN_BITS = 4;
+const LEAF_BITS = 12;
+export const FAN_OUT: number = 1 << FAN_BITS;
+const LEAVES = 1 << LEAF_BITS;
+
+/** Within a bucket the nodes stand as in a heap: the children of node n are 16n + 1 to 16n + 16. */
+const FIRST_LEAF = (LEAVES - 1) / (FAN_OUT - 1);
+const NODES = FIRST_LEAF + LEAVES;
+
+/** A node's number is `(bucket + 1) * 8192 + its place in the heap`. */
+const PER_BUCKET = 8192;
+export const ROOT = 0;
+
+export interface Digest {
+  readonly low: number;
+  readonly high: number;
+}
+
+export interface TreeNode extends Digest {
+  readonly node: number;
+}
+
+/** Two u32, drawn for one comparison. */
+export interface DigestKey {
+  readonly key0: number;
+  readonly key1: number;
+}
+
+/** Where a key and its record stand. */
+export interface KeyedRecord {
+  readonly keyBytes: Uint8Array;
+  readonly keyStart: number;
+  readonly keyEnd: number;
+  readonly recordBytes: Uint8Array;
+  readonly recordStart: number;
+  readonly recordEnd: number;
+}
+
+/** Positions of one bucket. Both ends are included. */
+export interface Arc {
+  readonly bucket: number;
+  readonly first: number;
+  readonly last: number;
+}
+
+export class MerkleTree {
+  readonly #partitionBits: number;
+  /** By bucket: two words for each node. */
+  readonly #sums = new Map<number, Uint32Array>();
+
+  constructor(partitionBits: number) {
+    assert(partitionBits + LEAF_BITS <= 32, 'a partition has a position for each leaf');
+    this.#partitionBits = partitionBits;
+  }
+
+  add(bucket: number, position: number, { low, high }: Digest): void {
+    let sums = this.#sums.get(bucket);
+    if (sums === undefined) {
+      sums = new Uint32Array(2 * NODES);
+      this.#sums.set(bucket, sums);
+    }
+    const leaf = (position << this.#partitionBits) >>> (32 - LEAF_BITS);
+    for (let at = FIRST_LEAF + leaf; at >= 0; at = (at - 1) >> FAN_BITS) {
+      sums[2 * at] = (sums[2 * at] as number) + low;
+      sums[2 * at + 1] = (sums[2 * at + 1] as number) + high;
+    }
+  }
+
+  /** The children of these nodes that have records. A leaf has none, and neither has a number that is no node. */
+  childrenOf(nodes: readonly number[]): TreeNode[] {
+    return nodes.flatMap((node) => this.#childNumbers(node)).flatMap((node) => this.#nodeAt(node) ?? []);
+  }
+
+  #childNumbers(node: number): number[] {
+    if (node === ROOT) return [...this.#sums.keys()].map((bucket) => (bucket + 1) * PER_BUCKET);
+    const at = node % PER_BUCKET;
+    return at >= FIRST_LEAF ? [] : Array.from({ length: FAN_OUT }, (_, n) => node - at + FAN_OUT * at + 1 + n);
+  }
+
+  #nodeAt(node: number): TreeNode | undefined {
+    const at = 2 * (node % PER_BUCKET);
+    const sums = this.#sums.get(bucketOf(node));
+    const [low, high] = [sums?.[at] ?? 0, sums?.[at + 1] ?? 0];
+    return low === 0 && high === 0 ? undefined : { node, low, high };
+  }
+}
+
+export function digestOf(entry: KeyedRecord, { key0, key1 }: DigestKey): Digest {
+  return { low: wordOf(entry, key0, key1), high: wordOf(entry, key1, ~key0) };
+}
+
+/** The hash of the key goes into the secret of the record's hash, so two keys cannot swap their records unseen. */
+function wordOf(entry: KeyedRecord, key0: number, key1: number): number {
+  const ofKey = halfSipHash13(entry.keyBytes, entry.keyStart, entry.keyEnd, key0, key1);
+  return halfSipHash13(entry.recordBytes, entry.recordStart, entry.recordEnd, key0, key1 ^ ofKey);
+}
+
+export function parentOf(node: number): number {
+  const at = node % PER_BUCKET;
+  return at === 0 ? ROOT : node - at + ((at - 1) >> FAN_BITS);
+}
+
+export function isLeaf(node: number): boolean {
+  const at = node % PER_BUCKET;
+  return node >= PER_BUCKET && at >= FIRST_LEAF && at < NODES;
+}
+
+/** The positions below these leaves of the partition with this index, in the order of keys. Neighbours are one arc. */
+export function arcsOf(leaves: readonly number[], partitionBits: number, index: number): Arc[] {
+  const width = 2 ** (32 - partitionBits - LEAF_BITS);
+  const arcs: Arc[] = [];
+  for (const leaf of [...new Set(leaves)].sort((a, b) => a - b)) {
+    assert(isLeaf(leaf), 'only a leaf has an arc');
+    const bucket = bucketOf(leaf);
+    const first = (index * LEAVES + (leaf % PER_BUCKET) - FIRST_LEAF) * width;
+    const before = arcs.at(-1);
+    if (before?.bucket === bucket && before.last + 1 === first)
+      arcs[arcs.length - 1] = { ...before, last: before.last + width };
+    else arcs.push({ bucket, first, last: first + width - 1 });
+  }
+  return arcs;
+}
+
+function bucketOf(node: number): number {
+  return Math.floor(node / PER_BUCKET) - 1;
+}

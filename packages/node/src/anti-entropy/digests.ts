@@ -1,0 +1,122 @@
+/**
+ * Reads the digests of a replica's records, into a Merkle tree or key by key. Trees are built when they are needed, so
+ * a write pays nothing for them, and no stored tree can disagree with the records.
+ *
+ * Each call takes its snapshot before it returns, and reads it in slices (`pace.ts`). It gives `undefined` when the
+ * records cannot be read: a block is damaged, or the node stops.
+ */
+import { DamageError, DiskError, Refusal } from '@torc/base/errors';
+import type { KeyDigest, KeyDigests } from '@torc/cluster/merkle/key-differences';
+import { type Digest, type DigestKey, digestOf, MerkleTree } from '@torc/cluster/merkle/tree';
+import { type ForgetRule, isForgettable } from '@torc/storage/compaction/forget-rule';
+import type { KeyRange } from '@torc/storage/key';
+import type { Snapshot } from '@torc/storage/read/snapshot';
+import { PEER_LIMITS } from '@torc/wire/peer/limits';
+import type { NodeParts } from '../node.ts';
+import { isAbsent } from '../replica/record-putter.ts';
+import { RecordWalk } from '../replica/record-walk.ts';
+import { type Pace, SLICE_MS, type Urgency } from './pace.ts';
+
+/** The clock is looked at after so many bytes of records, or so many steps. */
+const LOOK_BYTES = 16 * 1024;
+const STEP_BYTES = 256;
+
+/** A list of keys is cut when it has so many bytes. */
+const LISTED_BYTES = 1024 * 1024;
+
+/** Both replicas of a comparison read by the same. Records that the rule lets a replica forget are left out. */
+export interface Reading extends DigestKey, ForgetRule {
+  readonly isUrgent: boolean;
+}
+
+/** False: the walk ends. */
+type Visit = (walk: RecordWalk, digest: Digest) => boolean;
+
+export class Digests {
+  readonly #node: NodeParts;
+  readonly #pace: Pace;
+  readonly #ignoresRecords: boolean;
+  #isClosed = false;
+
+  constructor(node: NodeParts, pace: Pace) {
+    this.#node = node;
+    this.#pace = pace;
+    this.#ignoresRecords = node.ports.probe.planted('tree-of-keys-only');
+  }
+
+  async tree(ranges: readonly KeyRange[], partitionBits: number, reading: Reading): Promise<MerkleTree | undefined> {
+    const tree = new MerkleTree(partitionBits);
+    const isRead = await this.#read(ranges, reading, ({ key }, digest) => {
+      tree.add(key.bucket, key.position, digest);
+      return true;
+    });
+    return isRead ? tree : undefined;
+  }
+
+  async keys(ranges: readonly KeyRange[], reading: Reading): Promise<KeyDigests | undefined> {
+    const digests: KeyDigest[] = [];
+    let [sizeBytes, isCut] = [0, false];
+    const isRead = await this.#read(ranges, reading, ({ cursor: { keyBytes, keyStart, keyEnd } }, digest) => {
+      isCut = digests.length === PEER_LIMITS.pageEntries || sizeBytes >= LISTED_BYTES;
+      if (!isCut) digests.push({ key: keyBytes.slice(keyStart, keyEnd), ...digest });
+      sizeBytes += keyEnd - keyStart;
+      return !isCut;
+    });
+    return isRead ? { digests, isCut } : undefined;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  async #read(ranges: readonly KeyRange[], reading: Reading, visit: Visit): Promise<boolean> {
+    if (this.#isClosed) return false;
+    const snapshot = this.#node.engine.snapshots.take();
+    try {
+      return await this.#walk(snapshot, ranges, reading, visit);
+    } catch (error) {
+      // The engine has reported the damage, and the replica is rebuilt.
+      if (error instanceof DamageError || error instanceof DiskError || error instanceof Refusal) return false;
+      throw error;
+    } finally {
+      snapshot.close();
+    }
+  }
+
+  async #walk(snapshot: Snapshot, ranges: readonly KeyRange[], reading: Reading, visit: Visit): Promise<boolean> {
+    const { engine, ports } = this.#node;
+    const urgency: Urgency = reading.isUrgent ? 'urgent' : 'background';
+    // Several walks may begin in one turn.
+    await this.#pace.rest(urgency, SLICE_MS);
+    let [beganMs, sizeBytes] = [ports.clock.monotonicMs(), 0];
+    for (const range of ranges) {
+      if (this.#isClosed) return false;
+      const walk = new RecordWalk(engine, snapshot, range);
+      for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
+        const { recordBytes, recordStart, recordEnd } = walk.cursor;
+        const isNone =
+          isAbsent(recordBytes, recordStart) || isForgettable(recordBytes, recordStart, recordEnd, reading);
+        if (!isNone && !visit(walk, this.#digestAt(walk, reading))) return true;
+        sizeBytes += STEP_BYTES + recordEnd - recordStart;
+        if (sizeBytes < LOOK_BYTES) continue;
+        sizeBytes = 0;
+        const workedMs = ports.clock.monotonicMs() - beganMs;
+        if (workedMs < SLICE_MS) continue;
+        await this.#pace.rest(urgency, workedMs);
+        if (this.#hasClosed()) return false;
+        beganMs = ports.clock.monotonicMs();
+      }
+    }
+    return true;
+  }
+
+  #hasClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  #digestAt({ cursor }: RecordWalk, key: DigestKey): Digest {
+    if (!this.#ignoresRecords) return digestOf(cursor, key);
+    const { keyBytes, keyStart, keyEnd } = cursor;
+    return digestOf({ keyBytes, keyStart, keyEnd, recordBytes: keyBytes, recordStart: 0, recordEnd: 0 }, key);
+  }
+}

@@ -1,0 +1,69 @@
+/**
+ * The follower's end of comparisons: builds a tree when its leader asks, and keeps it while the leader descends.
+ *
+ * A request comes between the frames of its leader, and the snapshot is taken before the next frame. So a follower that
+ * has joined shows its copy at the log position at which the leader sent the request.
+ */
+import { isLeaf, type MerkleTree, ROOT } from '@torc/cluster/merkle/tree';
+import type { BuildTree, DigestKeys, OpenTree } from '@torc/wire/peer/tree-messages';
+import { type Answer, refused } from '../peers/peer-request.ts';
+import type { Digests } from './digests.ts';
+import { rangesBelow, type ReplicaParts } from './replica-parts.ts';
+
+/** Of one leader. It compares a few partitions at a time, so an older tree belongs to a comparison that is over. */
+const MOST_KEPT = 16;
+
+const NOT_FOLLOWING = refused('not-replica', 'this replica does not follow that leader in that way');
+const UNREADABLE = refused('damaged', 'the records of this replica cannot be read');
+
+export class FollowerTrees {
+  readonly #parts: ReplicaParts;
+  readonly #digests: Digests;
+  /** By leader, and by the `key0` of the comparison; the oldest first. */
+  readonly #kept = new Map<number, Map<number, MerkleTree>>();
+
+  constructor(parts: ReplicaParts, digests: Digests) {
+    this.#parts = parts;
+    this.#digests = digests;
+  }
+
+  serve(from: number, request: BuildTree | OpenTree | DigestKeys): Promise<Answer> {
+    if (request.kind === 'open-tree') return Promise.resolve(this.#open(from, request));
+    if (request.term.node !== from || !this.#follows(request)) return Promise.resolve(NOT_FOLLOWING);
+    return request.kind === 'build-tree' ? this.#build(from, request) : this.#list(request);
+  }
+
+  async #build(from: number, request: BuildTree): Promise<Answer> {
+    const partitions = this.#parts.partitions();
+    const { partition, key0 } = request;
+    const tree = await this.#digests.tree(partitions.rangesOf(partition), partitions.nameOf(partition).bits, request);
+    if (tree === undefined) return UNREADABLE;
+    // The disk may have refused the batch that the snapshot waited for.
+    if (!this.#follows(request)) return NOT_FOLLOWING;
+    const kept = this.#kept.get(from) ?? new Map<number, MerkleTree>();
+    this.#kept.set(from, kept.set(key0, tree));
+    for (const oldest of kept.keys()) if (kept.size > MOST_KEPT) kept.delete(oldest);
+    return { kind: 'tree-nodes', nodes: tree.childrenOf([ROOT]) };
+  }
+
+  #open(from: number, { key0, nodes }: OpenTree): Answer {
+    const tree = this.#kept.get(from)?.get(key0);
+    if (tree === undefined || nodes.includes(ROOT)) return refused('expired', 'this tree is not kept any more');
+    return { kind: 'tree-nodes', nodes: tree.childrenOf(nodes) };
+  }
+
+  async #list(request: DigestKeys): Promise<Answer> {
+    const { leaves, partition } = request;
+    if (!leaves.every(isLeaf)) return refused('bad-message', 'keys are listed by leaves');
+    const listed = await this.#digests.keys(rangesBelow(leaves, this.#parts.partitions(), partition), request);
+    if (listed === undefined) return UNREADABLE;
+    return this.#follows(request) ? { kind: 'key-digests', ...listed } : NOT_FOLLOWING;
+  }
+
+  #follows({ partition, term, isLevel, horizon }: BuildTree | DigestKeys): boolean {
+    const leadership = this.#parts.leadership();
+    if (leadership?.care.following(partition, term) !== (isLevel ? 'joined' : 'copying')) return false;
+    // With a higher horizon this replica may have forgotten records that the leader counts.
+    return !this.#parts.isUnsteady(partition) && (!isLevel || leadership.horizonOf(partition) <= horizon);
+  }
+}

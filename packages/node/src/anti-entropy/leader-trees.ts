@@ -1,0 +1,121 @@
+/**
+ * The leader's end of comparisons: builds its tree while a follower builds its own, and descends to what differs.
+ *
+ * A comparison with a level follower is exact, also under load. The leader commits what is open, which sends its frames,
+ * takes its snapshot, and sends the request behind those frames, all in one step.
+ */
+import type { Random } from '@torc/base/ports/random';
+import { TREES } from '@torc/base/ports/transport';
+import { compareTerms } from '@torc/cluster/leader/term';
+import { Descent } from '@torc/cluster/merkle/descent';
+import { type KeyDifference, keyDifferences } from '@torc/cluster/merkle/key-differences';
+import type { MerkleTree } from '@torc/cluster/merkle/tree';
+import type { TreeSubject } from '@torc/wire/peer/tree-messages';
+import type { NodeParts } from '../node.ts';
+import type { Ask, NoReply, PeerReply } from '../peers/peer-request.ts';
+import type { Peers } from '../peers/peers.ts';
+import { SKEW_MS } from '../peers/receive-message.ts';
+import type { Digests } from './digests.ts';
+import type { Urgency } from './pace.ts';
+import { rangesBelow, type ReplicaParts } from './replica-parts.ts';
+
+/** A follower has so long to read a partition. A follower that falls silent loses its connection much sooner. */
+const READ_MS = 3_600_000;
+const OPEN_MS = 10_000;
+
+/** Keys are named for so many of the leaves that differ. */
+const NAMED_LEAVES = 64;
+
+export interface LeaderTreesParts extends ReplicaParts {
+  readonly node: NodeParts;
+  readonly peers: Peers;
+  readonly random: Random;
+}
+
+/** `copy`: the follower's copy is being replaced. Otherwise the follower is level. */
+export type Purpose = 'copy' | Urgency;
+
+export class LeaderTrees {
+  readonly #parts: LeaderTreesParts;
+  readonly #digests: Digests;
+  readonly #asksLate: boolean;
+
+  constructor(parts: LeaderTreesParts, digests: Digests) {
+    this.#parts = parts;
+    this.#digests = digests;
+    this.#asksLate = parts.node.ports.probe.planted('trees-at-different-positions');
+  }
+
+  /** For each follower, the leaves in which it differs from this replica. Undefined: it could not be compared. */
+  async leaves(partition: number, followers: readonly number[], purpose: Purpose): Promise<(number[] | undefined)[]> {
+    const subject = this.#subjectNow(partition, purpose);
+    if (subject === undefined) return followers.map(() => undefined);
+    const partitions = this.#parts.partitions();
+    const own = this.#digests.tree(partitions.rangesOf(partition), partitions.nameOf(partition).bits, subject);
+    if (this.#asksLate) await own;
+    const roots = followers.map((follower) => this.#begin(follower, { kind: 'build-tree', ...subject }));
+    const tree = await own;
+    return Promise.all(
+      roots.map(async (root, at) => tree && this.#descend(followers[at] as number, subject, tree, await root)),
+    );
+  }
+
+  /** The keys in which a level follower differs below the first of these leaves, by a comparison of their own. */
+  async keys(partition: number, follower: number, all: readonly number[]): Promise<KeyDifference[] | undefined> {
+    const subject = this.#subjectNow(partition, 'urgent');
+    if (subject === undefined) return undefined;
+    const leaves = all.slice(0, NAMED_LEAVES);
+    const [own, reply] = await Promise.all([
+      this.#digests.keys(rangesBelow(leaves, this.#parts.partitions(), partition), subject),
+      this.#begin(follower, { kind: 'digest-keys', ...subject, leaves }),
+    ]);
+    if (own === undefined || typeof reply === 'string' || reply.kind !== 'key-digests') return undefined;
+    return keyDifferences(own, reply);
+  }
+
+  /** Commits what is open. Undefined: this node does not lead the partition then. */
+  #subjectNow(partition: number, purpose: Purpose): TreeSubject | undefined {
+    const { node, random } = this.#parts;
+    if (this.#parts.leadership() === undefined) return undefined;
+    node.engine.commitNow();
+    const leadership = this.#parts.leadership();
+    const term = leadership?.termOf(partition);
+    if (term?.node !== node.identity.actor || this.#parts.isUnsteady(partition)) return undefined;
+    const isLevel = purpose !== 'copy';
+    // A copy gets all that the leader has. A level follower may have forgotten more, by a clock that is ahead.
+    const horizon = isLevel ? (leadership?.horizonOf(partition) ?? 0) : 0;
+    const wallMs = Math.ceil(node.clock.wallMs()) + SKEW_MS;
+    const isUrgent = purpose !== 'background';
+    return { partition, term, isLevel, isUrgent, horizon, wallMs, key0: random.uint32(), key1: random.uint32() };
+  }
+
+  #begin(follower: number, ask: Ask & TreeSubject): Promise<PeerReply | NoReply> {
+    const isAble = this.#parts.peers.hasFeature(follower, TREES);
+    const isLevel = this.#parts.leadership()?.care.levelFollowers(ask.partition).includes(follower) === true;
+    return isAble && isLevel === ask.isLevel ? this.#ask(follower, ask, READ_MS) : Promise.resolve('unreachable');
+  }
+
+  async #descend(
+    follower: number,
+    { key0, partition, term }: TreeSubject,
+    tree: MerkleTree,
+    root: PeerReply | NoReply,
+  ): Promise<number[] | undefined> {
+    const descent = new Descent(tree);
+    for (let reply = root; typeof reply !== 'string' && reply.kind === 'tree-nodes'; ) {
+      descent.answer(reply.nodes);
+      const nodes = descent.question;
+      if (nodes.length > 0) {
+        reply = await this.#ask(follower, { kind: 'open-tree', key0, nodes }, OPEN_MS);
+        continue;
+      }
+      const termNow = this.#parts.leadership()?.termOf(partition);
+      return termNow !== undefined && compareTerms(termNow, term) === 0 ? descent.leaves : undefined;
+    }
+    return undefined;
+  }
+
+  #ask(follower: number, ask: Ask, withinMs: number): Promise<PeerReply | NoReply> {
+    return this.#parts.peers.ask(follower, ask, this.#parts.node.ports.clock.monotonicMs() + withinMs);
+  }
+}

@@ -1,0 +1,69 @@
+/**
+ * A follower returns after its leaders' backlogs have gone, while clients write and delete. Merkle trees say what it
+ * lacks. Then it must have its leaders' records, and comparisons under the same load must find no difference.
+ */
+import type { PlantedBug } from '@torc/base/ports/probe';
+import { ClusterWorld, topologyOf } from '../cluster/cluster-world.ts';
+import { unhealed } from '../cluster/healed.ts';
+import type { SimMember } from '../cluster/sim-member.ts';
+import { SimProbe } from '../probe.ts';
+import { SimRandom } from '../random.ts';
+
+const KEYS = Array.from({ length: 120 }, (_, n) => ({ db: 0, key: `key-${n}` }));
+/** The load during the return keeps to these, so that it does not write over what the follower missed. */
+const BUSY_KEYS = KEYS.slice(0, 20);
+const PARTITION_BITS = 1;
+const HEALED_WITHIN_MS = 30_000;
+
+export async function runReturningFollower(seed: number, planted: readonly PlantedBug[]): Promise<readonly string[]> {
+  const random = new SimRandom(seed).fork('returning follower');
+  const violations: string[] = [];
+  const probe = new SimProbe({
+    random: random.fork('probe'),
+    cruelty: 0.1,
+    always: ['trees-for-small-copies'],
+    planted,
+  });
+  const topology = topologyOf({
+    members: ['a1', 'a2', 'a3'].map((id) => ({ id, host: id, rack: id, dc: 'a', weight: 100 })),
+    partitionBits: PARTITION_BITS,
+    classes: [{ name: 'main', copies: 3, copiesByDc: [] }],
+    buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'main' }],
+  });
+  const world = new ClusterWorld({ random, probe, topology, roomyShare: 1, accuse: (what) => violations.push(what) });
+  const [first, second, away] = world.members as [SimMember, SimMember, SimMember];
+  const change = (keys: typeof KEYS): Promise<unknown> => {
+    const value = random.chance(0.3) ? undefined : `v${random.uint32()}`;
+    return first.ask({ kind: 'write', ...random.pick(keys), value, level: 'strict', isPlain: true });
+  };
+  await world.start();
+  for (let n = 0; n < 2 * KEYS.length; n += 1) await world.settle(change(KEYS));
+  away.crash('dropped');
+  for (let n = 0; n < 30; n += 1) await world.settle(change(KEYS));
+  await world.pass(500);
+  // A backlog does not outlive its node.
+  for (const member of [first, second]) member.crash('process');
+  await world.settle(Promise.all([first.start(), second.start()]));
+  await world.pass(3000);
+  const load = { isOver: false };
+  const clients = Array.from({ length: 3 }, async () => {
+    while (!load.isOver) await change(BUSY_KEYS).then(() => world.sleep(random.below(20)));
+  });
+  await world.settle(away.start());
+  for (let ms = 0; ms < HEALED_WITHIN_MS && unhealed(world, []).length > 0; ms += 100) await world.pass(100);
+  for (let round = 0; round < 10; round += 1) await world.settle(verifyAll(world));
+  load.isOver = true;
+  await world.settle(Promise.all(clients));
+  await world.pass(1000);
+  const count = (branch: string): number => probe.counts.get(`trees: ${branch}`) ?? 0;
+  if (count('a copy has only what differs') === 0 || count('equal') === 0) violations.push('no trees were compared');
+  if (count('differs') > 0) violations.push('a comparison found a level follower unlike its leader');
+  return [...unhealed(world, KEYS), ...violations];
+}
+
+async function verifyAll({ members }: ClusterWorld): Promise<void> {
+  for (const member of members) {
+    for (let partition = 0; partition < 2 ** PARTITION_BITS; partition += 1)
+      await member.serve(() => member.running.leaders.antiEntropy.check(partition, 'verify', 'urgent'));
+  }
+}

@@ -1,0 +1,135 @@
+/** Merkle trees between whole members: what a comparison finds, and what a repair makes of it. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { asciiBytes, printableText } from '@torc/base/bytes';
+import { TREES } from '@torc/base/ports/transport';
+import { encodeRecord } from '@torc/base/record/codec';
+import type { TorcRecord } from '@torc/base/record/record';
+import type { FollowerVerdict } from '@torc/node/anti-entropy/anti-entropy';
+import { RecordPutter } from '@torc/node/replica/record-putter';
+import { EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
+import { runReturningFollower } from '../../src/bugs/returning-follower.ts';
+import { recordAt } from '../../src/cluster/sim-runner.ts';
+import { LATEST, type Story } from '../cluster/story.ts';
+import { assertHeld, damage, isLevel, rangeOfKey, start, startRing, underLoad, writeAll } from '../recovery/ring.ts';
+
+const KEY = 'key-7';
+
+interface Ring {
+  readonly story: Story;
+  readonly leader: string;
+  readonly follower: string;
+}
+
+async function ringOf(seed: string): Promise<Ring> {
+  const story = await startRing(seed, { partitionBits: 0 });
+  const leader = story.leader(KEY) as string;
+  return { story, leader, follower: story.replicas(KEY).find((id) => id !== leader) as string };
+}
+
+function engineKey(key: string): EngineKey {
+  return new EngineKey().aim(LATEST, asciiBytes(key), 0, key.length);
+}
+
+/** Changes one node's copy behind the protocol's back, as a faulty disk or a bug would. */
+function tamper(story: Story, id: string, record: Uint8Array | undefined): void {
+  const { engine } = story.node(id).node;
+  const putter = new RecordPutter(engine);
+  if (record === undefined) putter.putAbsent(engineKey(KEY));
+  else engine.withLoaded(() => putter.put(engineKey(KEY), record, 0, record.length));
+  engine.commitNow();
+}
+
+/** Each follower's verdict in words, by its name. */
+async function check({ story, leader }: Ring, aim: 'verify' | 'repair'): Promise<Record<string, string>> {
+  const { leaders, node } = story.node(leader);
+  const verdicts = await story.world.settle(leaders.antiEntropy.check(0, aim, 'urgent'));
+  return Object.fromEntries((verdicts ?? []).map((one) => [node.nameOf(one.follower), textOf(one)]));
+}
+
+function textOf(one: FollowerVerdict): string {
+  if (one.verdict !== 'differs') return one.verdict;
+  return one.keys.map(({ key, lacking }) => `${printableText(key.subarray(KEY_PREFIX_BYTES))}: ${lacking}`).join();
+}
+
+async function repair(ring: Ring): Promise<void> {
+  await check(ring, 'repair');
+  await ring.story.until(() => isLevel(ring.story));
+  await ring.story.world.pass(100);
+  assert.deepEqual(Object.values(await check(ring, 'verify')), ['equal', 'equal']);
+}
+
+test('a follower that returns under load gets what it lacks, and compares as equal', async () => {
+  for (const seed of [1, 2]) assert.deepEqual(await runReturningFollower(seed, []), [], `seed ${seed}`);
+});
+
+test('a key that a follower lost is named, left alone by a verification, and brought back by a repair', async () => {
+  const ring = await ringOf('follower lost');
+  const { story, follower } = ring;
+  tamper(story, follower, undefined);
+  assert.deepEqual(Object.values(await check(ring, 'verify')).sort(), ['equal', `${KEY}: follower`]);
+  await story.world.pass(2000);
+  assert.deepEqual(story.held(follower, KEY), []);
+  await underLoad(story, [ring.leader], () => check(ring, 'repair').then(() => story.until(() => isLevel(story))));
+  assertHeld(story, follower, 'a');
+});
+
+test('a key that the leader lost comes back from a follower, and is not taken from it', async () => {
+  const ring = await ringOf('leader lost');
+  tamper(ring.story, ring.leader, undefined);
+  assert.deepEqual(Object.values(await check(ring, 'verify')), [`${KEY}: leader`, `${KEY}: leader`]);
+  await repair(ring);
+  for (const id of ring.story.replicas(KEY)) assertHeld(ring.story, id, 'a');
+});
+
+for (const stale of ['leader', 'follower'] as const) {
+  test(`a delete that the ${stale} forgot is not undone by a repair`, async () => {
+    const ring = await ringOf(`stale ${stale}`);
+    const { story } = ring;
+    const { node } = story.node(ring[stale]);
+    const before = encodeRecord(recordAt(node, { db: LATEST, key: KEY }) as TorcRecord).slice();
+    await story.write(ring.leader, KEY, undefined, 'all');
+    tamper(story, ring[stale], before);
+    assert.equal((await check(ring, 'verify'))[ring.follower], `${KEY}: neither`);
+    await repair(ring);
+    for (const id of story.replicas(KEY)) assert.deepEqual(story.held(id, KEY), [], id);
+  });
+}
+
+test('a follower that is down, or whose block is damaged, is never called equal', async () => {
+  const ring = await ringOf('unknown');
+  const { story, follower } = ring;
+  await damage(story, follower, rangeOfKey(KEY));
+  assert.equal((await check(ring, 'verify'))[follower], 'unknown');
+  await story.until(() => !story.node(follower).leaders.recovery.damage.has(0) && isLevel(story));
+  await story.world.pass(2000);
+  assert.equal((await check(ring, 'verify'))[follower], 'equal');
+  story.sim(follower).crash('process');
+  assert.equal((await check(ring, 'verify'))[follower], 'unknown');
+});
+
+test('a follower whose release lacks trees is sent none of their messages, and is copied whole', async (t) => {
+  const ring = await ringOf('older release');
+  const { story, follower, leader } = ring;
+  const { network } = story.world;
+  const open = network.open.bind(network);
+  t.mock.method(network, 'open', (options: Parameters<typeof open>[0]) => {
+    const features = options.identity.features.filter((feature) => feature !== TREES);
+    return open({ ...options, identity: { ...options.identity, features } });
+  });
+  story.sim(follower).crash('process');
+  const large = 'b'.repeat(10_000);
+  await writeAll(story, leader, large);
+  await start(story, follower);
+  const served = t.mock.method(story.node(follower).leaders.antiEntropy.follower, 'serve');
+  await story.until(() => isLevel(story));
+  assertHeld(story, follower, large);
+  assert.equal(story.probe.counts.get('leader: a follower is copied'), 1);
+  assert.equal((await check({ ...ring, leader: story.leader(KEY) as string }, 'verify'))[follower], 'unknown');
+  assert.equal(served.mock.callCount(), 0);
+});
+
+test('a follower does not compare its partition', async () => {
+  const ring = await ringOf('follower');
+  assert.deepEqual(await check({ ...ring, leader: ring.follower }, 'repair'), {});
+});
