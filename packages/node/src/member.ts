@@ -1,7 +1,7 @@
 /** The replication of a node that is a member of a ring: its peers, the topology, leaders and followers. */
 import type { Disk } from '@torc/base/ports/disk';
 import type { Random } from '@torc/base/ports/random';
-import { FEATURES, type PeerIdentity, type Transport } from '@torc/base/ports/transport';
+import { FEATURES, type PeerIdentity, type Transport, USERS } from '@torc/base/ports/transport';
 import { SilenceDetector } from '@torc/cluster/failure/detector';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { StartName } from '@torc/wire/peer/messages';
@@ -23,6 +23,7 @@ import { Cursors } from './scan/cursor.ts';
 import { RingScan } from './scan/ring-scan.ts';
 import { PlacementRequests } from './membership/placement-requests.ts';
 import { StartCheck } from './membership/start-check.ts';
+import { UsersExchange, type UsersReplica } from './membership/users-exchange.ts';
 import type { HeardStarts } from './membership/heard-starts.ts';
 import { RecoveryStatus } from './replica/recovery-status.ts';
 
@@ -39,6 +40,8 @@ export interface Membership {
   readonly release?: string;
   readonly withoutMajority?: WithoutMajority | undefined;
   readonly leaderPlacement?: LeaderPlacement | undefined;
+  /** Of a node that clients log in to: kept the same as the other members'. */
+  readonly users?: UsersReplica;
   /** Opens the connections of this start. The node closes them. */
   transport(identity: PeerIdentity): Transport;
 }
@@ -48,6 +51,7 @@ export interface Member {
   readonly ring: RingView;
   readonly peers: Peers;
   readonly gossip: GossipHost;
+  readonly users: UsersExchange | undefined;
   readonly recoveryStatus: RecoveryStatus;
   readonly heard: HeardStarts;
   /** Begins when a server gives it a runner for commands. */
@@ -84,7 +88,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
     node: name,
     boot,
     formatNumber: FORMAT_NUMBER,
-    features: FEATURES,
+    features: membership.users === undefined ? FEATURES : [...FEATURES, USERS],
   });
   const peerPorts = { clock, random: random.fork('peers'), transport };
   const deadlines = new Deadlines(clock);
@@ -105,16 +109,18 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const cursors = new Cursors(clusterId);
   const facts = new OwnFacts({ clock, disk, ring, leaders, formatNumber: FORMAT_NUMBER, release });
   const gossip = new GossipHost({ ...shared, stamps, boot, random: random.fork('gossip'), facts: () => facts.read() });
-  const listening = { ...shared, gossip, stamps, node, cursors, authority, startCheck, leaders };
+  const others = (): number[] => ring.topology.members.map(({ actor }) => actor).filter((one) => one !== ring.actor);
+  const users = membership.users && new UsersExchange({ clock, peers, others, replica: membership.users });
+  const listening = { ...shared, gossip, users, stamps, node, cursors, authority, startCheck, leaders };
   peers.begin();
   startCheck.begin();
   const leave = async (): Promise<void> => {
     await leaders.recovery.handOver();
-    for (const sender of [leaders, startCheck, peers]) sender.close();
+    for (const sender of [leaders, startCheck, users, peers]) sender?.close();
     await transport.close();
   };
   const scans = new RingScan(listening);
-  return { scans, node, ring, peers, gossip, recoveryStatus, leaders, heard: files.heard, leave };
+  return { scans, node, ring, peers, gossip, users, recoveryStatus, leaders, heard: files.heard, leave };
 }
 
 function recoveryStatusOf({ parts, files, start }: Opened, ring: RingView, detector: SilenceDetector): RecoveryStatus {

@@ -7,6 +7,8 @@ import type { PeerListener, Peers } from './peers/peers.ts';
 import { listKeys, type ScanParts } from './scan/key-lister.ts';
 import { spreadTopology } from './membership/spread-topology.ts';
 import type { StartCheck } from './membership/start-check.ts';
+import type { UsersExchange } from './membership/users-exchange.ts';
+import { refused } from './peers/peer-request.ts';
 
 export interface Listening extends ScanParts {
   readonly stamps: StampSource;
@@ -14,6 +16,7 @@ export interface Listening extends ScanParts {
   readonly authority: PlacementAuthority;
   readonly startCheck: StartCheck;
   readonly gossip: GossipHost;
+  readonly users: UsersExchange | undefined;
 }
 
 /** `parts` is asked with each message: the peers, which hear it, are there before most of them. */
@@ -24,6 +27,9 @@ export function peerListener(parts: () => Listening): PeerListener {
       if (request.kind === 'list-keys') return listKeys(parts(), request, deadlineMs);
       if (request.kind === 'greet') return startCheck.serve(from, request);
       if (request.kind === 'change-replicas') return authority.serve(from, request, deadlineMs);
+      if (request.kind === 'merge-users') {
+        return parts().users?.serve(from, request.document) ?? Promise.resolve(refused('bad-message', 'no users here'));
+      }
       if (request.kind === 'fetch') return fetchRecord(node, request.bucket, request.key);
       return parts().leaders.antiEntropy.follower.serve(from, request);
     },
@@ -38,9 +44,13 @@ export function peerListener(parts: () => Listening): PeerListener {
     reached: (peer) => {
       parts().startCheck.reached(peer);
       parts().leaders.reached(peer);
+      parts().users?.reached(peer);
     },
     round: () => parts().gossip.round(),
-    lost: (peer) => parts().leaders.lost(peer),
+    lost: (peer) => {
+      parts().leaders.lost(peer);
+      parts().users?.lost(peer);
+    },
     left: (peer) => parts().leaders.left(peer),
   };
 }

@@ -130,7 +130,12 @@ export class TorcServer {
       const access = await openAccess(options, runtime);
       // Before there is a node: with room for no client there is to be none.
       const serving = respOptions({ ...options, host, port }, runtime, certificates);
-      const node = await compose(ports, runtime.listener, runtime.options, membership);
+      const node = await compose(
+        ports,
+        runtime.listener,
+        runtime.options,
+        membership && { ...membership, users: access.users },
+      );
       taken.push(node);
       if (membership !== undefined) node.engine.log.pace.limits = REPLICATED;
       runtime.report(node.recovery);
@@ -139,6 +144,7 @@ export class TorcServer {
       access.onAuthenticated = (address) => resp.ports.authenticated(address);
       runtime.server = resp;
       node.member?.leaders.begin(resp.runner);
+      await access.users.join(node.member?.users);
       await resp.listen();
       taken.push(resp);
       return new TorcServer(runtime, resp, await openMetrics(runtime, resp, options.metricsPort), certificates);

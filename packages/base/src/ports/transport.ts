@@ -95,6 +95,9 @@ export const GOSSIP = 'gossip';
 /** Of a node that compares partitions by Merkle trees. */
 export const TREES = 'trees';
 
+/** Of a node that has users, and exchanges them. It is announced beside `FEATURES`: an embedded node has none. */
+export const USERS = 'users';
+
 /** The features that a node announces. */
 export const FEATURES: readonly string[] = [LEADERS, GOSSIP, TREES];
 

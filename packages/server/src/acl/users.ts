@@ -6,6 +6,7 @@
  * 3. A peer's change is in force at once, also when the disk is full: a revoked password must not wait for room.
  * 4. An `Account` stays the same object while its user exists, so connections see every change.
  */
+import type { UsersExchange } from '@torc/node/membership/users-exchange';
 import { readAclFile, UsersError, writeAclFile } from './acl-file.ts';
 import type { Catalog } from './catalog.ts';
 import { Rights } from './rights.ts';
@@ -43,15 +44,16 @@ type Edits = ReadonlyMap<string, User | undefined>;
 /** Called with the users whose rules have changed. */
 type Watcher = (names: readonly string[], cause: 'here' | 'peer') => void;
 
+type Exchange = Pick<UsersExchange, 'caughtUp' | 'spread'>;
+
 export class Users {
-  /** On a ring: settles when the peers that can be reached have the document, or after a bounded wait. */
-  spread: () => Promise<void> = () => Promise.resolve();
   readonly #parts: UsersParts;
   readonly #accounts = new Map<string, Account>();
   readonly #watchers: Watcher[] = [];
+  #exchange: Exchange | undefined;
   #stored: StoredUsers = NO_USERS;
   #durable: StoredUsers;
-  #bytes: Uint8Array | undefined;
+  #bytes: Uint8Array = bytesOf(NO_USERS.document);
   #last: Promise<unknown> = Promise.resolve();
 
   /** Takes the settings in, and writes nothing. Throws a `UsersError` for a bad ACL file. */
@@ -101,9 +103,15 @@ export class Users {
     return this.accounts.map(({ name, user }) => `user ${name} ${userRules(user)}`);
   }
 
-  /** The document for peers: the same object until it changes. `undefined`: nobody has changed a user yet. */
-  get bytes(): Uint8Array | undefined {
+  /** The document for peers: the same object until it changes. */
+  get bytes(): Uint8Array {
     return this.#bytes;
+  }
+
+  /** On a ring, before the node serves: settles when it has heard its peers. From now on changes are sent to them. */
+  async join(exchange: Exchange | undefined): Promise<void> {
+    this.#exchange = exchange;
+    await exchange?.caughtUp();
   }
 
   watch(watcher: Watcher): void {
@@ -191,7 +199,7 @@ export class Users {
       this.#tell(this.#adopt(stored), 'here');
       return [...edits.keys()];
     });
-    await this.spread();
+    await this.#exchange?.spread();
     return names;
   }
 
@@ -201,7 +209,7 @@ export class Users {
     const changes = new Map([...edits].map(([name, user]) => [name, user && userRules(user)]));
     for (const [name, rules = ''] of changes) if (name.length + rules.length > MOST_USER_BYTES) throw tooLong();
     const edited = withChanges(document, changes, nextStamp(document, this.#parts.wallMs()));
-    if (documentText(edited).length <= Math.max(MOST_DOCUMENT_BYTES, this.#bytes?.length ?? 0)) return edited;
+    if (documentText(edited).length <= Math.max(MOST_DOCUMENT_BYTES, this.#bytes.length)) return edited;
     throw new UsersError(`all users together have at most ${MOST_DOCUMENT_BYTES} bytes of rules: delete some`);
   }
 
@@ -228,8 +236,8 @@ export class Users {
       if (rules === undefined && name !== DEFAULT_USER) this.#accounts.delete(name);
       else this.#setAccount(name, this.#parsed(rules ?? ''));
     }
+    if (document !== this.#stored.document) this.#bytes = bytesOf(document);
     this.#stored = stored;
-    this.#bytes = document.size === 0 ? undefined : Buffer.from(documentText(document), 'latin1');
     return changed.map(([name]) => name);
   }
 
@@ -259,6 +267,10 @@ export class Users {
       'This Redis instance is not configured to use an ACL file. Start the node with --aclfile; users are durable without one',
     );
   }
+}
+
+function bytesOf(document: UsersDocument): Uint8Array {
+  return Buffer.from(documentText(document), 'latin1');
 }
 
 function tooLong(): UsersError {

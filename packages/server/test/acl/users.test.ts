@@ -36,12 +36,12 @@ class Directory {
 const accepts = (users: Users, name: string, password: string): boolean =>
   users.authenticate(name, Buffer.from(password)) !== undefined;
 const namesOf = (users: Users): string => users.accounts.map(({ name }) => name).join(' ');
-const tell = (from: Users, to: Users): Promise<void> => to.merge(from.bytes as Uint8Array);
+const tell = (from: Users, to: Users): Promise<void> => to.merge(from.bytes);
 
-test('without settings and changes there is no file, and nothing to tell peers', async () => {
+test('without settings and changes there is no file', async () => {
   const directory = new Directory();
   const users = await directory.start();
-  assert.deepEqual([directory.disk.list(''), users.bytes, users.needsPassword], [[], undefined, false]);
+  assert.deepEqual([directory.disk.list(''), users.needsPassword], [[], false]);
 });
 
 test('a restart with the same settings keeps later changes, and a changed setting wins', async () => {

@@ -103,6 +103,8 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   fetch: [22, struct({ ...request, bucket: u16, key })],
   fetched: [23, struct({ ...reply, record: optional(blob('recordBytes')) })],
   gossip: [32, envelope],
+  'merge-users': [40, struct({ ...request, document })],
+  'users-merged': [41, struct({ ...reply, document: optional(document) })],
   'build-tree': [50, struct({ ...request, ...subject })],
   'open-tree': [51, struct({ ...request, key0: u32, nodes: nodeNumbers })],
   'tree-nodes': [52, struct({ ...reply, nodes: treeNodes })],

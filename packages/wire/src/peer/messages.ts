@@ -193,6 +193,19 @@ export interface ReplicasChanged extends Reply {
   readonly document: Uint8Array;
 }
 
+/** The sender's users (`docs/formats/users.md`), for the receiver to merge. */
+export interface MergeUsers extends Request {
+  readonly kind: 'merge-users';
+  readonly document: Uint8Array;
+}
+
+/** Merged, and durable. */
+export interface UsersMerged extends Reply {
+  readonly kind: 'users-merged';
+  /** The result, if it differs from the document of the request. */
+  readonly document?: Uint8Array;
+}
+
 export type PeerMessage =
   | Fetch
   | Fetched
@@ -207,6 +220,8 @@ export type PeerMessage =
   | Greeted
   | ChangeReplicas
   | ReplicasChanged
+  | MergeUsers
+  | UsersMerged
   | TreeMessage
   | Lead
   | Run;

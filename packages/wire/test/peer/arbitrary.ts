@@ -91,6 +91,8 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     digests: few(fields({ key: bytes, low: u32, high: u32 })),
     isCut: fc.boolean(),
   }),
+  'merge-users': fields({ kind: only('merge-users'), ...request, document: bytes }),
+  'users-merged': fields({ kind: only('users-merged'), ...reply }, { document: bytes }),
   gossip: fields({ kind: only('gossip'), stamp: u53, body: bytes }),
   lead: fields({ kind: only('lead'), stamp: u53, body: bytes }),
   run: fields({ kind: only('run'), stamp: u53, body: bytes }),

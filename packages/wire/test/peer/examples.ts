@@ -64,6 +64,8 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     digests: [{ key: Uint8Array.of(0, 0, 0xc9, 0x20, 0x70, 0x01, 0x62), ...digest }],
     isCut: false,
   },
+  'merge-users': { kind: 'merge-users', ...request, document: asciiBytes('document') },
+  'users-merged': { kind: 'users-merged', ...reply, document: asciiBytes('document') },
   gossip: { kind: 'gossip', stamp: STAMP, body: asciiBytes('body') },
   lead: { kind: 'lead', stamp: STAMP, body: asciiBytes('body') },
   run: { kind: 'run', stamp: STAMP, body: asciiBytes('body') },

@@ -1,4 +1,5 @@
 // Writes 200 keys with go-redis and prints DBSize. Arguments: "single" or "cluster", and the port of a node.
+// With "login" in front of the arguments it runs login.go instead.
 package main
 
 import (
@@ -27,6 +28,10 @@ func connect(kind, address string) redis.UniversalClient {
 }
 
 func main() {
+	if os.Args[1] == "login" {
+		login(os.Args[2:])
+		return
+	}
 	ctx := context.Background()
 	client := connect(os.Args[1], "127.0.0.1:"+os.Args[2])
 	if get := must(client.Command(ctx).Result())["get"]; !get.ReadOnly || get.FirstKeyPos != 1 {

@@ -1,0 +1,167 @@
+/**
+ * Five nodes with real users and the real exchange, in virtual time: changes at any node, lost and late messages, links
+ * that break, full disks and restarts. When the trouble ends only a chain of links is left, so changes have to be passed on.
+ */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { DiskError } from '@torc/base/errors';
+import { UsersExchange, type UsersExchangeParts } from '@torc/node/membership/users-exchange';
+import type { PeerReply } from '@torc/node/peers/peer-request';
+import { sleep } from '@torc/node/time/sleep';
+import { SimClock } from '@torc/sim/clock';
+import { Scheduler } from '@torc/sim/scheduler';
+import { NO_USERS } from '../../src/acl/settings-import.ts';
+import { merge, type UsersDocument } from '../../src/acl/users-document.ts';
+import type { StoredUsers } from '../../src/acl/users-file.ts';
+import { Users } from '../../src/acl/users.ts';
+import { catalogOf } from '../../src/resp/access/command-catalog.ts';
+import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { Seeded } from '../differential/random.ts';
+
+const catalog = catalogOf(COMMANDS);
+const ACTORS = [0, 1, 2, 3, 4];
+
+interface Running {
+  readonly users: Users;
+  readonly exchange: UsersExchange;
+}
+
+class World {
+  readonly scheduler = new Scheduler();
+  readonly clock = new SimClock(this.scheduler, { wallStartMs: 1_000_000 });
+  readonly random: Seeded;
+  readonly nodes: Running[] = [];
+  readonly disks: (StoredUsers | undefined)[] = [];
+  /** All that any disk has ever held. */
+  written: UsersDocument = new Map();
+  troublePercent = 20;
+  messages = 0;
+  readonly #links = new Set<string>();
+  /** The planted bug: timers for retries never fire. */
+  readonly #neverRetries: boolean;
+
+  constructor(seed: number, neverRetries = false) {
+    this.random = new Seeded(seed);
+    this.#neverRetries = neverRetries;
+    for (const actor of ACTORS) this.restart(actor);
+  }
+
+  node(actor: number): Running {
+    return this.nodes[actor] as Running;
+  }
+
+  restart(actor: number): void {
+    for (const other of ACTORS) this.link(actor, other, false);
+    this.nodes[actor]?.exchange.close();
+    const skewMs = this.random.int(20_000);
+    const write = async (stored: StoredUsers): Promise<void> => {
+      await sleep(this.clock, this.random.int(20));
+      if (this.node(actor).users !== users || this.random.chance(this.troublePercent))
+        throw new DiskError('full', 'users', 'full');
+      this.disks[actor] = stored;
+      this.written = merge(this.written, stored.document);
+    };
+    const users: Users = new Users({
+      catalog,
+      wallMs: () => this.clock.wallMs() + skewMs,
+      stored: this.disks[actor],
+      write,
+    });
+    const exchange = new UsersExchange({
+      clock: this.#neverRetries ? withoutTimers(this.clock) : this.clock,
+      peers: { hasFeature: (to) => this.#links.has(`${actor}${to}`), ask: (to, ask) => this.#ask(actor, to, ask) },
+      others: () => ACTORS.filter((other) => other !== actor),
+      replica: users,
+    });
+    void users.join(exchange);
+    this.nodes[actor] = { users, exchange };
+  }
+
+  link(a: number, b: number, isUp: boolean): void {
+    if (a === b || this.#links.has(`${a}${b}`) === isUp) return;
+    for (const name of [`${a}${b}`, `${b}${a}`]) this.#links[isUp ? 'add' : 'delete'](name);
+    this.node(a).exchange[isUp ? 'reached' : 'lost'](b);
+    this.node(b).exchange[isUp ? 'reached' : 'lost'](a);
+  }
+
+  async #ask(
+    from: number,
+    to: number,
+    ask: Parameters<UsersExchangeParts['peers']['ask']>[1],
+  ): Promise<PeerReply | 'lost'> {
+    assert.ok(ask.kind === 'merge-users');
+    this.messages += 1;
+    const peer = this.node(to);
+    const arrives = async (): Promise<boolean> => {
+      await sleep(this.clock, this.random.int(200));
+      return this.node(to) === peer && this.#links.has(`${from}${to}`) && !this.random.chance(this.troublePercent);
+    };
+    if (!(await arrives())) return 'lost';
+    const answer = await peer.exchange.serve(from, ask.document);
+    return (await arrives()) ? { ...answer, id: 0, stamp: 0 } : 'lost';
+  }
+}
+
+function withoutTimers(clock: SimClock): UsersExchangeParts['clock'] {
+  return { monotonicMs: () => clock.monotonicMs(), setTimer: () => ({ cancel: () => {} }) } as unknown as SimClock;
+}
+
+/** Whether all nodes end with all that was ever durable, in force and on disk. */
+async function converges(world: World): Promise<boolean> {
+  const { random, scheduler } = world;
+  for (let step = 0; step < 60; step += 1) {
+    const [a, b, name] = [random.pick(ACTORS), random.pick(ACTORS), random.pick(['u', 'v', 'w'])];
+    const { users } = world.node(a);
+    const kind = random.int(10);
+    if (kind === 0) world.restart(a);
+    else if (kind < 6) world.link(a, b, random.chance(60));
+    else void Promise.allSettled([kind === 6 ? users.deleteUsers([name]) : users.setUser(name, ['on', `>${step}`])]);
+    await scheduler.runFor(random.int(400));
+  }
+  for (const a of ACTORS) for (const b of ACTORS) world.link(a, b, Math.abs(a - b) === 1);
+  await scheduler.runFor(1000);
+  world.troublePercent = 0;
+  await scheduler.runFor(15_000);
+  const all = new Users({ catalog, wallMs: () => 0, stored: { ...NO_USERS, document: world.written } });
+  return ACTORS.every((actor) => {
+    const onDisk = world.disks[actor]?.document ?? new Map();
+    return merge(onDisk, world.written) === onDisk && world.node(actor).users.lines.join() === all.lines.join();
+  });
+}
+
+test('all nodes end with the same users, lose no change, and then fall silent', async () => {
+  for (let seed = 1; seed <= 40; seed += 1) {
+    const world = new World(seed);
+    assert.ok(await converges(world), `seed ${seed}`);
+    const { messages } = world;
+    await world.scheduler.runFor(10_000);
+    assert.equal(world.messages, messages, `seed ${seed}`);
+  }
+});
+
+test('the check fails for an exchange that never retries', async () => {
+  const verdicts = await Promise.all([1, 2, 3, 4, 5].map((seed) => converges(new World(seed, true))));
+  assert.ok(verdicts.includes(false));
+});
+
+test('a change is answered when every connected node has it', async () => {
+  const world = new World(1);
+  world.troublePercent = 0;
+  for (const actor of [1, 2, 3]) world.link(0, actor, true);
+  await world.scheduler.settle(world.node(0).users.setUser('u', ['on']));
+  assert.deepEqual(
+    ACTORS.map((actor) => world.disks[actor]?.document.has('u') === true),
+    [true, true, true, true, false],
+  );
+});
+
+test('a node that starts has caught up when it has heard each peer that is up', async () => {
+  const world = new World(1);
+  world.troublePercent = 0;
+  await world.scheduler.settle(world.node(1).users.setUser('u', ['on']));
+  const beganMs = world.clock.monotonicMs();
+  for (const actor of [2, 3, 4]) world.node(0).exchange.lost(actor);
+  world.link(0, 1, true);
+  await world.scheduler.settle(world.node(0).exchange.caughtUp());
+  assert.ok(world.node(0).users.find('u') !== undefined && world.clock.monotonicMs() - beganMs < 1000);
+});

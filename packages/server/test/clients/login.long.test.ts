@@ -1,0 +1,108 @@
+/** Popular clients and Torc's own log in as a user of one prefix: at a lone node and on a ring, plain and with TLS. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { after, before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { TestAuthority } from '../support/certificates.ts';
+import { freePorts } from '../support/free-ports.ts';
+import { torcOnly } from '../support/launch.ts';
+import { redisCli, redisCliMissing } from '../support/redis-cli.ts';
+import { TorcProcess } from '../support/torc-process.ts';
+import { joined } from '../support/torc-ring.ts';
+import { until } from '../support/until.ts';
+import { SecretFiles } from '../support/user-talk.ts';
+import { installed } from './installed.ts';
+
+const LIMIT_MS = 120_000;
+const TORC = ['--conditions=torc-src', fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url))];
+
+/** As `docs/operating/users.md` has it. */
+const USERS = 'user default off\nuser admin on >admin ~* +@all\nuser app on >secret ~app:* +@all -@dangerous +info\n';
+
+const [node, python, go] = [installed('node'), installed('python'), installed('go')];
+
+async function outputOf(file: string, args: readonly string[], options: object): Promise<string> {
+  const { stdout } = await promisify(execFile)(file, args, { ...options, timeout: LIMIT_MS, killSignal: 'SIGKILL' });
+  return stdout.trim();
+}
+
+/** One node, or a ring of three. With an authority the RESP ports speak TLS. */
+async function startNodes(count: number, aclFile: string, authority?: TestAuthority): Promise<TorcProcess[]> {
+  const ports = await freePorts(count * 2);
+  const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
+  const peers = names.map((name, at) => `${name}=127.0.0.1:${ports[count + at]}/resp=${ports[at]}`).join();
+  const started = names.map(async (name, at) => {
+    const ring = count === 1 ? [] : ['--bootstrap', '--node', name, '--peers', peers];
+    const tls = authority === undefined ? [] : ['--tls-port', String(ports[at]), ...(await authority.node(name)).flags];
+    const one = await TorcProcess.start('--port', String(ports[at]), '--aclfile', aclFile, ...ring, ...tls);
+    if (count > 1) await joined(one);
+    return one;
+  });
+  return Promise.all(started);
+}
+
+for (const [mode, isTls] of [
+  ['single', false],
+  ['single', true],
+  ['cluster', false],
+  ['cluster', true],
+] as const) {
+  describe(`${mode === 'single' ? 'a lone node' : 'a ring, in cluster mode'}, ${isTls ? 'TLS' : 'plain'}`, {
+    skip: torcOnly,
+  }, () => {
+    const files = new SecretFiles();
+    let authority: TestAuthority;
+    let nodes: TorcProcess[] = [];
+    let port = 0;
+    const urlOf = (login: string): string => `${isTls ? 'rediss' : 'redis'}://${login}@127.0.0.1:${port}`;
+    const pem = (name: string): string => `${authority.folder}/${name}`;
+    const torc = (login: string, ...args: string[]): Promise<string> => {
+      const tls = isTls && { TORC_TLS_CA: pem('ca.crt'), TORC_TLS_CERT: pem('app.crt'), TORC_TLS_KEY: pem('app.key') };
+      return outputOf(process.execPath, [...TORC, ...args], {
+        env: { ...process.env, ...tls, TORC_URL: urlOf(login) },
+      });
+    };
+    before(async () => {
+      authority = await TestAuthority.make();
+      await authority.client('app');
+      nodes = await startNodes(
+        mode === 'single' ? 1 : 3,
+        files.write('users.acl', USERS),
+        isTls ? authority : undefined,
+      );
+      port = nodes[0]?.port ?? 0;
+      // It fails until every member answers, and every partition has a leader.
+      await until('torc status is content', LIMIT_MS, () => torc('app:secret', 'status').catch(() => undefined));
+    });
+    after(async () => {
+      await Promise.all(nodes.map((one) => one.remove()));
+      for (const folder of [files, authority]) folder[Symbol.dispose]();
+    });
+
+    for (const [name, { folder, missing }, file, program] of [
+      ['ioredis and node-redis', node, process.execPath, 'login.mjs'],
+      ['redis-py', python, 'venv/bin/python', 'login.py'],
+      ['go-redis', go, './dbsize', 'login'],
+    ] as const) {
+      test(name, { skip: missing }, async () => {
+        const args = [program, mode, urlOf('app:secret'), ...(isTls ? [authority.folder] : [])];
+        assert.equal(await outputOf(file, args, { cwd: folder }), 'done');
+      });
+    }
+
+    test('redis-cli', { skip: redisCliMissing }, async () => {
+      const tls = isTls ? ['--tls', '--cacert', pem('ca.crt'), '--cert', pem('app.crt'), '--key', pem('app.key')] : [];
+      const args = [...(mode === 'cluster' ? ['-c'] : []), '--user', 'app', '--pass', 'secret', ...tls];
+      const { stdout } = await redisCli(port, args, 'SET app:cli 1\nGET app:cli\nGET other\n');
+      assert.match(stdout.toString(), /^OK\n1\nNOPERM/);
+    });
+
+    test('the commands of torc', async () => {
+      await torc('app:secret', 'put', 'app:torc', 'value');
+      assert.equal(await torc('app:secret', 'get', 'app:torc', '--level', 'all'), 'value');
+      assert.match(await torc('admin:admin', 'bench', '--requests', '200', '--keys', '100', '--json'), /^\{/);
+      if (mode === 'cluster') assert.match(await torc('admin:admin', 'recover'), /^Nothing to recover/);
+    });
+  });
+}

@@ -1,0 +1,84 @@
+/** Users on a ring of processes: the same at every node, also at one that was down or is cut off. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { torcOnly } from '../support/launch.ts';
+import { joined, TorcRing } from '../support/torc-ring.ts';
+import { until } from '../support/until.ts';
+import { canLogIn, loggedIn, say, SecretFiles } from '../support/user-talk.ts';
+
+const LIMIT_MS = 60_000;
+const KEYS = Array.from({ length: 12 }, (_, at) => `app:${at}`);
+
+describe('a ring of three with a password', { skip: torcOnly }, () => {
+  const files = new SecretFiles();
+  let ring: TorcRing;
+  before(async () => {
+    ring = await TorcRing.start(3, undefined, '--requirepass-file', files.write('password', 'admin'));
+  });
+  after(async () => {
+    await ring[Symbol.asyncDispose]();
+    files[Symbol.dispose]();
+  });
+
+  async function asAdmin(number: number, line: string): Promise<string> {
+    using admin = await loggedIn(ring.node(number).port, 'admin');
+    return await say(admin, line);
+  }
+
+  const everywhere = (login: string): Promise<boolean[]> =>
+    Promise.all(ring.ports.map((port) => canLogIn(port, login)));
+
+  test('a new user can log in at every node as soon as the change is answered', async () => {
+    assert.equal(await asAdmin(1, 'ACL SETUSER app on >one ~app:* +@all -@admin'), 'OK');
+    assert.deepEqual(await everywhere('app one'), [true, true, true]);
+  });
+
+  test('rights hold for keys that other nodes lead, for transactions and for walks over the ring', async () => {
+    const pairs = KEYS.map((key) => `${key} 1 other:${key} 1`).join(' ');
+    await until('leaders', LIMIT_MS, async () => (await asAdmin(1, `MSET ${pairs}`)) === 'OK' || undefined);
+    using app = await loggedIn(ring.node(2).port, 'app one');
+    for (const key of KEYS) {
+      assert.equal(await say(app, `GET ${key}`), '1');
+      assert.match(await say(app, `DEL ${key} other:${key}`), /^-NOPERM/);
+    }
+    assert.deepEqual((await say(app, 'KEYS *')).split(' ').sort(), KEYS.toSorted());
+    assert.doesNotMatch(await say(app, 'SCAN 0 COUNT 1000'), /other/);
+    assert.match(await say(app, 'FLUSHALL'), /^-NOPERM/);
+    for (const line of ['MULTI', 'SET app:0 2']) await say(app, line);
+    await asAdmin(3, 'ACL SETUSER app -set');
+    assert.match(await say(app, 'EXEC'), /^-EXECABORT .*NOPERM/);
+    assert.equal(await say(app, 'GET app:0'), '1');
+  });
+
+  test('a deleted user loses its connections at every node, and hears of its own deletion', async () => {
+    await asAdmin(1, 'ACL SETUSER brief on >b ~* +@all');
+    using here = await loggedIn(ring.node(1).port, 'brief b');
+    using there = await loggedIn(ring.node(2).port, 'brief b');
+    assert.equal(await say(here, 'ACL DELUSER brief'), '1');
+    await Promise.all([here.closed, there.closed]);
+  });
+
+  test('a node that was down has the changes before it serves', async () => {
+    await asAdmin(1, 'ACL SETUSER gone on >g');
+    await ring.node(3).kill();
+    await asAdmin(1, 'ACL DELUSER gone');
+    await asAdmin(2, 'ACL SETUSER app <one >two');
+    await ring.node(3).restart();
+    // On a machine so busy that the node's wait of a second runs out, the peers bring the changes later.
+    await until('the change', 5000, async () => (await canLogIn(ring.node(3).port, 'app two')) || undefined);
+    assert.deepEqual([await everywhere('app one'), await everywhere('gone g')].flat(), Array(6).fill(false));
+  });
+
+  test('a node without its peers checks passwords, and its changes reach them later', async () => {
+    await Promise.all(ring.nodes.map((node) => node.kill()));
+    await ring.node(3).restart();
+    assert.deepEqual(
+      [await canLogIn(ring.node(3).port, 'app two'), await canLogIn(ring.node(3).port, 'app one')],
+      [true, false],
+    );
+    assert.equal(await asAdmin(3, 'ACL SETUSER app off'), 'OK');
+    await Promise.all([1, 2].map((number) => ring.node(number).restart()));
+    await Promise.all(ring.nodes.map(joined));
+    await until('the change', LIMIT_MS, async () => !(await everywhere('app two')).includes(true) || undefined);
+  });
+});

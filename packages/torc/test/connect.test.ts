@@ -1,0 +1,35 @@
+/** `connect` with a user, a password file, TLS and TORC_URL, against a real node. */
+import assert from 'node:assert/strict';
+import { env } from 'node:process';
+import { test } from 'node:test';
+import { TestAuthority } from '../../server/test/support/certificates.ts';
+import { freePorts } from '../../server/test/support/free-ports.ts';
+import { TorcProcess } from '../../server/test/support/torc-process.ts';
+import { SecretFiles } from '../../server/test/support/user-talk.ts';
+import { connect } from '../src/client.ts';
+
+test('a user with nothing but reads and writes of one prefix can use the library', async () => {
+  using files = new SecretFiles();
+  using authority = await TestAuthority.make();
+  const [port, tlsPort] = await freePorts(2);
+  const acl = files.write('acl', 'user default off\nuser app on >secret ~app:* +@read +@write\n');
+  const ports = ['--port', String(port), '--tls-port', String(tlsPort)];
+  await using node = await TorcProcess.start('--aclfile', acl, ...ports, ...(await authority.node('n1')).flags);
+  const { pem: tls, caFile } = await authority.client('app');
+  const url = `rediss://app@localhost:${tlsPort}`;
+
+  const secure = await connect({ url, passwordFile: files.write('password', 'secret\r\n'), tls });
+  await secure.put('app:1', 'one');
+  await assert.rejects(secure.put('other', 'two'), { code: 'denied' });
+  await secure.close();
+
+  env['TORC_URL'] = `redis://app:secret@127.0.0.1:${node.port}`;
+  const plain = await connect().finally(() => delete env['TORC_URL']);
+  assert.equal(String(await plain.get('app:1')), 'one');
+  await plain.close();
+
+  await assert.rejects(connect({ url, password: 'wrong', tls }), { code: 'denied' });
+  await assert.rejects(connect(url), { code: 'unavailable', message: /certificate/ });
+  await assert.rejects(connect({ url, tls: { ca: caFile } }), { code: 'invalid', message: /content of a PEM file/ });
+  await assert.rejects(connect({ url, tls: false }), { code: 'invalid' });
+});
