@@ -11,7 +11,11 @@ const NOT_ASKED = 'the command was not understood, or no node was reached';
 export const EXIT_CODES: readonly ExitRow[] = [
   {
     commands: ['start', 'dev'],
-    means: ['stopped cleanly', 'a node could not start, or ended by itself', 'the command was not understood'],
+    means: [
+      'stopped cleanly',
+      'a node could not start, or ended by itself',
+      'the command was not understood, or would leave a node unprotected',
+    ],
   },
   { commands: ['get'], means: ['the key has a value', 'it has none, or the read failed', NOT_ASKED] },
   { commands: ['put'], means: ['the value is stored', 'it failed, and the message says what is known', NOT_ASKED] },

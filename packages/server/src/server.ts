@@ -12,26 +12,30 @@ import { requireUnused } from './directory/directory-lock.ts';
 import { requireFreePort } from './net/listen.ts';
 import { NodeLog } from './log/node-log.ts';
 import { Seldom } from './log/seldom.ts';
-import { requireLoopback } from './net/loopback.ts';
-import { openAccess, type UserSettings } from './open-users.ts';
+import { isLoopback } from './net/loopback.ts';
+import { NodeCredentials } from './node-credentials.ts';
+import { openAccess } from './open-users.ts';
+import { type ProtectionOptions, requireProtection } from './protection.ts';
 import { NodeRuntime, type NodeRuntimeOptions } from './runtime.ts';
 import { RespServer, type RespServerOptions } from './resp/resp-server.ts';
 import { savedCopies } from './directory/saved-copies.ts';
 import { requireLone } from './join/directory-check.ts';
 import { PeerClocks } from './join/peer-clocks.ts';
-import { membershipOf, ownPlace, type Peering } from './join/peering.ts';
+import type { AddressOptions, OwnAddress } from './join/own-address.ts';
+import type { MemberAddress } from './join/peer-list.ts';
+import { ownPlace, type Peering, PeerSide } from './join/peering.ts';
+import type { RollCall } from './join/roll-call.ts';
 import { NodeWatch } from './log/node-watch.ts';
 import type { MetricsServer } from './metrics/metrics-server.ts';
-import { askTime } from './net/ask-server.ts';
-import { PeerPort } from './ports/transport-tcp.ts';
 import type { RingHost, RingManners } from './resp/ring/ring-host.ts';
 import type { Certificates } from './tls/certificates.ts';
-import { certificatesOf, clientTls, type TlsOptions, watchCertificates } from './tls/node-tls.ts';
+import { clientTls } from './tls/node-tls.ts';
 
-export interface ServeOptions extends NodeRuntimeOptions, RingManners, TlsOptions, UserSettings {
-  readonly host: string;
+export interface ServeOptions extends NodeRuntimeOptions, RingManners, AddressOptions, ProtectionOptions {
   /** 0 picks a free port. */
   readonly port: number;
+  /** Of a node that founds or joins; 10,000 above `port` without it. */
+  readonly peerPort?: number;
   readonly maxConnections: number;
   /** New connections in a second, plain and with TLS. */
   readonly connectionRate?: number;
@@ -49,13 +53,19 @@ export interface ServeOptions extends NodeRuntimeOptions, RingManners, TlsOption
 /** How often `joined` looks whether there is a connection to every member. */
 const JOIN_POLL_MS = 20;
 
-/** Published in `docs/operating/limits.md`. */
-const CLOCK_WAIT_MS = 3000;
+interface ServerParts {
+  readonly runtime: NodeRuntime;
+  readonly resp: RespServer;
+  readonly metrics: MetricsServer | undefined;
+  readonly credentials: NodeCredentials;
+  readonly roll: RollCall | undefined;
+}
 
 export class TorcServer {
   readonly host: string;
   readonly port: number;
   readonly tlsPort: number | undefined;
+  readonly metricsHost: string;
   readonly metricsPort: number | undefined;
   readonly recovery: TorcNode['recovery'];
   /** Resolves with the error when the disk fails in a way after which nothing can be promised. */
@@ -66,21 +76,18 @@ export class TorcServer {
   readonly #resp: RespServer;
   readonly #metrics: MetricsServer | undefined;
   readonly #clocks: PeerClocks;
-  readonly #certificates: Certificates | undefined;
+  readonly #credentials: NodeCredentials;
+  readonly #roll: RollCall | undefined;
   #closing: Promise<void> | undefined;
 
-  private constructor(
-    runtime: NodeRuntime,
-    resp: RespServer,
-    metrics: MetricsServer | undefined,
-    certificates: Certificates | undefined,
-  ) {
+  private constructor({ runtime, resp, metrics, credentials, roll }: ServerParts) {
     const { host, port, tlsPort } = resp.info;
+    this.#credentials = credentials;
+    this.#roll = roll;
     this.tlsPort = tlsPort;
-    this.#certificates = certificates;
-    if (certificates !== undefined) watchCertificates(certificates, runtime.log);
     this.host = host;
     this.port = port;
+    this.metricsHost = metrics?.host ?? host;
     this.metricsPort = metrics?.port;
     this.recovery = resp.node.recovery;
     this.failed = runtime.failed;
@@ -88,7 +95,7 @@ export class TorcServer {
     this.#runtime = runtime;
     this.#resp = resp;
     this.#metrics = metrics;
-    this.#clocks = peerClocks(resp);
+    this.#clocks = peerClocks(resp, roll);
     runtime.watch = new NodeWatch(runtime.ports.clock, runtime.log, resp.node, resp.ringHost?.ring, this.#clocks.ahead);
     runtime.log.emit('ready', { host, port, metricsPort: metrics?.port, tookMs: runtime.ageMs });
     runtime.watch.begin();
@@ -102,44 +109,38 @@ export class TorcServer {
     const { logger, peering, version: release, withoutMajority } = options;
     // Clients that add up the keys of all masters need each master to be the leader.
     const leaderPlacement = options.keyScope === 'node' ? 'spread' : options.leaderPlacement;
-    const own = peering && ownPlace(peering);
-    const { host = options.host, respPort: port = options.port } = own ?? {};
-    requireLoopback(host);
+    const own = peering && ownPlace(peering, options);
+    const { bind = options.bind ?? [options.host], port = options.port } = own ?? {};
+    requireProtection(options, { bind, port, isMember: own !== undefined });
     requireUnused(options.dataDirectory);
-    const certificates = certificatesOf(options);
-    const peerPort = own && new PeerPort({ host, port: own.peerPort });
-    const taken: ({ close(): unknown } | undefined)[] = [peerPort];
+    const credentials = new NodeCredentials(options, peering?.node);
+    // Lines of several members are often read together.
+    const log = new NodeLog(peering === undefined ? logger : logger?.child({ node: peering.node }));
+    const peers = peering && own && new PeerSide(peering, own, credentials.peers, log);
+    const taken: ({ close(): unknown } | undefined)[] = [peers?.port, credentials];
     try {
       // Before anything is opened: of two processes that claim one place in the list, one gets no further.
-      await peerPort?.bound;
-      for (const one of [port, options.tlsPort ?? 0]) await requireFreePort([host], one);
-      // Lines of several members are often read together.
-      const log = new NodeLog(own === undefined ? logger : logger?.child({ node: own.node }));
+      await peers?.port.bound;
+      for (const one of [port, options.tlsPort ?? 0]) await requireFreePort(bind, one);
       const runtime = await NodeRuntime.take(options, log);
       taken.push(runtime);
       runtime.starting(options.version);
+      if (options.insecure === true) log.emit('insecure', { bind: bind.join() });
+      credentials.watch(log);
       const { ports } = runtime;
-      const membership = peering &&
-        peerPort && {
-          ...(await membershipOf(peering, peerPort, ports, log)),
-          withoutMajority,
-          leaderPlacement,
-          release,
-        };
-      if (membership === undefined) requireLone(ports.disk);
+      const { membership: enrolled, roll } = (await peers?.enrol(ports)) ?? {};
+      taken.push(roll);
+      if (enrolled === undefined) requireLone(ports.disk);
       const access = await openAccess(options, runtime);
       // Before there is a node: with room for no client there is to be none.
-      const serving = respOptions({ ...options, host, port }, runtime, certificates);
-      const node = await compose(
-        ports,
-        runtime.listener,
-        runtime.options,
-        membership && { ...membership, users: access.users },
-      );
+      const placed = { ...options, host: bind[0] as string, bind, port };
+      const serving = respOptions(placed, runtime, credentials.certificates);
+      const membership = enrolled && { ...enrolled, withoutMajority, leaderPlacement, release, users: access.users };
+      const node = await compose(ports, runtime.listener, runtime.options, membership);
       taken.push(node);
       if (membership !== undefined) node.engine.log.pace.limits = REPLICATED;
       runtime.report(node.recovery);
-      const ringHost = ringHostOf(node, runtime, options);
+      const ringHost = ringHostOf(node, runtime, options, roll);
       const resp = new RespServer(node, ports.clock, { ...serving, access, ...(ringHost && { ringHost }) });
       access.onAuthenticated = (address) => resp.ports.authenticated(address);
       runtime.server = resp;
@@ -147,7 +148,8 @@ export class TorcServer {
       await access.users.join(node.member?.users);
       await resp.listen();
       taken.push(resp);
-      return new TorcServer(runtime, resp, await openMetrics(runtime, resp, options.metricsPort), certificates);
+      if (own !== undefined && resp.info.tlsPort !== undefined) roll?.announce(withTlsPort(own, resp.info.tlsPort));
+      return new TorcServer({ runtime, resp, metrics: await openMetrics(runtime, resp, options), credentials, roll });
     } catch (error) {
       // The first failure is the one to report, and a second must not keep the directory locked.
       for (const one of taken.reverse()) await Promise.allSettled([one?.close()]);
@@ -171,7 +173,8 @@ export class TorcServer {
     this.#runtime.stopping(resp.info.connections());
     this.#runtime.watch?.close();
     this.#clocks.close();
-    this.#certificates?.close();
+    this.#credentials.close();
+    await this.#roll?.close();
     await this.#metrics?.close();
     resp.finish();
     resp.node.endWalks();
@@ -183,38 +186,52 @@ export class TorcServer {
   }
 }
 
-function ringHostOf({ member }: TorcNode, { ports }: NodeRuntime, options: ServeOptions): RingHost | undefined {
-  if (member === undefined) return undefined;
+function ringHostOf(
+  node: TorcNode,
+  { ports }: NodeRuntime,
+  options: ServeOptions,
+  roll: RollCall | undefined,
+): RingHost | undefined {
+  const { member } = node;
+  if (member === undefined || roll === undefined) return undefined;
   const { keyScope = 'ring', multiOverSlots = 'each' } = options;
-  const listed = options.peering?.members ?? [];
-  const places = new Map(listed.map((one) => [one.node, one]));
-  const ring = new RingApi(member, ports.clock);
-  return { ring, placeOf: (name) => places.get(name), listed, leaders: member.leaders, keyScope, multiOverSlots };
+  roll.wallMs = () => node.wallMs();
+  return {
+    ring: new RingApi(member, ports.clock),
+    placeOf: (name) => roll.addresses.of(name),
+    answerJoin: (asker) => roll.answerJoin(asker),
+    listed: options.peering?.members ?? [],
+    leaders: member.leaders,
+    keyScope,
+    multiOverSlots,
+  };
 }
 
-function peerClocks({ clock, node, ringHost }: RespServer): PeerClocks {
+/** Where TLS has the place of the plain port, it has that port's mapping, too. */
+function withTlsPort({ port, advertised }: OwnAddress, tlsPort: number): MemberAddress {
+  return { ...advertised, tlsPort: tlsPort === port ? advertised.respPort : tlsPort };
+}
+
+function peerClocks({ clock, node, ringHost }: RespServer, roll: RollCall | undefined): PeerClocks {
   const own = node.member?.ring.self?.id;
   return new PeerClocks({
     clock,
     wallMs: () => node.wallMs(),
     peers: (ringHost?.listed ?? []).map((member) => member.node).filter((name) => name !== own),
-    ask: async (peer) => {
-      const place = ringHost?.placeOf(peer);
-      return place === undefined ? undefined : askTime({ host: place.host, port: place.respPort }, CLOCK_WAIT_MS);
-    },
+    ask: async (peer) => (await roll?.call(peer))?.timeMs,
   });
 }
 
 async function openMetrics(
   { jobs, ports }: NodeRuntime,
   { info, node, ringHost }: RespServer,
-  port: number | undefined,
+  { metricsHost, metricsPort: port }: ServeOptions,
 ): Promise<MetricsServer | undefined> {
   if (port === undefined) return undefined;
   // Loaded only where it is wanted: its dependencies take some 20 MB.
   const metrics = await import('./metrics/metrics-server.ts');
   const observed = { node, info, lags: ports.clock.lags, jobs: jobs.stats, ...(ringHost && { ring: ringHost.ring }) };
-  return metrics.MetricsServer.open(info.host, port, observed);
+  return metrics.MetricsServer.open(metricsHost ?? info.bind.find(isLoopback) ?? '127.0.0.1', port, observed);
 }
 
 export function respOptions(
@@ -222,12 +239,14 @@ export function respOptions(
   runtime: NodeRuntime,
   certificates?: Certificates,
 ): RespServerOptions {
-  const { connectionRate, tlsConnectionRate } = options;
+  const { bind, advertise, connectionRate, tlsConnectionRate } = options;
   const { host, port, maxConnections, version, dataDirectory, engine, debugCommand } = options;
   const seldom = new Seldom(() => runtime.ports.clock.monotonicMs());
   const roomForClients = runtime.roomForClients(maxConnections, (options.peering?.members.length ?? 1) - 1);
   return {
     host,
+    bind,
+    advertise,
     port,
     certificates,
     tls: clientTls(options, certificates, runtime.log),

@@ -9,6 +9,7 @@ import { TorcServer, type ServeOptions } from '@torc/server/server';
 import { keepHeapSmall } from '@torc/server/process/small-heap';
 import { LostDirectoryError } from '@torc/server/directory/tenure';
 import { ownPlace } from '@torc/server/join/peering';
+import { UnsafeBindError } from '@torc/server/protection';
 import { setExitCode } from '../exit.ts';
 import type { Forming } from '../settings/forming.ts';
 import { startProblem } from '../settings/start-problem.ts';
@@ -16,20 +17,21 @@ import { startProblem } from '../settings/start-problem.ts';
 /** `forming`: it first waits until all members have found each other, unless the directory knows them. */
 export async function startNode(options: ServeOptions, forming: Forming | undefined): Promise<void> {
   const { dataDirectory, logger, peering, port } = options;
-  const own = peering && ownPlace(peering);
+  const own = peering && ownPlace(peering, options);
   const isAlone = own === undefined && forming === undefined;
   // Before anything makes it grow: it never becomes smaller again.
   keepHeapSmall();
-  const ports = isAlone ? port : `${own?.respPort ?? port} or ${own?.peerPort ?? port + PEER_PORT_OFFSET}`;
+  const ports = isAlone
+    ? port
+    : `${own?.port ?? port} or ${own?.peerPort ?? options.peerPort ?? port + PEER_PORT_OFFSET}`;
   const tlsPort = options.tlsPort === undefined || options.tlsPort === port ? '' : ` or ${options.tlsPort}`;
   await run(dataDirectory, `${ports}${tlsPort}`, async (stopped) => {
     if (forming === undefined) return serve(options);
     const waits = ({ node, host, respPort }: ListedMember): void => {
-      process.stdout.write(`torc forming resp=${host}:${respPort} node=${node}\n`);
+      process.stdout.write(`torc forming resp=${endpointText({ host, port: respPort })} node=${node}\n`);
     };
     const formed = await formCluster({ ...options, ...forming, log: new NodeLog(logger), waits }, stopped);
-    // The list is on the disk: that this node founds or joins has been settled by it.
-    return formed && serve({ ...options, peering: { ...formed, mayFound: true } });
+    return formed && serve({ ...options, peering: formed });
   });
 }
 
@@ -39,7 +41,7 @@ async function serve(options: ServeOptions): Promise<TorcServer> {
   printMetrics(server);
   if (server.tlsPort !== undefined)
     process.stdout.write(`torc tls resp=${endpointText({ host: server.host, port: server.tlsPort })}\n`);
-  process.stdout.write(`torc ready resp=${server.host}:${server.port}${node === undefined ? '' : ` node=${node}`}\n`);
+  process.stdout.write(`torc ready resp=${endpointText(server)}${node === undefined ? '' : ` node=${node}`}\n`);
   if (node !== undefined) void server.joined().then(() => process.stdout.write(`torc joined node=${node}\n`));
   else if (process.stdout.isTTY || process.env['TORC_HINTS'] === '1') printHints(server.port);
   return server;
@@ -61,7 +63,7 @@ async function run(
     server = await start(stopped);
   } catch (error) {
     process.stderr.write(`torc: ${startProblem(error, directory, port)}\n`);
-    setExitCode(1);
+    setExitCode(error instanceof UnsafeBindError ? 2 : 1);
     letGoOfParent();
     return;
   }
@@ -82,8 +84,8 @@ function letGoOfParent(): void {
 }
 
 /** Printed before the ready line, so a script that waits for that line has the address. */
-function printMetrics({ host, metricsPort }: TorcServer): void {
-  if (metricsPort !== undefined) process.stdout.write(`torc metrics http://${host}:${metricsPort}/metrics\n`);
+function printMetrics({ metricsHost: host, metricsPort: port }: TorcServer): void {
+  if (port !== undefined) process.stdout.write(`torc metrics http://${endpointText({ host, port })}/metrics\n`);
 }
 
 /** Three commands to try. */

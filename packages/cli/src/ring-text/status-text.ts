@@ -1,5 +1,6 @@
 /** `torc status` for people: a table of the members, and below it what is not well. */
 import { AskError } from '@torc/server/net/ask-server';
+import { endpointText } from '@torc/server/net/endpoint';
 import type { Status } from '@torc/server/status';
 import { countText, figure, renderTable, sizeCell, sizeText } from '../table.ts';
 import { paint } from '../terminal.ts';
@@ -20,7 +21,7 @@ export function statusText(view: ClusterView): string {
     return {
       NODE: node,
       STATE: answer instanceof AskError || !isUp ? 'down' : stateOf(own),
-      RESP: place && `${place.host}:${place.respPort}`,
+      RESP: place && endpointText({ host: place.host, port: place.respPort }),
       PLACE: [dc, rack, ...(host === node ? [] : [host])].join('/'),
       REPLICAS: seats,
       FIRST: firstSeats,

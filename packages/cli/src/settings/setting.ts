@@ -13,7 +13,9 @@ import { parseShare, parseSize, parseWhole, sizeText } from '../flags/flag-value
 import type { FormingSettings } from './forming.ts';
 
 /** A setting's part of the server's options. Those of the engine are put together one by one. */
-export type StartOptions = Partial<Omit<ServeOptions & Peering, 'engine' | 'version' | 'logger' | 'peering'>> & {
+export type StartOptions = Partial<
+  Omit<ServeOptions & Peering, 'engine' | 'version' | 'logger' | 'peering' | 'address' | 'seed'>
+> & {
   readonly engine?: Partial<EngineOptions>;
   readonly logLevel?: (typeof LOG_LEVELS)[number];
   readonly logFormat?: LogFormat;

@@ -1,10 +1,8 @@
 /** Checks that the settings of `torc start` fit together, and turns them into a server's options. */
 import { nodeLogger } from '@torc/server/log/logger';
 import type { ServeOptions } from '@torc/server/server';
-import { isLoopback } from '@torc/server/net/loopback';
-import { CredentialError } from '@torc/server/process/credential-files';
-import { certificatesOf } from '@torc/server/tls/node-tls';
 import { sizeText } from '../flags/flag-values.ts';
+import { requireExposable } from './exposure.ts';
 import { formingOf, type Forming } from './forming.ts';
 import { SettingsError } from './settings-error.ts';
 import type { StartOptions } from './setting.ts';
@@ -24,58 +22,59 @@ export interface StartPlan {
 /** Throws a `SettingsError` when they do not go together. */
 export function planStart(settled: readonly Settled[], options: StartOptions, version: string): StartPlan {
   requireMemory(options);
-  requireTls(options);
+  const problems = tlsProblems(options);
+  if (problems.length > 0) throw new SettingsError(problems);
   requireAclFile(options);
+  const plan = planOf(settled, options, version);
+  requireExposable(plan.start.options, plan.start.forming);
+  return plan;
+}
+
+function planOf(settled: readonly Settled[], options: StartOptions, version: string): StartPlan {
+  const sourceOf = (name: string): Settled | undefined => settled.find(({ setting }) => setting.name === name);
   // Every setting with a default is there.
-  const { logLevel = 'info', logFormat = 'json', ...given } = options;
+  const { logLevel = 'info', logFormat = 'json', bind, ...given } = options;
+  const bound = sourceOf('bind')?.source === 'default' ? {} : { bind };
   // As in Redis, port 0 beside a port for TLS means that there is no plain one.
   const port = given.port === 0 ? (given.tlsPort ?? 0) : given.port;
-  const common = { ...given, port, version, logger: nodeLogger(logLevel, logFormat) } as ServeOptions;
+  const common = { ...given, ...bound, port, version, logger: nodeLogger(logLevel, logFormat) } as ServeOptions;
   const forming = formingOf(options);
-  if (forming !== undefined) return { settled, start: { options: common, forming } };
+  const advertised = common.bind === undefined ? common.advertise?.host : undefined;
+  const withBind = (one: Settled): Settled =>
+    one.setting.name === 'bind' && advertised !== undefined
+      ? { ...one, text: advertised, source: 'ring', where: 'as advertise says' }
+      : one;
+  if (forming !== undefined) return { settled: settled.map(withBind), start: { options: common, forming } };
   const { node, members, buckets, mayFound = false } = options;
   if (node === undefined && members === undefined && !mayFound) {
     if (buckets !== undefined) throw new SettingsError(['--bucket goes with --peers: it is for rings']);
-    if (isLoopback(common.host)) return { settled, start: { options: common } };
-    throw new SettingsError([
-      `--bind ${common.host}: Torc has no users yet, so it serves this machine only; use --bind 127.0.0.1`,
-    ]);
+    return { settled, start: { options: common } };
   }
   if (node === undefined || members === undefined) {
     throw new SettingsError(['a member of a ring needs --node and --peers; or --bootstrap and --expect, or --join']);
   }
   const own = members.find((one) => one.node === node);
   if (own === undefined) throw new SettingsError([`--peers does not name ${node}, which is to be started`]);
-  const typed = settled.find(({ setting }) => setting.name === 'port');
+  const typed = sourceOf('port');
   // A variable may be there for other commands: they ask the node on that port.
   if ((typed?.source === 'flag' || typed?.source === 'file') && own.respPort !== common.port) {
     throw new SettingsError([
       `${typed.where}: the port of a member comes from the list: the peer port less 10000, or /resp=`,
     ]);
   }
-  const listed = new Map([
-    ['port', String(own.respPort)],
-    ['bind', own.host],
-  ]);
+  if (own.peerPort !== (options.peerPort ?? own.peerPort)) {
+    throw new SettingsError([`${sourceOf('peer-port')?.where}: the list says ${own.peerPort}; leave the setting out`]);
+  }
+  const listed = new Map([['port', String(own.respPort)]]);
+  if (common.bind === undefined) listed.set('bind', own.host);
   return {
-    settled: settled.map((one) => fromList(one, listed.get(one.setting.name))),
+    settled: settled.map((one) => fromList(one, listed.get(one.setting.name))).map(withBind),
     start: { options: { ...common, peering: { node, members, mayFound, ...(buckets && { buckets }) } } },
   };
 }
 
 function fromList(one: Settled, text: string | undefined): Settled {
   return text === undefined ? one : { ...one, text, source: 'ring', where: 'as peers says' };
-}
-
-function requireTls(options: StartOptions): void {
-  const problems = tlsProblems(options);
-  if (problems.length > 0) throw new SettingsError(problems);
-  try {
-    certificatesOf(options);
-  } catch (error) {
-    if (!(error instanceof CredentialError)) throw error;
-    throw new SettingsError([error.message]);
-  }
 }
 
 function requireMemory({ engine }: StartOptions): void {

@@ -7,7 +7,7 @@ import { UsersError } from '@torc/server/acl/acl-file';
 import { codeOf, orElse } from '@torc/server/process/error-code';
 import { CredentialError } from '@torc/server/process/credential-files';
 import { FileLimitError } from '@torc/server/process/file-room';
-import { UnsafeBindError } from '@torc/server/net/loopback';
+import { UnsafeBindError } from '@torc/server/protection';
 import { JoinRefusal } from '@torc/server/join/join-answer';
 import { memberFileCure } from '@torc/server/join/member-files';
 import { PeerListError } from '@torc/server/join/peer-list';
@@ -41,6 +41,8 @@ function problemOf(error: unknown, directory: string, port: number | string): st
   if (code === 'EACCES' || code === 'EPERM')
     return `not allowed: ${error.message}; a port below 1024 needs root, any other --port does not`;
   if (code === 'EADDRNOTAVAIL') return `this machine has no such address: ${error.message}; choose another --bind`;
+  if (code === 'ENOTFOUND' || code === 'EAI_AGAIN')
+    return `the name to listen on is not known: ${error.message}; give --bind an address of this machine`;
   if (code === 'EMFILE' || code === 'ENFILE') return `${error.message}; ${MORE_FILES}`;
   if (code !== '') return error.message;
   return unknownProblem(`${error.name}: ${error.message} (${error.stack?.split('\n')[1]?.trim() ?? 'nowhere'})`);

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { LOG_FORMATS, LOG_LEVELS } from '@torc/server/log/logger';
 import { parseBucketList } from '@torc/server/join/bucket-list';
 import { MOST_MEMBERS, parsePeerList, PeerListError } from '@torc/server/join/peer-list';
-import { AskError, parseEndpoint } from '@torc/server/net/ask-server';
+import { parseAddress, parseAdvertised } from '@torc/server/join/node-address';
 import { KEY_SCOPES, LEADER_PLACEMENTS, MULTI_OVER_SLOTS, WITHOUT_MAJORITY } from '@torc/server/resp/ring/ring-host';
 import {
   DEFAULT_CONNECTION_RATE,
@@ -18,6 +18,7 @@ import {
 import { DEFAULT_ENGINE_OPTIONS as USUAL } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
 import { sizeText } from '../flags/flag-values.ts';
+import { parseHosts } from '../flags/host-list.ts';
 import {
   choice,
   engine,
@@ -54,12 +55,27 @@ export const START_SETTINGS: readonly SettingGroup[] = [
     title: 'Serving',
     settings: [
       whole('port', 'RESP port; 0 picks a free one', DEFAULT_PORT, [0, 65_535], option('port')),
+      {
+        ...text(
+          'bind',
+          'addresses',
+          'addresses to listen on, by commas; for a member, the one that it advertises without it',
+          '127.0.0.1',
+          (typed) => {
+            const bind = parseHosts(typed);
+            return { host: bind[0] as string, bind };
+          },
+        ),
+        native: 'list',
+      },
       text(
-        'bind',
-        'address',
-        'address to listen on; loopback only, until there are users',
-        '127.0.0.1',
-        option('host'),
+        'advertise',
+        'host',
+        'name or address that clients and peers are told; behind a port mapping host:port@peer-port',
+        undefined,
+        (typed) => ({
+          advertise: asArgument(() => parseAdvertised(typed)),
+        }),
       ),
       whole(
         'max-connections',
@@ -92,6 +108,18 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         [0, 65_535],
         option('metricsPort'),
       ),
+      text(
+        'metrics-bind',
+        'address',
+        'address for the metrics, which need no password; loopback without it',
+        undefined,
+        (typed) => {
+          const [metricsHost = '', more] = parseHosts(typed);
+          if (more !== undefined) throw new InvalidArgumentError('it is one address.');
+          return { metricsHost };
+        },
+      ),
+      onOff('insecure', 'listen beyond loopback without protection; for closed test networks', option('insecure')),
     ],
   },
   { title: 'Users', settings: USER_SETTINGS },
@@ -156,13 +184,37 @@ export const START_SETTINGS: readonly SettingGroup[] = [
       text(
         'join',
         'host:port',
-        'join the ring of the node that has this RESP port, while it is founded',
+        'join the ring of the node that has this RESP port; add @ and its peer port, if that was chosen',
         undefined,
         (endpoint) => {
-          asArgument(() => parseEndpoint(endpoint));
+          asArgument(() => parseAddress(endpoint));
           return { join: endpoint };
         },
       ),
+      whole(
+        'peer-port',
+        'port for the other members; 10,000 above --port without it',
+        undefined,
+        [1, 65_535],
+        option('peerPort'),
+      ),
+      text(
+        'peer-secret-file',
+        'file',
+        'secrets with which members prove themselves, one on each line',
+        undefined,
+        option('peerSecretFile'),
+      ),
+      {
+        ...choice(
+          'peer-auth',
+          'optional also lets peers in that have no secret or certificate, while a ring gets its first',
+          'required',
+          ['required', 'optional'],
+          option('peerAuth'),
+        ),
+        takes: 'need',
+      },
       choice(
         'without-majority',
         'plain reads and writes at level quorum while no majority of replicas can be reached: served by copies and hints, or refused',
@@ -295,7 +347,7 @@ function asArgument<T>(parse: () => T): T {
   try {
     return parse();
   } catch (error) {
-    if (!(error instanceof PeerListError || error instanceof AskError)) throw error;
+    if (!(error instanceof PeerListError)) throw error;
     throw new InvalidArgumentError(error.message);
   }
 }

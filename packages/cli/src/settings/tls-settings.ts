@@ -1,6 +1,6 @@
 /** The settings of TLS, under Redis's names, and whether they fit together. */
 import { DEFAULT_TLS_CONNECTION_RATE } from '@torc/server/serve-defaults';
-import { choice, option, text, whole, type Setting, type StartOptions } from './setting.ts';
+import { choice, onOff, option, text, whole, type Setting, type StartOptions } from './setting.ts';
 
 export const TLS_SETTINGS: readonly Setting[] = [
   whole(
@@ -23,6 +23,7 @@ export const TLS_SETTINGS: readonly Setting[] = [
     ),
     takes: 'need',
   },
+  onOff('tls-cluster', 'mutual TLS between members, whose certificates name them', option('tlsCluster')),
   whole(
     'tls-connection-rate',
     'TLS handshakes begun in a second; more clients wait',
@@ -35,20 +36,23 @@ export const TLS_SETTINGS: readonly Setting[] = [
 /** One line for each thing that is missing. */
 export function tlsProblems({
   tlsPort,
+  tlsCluster,
   tlsCertFile,
   tlsKeyFile,
   tlsCaCertFile,
   tlsAuthClients,
 }: StartOptions): string[] {
-  if (tlsPort === undefined) {
+  if (tlsPort === undefined && tlsCluster !== true) {
     const isUnused = (tlsCertFile ?? tlsKeyFile) !== undefined;
-    return isUnused ? ['a certificate is set, and nothing would use it: add --tls-port'] : [];
+    return isUnused ? ['a certificate is set, and nothing would use it: add --tls-port or --tls-cluster'] : [];
   }
   const problems: string[] = [];
   if (tlsCertFile === undefined || tlsKeyFile === undefined) {
     problems.push('TLS needs --tls-cert-file and --tls-key-file; torc cert makes them');
   }
-  if (tlsCaCertFile === undefined && tlsAuthClients !== 'no') {
+  if (tlsCaCertFile === undefined && tlsCluster === true) {
+    problems.push('certificates of peers are checked against --tls-ca-cert-file: set it');
+  } else if (tlsCaCertFile === undefined && tlsAuthClients !== 'no') {
     problems.push('certificates of clients are checked against --tls-ca-cert-file: set it, or --tls-auth-clients no');
   }
   return problems;

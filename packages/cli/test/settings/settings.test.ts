@@ -51,6 +51,9 @@ function other(name: string, usual: string | undefined): string {
   const known: Readonly<Record<string, string>> = {
     bind: '127.0.0.2',
     'tls-auth-clients': 'no',
+    advertise: 'db1.example.com',
+    'metrics-bind': '127.0.0.2',
+    'peer-auth': 'optional',
     data: '/somewhere',
     'log-level': 'error',
     'log-format': 'pretty',
@@ -238,12 +241,15 @@ test('what is printed can be given back, and starts the same', () => {
     {},
     { flags: { memory: '3gb', data: '/a "b"\\c', salvage: 'true' } },
     { flags: { node: 'n2', peers: PEERS, bootstrap: 'true' } },
+    { flags: { join: '127.0.0.1:7379', advertise: '127.0.0.2' } },
   ]) {
     const before = plan(places);
     const after = plan({ file: printedConfig(START_SETTINGS, before.settled) });
-    const shown = ({ start }: StartPlan): string =>
-      JSON.stringify({ ...start, options: { ...start.options, logger: undefined, port: 0, host: '' } });
-    assert.equal(shown(after), shown(before));
+    const shown = ({ start }: StartPlan): object => {
+      const { host, advertise, bind = [advertise?.host ?? host] } = start.options;
+      return { ...start, options: { ...start.options, logger: undefined, port: 0, host: '', bind } };
+    };
+    assert.deepEqual(shown(after), shown(before));
   }
 });
 
@@ -262,5 +268,5 @@ test('a member has the ports of its list; another one that was asked for is a mi
   );
   assert.match(problemsOf(() => plan({ flags: { node: 'n1' } })).join(), /needs --node and --peers/);
   assert.match(problemsOf(() => plan({ flags: { ...ring, node: 'n3' } })).join(), /does not name n3/);
-  assert.match(problemsOf(() => plan({ flags: { bind: '0.0.0.0' } })).join(), /this machine only/);
+  assert.match(problemsOf(() => plan({ flags: { bind: '0.0.0.0' } })).join(), /clients need no password/);
 });

@@ -2,13 +2,13 @@
  * The RESP port of a node that waits for its cluster: it answers TORC.JOIN, and tells everybody else to come back later. There is no
  * node behind it yet, so it is no `RespServer`.
  */
-import { once } from 'node:events';
-import { type AddressInfo, createServer, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { printableText } from '@torc/base/bytes';
 import { BROKEN, COMMAND, RespDecoder } from '@torc/wire/resp/decoder';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { listen } from '../net/listen.ts';
-import { encodeAnswer, JoinRefusal, parseAsker, type JoinAnswer } from './join-answer.ts';
+import { type ClientPortOptions, ClientPorts } from '../net/client-ports.ts';
+import { SystemClock } from '../ports/clock-system.ts';
+import { joinReply, JoinRefusal, type JoinAnswer } from './join-answer.ts';
 import type { ListedMember } from './peer-list.ts';
 
 /** Connections at once; one more is let go of. */
@@ -19,7 +19,7 @@ const LIMITS = { bulkBytes: 1024, args: 64, commandBytes: 16 * 1024, inlineBytes
 
 export interface FormingNode {
   /** A node asks. Throws a `JoinRefusal`. */
-  answer(asker: ListedMember): JoinAnswer;
+  readonly answer: (asker: ListedMember) => JoinAnswer;
   /** The reason for the wait, for messages. */
   readonly waitsFor: string;
 }
@@ -27,37 +27,56 @@ export interface FormingNode {
 export class FormingServer {
   /** The node that answers. The port has to be known before there is anybody. */
   node: FormingNode | undefined;
-  readonly #server = createServer((socket) => this.#accept(socket));
+  port = 0;
+  readonly #clock = new SystemClock();
+  readonly #ports: ClientPorts;
+  readonly #takesJoins: boolean;
   readonly #sockets = new Set<Socket>();
 
-  /** Port 0 picks a free one. Rejects with the system's error. */
-  static async open(host: string, port: number): Promise<FormingServer> {
-    const forming = new FormingServer();
-    await listen(forming.#server, host, port);
-    return forming;
+  private constructor(options: ClientPortOptions, takesJoins: boolean) {
+    this.#takesJoins = takesJoins;
+    this.#ports = new ClientPorts(this.#clock, options, {
+      room: () => MOST_CONNECTIONS - this.#sockets.size,
+      take: (socket) => this.#accept(socket),
+      refuse: (socket) => void socket.destroy(),
+    });
   }
 
-  get port(): number {
-    return (this.#server.address() as AddressInfo).port;
+  /**
+   * Port 0 picks a free one. Without `takesJoins` nodes have to ask on the peer port, where they prove themselves. Rejects
+   * with the system's error.
+   */
+  static async open(options: ClientPortOptions, takesJoins: boolean): Promise<FormingServer> {
+    const forming = new FormingServer(options, takesJoins);
+    try {
+      forming.port = (await forming.#ports.listen()).port;
+      return forming;
+    } catch (error) {
+      await forming.close();
+      throw error;
+    }
   }
 
   /** The port is free when it resolves. */
   async close(): Promise<void> {
     for (const socket of this.#sockets) socket.destroy();
-    await once(this.#server.close(), 'close');
+    await this.#ports.close();
+    this.#clock.close();
   }
 
   #accept(socket: Socket): void {
     socket.on('error', () => socket.destroy());
-    if (this.#sockets.size >= MOST_CONNECTIONS) return void socket.destroy();
+    socket.on('end', () => socket.end());
     this.#sockets.add(socket);
     socket.on('close', () => this.#sockets.delete(socket));
     socket.setTimeout(SILENCE_MS, () => socket.destroy());
     const decoder = new RespDecoder(LIMITS);
-    socket.on('data', (chunk: Buffer) => this.#receive(socket, decoder, chunk));
+    socket.on('data', (chunk: Uint8Array, length?: number) =>
+      this.#receive(socket, decoder, chunk.subarray(0, length)),
+    );
   }
 
-  #receive(socket: Socket, decoder: RespDecoder, chunk: Buffer): void {
+  #receive(socket: Socket, decoder: RespDecoder, chunk: Uint8Array): void {
     const reply = new ReplyBuffer();
     decoder.feed(chunk);
     let progress = decoder.next();
@@ -78,16 +97,20 @@ export class FormingServer {
     if (this.node === undefined || count !== 2 || word(0).toUpperCase() !== 'TORC.JOIN') {
       return reply.error(`LOADING this node belongs to no cluster yet: ${this.node?.waitsFor ?? 'it starts'}`);
     }
-    answerAsker(this.node, word(1), reply);
+    answerAsker(this.#takesJoins ? this.node : { answer: refuseUnproved }, word(1), reply);
   }
 }
 
 /** The answer to who asks with `TORC.JOIN text`, here and at a member. */
 export function answerAsker({ answer }: Pick<FormingNode, 'answer'>, text: string, reply: ReplyBuffer): void {
-  try {
-    reply.text(encodeAnswer(answer(parseAsker(text))));
-  } catch (error) {
-    if (!(error instanceof JoinRefusal)) throw error;
-    reply.error(`${error.code.toUpperCase()} ${error.message}`);
-  }
+  const answered = joinReply(answer, text);
+  if (answered.startsWith('-')) reply.error(answered.slice(1));
+  else reply.text(answered);
+}
+
+function refuseUnproved(): never {
+  throw new JoinRefusal(
+    'refused',
+    'the nodes of this ring prove themselves: start this one with --peer-secret-file or --tls-cluster, as they are',
+  );
 }

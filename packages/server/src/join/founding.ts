@@ -7,6 +7,7 @@
  *    may die and begin again, and nobody knows of a cluster that never was.
  */
 import { JoinRefusal, type JoinAnswer } from './join-answer.ts';
+import { addressText } from './node-address.ts';
 import { checkedList, memberText, type ListedMember } from './peer-list.ts';
 
 /** How long after its last question a node counts as here: some ten of its pauses. */
@@ -52,7 +53,7 @@ export class Founding {
       state: 'waiting',
       here: this.#guests.size + 1,
       expected: this.#expected,
-      ask: guests.map((guest) => endpointOf(guest.member)),
+      ask: guests.map((guest) => addressText(guest.member)),
     };
   }
 
@@ -76,7 +77,7 @@ export class Founding {
     if (namesake === undefined) return;
     throw new JoinRefusal(
       'taken',
-      `${member.node} is here already, at ${endpointOf(namesake.member)}: choose another --node`,
+      `${member.node} is here already, at ${addressText(namesake.member)}: choose another --node`,
     );
   }
 
@@ -84,11 +85,6 @@ export class Founding {
     if (this.#guests.size + 1 < this.#expected) return;
     this.#list = checkedList([this.#founder, ...[...this.#guests.values()].map(({ member }) => member)]);
   }
-}
-
-/** Where a node takes clients, and questions. */
-export function endpointOf({ host, respPort }: ListedMember): string {
-  return `${host}:${respPort}`;
 }
 
 function sharesPort(a: ListedMember, b: ListedMember): boolean {

@@ -3,6 +3,8 @@
  * `docs/protocols/join.md`.
  */
 import { AskError } from '../net/ask-server.ts';
+import { AWAY_MS } from './member-addresses.ts';
+import { addressText, parseAddress } from './node-address.ts';
 import { checkedList, MOST_MEMBERS, memberText, parseMember, PeerListError, type ListedMember } from './peer-list.ts';
 
 /** Raised when an answer changes its meaning. */
@@ -34,18 +36,27 @@ export class JoinRefusal extends Error {
   }
 }
 
-/** Parses the asking node. Throws a `JoinRefusal` for what is no member. */
-export function parseAsker(text: string): ListedMember {
+/** The text of the reply; of an error with its `-`. `from`: the name under which the asker has proved itself. */
+export function joinReply(answer: (asker: ListedMember) => JoinAnswer, text: string, from?: string): string {
   try {
-    return parseMember(text);
+    const asker = parseMember(text);
+    if (asker.node !== (from ?? asker.node)) throw new JoinRefusal('refused', `${from} cannot ask for ${asker.node}`);
+    return encodeAnswer(answer(asker));
   } catch (error) {
-    if (!(error instanceof PeerListError)) throw error;
-    throw new JoinRefusal('refused', error.message);
+    if (!(error instanceof JoinRefusal || error instanceof PeerListError)) throw error;
+    return `-${error instanceof JoinRefusal ? error.code.toUpperCase() : 'REFUSED'} ${error.message}`;
   }
 }
 
-/** A member's answer, which never changes: the list, if the asking node is in it. Throws a `JoinRefusal` for others. */
-export function answerOfMember(members: readonly ListedMember[], asker: ListedMember): JoinAnswer {
+/**
+ * A member's answer: the list, if the asking node is in it. Throws a `JoinRefusal` for others. `isFromThere`: whether that
+ * member may come from the asker's address; without it, only from the listed one.
+ */
+export function answerOfMember(
+  members: readonly ListedMember[],
+  asker: ListedMember,
+  isFromThere?: boolean,
+): JoinAnswer {
   const listed = members.find(({ node }) => node === asker.node);
   const wanted = memberText(asker);
   if (listed === undefined) {
@@ -55,10 +66,11 @@ export function answerOfMember(members: readonly ListedMember[], asker: ListedMe
       `the cluster is complete with ${names}, and its members are fixed, so ${asker.node} cannot join. Found a new cluster with one more in --expect, on new directories, and copy the data through a client`,
     );
   }
-  if (memberText(listed) !== wanted) {
+  const { host, respPort, peerPort } = isFromThere === true ? asker : listed;
+  if (isFromThere === false || memberText({ ...listed, host, respPort, peerPort }) !== wanted) {
     throw new JoinRefusal(
       'refused',
-      `${asker.node} is a member as ${memberText(listed)}, and asked as ${wanted}: start it with the flags that say the first, or choose another --node`,
+      `${asker.node} is a member as ${memberText(listed)}, and asked as ${wanted}: start it with the flags that say the first, or choose another --node. From a new address it is taken once the old one has been silent for ${AWAY_MS / 1000} s`,
     );
   }
   return { state: 'formed', members };
@@ -84,7 +96,7 @@ function answerIn(text: string): JoinAnswer | undefined {
     if (joinVersion !== JOIN_VERSION) return undefined;
     if (state === 'formed' && isTexts(members)) return { state, members: checkedList(members.map(parseMember)) };
     if (state !== 'waiting' || typeof here !== 'number' || typeof expected !== 'number') return undefined;
-    return isTexts(ask) ? { state, here, expected, ask } : undefined;
+    return isTexts(ask) ? { state, here, expected, ask: ask.map((one) => addressText(parseAddress(one))) } : undefined;
   } catch (error) {
     if (error instanceof SyntaxError || error instanceof PeerListError) return undefined;
     throw error;

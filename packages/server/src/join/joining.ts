@@ -4,10 +4,11 @@
  * 1. It stays with the founder while that answers: so the founder knows that it is here.
  * 2. When a server is silent, or knows less, it goes round all servers that it has heard of: any member tells the list,
  *    so neither the node that it was started with nor the founder has to be up.
- * 3. It believes a list only if it stands in it as it is.
+ * 3. It believes a list only if it stands in it with its name and attributes.
  */
 import { answerOfMember, JoinRefusal, type JoinAnswer } from './join-answer.ts';
-import { endpointOf, HERE_MS } from './founding.ts';
+import { HERE_MS } from './founding.ts';
+import { addressText } from './node-address.ts';
 import { MOST_MEMBERS, type ListedMember } from './peer-list.ts';
 
 /** Servers beyond these are not remembered: twice as many as a cluster has. */
@@ -44,10 +45,11 @@ export class Joining {
   heard(answer: JoinAnswer): readonly ListedMember[] | undefined {
     this.#takenSinceMs = undefined;
     if (answer.state === 'formed') {
-      answerOfMember(answer.members, this.#own);
+      // The member that answers has judged the address.
+      answerOfMember(answer.members, this.#own, true);
       return answer.members;
     }
-    const own = endpointOf(this.#own);
+    const own = addressText(this.#own);
     const news = answer.ask.filter((endpoint) => endpoint !== own && !this.#endpoints.includes(endpoint));
     // They are asked next, because a joining node lists its own current server first.
     this.#endpoints.splice(this.#at + 1, 0, ...news.slice(0, MOST_ENDPOINTS - this.#endpoints.length));

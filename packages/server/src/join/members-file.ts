@@ -11,7 +11,7 @@ import { checkedList, memberText, MOST_MEMBERS, parseMember, PeerListError, type
 
 export const MEMBERS_FILE = 'cluster/members';
 
-const LONGEST_LINE = 512;
+const LONGEST_LINE = 640;
 const MOST_BYTES = (MOST_MEMBERS + 3) * LONGEST_LINE;
 const FORM = /^torc members 1\nnode (\S+)\n((?:member \S+\n)+)sum [\da-f]{8}\n$/;
 

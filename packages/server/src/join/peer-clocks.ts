@@ -1,6 +1,6 @@
 /**
- * How far the clocks of the other members are ahead of this node's: each is asked for its TIME over RESP, now and then. That is the time it judges
- * expiry by, and every release answers it. A member that does not answer is left out: that it is silent is told elsewhere.
+ * How far the clocks of the other members are ahead of this node's: each is asked, now and then, for the time that it judges
+ * expiry by. A member that does not answer is left out: that it is silent is told elsewhere.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import { certainlyAheadMs, readClock } from '@torc/base/clock-reading';

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { DEFAULT_BUCKETS, type Bucket } from '@torc/node/bucket';
 import type { Expected } from '@torc/node/membership/enrol';
-import { isLoopback } from '../net/loopback.ts';
+import { endpointText, hostOf, isWildcard } from '../net/endpoint.ts';
 
 /** A peer port is so far above the RESP port, unless the list says where that is. */
 export const PEER_PORT_OFFSET = 10_000;
@@ -70,17 +70,18 @@ export function expectedMembers(
 
 /** One form of a member, with everything that was left out: what `parseMember` reads. */
 export function memberText({ node, host, peerPort, respPort, dc, rack, hostLabel, weight }: ListedMember): string {
-  return `${node}=${host}:${peerPort}/resp=${respPort}/dc=${dc}/rack=${rack}/host=${hostLabel}/weight=${weight}`;
+  return `${node}=${endpointText({ host, port: peerPort })}/resp=${respPort}/dc=${dc}/rack=${rack}/host=${hostLabel}/weight=${weight}`;
 }
 
 /** One entry of a list. Throws a `PeerListError`. */
 export function parseMember(text: string): ListedMember {
-  const [, node = '', host = '', port = '', rest = ''] = ENTRY.exec(text.trim()) ?? [];
+  const [, node = '', typed = '', port = '', rest = ''] = ENTRY.exec(text.trim()) ?? [];
   if (!NAME.test(node)) {
     throw new PeerListError(`"${text}" is not a member: write name=host:port, as in n1=127.0.0.1:17379`);
   }
-  if (!isLoopback(host)) {
-    throw new PeerListError(`${node} is at ${host}: Torc has no users yet, so its nodes are on this machine only`);
+  const host = hostOf(typed);
+  if (host === undefined || isWildcard(host)) {
+    throw new PeerListError(`${node} is at "${typed}": give a name or an address by which the others reach it`);
   }
   const attributes = new Map(
     rest
@@ -132,6 +133,8 @@ export interface MemberAddress {
   readonly host: string;
   readonly respPort: number;
   readonly peerPort: number;
+  /** Of a member that takes TLS, once it has said so. */
+  readonly tlsPort?: number;
 }
 
 /** The buckets that differ from the defaults, in canonical form. */

@@ -13,10 +13,10 @@ import type { PeerPort } from '../ports/transport-tcp.ts';
 const SILENCE_MS = 3000;
 
 export function onStranger(port: PeerPort, found: (who: PeerIdentity) => void): void {
-  port.onSocket((socket) => {
+  port.gate.taker = ({ socket, head }) => {
     const reader = new FrameReader();
     socket.setTimeout(SILENCE_MS, () => socket.destroy());
-    socket.on('data', (chunk: Buffer) => {
+    const received = (chunk: Uint8Array): void => {
       reader.feed(chunk);
       const progress = reader.next();
       if (progress === MORE) return;
@@ -24,8 +24,10 @@ export function onStranger(port: PeerPort, found: (who: PeerIdentity) => void): 
       const who = progress === FRAME && reader.kind === HELLO ? identityIn(reader) : undefined;
       socket.destroy();
       if (who !== undefined) found(who);
-    });
-  });
+    };
+    socket.on('data', received).resume();
+    if (head !== undefined) received(head);
+  };
 }
 
 function identityIn({ bytes, start, end }: FrameReader): PeerIdentity | undefined {

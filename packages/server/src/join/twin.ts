@@ -2,48 +2,35 @@
  * Whether a member runs already, somewhere else: out of a copy of its directory, or with a list that was changed for
  * one of two. Both would give dots as one actor, and each would take the writes of the other for its own that it has
  * seen. At the same address the port is taken. For another address, the members are asked where they expect this node,
- * and the server there is asked for its name.
+ * and the node there is asked for its name.
  *
  * Not noticed: two that start at the same moment, and a place that nobody who is up knows of.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { MembershipError } from '@torc/node/membership/enrol';
-import { askServer, AskError } from '../net/ask-server.ts';
-import type { Endpoint } from '../net/endpoint.ts';
-import type { Status } from '../status.ts';
-import type { ListedMember } from './peer-list.ts';
+import { addressText } from './node-address.ts';
+import type { MemberAddress } from './peer-list.ts';
+import type { RollCall } from './roll-call.ts';
 
+/** A member that is cut off must not hold up the start. */
 const WAIT_MS = 1000;
 
-/** Throws a `MembershipError` that names the other one. */
-export async function requireNoTwin(
-  clusterId: string,
-  own: ListedMember,
-  members: readonly ListedMember[],
-): Promise<void> {
-  const others = members.filter(({ node }) => node !== own.node);
-  const statuses = await Promise.all(others.map(({ host, respPort }) => statusAt({ host, port: respPort })));
-  const endpoints = new Map<string, Endpoint>();
-  for (const status of statuses) {
-    const place = status?.ring?.clusterId === clusterId ? status.places?.[own.node] : undefined;
-    if (place === undefined || (place.host === own.host && place.respPort === own.respPort)) continue;
-    endpoints.set(`${place.host}:${place.respPort}`, { host: place.host, port: place.respPort });
-  }
-  for (const [where, endpoint] of endpoints) {
-    const status = await statusAt(endpoint);
-    if (status?.ring?.clusterId !== clusterId || status.ring.node !== own.node) continue;
+/** Called before the node announces its address. Throws a `MembershipError` that names the other one. */
+export async function requireNoTwin(roll: RollCall, node: string, own: MemberAddress): Promise<void> {
+  const others = Object.entries(roll.addresses.all).filter(([name]) => name !== node);
+  await inTime(Promise.all(others.map(([name, address]) => roll.callAt(address, name))));
+  const elsewhere = roll.addresses.candidates(node).filter((place) => addressText(place) !== addressText(own));
+  const calls = elsewhere.map(async (place) => {
+    const twin = await roll.callAt(place, node);
+    if (twin === undefined) return;
+    const where = addressText(place).replace(/@\d+$/, '');
     throw new MembershipError(
-      `${own.node} runs already, at ${where}, as process ${status.processId}: stop that one first. Two of one name would lose writes`,
+      `${node} runs already, at ${where}, as process ${twin.processId}: stop that one first. Two of one name would lose writes`,
     );
-  }
+  });
+  await inTime(Promise.all(calls));
 }
 
-/** `undefined`: nobody is there who tells. */
-async function statusAt(endpoint: Endpoint): Promise<Status | undefined> {
-  try {
-    const answer = await askServer(endpoint, ['TORC.STATUS'], { waitMs: WAIT_MS });
-    return answer.startsWith('{') ? (JSON.parse(answer) as Status) : undefined;
-  } catch (error) {
-    if (error instanceof AskError || error instanceof SyntaxError) return undefined;
-    throw error;
-  }
+async function inTime(work: Promise<unknown>): Promise<void> {
+  await Promise.race([work, sleep(WAIT_MS, undefined, { ref: false })]);
 }

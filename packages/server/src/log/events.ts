@@ -82,6 +82,31 @@ export const EVENTS = {
       untold: 'how many failed since the last such line, which comes every ten seconds at most',
     },
   },
+  'secrets-read': {
+    level: 'info',
+    text: 'the file of secrets for peers has changed: new connections use the new ones',
+    fields: { secrets: 'how many it holds' },
+  },
+  insecure: {
+    level: 'warn',
+    text: 'the node runs with --insecure: anybody who reaches its ports may be able to read and change all data',
+    fields: { bind: 'the addresses that it listens on' },
+  },
+  'peer-auth-optional': {
+    level: 'warn',
+    text: 'peers without credentials are let in: remove --peer-auth optional when every member has its own',
+    fields: {},
+  },
+  'peer-moved': {
+    level: 'info',
+    text: 'a member has told a new address',
+    fields: { peer: 'its name', address: 'host and RESP port; behind an @ its peer port, unless that is 10,000 above' },
+  },
+  'addresses-not-kept': {
+    level: 'warn',
+    text: 'the file cluster/addresses cannot be read or written: members that have moved are found when they call',
+    fields: { error: 'why' },
+  },
   'founder-asked': {
     level: 'info',
     text: 'another node has come to the ring that is founded here',
@@ -108,10 +133,10 @@ export const EVENTS = {
   },
   'peer-refused': {
     level: 'warn',
-    text: 'a node was turned away: it is not one of this ring, or not the one that was meant',
+    text: 'a node was turned away: it has not proved itself, is not one of this ring, or not the one that was meant',
     fields: {
-      peer: 'the name that it gives',
-      why: 'a word of the protocol between nodes: another-cluster, same-name, …',
+      peer: 'the name that it gives, or else its address',
+      why: 'a word of the protocol between nodes: another-cluster, wrong-secret, …; or the fault of its certificate',
       untold: 'how many were turned away since the last such line, which comes every ten seconds at most',
     },
   },

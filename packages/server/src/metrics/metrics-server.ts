@@ -1,6 +1,6 @@
 /**
  * The HTTP server for monitoring: `/metrics` for Prometheus, `/health` and `/ready` for supervisors and balancers. It
- * answers on a port of its own, on the loopback address, and takes nothing in.
+ * answers on a port and an address of its own, and takes nothing in.
  *
  * A scrape reads existing counters in one turn. The page is cached for `FRESH_MS`, so frequent scrapes cost clients
  * nothing.
@@ -27,10 +27,12 @@ interface Answer {
 }
 
 export class MetricsServer {
+  readonly host: string;
   readonly port: number;
   readonly #server: Server;
 
-  private constructor(port: number, server: Server) {
+  private constructor(host: string, port: number, server: Server) {
+    this.host = host;
     this.port = port;
     this.#server = server;
   }
@@ -48,7 +50,7 @@ export class MetricsServer {
     });
     // A failed accept must not end the node.
     server.on('error', () => {});
-    return new MetricsServer((server.address() as AddressInfo).port, server);
+    return new MetricsServer(host, (server.address() as AddressInfo).port, server);
   }
 
   /** Open connections are cut: there is nothing to lose. */

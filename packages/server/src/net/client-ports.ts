@@ -19,7 +19,7 @@ const TAKEN_SO = { allowHalfOpen: true, pauseOnConnect: true, keepAlive: true, k
 export interface ClientPortOptions {
   readonly host: string;
   /** All addresses to listen on; `host` alone without it. */
-  readonly bind?: readonly string[];
+  readonly bind?: readonly string[] | undefined;
   /** 0 picks a free port. */
   readonly port: number;
   readonly tls?: ClientTls | undefined;

@@ -22,3 +22,8 @@ export function hostOf(text: string): string | undefined {
   if (isIPv6(host)) return host.includes('%') ? undefined : new URL(`tcp://[${host}]`).hostname.slice(1, -1);
   return isIP(host) !== 0 || (host.length <= LONGEST_NAME && HOST_NAME.test(host)) ? host : undefined;
 }
+
+/** Stands for all addresses of the machine: it can be listened on, but not be told to others. */
+export function isWildcard(host: string): boolean {
+  return host === '0.0.0.0' || host === '::';
+}

@@ -21,7 +21,7 @@ type Adoption = SocketConstructorOpts & { readonly handle: Handle; readonly onre
 
 /**
  * A socket for the same connection. Its `data` events carry the shared array and how many bytes of it came; they stay as they are until the
- * event is over, no longer. `given` is used up; it must not have begun to read (`pauseOnConnect`).
+ * event is over, no longer. `given` is used up; it must hold no unread bytes.
  */
 export function readInPlace(given: Socket): Socket {
   const internals = given as unknown as { _handle?: Handle | null };
@@ -37,8 +37,7 @@ export function readInPlace(given: Socket): Socket {
   return socket;
 }
 
-/** The same `data` events for a connection that this process opens. */
-export function sharedReads(socket: () => Socket): OnReadOpts {
+function sharedReads(socket: () => Socket): OnReadOpts {
   return {
     buffer: shared,
     callback(bytes) {

@@ -25,6 +25,8 @@ import { LedRunner } from './forwarding/runner.ts';
 import type { RingHost } from './ring/ring-host.ts';
 import { processInfo } from './info/process-info.ts';
 import { TurnQueue } from './connection/turn-queue.ts';
+import type { Advertised } from '../join/node-address.ts';
+import { addressOf, arrivalOf, localAddressOf } from '../net/socket-addresses.ts';
 import { type ClientPortOptions, ClientPorts } from '../net/client-ports.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import { daysLeft } from '../tls/expiry.ts';
@@ -51,6 +53,7 @@ export interface RespServerOptions extends ClientPortOptions {
   readonly memoryBytes: number;
   /** A connection ends for the memory that it takes. */
   readonly cut?: (cut: ClientCut) => void;
+  readonly advertise?: Advertised | undefined;
   /** For clients, peers or both. */
   readonly certificates?: Certificates | undefined;
   /** Without it there is the user `default` alone, and changes are not kept. */
@@ -145,6 +148,9 @@ export class RespServer implements NodeListener, ConnectionHost {
       startedWallMs: node.wallMs(),
       port: options.port,
       host: options.host,
+      bind: options.bind ?? [options.host],
+      advertised: options.advertise,
+      arrivalOf: (id) => arrivalOf(this.#connections.get(id)?.socket, this.info),
       tlsPort: undefined,
       certificateDays: () => options.certificates && daysLeft(options.certificates.value, Date.now()),
       waitingConnections: () => this.ports.waiting,
@@ -371,7 +377,7 @@ export class RespServer implements NodeListener, ConnectionHost {
     return {
       session,
       address: addressOf(socket),
-      localAddress: `${socket.localAddress ?? ''}:${socket.localPort ?? 0}`,
+      localAddress: localAddressOf(socket),
       ageSeconds: Math.floor((nowMs - session.openedMs) / 1000),
       idleSeconds: Math.floor((nowMs - session.lastInputMs) / 1000),
       inputBytes: connection.inputBytes,
@@ -379,10 +385,6 @@ export class RespServer implements NodeListener, ConnectionHost {
       unsentBytes: connection.unsentBytes,
     };
   }
-}
-
-function addressOf({ remoteAddress, remotePort }: Socket): string {
-  return `${remoteAddress ?? ''}:${remotePort ?? 0}`;
 }
 
 function openToAll(clock: Clock): ClientAccess {

@@ -4,6 +4,8 @@ import type { ClientPause } from './clients/client-pause.ts';
 import type { ClientFacts } from './clients/clients.ts';
 import type { CommandStats } from './info/command-stats.ts';
 import type { Saves } from '../directory/saves.ts';
+import type { Advertised } from '../join/node-address.ts';
+import type { Arrival } from '../net/socket-addresses.ts';
 import type { CertificateDays } from '../tls/expiry.ts';
 import type { ScanCursors } from './commands/keys/scan-cursors.ts';
 
@@ -23,6 +25,11 @@ export interface ServerInfo {
   readonly startedWallMs: number;
   readonly port: number;
   readonly host: string;
+  /** All addresses that it listens on. */
+  readonly bind: readonly string[];
+  /** The value of `--advertise`. */
+  readonly advertised: Advertised | undefined;
+  arrivalOf(id: number): Arrival;
   /** The same as `port` where TLS has taken the place of the plain port. */
   readonly tlsPort: number | undefined;
   /** `undefined`: the node has no certificate. */

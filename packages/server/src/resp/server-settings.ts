@@ -24,7 +24,7 @@ export const SETTINGS: readonly Setting[] = [
   },
   { name: 'appendfsync', value: (info) => info.sync },
   { name: 'appendonly', value: () => 'yes' },
-  { name: 'bind', value: (info) => info.host },
+  { name: 'bind', value: (info) => info.bind.join(' ') },
   // One connection's; a reply that would be longer is answered with an error, and the connection goes on.
   { name: 'client-output-buffer-limit', value: () => `normal ${MOST_REPLY_BYTES} 0 0` },
   { name: 'client-query-buffer-limit', value: (info) => info.maxCommandBytes },

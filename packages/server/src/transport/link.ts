@@ -3,6 +3,8 @@
  * frames, queues and silence, is the same for both (`peer-connection.ts`).
  */
 export interface ByteLink {
+  /** The name under which the other side has proved itself, once connected; its hello has to give the same. */
+  readonly provenNode?: string | undefined;
   /** From now on `events` hears. Called once, first of all. */
   begin(events: LinkEvents): void;
   /** Sends as many of the first `length` bytes as can go out at once, and answers how many. */

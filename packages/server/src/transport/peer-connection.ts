@@ -227,6 +227,7 @@ export class PeerConnection implements Connection, LinkEvents {
     const mine = this.#owner.identity;
     if (identity.clusterId !== mine.clusterId) return 'another-cluster';
     if (identity.node === mine.node) return 'same-name';
+    if (identity.node !== (this.#link.provenNode ?? identity.node)) return 'another-node';
     if (leadersDiffer(identity, mine)) return 'leaders-differ';
     if (this.#dialing === undefined) return this.#owner.accept === undefined ? 'refused' : undefined;
     return this.#dialing.node !== undefined && identity.node !== this.#dialing.node ? 'another-node' : undefined;

@@ -1,7 +1,7 @@
 /** A link over a socket of the system. */
 import type { Clock } from '@torc/base/ports/clock';
-import { connect, type Socket } from 'node:net';
-import { READ_BYTES, sharedReads } from '../net/read-in-place.ts';
+import type { Socket } from 'node:net';
+import { READ_BYTES, readInPlace } from '../net/read-in-place.ts';
 import { writeNow } from '../net/write-now.ts';
 import type { ByteLink, LinkEnd, LinkEvents } from './link.ts';
 
@@ -11,40 +11,48 @@ const LINGER_MS = 1000;
 /** The runtime reads on while reads are full, up to 2 MiB. A link that has taken so long in a turn waits for the next. */
 const SHARE_MS = 3;
 
-export interface HostPort {
-  readonly host: string;
-  readonly port: number;
+/** A connection that has passed the peer port's gate. */
+export interface OpenSocket {
+  readonly socket: Socket;
+  /** Bytes that were read from it before. */
+  readonly head?: Uint8Array;
+  readonly node?: string;
 }
 
+type Dial = (signal: AbortSignal) => Promise<OpenSocket | LinkEnd>;
+
 export class TcpLink implements ByteLink {
+  provenNode: string | undefined;
   readonly #clock: Clock;
-  /** Where it leads, for the side that dials. */
-  readonly #target: HostPort | undefined;
+  readonly #source: OpenSocket | Dial;
+  readonly #dialing = new AbortController();
   #socket: Socket | undefined;
   #events: LinkEvents | undefined;
   /** When the first full read of this turn came. */
   #busySinceMs: number | undefined;
 
-  private constructor(clock: Clock, socket: Socket | undefined, target: HostPort | undefined) {
+  private constructor(clock: Clock, source: OpenSocket | Dial) {
     this.#clock = clock;
-    this.#socket = socket;
-    this.#target = target;
+    this.#source = source;
+    // So that `cut` ends it, should the link never begin.
+    if (typeof source !== 'function') this.#socket = source.socket;
   }
 
   /** One that came in. */
-  static taken(clock: Clock, socket: Socket): TcpLink {
-    return new TcpLink(clock, socket, undefined);
+  static taken(clock: Clock, open: OpenSocket): TcpLink {
+    return new TcpLink(clock, open);
   }
 
   /** Dials at the end of the turn. */
-  static dialed(clock: Clock, { host, port }: HostPort): TcpLink {
-    return new TcpLink(clock, undefined, { host, port });
+  static dialed(clock: Clock, dial: Dial): TcpLink {
+    return new TcpLink(clock, dial);
   }
 
   begin(events: LinkEvents): void {
+    const source = this.#source;
     this.#events = events;
-    if (this.#socket !== undefined) this.#attach(this.#socket);
-    else this.#clock.onTurnEnd(() => this.#begin());
+    if (typeof source === 'function') this.#clock.onTurnEnd(() => void this.#dial(source));
+    else this.#attach(source);
   }
 
   writeNow(bytes: Uint8Array, length: number): number {
@@ -74,15 +82,18 @@ export class TcpLink implements ByteLink {
 
   cut(): void {
     this.#events = undefined;
-    this.#socket?.destroy();
+    if (this.#socket === undefined) this.#dialing.abort();
+    else this.#socket.destroy();
   }
 
-  #begin(): void {
-    if (this.#target === undefined || this.#events === undefined) return;
-    const socket: Socket = connect({ ...this.#target, allowHalfOpen: true, onread: sharedReads(() => socket) });
-    this.#socket = socket;
-    this.#socket.once('connect', () => this.#events?.connected());
-    this.#attach(this.#socket);
+  async #dial(dial: Dial): Promise<void> {
+    if (this.#events === undefined) return;
+    const outcome = await dial(this.#dialing.signal);
+    const events = this.#dialing.signal.aborted ? undefined : this.#events;
+    if (typeof outcome === 'string') return events?.ended(outcome);
+    if (events === undefined) return void outcome.socket.destroy();
+    this.#attach(outcome);
+    events.connected();
   }
 
   #takeShare(socket: Socket, bytes: Uint8Array): void {
@@ -97,13 +108,15 @@ export class TcpLink implements ByteLink {
     if (this.#clock.monotonicMs() - this.#busySinceMs >= SHARE_MS) socket.pause();
   }
 
-  #attach(socket: Socket): void {
-    let how: LinkEnd = 'broken';
+  #attach({ socket: given, head, node }: OpenSocket): void {
+    const socket = 'encrypted' in given ? given.resume() : readInPlace(given);
+    this.#socket = socket;
+    this.provenNode = node;
     const end = (): void => {
       const events = this.#events;
       this.#events = undefined;
       socket.destroy();
-      events?.ended(how);
+      events?.ended('broken');
     };
     socket.setNoDelay(true);
     socket.on('data', (chunk: Uint8Array, length: number = chunk.length) => {
@@ -111,11 +124,10 @@ export class TcpLink implements ByteLink {
       if (length < READ_BYTES) this.#events?.data(bytes);
       else this.#takeShare(socket, bytes);
     });
-    socket.on('error', (error: NodeJS.ErrnoException) => {
-      if (error.syscall !== 'connect') return;
-      how = error.code === 'ECONNREFUSED' ? 'refused' : 'unreachable';
-    });
+    socket.on('error', () => socket.destroy());
     socket.on('end', end);
     socket.on('close', end);
+    // Before the next read, and not from within `begin`.
+    if (head !== undefined) queueMicrotask(() => this.#events?.data(head));
   }
 }

@@ -34,7 +34,7 @@ scrape_configs:
       - targets: ['127.0.0.1:9464']
 \`\`\`
 
-It listens on the loopback address, as everything of Torc does today, so Prometheus, or an agent of it, runs on the same machine. A scrape reads counters that are
+It listens on the loopback address, or on that of \`--metrics-bind\`, and asks for no password. A scrape reads counters that are
 kept anyway; pages are made ten times a second at most, however many ask.
 
 This page is made from the tables that the server reads (\`packages/server/src/metrics\`), and a test holds it to that. Labels of histograms have \`le\`

@@ -23,7 +23,7 @@ process.on('exit', () => {
 
 export class TorcProcess implements AsyncDisposable {
   readonly folder: string;
-  readonly #flags: readonly string[];
+  #flags: readonly string[];
   #run: Run;
 
   private constructor(folder: string, flags: readonly string[], run: Run) {
@@ -112,6 +112,13 @@ export class TorcProcess implements AsyncDisposable {
   async restart(): Promise<void> {
     await this.beginAgain();
     await this.ready();
+  }
+
+  /** Stops the node, and starts it with other flags from now on. */
+  async restartWith(...flags: readonly string[]): Promise<void> {
+    await this.stop();
+    this.#flags = flags;
+    await this.restart();
   }
 
   /** As `restart`, and does not wait. */

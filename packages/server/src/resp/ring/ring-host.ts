@@ -8,6 +8,7 @@ import {
   WITHOUT_MAJORITY,
   type WithoutMajority,
 } from '@torc/node/leader/led-command';
+import type { JoinAnswer } from '../../join/join-answer.ts';
 import type { ListedMember, MemberAddress } from '../../join/peer-list.ts';
 
 /** What becomes of a MULTI whose keys are in several slots, where every command may be done by itself. */
@@ -32,6 +33,8 @@ export interface RingHost extends RingManners {
   placeOf(node: string): MemberAddress | undefined;
   /** All members, as they were listed. */
   readonly listed: readonly ListedMember[];
+  /** Of a server whose members may move. Throws a `JoinRefusal`. */
+  readonly answerJoin?: (asker: ListedMember) => JoinAnswer;
   /** Leaders run every command that has keys. */
   readonly leaders: LeaderApi;
 }

@@ -1,5 +1,6 @@
 /** CLUSTER: where keys live, in the words of Redis Cluster. A lone node has all slots. */
 import { positionOf, slotOf } from '@torc/base/position';
+import { loneAddressFor, ringFor } from '../../ring/client-view.ts';
 import { infoText, nodesText, shardsReply, slotsReply, shardNode } from '../../ring/cluster-view.ts';
 import { redisNodeId } from '../../ring/ring-host.ts';
 import type { Container } from '../../table/row.ts';
@@ -51,11 +52,12 @@ export const cluster: Container = {
       summary: 'Returns the nodes, a line each.',
       complexity: 'O(N)',
       run(session): void {
-        const { host, port, runId } = session.info;
+        const { host, port } = loneAddressFor(session);
+        const { runId } = session.info;
         session.reply.verbatim(`${runId} ${host}:${port}@${port} myself,master - 0 0 1 connected 0-16383\n`);
       },
       onRing(session, _ring, host) {
-        const lines = nodesText(host, session.db);
+        const lines = nodesText(ringFor(session, host), session.db);
         return Promise.resolve((reply) => reply.verbatim(lines));
       },
     },
@@ -64,23 +66,25 @@ export const cluster: Container = {
       since: '7.0.0',
       summary: 'Returns the shards with their slots and nodes.',
       complexity: 'O(N)',
-      run({ info, reply }): void {
-        const node = shardNode([info.host, info.port, info.runId], 'master', 'online');
-        reply.value([{ slots: [0, 16383], nodes: [node] }]);
+      run(session): void {
+        const { host, port } = loneAddressFor(session);
+        const node = shardNode([host, port, session.info.runId], 'master', 'online');
+        session.reply.value([{ slots: [0, 16383], nodes: [node] }]);
       },
       onRing(session, _ring, host) {
-        return Promise.resolve(shardsReply(host, session.db));
+        return Promise.resolve(shardsReply(ringFor(session, host), session.db));
       },
     },
     slots: {
       tips: ['nondeterministic_output'],
       summary: 'Returns the ranges of slots with their nodes.',
       complexity: 'O(N)',
-      run({ info, reply }): void {
-        reply.value([[0, 16383, [info.host, info.port, info.runId, {}]]]);
+      run(session): void {
+        const { host, port } = loneAddressFor(session);
+        session.reply.value([[0, 16383, [host, port, session.info.runId, {}]]]);
       },
       onRing(session, _ring, host) {
-        return Promise.resolve(slotsReply(host, session.db, session.libraryName));
+        return Promise.resolve(slotsReply(ringFor(session, host), session.db, session.libraryName));
       },
     },
   },

@@ -16,6 +16,7 @@ export const torcJoin: Row = {
   run(session): void {
     const { host, reply } = session;
     if (host === undefined) return ringOnly(session);
-    answerAsker({ answer: (asker) => answerOfMember(host.listed, asker) }, session.text(1, MOST_CHARS), reply);
+    const answer = host.answerJoin ?? ((asker) => answerOfMember(host.listed, asker));
+    answerAsker({ answer }, session.text(1, MOST_CHARS), reply);
   },
 };

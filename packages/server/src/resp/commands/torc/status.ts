@@ -1,5 +1,6 @@
 /** TORC.STATUS: this node, and the ring as it sees it, as JSON. */
 import { statusOf } from '../../info/status.ts';
+import { ringFor } from '../../ring/client-view.ts';
 import type { Row } from '../../table/row.ts';
 
 export const torcStatus: Row = {
@@ -8,7 +9,8 @@ export const torcStatus: Row = {
   since: '0.1.0',
   summary: 'Returns the status of this node and its view of the ring, as JSON.',
   complexity: 'O(M) with M members',
-  run({ reply, node, info, host }): void {
-    reply.verbatim(JSON.stringify(statusOf(node, info, host)));
+  run(session): void {
+    const { reply, node, info, host } = session;
+    reply.verbatim(JSON.stringify(statusOf(node, info, host && ringFor(session, host))));
   },
 };

@@ -1,0 +1,106 @@
+/** Which settings may listen beyond loopback. Nothing is started here. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { TestAuthority } from '../../../server/test/support/certificates.ts';
+import { settle } from '../../src/settings/settled.ts';
+import { SettingsError } from '../../src/settings/settings-error.ts';
+import { planStart } from '../../src/settings/start-plan.ts';
+import { ALL_SETTINGS } from '../../src/settings/start-settings.ts';
+import { Place } from '../running-torc.ts';
+
+type Flags = Readonly<Record<string, string>>;
+
+const authority = await TestAuthority.make();
+after(() => authority[Symbol.dispose]());
+
+function fileWith(name: string, text: string): string {
+  writeFileSync(join(authority.folder, name), text);
+  return join(authority.folder, name);
+}
+
+const { certFile, keyFile, caFile } = await authority.node('n1');
+const CERTIFICATE = { 'tls-cert-file': certFile, 'tls-key-file': keyFile, 'tls-ca-cert-file': caFile };
+const PASSWORD = { 'requirepass-file': fileWith('password', 'sesame') };
+const SECRET = { 'peer-secret-file': fileWith('secret', 's'.repeat(32)) };
+const OPEN = { bind: '0.0.0.0' };
+const LISTED = { node: 'n1', peers: 'n1=db1.example.com:17379,n2=[2001:db8::2]:17379' };
+const JOINS = { node: 'n1', join: 'db2.example.com:7379', advertise: 'db1.example.com' };
+
+function problemsOf(flags: Flags): string {
+  const given = new Map(Object.entries({ data: join(authority.folder, 'data'), ...flags }));
+  try {
+    const { settled, options } = settle(ALL_SETTINGS, { flags: given, environment: {}, file: new Map() });
+    planStart(settled, options, '1.2.3');
+    return '';
+  } catch (error) {
+    assert.ok(error instanceof SettingsError, String(error));
+    return error.problems.join('\n');
+  }
+}
+
+test('clients beyond loopback need a password or a certificate, on every port', () => {
+  for (const flags of [
+    OPEN,
+    { bind: '127.0.0.1, ::' },
+    { bind: '127.0.0.1.example.com' },
+    { 'metrics-bind': '0.0.0.0' },
+    { ...OPEN, ...CERTIFICATE, 'tls-port': '7380' },
+    { ...OPEN, ...CERTIFICATE, 'tls-port': '0', port: '0' },
+    { ...OPEN, ...CERTIFICATE, 'tls-port': '7379', 'tls-auth-clients': 'optional' },
+    { ...OPEN, aclfile: fileWith('default-open.acl', 'user app on >sesame ~* +@all') },
+    { ...OPEN, ...PASSWORD, aclfile: fileWith('guest.acl', 'user guest on nopass ~* +@read') },
+    { ...LISTED, ...SECRET },
+    { ...JOINS, ...SECRET },
+  ]) {
+    assert.match(problemsOf(flags), /clients need no password: set .*\n.*--insecure/, JSON.stringify(flags));
+    assert.equal(problemsOf({ ...flags, insecure: 'true' }), '');
+  }
+  for (const flags of [
+    { bind: 'localhost 127.0.0.2 [::1]' },
+    { advertise: 'db1.example.com' },
+    { ...OPEN, ...PASSWORD },
+    { ...OPEN, aclfile: fileWith('closed.acl', 'user default off\nuser app on >sesame ~* +@all') },
+    { ...OPEN, ...CERTIFICATE, 'tls-port': '7379' },
+    { ...OPEN, ...CERTIFICATE, 'tls-port': '6379', port: '0' },
+  ]) {
+    assert.equal(problemsOf(flags), '', JSON.stringify(flags));
+  }
+});
+
+test('peers beyond loopback need a secret or certificates', () => {
+  for (const ring of [LISTED, JOINS].map((flags) => ({ ...flags, ...PASSWORD }))) {
+    for (const more of [{}, { ...SECRET, 'peer-auth': 'optional' }, { ...CERTIFICATE, 'tls-port': '7379' }]) {
+      assert.match(
+        problemsOf({ ...ring, ...more }),
+        /^other machines can reach db1.example.com, and peers need no proof/,
+      );
+    }
+    assert.equal(problemsOf({ ...ring, ...SECRET }), '');
+    assert.equal(problemsOf({ ...ring, ...CERTIFICATE, 'tls-cluster': 'true' }), '');
+  }
+});
+
+test('settings that do not fit together say what is missing', () => {
+  for (const [flags, why] of [
+    [{ 'tls-port': '1' }, /needs --tls-cert-file/],
+    [CERTIFICATE, /nothing would use it/],
+    [{ ...JOINS, ...CERTIFICATE, 'tls-cluster': 'true', node: 'n2' }, /not a certificate of node n2/],
+    [{ join: 'db2:7379', ...CERTIFICATE, 'tls-cluster': 'true' }, /needs --node/],
+    [{ join: 'db2:7379', ...OPEN }, /add --advertise/],
+    [{ ...LISTED, 'peer-port': '7000' }, /the list says 17379/],
+    [{ bind: 'db1:7379' }, /leave out the port/],
+    [{ 'peer-secret-file': fileWith('short', 'sesame') }, /at least 32 characters/],
+  ] as const) {
+    assert.match(problemsOf(flags), why);
+  }
+});
+
+test('an unprotected start ends with 2', async () => {
+  const place = new Place();
+  const { code, err } = await place.sh('torc start --bind 192.0.2.1 --config-check');
+  await place.remove();
+  assert.equal(code, 2);
+  assert.match(err, /--requirepass-file/);
+});

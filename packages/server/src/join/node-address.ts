@@ -1,0 +1,45 @@
+/** Where a node is, as people write it: `host:port`, and `host:port@peer-port` as in Redis Cluster. */
+import { endpointText, hostOf, isWildcard } from '../net/endpoint.ts';
+import { type MemberAddress, PEER_PORT_OFFSET, PeerListError } from './peer-list.ts';
+
+/** The value of `--advertise`: ports that are left out are those that the node listens on. */
+export interface Advertised {
+  readonly host: string;
+  readonly respPort?: number;
+  readonly peerPort?: number;
+}
+
+const ADDRESS = /^(\[[^\]]+\]|[^:@]+)(?::(\d{1,5})(?:@(\d{1,5}))?)?$/;
+
+/** Throws a `PeerListError`. */
+export function parseAdvertised(text: string): Advertised {
+  // An IPv6 address without a port needs no brackets.
+  const [, typed = text, ...ports] = ADDRESS.exec(text) ?? [];
+  const host = hostOf(typed);
+  const [respPort, peerPort] = ports.map((port: string | undefined) => (port === undefined ? port : Number(port)));
+  if (host === undefined || ![respPort ?? 1, peerPort ?? 1].every(isPort)) throw notAnAddress(text);
+  if (isWildcard(host)) throw new PeerListError(`${host} leads others nowhere: give a name or an address of the host`);
+  return { host, ...(respPort && { respPort }), ...(peerPort && { peerPort }) };
+}
+
+/** With the RESP port at least. Throws a `PeerListError`. */
+export function parseAddress(text: string): MemberAddress {
+  const { host, respPort, peerPort } = parseAdvertised(text);
+  if (respPort === undefined) throw notAnAddress(text);
+  return { host, respPort, peerPort: peerPort ?? respPort + PEER_PORT_OFFSET };
+}
+
+/** The form that `parseAddress` reads. */
+export function addressText({ host, respPort, peerPort }: MemberAddress): string {
+  return `${endpointText({ host, port: respPort })}${peerPort === respPort + PEER_PORT_OFFSET ? '' : `@${peerPort}`}`;
+}
+
+export function isPort(value: unknown): value is number {
+  return typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= 65_535;
+}
+
+function notAnAddress(text: string): PeerListError {
+  return new PeerListError(
+    `"${text}" is not an address: write host:port, as in 127.0.0.1:7379, db1.example.com:7379 or [::1]:7379`,
+  );
+}

@@ -1,0 +1,79 @@
+/**
+ * The questions that nodes ask each other outside the transport, as lines of JSON on the peer port: to join, and to
+ * tell and learn addresses and clocks. `docs/protocols/peer-auth.md`.
+ */
+import { hostOf, isWildcard } from '../net/endpoint.ts';
+import { isPort } from './node-address.ts';
+import { type MemberAddress, MOST_MEMBERS } from './peer-list.ts';
+
+export type Question =
+  | { readonly kind: 'join'; readonly member: string }
+  /** `address`: the asker's own. A node that only looks whether its name is free leaves it out. */
+  | { readonly kind: 'roll-call'; readonly clusterId: string; readonly address?: MemberAddress };
+
+/** The answer to a roll call. */
+export interface Presence {
+  readonly clusterId: string;
+  readonly processId: number;
+  /** By the clock that expiry is judged by; not there while the node recovers. */
+  readonly timeMs?: number;
+  /** All members as the node knows them, itself included. */
+  readonly places: ReadonlyMap<string, MemberAddress>;
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** `undefined` for anything else. Unknown fields are passed over, so that later releases can add some. */
+export function parseQuestion(line: string): Question | undefined {
+  const { kind, member, clusterId, address: told } = fieldsOf(jsonOf(line));
+  if (kind === 'join' && typeof member === 'string') return { kind, member };
+  if (kind !== 'roll-call' || typeof clusterId !== 'string') return undefined;
+  const address = addressOf(told);
+  return { kind, clusterId, ...(address && { address }) };
+}
+
+export function presenceLine({ places, ...rest }: Presence): string {
+  return JSON.stringify({ ...rest, places: Object.fromEntries(places) });
+}
+
+export function parsePresence(line: string): Presence | undefined {
+  return presenceOf(fieldsOf(jsonOf(line)));
+}
+
+/** The same from the `TORC.STATUS` of a release that has no roll call, with the name of its node. */
+export function presenceInStatus(text: string): (Presence & { readonly node: string }) | undefined {
+  const status = fieldsOf(jsonOf(text));
+  const { node, clusterId } = fieldsOf(status['ring']);
+  const presence = presenceOf({ ...status, clusterId });
+  return presence && typeof node === 'string' ? { ...presence, node } : undefined;
+}
+
+function presenceOf({ clusterId, processId, timeMs, places }: Fields): Presence | undefined {
+  if (typeof clusterId !== 'string' || typeof processId !== 'number') return undefined;
+  const entries = Object.entries(fieldsOf(places)).flatMap(([node, told]) => {
+    const address = addressOf(told);
+    return address === undefined ? [] : [[node, address] as const];
+  });
+  const time = Number.isSafeInteger(timeMs) ? { timeMs: timeMs as number } : {};
+  return { clusterId, processId, ...time, places: new Map(entries.slice(0, MOST_MEMBERS)) };
+}
+
+function addressOf(value: unknown): MemberAddress | undefined {
+  const { host, respPort, peerPort, tlsPort } = fieldsOf(value);
+  if (typeof host !== 'string' || hostOf(host) !== host || isWildcard(host)) return undefined;
+  if (!isPort(respPort) || !isPort(peerPort)) return undefined;
+  return { host, respPort, peerPort, ...(isPort(tlsPort) && { tlsPort }) };
+}
+
+function fieldsOf(value: unknown): Fields {
+  return typeof value === 'object' && value !== null ? (value as Fields) : {};
+}
+
+function jsonOf(line: string): unknown {
+  try {
+    return JSON.parse(line);
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    return undefined;
+  }
+}

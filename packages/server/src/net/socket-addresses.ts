@@ -1,0 +1,21 @@
+/** The two ends of a client's connection. A socket that has closed may know neither. */
+import type { Socket } from 'node:net';
+import { type Endpoint, endpointText } from './endpoint.ts';
+
+/** The address and port that a client has reached. */
+export interface Arrival extends Endpoint {
+  readonly isTls: boolean;
+}
+
+export function addressOf({ remoteAddress = '', remotePort = 0 }: Socket): string {
+  return endpointText({ host: remoteAddress, port: remotePort });
+}
+
+export function localAddressOf({ localAddress = '', localPort = 0 }: Socket): string {
+  return endpointText({ host: localAddress, port: localPort });
+}
+
+export function arrivalOf(socket: Socket | undefined, otherwise: Endpoint): Arrival {
+  const { localAddress: host = otherwise.host, localPort: port = otherwise.port } = socket ?? {};
+  return { host, port, isTls: socket !== undefined && 'encrypted' in socket };
+}

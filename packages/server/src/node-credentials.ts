@@ -1,0 +1,31 @@
+/** The certificates and secrets of a node, and their lines in the log. Its files are read again while it is watched. */
+import type { NodeLog } from './log/node-log.ts';
+import { type PeerAuthOptions, peerCredentials, type PeerCredentials } from './peer-auth/peer-credentials.ts';
+import type { Certificates } from './tls/certificates.ts';
+import { certificatesOf, type TlsOptions, watchCertificates } from './tls/node-tls.ts';
+
+export class NodeCredentials {
+  readonly certificates: Certificates | undefined;
+  readonly peers: PeerCredentials;
+
+  /** `node`: its name in a ring. Throws a `CredentialError`. */
+  constructor(options: TlsOptions & PeerAuthOptions, node: string | undefined) {
+    this.certificates = certificatesOf(options, options.tlsCluster === true ? node : undefined);
+    this.peers = peerCredentials(options, this.certificates);
+  }
+
+  watch(log: NodeLog): void {
+    const { secrets, methods } = this.peers;
+    if (this.certificates !== undefined) watchCertificates(this.certificates, log);
+    if (methods.length > 1 && methods.includes('none')) log.emit('peer-auth-optional', {});
+    secrets?.watch({
+      reloaded: () => log.emit('secrets-read', { secrets: secrets.value.length }),
+      failed: (problem) => log.emit('reload-failed', { problem }),
+    });
+  }
+
+  close(): void {
+    this.certificates?.close();
+    this.peers.secrets?.close();
+  }
+}

@@ -1,0 +1,177 @@
+/**
+ * The lines with which two nodes prove themselves to each other, before any frame or question. No I/O.
+ * `docs/protocols/peer-auth.md`.
+ *
+ * 1. Each proof covers a fresh nonce of both sides, so a recorded one is worthless.
+ * 2. The dialer proves first, so a stranger that connects gets nothing from which a secret could be guessed.
+ * 3. A proof names its role, so it cannot be sent back as the other side's.
+ * 4. One common secret is enough, so secrets are replaced node by node.
+ */
+import { createHmac, timingSafeEqual } from 'node:crypto';
+
+export const MAGIC = 'TORCAUTH';
+/** Stands for the node that is meant, where any member will do. */
+export const ANY_NODE = '*';
+export const NONCE_BYTES = 16;
+
+/** `tls`: the lines travel in mutual TLS, which has done the proving. */
+export type Method = 'tls' | 'secret' | 'none';
+export type Purpose = 'frames' | 'question';
+
+export interface Opening {
+  readonly purpose: Purpose;
+  readonly method: Method;
+  readonly from: string;
+  readonly to: string;
+  /** In hexadecimal digits. */
+  readonly nonce: string;
+}
+
+const REFUSALS = {
+  malformed: 'its handshake cannot be read',
+  'no-credentials': 'the two nodes have no way of proof in common: compare peer-secret-file, tls-cluster and peer-auth',
+  'wrong-secret': 'the two nodes have no secret in common: compare their peer-secret-file',
+  'wrong-certificate': 'a certificate is not that of the node that shows it',
+  'not-a-member': 'the node that dials is no member of the ring',
+  'another-node': 'another node is at the address that was dialed',
+} as const;
+
+export type Refusal = keyof typeof REFUSALS;
+
+/** One side's reaction to a line. It sends `say` in any case; without an end it waits for the next line. */
+export interface Step {
+  readonly say?: string;
+  readonly end?: { readonly peer: string } | { readonly refusal: Refusal };
+}
+
+/** What a side has for one connection. */
+export interface Side {
+  readonly secrets: readonly string[];
+  /** Only in TLS: the node that the other side's verified certificate names, if any. */
+  readonly certified?: { readonly node: string | undefined };
+}
+
+const OPENING = /^TORCAUTH 1 (frames|question) (tls|secret|none) ([\w.-]{1,64}) ([\w.-]{1,64}|\*) ([\da-f]{32})$/;
+const CHALLENGE = /^CHALLENGE ([\da-f]{32})$/;
+const PROOF = /^PROOF((?: [\da-f]{64})+)$/;
+const WELCOME = /^WELCOME ([\w.-]{1,64})(?: ([\da-f]{64}))?$/;
+
+export function refusalText(refusal: Refusal): string {
+  return `${refusal}: ${REFUSALS[refusal]}`;
+}
+
+export class DialerHandshake {
+  readonly #opening: Opening;
+  readonly #side: Side;
+  #challenge: string | undefined;
+
+  constructor(opening: Opening, side: Side) {
+    this.#opening = opening;
+    this.#side = side;
+  }
+
+  get firstLine(): string {
+    return openingLine(this.#opening);
+  }
+
+  heard(line: string): Step {
+    const { method, to } = this.#opening;
+    const { secrets, certified } = this.#side;
+    const refusal = /^REFUSED (\S+)$/.exec(line)?.[1];
+    if (refusal !== undefined) return failed(Object.hasOwn(REFUSALS, refusal) ? (refusal as Refusal) : 'malformed');
+    if (method === 'secret' && this.#challenge === undefined) {
+      this.#challenge = CHALLENGE.exec(line)?.[1];
+      if (this.#challenge === undefined) return failed('malformed');
+      return { say: `PROOF ${secrets.map((secret) => this.#proof(secret, 'dialer')).join(' ')}` };
+    }
+    const [, peer, proof = ''] = WELCOME.exec(line) ?? [];
+    if (peer === undefined) return failed('malformed');
+    if (method === 'secret' && !secrets.some((secret) => isSame(proof, this.#proof(secret, `acceptor ${peer}`)))) {
+      return failed('wrong-secret');
+    }
+    if (method === 'tls' && certified?.node !== peer) return failed('wrong-certificate');
+    return to === ANY_NODE || to === peer ? { end: { peer } } : failed('another-node');
+  }
+
+  #proof(secret: string, role: string): string {
+    return proofOf(secret, role, this.#opening, this.#challenge ?? '');
+  }
+}
+
+export interface AcceptorSide extends Side {
+  readonly node: string;
+  readonly methods: readonly Method[];
+  readonly nonce: string;
+  readonly isMember: (node: string) => boolean;
+}
+
+export class AcceptorHandshake {
+  readonly #side: AcceptorSide;
+  #opening: Opening | undefined;
+
+  constructor(side: AcceptorSide) {
+    this.#side = side;
+  }
+
+  /** The dialer's claims, once they have been read. */
+  get opening(): Opening | undefined {
+    return this.#opening;
+  }
+
+  heard(line: string): Step {
+    return this.#opening === undefined ? this.#opened(line) : this.#proved(this.#opening, line);
+  }
+
+  #opened(line: string): Step {
+    const { methods, certified, nonce: challenge } = this.#side;
+    const [, purpose, method, from = '', to = '', nonce] = OPENING.exec(line) ?? [];
+    if (nonce === undefined) return refused('malformed');
+    const opening = { purpose: purpose as Purpose, method: method as Method, from, to, nonce };
+    this.#opening = opening;
+    if (!methods.includes(opening.method) || (method === 'tls') !== (certified !== undefined)) {
+      return refused('no-credentials');
+    }
+    if (method === 'tls' && certified?.node !== from) return refused('wrong-certificate');
+    return method === 'secret' ? { say: `CHALLENGE ${challenge}` } : this.#welcome(opening, '');
+  }
+
+  #proved(opening: Opening, line: string): Step {
+    const { secrets, nonce, node } = this.#side;
+    const proofs = PROOF.exec(line)?.[1]?.trim().split(' ');
+    if (proofs === undefined) return refused('malformed');
+    const common = secrets.find((secret) => {
+      const expected = proofOf(secret, 'dialer', opening, nonce);
+      return proofs.some((proof) => isSame(proof, expected));
+    });
+    if (common === undefined) return refused('wrong-secret');
+    return this.#welcome(opening, ` ${proofOf(common, `acceptor ${node}`, opening, nonce)}`);
+  }
+
+  #welcome({ from, to }: Opening, proof: string): Step {
+    const { node, isMember } = this.#side;
+    if (to !== ANY_NODE && to !== node) return refused('another-node');
+    return isMember(from) ? { say: `WELCOME ${node}${proof}`, end: { peer: from } } : refused('not-a-member');
+  }
+}
+
+function openingLine({ purpose, method, from, to, nonce }: Opening): string {
+  return `${MAGIC} 1 ${purpose} ${method} ${from} ${to} ${nonce}`;
+}
+
+function proofOf(secret: string, role: string, opening: Opening, challenge: string): string {
+  return createHmac('sha256', secret)
+    .update(`${role}\n${openingLine(opening)}\n${challenge}`)
+    .digest('hex');
+}
+
+function isSame(proof: string, expected: string): boolean {
+  return proof.length === expected.length && timingSafeEqual(Buffer.from(proof), Buffer.from(expected));
+}
+
+function failed(refusal: Refusal): Step {
+  return { end: { refusal } };
+}
+
+function refused(refusal: Refusal): Step {
+  return { say: `REFUSED ${refusal}`, end: { refusal } };
+}

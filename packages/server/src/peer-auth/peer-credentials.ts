@@ -1,0 +1,63 @@
+/** The ways in which a node proves itself to its peers, and lets them prove themselves. */
+import { CredentialError, CredentialFiles } from '../process/credential-files.ts';
+import type { Certificates } from '../tls/certificates.ts';
+import type { Method } from './handshake.ts';
+
+/** Published in `docs/operating/limits.md`. */
+const MOST_SECRETS = 4;
+const LEAST_SECRET_CHARS = 32;
+
+export interface PeerAuthOptions {
+  readonly peerSecretFile?: string;
+  /** Mutual TLS with the node's certificate, under Redis's name for it. */
+  readonly tlsCluster?: boolean;
+  /** `optional`: peers without credentials are let in, too, while a ring gets its first ones. */
+  readonly peerAuth?: 'required' | 'optional';
+}
+
+export interface PeerCredentials {
+  /** A peer may use any of them. A dialer tries them in this order. */
+  readonly methods: readonly Method[];
+  readonly secrets?: CredentialFiles<readonly string[]>;
+  readonly certificates?: Certificates;
+}
+
+export const NO_CREDENTIALS: PeerCredentials = { methods: ['none'] };
+
+export function peerMethods({ peerSecretFile, tlsCluster = false, peerAuth }: PeerAuthOptions): readonly Method[] {
+  const methods: Method[] = [];
+  if (tlsCluster) methods.push('tls');
+  if (peerSecretFile !== undefined) methods.push('secret');
+  if (methods.length === 0 || peerAuth === 'optional') methods.push('none');
+  return methods;
+}
+
+/** Throws a `CredentialError`. */
+export function peerCredentials(options: PeerAuthOptions, certificates: Certificates | undefined): PeerCredentials {
+  const { peerSecretFile: path, tlsCluster = false } = options;
+  if (tlsCluster && certificates === undefined) {
+    throw new CredentialError('--tls-cluster needs --tls-cert-file, --tls-key-file and --tls-ca-cert-file');
+  }
+  return {
+    methods: peerMethods(options),
+    ...(path !== undefined && { secrets: new CredentialFiles([path], ([text = '']) => secretsIn(path, text)) }),
+    ...(tlsCluster && certificates && { certificates }),
+  };
+}
+
+/** One on each line. Empty lines, comments and spaces around a secret do not count. */
+function secretsIn(path: string, text: string): readonly string[] {
+  const lines = text.split('\n').map((line) => line.trim());
+  const secrets = lines.filter((line) => line !== '' && !line.startsWith('#'));
+  const cure = 'openssl rand -hex 32 prints a good one';
+  const short = secrets.find((secret) => secret.length < LEAST_SECRET_CHARS);
+  if (secrets.length === 0) throw new CredentialError(`${path} holds no secret: ${cure}`);
+  if (short !== undefined) {
+    const where = `${path}, line ${lines.indexOf(short) + 1}`;
+    throw new CredentialError(`${where}: a secret has at least ${LEAST_SECRET_CHARS} characters; ${cure}`);
+  }
+  if (secrets.length > MOST_SECRETS) {
+    throw new CredentialError(`${path} holds ${secrets.length} secrets, one on each line; at most ${MOST_SECRETS}`);
+  }
+  return secrets;
+}

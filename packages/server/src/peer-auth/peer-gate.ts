@@ -1,0 +1,166 @@
+/**
+ * Stands before the peer port: a connection proves itself here, and is then handed to the transport or has its question
+ * answered. Its first bytes tell TLS, the handshake of `handshake.ts` and bare frames apart.
+ *
+ * 1. Nothing is handed on or answered that has not passed by one of the node's methods.
+ * 2. A connection spends a bounded time here, and holds a bounded number of bytes.
+ * 3. A crowd from one address displaces its own connections, not those of members elsewhere.
+ */
+import { randomBytes } from 'node:crypto';
+import type { Socket } from 'node:net';
+import { groupBy } from '@torc/base/group-by';
+import { nodeNameOf } from '../tls/certificates.ts';
+import { TlsAcceptor } from '../tls/tls-acceptor.ts';
+import { AcceptorHandshake, MAGIC, NONCE_BYTES, refusalText, type Side } from './handshake.ts';
+import { NO_CREDENTIALS, type PeerCredentials } from './peer-credentials.ts';
+import { HANDSHAKE_LINE_BYTES, QUESTION_BYTES, readLine, readUntil } from './socket-lines.ts';
+
+/** Published in `docs/operating/limits.md`. */
+const GATE_MS = 3000;
+const MOST_AT_GATE = 128;
+const MOST_TLS_PER_SECOND = 100;
+
+const SNIFFED_BYTES = 4;
+
+/** A connection for frames. It is paused, and `head` has been read from it. */
+export interface AdmittedPeer {
+  readonly socket: Socket;
+  readonly head?: Uint8Array;
+  /** The name under which it has passed; `undefined` for bare frames. */
+  readonly node?: string;
+}
+
+export interface GateKeeper {
+  readonly node: string;
+  readonly credentials: PeerCredentials;
+  readonly isMember: (node: string) => boolean;
+  /** `peer`: the name that it claims, or else its address. */
+  readonly refused: (peer: string, why: string) => void;
+}
+
+/** Takes bare frames, as a node without credentials does. */
+const NO_KEEPER: GateKeeper = { node: '-', credentials: NO_CREDENTIALS, isMember: () => false, refused: () => {} };
+
+export class PeerGate {
+  /** Connections are let go of while there is nobody to take them. */
+  taker: ((peer: AdmittedPeer) => void) | undefined;
+  /** One line for one line; `undefined`: the question has no answer. */
+  answerer: ((from: string, question: string) => string | undefined) | undefined;
+  readonly #keeper: GateKeeper;
+  readonly #tls: TlsAcceptor | undefined;
+  /** With their addresses, the oldest first. */
+  readonly #waiting = new Map<Socket, string>();
+  /** TLS handshakes of the present second, by address. */
+  readonly #handshakes = new Map<string, number>();
+  #second = 0;
+
+  constructor(keeper: GateKeeper = NO_KEEPER) {
+    const { certificates } = keeper.credentials;
+    this.#keeper = keeper;
+    this.#tls = certificates && new TlsAcceptor(certificates, 'yes', 'TLSv1.3');
+  }
+
+  async enter(socket: Socket): Promise<void> {
+    socket.on('error', () => socket.destroy());
+    if (this.taker === undefined && this.answerer === undefined) return void socket.destroy();
+    if (this.#waiting.size >= MOST_AT_GATE) this.#displace();
+    const address = socket.remoteAddress ?? '';
+    const late = setTimeout(() => socket.destroy(), GATE_MS);
+    this.#waiting.set(socket, address);
+    const admitted = await this.#examine(socket, address);
+    clearTimeout(late);
+    const isAwaited = this.#waiting.delete(socket);
+    if (admitted !== undefined && isAwaited && this.taker !== undefined) this.taker(admitted);
+    else socket.destroy();
+  }
+
+  close(): void {
+    this.taker = undefined;
+    this.answerer = undefined;
+    for (const socket of this.#waiting.keys()) socket.destroy();
+  }
+
+  /** Ends the oldest connection of the address that has most. */
+  #displace(): void {
+    const groups = [...groupBy([...this.#waiting], ([, address]) => address).values()];
+    const [socket] = groups.reduce((most, group) => (group.length > most.length ? group : most))[0] as [Socket, string];
+    this.#waiting.delete(socket);
+    socket.destroy();
+  }
+
+  async #examine(socket: Socket, address: string): Promise<AdmittedPeer | undefined> {
+    const { credentials, refused } = this.#keeper;
+    const head = await readUntil(socket, ({ length }) => length >= SNIFFED_BYTES);
+    if (head === undefined) return undefined;
+    if (MAGIC.startsWith(head.toString('latin1', 0, SNIFFED_BYTES))) return this.#shake(socket, address, head);
+    if (isTls(head) && this.#tls !== undefined) return this.#shakeInTls(this.#tls, socket, address, head);
+    if (!isTls(head) && credentials.methods.includes('none')) return { socket, head };
+    refused(address, refusalText('no-credentials'));
+    return undefined;
+  }
+
+  async #shakeInTls(tls: TlsAcceptor, plain: Socket, address: string, head: Buffer): Promise<AdmittedPeer | undefined> {
+    if (!this.#hasHandshakeLeft(address)) return undefined;
+    plain.unshift(head);
+    const outcome = await tls.accept(plain);
+    if ('problem' in outcome) {
+      this.#keeper.refused(address, outcome.problem);
+      return undefined;
+    }
+    const certificate = outcome.socket.getPeerX509Certificate();
+    return this.#shake(outcome.socket, address, undefined, { node: certificate && nodeNameOf(certificate) });
+  }
+
+  #hasHandshakeLeft(address: string): boolean {
+    const second = Math.floor(performance.now() / 1000);
+    if (second !== this.#second) this.#handshakes.clear();
+    this.#second = second;
+    const count = (this.#handshakes.get(address) ?? 0) + 1;
+    this.#handshakes.set(address, count);
+    return count <= MOST_TLS_PER_SECOND;
+  }
+
+  async #shake(
+    socket: Socket,
+    address: string,
+    head: Buffer | undefined,
+    certified?: Side['certified'],
+  ): Promise<AdmittedPeer | undefined> {
+    const { node, credentials, isMember, refused } = this.#keeper;
+    const nonce = randomBytes(NONCE_BYTES).toString('hex');
+    const side = { node, methods: credentials.methods, secrets: credentials.secrets?.value ?? [], nonce, isMember };
+    const handshake = new AcceptorHandshake({ ...side, ...(certified && { certified }) });
+    for (let first = head; ; first = undefined) {
+      const line = await readLine(socket, HANDSHAKE_LINE_BYTES, first);
+      if (line === undefined) return undefined;
+      const { say = '', end } = handshake.heard(line);
+      if (end !== undefined && 'refusal' in end) {
+        refused(handshake.opening?.from ?? address, refusalText(end.refusal));
+        await sayLast(socket, say);
+        return undefined;
+      }
+      socket.write(`${say}\n`);
+      if (end === undefined) continue;
+      if (handshake.opening?.purpose === 'frames') return { socket, node: end.peer };
+      await this.#answer(socket, end.peer);
+      return undefined;
+    }
+  }
+
+  async #answer(socket: Socket, from: string): Promise<void> {
+    const question = await readLine(socket, QUESTION_BYTES);
+    const answer = question === undefined ? undefined : this.answerer?.(from, question);
+    if (answer !== undefined) await sayLast(socket, answer);
+  }
+}
+
+/** A record of a TLS handshake. No frame begins so: as a length it would be far beyond that of a hello. */
+function isTls(head: Buffer): boolean {
+  return head[0] === 0x16 && head[1] === 0x03 && head[2] !== 0;
+}
+
+/** Waits until the other side has read the line, and closed. */
+async function sayLast(socket: Socket, line: string): Promise<void> {
+  socket.write(`${line}\n`);
+  await readUntil(socket, ({ length }) => length > 0);
+}

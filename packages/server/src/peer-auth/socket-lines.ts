@@ -1,0 +1,40 @@
+/** Reads the beginning of a connection. The two sides take turns, so nothing may come behind a line. */
+import type { Socket } from 'node:net';
+
+/** Published in `docs/operating/limits.md`. */
+export const HANDSHAKE_LINE_BYTES = 512;
+export const QUESTION_BYTES: number = 2 * 1024;
+export const ANSWER_BYTES: number = 64 * 1024;
+
+const LINE_FEED = 10;
+
+/** All bytes up to the read after which they are enough. `undefined`: the connection ended before. */
+export function readUntil(
+  socket: Socket,
+  isEnough: (bytes: Buffer) => boolean,
+  head: Buffer = Buffer.alloc(0),
+): Promise<Buffer | undefined> {
+  if (isEnough(head)) return Promise.resolve(head);
+  if (socket.destroyed || socket.readableEnded) return Promise.resolve(undefined);
+  return new Promise((resolve) => {
+    let bytes = head;
+    const settle = (result: Buffer | undefined): void => {
+      socket.pause().off('data', received).off('end', ended).off('close', ended);
+      resolve(result);
+    };
+    const ended = (): void => settle(undefined);
+    const received = (chunk: Buffer): void => {
+      bytes = Buffer.concat([bytes, chunk]);
+      if (isEnough(bytes)) settle(bytes);
+    };
+    socket.on('data', received).on('end', ended).on('close', ended).resume();
+  });
+}
+
+/** Without its line feed. `undefined`: the connection ended, or sent too much. */
+export async function readLine(socket: Socket, mostBytes: number, head?: Buffer): Promise<string | undefined> {
+  const bytes = await readUntil(socket, (read) => read.length > mostBytes || read.includes(LINE_FEED), head);
+  if (bytes === undefined || bytes.length > mostBytes || bytes.indexOf(LINE_FEED) !== bytes.length - 1)
+    return undefined;
+  return bytes.toString('utf8', 0, bytes.length - 1);
+}

@@ -1,0 +1,53 @@
+/** A node is closed until it is configured: beyond loopback it listens only where clients and peers must prove themselves. */
+import { isLoopback } from './net/loopback.ts';
+import { type UserSettings, usersAtStart } from './open-users.ts';
+import { type PeerAuthOptions, peerMethods } from './peer-auth/peer-credentials.ts';
+import type { TlsOptions } from './tls/node-tls.ts';
+
+export interface ProtectionOptions extends TlsOptions, PeerAuthOptions, UserSettings {
+  readonly dataDirectory: string;
+  /** The address of the metrics; a loopback address without it. */
+  readonly metricsHost?: string;
+  /** Listen beyond loopback without protection. */
+  readonly insecure?: boolean;
+}
+
+export interface Exposure {
+  readonly bind: readonly string[];
+  readonly port: number;
+  readonly isMember: boolean;
+}
+
+/** A node was asked to listen where anybody could use it. Each problem says what to set. */
+export class UnsafeBindError extends Error {
+  override readonly name = 'UnsafeBindError';
+  readonly problems: readonly string[];
+
+  constructor(problems: readonly string[]) {
+    super(problems.join('; '));
+    this.problems = problems;
+  }
+}
+
+/** Throws an `UnsafeBindError`. */
+export function requireProtection(options: ProtectionOptions, exposure: Exposure): void {
+  if (options.insecure === true) return;
+  const { tlsPort, tlsAuthClients = 'yes', metricsHost } = options;
+  const { bind, port, isMember } = exposure;
+  const open = bind.find((host) => !isLoopback(host));
+  const seen = open ?? (metricsHost === undefined || isLoopback(metricsHost) ? undefined : metricsHost);
+  const needsCertificate = port !== 0 && tlsPort === port && tlsAuthClients === 'yes';
+  const problems: string[] = [];
+  if (seen !== undefined && !needsCertificate && !usersAtStart(options).needsPassword) {
+    problems.push(
+      `other machines can reach ${seen}, and clients need no password: set --requirepass-file, or an --aclfile in which every user has one, or --tls-port ${port || 'PORT'} with --tls-auth-clients yes`,
+    );
+  }
+  if (open !== undefined && isMember && peerMethods(options).includes('none')) {
+    problems.push(
+      `other machines can reach ${open}, and peers need no proof: set --peer-secret-file or --tls-cluster, without --peer-auth optional`,
+    );
+  }
+  if (problems.length > 0)
+    throw new UnsafeBindError([...problems, 'on a closed test network, --insecure starts it as it is']);
+}

@@ -1,0 +1,140 @@
+/** A ring gets, changes and exchanges its credentials node by node, under writes that must all succeed. */
+import assert from 'node:assert/strict';
+import { copyFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { test } from 'node:test';
+import { TestAuthority, tlsPortOf } from '../support/certificates.ts';
+import { freePorts } from '../support/free-ports.ts';
+import { torcOnly } from '../support/launch.ts';
+import { RawClient } from '../support/raw-client.ts';
+import { refusedStart } from '../support/refused-start.ts';
+import { textOf } from '../support/reply-reader.ts';
+import { TorcProcess } from '../support/torc-process.ts';
+import { joined, level, TorcRing } from '../support/torc-ring.ts';
+import { until } from '../support/until.ts';
+
+const LIMIT_MS = 60_000;
+const NAMES = ['n1', 'n2', 'n3'] as const;
+const [FIRST, SECOND] = ['1'.repeat(32), '2'.repeat(32)];
+
+async function says(node: TorcProcess, what: RegExp, from: number = 0): Promise<void> {
+  await until(what.source, LIMIT_MS, () => what.test(node.output.slice(from)) || undefined);
+}
+
+/** Counts through the node until `work` is done: at level strict, so each step needs a majority. */
+async function whileCounting({ port }: TorcProcess, work: () => Promise<void>): Promise<void> {
+  using client = await RawClient.connect(port);
+  await client.command('TORC.LEVEL', 'WRITE', 'strict');
+  const state = { isDone: false };
+  const count = async (): Promise<void> => {
+    for (let n = 0; !state.isDone; n += 1) {
+      const reply = await client.command('INCR', `count:${n % 20}`);
+      assert.equal(typeof reply, 'number', textOf(reply));
+      await sleep(10);
+    }
+  };
+  await Promise.all([count(), work().finally(() => (state.isDone = true))]);
+}
+
+test('from nothing to a secret, another secret, certificates and another authority', { skip: torcOnly }, async () => {
+  using authority = await TestAuthority.make();
+  using next = await TestAuthority.make();
+  await using ring = await TorcRing.start(3);
+  const secretOf = (name: string): string => join(authority.folder, `${name}.secret`);
+  const restart = async (at: number, flags: readonly string[]): Promise<void> => {
+    const node = ring.node(at + 1);
+    await whileCounting(ring.node(((at + 1) % 3) + 1), async () => {
+      await node.restartWith('--node', `n${at + 1}`, '--peers', ring.list, '--port', String(node.port), ...flags);
+      await joined(node);
+      await level(ring.nodes);
+    });
+  };
+  const roll = async (flagsOf: (name: string, at: number) => readonly string[]): Promise<void> => {
+    for (const [at, name] of NAMES.entries()) await restart(at, flagsOf(name, at));
+  };
+  const change = async (at: number, event: RegExp, write: () => unknown): Promise<void> => {
+    const from = ring.node(at + 1).output.length;
+    await write();
+    await says(ring.node(at + 1), event, from);
+  };
+  const secret = (name: string): string[] => ['--peer-secret-file', secretOf(name)];
+  for (const name of NAMES) writeFileSync(secretOf(name), FIRST);
+  await roll((name) => [...secret(name), '--peer-auth', 'optional']);
+  await roll(secret);
+
+  // In the middle of each change one node starts anew, so that connections are opened with mixed files.
+  await Promise.all(
+    NAMES.map((name, at) => change(at, /secrets-read/, () => writeFileSync(secretOf(name), `${FIRST}\n${SECOND}\n`))),
+  );
+  writeFileSync(secretOf('n1'), SECOND);
+  await restart(0, secret('n1'));
+
+  const files = await Promise.all(NAMES.map((name) => authority.node(name)));
+  const tls = (at: number): string[] => ['--tls-cluster', ...(files[at]?.flags ?? [])];
+  await roll((name, at) => [...secret(name), ...tls(at)]);
+  await roll((_, at) => tls(at));
+
+  const trust = (text: string): Promise<unknown> =>
+    Promise.all(NAMES.map((_, at) => change(at, /certificates-read/, () => writeFileSync(authority.caFile, text))));
+  const renew = (at: number): Promise<void> =>
+    change(at, /certificates-read/, async () => {
+      const { certFile, keyFile } = await next.node(`n${at + 1}`);
+      copyFileSync(certFile, files[at]?.certFile ?? '');
+      copyFileSync(keyFile, files[at]?.keyFile ?? '');
+    });
+  await trust(authority.cert + next.cert);
+  await renew(0);
+  await restart(1, tls(1));
+  await Promise.all([renew(1), renew(2)]);
+  await trust(next.cert);
+  await restart(2, tls(2));
+});
+
+test('nodes found a ring over their peer ports, with passwords and TLS for clients', { skip: torcOnly }, async () => {
+  using authority = await TestAuthority.make();
+  const [one = 0, two = 0, three = 0, peerPort = 0] = await freePorts(4);
+  const passwordFile = join(authority.folder, 'password');
+  writeFileSync(passwordFile, 'sesame');
+  const flags = async (name: string, port: number): Promise<string[]> => [
+    ...`--node ${name} --port ${port} --tls-port 0 --tls-auth-clients no --tls-cluster`.split(' '),
+    `--requirepass-file=${passwordFile}`,
+    ...(await authority.node(name)).flags,
+  ];
+  const joins = ['--join', `localhost:${one}@${peerPort}`];
+  await using n1 = await TorcProcess.begin(
+    ...(await flags('n1', one)),
+    '--bootstrap',
+    '--expect',
+    '2',
+    '--peer-port',
+    `${peerPort}`,
+  );
+  await says(n1, /^torc forming/m);
+  const unproved = await refusedStart(join(authority.folder, 'data'), '--port', String(three), ...joins);
+  assert.match(unproved, /the nodes of this ring prove themselves/);
+  await using n2 = await TorcProcess.start(...(await flags('n2', two)), ...joins);
+  await Promise.all([joined(n1), joined(n2)]);
+  const late = await refusedStart(join(authority.folder, 'data'), ...(await flags('n3', three)), ...joins);
+  assert.match(late, /n3 is none of them/);
+
+  const portsFor = async (client: RawClient): Promise<string> => {
+    await client.command('AUTH', 'sesame');
+    return [...textOf(await client.command('CLUSTER', 'NODES')).matchAll(/:(\d+)@/g)].map(([, port]) => port).join();
+  };
+  using plain = await RawClient.connect(one);
+  using secure = await RawClient.connectTls(tlsPortOf(n1), { ca: authority.cert });
+  assert.equal(await portsFor(plain), `${one},${two}`);
+  const tlsPorts = `${tlsPortOf(n1)},${tlsPortOf(n2)}`;
+  await until('TLS ports are named', LIMIT_MS, async () => (await portsFor(secure)) === tlsPorts || undefined);
+});
+
+test('a password alone does not keep nodes on loopback from joining', { skip: torcOnly }, async () => {
+  using authority = await TestAuthority.make();
+  const [one = 0, two = 0] = await freePorts(2);
+  const password = ['--requirepass-file', authority.caFile];
+  writeFileSync(authority.caFile, 'sesame');
+  await using n1 = await TorcProcess.begin(...password, '--port', `${one}`, '--bootstrap', '--expect', '2');
+  await using n2 = await TorcProcess.start(...password, '--port', `${two}`, '--join', `127.0.0.1:${one}`);
+  await Promise.all([joined(n1), joined(n2)]);
+});

@@ -1,0 +1,121 @@
+/** Addresses as people write them, and what a node believes and keeps of members that move. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { readSmallText, replaceSmallFile } from '@torc/node/membership/small-file';
+import { readMoves, writeMoves } from '../../src/join/addresses-file.ts';
+import { answerOfMember } from '../../src/join/join-answer.ts';
+import { AWAY_MS, MemberAddresses } from '../../src/join/member-addresses.ts';
+import { addressText, parseAddress, parseAdvertised } from '../../src/join/node-address.ts';
+import { formingHost, ownAddress } from '../../src/join/own-address.ts';
+import { memberText, parseMember, parsePeerList } from '../../src/join/peer-list.ts';
+import { parsePresence, parseQuestion } from '../../src/join/questions.ts';
+import { MemoryDisk } from '../../src/ports/disk-memory.ts';
+
+const MEMBERS = parsePeerList('n1=db1:17379,n2=db2:17379,n3=[2001:db8::3]:17379');
+const [LISTED, MOVED] = [parseAddress('db2:7379'), parseAddress('[2001:db8::9]:6379@7000')];
+
+test('names, IPv6 and peer ports have one form', () => {
+  for (const [typed, form] of [
+    ['DB1.Example.com:7379', 'db1.example.com:7379'],
+    ['[2001:DB8:0::1]:7379@17379', '[2001:db8::1]:7379'],
+    ['192.0.2.1:60000@7000', '192.0.2.1:60000@7000'],
+  ] as const) {
+    assert.equal(addressText(parseAddress(typed)), form);
+  }
+  assert.deepEqual(['::1', '[::1]', 'db1:80'].map(parseAdvertised), [
+    { host: '::1' },
+    { host: '::1' },
+    { host: 'db1', respPort: 80 },
+  ]);
+  for (const typed of [
+    'db1',
+    'db1:0',
+    'db1:70000',
+    'db1:1@0',
+    '0.0.0.0:1',
+    '[::]:1',
+    'a b:1',
+    '1.2.3:1',
+    'redis://a:1',
+    ':1',
+  ]) {
+    assert.throws(() => parseAddress(typed), { name: 'PeerListError' }, typed);
+  }
+  for (const member of MEMBERS) assert.deepEqual(parseMember(memberText(member)), member);
+});
+
+test('a member listens where it is told to, or else where it advertises', () => {
+  const host = '127.0.0.1';
+  assert.deepEqual(ownAddress({ host }, LISTED).bind, ['db2']);
+  assert.deepEqual(ownAddress({ host, bind: ['0.0.0.0'], advertise: { host: 'gate', respPort: 80 } }, LISTED), {
+    bind: ['0.0.0.0'],
+    port: 7379,
+    peerPort: 17379,
+    advertised: { host: 'gate', respPort: 80, peerPort: 17379 },
+  });
+  assert.deepEqual(ownAddress({ host, bind: [host] }, { ...LISTED, host: '127.0.0.2' }).bind, [host, '127.0.0.2']);
+  assert.equal(formingHost({ host, bind: [host, '192.0.2.1'] }), '192.0.2.1');
+  assert.throws(() => formingHost({ host, bind: ['::'] }), /add --advertise/);
+});
+
+test('hearsay is a place to call; only the member itself moves its address', () => {
+  const book = new MemberAddresses('n1', MEMBERS, [], 0);
+  book.hinted('n2', MOVED);
+  assert.deepEqual([book.of('n2'), book.candidates('n2'), book.moves], [LISTED, [LISTED, MOVED], []]);
+  assert.deepEqual(
+    [book.told('n2', MOVED, 1), book.told('n2', MOVED, 2), book.told('n9', MOVED, 2)],
+    [true, false, false],
+  );
+  book.hinted('n2', LISTED);
+  assert.deepEqual([book.of('n2'), book.moves], [MOVED, [{ node: 'n2', listed: LISTED, now: MOVED }]]);
+  for (let port = 1; port < 100; port += 1) book.hinted('n2', parseAddress(`db:${port}`));
+  assert.equal(book.candidates('n2').length, 5);
+});
+
+test('a move outlives a restart, unless the list was edited meanwhile', async () => {
+  const disk = new MemoryDisk();
+  await writeMoves(disk, [{ node: 'n2', listed: LISTED, now: MOVED }]);
+  const text = readSmallText(disk, 'cluster/addresses', 1024) ?? '';
+  const page = readFileSync(new URL('../../../../docs/formats/addresses.md', import.meta.url), 'utf8');
+  assert.ok(page.includes(`\`\`\`\n${text}\`\`\``), text);
+  const moves = readMoves(disk) ?? [];
+  assert.deepEqual(new MemberAddresses('n1', MEMBERS, moves, 0).of('n2'), MOVED);
+  assert.equal(
+    new MemberAddresses('n1', parsePeerList('n1=db1:17379,n2=copy2:17379'), moves, 0).of('n2')?.host,
+    'copy2',
+  );
+  await replaceSmallFile(disk, 'cluster/addresses', Buffer.from(text.replace('6379', '6380')));
+  assert.equal(readMoves(disk), undefined);
+});
+
+test('a new machine takes the place of a member only once that has been silent', () => {
+  const book = new MemberAddresses('n1', MEMBERS, [], 0);
+  const asks = (text: string, nowMs: number): string => {
+    const asker = parseMember(text);
+    return answerOfMember(MEMBERS, asker, book.mayReturn(asker.node, asker, nowMs)).state;
+  };
+  assert.equal(asks('n2=db2:17379', 0), 'formed');
+  assert.throws(() => asks('n2=new:17379', AWAY_MS - 1), /once the old one has been silent for 15 s/);
+  assert.equal(asks('n2=new:17379', AWAY_MS), 'formed');
+  assert.throws(() => asks('n2=new:17379/rack=r2', AWAY_MS), /n2 is a member as/);
+  assert.throws(() => asks('n1=new:17379', AWAY_MS), /n1 is a member as/);
+  book.told('n2', MOVED, AWAY_MS);
+  assert.throws(() => asks('n2=db2:17379', AWAY_MS + 1), /n2 is a member as/);
+});
+
+test('questions and answers of any shape are read without an error, and bad addresses are left out', () => {
+  for (const line of ['', 'null', '7', '[]', '{"kind":"join"}', '{"kind":"roll-call","clusterId":1}', '{"places":7}']) {
+    assert.deepEqual([parseQuestion(line), parsePresence(line)], [undefined, undefined], line);
+  }
+  const places = {
+    n1: { ...LISTED, host: 'a\nb' },
+    n2: { ...LISTED, later: 1 },
+    n3: { ...LISTED, peerPort: 0 },
+    n4: null,
+  };
+  assert.deepEqual(
+    parsePresence(JSON.stringify({ clusterId: 'c', processId: 1, places }))?.places,
+    new Map([['n2', LISTED]]),
+  );
+});

@@ -1,0 +1,141 @@
+/** The handshake of peers, line by line: who passes, and that no line can be changed, replayed or reflected. */
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { test } from 'node:test';
+import {
+  AcceptorHandshake,
+  type AcceptorSide,
+  DialerHandshake,
+  type Opening,
+  type Side,
+  type Step,
+} from '../../src/peer-auth/handshake.ts';
+
+const [OLD, NEW, OTHER] = ['o', 'n', 'x'].map((letter) => letter.repeat(32)) as [string, string, string];
+const OPENING: Opening = { purpose: 'frames', method: 'secret', from: 'n1', to: 'n2', nonce: '1'.repeat(32) };
+
+interface Parties {
+  readonly opening?: Partial<Opening>;
+  readonly dialer?: Partial<Side>;
+  readonly acceptor?: Partial<AcceptorSide>;
+}
+
+function acceptorOf(more: Partial<AcceptorSide> = {}): AcceptorHandshake {
+  const isMember = (node: string): boolean => /^n\d$/.test(node);
+  return new AcceptorHandshake({
+    node: 'n2',
+    methods: ['secret'],
+    secrets: [OLD],
+    nonce: '2'.repeat(32),
+    isMember,
+    ...more,
+  });
+}
+
+function verdictOf({ end }: Step): string {
+  if (end === undefined) return 'waits';
+  return 'peer' in end ? `takes ${end.peer}` : end.refusal;
+}
+
+/** The verdicts of dialer and acceptor, and the lines as they were sent. `meddle` may change each on its way. */
+function run(
+  { opening, dialer, acceptor }: Parties,
+  meddle: (line: string, number: number) => string = (line) => line,
+): { readonly verdicts: readonly string[]; readonly lines: readonly string[] } {
+  const dials = new DialerHandshake({ ...OPENING, ...opening }, { secrets: [OLD], ...dialer });
+  const sides = [dials, acceptorOf(acceptor)] as const;
+  const verdicts = ['waits', 'waits'];
+  const lines: string[] = [];
+  for (let line: string | undefined = dials.firstLine; line !== undefined; ) {
+    const hearer = lines.push(line) % 2 === 1 ? 1 : 0;
+    const step: Step = sides[hearer].heard(meddle(line, lines.length - 1));
+    verdicts[hearer] = verdictOf(step);
+    line = step.say;
+  }
+  return { verdicts, lines };
+}
+
+test('one common secret is enough, wherever it stands in the files', () => {
+  const files = [[OLD], [OLD, NEW], [NEW, OLD], [NEW], [OTHER]];
+  for (const ours of files) {
+    for (const theirs of files) {
+      const { verdicts, lines } = run({ dialer: { secrets: ours }, acceptor: { secrets: theirs } });
+      const isCommon = ours.some((secret) => theirs.includes(secret));
+      assert.deepEqual(verdicts, isCommon ? ['takes n2', 'takes n1'] : ['wrong-secret', 'wrong-secret']);
+      assert.doesNotMatch(lines.join(), /o{32}|n{32}|x{32}/);
+    }
+  }
+});
+
+test('the lines are those of docs/protocols/peer-auth.md', async () => {
+  const page = await readFile(new URL('../../../../docs/protocols/peer-auth.md', import.meta.url), 'utf8');
+  for (const line of run({}).lines) assert.ok(page.includes(` ${line}\n`), line);
+});
+
+test('recorded lines open no other connection, in either direction', () => {
+  const { lines } = run({});
+  const replay = (numbers: readonly number[]) => (line: string, number: number) =>
+    numbers.includes(number) ? (lines[number] as string) : line;
+  const fresh = '3'.repeat(32);
+  assert.equal(
+    run({ dialer: { secrets: [OTHER] }, acceptor: { nonce: fresh } }, replay([0, 2])).verdicts[1],
+    'wrong-secret',
+  );
+  assert.equal(
+    run({ opening: { nonce: fresh }, acceptor: { secrets: [OTHER] } }, replay([1, 3])).verdicts[0],
+    'wrong-secret',
+  );
+});
+
+test('a proof that is sent back is not taken', () => {
+  let proof = '';
+  const { verdicts } = run({ acceptor: { secrets: [OTHER] } }, (line, number) => {
+    if (number === 2) proof = line.slice('PROOF '.length);
+    return number === 3 ? `WELCOME n2 ${proof}` : line;
+  });
+  assert.equal(verdicts[0], 'wrong-secret');
+});
+
+test('with any character changed the dialer takes nobody, and the acceptor only after three sound lines', () => {
+  for (const [changed, line] of run({ opening: { to: '*' } }).lines.entries()) {
+    for (let at = 0; at < line.length; at += 1) {
+      const other = `${line.slice(0, at)}${line[at] === '3' ? '4' : '3'}${line.slice(at + 1)}`;
+      const { verdicts } = run({ opening: { to: '*' } }, (sent, number) => (number === changed ? other : sent));
+      assert.deepEqual(
+        verdicts.map((verdict) => verdict.startsWith('takes')),
+        [false, changed === 3],
+        other,
+      );
+    }
+  }
+});
+
+test('neither side can be talked out of its proof', () => {
+  assert.equal(run({ opening: { method: 'none' } }).verdicts[1], 'no-credentials');
+  assert.equal(run({ opening: { method: 'tls' }, acceptor: { methods: ['tls'] } }).verdicts[1], 'no-credentials');
+  for (const skipped of [1, 3]) {
+    assert.doesNotMatch(
+      run({}, (line, number) => (number === skipped ? 'WELCOME n2' : line)).verdicts[0] ?? '',
+      /takes/,
+    );
+  }
+});
+
+test('a stranger with the secret, and a node that is not the one that was meant, are refused', () => {
+  assert.deepEqual(run({ opening: { from: 'guest' } }).verdicts, ['not-a-member', 'not-a-member']);
+  assert.deepEqual(run({ opening: { to: 'n3' } }).verdicts, ['another-node', 'another-node']);
+});
+
+test('in TLS each side has to be the node that its certificate names', () => {
+  const verdicts = (ofDialer: string | undefined, ofAcceptor: string | undefined): readonly string[] =>
+    run({
+      opening: { method: 'tls' },
+      dialer: { certified: { node: ofAcceptor } },
+      acceptor: { methods: ['tls'], certified: { node: ofDialer } },
+    }).verdicts;
+  assert.deepEqual(verdicts('n1', 'n2'), ['takes n2', 'takes n1']);
+  for (const wrong of ['n3', undefined]) {
+    assert.equal(verdicts(wrong, 'n2')[1], 'wrong-certificate');
+    assert.equal(verdicts('n1', wrong)[0], 'wrong-certificate');
+  }
+});
