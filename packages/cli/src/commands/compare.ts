@@ -34,7 +34,7 @@ export function repairCommand(): Command {
   const command = new Command('repair')
     .summary('compare all replicas now, and mend what differs')
     .description(
-      'Compares all replicas now, as leaders do by themselves once a day. Replicas that differ both get the merge of their records.',
+      'Compares all replicas now, as leaders do by themselves once a day. A follower that differs gets the records of the majority; without such a majority, the records are merged.',
     );
   addNodeOptions(command);
   command.option('--wait', 'wait until all are equal, with a progress bar', false);

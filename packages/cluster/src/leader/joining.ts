@@ -11,7 +11,7 @@
  * 5. The pieces have only the ranges in which the two copies differ. They are compared once the follower takes the
  *    partition's changes, at any moments from then on: a key that changes afterwards travels in a frame, and a key that
  *    does not is equal if its range was.
- * 6. A copy that has diverged is gathered first, as an old one is: the leader may be the replica that lost a record.
+ * 6. A copy that has diverged is gathered first, as an old one is, where the leader may be the replica at fault.
  */
 import { type Changes, rangeOf } from './changes.ts';
 import { isCommitted } from './commits.ts';
@@ -108,9 +108,14 @@ export class Joining {
     const { backlog } = led.replica;
     const isOld = has.state === 'old';
     const isAlike = isOld && this.#oldCopies.isAlike(led.replica, has);
-    const hasDiverged = has.state === 'whole' && stream.diverged.has(led.partition);
-    if (((isOld && !isAlike) || hasDiverged) && !isGathered) return this.#oldCopies.begin(stream, led, has);
-    if (copy === undefined && !hasDiverged && (isAlike || has.state === 'whole') && backlog.reaches(has.commit)) {
+    const repair = has.state === 'whole' ? stream.diverged.get(led.partition) : undefined;
+    if (((isOld && !isAlike) || repair === 'merge') && !isGathered) return this.#oldCopies.begin(stream, led, has);
+    if (
+      copy === undefined &&
+      repair === undefined &&
+      (isAlike || has.state === 'whole') &&
+      backlog.reaches(has.commit)
+    ) {
       const { copies } = this.#context;
       const keys = copies.keysOf(flaws.joinWithoutBacklog ? [] : backlog.after(has.commit));
       const changes = copies.valuesOf(led.partition, flaws.joinWithoutTail ? [keys] : [keys, has.tail]);

@@ -20,7 +20,7 @@ import { LEADER_LIMITS } from './limits.ts';
 import { compareStreams, stopped } from './marks.ts';
 import type { Ack, CommandName, Inventory, KeptReply, Question } from './messages.ts';
 import { OldCopies } from './old-copies.ts';
-import { Outgoing } from './outgoing.ts';
+import { Outgoing, type Repair } from './outgoing.ts';
 import type { Replica } from './replica.ts';
 import { compareTerms, type Term } from './term.ts';
 
@@ -344,8 +344,8 @@ export class Leading {
   }
 
   /** A level follower turned out to have other records: it counts no more until its copy is replaced. */
-  diverged(partition: number, follower: number): void {
-    if (this.streamTo(follower)?.diverge(partition) === true) this.#regroup(partition);
+  diverged(partition: number, follower: number, repair: Repair): void {
+    if (this.streamTo(follower)?.diverge(partition, repair) === true) this.#regroup(partition);
   }
 
   /** The follower does not follow in this partition. */

@@ -51,6 +51,9 @@ export type Stage =
     }
   | { readonly at: 'joined'; readonly number: number };
 
+/** `merge`: the leader takes what only the follower has, before it replaces the follower's copy. */
+export type Repair = 'merge' | 'replace';
+
 const NONE: readonly never[] = [];
 
 export class Outgoing {
@@ -64,7 +67,7 @@ export class Outgoing {
   /** A frame is wanted even if it carries nothing: for what its acknowledgement says. */
   isWanted = false;
   /** Partitions in which the follower was level, and had other records all the same. */
-  readonly diverged: Set<number> = new Set();
+  readonly diverged: Map<number, Repair> = new Map();
   readonly #stages = new Map<number, Stage>();
   /** Partitions that are not joined yet. */
   readonly #unfinished = new Set<number>();
@@ -114,9 +117,9 @@ export class Outgoing {
   }
 
   /** The partition begins anew, as one of `diverged`. False: it is not level, so its copy is being mended anyway. */
-  diverge(partition: number): boolean {
+  diverge(partition: number, repair: Repair): boolean {
     if (!this.isLevel(partition)) return false;
-    this.diverged.add(partition);
+    this.diverged.set(partition, repair);
     this.enter(partition, { at: 'unknown', fromMs: 0 });
     return true;
   }

@@ -6,6 +6,7 @@ import type { Following } from './following.ts';
 import { HandOvers } from './hand-overs.ts';
 import type { Leading } from './leading.ts';
 import { type CopyState, positionOf } from './marks.ts';
+import type { Repair } from './outgoing.ts';
 import { NOWHERE } from './position.ts';
 import type { RecoveryStep, ReplicaReport } from './recovery-plan.ts';
 import { compareTerms, type Term } from './term.ts';
@@ -89,9 +90,9 @@ export class ReplicaCare {
     return role.copying === undefined ? 'joined' : 'copying';
   }
 
-  /** A level follower has other records than its leader here. Both get the merge of the two copies. */
-  repair(partition: number, follower: number): void {
-    this.#leading.diverged(partition, follower);
+  /** A level follower has other records than its leader here. */
+  repair(partition: number, follower: number, how: Repair): void {
+    this.#leading.diverged(partition, follower, how);
   }
 
   reportOf(partition: number): ReplicaReport | undefined {

@@ -102,7 +102,9 @@ export class AntiEntropy {
     // One follower at a time, so that the others keep the majority. The next round finds what is left.
     const first = verdicts.find(({ verdict }) => verdict === 'differs');
     if (aim === 'repair' && first !== undefined) {
-      this.#parts.leadership()?.care.repair(partition, first.follower);
+      // A follower that is outvoted may have missed a delete whose tombstone is gone: a merge would undo that delete.
+      const isOutvoted = verdicts.filter(({ verdict }) => verdict === 'equal').length + 1 > (verdicts.length + 1) / 2;
+      this.#parts.leadership()?.care.repair(partition, first.follower, isOutvoted ? 'replace' : 'merge');
       this.#parts.wake();
     }
     return verdicts;

@@ -8,7 +8,7 @@
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { KeyDigest, KeyDigests } from '@torc/cluster/merkle/key-differences';
 import { type Digest, type DigestKey, digestOf, MerkleTree } from '@torc/cluster/merkle/tree';
-import { type ForgetRule, isForgettable } from '@torc/storage/compaction/forget-rule';
+import { isForgettable } from '@torc/storage/compaction/forget-rule';
 import type { KeyRange } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
@@ -24,8 +24,10 @@ const STEP_BYTES = 256;
 /** A list of keys is cut when it has so many bytes. */
 const LISTED_BYTES = 1024 * 1024;
 
-/** Both replicas of a comparison read by the same. Records that the rule lets a replica forget are left out. */
-export interface Reading extends DigestKey, ForgetRule {
+/** Both replicas of a comparison read by the same. */
+export interface Reading extends DigestKey {
+  /** Tombstones with smaller stamps are left out, since each replica forgets them when it compacts. */
+  readonly horizon: number;
   readonly isUrgent: boolean;
 }
 
@@ -86,6 +88,7 @@ export class Digests {
   async #walk(snapshot: Snapshot, ranges: readonly KeyRange[], reading: Reading, visit: Visit): Promise<boolean> {
     const { engine, ports } = this.#node;
     const urgency: Urgency = reading.isUrgent ? 'urgent' : 'background';
+    const rule = { horizon: reading.horizon - 1, wallMs: 0 };
     // Several walks may begin in one turn.
     await this.#pace.rest(urgency, SLICE_MS);
     let [beganMs, sizeBytes] = [ports.clock.monotonicMs(), 0];
@@ -94,8 +97,7 @@ export class Digests {
       const walk = new RecordWalk(engine, snapshot, range);
       for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
         const { recordBytes, recordStart, recordEnd } = walk.cursor;
-        const isNone =
-          isAbsent(recordBytes, recordStart) || isForgettable(recordBytes, recordStart, recordEnd, reading);
+        const isNone = isAbsent(recordBytes, recordStart) || isForgettable(recordBytes, recordStart, recordEnd, rule);
         if (!isNone && !visit(walk, this.#digestAt(walk, reading))) return true;
         sizeBytes += STEP_BYTES + recordEnd - recordStart;
         if (sizeBytes < LOOK_BYTES) continue;

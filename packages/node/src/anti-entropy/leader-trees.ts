@@ -14,7 +14,6 @@ import type { TreeSubject } from '@torc/wire/peer/tree-messages';
 import type { NodeParts } from '../node.ts';
 import type { Ask, NoReply, PeerReply } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
-import { SKEW_MS } from '../peers/receive-message.ts';
 import type { Digests } from './digests.ts';
 import type { Urgency } from './pace.ts';
 import { rangesBelow, type ReplicaParts } from './replica-parts.ts';
@@ -82,11 +81,10 @@ export class LeaderTrees {
     const term = leadership?.termOf(partition);
     if (term?.node !== node.identity.actor || this.#parts.isUnsteady(partition)) return undefined;
     const isLevel = purpose !== 'copy';
-    // A copy gets all that the leader has. A level follower may have forgotten more, by a clock that is ahead.
+    // A copy gets all that the leader has. A level follower may have forgotten other tombstones than the leader.
     const horizon = isLevel ? (leadership?.horizonOf(partition) ?? 0) : 0;
-    const wallMs = Math.ceil(node.clock.wallMs()) + SKEW_MS;
     const isUrgent = purpose !== 'background';
-    return { partition, term, isLevel, isUrgent, horizon, wallMs, key0: random.uint32(), key1: random.uint32() };
+    return { partition, term, isLevel, isUrgent, horizon, key0: random.uint32(), key1: random.uint32() };
   }
 
   #begin(follower: number, ask: Ask & TreeSubject): Promise<PeerReply | NoReply> {

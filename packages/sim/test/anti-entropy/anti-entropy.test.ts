@@ -96,6 +96,15 @@ for (const stale of ['leader', 'follower'] as const) {
   });
 }
 
+test('a follower that is outvoted does not bring back a key whose tombstone the others have forgotten', async () => {
+  const ring = await ringOf('outvoted');
+  const { story, follower } = ring;
+  for (const id of story.replicas(KEY)) if (id !== follower) tamper(story, id, undefined);
+  assert.equal((await check(ring, 'verify'))[follower], `${KEY}: leader`);
+  await repair(ring);
+  for (const id of story.replicas(KEY)) assert.deepEqual(story.held(id, KEY), [], id);
+});
+
 test('a follower that is down, or whose block is damaged, is never called equal', async () => {
   const ring = await ringOf('unknown');
   const { story, follower } = ring;

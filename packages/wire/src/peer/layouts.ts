@@ -48,7 +48,6 @@ const subject = {
   isLevel: flag,
   isUrgent: flag,
   horizon: u53,
-  wallMs: u53,
   key0: u32,
   key1: u32,
 };

@@ -10,9 +10,8 @@ export interface TreeSubject {
   /** The receiver has joined; otherwise its copy is being replaced. */
   readonly isLevel: boolean;
   readonly isUrgent: boolean;
-  /** Records that may be forgotten by these two are left out: u53 each. */
+  /** Tombstones with smaller stamps are left out: u53. */
   readonly horizon: number;
-  readonly wallMs: number;
   /** The secret of the digests: u32 each. The first also names the comparison. */
   readonly key0: number;
   readonly key1: number;

@@ -46,7 +46,6 @@ const subject = {
   isLevel: fc.boolean(),
   isUrgent: fc.boolean(),
   horizon: u53,
-  wallMs: u53,
   key0: u32,
   key1: u32,
 };

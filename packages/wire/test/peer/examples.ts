@@ -16,7 +16,6 @@ const subject = {
   isLevel: true,
   isUrgent: false,
   horizon: 0,
-  wallMs: 61000,
   key0: 0x0a0b0c0d,
   key1: 0x1f2e3d4c,
 };
