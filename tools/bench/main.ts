@@ -18,6 +18,8 @@ import { parsePausesOptions, pausesHelp } from './pauses/options.ts';
 import { benchPauses } from './pauses/pauses.ts';
 import { parseRespOptions, respHelp } from './resp/options.ts';
 import { benchResp } from './resp/resp.ts';
+import { parseReturnOptions, returnHelp } from './return/options.ts';
+import { benchReturn } from './return/return.ts';
 
 const help = `npm run bench -- NAME [options]
 
@@ -28,6 +30,7 @@ const help = `npm run bench -- NAME [options]
   pauses    garbage collections and stalls of the event loop in a ring under load
   abuse     how long others wait while clients ask for much and do not read; memory
   failover  how long clients wait when the leader of their keys is killed
+  return    how long a node takes to get the writes that it missed, and what clients notice
 
 npm run bench -- NAME --help shows the options of one.
 `;
@@ -48,6 +51,7 @@ const benches: Readonly<Record<string, (args: readonly string[]) => Promise<void
   pauses: (args) => run(parsePausesOptions(args), pausesHelp, benchPauses),
   abuse: (args) => run(parseAbuseOptions(args), abuseHelp, benchAbuse),
   failover: (args) => run(parseFailoverOptions(args), failoverHelp, benchFailover),
+  return: (args) => run(parseReturnOptions(args), returnHelp, benchReturn),
 };
 
 async function run<Options>(

@@ -31,6 +31,9 @@ const NOTHING = new Uint8Array(0);
 const PIECES_BYTES: number = 1024 * 1024;
 const JOINS_BYTES: number = 4 * 1024 * 1024;
 
+/** With so much for one follower, the other partitions wait for the next turn: reading it takes a few ms. */
+const TURN_BYTES: number = 64 * 1024;
+
 /** Pages that are read from the disk for one follower at a time. More would be read and not fit the window. */
 const MOST_LOADING = 4;
 
@@ -59,7 +62,7 @@ export class Joining {
     const sent = (this.#unacknowledged.get(stream) ?? []).filter(({ number }) => number > stream.acked);
     this.#unacknowledged.set(stream, sent);
     let sentBytes = sent.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-    let loading = 0;
+    let [loading, turnBytes] = [0, 0];
     for (const partition of unfinished) {
       const before = stream.sizeBytes;
       // The others follow with the next turns.
@@ -73,7 +76,8 @@ export class Joining {
         role.led.progressMs = this.#context.nowMs;
         continue;
       }
-      if (isPiece ? sentBytes > PIECES_BYTES || loading >= MOST_LOADING : sentBytes > JOINS_BYTES) {
+      const isFull = isPiece ? sentBytes > PIECES_BYTES || loading >= MOST_LOADING : sentBytes > JOINS_BYTES;
+      if (isFull || turnBytes > TURN_BYTES) {
         role.led.progressMs = Math.max(role.led.progressMs, stream.ackedSentMs);
         continue;
       }
@@ -84,6 +88,7 @@ export class Joining {
       if (sizeBytes <= 0) continue;
       sent.push({ number: this.#context.row.number, sizeBytes });
       sentBytes += sizeBytes;
+      turnBytes += sizeBytes;
     }
   }
 

@@ -18,7 +18,7 @@ import { compareTerms } from './term.ts';
 
 type Offering = Extract<Stage, { at: 'offers' }>;
 
-/** Pages that one follower is asked for at a time: each has about a mebibyte. */
+/** Pages that one follower is asked for at a time: each has about 256 KiB. */
 const MOST_PAGES = 8;
 
 const FROM_BEGINNING = new Uint8Array(0);

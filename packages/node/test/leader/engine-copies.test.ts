@@ -6,6 +6,7 @@ import { pack } from '@torc/cluster/leader/entries';
 import { asciiBytes } from '@torc/base/bytes';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
 import { ChangeReader, ChangeWriter } from '../../src/leader/copies/change-list.ts';
+import { positionRange } from '../../src/replica/ranges.ts';
 import { NextVersion } from '../../src/replica/views.ts';
 import { at, CopiesWorld, partitionOf } from '../support/copies-world.ts';
 
@@ -112,6 +113,33 @@ test('a key that the leader does not have is gone, and no version of it comes ba
   // Whatever is written later, however long ago its stamp is, wins.
   assert.notEqual(follower.copies.merge(partition, leader.write('k', 'again')), 'had');
   assert.equal(follower.value('k'), 'again');
+});
+
+test('pages of many ranges replace what is within them, and nothing between them', async () => {
+  const [leader, follower] = [await new CopiesWorld(1).open(), await new CopiesWorld(2).open()];
+  const partition = partitionOf('k0');
+  const keys = Array.from({ length: 3000 }, (_, i) => `k${i}`).filter((key) => partitionOf(key) === partition);
+  for (const [i, key] of keys.entries()) {
+    if (i % 3 > 0) leader.write(key, 'of the leader');
+    if (i % 5 > 0) follower.write(key, 'of the follower');
+    if (i === keys.length >> 1) for (const world of [leader, follower]) await world.flush();
+  }
+  const positionOfKey = (key: string): number => new EngineKey().aim(0, asciiBytes(key), 0, key.length).position;
+  const positions = new Set(keys.filter((_, i) => i % 7 > 1).map(positionOfKey));
+  const ranges = [...positions].sort((a, b) => a - b).map((position) => positionRange(0, position, position));
+  const wanted = keys.map((key) => (positions.has(positionOfKey(key)) ? leader : follower).value(key));
+  let pages = 0;
+  for (let from: Uint8Array | undefined; pages === 0 || from !== undefined; await leader.turn()) {
+    const page = leader.copies.page(partition, from, ranges);
+    if (page === undefined) continue;
+    follower.copies.put(partition, page.changes, at(pages));
+    [from, pages] = [page.next, pages + 1];
+  }
+  assert.ok(pages > 1, 'one page would show nothing of how they go on');
+  assert.deepEqual(
+    keys.map((key) => follower.value(key)),
+    wanted,
+  );
 });
 
 test('pages bring all buckets of a partition, and take away what is not in them', async () => {

@@ -123,7 +123,7 @@ export class EngineStore extends EngineCopies implements LeaderStore {
   baseOf(partition: number): number {
     const records = new OldRecords();
     for (const range of PARTITIONS.rangesOf(partition))
-      eachRecordNow(this.#parts.engine, range, (at) => records.add(partition, at));
+      eachRecordNow(this.#parts.engine, [range], (at) => records.add(partition, at));
     return records.baseOf(partition);
   }
 

@@ -127,7 +127,7 @@ test('damaged marks are written anew by a running node', async () => {
   // As the scrubber would, block by block.
   await story.until(() => {
     try {
-      eachRecordNow(story.node('a2').node.engine, bucketRange(LEADER_BUCKET), () => {});
+      eachRecordNow(story.node('a2').node.engine, [bucketRange(LEADER_BUCKET)], () => {});
       return true;
     } catch (error) {
       assert.ok(error instanceof DamageError);

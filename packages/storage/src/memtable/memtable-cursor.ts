@@ -9,7 +9,8 @@ import { assert } from '@torc/base/assert';
 import { compareBytes } from '@torc/base/bytes';
 import { AT_END, AT_ENTRY, type BlockWant, type Cursor, type CursorCode } from '../cursor.ts';
 import { bucketAt } from '../key.ts';
-import { MEMTABLE_PARTS, type Memtable } from './memtable.ts';
+import { MEMTABLE_PARTS } from './bucket-parts.ts';
+import type { Memtable } from './memtable.ts';
 
 const NO_BYTES = new Uint8Array(0);
 const NO_REFS = new Uint32Array(0);
@@ -102,7 +103,7 @@ export class MemtableCursor implements Cursor {
   /** Before the first entry at or above the key. */
   #place(key: Uint8Array, start: number, end: number): void {
     this.#placed = true;
-    const { buckets } = this.#memtable;
+    const { buckets } = this.#memtable.filled;
     this.#buckets = buckets;
     // A bound may be cut anywhere, also within the bucket.
     const high8 = end > start ? (key[start] as number) : 0;
@@ -127,8 +128,8 @@ export class MemtableCursor implements Cursor {
   #enter(bucketIndex: number, part: number): void {
     this.#bucketIndex = bucketIndex;
     this.#part = part;
-    this.#refs = bucketIndex < this.#buckets.length ? this.#order.refs(part) : NO_REFS;
-    const bucket = this.#buckets[bucketIndex] ?? 0;
+    const bucket = this.#buckets[bucketIndex] ?? -1;
+    this.#refs = this.#memtable.filled.has(bucket, part) ? this.#order.refs(part) : NO_REFS;
     this.#from = this.#firstOfBucket(bucket);
     this.#to = this.#firstOfBucket(bucket + 1);
     this.#index = this.#from;

@@ -20,6 +20,7 @@ import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
 import { keyHash } from '../key-hash.ts';
 import { Arena, offsetOf, paddedBytes, prefetch } from './arena.ts';
 import { BatchUndo, type Undoable } from './batch-undo.ts';
+import { BucketParts, MEMTABLE_PARTS } from './bucket-parts.ts';
 import type { ChunkPool } from './chunk-pool.ts';
 import { DEAD_BIT, ENTRY_HEAD_BYTES, entryHasKey, entryKind, KEY_LENGTH_MASK, PART_BIT } from './entry-layout.ts';
 import { RefTable } from './ref-table.ts';
@@ -27,13 +28,9 @@ import { ENTRY_PART, ENTRY_WHOLE } from '../commit-log/entry.ts';
 import type { PendingBatches } from '../commit-log/pending-batches.ts';
 
 const TABLE_BITS = 6;
-const PART_BITS = 8;
 
 /** So many keys at most are fetched in one call. */
 export const FETCH_KEYS = 64;
-
-/** Part n has the positions whose first byte is n. */
-export const MEMTABLE_PARTS: number = 1 << PART_BITS;
 
 /** Scratch of `fetch`. V8 builds the addresses of module constants into the code, which keeps its loops short. */
 const HASHES = new Int32Array(FETCH_KEYS);
@@ -46,13 +43,13 @@ type EntryView = { bytes: Uint8Array; start: number; end: number; ref: number; p
 export class Memtable implements Undoable {
   /** Whether what is written over is saved. Where it is not, the log must have it since this memtable began. */
   savesReplaced = true;
+  readonly filled: BucketParts = new BucketParts();
   readonly #arena: Arena;
   readonly #tables: RefTable[] = [];
   readonly #undo = new BatchUndo();
   readonly #key0: number;
   readonly #key1: number;
   readonly #scratch = new EngineKey();
-  #buckets: readonly number[] = [];
 
   #count = 0;
   #undoBatch = -1;
@@ -82,11 +79,6 @@ export class Memtable implements Undoable {
     return bytes;
   }
 
-  /** Numbers of the buckets that have had an entry here, ascending; another array when one is added. */
-  get buckets(): readonly number[] {
-    return this.#buckets;
-  }
-
   get arena(): Arena {
     return this.#arena;
   }
@@ -98,15 +90,16 @@ export class Memtable implements Undoable {
 
   /** The table that a part is in: while it does not change, neither does the part. */
   tableOfPart(part: number): RefTable {
-    return this.#tables[part >>> (PART_BITS - TABLE_BITS)] as RefTable;
+    return this.#tables[Math.floor((part * this.#tables.length) / MEMTABLE_PARTS)] as RefTable;
   }
 
   /** Refs of the newest entries of a part, in no order. */
   partRefs(part: number): Uint32Array {
+    const refs = this.tableOfPart(part).refs();
+    let count = 0;
     // The position stands behind the bucket, big-endian.
-    return this.tableOfPart(part)
-      .refs()
-      .filter((ref) => this.bytesOf(ref)[this.keyAt(ref) + 2] === part);
+    for (const ref of refs) if (this.bytesOf(ref)[this.keyAt(ref) + 2] === part) refs[count++] = ref;
+    return refs.slice(0, count);
   }
 
   /** The ref of the key's newest entry, or 0. */
@@ -227,7 +220,7 @@ export class Memtable implements Undoable {
     if (found === 0) {
       table.insert(this.#hash(key), ref);
       this.#count += 1;
-      this.#noteBucket(key.bucket);
+      this.filled.add(key.bucket, key.position);
       return;
     }
     table.replace(table.placeOf(this.#hash(key), found), ref);
@@ -348,12 +341,6 @@ export class Memtable implements Undoable {
     const bytes = this.#arena.bytesOf(ref);
     const at = offsetOf(ref) + 11;
     bytes[at] = dead ? (bytes[at] as number) | DEAD_BIT : (bytes[at] as number) & ~DEAD_BIT;
-  }
-
-  #noteBucket(bucket: number): void {
-    const last = this.#buckets.length - 1;
-    if (last >= 0 && this.#buckets[last] === bucket) return;
-    if (!this.#buckets.includes(bucket)) this.#buckets = [...this.#buckets, bucket].sort((a, b) => a - b);
   }
 
   #tableOf(position: number): RefTable {

@@ -54,7 +54,7 @@ export class MarkRecords {
   /** All that is there: for a start, which waits for the disk. */
   load(): FoundRecord[] {
     const found: FoundRecord[] = [];
-    eachRecordNow(this.#engine, bucketRange(LEADER_BUCKET), (at) => {
+    eachRecordNow(this.#engine, [bucketRange(LEADER_BUCKET)], (at) => {
       const { recordBytes, recordStart, recordEnd } = at;
       if (winnerIsTombstone(recordBytes, recordStart)) return;
       const bytes = at.keyBytes.slice(at.keyStart + KEY_PREFIX_BYTES, at.keyEnd);

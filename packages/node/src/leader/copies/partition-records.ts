@@ -71,14 +71,18 @@ export class PartitionRecords {
   #clear(changes: Changes): void {
     const ranges = rangesIn(changes);
     if (ranges.length === 0) return;
-    const listed = new Set(keysIn([changes]).map((key) => keyText(key, 0, key.length)));
     const surplus: Uint8Array[] = [];
-    for (const range of ranges) {
-      eachRecordNow(this.#engine, range, ({ keyBytes, keyStart, keyEnd, recordBytes, recordStart }) => {
-        if (isAbsent(recordBytes, recordStart) || listed.has(keyText(keyBytes, keyStart, keyEnd))) return;
-        surplus.push(keyBytes.slice(keyStart, keyEnd));
-      });
-    }
+    // The records of a page are in order, so the two walks go side by side.
+    const listed = new ChangeReader(changes);
+    let isListed = listed.next();
+    eachRecordNow(this.#engine, ranges, ({ keyBytes, keyStart, keyEnd, recordBytes, recordStart }) => {
+      let order = -1;
+      for (; isListed; isListed = listed.next()) {
+        order = listed.isRange ? -1 : compareBytes(changes, listed.keyStart, listed.keyEnd, keyBytes, keyStart, keyEnd);
+        if (order >= 0) break;
+      }
+      if (order !== 0 && !isAbsent(recordBytes, recordStart)) surplus.push(keyBytes.slice(keyStart, keyEnd));
+    });
     for (const key of surplus) this.#putter.putAbsent(this.#key.aimAt(key, 0, key.length));
   }
 

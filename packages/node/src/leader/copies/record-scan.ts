@@ -1,22 +1,69 @@
 /** Walks over records as they are at this moment, what is not durable yet included, within one turn. */
+import { compareBytes } from '@torc/base/bytes';
 import type { Engine } from '@torc/storage/engine';
-import { AT_ENTRY, type BlockWant, type Cursor, NEEDS_DISK } from '@torc/storage/cursor';
+import { AT_ENTRY, type BlockWant, type Cursor, type CursorCode, NEEDS_DISK } from '@torc/storage/cursor';
 import type { KeyRange } from '@torc/storage/key';
+import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
 import { currentCursor } from '@torc/storage/read/snapshot';
 
-/** Hands every record of a range to `visit`, tombstones too, and waits for the disk where it has to. Nothing is to be written meanwhile. */
-export function eachRecordNow(engine: Engine, range: KeyRange, visit: (at: Cursor) => void): void {
-  const cursor = currentCursor(engine.parts, range);
-  const { from } = range;
-  let isFirst = true;
-  for (;;) {
-    const code = isFirst ? cursor.seek(from, 0, from.length) : cursor.next();
-    if (code === NEEDS_DISK) {
-      cursor.provide(engine.parts.blocks.loadToHold(cursor.wants as BlockWant));
-      continue;
-    }
-    isFirst = false;
-    if (code !== AT_ENTRY) return;
-    visit(cursor);
+/**
+ * One cursor for several ranges in ascending order, since a cursor costs far more than a record. Nothing is to be written
+ * while it is in use.
+ */
+export class RangeScan {
+  readonly cursor: Cursor;
+  readonly #engine: Engine;
+  readonly #mayWait: boolean;
+  #range: KeyRange | undefined;
+  #code: CursorCode | undefined;
+
+  /** Without `mayWait` its calls throw `NEEDS_LOAD` when the turn has no room for another block from the disk. */
+  constructor(engine: Engine, ranges: readonly KeyRange[], mayWait: boolean) {
+    const [from = new Uint8Array(0), to] = [ranges[0]?.from, ranges.at(-1)?.to];
+    this.cursor = currentCursor(engine.parts, to === undefined ? { from } : { from, to });
+    this.#engine = engine;
+    this.#mayWait = mayWait;
   }
+
+  /** To the first record of the next range, tombstones included. Whether there is one. */
+  begin(range: KeyRange): boolean {
+    const { from } = range;
+    this.#range = range;
+    // The record behind the last range is often in this one, or behind it.
+    if (this.#code === undefined || (this.#code === AT_ENTRY && this.#isBelow(from))) {
+      do this.#code = this.cursor.seek(from, 0, from.length);
+      while (this.#provided());
+    }
+    return this.#isInRange();
+  }
+
+  next(): boolean {
+    do this.#code = this.cursor.next();
+    while (this.#provided());
+    return this.#isInRange();
+  }
+
+  #provided(): boolean {
+    if (this.#code !== NEEDS_DISK) return false;
+    const { blocks } = this.#engine.parts;
+    if (!this.#mayWait && !blocks.mayBlock) throw NEEDS_LOAD;
+    this.cursor.provide(blocks.loadToHold(this.cursor.wants as BlockWant));
+    return true;
+  }
+
+  #isInRange(): boolean {
+    const to = this.#range?.to;
+    return this.#code === AT_ENTRY && (to === undefined || this.#isBelow(to));
+  }
+
+  #isBelow(key: Uint8Array): boolean {
+    const { keyBytes, keyStart, keyEnd } = this.cursor;
+    return compareBytes(keyBytes, keyStart, keyEnd, key, 0, key.length) < 0;
+  }
+}
+
+/** Hands every record of these ranges to `visit`, and waits for the disk where it has to. */
+export function eachRecordNow(engine: Engine, ranges: readonly KeyRange[], visit: (at: Cursor) => void): void {
+  const scan = new RangeScan(engine, ranges, true);
+  for (const range of ranges) for (let more = scan.begin(range); more; more = scan.next()) visit(scan.cursor);
 }

@@ -1,0 +1,36 @@
+/**
+ * Which buckets a memtable has had entries of, and in which of its 256 parts. A cursor sorts only those parts: otherwise
+ * a seek behind a large bucket would sort the whole memtable on its way to the next entry.
+ */
+const PART_BITS = 8;
+
+/** Part n has the positions whose first byte is n. */
+export const MEMTABLE_PARTS: number = 1 << PART_BITS;
+
+export class BucketParts {
+  /** Ascending; another array when one is added. */
+  buckets: readonly number[] = [];
+  readonly #parts = new Map<number, Uint8Array>();
+  #lastBucket = -1;
+  #last: Uint8Array = new Uint8Array(0);
+
+  add(bucket: number, position: number): void {
+    if (bucket !== this.#lastBucket) this.#turnTo(bucket);
+    this.#last[position >>> (32 - PART_BITS)] = 1;
+  }
+
+  has(bucket: number, part: number): boolean {
+    return this.#parts.get(bucket)?.[part] === 1;
+  }
+
+  #turnTo(bucket: number): void {
+    let parts = this.#parts.get(bucket);
+    if (parts === undefined) {
+      parts = new Uint8Array(MEMTABLE_PARTS);
+      this.#parts.set(bucket, parts);
+      this.buckets = [...this.buckets, bucket].sort((a, b) => a - b);
+    }
+    this.#lastBucket = bucket;
+    this.#last = parts;
+  }
+}

@@ -1,0 +1,79 @@
+/** `npm run bench -- return`: how long a node takes to get what it missed, and what that costs the others' clients. */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { startRing } from '../cluster/contenders/torc.ts';
+import { fillCluster, type LoadResult, type LoadTarget, runClusterLoad, sharesOf } from '../cluster/load.ts';
+import { describeMachine } from '../machine.ts';
+import { mainFileOf, ringPrograms } from '../ring.ts';
+import { makeDataRoot, writeResult } from '../run-folder.ts';
+import { type Program, startServer } from '../server-process.ts';
+import { spreadOf } from '../spread.ts';
+import { machineText, table } from '../text.ts';
+import type { ReturnOptions } from './options.ts';
+
+const SLICE_SECONDS = 2;
+const CALM_SLICES = 5;
+const CONNECTIONS = 10;
+
+/** The measured clients keep to so many keys, so that they add few to those that the node misses. */
+const BUSY_KEYS = 1000;
+
+export async function benchReturn(options: ReturnOptions): Promise<void> {
+  const dataRoot = makeDataRoot(options.dataFolder);
+  const machine = describeMachine(dataRoot);
+  const programs = await ringPrograms(dataRoot, mainFileOf());
+  const ring = await startRing(programs);
+  const others: LoadTarget = { ports: ring.ports.slice(0, 2), open: ring.open };
+  const torc = (...args: string[]): Promise<{ stdout: string }> => {
+    const words = ['--conditions=torc-src', mainFileOf(), ...args, '--port', String(ring.ports[0])];
+    return promisify(execFile)(process.execPath, words);
+  };
+  const calm = (): Promise<LoadResult[]> => loadUntil(others, options, (slices) => slices >= CALM_SLICES);
+  process.stderr.write(`filling the ring with ${options.keys} keys\n`);
+  await fillCluster(ring, options.keys);
+  await calm();
+  const before = await calm();
+
+  process.stderr.write(`the third node is killed, and misses ${options.missed} keys\n`);
+  await ring.servers[2]?.kill();
+  await fillCluster(others, options.missed);
+  const away = await calm();
+
+  const beganMs = performance.now();
+  const restarted = startServer(programs[2] as Program);
+  const end: { tookMs?: number } = {};
+  const converged = torc('converge', '--timeout', '10m').finally(() => {
+    end.tookMs = performance.now() - beganMs;
+  });
+  const [back] = await Promise.all([loadUntil(others, options, () => end.tookMs !== undefined), converged]);
+  const verified = (await torc('verify')).stdout;
+  await Promise.all([...ring.servers, await restarted].map((server) => server.stop()));
+
+  const phases = { 'all three up': before, 'one away': away, 'while it catches up': back };
+  const rows = Object.entries(phases).map(([name, slices]) => {
+    const { median, max } = spreadOf(slices.map(({ p99Ms }) => p99Ms));
+    return [name, median.toFixed(1), max.toFixed(1), String(slices.reduce((sum, { errors }) => sum + errors, 0))];
+  });
+  const lines = [
+    `The p99 of a SET in ms, for slices of ${SLICE_SECONDS} s at ${options.rate} a second\n`,
+    table(['', 'median', 'worst', 'failed'], rows),
+    `From its start until it had ${options.missed} missed keys of ${options.keys}: ${((end.tookMs ?? 0) / 1000).toFixed(1)} s`,
+    verified,
+    machineText(machine, machine.runtime),
+  ];
+  process.stdout.write(lines.join('\n'));
+  writeResult(options.jsonFile, { bench: 'return', machine, options, tookMs: end.tookMs, phases });
+}
+
+async function loadUntil(
+  target: LoadTarget,
+  { rate }: ReturnOptions,
+  isOver: (slices: number) => boolean,
+): Promise<LoadResult[]> {
+  const slices: LoadResult[] = [];
+  do {
+    const shares = await sharesOf(target, 'leader', { keys: BUSY_KEYS, connections: CONNECTIONS });
+    slices.push(await runClusterLoad(shares, { command: 'SET', pipeline: 1, rate, seconds: SLICE_SECONDS }));
+  } while (!isOver(slices.length));
+  return slices;
+}
