@@ -35,6 +35,14 @@ export const EXIT_CODES: readonly ExitRow[] = [
     ],
   },
   {
+    commands: ['hints'],
+    means: [
+      'those of all members are listed',
+      'those of some member are not known',
+      'the command was not understood, no node was reached, or the node is alone, on no ring',
+    ],
+  },
+  {
     commands: ['recover'],
     means: [
       'no partition is stuck, or none any more',

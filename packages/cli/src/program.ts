@@ -26,6 +26,7 @@ const ENTRIES: readonly Entry[] = [
   { name: 'converge', group: NODES, load: async () => (await import('./commands/converge.ts')).convergeCommand() },
   { name: 'verify', group: NODES, load: async () => (await import('./commands/compare.ts')).verifyCommand() },
   { name: 'repair', group: NODES, load: async () => (await import('./commands/compare.ts')).repairCommand() },
+  { name: 'hints', group: NODES, load: async () => (await import('./commands/hints.ts')).hintsCommand() },
   { name: 'recover', group: NODES, load: async () => (await import('./commands/recover.ts')).recoverCommand() },
   { name: 'ring', group: NODES, load: async () => (await import('./commands/ring.ts')).ringCommand() },
   { name: 'info', group: NODES, load: async () => (await import('./commands/info.ts')).infoCommand() },

@@ -126,8 +126,8 @@ export async function composeParts(
     { engine, stamps, clock, limits, buckets, dropsSiblings },
     { actor, lineageFloor },
   );
-  // The only replica has all there is, so its horizon follows the stamps. Several replicas forget nothing until they
-  // agree on a horizon.
+  // The only replica has all there is, so its horizon follows the stamps. On a ring the members agree on one:
+  // `horizon-keeper.ts`.
   if (role.isAlone)
     engine.forgets(async () => {
       const wallMs = clock.wallMs();

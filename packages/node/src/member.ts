@@ -5,6 +5,8 @@ import { FEATURES, type PeerIdentity, type Transport, USERS } from '@torc/base/p
 import { SilenceDetector } from '@torc/cluster/failure/detector';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { StartName } from '@torc/wire/peer/messages';
+import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
+import { HorizonKeeper } from './horizon-keeper.ts';
 import { LeaderRing } from './leader/leader-ring.ts';
 import type { LeaderPlacement, WithoutMajority } from './leader/led-command.ts';
 import type { RecordStore } from './replica/record-store.ts';
@@ -38,6 +40,7 @@ export interface Membership {
   readonly boot?: number;
   /** The version of the program, which gossip tells the other members. */
   readonly release?: string;
+  readonly hintPolicy?: HintPolicy | undefined;
   readonly withoutMajority?: WithoutMajority | undefined;
   readonly leaderPlacement?: LeaderPlacement | undefined;
   /** Of a node that clients log in to: kept the same as the other members'. */
@@ -52,6 +55,7 @@ export interface Member {
   readonly peers: Peers;
   readonly gossip: GossipHost;
   readonly users: UsersExchange | undefined;
+  readonly horizon: HorizonKeeper;
   readonly recoveryStatus: RecoveryStatus;
   readonly heard: HeardStarts;
   /** Begins when a server gives it a runner for commands. */
@@ -74,7 +78,7 @@ interface Opened {
 
 /** Begins to look for the node's peers. */
 export function joinRing(opened: Opened, membership: Membership): Member {
-  const { node, parts, files, start, listener, random, disk } = opened;
+  const { node, parts, files, start, listener, random } = opened;
   const { recordStore, stamps } = parts;
   const { clock, probe } = parts.ports;
   const ring = ringView(parts, files);
@@ -99,16 +103,14 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const forgotDots = forgetting(stamps, recordStore);
   const forgetCopies = (): boolean => leaders.recovery.forgetCopies();
   const startCheck = new StartCheck({ ...shared, ...files, requests, start, forgotDots, forgetCopies });
-  const { withoutMajority = 'serve', leaderPlacement = 'follow-clients', release } = membership;
+  const { withoutMajority = 'serve', leaderPlacement = 'follow-clients' } = membership;
+  const policy = membership.hintPolicy ?? DEFAULT_HINT_POLICY;
   const agreed = (batch: number): void => listener.durable(batch);
   const abandoned = (above: number): void => listener.abandoned?.(above);
-  const leaders = new LeaderRing(
-    { ...shared, requests, life, withoutMajority, leaderPlacement, agreed, abandoned, random: random.fork('trees') },
-    parts,
-  );
+  const leading = { requests, life, withoutMajority, leaderPlacement, policy, agreed, abandoned };
+  const leaders = new LeaderRing({ ...shared, ...leading, random: random.fork('trees') }, parts);
   const cursors = new Cursors(clusterId);
-  const facts = new OwnFacts({ clock, disk, ring, leaders, formatNumber: FORMAT_NUMBER, release });
-  const gossip = new GossipHost({ ...shared, stamps, boot, random: random.fork('gossip'), facts: () => facts.read() });
+  const { gossip, horizon } = gossipOf(opened, { ring, peers, leaders }, policy, membership.release);
   const others = (): number[] => ring.topology.members.map(({ actor }) => actor).filter((one) => one !== ring.actor);
   const users = membership.users && new UsersExchange({ clock, peers, others, replica: membership.users });
   const listening = { ...shared, gossip, users, stamps, node, cursors, authority, startCheck, leaders };
@@ -120,7 +122,31 @@ export function joinRing(opened: Opened, membership: Membership): Member {
     await transport.close();
   };
   const scans = new RingScan(listening);
-  return { scans, node, ring, peers, gossip, users, recoveryStatus, leaders, heard: files.heard, leave };
+  return { scans, node, ring, peers, gossip, horizon, users, recoveryStatus, leaders, heard: files.heard, leave };
+}
+
+/** Gossip, and the horizon that rests on it. */
+function gossipOf(
+  { parts, start, random, disk }: Opened,
+  { ring, peers, leaders }: Pick<Member, 'ring' | 'peers' | 'leaders'>,
+  policy: HintPolicy,
+  release: string | undefined,
+): Pick<Member, 'gossip' | 'horizon'> {
+  const { clock, probe } = parts.ports;
+  const horizon = new HorizonKeeper({
+    node: parts,
+    graceMs: policy.tombstoneGraceMs,
+    leadership: () => leaders.trusted,
+    oldestUnanswered: () => leaders.router.oldestSent,
+    others: () =>
+      ring.topology.members
+        .filter(({ actor }) => actor !== ring.actor)
+        .map(({ actor }) => gossip.statusOf(actor).facts),
+  });
+  const facts = new OwnFacts({ clock, disk, ring, leaders, horizon, formatNumber: FORMAT_NUMBER, release });
+  const ports = { clock, probe, random: random.fork('gossip'), stamps: parts.stamps };
+  const gossip: GossipHost = new GossipHost({ ...ports, ring, peers, boot: start.boot, facts: () => facts.read() });
+  return { gossip, horizon };
 }
 
 function recoveryStatusOf({ parts, files, start }: Opened, ring: RingView, detector: SilenceDetector): RecoveryStatus {

@@ -3,6 +3,7 @@ import { DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import type { Facts } from '@torc/cluster/gossip/messages';
+import type { HorizonKeeper } from './horizon-keeper.ts';
 import type { LeaderRing } from './leader/leader-ring.ts';
 import type { RingView } from './membership/ring-view.ts';
 
@@ -14,6 +15,7 @@ export interface OwnFactsParts {
   readonly disk: Disk;
   readonly ring: RingView;
   readonly leaders: LeaderRing;
+  readonly horizon: HorizonKeeper;
   readonly formatNumber: number;
   readonly release: string | undefined;
 }
@@ -40,8 +42,7 @@ export class OwnFacts {
       commandsPerSecond: this.#commandsPerSecond,
       freeMiB: this.#freeMiB,
       hints: leaders.hintCount,
-      oldestStamp: 0,
-      horizon: 0,
+      ...this.#parts.horizon.facts(),
     };
   }
 

@@ -2,6 +2,7 @@
 import { REPLICATED } from '@torc/storage/commit-log/sync-pace';
 import { randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
+import { hintPolicyOf } from '@torc/node/hints/hint-policy';
 import { compose } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
@@ -135,7 +136,8 @@ export class TorcServer {
       // Before there is a node: with room for no client there is to be none.
       const placed = { ...options, host: bind[0] as string, bind, port };
       const serving = respOptions(placed, runtime, credentials.certificates);
-      const membership = enrolled && { ...enrolled, withoutMajority, leaderPlacement, release, users: access.users };
+      const manners = { withoutMajority, leaderPlacement, hintPolicy: hintPolicyOf(options) };
+      const membership = enrolled && { ...enrolled, ...manners, release, users: access.users };
       const node = await compose(ports, runtime.listener, runtime.options, membership);
       taken.push(node);
       if (membership !== undefined) node.engine.log.pace.limits = REPLICATED;

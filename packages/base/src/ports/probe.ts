@@ -69,6 +69,8 @@ export const PLANTED_BUGS = [
   'trees-at-different-positions',
   'detector-on-wall-clock',
   'accusation-undeniable',
+  'tombstone-purged-by-age',
+  'hint-below-horizon-merged',
 ] as const;
 
 export type PlantedBug = (typeof PLANTED_BUGS)[number];

@@ -9,5 +9,7 @@ export function silenceProblem({ node, gossip }: MemberStatus): string[] {
   if (gossip?.gossips !== true || gossip.health !== 'down') return [];
   // The node that answers may have started after the member fell silent.
   const span = `${durationText(gossip.silentMs / 1000)} or more`;
-  return [`${node} has been silent for ${span}, and ${gossip.accusers.join(' and ')} marked it down`];
+  return [
+    `${node} has been silent for ${span}, and ${gossip.accusers.join(' and ')} marked it down: the ring keeps all newer tombstones until it is back`,
+  ];
 }

@@ -8,7 +8,7 @@ import type { ServeOptions } from '@torc/server/server';
 import type { Peering } from '@torc/server/join/peering';
 import type { EngineOptions } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
-import { parseShare, parseSize, parseWhole, sizeText } from '../flags/flag-values.ts';
+import { parseDuration, parseShare, parseSize, parseWhole, sizeText } from '../flags/flag-values.ts';
 
 import type { FormingSettings } from './forming.ts';
 
@@ -82,6 +82,19 @@ export const whole: Numeric = numeric('number', parseWhole, String);
 /** Bytes, or a number with a unit. */
 export const size: Numeric = numeric('size', parseSize, sizeText);
 export const share: Numeric = numeric('share', parseShare, String);
+
+/** In ms, from a number with a unit. */
+export function duration(name: string, about: string, usual: string, into: Into<number>): Setting {
+  return {
+    name,
+    takes: 'time',
+    about,
+    usual,
+    native: 'number',
+    clean: plain,
+    read: (text) => into(parseDuration(text)),
+  };
+}
 
 export function choice<const Name extends string>(
   name: string,

@@ -7,7 +7,13 @@ import { LOG_FORMATS, LOG_LEVELS } from '@torc/server/log/logger';
 import { parseBucketList } from '@torc/server/join/bucket-list';
 import { MOST_MEMBERS, parsePeerList, PeerListError } from '@torc/server/join/peer-list';
 import { parseAddress, parseAdvertised } from '@torc/server/join/node-address';
-import { KEY_SCOPES, LEADER_PLACEMENTS, MULTI_OVER_SLOTS, WITHOUT_MAJORITY } from '@torc/server/resp/ring/ring-host';
+import {
+  DEFAULT_HINT_POLICY,
+  KEY_SCOPES,
+  LEADER_PLACEMENTS,
+  MULTI_OVER_SLOTS,
+  WITHOUT_MAJORITY,
+} from '@torc/server/resp/ring/ring-host';
 import {
   DEFAULT_CONNECTION_RATE,
   DEFAULT_MAX_CONNECTIONS,
@@ -21,6 +27,7 @@ import { sizeText } from '../flags/flag-values.ts';
 import { parseHosts } from '../flags/host-list.ts';
 import {
   choice,
+  duration,
   engine,
   list,
   onOff,
@@ -44,6 +51,7 @@ export interface SettingGroup {
 const KIB = 1024;
 const MIB = 1024 * KIB;
 const GIB = 1024 * MIB;
+const HOUR_MS = 3_600_000;
 const RATE = [0, 64 * GIB] as const;
 const CODECS = ['none', 'lz4', 'deflate'] as const;
 
@@ -221,6 +229,25 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         'serve',
         WITHOUT_MAJORITY,
         option('withoutMajority'),
+      ),
+      size(
+        'hint-bytes',
+        'memory for hints; beyond it writes that would become hints are refused, and none is dropped',
+        DEFAULT_HINT_POLICY.hintBytes,
+        [MIB, 64 * GIB],
+        option('hintBytes'),
+      ),
+      duration(
+        'hint-age',
+        'the same for a partition whose oldest hint has waited so long for a leader',
+        `${DEFAULT_HINT_POLICY.hintAgeMs / HOUR_MS}h`,
+        option('hintAgeMs'),
+      ),
+      duration(
+        'tombstone-grace',
+        'the least time that a ring keeps a tombstone; more than any clock may be set back',
+        `${DEFAULT_HINT_POLICY.tombstoneGraceMs / HOUR_MS}h`,
+        option('tombstoneGraceMs'),
       ),
       choice(
         'leader-placement',

@@ -55,6 +55,8 @@ export class RingChannel implements Channel {
     const tried = new Set<string>();
     // Of a write: an attempt was lost after it had left, so that no later refusal says that nothing was written.
     let isOpen = false;
+    // A node that refuses says why, which is worth more than that another one cannot be reached.
+    let refusal: TorcError | undefined;
     for (let attempt = 0; ; attempt += 1) {
       call.check();
       const endpoint = this.#next(request.key, tried);
@@ -63,7 +65,10 @@ export class RingChannel implements Channel {
         this.#budget.succeeded();
         return outcome.reply;
       }
-      const { error, mayTryAgain, isLost } = outcome;
+      const { mayTryAgain, isLost } = outcome;
+      const isUnreached = outcome.error.cause instanceof ConnectionLost;
+      if (!isUnreached) refusal = outcome.error;
+      const error = isUnreached && !isLost ? (refusal ?? outcome.error) : outcome.error;
       isOpen ||= isLost && call.isWrite;
       call.mayHaveBegun = isOpen;
       if (!mayTryAgain || attempt >= MOST_ATTEMPTS || !this.#budget.take())

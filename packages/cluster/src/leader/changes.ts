@@ -91,6 +91,7 @@ export interface Copies {
   /**
    * Merges a hint's record with the one that is here. Gives what it changed; `had`: what is here is as new or newer; `loading`: to be tried again. A
    * change leaves with frame `number`: a read of the key has to wait for that, as for what a command wrote.
+   * Older siblings in the hint that are below `horizon`, and not here, are left out.
    */
-  merge(partition: number, changes: Changes, number: number): Changes | 'had' | 'loading';
+  merge(partition: number, changes: Changes, number: number, horizon: number): Changes | 'had' | 'loading';
 }

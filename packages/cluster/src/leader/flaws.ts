@@ -19,6 +19,7 @@ const BUGS = {
   undoneRepliesKept: 'leader-undone-replies-kept',
   hintsTakenEarly: 'leader-hints-taken-early',
   hintsLetGoEarly: 'leader-hints-let-go-early',
+  horizonIgnored: 'hint-below-horizon-merged',
   horizonWithoutHints: 'leader-horizon-without-hints',
   oldCopiesAlike: 'leader-old-copies-alike',
   oldCopiesNotGathered: 'leader-old-copies-not-gathered',

@@ -11,6 +11,7 @@
  * 6. A command that became a hint is answered as one, whatever a leader says of it later: a `DEL` that found nothing
  *    left no trace there, and the hint is still to come.
  */
+import { STAMPS_PER_MS } from '@torc/base/record/dot';
 import { rangeOf } from './changes.ts';
 import { nameText } from './command-names.ts';
 import type { Context } from './context.ts';
@@ -27,6 +28,16 @@ interface Held {
   readonly hint: Hint;
   /** Counts the hints that this node has held. */
   readonly serial: number;
+  /** By the monotonic clock. Of a hint that a start found, it is worked out from its stamp. */
+  readonly sinceMs: number;
+}
+
+/** The hints that a node holds of one partition. */
+export interface HeldHints {
+  readonly partition: number;
+  readonly count: number;
+  readonly bytes: number;
+  readonly oldestMs: number;
 }
 
 /** The hints of one partition. */
@@ -42,6 +53,8 @@ class Queue {
   /** Without an answer by then they are given again. */
   againMs: number = Number.POSITIVE_INFINITY;
   window: number = WINDOW;
+  /** Of the changes of all its hints. */
+  bytes = 0;
 }
 
 export class Hints {
@@ -64,7 +77,7 @@ export class Hints {
     this.#leading = leading;
     this.#startStamp = context.stamp();
     this.#saidAtStamp = this.#startStamp;
-    for (const hint of hints) this.#enqueue(hint);
+    for (const hint of hints) this.#enqueue(hint, Math.max(this.#startStamp - hint.stamp, 0) / STAMPS_PER_MS);
   }
 
   /** Of the newest hint. */
@@ -90,6 +103,20 @@ export class Hints {
     return this.#queues.keys();
   }
 
+  get held(): HeldHints[] {
+    return [...this.#queues].flatMap(([partition, { open, taken, bytes }]) => {
+      const [[oldestOpen], [oldestTaken]] = [open, taken.keys()];
+      const oldestMs = Math.max(this.#ageMs(oldestOpen), this.#ageMs(oldestTaken));
+      return open.size + taken.size === 0 ? [] : [{ partition, count: open.size + taken.size, bytes, oldestMs }];
+    });
+  }
+
+  /** How long the oldest hint of a partition has waited to be committed. */
+  waitedMs(partition: number): number {
+    const [oldest] = this.#queues.get(partition)?.open ?? [];
+    return this.#ageMs(oldest);
+  }
+
   has(partition: number): boolean {
     return this.#queues.size > 0 && this.#queues.has(partition);
   }
@@ -106,7 +133,10 @@ export class Hints {
     return queue === undefined ? [] : [...queue.taken.keys(), ...queue.open].map(({ hint }) => hint);
   }
 
-  /** The smallest stamp that this node may still bring to a leader. `unanswered`: of its oldest forwarded write. */
+  /**
+   * The smallest stamp that this node may still bring to a leader. `unanswered`: of its oldest forwarded write, or
+   * any lower limit that the host has.
+   */
   smallestStamp(unanswered: number | undefined): number {
     const { flaws, horizon, replicas } = this.#context;
     // An old copy may have anything.
@@ -191,18 +221,23 @@ export class Hints {
   }
 
   #hold(hint: Hint): void {
-    if (!this.#held.has(nameText(hint.name))) this.#enqueue(hint);
+    if (!this.#held.has(nameText(hint.name))) this.#enqueue(hint, 0);
     // Also one that is here already: so the batch that the answer waits for has it.
     this.#context.copies.keepHint(hint);
   }
 
-  #enqueue(hint: Hint): void {
+  #ageMs(held: Held | undefined): number {
+    return held === undefined ? 0 : this.#context.nowMs - held.sinceMs;
+  }
+
+  #enqueue(hint: Hint, ageMs: number): void {
     this.#serial += 1;
-    const held = { hint, serial: this.#serial };
+    const held = { hint, serial: this.#serial, sinceMs: this.#context.nowMs - ageMs };
     const queue = this.#queues.get(hint.partition) ?? new Queue();
     this.#queues.set(hint.partition, queue);
     this.#held.set(nameText(hint.name), held);
     queue.open.add(held);
+    queue.bytes += hint.changes.length;
     this.#due.add(hint.partition);
   }
 
@@ -213,8 +248,9 @@ export class Hints {
     if (role?.state !== 'leads' || !role.led.serves || role.led.isHolding) return;
     const { led } = role;
     // Below the horizon it was delivered long ago, and what replaced it may be forgotten.
-    const isIn = hint.stamp < horizonOf(led.replica.copy) || led.replica.commands.find(name, 0).was === 'done';
-    const changes = isIn ? 'had' : copies.merge(partition, hint.changes, this.#leading.nextNumber());
+    const horizon = this.#context.flaws.horizonIgnored ? 0 : horizonOf(led.replica.copy);
+    const isIn = hint.stamp < horizon || led.replica.commands.find(name, 0).was === 'done';
+    const changes = isIn ? 'had' : copies.merge(partition, hint.changes, this.#leading.nextNumber(), horizon);
     if (changes === 'loading') return;
     // The write that replaced it may not be committed yet.
     const number = changes === 'had' ? led.touched : this.#leading.wrote(led, rangeOf(changes), name);
@@ -227,12 +263,14 @@ export class Hints {
     else this.#leading.wait(led, number, say);
   }
 
-  #letGo(partition: number, { taken }: Queue): void {
+  #letGo(partition: number, queue: Queue): void {
+    const { taken } = queue;
     const { copies, flaws, replicas } = this.#context;
     const copy = replicas.get(partition)?.copy;
     for (const [held, at] of taken) {
       if (copy !== undefined && comparePositions(positionOf(copy), at) < 0 && !flaws.hintsLetGoEarly) return;
       taken.delete(held);
+      queue.bytes -= held.hint.changes.length;
       this.#held.delete(nameText(held.hint.name));
       copies.forgetHint(held.hint.name);
     }

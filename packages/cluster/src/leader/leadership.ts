@@ -199,6 +199,12 @@ export class Leadership {
     return replica === undefined ? 0 : horizonOf(replica.copy);
   }
 
+  /** Of all copies here: 0 while one is not whole, infinite where there is none. */
+  get lowestHorizon(): number {
+    const copies = [...this.#context.replicas.values()].map(({ copy }) => copy);
+    return copies.reduce((least, copy) => Math.min(least, copy.state === 'whole' ? horizonOf(copy) : 0), Infinity);
+  }
+
   durable(batch: number, nowMs: number): void {
     this.#context.nowMs = nowMs;
     this.#leading.durable(batch);

@@ -57,8 +57,6 @@ export class Leading {
   #hasNumber = false;
   /** The turn wrote something here. */
   #isDirty = false;
-  /** When something was written last. */
-  #lastStamp = 0;
 
   constructor(context: Context) {
     this.#context = context;
@@ -103,6 +101,8 @@ export class Leading {
     const first = this.#next();
     this.#isDirty = true;
     const { commit, horizon, state } = stopped(replica.copy);
+    // Followers that are copied from here lack the tombstones below it, so they have to know it.
+    row.horizon = Math.max(row.horizon, horizon);
     replica.copy = { state, at: { term, number: first }, commit, horizon, stream: row };
     copies.markPartition(partition, replica.mark);
     const led = new Led(replica, term, first, nowMs);
@@ -231,11 +231,9 @@ export class Leading {
     return this.#context.row.number - (this.#isNumbered ? 1 : 0);
   }
 
-  /** It rises with what is written anyway, and once more when nothing is. */
+  /** An idle leader sends an empty frame for it: no tombstone goes anywhere before all copies have the horizon. */
   #raiseHorizon(): void {
     const { horizon, probe, row } = this.#context;
-    if (this.#isDirty) this.#lastStamp = this.#context.stamp();
-    else if (row.horizon >= this.#lastStamp) return;
     if (horizon.stamp <= row.horizon) return;
     row.horizon = horizon.stamp;
     probe.reached('leader: the horizon rose');

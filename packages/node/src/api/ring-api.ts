@@ -8,6 +8,7 @@ import type { Member } from '../member.ts';
 import type { GossipFigures } from '../membership/gossip-host.ts';
 import type { Rejected } from '../outcome.ts';
 import type { LinkFigures } from '../peers/peer-link.ts';
+import { type WaitingHints, waitingHints } from './hint-status.ts';
 import { canServe, hasMet, isBalanced } from './readiness.ts';
 import type { RequestCounts } from '../routing/request-counts.ts';
 import { firstCursor } from '../scan/cursor.ts';
@@ -52,6 +53,9 @@ export interface RingFigures {
   readonly requests: RequestCounts;
   readonly links: readonly LinkFigures[];
   readonly gossip: GossipFigures;
+  readonly hints: readonly WaitingHints[];
+  /** As in `RingStatus`. */
+  readonly horizonMs: number;
   readonly leaders: LeaderStatus;
   readonly comparisons: ComparisonFigures;
 }
@@ -172,6 +176,8 @@ export class RingApi {
       epoch: ring.epoch,
       exchanges: leaders.joins,
       requests: leaders.counts,
+      hints: waitingHints(this.#member),
+      horizonMs: this.#member.horizon.forgetsBeforeMs,
       links: peers.links(),
       gossip: this.#member.gossip.figures(),
       leaders: leaderStatus(this.#member, leaders),

@@ -7,6 +7,7 @@ import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { LeaderRing } from '../leader/leader-ring.ts';
 import type { Member } from '../member.ts';
 import type { GossipStatus } from '../membership/gossip-host.ts';
+import { type WaitingHints, waitingHints } from './hint-status.ts';
 
 export interface MemberStatus {
   readonly node: string;
@@ -73,6 +74,10 @@ export interface RingStatus {
   readonly exchanges: Readonly<Record<string, number>>;
   /** Absent in the answers of release ec3adf9. */
   readonly leaders?: LeaderStatus;
+  /** Those that it holds. Absent in the answers of releases without gossip, as is the next. */
+  readonly hints?: readonly WaitingHints[];
+  /** It forgets tombstones from before this time, in ms since 1970; 0: none. */
+  readonly horizonMs?: number;
 }
 
 export function ringStatus(member: Member): RingStatus {
@@ -99,6 +104,8 @@ export function ringStatus(member: Member): RingStatus {
     }),
     exchanges: Object.fromEntries(leaders.joins),
     leaders: leaderStatus(member, leaders),
+    hints: waitingHints(member),
+    horizonMs: member.horizon.forgetsBeforeMs,
   };
 }
 

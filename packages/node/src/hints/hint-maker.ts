@@ -22,9 +22,6 @@ import type { NodeParts } from '../node.ts';
 import { requireFewSiblings } from '../replica/few-siblings.ts';
 import type { NextVersion } from '../replica/views.ts';
 
-/** A node makes no new hints while those that it holds take so much memory. */
-export const MOST_HINT_BYTES: number = 256 * 1024 * 1024;
-
 /** For so many keys without a copy here the last hint is remembered. */
 const REMEMBERED_KEYS = 4096;
 
@@ -42,12 +39,13 @@ export interface HintedWrite {
 
 export class HintMaker {
   readonly #node: NodeParts;
-  readonly #heldBytes: () => number;
+  readonly #isFull: () => boolean;
   readonly #lastStamps = new Map<string, number>();
 
-  constructor(node: NodeParts, heldBytes: () => number) {
+  /** `isFull`: the hints that this node holds take all the memory that they may. */
+  constructor(node: NodeParts, isFull: () => boolean) {
     this.#node = node;
-    this.#heldBytes = heldBytes;
+    this.#isFull = isFull;
   }
 
   keepsSiblings({ bucket }: EngineKey): boolean {
@@ -59,9 +57,9 @@ export class HintMaker {
     const { engine, identity, limits, recordStore, stamps } = this.#node;
     const { key, next, context, base, sentStamp } = write;
     recordStore.requireSizes(key.end - key.start, next.valueEnd - next.valueStart);
-    if (this.#heldBytes() >= MOST_HINT_BYTES) {
+    if (this.#isFull()) {
       const text =
-        'this node holds as many hints as it may: bring back a majority of the replicas; nothing was written';
+        'this node holds as many hints as it may (--hint-bytes): bring back a majority of the replicas; nothing was written';
       throw new Refusal('memory-full', text);
     }
     engine.admit(next.tombstone);

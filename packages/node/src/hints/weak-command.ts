@@ -24,16 +24,21 @@ import type { NodeParts } from '../node.ts';
 import { rejected } from '../outcome.ts';
 import { Gathered, listOf } from './gathered.ts';
 import type { HintMaker } from './hint-maker.ts';
+import type { HintPolicy } from './hint-policy.ts';
 import type { Nearby } from './nearby.ts';
 import { Overlay } from './overlay.ts';
 
 /** A sloppy level waits so long in each step for peers that seem to be up. */
 const PATIENCE_MS = 500;
 
+const TOO_OLD =
+  "hints of the key's partition have waited for a leader as long as they may (--hint-age): bring back a majority of its replicas";
+
 export interface WeakHost {
   readonly node: NodeParts;
   readonly nearby: Nearby;
   readonly maker: HintMaker;
+  readonly policy: Pick<HintPolicy, 'hintAgeMs'>;
   runner(): CommandRunner;
   /** Undefined: this node may not keep hints now. */
   hints(): Hints | undefined;
@@ -64,6 +69,8 @@ export class WeakCommand {
   #done: number[] = [];
   #awaited: number[] = [];
   #sinceMs = 0;
+  /** No write of the command is ordered below this stamp, so the horizon does not pass any of them. */
+  #stamp = 0;
   #kept: { readonly hints: Hints; readonly names: CommandName[]; readonly result: CommandResult } | undefined;
 
   constructor(host: WeakHost, ask: WeakAsk) {
@@ -158,10 +165,18 @@ export class WeakCommand {
   #run(hasCopy: boolean): void {
     const { maker, node } = this.#host;
     const { command, sentStamp } = this.#ask;
-    const overlay = new Overlay(node, this.#gathered, (write) => maker.make({ ...write, hasCopy, sentStamp }));
+    const overlay = new Overlay(node, this.#gathered, (write) => {
+      const record = maker.make({ ...write, hasCopy, sentStamp });
+      this.#stamp ||= sentStamp || node.stamps.last;
+      return record;
+    });
     const result = this.#host.runner().run(command.body, new Keyspace(overlay));
     assert(!(result instanceof Promise), 'gathered records are in memory');
     const hints = this.#host.hints();
+    const { hintAgeMs } = this.#host.policy;
+    if (overlay.written.length > 0 && (hints?.waitedMs(command.partition) ?? 0) >= hintAgeMs) {
+      return this.#refuse(sentStamp > 0 ? TOO_OLD : `${TOO_OLD}; nothing was written`);
+    }
     if (overlay.written.length > 0 && hints !== undefined) return this.#keep(hints, overlay.written, result);
     // A refusal here says nothing of the leader that had the write before.
     if (overlay.written.length > 0 || sentStamp > 0) return this.#refuse('this node cannot keep a hint now');
@@ -169,9 +184,8 @@ export class WeakCommand {
   }
 
   #keep(hints: Hints, written: readonly Uint8Array[], result: CommandResult): void {
-    const { command, name, sentStamp } = this.#ask;
+    const { command, name } = this.#ask;
     const names = written.map((_, at) => (at === 0 ? name : this.#host.nextName()));
-    const stamp = sentStamp > 0 ? sentStamp : this.#host.node.stamps.highest;
     const counts = new Map<number, number>();
     const onKept = (node: number): void => {
       counts.set(node, (counts.get(node) ?? 0) + 1);
@@ -183,7 +197,7 @@ export class WeakCommand {
     this.#done = [];
     this.#await('keeps', this.#isEnough([this.#self]) ? [] : this.#reachable());
     for (const [at, changes] of written.entries()) {
-      const hint = { name: names[at] as CommandName, partition: command.partition, stamp, changes };
+      const hint = { name: names[at] as CommandName, partition: command.partition, stamp: this.#stamp, changes };
       hints.keep(hint, this.#awaited, onKept);
     }
   }

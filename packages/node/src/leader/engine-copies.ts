@@ -181,9 +181,9 @@ export class EngineCopies implements Copies {
     return this.#records.gather(page, this.#parts.recordStore, (changes) => this.onMerged(changed(changes)));
   }
 
-  merge(_partition: number, changes: Changes, number = 0): Changes | 'had' | 'loading' {
+  merge(_partition: number, changes: Changes, number = 0, horizon = 0): Changes | 'had' | 'loading' {
     this.#marks.writes();
-    const merged = this.#records.merge(changes, this.#parts.recordStore);
+    const merged = this.#records.merge(changes, this.#parts.recordStore, horizon);
     if (typeof merged !== 'string') this.onMerged(number);
     return merged;
   }

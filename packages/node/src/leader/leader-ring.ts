@@ -7,7 +7,6 @@
  * 3. A partition begins when nobody has anything against this start: an empty disk in the place of a lost one must not vote.
  */
 import { assert } from '@torc/base/assert';
-import { CodecError } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
@@ -15,6 +14,7 @@ import type { Comparison } from '@torc/cluster/leader/changes';
 import { decodeLeader, encodeLeader } from '@torc/cluster/leader/codec';
 import { LEADER_OPTIONS } from '@torc/cluster/leader/context';
 import type { LeaderPlacement } from '@torc/cluster/leader/gathering';
+import type { HeldHints } from '@torc/cluster/leader/hints';
 import { Leadership } from '@torc/cluster/leader/leadership';
 import type { Message } from '@torc/cluster/leader/messages';
 import { NO_OVERVIEW, type Overview } from '@torc/cluster/leader/overview';
@@ -24,12 +24,13 @@ import { AntiEntropy } from '../anti-entropy/anti-entropy.ts';
 import type { NodeParts } from '../node.ts';
 import type { Deadlines } from '../time/deadlines.ts';
 import { rejected, type Rejected } from '../outcome.ts';
+import { decoded } from '../peers/decoded.ts';
 import { LEAD_ROOM, type Peers } from '../peers/peers.ts';
 import type { RequestCounts } from '../routing/request-counts.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import type { PlacementRequests } from '../membership/placement-requests.ts';
 import type { RecoveryStatus } from '../replica/recovery-status.ts';
-import { Router } from '../routing/router.ts';
+import { Router, type RouterParts } from '../routing/router.ts';
 import { EngineCopies } from './engine-copies.ts';
 import { FrameBatches } from './frame-batches.ts';
 import type { CommandRunner, LeaderApi, LedCommand, LedOutcome, WithoutMajority } from './led-command.ts';
@@ -61,6 +62,7 @@ export interface LeaderRingParts {
   readonly life: number;
   readonly withoutMajority: WithoutMajority;
   readonly leaderPlacement: LeaderPlacement;
+  readonly policy: RouterParts['policy'];
   /** Everything up to this batch may be answered: a majority has it. */
   agreed(batch: number): void;
   /** What stands above this batch and is not answered may be undone: this node has stopped leading. */
@@ -151,6 +153,16 @@ export class LeaderRing implements LeaderApi {
 
   get hintCount(): number {
     return this.#copies.hinted.count;
+  }
+
+  get heldHints(): readonly HeldHints[] {
+    return this.#leadership.hints.held;
+  }
+
+  /** The protocol, while it knows all partitions and its knowledge is that of a disk which this node trusts. */
+  get trusted(): Leadership | undefined {
+    const isSound = this.#parts.recoveryStatus.state === 'sound' && !this.#isBehindDisk && !this.#isClosed;
+    return isSound && this.#leadership.isPlaced ? this.#leadership : undefined;
   }
 
   /** From now on this node votes, leads and follows. `runner` carries commands out. */
@@ -382,15 +394,5 @@ export class LeaderRing implements LeaderApi {
       this.#leadership.streamEnded(to, nowMs);
       this.#streams.add(to, nowMs + AGAIN_MS);
     }
-  }
-}
-
-/** Undefined: the bytes are no such message. */
-function decoded<T>(decode: () => T): T | undefined {
-  try {
-    return decode();
-  } catch (error) {
-    if (!(error instanceof CodecError)) throw error;
-    return undefined;
   }
 }

@@ -1,5 +1,4 @@
 /** Gossip on a member: the state machine of `@torc/cluster/gossip` with the node's connections, clock and topology. */
-import { CodecError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
@@ -7,6 +6,7 @@ import { decodeGossip, encodeGossip } from '@torc/cluster/gossip/codec';
 import { isLater, unheardEntry } from '@torc/cluster/gossip/entries';
 import { Gossip } from '@torc/cluster/gossip/gossip';
 import type { Entry, Facts, GossipMessage, Health } from '@torc/cluster/gossip/messages';
+import { decoded } from '../peers/decoded.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { RingView } from './ring-view.ts';
@@ -76,7 +76,7 @@ export class GossipHost {
   /** False: that was no gossip. */
   received(from: number, body: Uint8Array): boolean {
     const { peers, ring, stamps } = this.#parts;
-    const message = decoded(body);
+    const message = decoded(() => decodeGossip(body));
     if (message === undefined) return false;
     this.#gossip.receive(from, message);
     if ((message.entries[0]?.facts.epoch ?? 0) > ring.epoch) {
@@ -119,14 +119,5 @@ export class GossipHost {
     if (isLater(entry, before) && entry.health === 'alive') this.#roseMs.set(entry.actor, clock.monotonicMs());
     // Hearsay takes no member out of the routes: this node tries for itself.
     if (entry.health !== before.health) peers.check(entry.actor);
-  }
-}
-
-function decoded(body: Uint8Array): GossipMessage | undefined {
-  try {
-    return decodeGossip(body);
-  } catch (error) {
-    if (!(error instanceof CodecError)) throw error;
-    return undefined;
   }
 }

@@ -101,6 +101,15 @@ export class Commands {
     if (!this.#doWithout(asked)) this.#hold(asked);
   }
 
+  /** The stamp of the oldest write that a leader may have, and that may still become a hint with that stamp. */
+  get oldestSent(): number {
+    let oldest = Number.POSITIVE_INFINITY;
+    this.#open.forEach(({ firstSent }) => {
+      if (firstSent > 0) oldest = Math.min(oldest, firstSent);
+    });
+    return oldest;
+  }
+
   /** A node said something, whatever it was. */
   heard(node: number): void {
     this.#silence.heard(node);

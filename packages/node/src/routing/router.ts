@@ -8,6 +8,7 @@ import { LEADER_LIMITS } from '@torc/cluster/leader/limits';
 import type { Notice } from '@torc/cluster/leader/outbox';
 import { Gathered, listOf } from '../hints/gathered.ts';
 import { HintMaker } from '../hints/hint-maker.ts';
+import type { HintPolicy } from '../hints/hint-policy.ts';
 import { Nearby } from '../hints/nearby.ts';
 import { WeakCommand, type WeakHost } from '../hints/weak-command.ts';
 import type { EngineCopies } from '../leader/engine-copies.ts';
@@ -41,6 +42,7 @@ export interface RouterParts extends Pick<LocalParts, 'placing' | 'hasCopy'> {
   readonly life: number;
   readonly withoutMajority: WithoutMajority;
   readonly leaderPlacement: LeaderPlacement;
+  readonly policy: HintPolicy;
   runner(): CommandRunner;
   partitions(): Partitions;
   /** Undefined: its knowledge is void for now. */
@@ -128,6 +130,10 @@ export class Router {
   /** Commands of this node's clients that have no answer yet, but for those that ran on their own connection. */
   get open(): number {
     return this.#commands.open;
+  }
+
+  get oldestSent(): number {
+    return this.#commands.oldestSent;
   }
 
   /** Whether this node holds hints that no leader can take now. */
@@ -274,7 +280,7 @@ export class Router {
     return {
       ...parts,
       nearby: new Nearby({ node, hasCopy, hinted: () => copies.hinted }),
-      maker: new HintMaker(node, () => copies.hinted.memoryBytes),
+      maker: new HintMaker(node, () => copies.hinted.memoryBytes >= parts.policy.hintBytes),
       hints: () => (trusted()?.isPlaced === true ? trusted()?.hints : undefined),
       isReachable: (peer) => this.routes.isReachable(peer),
       nextName: () => this.#commands.nextName(),

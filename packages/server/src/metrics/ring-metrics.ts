@@ -107,6 +107,18 @@ export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
     help: 'Writes that this node keeps as hints until a leader has committed them. It grows while no majority can be reached.',
     read: ({ leaders }) => leaders.hints,
   },
+  torc_leader_hint_bytes: {
+    help: 'Keys and records of those hints. With about 1 KiB more for each they count against --hint-bytes.',
+    read: ({ hints }) => hints.reduce((sum, { bytes }) => sum + bytes, 0),
+  },
+  torc_leader_oldest_hint_seconds: {
+    help: 'The age of the oldest of them; 0 without any. From --hint-age on, its partition takes no more hints here.',
+    read: ({ hints }) => Math.max(0, ...hints.map(({ oldestMs }) => oldestMs / 1000)),
+  },
+  torc_ring_horizon_timestamp_seconds: {
+    help: 'This node may forget tombstones from before this time; 0: none. It follows the clock by --tombstone-grace and some minutes, and stands still while a member is away.',
+    read: ({ horizonMs }) => horizonMs / 1000,
+  },
   torc_leader_sloppy_commands_total: {
     help: 'Commands that found no leader and were served from copies and hints. They are not linearizable.',
     read: ({ leaders }) => leaders.sloppyCommands,

@@ -8,6 +8,7 @@ import { OneKeyModel, type BrokenRules } from '../models/one-key.ts';
 import { SimRandom } from '../random.ts';
 import { ClusterRun } from '../cluster/cluster-run.ts';
 import { drawPlan } from '../cluster/plan-draw.ts';
+import { ResurrectionRun, RETURNS } from '../deletes/resurrection-run.ts';
 import { runGossip } from '../gossip/gossip-run.ts';
 import { runOnEngines } from '../leader/engine-leader-run.ts';
 import { LeaderRun } from '../leader/leader-run.ts';
@@ -146,6 +147,12 @@ const returningFollower: Catcher = {
   run: runReturningFollower,
 };
 
+const resurrectionRun: Catcher = {
+  name: 'resurrection run: deletes hold',
+  cost: 5,
+  run: (seed, planted) => new ResurrectionRun(seed, RETURNS[seed % RETURNS.length] ?? RETURNS[0], planted).run(),
+};
+
 const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'ack-before-sync': nodeRun,
   'sync-result-ignored': nodeRun,
@@ -205,6 +212,8 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'trees-at-different-positions': returningFollower,
   'detector-on-wall-clock': gossipRun,
   'accusation-undeniable': gossipRun,
+  'tombstone-purged-by-age': resurrectionRun,
+  'hint-below-horizon-merged': resurrectionRun,
 };
 
 export interface Catch {

@@ -7,6 +7,7 @@
 import { InvariantError } from '@torc/base/assert';
 import { groupBy } from '@torc/base/group-by';
 import type { PlantedBug } from '@torc/base/ports/probe';
+import { DEFAULT_HINT_POLICY } from '@torc/node/hints/hint-policy';
 import { CALM_NETWORK, CRUEL_NETWORK } from '../network/settings.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
@@ -14,6 +15,7 @@ import { nameOf } from './buckets.ts';
 import { CallLog, LAST_READER, type Call, type OperationCounts } from './calls.ts';
 import { ClusterClient } from './cluster-client.ts';
 import { ClusterWorld } from './cluster-world.ts';
+import { compactAll } from './compact-all.ts';
 import type { FaultKind } from './fault-plan.ts';
 import { FaultRunner } from './fault-runner.ts';
 import { unhealed } from './healed.ts';
@@ -80,6 +82,7 @@ export class ClusterRun {
       roomyShare: 0.7,
       hasSlack: true,
       settings: plan.shape.isCruel === true ? CRUEL_NETWORK : CALM_NETWORK,
+      hintPolicy: { tombstoneGraceMs: plan.shape.tombstoneGraceMs ?? DEFAULT_HINT_POLICY.tombstoneGraceMs },
       print: options.print,
       accuse: (what) => this.#violations.push(what),
     });
@@ -132,6 +135,20 @@ export class ClusterRun {
     world.trace.note(() => 'everything heals');
     await world.settle(this.#faults.heal());
     const keys = [...this.log.byKey().values()].map(([first]) => first as Call);
+    let left = await this.#untilHealed(keys);
+    if (left.length === 0 && (this.#plan.shape.tombstoneGraceMs ?? Infinity) <= 0) {
+      // The last reads then meet replicas that have forgotten what they may.
+      await this.#untilHealed(keys);
+      await compactAll(world);
+      left = await this.#untilHealed(keys);
+    }
+    this.#violations.push(...left.map((what) => `after healing: ${what}`));
+    if (left.length === 0) await world.settle(Promise.all(keys.map((key) => this.#readLast(key))));
+  }
+
+  /** Answers what is still amiss when the time is up. */
+  async #untilHealed(keys: readonly Call[]): Promise<readonly string[]> {
+    const world = this.#world;
     let left: readonly string[] = [];
     for (let waitedMs = 0; waitedMs < HEALED_WITHIN_MS; waitedMs += LOOK_EVERY_MS) {
       world.slack.wake();
@@ -139,8 +156,7 @@ export class ClusterRun {
       left = unhealed(world, keys);
       if (left.length === 0) break;
     }
-    this.#violations.push(...left.map((what) => `after healing: ${what}`));
-    if (left.length === 0) await world.settle(Promise.all(keys.map((key) => this.#readLast(key))));
+    return left;
   }
 
   async #readLast({ db, key, twin, use }: Call): Promise<void> {

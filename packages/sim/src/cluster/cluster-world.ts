@@ -9,6 +9,7 @@ import { planReplicas } from '@torc/cluster/placement/plan';
 import { addMember, bootstrap, changeMember, type NewMember } from '@torc/cluster/topology/edits';
 import { changeReplicas } from '@torc/cluster/topology/replica-edits';
 import type { Bucket, PlacementClass, Topology } from '@torc/cluster/topology/topology';
+import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/node/hints/hint-policy';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { SimClock } from '../clock.ts';
 import { Crash } from '../crash.ts';
@@ -42,6 +43,7 @@ export interface ClusterWorldOptions {
   /** The share of members with larger memtables and tables, from 0 to 1. */
   readonly roomyShare?: number;
   readonly settings?: NetworkSettings;
+  readonly hintPolicy?: Partial<HintPolicy>;
   /** Timers are late while the ring is idle. */
   readonly hasSlack?: boolean;
   accuse(what: string): void;
@@ -136,6 +138,7 @@ export class ClusterWorld {
       skewMs: Math.floor((random.fraction() * 2 - 1) * skewMs),
       rate: skewMs === 0 ? 1 : 1 + (random.fraction() - 0.5) * 0.001,
       topology: this.#topology,
+      hintPolicy: { ...DEFAULT_HINT_POLICY, ...this.#options.hintPolicy },
       accuse: (what) => this.#options.accuse(what),
       note: (text) => this.trace.note(text),
     });

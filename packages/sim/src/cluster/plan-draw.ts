@@ -69,7 +69,9 @@ export function drawPlan(options: DrawOptions): ClusterPlan {
   const faults = drawn.map((fault) =>
     fitted(fault, random, shape, { pace, burstMs, lastsMs, isLong: pace.everyMs > 5000 }),
   );
-  return { format: 1, seed, shape, workload, faults: faults.sort((a, b) => a.atMs - b.atMs) };
+  const tombstoneGraceMs = random.fork('grace').pick([takesDisks ? 0 : -60 * MINUTE_MS, 0, 10_000, 60 * MINUTE_MS]);
+  faults.sort((a, b) => a.atMs - b.atMs);
+  return { format: 1, seed, shape: { ...shape, tombstoneGraceMs }, workload, faults };
 }
 
 /** One data centre of three to five nodes; in a part of the seeds two or three of them. */

@@ -31,6 +31,8 @@ export interface ShapePlan {
   readonly otherCopies?: number;
   /** The network has long delays, and connections break at any time, sometimes at one end only. */
   readonly isCruel?: boolean;
+  /** In the place of the usual hour. Negative: the horizon follows the stamps, even where they are ahead of the clocks. */
+  readonly tombstoneGraceMs?: number;
 }
 
 export interface MemberPlan {

@@ -43,6 +43,7 @@ export interface SimMemberOptions {
   readonly rate: number;
   /** The first topology, which it gets at every start. Newer ones it has on its disk, or is told by its peers. */
   readonly topology: Topology;
+  readonly hintPolicy: Membership['hintPolicy'];
   accuse(what: string): void;
   note(text: () => string): void;
 }
@@ -132,7 +133,7 @@ export class SimMember {
     this.#isStarting = true;
     this.#isHeld = false;
     this.#lives += 1;
-    const { host, network, random, probe, options, topology } = this.#options;
+    const { host, network, random, probe, options, topology, hintPolicy } = this.#options;
     const life = this.#lives;
     const disk = this.#disk;
     const clock = this.#clock;
@@ -153,7 +154,7 @@ export class SimMember {
           clock.onTurnEnd(() => disk.crash('its log stopped'));
         },
       };
-      const composed = compose(ports, events, options, { actor: this.actor, topology, transport });
+      const composed = compose(ports, events, options, { actor: this.actor, topology, hintPolicy, transport });
       const { member } = await disk.alive(composed);
       assert(member !== undefined, 'a node with a membership is a member');
       const runner = new SimRunner(member.node);

@@ -6,6 +6,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import type { NewMember } from '@torc/cluster/topology/edits';
 import type { DcCopies } from '@torc/cluster/topology/topology';
 import type { Level } from '@torc/base/level';
+import type { HintPolicy } from '@torc/node/hints/hint-policy';
 import type { Member } from '@torc/node/member';
 import { ClusterWorld, topologyOf } from '../../src/cluster/cluster-world.ts';
 import type { Answer, SimRequest } from '../../src/cluster/sim-server.ts';
@@ -24,6 +25,7 @@ export interface StoryShape {
   readonly copiesByDc?: readonly DcCopies[];
   readonly partitionBits?: number;
   readonly planted?: readonly PlantedBug[];
+  readonly hintPolicy?: Partial<HintPolicy>;
 }
 
 /** `count` nodes of a data centre, on hosts of their own: `a1`, `a2`, and so on. */
@@ -52,12 +54,14 @@ export class Story {
     copiesByDc = [],
     partitionBits = 0,
     planted = [],
+    hintPolicy = {},
   }: StoryShape): Promise<Story> {
     const random = new SimRandom(`story ${seed}`);
     const probe = new SimProbe({ random: random.fork('probe'), cruelty: 0, planted });
     const world = new ClusterWorld({
       random,
       probe,
+      hintPolicy,
       topology: topologyOf({
         members,
         partitionBits,

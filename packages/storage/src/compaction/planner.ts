@@ -175,13 +175,17 @@ function planTier(
   return undefined;
 }
 
-/** A table of the bottom in which half or more has expired: nothing from above would bring it down soon. */
+/**
+ * A table of the bottom in which half or more has expired, or a quarter are tombstones that the horizon has passed since
+ * they came there: nothing from above would bring it down soon.
+ */
 function planExpired(bottom: Run | undefined, options: PlanOptions): CompactionPlan | undefined {
   for (const live of bottom?.tables ?? []) {
     const { meta, damaged } = live.placed;
     const expired = meta.expiring > 0 && meta.expiring * 2 >= meta.entries && meta.highExpiryMs <= options.wallMs;
     const mayGo = meta.highStamp <= options.horizon && !options.tried.has(meta.number);
-    if (!expired || !mayGo || damaged.length > 0) continue;
+    const isBuried = meta.tombstones * 4 >= meta.entries && meta.fileBytes <= options.roomBytes;
+    if (!(expired || isBuried) || !mayGo || damaged.length > 0) continue;
     const bytes = meta.fileBytes;
     const run: Run = { rank: 0, tables: [live], bytes };
     return { why: 'expired', inputs: [run], range: { from: NO_KEY }, atBottom: true, outputRank: 0, bytes };

@@ -3,6 +3,7 @@
  */
 import { compareBytes } from '@torc/base/bytes';
 import { DamageError, Refusal } from '@torc/base/errors';
+import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import { type Changes, changesIn, type Keys, type Page } from '@torc/cluster/leader/changes';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey, type KeyRange } from '@torc/storage/key';
@@ -11,6 +12,7 @@ import { RecordView } from '@torc/storage/read/record-view';
 import { isAbsent, type RecordPutter } from '../../replica/record-putter.ts';
 import type { RecordStore } from '../../replica/record-store.ts';
 import { ChangeReader, ChangeWriter, keyList, keysIn, keyText, rangesIn } from './change-list.ts';
+import { withoutDeadSiblings } from './dead-siblings.ts';
 import type { Loads } from './loads.ts';
 import { PageWalk } from './page-walk.ts';
 import { eachRecordNow } from './record-scan.ts';
@@ -123,12 +125,17 @@ export class PartitionRecords {
   }
 
   /** By record rules, with what is here. */
-  merge(changes: Changes, recordStore: RecordStore): Changes | 'had' | 'loading' {
+  merge(changes: Changes, recordStore: RecordStore, horizon: number): Changes | 'had' | 'loading' {
     const reader = new ChangeReader(changes);
     if (!reader.next()) return 'had';
     const { bytes, keyStart, keyEnd, end } = reader;
     const key = new EngineKey().aimAt(bytes, keyStart, keyEnd);
-    const merge = (): void => this.#merge(key, bytes, keyEnd, end, recordStore);
+    const merge = (): void => {
+      const hint = decodeRecord(bytes, keyEnd, end);
+      const local = hint.siblings.length > 1 ? recordStore.record(key) : undefined;
+      const record = encodeRecord(withoutDeadSiblings(hint, local, horizon));
+      this.#merge(key, record, 0, record.length, recordStore);
+    };
     recordStore.running.begin(0);
     try {
       const merged = this.#loads.answer(

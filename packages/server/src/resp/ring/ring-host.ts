@@ -1,4 +1,5 @@
 /** The ring as commands of a server see it: requests, and where the members' own servers are. */
+import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/node/hints/hint-policy';
 import { createHash } from 'node:crypto';
 import type { RingApi } from '@torc/node/api/ring-api';
 import {
@@ -17,10 +18,10 @@ export const MULTI_OVER_SLOTS = ['each', 'refuse'] as const;
 /** Whose keys a command about all keys is for. `node`: those that the asked node leads, so that what all masters answer adds up. */
 export const KEY_SCOPES = ['ring', 'node'] as const;
 
-export { LEADER_PLACEMENTS, WITHOUT_MAJORITY };
+export { DEFAULT_HINT_POLICY, LEADER_PLACEMENTS, WITHOUT_MAJORITY };
 
 /** How an operator wants a ring to answer. */
-export interface RingManners {
+export interface RingManners extends Partial<HintPolicy> {
   readonly multiOverSlots?: (typeof MULTI_OVER_SLOTS)[number];
   readonly withoutMajority?: WithoutMajority;
   readonly leaderPlacement?: LeaderPlacement;

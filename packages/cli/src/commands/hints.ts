@@ -1,0 +1,37 @@
+/** `torc hints`: the writes that members keep until a leader has committed them. */
+import process from 'node:process';
+import { Command } from 'commander';
+import { AskError } from '@torc/server/net/ask-server';
+import { askStatus } from '../ask-node.ts';
+import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { reportErrors } from '../keys/with-store.ts';
+import { printJson } from '../print-json.ts';
+import { viewFrom } from '../ring-text/cluster-view.ts';
+import { hintListOf, hintsText } from '../ring-text/hints-text.ts';
+import { teach } from '../teach.ts';
+
+export function hintsCommand(): Command {
+  const command = new Command('hints')
+    .summary('list the writes that wait for a leader')
+    .description(
+      'Lists the hints of a ring by the member that holds them and the leader that they wait for, with bytes and age. A write that several members hold counts at each.',
+    );
+  addNodeOptions(command);
+  command.option('--json', 'print it as JSON', false);
+  teach(command, {
+    examples: [
+      ['torc hints', 'of the ring on port 7379'],
+      ['torc hints --json | jq .hints', ''],
+    ],
+  });
+  return command.action((flags: NodeFlags) => reportErrors(() => hints(flags)));
+}
+
+async function hints({ host, port, credentials, json }: NodeFlags): Promise<number> {
+  const view = await viewFrom(await askStatus({ host, port, credentials }), credentials);
+  if (view === undefined) throw new AskError(`${host}:${port} is alone, on no ring, and so has no hints`);
+  const list = hintListOf(view);
+  if (json) printJson(list);
+  else process.stdout.write(hintsText(list));
+  return list.unknown.length === 0 ? 0 : 1;
+}

@@ -1,0 +1,41 @@
+/** The hints of all members, as data and as a table. */
+import { AskError } from '@torc/server/net/ask-server';
+import { countText, figure, renderTable, sizeCell } from '../table.ts';
+import type { ClusterView, Ring } from './cluster-view.ts';
+import { durationText } from './duration-text.ts';
+
+type Waiting = NonNullable<Ring['hints']>[number];
+
+export interface HintList {
+  readonly hints: readonly (Waiting & { readonly holder: string })[];
+  /** Members whose hints are not listed. `lastCount`: how many they last told of, if they did. */
+  readonly unknown: readonly { readonly holder: string; readonly why: string; readonly lastCount: number | null }[];
+}
+
+export function hintListOf({ ring, answers }: ClusterView): HintList {
+  const lists = ring.members.map(({ node: holder, gossip }): HintList => {
+    const answer = answers.get(holder);
+    const own = answer instanceof AskError ? undefined : answer?.ring;
+    if (own?.hints !== undefined) return { hints: own.hints.map((waiting) => ({ holder, ...waiting })), unknown: [] };
+    const why = answer instanceof AskError ? answer.message : 'its release does not list them';
+    return { hints: [], unknown: [{ holder, why, lastCount: own?.leaders?.hints ?? gossip?.facts?.hints ?? null }] };
+  });
+  return { hints: lists.flatMap(({ hints }) => hints), unknown: lists.flatMap(({ unknown }) => unknown) };
+}
+
+export function hintsText({ hints, unknown }: HintList): string {
+  const rows = hints.map(({ holder, leader, partitions, hints: count, bytes, oldestMs }) => ({
+    HOLDER: holder,
+    'WAITS FOR': leader ?? 'a majority',
+    PARTITIONS: partitions,
+    HINTS: count,
+    BYTES: sizeCell(bytes),
+    OLDEST: figure(durationText(oldestMs / 1000)),
+  }));
+  const none = unknown.length === 0 ? 'No member holds a hint.\n' : 'No hints are listed.\n';
+  const notes = unknown.map(({ holder, why, lastCount }) => {
+    const last = lastCount === null ? '' : `; it last told of ${countText(lastCount, 'hint')}`;
+    return `The hints of ${holder} are not known (${why})${last}.\n`;
+  });
+  return (rows.length === 0 ? none : renderTable(rows)) + notes.join('');
+}

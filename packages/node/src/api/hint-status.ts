@@ -1,0 +1,27 @@
+/** The hints that a member holds, by the leader that they wait for. The names of the fields are published. */
+import { groupBy } from '@torc/base/group-by';
+import type { Member } from '../member.ts';
+
+export interface WaitingHints {
+  /** The name of the leader; null: this node reaches none. */
+  readonly leader: string | null;
+  readonly partitions: number;
+  readonly hints: number;
+  /** Of their keys and records. */
+  readonly bytes: number;
+  readonly oldestMs: number;
+}
+
+export function waitingHints({ leaders, ring }: Pick<Member, 'leaders' | 'ring'>): WaitingHints[] {
+  const byLeader = groupBy(leaders.heldHints, ({ partition }) => {
+    const leader = leaders.routeTo(partition);
+    return leader === undefined ? null : (ring.member(leader)?.id ?? null);
+  });
+  return [...byLeader].map(([leader, held]) => ({
+    leader,
+    partitions: held.length,
+    hints: held.reduce((sum, { count }) => sum + count, 0),
+    bytes: held.reduce((sum, { bytes }) => sum + bytes, 0),
+    oldestMs: Math.round(held.reduce((most, { oldestMs }) => Math.max(most, oldestMs), 0)),
+  }));
+}

@@ -1,0 +1,185 @@
+/**
+ * Tries to bring a deleted value back. One member is away with something old while the others delete the value, wait
+ * beyond the grace period and compact. Then it returns. Three promises are checked:
+ *
+ * 1. The value is in no read after the delete, and in no replica in the end.
+ * 2. A write that the member took while it was away is not lost.
+ * 3. The horizon passes the tombstone in the end.
+ */
+import type { Level } from '@torc/base/level';
+import type { PlantedBug } from '@torc/base/ports/probe';
+import type { VersionVector } from '@torc/base/record/version-vector';
+import { LATEST_DB, SIBLINGS_DB } from '../cluster/buckets.ts';
+import { ClusterWorld } from '../cluster/cluster-world.ts';
+import { compactAll } from '../cluster/compact-all.ts';
+import { unhealed } from '../cluster/healed.ts';
+import { planTopology } from '../cluster/plan-topology.ts';
+import type { SimMember } from '../cluster/sim-member.ts';
+import { recordAt, textOf } from '../cluster/sim-runner.ts';
+import type { Answer, SimRequest } from '../cluster/sim-server.ts';
+import { SimProbe } from '../probe.ts';
+import { SimRandom } from '../random.ts';
+
+export const RETURNS = [
+  'a hint that is older than the tombstone',
+  'a hint on a member that was down',
+  'a hint on an old copy of a disk',
+  'a replica that missed the delete',
+  'a hint that carries the value as a sibling',
+] as const;
+export type Return = (typeof RETURNS)[number];
+
+const KEY = 'doomed';
+const NEIGHBOURS = 30;
+const DOOMED = 'deleted';
+const KEPT = 'written while away';
+/** Several steps of the horizon, and more than a start puts stamps ahead of the clock. */
+const LONG_MS = 15_000;
+/** A node that finds its disk to be an old one leaps a minute ahead. */
+const HEALED_WITHIN_MS = 120_000;
+
+export class ResurrectionRun {
+  readonly #violations: string[] = [];
+  readonly #world: ClusterWorld;
+  readonly #how: Return;
+  readonly #db: number;
+  readonly #away: SimMember;
+  readonly #other: SimMember;
+
+  constructor(seed: number, how: Return, planted: readonly PlantedBug[] = []) {
+    const random = new SimRandom(seed).fork('resurrection run');
+    const members = [1, 2, 3].map((n) => ({ id: `n${n}`, host: `h${n}`, rack: `r${n}`, dc: 'd' }));
+    this.#world = new ClusterWorld({
+      random,
+      probe: new SimProbe({ random: random.fork('probe'), cruelty: 0, planted }),
+      topology: planTopology({ members, partitionBits: 1, copies: [{ dc: 'd', copies: 3 }] }),
+      hintPolicy: { tombstoneGraceMs: 0 },
+      accuse: (what) => this.#violations.push(what),
+    });
+    const at = random.below(3);
+    this.#away = this.#world.members[at] as SimMember;
+    this.#other = this.#world.members[(at + 1) % 3] as SimMember;
+    this.#how = how;
+    this.#db = how.endsWith('sibling') || random.chance(0.5) ? SIBLINGS_DB : LATEST_DB;
+  }
+
+  /** Answers the violations. */
+  async run(): Promise<readonly string[]> {
+    await this.#world.start();
+    await this.#world.pass(1000);
+    if (this.#how === 'a hint on an old copy of a disk') await this.#restoreOldDisk();
+    else if (this.#how === 'a hint that carries the value as a sibling') await this.#carrySibling();
+    else await this.#stayAway();
+    await this.#judge();
+    return this.#violations.map((what) => `${this.#how}: ${what}`);
+  }
+
+  async #stayAway(): Promise<void> {
+    const [world, away] = [this.#world, this.#away];
+    const isHint = this.#how.startsWith('a hint');
+    const committed = isHint ? undefined : await this.#writeDoomed('all');
+    const cut = world.network.isolate([away.host]);
+    const context = committed ?? (await this.#writeDoomed('one'));
+    await this.#ask(away, { kind: 'write', key: 'kept', value: KEPT, level: 'one' });
+    if (this.#how.endsWith('down')) away.crash('process');
+    await this.#deleteAndWait(context);
+    cut.heal();
+    await world.settle(away.start());
+  }
+
+  /** The hint is delivered, and deleted for good, before the disk that still has it comes back. */
+  async #restoreOldDisk(): Promise<void> {
+    const [world, away] = [this.#world, this.#away];
+    const cut = world.network.isolate([away.host]);
+    const context = await this.#writeDoomed('one');
+    await this.#ask(away, { kind: 'write', key: 'kept', value: KEPT, level: 'one' });
+    const image = away.copyDisk();
+    cut.heal();
+    // All start again: peers can tell the old disk then, and no leader remembers the hint by its name.
+    await this.#settleDown();
+    for (const member of world.members) member.crash('process');
+    for (const member of world.members) await world.settle(member.start());
+    await this.#settleDown();
+    await this.#deleteAndWait(context);
+    away.restoreDisk(image);
+    await world.settle(away.start());
+  }
+
+  /** The horizon passes the delete while a newer hint, made from a copy that lacked the delete, is held up. */
+  async #carrySibling(): Promise<void> {
+    const [world, away] = [this.#world, this.#away];
+    const first = world.network.isolate([away.host]);
+    const context = await this.#writeDoomed('one');
+    first.heal();
+    await this.#settleDown();
+    const second = world.network.isolate([away.host]);
+    await this.#deleteAndWait(context);
+    await this.#ask(away, { kind: 'write', key: 'kept', value: KEPT, level: 'one' });
+    await this.#ask(away, { kind: 'write', value: 'beside it', context: [], level: 'one' });
+    const hints = away.running.leaders.trusted?.hints;
+    if (hints !== undefined) hints.deliver = (): void => {};
+    second.heal();
+    await world.pass(LONG_MS);
+    await compactAll(world);
+    if (hints !== undefined) Reflect.deleteProperty(hints, 'deliver');
+  }
+
+  /** Answers the context of a client that has read the value. */
+  async #writeDoomed(level: Level): Promise<VersionVector> {
+    await this.#ask(this.#away, { kind: 'write', value: DOOMED, context: [], level });
+    return (await this.#ask(this.#away, { kind: 'read', level })).context ?? [];
+  }
+
+  async #deleteAndWait(context: VersionVector): Promise<void> {
+    await this.#world.pass(1500);
+    await this.#ask(this.#other, { kind: 'write', context, level: 'strict' });
+    // Tombstones of the same slot lie beside it in a table, and make that worth compacting.
+    for (let n = 0; n < NEIGHBOURS; n += 1) {
+      await this.#ask(this.#other, { kind: 'write', key: `{${KEY}}${n}`, context: [], level: 'strict' });
+      // An engine waits for several runs before its first sweep.
+      if (n % 5 === 0) await compactAll(this.#world);
+    }
+    await this.#world.pass(LONG_MS);
+    await compactAll(this.#world);
+  }
+
+  async #judge(): Promise<void> {
+    const world = this.#world;
+    await this.#settleDown();
+    for (const member of world.members) {
+      const doomed = await this.#ask(member, { kind: 'read', level: 'strict' });
+      const kept = await this.#ask(member, { kind: 'read', key: 'kept', level: 'strict' });
+      if (doomed.values.includes(DOOMED)) this.#violations.push(`${member.id} reads the deleted value`);
+      if (!kept.values.includes(KEPT)) this.#violations.push(`${member.id} misses a write`);
+    }
+    for (let waitedMs = 0; this.#remains().length > 0 && waitedMs < HEALED_WITHIN_MS; waitedMs += LONG_MS / 3) {
+      if (this.#violations.length > 0) return;
+      await world.pass(LONG_MS / 3);
+      await compactAll(world);
+    }
+    this.#violations.push(...this.#remains());
+  }
+
+  #remains(): string[] {
+    return this.#world.members.flatMap(({ id, running }) => {
+      const siblings = recordAt(running.node, { db: this.#db, key: KEY })?.siblings ?? [];
+      if (siblings.some(({ value }) => textOf(value) === DOOMED)) return [`${id} holds the deleted value`];
+      const isKept = siblings.some(({ dot }) => dot.stamp >= running.horizon.forgetsBelow);
+      return isKept ? [`the horizon of ${id} does not pass the tombstone`] : [];
+    });
+  }
+
+  async #settleDown(): Promise<void> {
+    for (let waitedMs = 0; waitedMs < HEALED_WITHIN_MS; waitedMs += 1000) {
+      await this.#world.pass(1000);
+      if (unhealed(this.#world, []).length === 0) return;
+    }
+    this.#violations.push(...unhealed(this.#world, []));
+  }
+
+  async #ask(at: SimMember, request: Partial<SimRequest> & Pick<SimRequest, 'kind' | 'level'>): Promise<Answer> {
+    const answer = await this.#world.settle(at.ask({ db: this.#db, key: KEY, isPlain: true, ...request }));
+    if (answer.outcome !== 'applied') this.#violations.push(`a ${request.kind} at ${at.id} ends ${answer.outcome}`);
+    return answer;
+  }
+}

@@ -1,0 +1,58 @@
+/** Traps of forgotten tombstones that other systems fell into, and what holds the horizon back. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { compactAll } from '../../src/cluster/compact-all.ts';
+import { recordAt } from '../../src/cluster/sim-runner.ts';
+import { ResurrectionRun, RETURNS } from '../../src/deletes/resurrection-run.ts';
+import { LATEST, nodesOf, Story, valuesOf } from '../cluster/story.ts';
+
+for (const [seed, how] of RETURNS.entries()) {
+  test(`trap: ${how} brings nothing back`, async () => {
+    assert.deepEqual(await new ResurrectionRun(seed, how).run(), []);
+  });
+}
+
+async function ringWithTombstone(seed: string, nodes: number, tombstoneGraceMs: number): Promise<Story> {
+  const story = await Story.start({ seed, members: nodesOf('a', nodes), copies: 3, hintPolicy: { tombstoneGraceMs } });
+  // Enough of them, and in enough runs, to be worth a sweep.
+  const keys = ['key', ...Array.from({ length: 30 }, (_, n) => `{key}${n}`)];
+  for (const [at, key] of keys.entries()) {
+    for (const value of ['value', undefined]) await story.write('a1', key, value, 'all');
+    if (at % 3 === 0) await compactAll(story.world);
+  }
+  return story;
+}
+
+/** After so long and a compaction: how many replicas still have a record of the key. */
+async function recordsAfter(story: Story, ms: number, key = 'key'): Promise<number> {
+  await story.world.pass(ms);
+  await compactAll(story.world);
+  return story.replicas(key).filter((id) => recordAt(story.node(id).node, { db: LATEST, key }) !== undefined).length;
+}
+
+test('a tombstone stays for the grace period, and then goes from an idle ring', async () => {
+  const story = await ringWithTombstone('grace', 3, 10_000);
+  assert.equal(await recordsAfter(story, 5000), 3);
+  assert.equal(await recordsAfter(story, 11_000), 0);
+});
+
+test('a silent member keeps every tombstone, though it has no replica of the key', async () => {
+  const story = await ringWithTombstone('silent', 4, 5000);
+  const outsider = story.world.members.find(({ id }) => !story.replicas('key').includes(id)) ?? assert.fail();
+  const cut = story.cutOff(outsider.id);
+  assert.equal(await recordsAfter(story, 15_000), 3);
+  cut.heal();
+  assert.ok((await recordsAfter(story, 8000)) < 3);
+});
+
+test('trap: a replica forgets no expired value by itself, so the counts of values stay equal', async () => {
+  const story = await ringWithTombstone('expired', 3, 0);
+  await story.write('a1', 'brief', 'value', 'all', { expiresAtMs: story.sim('a1').clock.wallMs() + 100 });
+  assert.equal(await recordsAfter(story, 4000, 'brief'), 3);
+  await story.write('a1', 'brief', 'again', 'all');
+  assert.deepEqual(valuesOf(await story.read('a2', 'brief', 'strict')), ['again']);
+  assert.deepEqual(
+    story.world.members.map(({ running }) => running.node.engine.valueCount(LATEST)),
+    [1, 1, 1],
+  );
+});

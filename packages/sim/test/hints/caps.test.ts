@@ -1,0 +1,60 @@
+/** Caps on hints refuse new weak writes with the reason, and drop no hint. Members list their hints. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { waitingHints } from '@torc/node/api/hint-status';
+import type { HintPolicy } from '@torc/node/hints/hint-policy';
+import { nodesOf, Story, valuesOf } from '../cluster/story.ts';
+
+async function cutOffRing(hintPolicy: Partial<HintPolicy>): Promise<{ story: Story; heal: () => Promise<void> }> {
+  const story = await Story.start({ seed: 'caps', members: nodesOf('a', 3), copies: 3, hintPolicy });
+  await story.write('a1', 'before', 'v', 'all');
+  const cut = story.cutOff('a1');
+  await story.world.pass(2000);
+  const heal = (): Promise<void> => {
+    cut.heal();
+    return story.until(() => story.node('a1').leaders.hintCount === 0);
+  };
+  return { story, heal };
+}
+
+test('beyond the cap on bytes weak writes are refused, and all that were taken arrive', async () => {
+  const { story, heal } = await cutOffRing({ hintBytes: 3000 });
+  const outcomes: string[] = [];
+  for (const key of ['a', 'b', 'c', 'd']) {
+    const { code, outcome } = await story.write('a1', key, 'v', 'quorum');
+    outcomes.push(code ?? outcome);
+  }
+  assert.deepEqual(outcomes, ['applied', 'applied', 'applied', 'memory-full']);
+  await heal();
+  for (const key of ['a', 'b', 'c']) assert.deepEqual(valuesOf(await story.read('a2', key, 'strict')), ['v']);
+  assert.equal((await story.write('a1', 'd', 'v', 'one')).outcome, 'applied');
+});
+
+test('beyond the cap on age weak writes are refused, also after a restart; reads go on, and the old hint arrives', async () => {
+  const { story, heal } = await cutOffRing({ hintAgeMs: 5000 });
+  await story.write('a1', 'old', 'v', 'one');
+  await story.world.pass(4000);
+  assert.equal((await story.write('a1', 'in time', 'v', 'one')).outcome, 'applied');
+  await story.world.pass(1100);
+  assert.equal((await story.write('a1', 'late', 'v', 'one')).code, 'unavailable');
+  story.sim('a1').crash('process');
+  await story.world.settle(story.sim('a1').start());
+  await story.world.pass(2000);
+  assert.equal((await story.write('a1', 'late', 'v', 'quorum')).code, 'unavailable');
+  assert.deepEqual(valuesOf(await story.read('a1', 'old', 'one')), ['v']);
+  await heal();
+  assert.deepEqual(valuesOf(await story.read('a2', 'old', 'strict')), ['v']);
+  assert.deepEqual(valuesOf(await story.read('a2', 'late', 'strict')), []);
+});
+
+test('a member lists its hints with their bytes and age', async () => {
+  const { story, heal } = await cutOffRing({});
+  await story.write('a1', 'a', 'v'.repeat(500), 'one');
+  await story.world.pass(3000);
+  await story.write('a1', 'b', 'v'.repeat(500), 'one');
+  const [{ bytes, oldestMs, ...rest } = assert.fail(), ...more] = waitingHints(story.node('a1'));
+  assert.deepEqual([rest, more], [{ leader: null, partitions: 1, hints: 2 }, []]);
+  assert.ok(bytes > 1000 && bytes < 1200 && oldestMs >= 3000 && oldestMs < 3200, `${bytes} bytes, ${oldestMs} ms`);
+  await heal();
+  assert.deepEqual(waitingHints(story.node('a1')), []);
+});
