@@ -39,7 +39,10 @@ export async function openAccess(settings: UserSettings, { log, ports }: NodeRun
     if (!acceptsPassword(users.default.user, Buffer.from(requirepass))) log.emit('requirepass-outdated', {});
   };
   tell(users.accounts.map(({ name }) => name));
+  let wasClosed = users.needsPassword;
   users.watch((names, cause) => {
+    if (wasClosed && !users.needsPassword) log.emit('password-not-needed', { users: namesText(users.openUsers) });
+    wasClosed = users.needsPassword;
     if (cause === 'peer' && names.length > 0) log.emit('users-received', { users: namesText(names) });
     tell(names);
   });

@@ -5,6 +5,7 @@
  * 2. A new directory's import is older than every change. So a replaced node with an old file brings nobody back.
  * 3. A setting that is left out changes nothing, and `default` is never deleted. So a start without the settings does
  *    not open the ring.
+ * 4. A node with `requirepass` never starts with a `default` that needs no password.
  */
 import { DEFAULT_USER, hashOf, userRules, withOnlyPassword, type User } from './user.ts';
 import { FIRST_STAMP, nextStamp, withChanges } from './users-document.ts';
@@ -33,7 +34,8 @@ export function importSettings(
   }
   for (const name of before.file.keys())
     if (!imported.file.has(name) && name !== DEFAULT_USER) users.set(name, undefined);
-  if (settings.requirepass !== undefined && (imported.requirepass !== before.requirepass || users.has(DEFAULT_USER))) {
+  const isDue = imported.requirepass !== before.requirepass || users.has(DEFAULT_USER) || defaultUser.isNopass;
+  if (settings.requirepass !== undefined && isDue) {
     users.set(DEFAULT_USER, withOnlyPassword(users.get(DEFAULT_USER) ?? defaultUser, settings.requirepass));
   }
   if (users.size === 0) return stored;

@@ -254,6 +254,11 @@ export const EVENTS = {
     text: 'a peer told of changed users',
     fields: { users: 'their names' },
   },
+  'password-not-needed': {
+    level: 'warn',
+    text: 'every client needed a password, and after a change of users anybody can log in',
+    fields: { users: 'that are on and have nopass' },
+  },
   'rules-without-effect': {
     level: 'warn',
     text: 'rules of a user name commands or categories that Torc lacks: they are kept, and may be typing errors',

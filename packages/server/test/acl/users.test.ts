@@ -53,6 +53,13 @@ test('a restart with the same settings keeps later changes, and a changed settin
   assert.deepEqual([accepts(changed, 'default', 'two'), accepts(changed, 'default', 'three')], [false, true]);
 });
 
+test('a node with requirepass never starts without a password', async () => {
+  const directory = new Directory();
+  await (await directory.start({ password: 'one' })).setUser('default', ['nopass']);
+  const again = await directory.start({ password: 'one' });
+  assert.deepEqual([again.needsPassword, accepts(again, 'default', 'one')], [true, true]);
+});
+
 test('a start without its settings opens nothing', async () => {
   using files = new SecretFiles();
   const directory = new Directory();

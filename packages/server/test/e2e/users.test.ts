@@ -119,6 +119,11 @@ describe('a node with users', { skip: torcOnly }, () => {
     assert.match(node.output, /"event":"rules-without-effect","user":"app","rules":"\+hset"/);
   });
 
+  test('a change that lets anybody in is a warning in the log', async () => {
+    await say(admin, 'ACL SETUSER guest on nopass');
+    await until('the event', 10_000, () => node.output.includes('"password-not-needed","users":"guest"') || undefined);
+  });
+
   test('an acknowledged change survives kill -9', async () => {
     await say(admin, 'ACL SETUSER late on >late-secret');
     assert.equal(await say(admin, 'ACL DELUSER app'), '1');
