@@ -1,57 +1,104 @@
-/**
- * `npm run nemesis`: a ring of real processes under load, killed and stopped at random for so many minutes; then everything
- * heals, and every key is judged. Exit code 0: nothing lost, stale at strict, forged or out of order; 1: something was,
- * and the data stay; 2: the command was not understood.
- */
+/** `npm run nemesis`: a ring of real processes under load and faults; then everything heals, and every key is judged. */
+import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
+import { FAULT_NAMES, FAULTS, type FaultName } from '../packages/server/test/nemesis/faults/faults.ts';
 import { reportLines } from '../packages/server/test/nemesis/report.ts';
 import { runNemesis } from '../packages/server/test/nemesis/run.ts';
 import { minutesOf, wholeNumber } from './sim/whole-number.ts';
 
 const help = `npm run nemesis -- [options]
 
-  --minutes M      for so long (1)
-  --seed N         what is done to whom; when it strikes depends on the machine
+  --minutes M      for so long (3); SIGTERM ends the load early, and the ring is judged
+  --seed N         the order of the faults, their nodes and lengths; their timing depends on the machine
+  --faults LIST    names by commas, all or none (all)
+  --longest S      no stall, cut or other state lasts longer (60)
   --nodes K        so many processes (5)
   --clients C      so many clients for each of the two loads, half at strict and half at quorum (16)
   --think MS       between two operations of a client, on average (10)
   --json FILE      the report as data; - prints it instead of the table
+  --keep           keep data and logs after a sound run, too
   --help           this
+
+Faults:
+${FAULT_NAMES.map((name) => `  ${name.padEnd(17)}${FAULTS[name].summary}`).join('\n')}
+
+Exit codes: 0 sound; 1 a violation, a crash or no convergence, and data and logs stay; 2 the command was not understood.
 `;
 
-const text = { type: 'string' } as const;
-const { values } = parseArgs({
-  options: {
-    minutes: text,
-    seed: text,
-    nodes: text,
-    clients: text,
-    think: text,
-    json: text,
-    help: { type: 'boolean', default: false },
-  },
-});
+const UNSHARE = ['--map-root-user', '--mount'];
 
-async function nemesis(): Promise<void> {
-  const seed = values.seed ?? String(randomInt(2 ** 32));
-  process.stderr.write(`seed ${seed}\n`);
-  const report = await runNemesis({
-    seed,
-    seconds: minutesOf(values.minutes, 1) * 60,
+const text = { type: 'string' } as const;
+const flag = { type: 'boolean', default: false } as const;
+const options = {
+  minutes: text,
+  seed: text,
+  faults: text,
+  longest: text,
+  nodes: text,
+  clients: text,
+  think: text,
+  json: text,
+  keep: flag,
+  help: flag,
+};
+
+type Values = ReturnType<typeof parseArgs<{ options: typeof options }>>['values'];
+
+function refuse(message: string): never {
+  process.stderr.write(`${message}\n`);
+  process.exit(2);
+}
+
+function parsed(): Values {
+  try {
+    return parseArgs({ options }).values;
+  } catch (error) {
+    return refuse(`${(error as Error).message}; --help lists the options`);
+  }
+}
+
+function faultsOf(list: string = 'all'): readonly FaultName[] {
+  const words = list.toLowerCase().match(/[^,\s]+/g) ?? [''];
+  const wrong = words.find((word) => !['all', 'none', ...FAULT_NAMES].includes(word));
+  if (wrong !== undefined) refuse(`--faults has no '${wrong}'. It takes all, none, or of: ${FAULT_NAMES.join(',')}`);
+  return FAULT_NAMES.filter((name) => words.includes('all') || words.includes(name));
+}
+
+/** Goes on in a mount namespace where there are such: small disks need no root there, and vanish however the run ends. */
+function enterNamespace(): void {
+  if (process.env['NEMESIS_UNSHARED'] !== undefined || spawnSync('unshare', [...UNSHARE, 'true']).status !== 0) return;
+  const command = ['env', 'unshare', ...UNSHARE, process.execPath, ...process.execArgv, ...process.argv.slice(1)];
+  const { execve } = process as { execve?: (file: string, args: readonly string[], env: NodeJS.ProcessEnv) => never };
+  execve?.('/usr/bin/env', command, { ...process.env, NEMESIS_UNSHARED: '1' });
+}
+
+async function nemesis(values: Values): Promise<void> {
+  const plan = {
+    seed: values.seed ?? String(randomInt(2 ** 32)),
+    seconds: minutesOf(values.minutes, 3) * 60,
+    faults: faultsOf(values.faults),
+    longestMs: wholeNumber('longest', values.longest, 60, 1) * 1000,
     nodes: wholeNumber('nodes', values.nodes, 5, 3),
     clients: wholeNumber('clients', values.clients, 16, 2),
     thinkMs: wholeNumber('think', values.think, 10),
-    progress: (line) => process.stderr.write(`${line}\n`),
-  });
+    keeps: values.keep,
+  };
+  if (plan.faults.includes('full-disk')) enterNamespace();
+  const early = new AbortController();
+  process.once('SIGTERM', () => early.abort());
+  process.once('SIGINT', () => process.exit(130));
+  const progress = (line: string): void => void process.stderr.write(`${line}\n`);
+  progress(`seed ${plan.seed}`);
+  const report = await runNemesis({ ...plan, signal: early.signal, progress });
   const json = `${JSON.stringify(report, undefined, 2)}\n`;
-  if (values.json === '-') process.stdout.write(json);
-  else process.stdout.write(`\n${reportLines(report).join('\n')}\n`);
+  process.stdout.write(values.json === '-' ? json : `\n${reportLines(report).join('\n')}\n`);
   if (values.json !== undefined && values.json !== '-') writeFileSync(values.json, json);
   process.exitCode = report.isSound ? 0 : 1;
 }
 
+const values = parsed();
 if (values.help) process.stdout.write(help);
-else await nemesis();
+else await nemesis(values);

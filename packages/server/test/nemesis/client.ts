@@ -12,7 +12,7 @@ import type { Transaction } from './string-model.ts';
 const ANSWER_MS = 5000;
 
 /** Answers that say that nothing was written, and that faults explain. */
-const REJECTED = /^(UNAVAILABLE|TIMEOUT|STOPPED|SIBLINGS) /;
+const REJECTED = /^(UNAVAILABLE|TIMEOUT|STOPPED|SIBLINGS|DISKFULL|EXECABORT|LOADING|OOM) /;
 const UNKNOWN = /^UNKNOWN /;
 
 export type Answer =

@@ -1,6 +1,7 @@
 /** The judge of the nemesis sees each fault when it is planted, and keeps quiet about what is allowed. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { CounterHistory } from './counter-history.ts';
 import { KeyHistory, type Write } from './key-history.ts';
 
 let at = 0;
@@ -47,7 +48,8 @@ describe('a key at the end', () => {
     put(history, 'a');
     put(history, null);
     assert.equal(history.atEnd(null), undefined);
-    assert.equal(history.atEnd('a')?.fault, 'lost');
+    assert.equal(history.atEnd('a')?.fault, 'risen');
+    assert.equal(history.shown('a', history.mark(true))?.fault, 'risen');
     put(history, 'b');
     assert.equal(history.atEnd(null)?.fault, 'lost');
     history.rejected(history.sent(next(), null, true));
@@ -91,6 +93,57 @@ describe('a read', () => {
     put(history, 'b', false);
     assert.equal(history.shown('a', history.mark(true))?.fault, 'behind');
     assert.equal(history.shown('a', history.mark(false))?.fault, 'behind');
+  });
+});
+
+describe('where faults move stamps', () => {
+  test('writes through a leader keep their order', () => {
+    const history = new KeyHistory('k', true);
+    put(history, 'a');
+    history.acknowledged(history.sent(next(), 'b', false), next(), true);
+    put(history, 'hint', false);
+    assert.equal(history.shown('a', history.mark(true))?.fault, 'stale');
+    assert.equal(history.atEnd('a')?.fault, 'lost');
+    assert.equal(history.atEnd('b')?.fault, 'reordered');
+    put(history, null);
+    assert.equal(history.atEnd('b')?.fault, 'risen');
+    assert.equal(history.atEnd('hint')?.fault, 'reordered');
+  });
+
+  test('a hint without a rival stays, and a delete that found nothing does not explain its absence', () => {
+    const history = new KeyHistory('k', true);
+    put(history, 'hint', false);
+    history.foundNothing(history.sent(next(), null, true), next());
+    assert.equal(history.atEnd('hint'), undefined);
+    assert.equal(history.atEnd(null)?.fault, 'lost');
+  });
+
+  test('a hint that a leader has deleted stays deleted', () => {
+    const history = new KeyHistory('k', true);
+    put(history, 'hint', false);
+    put(history, null);
+    assert.equal(history.atEnd(null), undefined);
+    assert.equal(history.atEnd('hint')?.fault, 'risen');
+  });
+});
+
+describe('a counter', () => {
+  test('counts each acknowledged INCR once, an unknown one at most once, and a rejected one never', () => {
+    const counter = new CounterHistory('c');
+    assert.equal(counter.acknowledged(1, counter.sent()), undefined);
+    counter.sent();
+    counter.sent();
+    counter.rejected();
+    const faults = [0, 1, 2, 3, Number.NaN].map((found) => counter.atEnd(found)?.fault);
+    assert.deepEqual(faults, ['lost', undefined, undefined, 'countedTwice', 'forged']);
+  });
+
+  test('gives no reply twice, and skips none', () => {
+    const counter = new CounterHistory('c');
+    const [first, second] = [counter.sent(), counter.sent()];
+    assert.equal(counter.acknowledged(1, first), undefined);
+    assert.equal(counter.acknowledged(1, second)?.fault, 'lost');
+    assert.equal(counter.acknowledged(4, counter.sent())?.fault, 'countedTwice');
   });
 });
 

@@ -7,6 +7,8 @@
  * 2. A key of a `latest` bucket holds the value of an operation that no acknowledged one came wholly after. Nor may one come
  *    wholly after it that was shown at strict. A read at quorum may be sloppy, and show a write that is never committed.
  * 3. In a `siblings` bucket where all writes carry contexts, an acknowledged value is held, or some other write had seen it.
+ * 4. Stamps order a hint among the other writes. Where faults move stamps, rule 2 therefore holds only between writes that
+ *    went through a leader. A hint still must not vanish without a rival, nor return after a leader has deleted it.
  *
  * Pure: no clock, no socket.
  */
@@ -19,10 +21,20 @@ export type Fault =
   | 'lost'
   /** A read at strict answered what was over before it began. */
   | 'stale'
+  /** A value is there, at the end or for a read at strict, after it was deleted. */
+  | 'risen'
+  /** A counter is higher than all its INCRs can make it. */
+  | 'countedTwice'
   /** A value that nobody wrote to this key, or whose write was rejected. */
   | 'forged'
   /** As stale, of a read and writes at quorum: no fault, since either may have been served without a majority. */
-  | 'behind';
+  | 'behind'
+  /** A write that may have been a hint won or lost against the order of time: no fault, by rule 4. */
+  | 'reordered';
+
+export function isViolation({ fault }: Violation): boolean {
+  return fault !== 'behind' && fault !== 'reordered';
+}
 
 export interface Violation {
   readonly fault: Fault;
@@ -40,7 +52,10 @@ export interface Basis {
 export interface Write {
   /** null deletes. */
   readonly value: Held;
-  readonly isStrict: boolean;
+  /** Known to go through a leader: it was sent at strict, or its reply said so. */
+  isLed: boolean;
+  /** A leader found nothing to delete, and wrote nothing. */
+  isVoid: boolean;
   readonly basis: Basis | undefined;
   readonly sent: number;
   outcome: Outcome;
@@ -64,12 +79,15 @@ export class KeyHistory {
   readonly key: string;
   readonly #writes: Write[] = [];
   readonly #byValue = new Map<string, Write>();
-  /** By what strict readers must see, and by what readers at quorum must. */
+  /** Of the writes that leaders have acknowledged or shown, and of all acknowledged writes. */
   readonly #strict: Floor = { any: 0, set: 0 };
   readonly #quorum: Floor = { any: 0, set: 0 };
+  readonly #reordersHints: boolean;
 
-  constructor(key: string) {
+  /** `reordersHints`: rule 4 applies. */
+  constructor(key: string, reordersHints: boolean = false) {
     this.key = key;
+    this.#reordersHints = reordersHints;
   }
 
   get writes(): readonly Write[] {
@@ -77,21 +95,23 @@ export class KeyHistory {
   }
 
   sent(at: number, value: Held, isStrict: boolean, basis?: Basis): Write {
-    const write: Write = { value, isStrict, basis, sent: at, outcome: 'pending', over: Infinity };
+    const write: Write = { value, isLed: isStrict, isVoid: false, basis, sent: at, outcome: 'pending', over: Infinity };
     this.#writes.push(write);
     if (value !== null) this.#byValue.set(value, write);
     return write;
   }
 
   /** Without a call the outcome stays unknown. */
-  acknowledged(write: Write, at: number): void {
+  acknowledged(write: Write, at: number, isLed: boolean = write.isLed): void {
+    write.isLed = isLed;
     write.outcome = 'acknowledged';
     write.over = at;
-    this.#raise(write, write.isStrict);
+    this.#raise(write, isLed);
   }
 
   /** A delete that found no value. A leader writes nothing then, so an older hint that it has not merged yet survives. */
   foundNothing(write: Write, at: number): void {
+    write.isVoid = write.isLed;
     write.outcome = 'acknowledged';
     write.over = at;
   }
@@ -117,14 +137,15 @@ export class KeyHistory {
     const isBehind = !isStale && this.#isBelow(write, quorum);
     if (write !== undefined && isStrict) this.#raise(write, true);
     if (!isStale && !isBehind) return undefined;
-    return this.#violation(isStale ? 'stale' : 'behind', found, isStale ? strict : quorum);
+    return isStale ? this.#outdated('stale', write, strict, strict) : this.#violation('behind', found, quorum);
   }
 
   /** At the end, when everything has healed. */
   atEnd(found: Held): Violation | undefined {
     const write = found === null ? undefined : this.#byValue.get(found);
     if (found !== null && (write === undefined || write.outcome === 'rejected')) return this.#forged(found, 'the key');
-    return this.#isBelow(write, this.#quorum) ? this.#violation('lost', found, this.#quorum) : undefined;
+    if (!this.#isBelow(write, this.#quorum)) return undefined;
+    return this.#outdated('lost', write, this.#quorum, this.#strict);
   }
 
   /** At the end, of a key that was only written with contexts: everything that its replicas hold. */
@@ -156,9 +177,36 @@ export class KeyHistory {
   #isBelow(write: Write | undefined, floor: Readonly<Floor>): boolean {
     if (write !== undefined) return write.over < floor.any;
     if (floor.set === 0) return false;
-    return !this.#writes.some(
-      ({ value, outcome, over }) => value === null && outcome !== 'rejected' && over > floor.set,
-    );
+    return !this.#deletes().some(({ over }) => over > floor.set);
+  }
+
+  /** Those that may have taken effect. */
+  #deletes(): Write[] {
+    return this.#writes.filter(({ value, outcome, isVoid }) => value === null && outcome !== 'rejected' && !isVoid);
+  }
+
+  /** Names the fault of a write that is below `floor`. `led` is the floor of the leaders at the same moment. */
+  #outdated(
+    fault: 'lost' | 'stale',
+    write: Write | undefined,
+    floor: Readonly<Floor>,
+    led: Readonly<Floor>,
+  ): Violation {
+    const found = write?.value ?? null;
+    if (this.#reordersHints && this.#stampsExplain(write, led)) return this.#violation('reordered', found, floor);
+    const broken = this.#reordersHints && this.#isBelow(write, led) ? led : floor;
+    const isRisen = found !== null && this.#deletes().some(({ sent }) => sent === broken.any);
+    return this.#violation(isRisen ? 'risen' : fault, found, broken);
+  }
+
+  #stampsExplain(write: Write | undefined, led: Readonly<Floor>): boolean {
+    if (write === undefined) {
+      const deletes = this.#deletes();
+      return deletes.some(({ isLed }) => !isLed) || (deletes.length > 0 && !this.#isBelow(undefined, led));
+    }
+    if (!this.#isBelow(write, led)) return true;
+    // The delete of a key that only ever had one value has seen that value, so no stamp brings it back.
+    return !write.isLed && this.#byValue.size > 1;
   }
 
   #forged(value: string, where: string): Violation {

@@ -1,18 +1,22 @@
 /**
  * The load of the nemesis: clients at strict and at quorum that contend for a few keys, which are given up for new ones after
- * some hundred operations. There are four kinds of keys: set only; set and deleted; read for their context and put with
- * it, sometimes with one that is no longer the newest; and the same in a bucket that keeps siblings.
+ * some hundred operations. Keys are set only; set and deleted; read for their context and put with it, sometimes with one
+ * that is no longer the newest; the same in a bucket that keeps siblings; or counted up. Beside them, keys of the kind
+ * `once` get a single value, and half of them a delete: there no later write hides a loss or a resurrection.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@torc/base/ports/random';
 import { textOf, type Reply } from '../support/reply-reader.ts';
 import { NemesisClient, type Answer } from './client.ts';
+import { CounterHistory } from './counter-history.ts';
 import { KeyHistory, type Basis, type Violation, type Write } from './key-history.ts';
 
 const LIVE_KEYS = 36;
 const MOST_OPERATIONS = 400;
 const REST_MS = 100;
-const KINDS = ['set', 'delete', 'context', 'siblings'] as const;
+const KINDS = ['set', 'delete', 'context', 'siblings', 'counter', 'once'] as const;
+/** A key of the kind `once` is deleted after about so many others were written: often in a later fault. */
+const DOOMED_KEYS = 200;
 
 export const SIBLINGS_DB = 1;
 
@@ -22,6 +26,11 @@ export interface NemesisKey {
   readonly kind: KeyKind;
   readonly db: number;
   readonly history: KeyHistory;
+}
+
+interface Slot {
+  /** Undefined: each operation has a key of its own. */
+  readonly key: NemesisKey | CounterHistory | undefined;
   operationsLeft: number;
 }
 
@@ -31,19 +40,25 @@ export interface LoadOptions {
   readonly clients: number;
   /** On average, between two operations of a client. */
   readonly thinkMs: number;
+  /** See `KeyHistory`. */
+  readonly reordersHints: boolean;
 }
 
 export class NemesisLoad {
   /** All keys there ever were. */
   readonly keys: NemesisKey[] = [];
+  readonly counters: CounterHistory[] = [];
   readonly violations: Violation[] = [];
   readonly complaints: string[] = [];
   /** Answers by what was asked and what became of it: `write acknowledged`, `read rejected UNAVAILABLE`. */
   readonly counts = new Map<string, number>();
   /** The longest that anybody waited for an answer, and for an acknowledgement. */
   slowestMs = 0;
+  /** Acknowledged writes whose reply said that they are hints. */
+  hints = 0;
   readonly #options: LoadOptions;
-  readonly #live: NemesisKey[] = [];
+  readonly #live: Slot[] = [];
+  readonly #doomed: NemesisKey[] = [];
   #events = 0;
   #values = 0;
   #isRunning = true;
@@ -51,7 +66,7 @@ export class NemesisLoad {
 
   constructor(options: LoadOptions) {
     this.#options = options;
-    for (let slot = 0; slot < LIVE_KEYS; slot += 1) this.#live.push(this.#newKey(slot));
+    for (let slot = 0; slot < LIVE_KEYS; slot += 1) this.#live.push(this.#newSlot(slot));
   }
 
   begin(): void {
@@ -77,11 +92,11 @@ export class NemesisLoad {
   async #loop(client: NemesisClient, draw: Random): Promise<void> {
     while (this.#isRunning) {
       const slot = draw.below(LIVE_KEYS);
-      const key = this.#live[slot] as NemesisKey;
-      key.operationsLeft -= 1;
-      if (key.operationsLeft === 0) this.#live[slot] = this.#newKey(slot);
+      const live = this.#live[slot] as Slot;
+      live.operationsLeft -= 1;
+      if (live.operationsLeft === 0) this.#live[slot] = this.#newSlot(slot);
       const began = performance.now();
-      const isReached = await this.#operate(client, key, draw);
+      const isReached = await this.#operate(client, live, draw);
       if (isReached) this.slowestMs = Math.max(this.slowestMs, performance.now() - began);
       // Now and then to another node, though this one answers.
       if (draw.below(200) === 0) client.close();
@@ -90,13 +105,38 @@ export class NemesisLoad {
     client.close();
   }
 
-  #operate(client: NemesisClient, key: NemesisKey, draw: Random): Promise<boolean> {
-    client.db = key.db;
+  #operate(client: NemesisClient, { key }: Slot, draw: Random): Promise<boolean> {
+    client.db = key !== undefined && 'db' in key ? key.db : 0;
+    if (key === undefined) return this.#once(client, draw);
+    if (key instanceof CounterHistory) return this.#increment(client, key);
     if (key.kind === 'context' || key.kind === 'siblings') return this.#replace(client, key, draw);
     const kind = draw.fraction();
     if (kind < 0.5) return this.#read(client, key);
     if (key.kind === 'delete' && kind < 0.6) return this.#delete(client, key);
     return this.#set(client, key, draw);
+  }
+
+  async #once(client: NemesisClient, draw: Random): Promise<boolean> {
+    if (client.isStrict && this.#doomed.length > DOOMED_KEYS) {
+      const [doomed] = this.#doomed.splice(draw.below(DOOMED_KEYS), 1);
+      return this.#delete(client, doomed as NemesisKey);
+    }
+    const key = this.#newKey('once');
+    const isReached = await this.#set(client, key, draw);
+    if (isReached && draw.below(2) === 0) this.#doomed.push(key);
+    return isReached;
+  }
+
+  async #increment(client: NemesisClient, counter: CounterHistory): Promise<boolean> {
+    let before: number | undefined;
+    const answer = await client.ask(['INCR', counter.key], () => {
+      before = counter.sent();
+    });
+    if (before === undefined) return false;
+    const reply = this.#take('write', client, answer);
+    if (reply !== undefined) this.#note(counter.acknowledged(Number(reply), before));
+    else if (answer.kind === 'rejected') counter.rejected();
+    return true;
   }
 
   async #read(client: NemesisClient, { history }: NemesisKey): Promise<boolean> {
@@ -110,7 +150,10 @@ export class NemesisLoad {
 
   async #set(client: NemesisClient, { history }: NemesisKey, draw: Random): Promise<boolean> {
     const value = this.#value(draw);
-    return this.#write(client, history, ['SET', history.key, value], value);
+    // Only the reply to TORC.PUT says whether a write at quorum went through a leader.
+    const isPlain = client.isStrict || draw.below(4) === 0;
+    const args = isPlain ? ['SET', history.key, value] : ['TORC.PUT', history.key, value, 'MET'];
+    return this.#write(client, history, args, value);
   }
 
   async #delete(client: NemesisClient, { history }: NemesisKey): Promise<boolean> {
@@ -128,7 +171,8 @@ export class NemesisLoad {
     if (draw.fraction() < 0.3) return true;
     await sleep(draw.below(4) === 0 ? draw.fraction() * 100 : 0);
     const value = this.#value(draw);
-    return this.#write(client, history, ['TORC.PUT', history.key, value, 'CONTEXT', context ?? ''], value, { values });
+    const args = ['TORC.PUT', history.key, value, 'CONTEXT', context ?? '', 'MET'];
+    return this.#write(client, history, args, value, { values });
   }
 
   async #write(
@@ -144,8 +188,10 @@ export class NemesisLoad {
     });
     if (write === undefined) return false;
     const reply = this.#take('write', client, answer);
+    const met = Array.isArray(reply) ? textOf(reply.at(-1) ?? null) : undefined;
+    if (met === 'eventual') this.hints += 1;
     if (reply === 0) history.foundNothing(write, this.#event());
-    else if (reply !== undefined) history.acknowledged(write, this.#event());
+    else if (reply !== undefined) history.acknowledged(write, this.#event(), client.isStrict || met === 'linearizable');
     else if (answer.kind === 'rejected') history.rejected(write);
     else history.unknown(write);
     return true;
@@ -165,8 +211,9 @@ export class NemesisLoad {
     if (violation !== undefined) this.violations.push(violation);
   }
 
+  /** Rises with every call. It is near the microseconds since 1970, so that histories can be read beside logs. */
   #event(): number {
-    this.#events += 1;
+    this.#events = Math.max(this.#events + 1, Math.round((performance.timeOrigin + performance.now()) * 1000));
     return this.#events;
   }
 
@@ -175,10 +222,18 @@ export class NemesisLoad {
     return `v${this.#values}${'.'.repeat(draw.below(120))}`;
   }
 
-  #newKey(slot: number): NemesisKey {
+  #newSlot(slot: number): Slot {
     const kind = KINDS[slot % KINDS.length] as KeyKind;
-    const history = new KeyHistory(`${kind}:${this.keys.length}`);
-    const key = { kind, db: kind === 'siblings' ? SIBLINGS_DB : 0, history, operationsLeft: MOST_OPERATIONS };
+    if (kind === 'once') return { key: undefined, operationsLeft: Infinity };
+    if (kind !== 'counter') return { key: this.#newKey(kind), operationsLeft: MOST_OPERATIONS };
+    const counter = new CounterHistory(`counter:${this.counters.length}`);
+    this.counters.push(counter);
+    return { key: counter, operationsLeft: MOST_OPERATIONS };
+  }
+
+  #newKey(kind: KeyKind): NemesisKey {
+    const history = new KeyHistory(`${kind}:${this.keys.length}`, this.#options.reordersHints);
+    const key = { kind, db: kind === 'siblings' ? SIBLINGS_DB : 0, history };
     this.keys.push(key);
     return key;
   }

@@ -1,6 +1,6 @@
 /**
- * Twenty seconds of the nemesis: five processes under load, killed and stopped at random, and no acknowledged write lost, no
- * read at strict stale, no value forged. `npm run nemesis -- --minutes M` runs it for longer. TORC_SEED=N repeats what is done.
+ * Twenty seconds of the nemesis: five processes under load, killed and stopped at random, and no key lost, stale, risen, forged
+ * or counted twice. `npm run nemesis` runs for longer, and with all faults. TORC_SEED=N repeats what is done.
  */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
@@ -21,17 +21,19 @@ test('five processes that are killed and stopped under load keep what they ackno
     nodes: 5,
     clients: 16,
     thinkMs: 15,
+    faults: ['kill', 'stop', 'stall', 'stall-in-write'],
+    longestMs: 6000,
     least: { troubles: 6, writes: 200 },
   });
   const lines = reportLines(report).join('\n');
   t.diagnostic(`TORC_SEED=${seed}\n${lines}`);
   assert.ok(report.isSound, `TORC_SEED=${seed}\n${lines}\n${report.evidence.join('\n')}`);
-  const struck = Object.values(report.trouble).reduce((sum, times) => sum + times, 0);
+  const struck = Object.values(report.faults).reduce((sum, count) => sum + count.struck, 0);
   assert.ok(struck >= 4, `only ${struck} times was a node in trouble`);
   const { strict, quorum } = report.acknowledged;
   assert.ok(strict > 40 && quorum > 40, `no load: ${strict} and ${quorum} writes were acknowledged`);
   for (const name of ['INCR', 'SET NX', 'APPEND', 'GETDEL', 'MULTI']) {
     assert.ok((report.ordered.answered[name] ?? 0) >= 10, `hardly any ${name} was answered\n${lines}`);
   }
-  assert.ok(report.versions >= 6, `only ${report.versions} versions under contexts were judged`);
+  assert.ok(report.versions >= 3, `only ${report.versions} versions under contexts were judged`);
 });

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@torc/base/ports/random';
 import { until } from '../support/until.ts';
 import { SlotHistory, type Caller, type Disorder } from './slot-history.ts';
-import type { Transaction } from './string-model.ts';
+import { isReadOnly, type Transaction } from './string-model.ts';
 
 const LIVE_SLOTS = 9;
 /** A slot is given up for a new one at these limits, which keep the search for an order short. */
@@ -23,10 +23,15 @@ export class OrderedLoad {
   readonly #live: SlotHistory[] = Array.from({ length: LIVE_SLOTS }, () => this.#newSlot());
   readonly #loops: Promise<void>[] = [];
   #values = 0;
+  #writes = 0;
   #isRunning = true;
 
   get answeredCalls(): number {
     return [...this.answered.values()].reduce((sum, count) => sum + count, 0);
+  }
+
+  get acknowledgedWrites(): number {
+    return this.#writes;
   }
 
   /** Starts one more client, which rests `thinkMs` between two calls on average. */
@@ -49,6 +54,7 @@ export class OrderedLoad {
       const { kind } = await history.call(caller, commands);
       const name = nameOf(commands);
       if (kind === 'answered') this.answered.set(name, (this.answered.get(name) ?? 0) + 1);
+      if (kind === 'answered' && !isReadOnly(commands)) this.#writes += 1;
       if (kind === 'unknown') this.unknown += 1;
       await sleep(kind === 'answered' ? random.fraction() * thinkMs * 2 : REST_MS);
     }

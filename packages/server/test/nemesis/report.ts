@@ -1,26 +1,36 @@
 /** What a run of the nemesis came to, as data and as lines for people. */
-import type { Fault, Violation } from './key-history.ts';
+import { evidenceOf } from './acknowledgements.ts';
+import type { CommandResult, NemesisRing } from './faults/ring.ts';
+import type { FaultCount, Trouble } from './faults/trouble.ts';
+import type { Verdict } from './judge.ts';
+import { type Fault, isViolation, type Violation } from './key-history.ts';
 import type { NemesisLoad } from './load.ts';
 import type { OrderedLoad } from './ordered-load.ts';
-import type { Verdict } from './run.ts';
 import type { Disorder } from './slot-history.ts';
-import type { Trouble } from './trouble.ts';
+
+const MOST_LISTED = 20;
 
 export interface NemesisReport {
   readonly seed: string;
   readonly nodes: number;
   readonly loadSeconds: number;
-  /** Nothing lost, stale at strict or forged, every history linearizable, and no answer that no server may give. */
+  /** No violation, crash, failure or wrong answer; the ring converged; replicas are equal; histories are linearizable. */
   readonly isSound: boolean;
-  readonly faults: Readonly<Record<Fault, number>>;
-  readonly trouble: Readonly<Record<string, number>>;
-  readonly troubledSeconds: number;
-  readonly acknowledged: { readonly strict: number; readonly quorum: number };
+  /** `behind` and `reordered` are allowed. */
+  readonly findings: Readonly<Record<Fault, number>>;
+  readonly faults: Readonly<Record<string, FaultCount>>;
+  /** The faults that this machine cannot do, with the reason. */
+  readonly impossible: Readonly<Record<string, string>>;
+  /** `total` includes the ordered load. `hints` are those of `quorum` whose reply said so. */
+  readonly acknowledged: Readonly<Record<'total' | 'strict' | 'quorum' | 'hints', number>>;
   readonly reads: { readonly strict: number; readonly quorum: number };
   readonly unknown: number;
   readonly rejected: number;
   readonly answers: Readonly<Record<string, number>>;
   readonly slowestMs: number;
+  /** Absent where an earlier step has failed. */
+  readonly converge: CommandResult | undefined;
+  readonly verify: CommandResult | undefined;
   readonly keys: number;
   readonly versions: number;
   /** The load that has to be linearizable: answered calls by command, and the histories that are not. */
@@ -31,52 +41,63 @@ export interface NemesisReport {
     readonly disorders: readonly string[];
   };
   readonly violations: readonly Violation[];
+  /** Answers that no fault explains. */
   readonly complaints: readonly string[];
+  /** Nodes that ended by themselves. */
+  readonly crashes: readonly string[];
+  /** Steps of the run that could not be done. */
+  readonly failures: readonly string[];
+  /** The histories of the first violations. */
   readonly evidence: readonly string[];
-  /** The data of the nodes, where they were kept. */
-  readonly folders?: readonly string[];
+  /** Holds the data and the logs, if they were kept. */
+  readonly folder?: string;
 }
 
-export interface Outcome {
+/** The steps after the load, as far as they got. */
+export interface Ending {
+  readonly failures: string[];
+  converge?: CommandResult;
+  verify?: CommandResult;
+  verdict?: Verdict;
+  disorders: readonly Disorder[];
+}
+
+export interface Outcome extends Ending {
   readonly seed: string;
-  readonly nodes: number;
+  readonly impossible: Readonly<Record<string, string>>;
   readonly loadMs: number;
+  readonly ring: NemesisRing;
   readonly load: NemesisLoad;
-  readonly trouble: Trouble;
-  readonly verdict: Verdict;
   readonly ordered: OrderedLoad;
-  readonly disorders: readonly Disorder[];
+  readonly trouble: Trouble;
 }
 
-export function nemesisReport({
-  seed,
-  nodes,
-  loadMs,
-  load,
-  trouble,
-  verdict,
-  ordered,
-  disorders,
-}: Outcome): NemesisReport {
-  const { violations, complaints, counts } = load;
-  const count = (fault: Fault): number => violations.filter((violation) => violation.fault === fault).length;
-  const faults = { lost: count('lost'), stale: count('stale'), forged: count('forged'), behind: count('behind') };
+export function nemesisReport(outcome: Outcome): NemesisReport {
+  const { ring, load, ordered, converge, verify, verdict, disorders, failures } = outcome;
+  const findings = { lost: 0, stale: 0, risen: 0, forged: 0, countedTwice: 0, behind: 0, reordered: 0 };
+  for (const { fault } of load.violations) findings[fault] += 1;
+  const violations = load.violations.filter(isViolation);
+  const crashes = ring.machines.flatMap((machine) => machine.crashes);
+  const [strict, quorum] = [load.count('write strict answered'), load.count('write quorum answered')];
+  const wrongs = [violations, load.complaints, disorders, crashes, failures];
   return {
-    seed,
-    nodes,
-    loadSeconds: round(loadMs / 1000),
-    isSound: faults.lost + faults.stale + faults.forged + complaints.length + disorders.length === 0,
-    faults,
-    trouble: Object.fromEntries(trouble.counts),
-    troubledSeconds: round(trouble.troubledMs / 1000),
-    acknowledged: { strict: load.count('write strict answered'), quorum: load.count('write quorum answered') },
+    seed: outcome.seed,
+    nodes: ring.machines.length,
+    loadSeconds: round(outcome.loadMs / 1000),
+    isSound: verify?.isOk === true && wrongs.every(({ length }) => length === 0),
+    findings,
+    faults: Object.fromEntries(outcome.trouble.counts),
+    impossible: outcome.impossible,
+    acknowledged: { total: strict + quorum + ordered.acknowledgedWrites, strict, quorum, hints: load.hints },
     reads: { strict: load.count('read strict answered'), quorum: load.count('read quorum answered') },
     unknown: load.count('write strict unknown') + load.count('write quorum unknown'),
     rejected: load.count('write strict rejected') + load.count('write quorum rejected'),
-    answers: Object.fromEntries([...counts].sort(([a], [b]) => (a < b ? -1 : 1))),
+    answers: Object.fromEntries([...load.counts].sort(([a], [b]) => (a < b ? -1 : 1))),
     slowestMs: round(load.slowestMs),
-    keys: verdict.keys,
-    versions: verdict.versions,
+    converge,
+    verify,
+    keys: verdict?.keys ?? 0,
+    versions: verdict?.versions ?? 0,
     ordered: {
       answered: Object.fromEntries(ordered.answered),
       unknown: ordered.unknown,
@@ -84,42 +105,71 @@ export function nemesisReport({
       disorders: disorders.map(({ text }) => text),
     },
     violations,
-    complaints,
-    evidence: [...verdict.evidence, ...disorders.flatMap(({ evidence }) => evidence)],
+    complaints: load.complaints,
+    crashes,
+    failures,
+    evidence: [
+      ...evidenceOf(load, new Set(violations.slice(0, MOST_LISTED).map(({ key }) => key))),
+      ...disorders.slice(0, MOST_LISTED).flatMap(({ evidence }) => evidence),
+    ],
   };
 }
 
 /** A table; and below it what is wrong, if anything is. */
 export function reportLines(report: NemesisReport): string[] {
-  const { faults, acknowledged, reads, trouble, ordered } = report;
+  const rows = rowsOf(report);
+  const width = Math.max(...rows.map(([name]) => name.length));
+  const wrongs = [
+    report.failures,
+    report.crashes,
+    report.violations.map(({ fault, key, text }) => `${fault}: ${key}: ${text}`),
+    report.complaints.map((text) => `wrong answer: ${text}`),
+    report.ordered.disorders,
+  ];
+  return [
+    ...rows.map(([name, value]) => `${name.padEnd(width)}  ${value}`),
+    ...wrongs.flatMap((lines) => lines.slice(0, MOST_LISTED)),
+    ...(report.folder === undefined ? [] : [`data and logs are kept in ${report.folder}`]),
+  ];
+}
+
+type Row = readonly [string, string | number];
+
+function rowsOf(report: NemesisReport): Row[] {
+  const { findings, acknowledged, reads, ordered } = report;
   const calls = Object.entries(ordered.answered).map(([name, count]) => `${count} ${name}`);
-  const struck = Object.entries(trouble).map(([kind, times]) => `${times} ${kind}`);
-  const rows: readonly (readonly [string, string | number])[] = [
+  const plain = `${acknowledged.strict} at strict, ${acknowledged.quorum} at quorum (${acknowledged.hints} said to be hints)`;
+  return [
     ['seed', report.seed],
     ['nodes', report.nodes],
     ['load', `${report.loadSeconds} s`],
-    ['trouble', `${struck.join(', ')}; ${report.troubledSeconds} s`],
-    ['acknowledged writes', `${acknowledged.strict} strict, ${acknowledged.quorum} quorum`],
-    ['writes of unknown outcome', report.unknown],
-    ['rejected writes', report.rejected],
-    ['reads', `${reads.strict} strict, ${reads.quorum} quorum`],
+    ...Object.entries(report.faults).map(
+      ([name, { tried, struck }]): Row => [`fault ${name}`, tried === 0 ? 'NOT TRIED' : `${struck} of ${tried} struck`],
+    ),
+    ...Object.entries(report.impossible).map(([name, why]): Row => [`fault ${name}`, `NOT POSSIBLE HERE: ${why}`]),
+    ['acknowledged writes', acknowledged.total],
+    ['plain writes', `${plain}; ${report.unknown} unknown, ${report.rejected} rejected`],
+    ['plain reads', `${reads.strict} at strict, ${reads.quorum} at quorum`],
+    ['ordered calls', `${calls.join(', ')}; ${ordered.unknown} unknown`],
     ['slowest answer', `${report.slowestMs} ms`],
-    ['keys judged', `${report.keys}, with ${report.versions} versions under contexts`],
-    ['lost', faults.lost],
-    ['stale at strict', faults.stale],
-    ['forged', faults.forged],
-    ['behind at quorum', faults.behind],
-    ['calls judged for order', `${calls.join(', ')}; ${ordered.unknown} unknown`],
+    ['torc converge --wait', commandText(report.converge)],
+    ['torc verify', commandText(report.verify)],
+    ['keys judged', `${report.keys}, with ${report.versions} siblings`],
+    ['lost', findings.lost],
+    ['stale', findings.stale],
+    ['risen', findings.risen],
+    ['forged', findings.forged],
+    ['counted twice', findings.countedTwice],
     ['not linearizable', `${ordered.disorders.length} of ${ordered.histories} histories`],
+    ['crashes', report.crashes.length],
+    ['allowed', `${findings.behind} behind at quorum, ${findings.reordered} reordered by stamps`],
     ['verdict', report.isSound ? 'sound' : 'VIOLATED'],
   ];
-  const width = Math.max(...rows.map(([name]) => name.length));
-  const lines = rows.map(([name, value]) => `${name.padEnd(width)}  ${value}`);
-  lines.push(...report.violations.slice(0, 20).map(({ fault, key, text }) => `${fault}: ${key}: ${text}`));
-  lines.push(...report.complaints.slice(0, 20).map((text) => `wrong answer: ${text}`));
-  lines.push(...ordered.disorders.slice(0, 20));
-  if (report.folders !== undefined) lines.push(`the data are kept: ${report.folders.join(' ')}`);
-  return lines;
+}
+
+function commandText(result: CommandResult | undefined): string {
+  if (result === undefined) return 'not run';
+  return `${result.isOk ? '' : 'FAILED '}after ${result.seconds} s: ${result.output}`;
 }
 
 function round(value: number): number {

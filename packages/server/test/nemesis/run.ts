@@ -1,24 +1,26 @@
 /**
- * The nemesis: a ring of real processes under load and in trouble, for so long; then everything heals, and every key is judged
- * (`key-history.ts`, `slot-history.ts`). The seed draws what is done; when it strikes depends on the machine.
+ * The nemesis: a ring of real processes under load and faults, for so long. Then everything heals, `torc converge --wait`
+ * and `torc verify` run, and every key is judged (`key-history.ts`, `counter-history.ts`, `slot-history.ts`).
  */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SimRandom } from '@torc/sim/random';
-import { scrape, valueOf } from '../support/metrics.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { ErrorReply, textOf, type Reply } from '../support/reply-reader.ts';
-import { level, TorcRing } from '../support/torc-ring.ts';
-import { untilNumber } from '../support/until.ts';
+import { writeAcknowledgements } from './acknowledgements.ts';
 import { NemesisClient } from './client.ts';
-import { NemesisLoad, SIBLINGS_DB, type NemesisKey } from './load.ts';
+import { FAULTS, type FaultName } from './faults/faults.ts';
+import { NemesisRing } from './faults/ring.ts';
+import { whyNoSmallDisk } from './faults/small-disk.ts';
+import { Trouble } from './faults/trouble.ts';
+import { judgeKeys } from './judge.ts';
+import { isViolation } from './key-history.ts';
+import { NemesisLoad, SIBLINGS_DB } from './load.ts';
 import { leaderMix, strictMix } from './mixes.ts';
 import { judgeHistories, OrderedLoad } from './ordered-load.ts';
-import { nemesisReport, type NemesisReport } from './report.ts';
-import { Trouble } from './trouble.ts';
+import { type Ending, nemesisReport, type NemesisReport } from './report.ts';
 
-const HEAL_MS = 60_000;
-const JUDGES = 16;
-const ATTEMPTS = 20;
+/** Small sizes, so that a run of minutes has flushes and compactions, and a full disk is felt soon. */
+const FLAGS = ['--bucket', `db${SIBLINGS_DB}:siblings`, '--memtable', '1mb', '--log-bytes', '2mb', '--reserve', '4mb'];
 
 export interface NemesisOptions {
   readonly seed: string;
@@ -26,40 +28,72 @@ export interface NemesisOptions {
   readonly nodes: number;
   readonly clients: number;
   readonly thinkMs: number;
+  readonly faults: readonly FaultName[];
+  /** No stall, cut or other state lasts longer. */
+  readonly longestMs: number;
+  /** Data and logs stay after a sound run, too. */
+  readonly keeps?: boolean;
   /** It goes on beyond its time, ten times as long at most, until so much has happened: a busy machine takes longer. */
   readonly least?: { readonly troubles: number; readonly writes: number };
+  /** Ends the load early. The ring is judged all the same. */
+  readonly signal?: AbortSignal;
   /** Told every few seconds. */
   readonly progress?: (line: string) => void;
 }
 
-/** Starts, torments, heals, judges and ends the ring. After a violation the data of the nodes stay. */
+interface Cast {
+  readonly ring: NemesisRing;
+  readonly random: SimRandom;
+  readonly load: NemesisLoad;
+  readonly ordered: OrderedLoad;
+  readonly trouble: Trouble;
+}
+
+/** Starts, torments, heals, judges and ends the ring. After a violation the data and the logs stay. */
 export async function runNemesis(options: NemesisOptions): Promise<NemesisReport> {
-  const ring = await TorcRing.start(
-    options.nodes,
-    undefined,
-    '--bucket',
-    `db${SIBLINGS_DB}:siblings`,
-    '--metrics-port',
-    '0',
-  );
+  const { seed, nodes, clients, thinkMs, longestMs } = options;
+  const impossible = impossibleOf(options.faults);
+  for (const [name, why] of Object.entries(impossible)) options.progress?.(`${name} cannot strike here: ${why}`);
+  const faults = options.faults.filter((name) => !(name in impossible));
+  const needs = new Set(faults.map((name) => FAULTS[name].needs));
+  const reordersHints = faults.some((name) => FAULTS[name].reordersHints);
+  const random = new SimRandom(seed);
+  const ring = new NemesisRing();
   let keepsData = false;
   try {
-    const report = await torment(ring, options);
-    keepsData = !report.isSound;
-    return keepsData ? { ...report, folders: ring.nodes.map(({ folder }) => folder) } : report;
+    await ring.start({
+      nodes,
+      hasProxies: needs.has('proxies'),
+      hasSmallDisks: needs.has('small disks'),
+      flags: FLAGS,
+    });
+    keepsData = true;
+    options.progress?.(`${nodes} nodes run in ${ring.folder}`);
+    const load = new NemesisLoad({ ports: ring.ports, random: random.fork('load'), clients, thinkMs, reordersHints });
+    const trouble = new Trouble(ring, random.fork('trouble'), { faults, longestMs });
+    const cast = { ring, random, load, trouble, ordered: new OrderedLoad() };
+    const loadMs = await torment(cast, options);
+    const ending = await judge(cast, options);
+    const report = nemesisReport({ seed, impossible, loadMs, ...cast, ...ending });
+    keepsData = !report.isSound || options.keeps === true;
+    if (!keepsData) return report;
+    writeFileSync(join(ring.folder, 'faults.log'), `${trouble.log.join('\n')}\n`);
+    writeAcknowledgements(join(ring.folder, 'writes.log'), load, cast.ordered);
+    return { ...report, folder: ring.folder };
   } finally {
-    if (keepsData) await Promise.all(ring.nodes.map((node) => node.kill()));
-    else await ring[Symbol.asyncDispose]();
+    await ring.remove(keepsData);
   }
 }
 
-async function torment(ring: TorcRing, options: NemesisOptions): Promise<NemesisReport> {
-  const { seed, seconds, clients, thinkMs, progress } = options;
-  const random = new SimRandom(seed);
-  const load = new NemesisLoad({ ports: ring.ports, random: random.fork('load'), clients, thinkMs });
-  const trouble = new Trouble(ring.nodes, random.fork('trouble'));
-  const began = performance.now();
-  const ordered = new OrderedLoad();
+function impossibleOf(faults: readonly FaultName[]): Partial<Record<FaultName, string>> {
+  const why = faults.includes('full-disk') ? whyNoSmallDisk() : undefined;
+  return why === undefined ? {} : { 'full-disk': why };
+}
+
+/** Answers how long the load ran, in ms. */
+async function torment({ ring, random, load, ordered, trouble }: Cast, options: NemesisOptions): Promise<number> {
+  const { seconds, clients, thinkMs, signal, progress } = options;
+  const beganMs = performance.now();
   const callers = Array.from({ length: clients }, (_, n) => {
     const caller = new NemesisClient(ring.ports, random.fork(`ports ${n}`), n % 2 === 0);
     ordered.add(caller, caller.isStrict ? strictMix : leaderMix, random.fork(`calls ${n}`), thinkMs);
@@ -68,97 +102,40 @@ async function torment(ring: TorcRing, options: NemesisOptions): Promise<Nemesis
   load.begin();
   trouble.begin();
   const { troubles = 0, writes = 0 } = options.least ?? {};
+  const plainWrites = (): number[] => [load.count('write strict answered'), load.count('write quorum answered')];
   const isEnough = (): boolean =>
-    [...trouble.counts.values()].reduce((sum, times) => sum + times, 0) >= troubles &&
-    ordered.answeredCalls >= 4 * writes &&
-    Math.min(load.count('write strict answered'), load.count('write quorum answered')) >= writes;
-  const leftSeconds = (): number => seconds - (performance.now() - began) / 1000;
-  for (let left = seconds; left > 0 || (!isEnough() && left > -9 * seconds); left = leftSeconds()) {
+    trouble.struck >= troubles && ordered.answeredCalls >= 4 * writes && Math.min(...plainWrites()) >= writes;
+  for (let left = seconds; left > 0 || (!isEnough() && left > -9 * seconds); ) {
     await sleep((left > 0 ? Math.min(left, 5) : 1) * 1000);
-    const acknowledged = `${load.count('write strict answered') + load.count('write quorum answered')} acknowledged`;
-    progress?.(
-      `${((performance.now() - began) / 1000).toFixed(0)} s: ${acknowledged}, ${load.violations.length} violations`,
-    );
+    left = seconds - (performance.now() - beganMs) / 1000;
+    const acknowledged = plainWrites().reduce((sum, count) => sum + count, ordered.acknowledgedWrites);
+    const wrong = load.violations.filter(isViolation).length;
+    const figures = `${acknowledged} writes acknowledged, ${trouble.struck} faults, ${wrong} violations`;
+    progress?.(`${(seconds - left).toFixed(0)} s of ${seconds}: ${figures}`);
+    if (signal?.aborted === true || trouble.failures.length > 0) break;
   }
-  const loadMs = performance.now() - began;
+  await trouble.finish();
+  await Promise.all([load.finish(), ordered.finish()]);
+  for (const caller of callers) caller.close();
+  return performance.now() - beganMs;
+}
+
+/** A step that fails ends the judgement, since the later ones would blame keys for it. */
+async function judge({ ring, random, load, ordered, trouble }: Cast, { progress }: NemesisOptions): Promise<Ending> {
+  const ending: Ending = { failures: [...trouble.failures], disorders: [] };
+  if (ending.failures.length > 0) return ending;
+  progress?.('torc converge --wait');
+  ending.converge = await ring.converge();
+  if (!ending.converge.isOk) return ending;
+  progress?.('torc verify');
+  ending.verify = await ring.verify();
+  progress?.('reading and judging every key');
   try {
-    await trouble.finish();
-  } finally {
-    await Promise.all([load.finish(), ordered.finish()]);
-    for (const caller of callers) caller.close();
+    ending.verdict = await judgeKeys(ring.ports, load);
+    using reader = new NemesisClient(ring.ports, random.fork('reader'), true);
+    ending.disorders = await judgeHistories(ordered.histories, reader);
+  } catch (error) {
+    ending.failures.push(`the last reads failed: ${String(error)}`);
   }
-  await healed(ring);
-  const verdict = await judge(ring, load);
-  using reader = new NemesisClient(ring.ports, random.fork('reader'), true);
-  const disorders = await judgeHistories(ordered.histories, reader);
-  return nemesisReport({ seed, nodes: options.nodes, loadMs, load, trouble, verdict, ordered, disorders });
-}
-
-/** Until all replicas are level, every node sees all others, and the leaders have all its hints. */
-async function healed(ring: TorcRing): Promise<void> {
-  await level(ring.nodes);
-  for (const [at, node] of ring.nodes.entries()) {
-    await ring.sees(at + 1, ring.nodes.length);
-    const hints = async (): Promise<number> => valueOf(await scrape(node), 'torc_leader_hints') ?? Number.NaN;
-    await untilNumber(`n${at + 1} holds no hints`, HEAL_MS, hints, (count) => count === 0);
-  }
-}
-
-export interface Verdict {
-  readonly keys: number;
-  /** Versions that were held, over all keys with contexts. */
-  readonly versions: number;
-  /** The writes of each key with a violation. */
-  readonly evidence: readonly string[];
-}
-
-/** Reads every key at strict, and everything that its replicas hold at all. */
-async function judge(ring: TorcRing, load: NemesisLoad): Promise<Verdict> {
-  const left = [...load.keys];
-  let versions = 0;
-  const lane = async (n: number): Promise<void> => {
-    using client = await RawClient.connect(ring.ports[n % ring.ports.length] as number);
-    for (let key = left.pop(); key !== undefined; key = left.pop()) {
-      const held = await judgeKey(client, load, key);
-      versions += held;
-    }
-  };
-  await Promise.all(Array.from({ length: JUDGES }, (_, n) => lane(n)));
-  return { keys: load.keys.length, versions, evidence: evidenceOf(load) };
-}
-
-async function judgeKey(client: RawClient, load: NemesisLoad, { kind, db, history }: NemesisKey): Promise<number> {
-  await client.command('SELECT', String(db));
-  const [, value = null] = (await surely(client, 'TORC.GET', history.key, 'LEVEL', 'strict')) as Reply[];
-  const atEnd = history.atEnd(value === null ? null : textOf(value));
-  if (atEnd !== undefined) load.violations.push(atEnd);
-  if (kind !== 'siblings') return 0;
-  const siblings = (await surely(client, 'TORC.SIBLINGS', history.key, 'LEVEL', 'all')) as Reply[][];
-  load.violations.push(...history.versionsAtEnd(siblings.flatMap(([, held]) => (held === null ? [] : [textOf(held)]))));
-  return siblings.length;
-}
-
-/** Everything has healed: an error may be the last of the trouble, but does not stay. */
-async function surely(client: RawClient, ...args: readonly string[]): Promise<Reply> {
-  let reply = await client.command(...args);
-  for (let attempt = 1; reply instanceof ErrorReply && attempt < ATTEMPTS; attempt += 1) {
-    await sleep(250);
-    reply = await client.command(...args);
-  }
-  if (reply instanceof ErrorReply) throw new Error(`${args.join(' ')}: ${reply.message}`);
-  return reply;
-}
-
-/** The history of each key with a violation, for whoever looks for the cause. */
-function evidenceOf({ keys, violations }: NemesisLoad): string[] {
-  const wrong = new Set(violations.filter(({ fault }) => fault !== 'behind').map(({ key }) => key));
-  return keys
-    .filter(({ history }) => wrong.has(history.key))
-    .flatMap(({ history: { key, writes } }) =>
-      writes.map(({ value, outcome, isStrict, sent, over, basis }) => {
-        const when = `${sent} to ${over === Infinity ? 'ever' : over}`;
-        const at = basis === undefined ? '' : `, over [${basis.values.join(' ')}]`;
-        return `${key} ${value ?? 'DEL'} ${isStrict ? 'strict' : 'quorum'} ${outcome}, ${when}${at}`;
-      }),
-    );
+  return ending;
 }

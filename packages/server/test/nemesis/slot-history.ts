@@ -48,6 +48,11 @@ export class SlotHistory {
     return this.#entries.length;
   }
 
+  /** A line for each call. */
+  get lines(): string[] {
+    return this.#entries.map(lineOf);
+  }
+
   async call(caller: Caller, commands: Transaction): Promise<Outcome> {
     const sent = ++this.#events;
     this.open += 1;
@@ -63,7 +68,7 @@ export class SlotHistory {
   judge(): Disorder | undefined {
     const problem = this.#problem();
     if (problem === undefined) return undefined;
-    return { text: `${this.#tag}: ${problem}`, evidence: this.#entries.map(lineOf) };
+    return { text: `${this.#tag}: ${problem}`, evidence: this.lines };
   }
 
   #problem(): string | undefined {

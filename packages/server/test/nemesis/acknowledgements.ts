@@ -1,0 +1,38 @@
+/** The log of a run of the nemesis: every write with its outcome, a line for each, key by key. */
+import { appendFileSync } from 'node:fs';
+import type { CounterHistory } from './counter-history.ts';
+import type { KeyHistory } from './key-history.ts';
+import type { NemesisLoad } from './load.ts';
+import type { OrderedLoad } from './ordered-load.ts';
+
+export function writeAcknowledgements(file: string, load: NemesisLoad, ordered: OrderedLoad): void {
+  const append = (lines: readonly string[]): void => appendFileSync(file, lines.map((line) => `${line}\n`).join(''));
+  for (const { history } of load.keys) append(linesOf(history));
+  append(load.counters.map(counterLine));
+  for (const { lines } of ordered.histories) append(lines);
+}
+
+/** The lines of these keys alone. */
+export function evidenceOf(load: NemesisLoad, keys: ReadonlySet<string>): string[] {
+  return [
+    ...load.keys.flatMap(({ history }) => (keys.has(history.key) ? linesOf(history) : [])),
+    ...load.counters.filter(({ key }) => keys.has(key)).map(counterLine),
+  ];
+}
+
+function linesOf({ key, writes }: KeyHistory): string[] {
+  return writes.map(({ value, outcome, isLed, isVoid, sent, over, basis }) => {
+    const when = `${timeOf(sent)} to ${over === Infinity ? 'ever' : timeOf(over)}`;
+    const seen = basis === undefined ? '' : `, over [${basis.values.join(' ')}]`;
+    const way = isLed ? 'through a leader' : 'perhaps as a hint';
+    return `${key} ${value ?? 'DEL'} ${way}: ${isVoid ? 'found nothing' : outcome}, ${when}${seen}`;
+  });
+}
+
+function counterLine({ key, replies, possible }: CounterHistory): string {
+  return `${key} INCR: ${possible - replies.length} unknown, acknowledged ${replies.join(' ')}`;
+}
+
+function timeOf(micros: number): string {
+  return `${new Date(Math.floor(micros / 1000)).toISOString().slice(11, 23)}${String(micros % 1000).padStart(3, '0')}`;
+}

@@ -1,0 +1,77 @@
+/**
+ * Loaded with `--import` into each node of the nemesis, so that the product needs no hooks. It obeys files in the folder
+ * that NEMESIS_CONTROL names, which outlive the process:
+ *
+ * - `clock`: so many ms are added to the wall clock. The monotonic clock stays right, as Torc requires.
+ * - `stall`: the process removes the file and stops itself, right behind its next write to a data file.
+ * - `routes`: JSON, from the peer ports of the other nodes to the proxies that are dialed in their place.
+ */
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import net from 'node:net';
+import { join } from 'node:path';
+import process from 'node:process';
+import { isMainThread } from 'node:worker_threads';
+
+const LOOK_MS = 50;
+const STDERR = 2;
+
+const pathOf = (name: string): string => join(process.env['NEMESIS_CONTROL'] ?? '', name);
+let offsetMs = 0;
+let isArmed = false;
+
+function look(): void {
+  try {
+    offsetMs = Number(fs.readFileSync(pathOf('clock'), 'utf8'));
+    isArmed = fs.existsSync(pathOf('stall'));
+  } catch (error) {
+    // The nemesis has gone with its folder, and a node must not outlive it.
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') process.kill(process.pid, 'SIGKILL');
+    throw error;
+  }
+}
+
+function shiftClock(): void {
+  const { now } = Date;
+  Date.now = (): number => now() + offsetMs;
+}
+
+function stallInWrites(): void {
+  for (const name of ['write', 'writeSync'] as const) {
+    const write = fs[name] as (descriptor: number, ...rest: unknown[]) => unknown;
+    const stalling = (descriptor: number, ...rest: unknown[]): unknown => {
+      const result = write(descriptor, ...rest);
+      if (isArmed && descriptor > STDERR && fs.fstatSync(descriptor).isFile()) stall();
+      return result;
+    };
+    Object.assign(fs, { [name]: stalling });
+  }
+}
+
+function stall(): void {
+  isArmed = false;
+  try {
+    fs.unlinkSync(pathOf('stall'));
+  } catch {
+    // The nemesis has removed the file first, and will send no SIGCONT.
+    return;
+  }
+  process.kill(process.pid, 'SIGSTOP');
+}
+
+function dialProxies(): void {
+  const routes = JSON.parse(fs.readFileSync(pathOf('routes'), 'utf8')) as Readonly<Record<number, number>>;
+  const { connect } = net;
+  const routed = (options: net.TcpNetConnectOpts, connected?: () => void): net.Socket =>
+    connect({ ...options, port: routes[options.port] ?? options.port }, connected);
+  Object.assign(net, { connect: routed });
+}
+
+if (isMainThread) {
+  look();
+  setInterval(look, LOOK_MS).unref();
+  shiftClock();
+  stallInWrites();
+  dialProxies();
+  syncBuiltinESMExports();
+}

@@ -1,0 +1,124 @@
+/**
+ * A proxy on loopback for the connections that one node dials to another. Each direction has a `Wire`, which delays or
+ * holds its bytes. A cut behaves as lost packets do under TCP: nothing arrives, not even a close, and all of it arrives
+ * late when the cut heals.
+ */
+import { once } from 'node:events';
+import { connect, createServer, type Server, type Socket } from 'node:net';
+
+/** Beyond this the sender is no longer read, and feels the cut in its own buffers. */
+const MAX_HELD_BYTES = 1024 * 1024;
+
+/** Everything that travels from one node to another, whichever of them has dialed. */
+export class Wire {
+  /** Chunks that had to wait, which shows that a fault has struck. */
+  hindered = 0;
+  readonly streams = new Set<Stream>();
+  #delayMs = 0;
+
+  get delayMs(): number {
+    return this.#delayMs;
+  }
+
+  /** `Infinity` cuts the wire, and 0 heals it. */
+  set delayMs(ms: number) {
+    this.#delayMs = ms;
+    for (const stream of this.streams) stream.flush();
+  }
+}
+
+export class Proxy {
+  readonly port: number;
+  readonly #server: Server;
+  readonly #sockets = new Set<Socket>();
+
+  constructor(ports: { readonly own: number; readonly target: number }, forth: Wire, back: Wire) {
+    this.port = ports.own;
+    this.#server = createServer({ allowHalfOpen: true, noDelay: true }, (near) => {
+      const far = connect({ host: '127.0.0.1', port: ports.target, allowHalfOpen: true, noDelay: true });
+      for (const socket of [near, far]) {
+        this.#sockets.add(socket);
+        socket.on('error', () => socket.destroy());
+        socket.on('close', () => this.#sockets.delete(socket));
+      }
+      forth.streams.add(new Stream(near, far, forth));
+      back.streams.add(new Stream(far, near, back));
+    });
+  }
+
+  async listen(): Promise<void> {
+    if (!this.#server.listening) await once(this.#server.listen(this.port, '127.0.0.1'), 'listening');
+  }
+
+  /** New connections are refused, as by a node that is down. */
+  refuse(): void {
+    if (this.#server.listening) this.#server.close();
+  }
+
+  /** Ends the connections, and drops the bytes that they hold. */
+  reset(): void {
+    for (const socket of this.#sockets) socket.destroy();
+  }
+}
+
+interface Parcel {
+  readonly sinceMs: number;
+  readonly content: Buffer | 'end' | 'close';
+}
+
+/** One direction of one connection. */
+class Stream {
+  readonly #from: Socket;
+  readonly #to: Socket;
+  readonly #wire: Wire;
+  readonly #held: Parcel[] = [];
+  #heldBytes = 0;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(from: Socket, to: Socket, wire: Wire) {
+    this.#from = from;
+    this.#to = to;
+    this.#wire = wire;
+    from.on('data', (chunk: Buffer) => this.#take(chunk));
+    from.on('end', () => this.#take('end'));
+    from.on('close', () => this.#take('close'));
+    to.on('drain', () => this.flush());
+    to.on('close', () => this.flush());
+  }
+
+  /** Delivers all that is due. */
+  flush(): void {
+    clearTimeout(this.#timer);
+    for (let next = this.#held[0]; next !== undefined; next = this.#held[0]) {
+      const leftMs = next.sinceMs + this.#wire.delayMs - performance.now();
+      if (leftMs > 0) {
+        if (leftMs < Infinity) this.#timer = setTimeout(() => this.flush(), leftMs);
+        break;
+      }
+      this.#held.shift();
+      this.#deliver(next);
+    }
+    if (this.#heldBytes > MAX_HELD_BYTES || this.#to.writableNeedDrain) this.#from.pause();
+    else this.#from.resume();
+  }
+
+  #take(content: Parcel['content']): void {
+    if (typeof content !== 'string') {
+      this.#heldBytes += content.length;
+      if (this.#wire.delayMs > 0) this.#wire.hindered += 1;
+    }
+    this.#held.push({ sinceMs: performance.now(), content });
+    this.flush();
+  }
+
+  #deliver({ content }: Parcel): void {
+    if (content === 'end') this.#to.end();
+    else if (content === 'close') {
+      this.#to.destroySoon();
+      this.#wire.streams.delete(this);
+    } else {
+      this.#heldBytes -= content.length;
+      if (this.#to.writable) this.#to.write(content);
+    }
+  }
+}

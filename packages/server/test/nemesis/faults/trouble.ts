@@ -1,0 +1,119 @@
+/**
+ * Deals the faults in rounds from a shuffled deck, so that every kind comes once before any comes twice. While the fault
+ * of a round lasts, second faults strike other nodes, one at a time. The seed fixes the rounds; the machine's speed
+ * decides how many second faults fit into each.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Random } from '@torc/base/ports/random';
+import { FAULTS, type FaultName } from './faults.ts';
+import type { Machine } from './machine.ts';
+import type { NemesisRing } from './ring.ts';
+
+export interface TroubleOptions {
+  readonly faults: readonly FaultName[];
+  /** No stall, cut or other state lasts longer. */
+  readonly longestMs: number;
+}
+
+export interface FaultCount {
+  tried: number;
+  /** The signal was delivered, the proxy held bytes, or the node's status showed the fault. */
+  struck: number;
+}
+
+export class Trouble {
+  readonly counts: ReadonlyMap<FaultName, FaultCount>;
+  /** A line for each step, with its time. */
+  readonly log: string[] = [];
+  /** The errors that ended the faults early: a node that does not start, a ring that does not converge. */
+  readonly failures: string[] = [];
+  readonly #ring: NemesisRing;
+  readonly #options: TroubleOptions;
+  readonly #random: Random;
+  readonly #over = new AbortController();
+  #rounds: Promise<void> | undefined;
+
+  constructor(ring: NemesisRing, random: Random, options: TroubleOptions) {
+    this.#ring = ring;
+    this.#random = random;
+    this.#options = options;
+    this.counts = new Map(options.faults.map((name) => [name, { tried: 0, struck: 0 }]));
+  }
+
+  get struck(): number {
+    return [...this.counts.values()].reduce((sum, { struck }) => sum + struck, 0);
+  }
+
+  begin(): void {
+    if (this.#options.faults.length > 0) this.#rounds = this.#deal().catch((error: unknown) => this.#fail(error));
+  }
+
+  /** Ends the faults under way. Every node runs afterwards, unless there are failures. */
+  async finish(): Promise<void> {
+    this.#over.abort();
+    await this.#rounds;
+  }
+
+  async #deal(): Promise<void> {
+    const { signal } = this.#over;
+    let deck: FaultName[] = [];
+    for (let round = 0; ; round += 1) {
+      const draw = this.#random.fork(`round ${round}`);
+      const goesOn = await wait(300 + draw.fraction() * 1500, signal);
+      for (const crashed of this.#ring.machines.filter(({ isRunning }) => !isRunning)) await crashed.start();
+      if (!goesOn) return;
+      if (deck.length === 0) deck = shuffled(this.#options.faults, draw);
+      const name = deck.pop() as FaultName;
+      const machines = shuffled(this.#ring.machines, draw);
+      const ended = new AbortController();
+      const beside = this.#beside(name, machines.slice(1), draw.fork('beside'), ended.signal);
+      try {
+        await this.#strike(name, machines, draw, signal);
+      } finally {
+        ended.abort();
+        await beside;
+      }
+    }
+  }
+
+  /** Two faults of links do not overlap, because the end of one would heal the other. */
+  async #beside(first: FaultName, machines: readonly Machine[], draw: Random, ended: AbortSignal): Promise<void> {
+    const isLink = (name: FaultName): boolean => FAULTS[name].needs === 'proxies';
+    const names = this.#options.faults.filter((name) => !FAULTS[name].isAlone && !(isLink(name) && isLink(first)));
+    if (FAULTS[first].isAlone || names.length === 0) return;
+    for (let turn = 0; await wait(draw.fraction() * 3000, ended); turn += 1) {
+      const name = names[draw.below(names.length)] as FaultName;
+      const own = draw.fork(`turn ${turn}`);
+      await this.#strike(name, shuffled(machines, own), own, ended).catch((error: unknown) => this.#fail(error));
+    }
+  }
+
+  async #strike(name: FaultName, machines: readonly Machine[], draw: Random, ended: AbortSignal): Promise<void> {
+    const [victim, ...others] = machines as [Machine, ...Machine[]];
+    const note = (text: string): void => {
+      this.log.push(`${new Date().toISOString()} ${name} ${victim.name}: ${text}`);
+    };
+    const count = this.counts.get(name) as FaultCount;
+    const scene = { ring: this.#ring, victim, others, draw, longestMs: this.#options.longestMs, note };
+    count.tried += 1;
+    note('begins');
+    const hasStruck = await FAULTS[name].strike({ ...scene, wait: (ms) => wait(ms, ended) });
+    if (hasStruck) count.struck += 1;
+    note(hasStruck ? 'is over' : 'is over, and was not seen to strike');
+  }
+
+  #fail(error: unknown): void {
+    this.failures.push(error instanceof Error ? error.message : String(error));
+    this.#over.abort();
+  }
+}
+
+/** False if the signal came first. */
+function wait(ms: number, signal: AbortSignal): Promise<boolean> {
+  return sleep(ms, true, { signal }).catch(() => false);
+}
+
+function shuffled<Item>(items: readonly Item[], draw: Random): Item[] {
+  const left = [...items];
+  return items.flatMap(() => left.splice(draw.below(left.length), 1));
+}
