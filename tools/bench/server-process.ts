@@ -19,6 +19,8 @@ export interface Program {
 
 export interface ServerProcess {
   readonly port: number;
+  /** Where the load goes, if that is to speak TLS. */
+  readonly tls?: { readonly port: number; readonly caFile: string };
   readonly pid: number;
   /** Processor time of all its threads so far; 0 where the kernel does not say (`/proc`). */
   cpuMs(): number;

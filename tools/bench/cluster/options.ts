@@ -47,7 +47,7 @@ Three Torc nodes beside three of Redis, etcd, Cassandra and an earlier Torc: SET
   --help            this
 
 Servers:
-${clusterNames.map((name) => `  ${name.padEnd(12)} ${contenders[name].meaning}`).join('\n')}
+${clusterNames.map((name) => `  ${name.padEnd(14)} ${contenders[name].meaning}`).join('\n')}
 `;
 
 /** Undefined when help was asked for. Throws an error that a user can read. */

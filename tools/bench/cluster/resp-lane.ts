@@ -4,6 +4,7 @@
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 import { ANSWER_MS, nameOf, type ClusterCommand, type Lane, type OpenLane, valueOf } from './lane.ts';
 
 const WAIT = '*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$1\r\n0\r\n';
@@ -13,11 +14,11 @@ const WAITED = [':1\r\n', ':2\r\n'];
 const DIGITS = Int32Array.from({ length: 10_000 }, (_, n) => Buffer.from(String(n).padStart(4, '0')).readInt32LE());
 const READ = Buffer.alloc(256 * 1024);
 
-/** `waits`: each pipeline of SETs ends with WAIT 1 0. */
-export function respLanes(waits: boolean): OpenLane {
+/** `waits`: each pipeline of SETs ends with WAIT 1 0. `ca`: the lanes speak TLS, and trust this authority. */
+export function respLanes(waits: boolean, ca?: Buffer): OpenLane {
   return async (port, valueBytes) => {
-    const lane = new RespLane(port, valueBytes, waits);
-    await once(lane.socket, 'connect');
+    const lane = new RespLane(port, valueBytes, waits, ca);
+    await once(lane.socket, ca === undefined ? 'connect' : 'secureConnect');
     return lane;
   };
 }
@@ -105,9 +106,10 @@ class RespLane implements Lane {
   #resolve: (failures: number) => void = () => {};
   #reject: (error: Error) => void = () => {};
 
-  constructor(port: number, valueBytes: number, waits: boolean) {
+  constructor(port: number, valueBytes: number, waits: boolean, ca: Buffer | undefined) {
     const onread = { buffer: READ, callback: (length: number): boolean => this.#read(length) };
-    this.socket = connect({ host: '127.0.0.1', port, noDelay: true, onread });
+    const options = { host: '127.0.0.1', port, onread };
+    this.socket = (ca === undefined ? connect(options) : connectTls({ ...options, ca })).setNoDelay(true);
     this.socket.on('error', (error) => this.#reject(error));
     this.socket.on('end', () => this.#reject(new Error('the server closed the connection')));
     this.#valueBytes = valueBytes;

@@ -6,9 +6,18 @@
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { makeCertificates } from '../certificates.ts';
 import { freePort, startServer, type ServerProcess } from '../server-process.ts';
 
-export const contenderNames = ['redis-always', 'redis-everysec', 'redis-off', 'torc', 'floor'] as const;
+export const contenderNames = [
+  'redis-always',
+  'redis-everysec',
+  'redis-off',
+  'torc',
+  'floor',
+  'torc-tls',
+  'redis-always-tls',
+] as const;
 
 export type ContenderName = (typeof contenderNames)[number];
 
@@ -18,6 +27,8 @@ export const contenderMeaning: Readonly<Record<ContenderName, string>> = {
   'redis-always': 'redis-server, appendonly yes, appendfsync always: as durable as Torc',
   torc: 'one Torc node with its defaults: durable before the acknowledgement',
   floor: 'a server in the same runtime that only parses and answers',
+  'torc-tls': 'torc, with clients that speak TLS',
+  'redis-always-tls': 'redis-always, with clients that speak TLS',
 };
 
 /**
@@ -25,8 +36,8 @@ export const contenderMeaning: Readonly<Record<ContenderName, string>> = {
  * row, so that the two sides of a ratio are measured one right after the other.
  */
 export const roundOrder: Readonly<Record<'SET' | 'GET', readonly ContenderName[]>> = {
-  SET: ['redis-everysec', 'redis-off', 'redis-always', 'torc', 'floor'],
-  GET: ['redis-everysec', 'redis-always', 'redis-off', 'torc', 'floor'],
+  SET: ['redis-everysec', 'redis-off', 'redis-always', 'torc', 'floor', 'torc-tls', 'redis-always-tls'],
+  GET: ['redis-everysec', 'redis-always', 'redis-off', 'torc', 'floor', 'torc-tls', 'redis-always-tls'],
 };
 
 export interface StartOptions {
@@ -44,7 +55,20 @@ export async function startContender(options: StartOptions): Promise<ServerProce
   mkdirSync(folder, { recursive: true });
   if (name === 'torc') return startTorc(options.torcMain, folder);
   if (name === 'floor') return startFloor(valueBytes);
+  if (name === 'torc-tls') return withTls(folder, (flags) => startTorc(options.torcMain, folder, flags));
+  if (name === 'redis-always-tls') return withTls(folder, (flags) => startRedis('redis-always', folder, flags));
   return startRedis(name, folder);
+}
+
+/** The plain port stays, for filling the keys. */
+async function withTls(
+  folder: string,
+  start: (flags: readonly string[]) => Promise<ServerProcess>,
+): Promise<ServerProcess> {
+  const certificates = makeCertificates(folder, ['n1']);
+  const [port, plain] = [await freePort(), await freePort()];
+  const server = await start(['--port', `${plain}`, '--tls-port', `${port}`, ...certificates.flagsOf('n1')]);
+  return { ...server, port: plain, tls: { port, caFile: certificates.caFile } };
 }
 
 function startFloor(valueBytes: number): Promise<ServerProcess> {
@@ -54,11 +78,11 @@ function startFloor(valueBytes: number): Promise<ServerProcess> {
 
 const neverRewrite = ['--save', '', '--auto-aof-rewrite-percentage', '0'];
 
-function startTorc(main: string, folder: string): Promise<ServerProcess> {
+function startTorc(main: string, folder: string, flags: readonly string[] = []): Promise<ServerProcess> {
   const source = main.endsWith('.ts') ? ['--conditions=torc-src'] : [];
   return startServer({
     file: process.execPath,
-    args: [...source, main, 'start', '--port', '0', '--data', folder],
+    args: [...source, main, 'start', '--port', '0', '--data', folder, ...flags],
     ready: /^torc ready resp=\S+:(\d+)/m,
   });
 }
@@ -66,6 +90,7 @@ function startTorc(main: string, folder: string): Promise<ServerProcess> {
 async function startRedis(
   name: 'redis-always' | 'redis-everysec' | 'redis-off',
   folder: string,
+  flags: readonly string[] = [],
 ): Promise<ServerProcess> {
   const port = await freePort();
   const durability =
@@ -74,7 +99,7 @@ async function startRedis(
       : ['--appendonly', 'yes', '--appendfsync', name.slice('redis-'.length)];
   return startServer({
     file: 'redis-server',
-    args: ['--port', String(port), '--bind', '127.0.0.1', '--dir', folder, ...neverRewrite, ...durability],
+    args: ['--port', String(port), '--bind', '127.0.0.1', '--dir', folder, ...neverRewrite, ...durability, ...flags],
     ready: /Ready to accept connections/,
     port,
   });

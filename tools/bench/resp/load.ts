@@ -30,9 +30,11 @@ const runLimitMs = 120_000;
 const fillBatch = 500;
 const run = promisify(execFile);
 
-export async function runLoad(server: Pick<ServerProcess, 'port' | 'cpuMs'>, load: Load): Promise<Measured> {
+export async function runLoad(server: Pick<ServerProcess, 'port' | 'tls' | 'cpuMs'>, load: Load): Promise<Measured> {
   const { command, connections, valueBytes, pipeline, keys, requests } = load;
-  const address = ['-h', '127.0.0.1', '-p', String(server.port)];
+  const { tls } = server;
+  const secure = tls === undefined ? [] : ['--tls', '--cacert', tls.caFile];
+  const address = ['-h', '127.0.0.1', '-p', String(tls?.port ?? server.port), ...secure];
   const shape = ['-c', String(connections), '-d', String(valueBytes), '-P', String(pipeline), '-r', String(keys)];
   const args = [...address, ...shape, '-t', command.toLowerCase(), '-n', String(requests), '--csv'];
   const beforeMs = server.cpuMs();

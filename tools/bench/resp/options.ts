@@ -37,7 +37,7 @@ One Torc node over RESP beside redis-server and the floor of the runtime, driven
   --help            this
 
 Servers:
-${contenderNames.map((name) => `  ${name.padEnd(15)} ${contenderMeaning[name]}`).join('\n')}
+${contenderNames.map((name) => `  ${name.padEnd(17)} ${contenderMeaning[name]}`).join('\n')}
 `;
 
 /** Undefined when help was asked for. Throws an error that a user can read. */

@@ -4,14 +4,25 @@ import type { Contender } from './contender.ts';
 import { earlier } from './earlier.ts';
 import { etcd } from './etcd.ts';
 import { redis } from './redis.ts';
+import { torcPeerTls, torcTls } from './torc-tls.ts';
 import { torc } from './torc.ts';
 
-export const clusterNames = ['torc', 'redis-wait', 'etcd', 'cassandra', 'earlier'] as const;
+export const clusterNames = [
+  'torc',
+  'torc-peer-tls',
+  'torc-tls',
+  'redis-wait',
+  'etcd',
+  'cassandra',
+  'earlier',
+] as const;
 
 export type ClusterName = (typeof clusterNames)[number];
 
 export const contenders: Readonly<Record<ClusterName, Contender>> = {
   torc,
+  'torc-peer-tls': torcPeerTls,
+  'torc-tls': torcTls,
   'redis-wait': redis,
   etcd,
   cassandra,

@@ -1,0 +1,27 @@
+/** Certificates for the servers of a bench, made as a user makes them. Clients show none, and only the server's is checked. */
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import { mainFileOf } from './ring.ts';
+
+export interface BenchCertificates {
+  readonly caFile: string;
+  /** The same for redis-server and Torc. */
+  flagsOf(node: string): readonly string[];
+}
+
+export function makeCertificates(folder: string, nodes: readonly string[]): BenchCertificates {
+  const dir = join(folder, 'certs');
+  for (const words of [['init'], ...nodes.map((node) => ['node', node])]) {
+    execFileSync(process.execPath, ['--conditions=torc-src', mainFileOf(), 'cert', ...words, '--dir', dir]);
+  }
+  const caFile = join(dir, 'ca.crt');
+  const flagsOf = (node: string): readonly string[] => {
+    const files = { cert: join(dir, `${node}.crt`), key: join(dir, `${node}.key`), 'ca-cert': caFile };
+    return [
+      ...Object.entries(files).flatMap(([name, path]) => [`--tls-${name}-file`, path]),
+      '--tls-auth-clients',
+      'no',
+    ];
+  };
+  return { caFile, flagsOf };
+}

@@ -1,0 +1,39 @@
+/** The ring of this checkout with TLS: between its nodes, or for its clients, too. */
+import { readFileSync } from 'node:fs';
+import { makeCertificates } from '../../certificates.ts';
+import { NODE_NAMES, profileFlags, ringPrograms } from '../../ring.ts';
+import { freePorts } from '../../server-process.ts';
+import { respLanes } from '../resp-lane.ts';
+import type { Cluster, Contender, ContenderOptions } from './contender.ts';
+import { startRing, torc } from './torc.ts';
+
+export const torcPeerTls: Contender = {
+  ...torc,
+  meaning: 'torc with mutual TLS between its nodes, and plain clients',
+  start: (folder, options) => startTlsRing(folder, options, false),
+};
+
+export const torcTls: Contender = {
+  ...torc,
+  meaning: 'torc with mutual TLS between its nodes, and TLS for its clients',
+  start: (folder, options) => startTlsRing(folder, options, true),
+};
+
+async function startTlsRing(folder: string, options: ContenderOptions, forClients: boolean): Promise<Cluster> {
+  const certificates = makeCertificates(folder, NODE_NAMES);
+  const programs = await ringPrograms(folder, options.torcMain, profileFlags(options.profileFolder));
+  const tlsPorts = await freePorts(NODE_NAMES.length);
+  const ring = await startRing(
+    programs.map((program, at) => {
+      const flags = [
+        '--tls-cluster',
+        '--tls-port',
+        `${tlsPorts[at]}`,
+        ...certificates.flagsOf(NODE_NAMES[at] as string),
+      ];
+      return { ...program, args: [...program.args, ...flags] };
+    }),
+  );
+  // The leaders are still asked for on the plain ports, which stand in the same order.
+  return forClients ? { ...ring, ports: tlsPorts, open: respLanes(false, readFileSync(certificates.caFile)) } : ring;
+}
