@@ -1,5 +1,5 @@
 # One Torc node in a container: docker build -f packaging/docker/Dockerfile -t torc .
-# It listens on the loopback address only, so clients share its network: docs/operating/services.md.
+# It listens on loopback until it is given another address and credentials, as in compose.yaml: docs/operating/services.md.
 
 FROM node:24-bookworm-slim AS build
 WORKDIR /src

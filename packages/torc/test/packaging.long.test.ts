@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -151,12 +151,15 @@ describe('the unit for systemd', () => {
     );
   });
 
-  it('is what systemd takes', { skip: !verifies && 'systemd-analyze is not installed (Debian: systemd)' }, async () => {
+  it('is what systemd takes, with ring.conf', {
+    skip: !verifies && 'systemd-analyze is not installed (Debian: systemd)',
+  }, async () => {
     const folder = await mkdtemp(join(tmpdir(), 'torc-unit-'));
     try {
       // It also looks whether the command is installed, which it is not here.
       const file = join(folder, 'torc.service');
       await writeFile(file, unit.replace('/usr/local/bin/torc', process.execPath));
+      await cp(join(root, 'packaging/systemd/ring.conf'), join(folder, 'torc.service.d', 'ring.conf'));
       const { status, stdout, stderr } = spawnSync('systemd-analyze', ['verify', file], { encoding: 'utf8' });
       assert.deepEqual([status, stdout, stderr], [0, '', '']);
     } finally {

@@ -37,7 +37,7 @@ export function printedBlocks(): readonly PrintedBlock[] {
 
 const COMMAND = /^(\$ |[A-Z_]+=\S* ?|torc |npm |npx |node |node_modules\/|redis-cli |curl |docker )/;
 
-/** None when the block shows something else: a drawing, a table, a file. */
+/** None when the block shows something else: a drawing, a table, a file; or, marked `bash`, commands for several hosts. */
 export function commandsOf({ language, lines }: PrintedBlock): readonly PrintedCommand[] {
   if (language !== 'sh' && (language !== '' || !COMMAND.test(lines[0] ?? ''))) return [];
   const isSession = lines[0]?.startsWith('$ ') === true;

@@ -9,7 +9,7 @@
 import type { Clock, Timer } from '@torc/base/ports/clock';
 
 /** Published in `docs/operating/limits.md`. */
-export const MOST_WAIT_MS = 30_000;
+export const MOST_WAIT_MS = 60_000;
 /** A burst is the share of this span, which bounds the pause that other clients see. */
 const BURST_MS = 20;
 const STRANGER_TURN = 8;

@@ -8,8 +8,8 @@ import { Admission } from './admission.ts';
 import { Listeners } from './listen.ts';
 import { readInPlace } from './read-in-place.ts';
 
-/** Published in `docs/operating/limits.md`. */
-const HANDSHAKE_MS = 10_000;
+/** Published in `docs/operating/limits.md`. A machine that opens thousands of connections at once answers late. */
+const HANDSHAKE_MS = 30_000;
 const MOST_KNOWN = 10_000;
 /** A client that has gone without a word is found out by probes after so long a silence. */
 const KEEP_ALIVE_MS = 300_000;
@@ -107,12 +107,25 @@ export class ClientPorts {
     return this.#open(port, tlsConnectionRate, (socket) => void admit(socket), refuse);
   }
 
+  /** Ends the oldest handshake of an unknown address, so that silent connections cannot fill the node. */
+  #cutStranger(): boolean {
+    for (const socket of this.#shaking) {
+      if (this.#known.has(socket.remoteAddress ?? '')) continue;
+      socket.destroy();
+      return this.#shaking.delete(socket);
+    }
+    return false;
+  }
+
   #open(port: number, perSecond: number, admit: OnSocket, refuse: OnSocket): Promise<number> {
     const admission = new Admission({ clock: this.#clock, perSecond, admit, refuse });
     const arrive = (socket: Socket): void => {
       socket.on('error', () => socket.destroy());
       const isKnown = this.#known.size > 0 && this.#known.has(socket.remoteAddress ?? '');
-      admission.arrive(socket, { isKnown, hasRoom: this.waiting < this.#taker.room() });
+      admission.arrive(socket, {
+        isKnown,
+        hasRoom: this.waiting < this.#taker.room() || (isKnown && this.#cutStranger()),
+      });
     };
     const listeners = new Listeners(() => createServer(TAKEN_SO, arrive));
     this.#admissions.push(admission);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer, type Socket } from 'node:net';
+import { connect as connectPlain, createServer, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
@@ -102,6 +102,28 @@ describe('the TLS port', { skip: torcOnly }, () => {
     using silent = await RawClient.connect(only);
     assert.equal(await alone.stop(), 0, 'a handshake that never comes does not hold up a stop');
     await silent.closed;
+  });
+
+  test('lets a known address into a node that silent strangers have filled', async () => {
+    await using small = await TorcProcess.start('--tls-port', '0', '--max-connections', '4', ...own.flags);
+    const tlsPort = tlsPortOf(small);
+    using first = await RawClient.connectTls(tlsPort, app.pem);
+    const silent = [1, 2, 3].map(() =>
+      connectPlain({ host: '127.0.0.1', port: tlsPort, localAddress: '127.0.0.2' }).on('error', () => {}),
+    );
+    await until(
+      'it is full',
+      LIMIT_MS,
+      async () => textOf(await first.command('INFO')).includes('waiting:3') || undefined,
+    );
+    await assert.rejects(
+      ping(tlsPort, {
+        ...app.pem,
+        socket: connectPlain({ host: '127.0.0.1', port: tlsPort, localAddress: '127.0.0.3' }),
+      }),
+    );
+    assert.equal(await ping(tlsPort, app.pem), 'PONG');
+    for (const socket of silent) socket.destroy();
   });
 });
 

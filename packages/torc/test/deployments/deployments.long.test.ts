@@ -1,0 +1,176 @@
+/**
+ * The three deployments in `packaging`, run without their managers: the image, on hosts that are network namespaces,
+ * with the settings, secrets and probes that each file gives.
+ */
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { parse, parseAllDocuments } from 'yaml';
+import { root } from '../../../../tools/root.ts';
+import { findMachineNode } from '../../../../tools/smoke/machine-node.ts';
+import { type Host, Network, noHosts } from '../../../server/test/support/hosts.ts';
+import { until } from '../../../server/test/support/until.ts';
+import { type Container, Image } from './image.ts';
+
+const LIMIT_MS = 60_000;
+const machine = findMachineNode();
+
+interface Compose {
+  readonly services: Readonly<Record<string, ComposeService>>;
+  readonly secrets: Readonly<Record<string, { readonly file: string }>>;
+}
+
+interface ComposeService {
+  readonly environment: Readonly<Record<string, string>>;
+  readonly volumes: readonly [string];
+  readonly secrets: readonly (string | { readonly source: string; readonly target: string })[];
+  readonly healthcheck: { readonly test: readonly string[] };
+}
+
+interface Probe {
+  readonly httpGet: { readonly path: string; readonly port: string };
+}
+
+interface PodContainer extends Readonly<Record<`${'startup' | 'liveness' | 'readiness'}Probe`, Probe>> {
+  readonly env: readonly {
+    readonly name: string;
+    readonly value?: string;
+    readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
+  }[];
+  readonly ports: readonly { readonly name: string; readonly containerPort: number }[];
+  readonly volumeMounts: readonly [data: { readonly mountPath: string }, secrets: { readonly mountPath: string }];
+}
+
+interface StatefulSet {
+  readonly kind: string;
+  readonly metadata: { readonly name: string };
+  readonly spec: {
+    readonly serviceName: string;
+    readonly replicas: number;
+    readonly template: { readonly spec: { readonly containers: readonly [PodContainer] } };
+  };
+}
+
+interface Deployment {
+  readonly names: readonly string[];
+  readonly domain: string;
+  /** `fileOf` finds a file of `torc cert`, or `users.acl`, by its name. */
+  containerOf(name: string, fileOf: (name: string) => string): Container;
+  probe?(host: Host, client: Host): Promise<unknown>;
+}
+
+function textOf(path: string): string {
+  return readFileSync(join(root, 'packaging', path), 'utf8');
+}
+
+describe('the image runs a ring with TLS and users', { skip: noHosts || machine === undefined }, () => {
+  let folder = '';
+  let image: Image | undefined;
+  before(async () => {
+    folder = mkdtempSync(join(tmpdir(), 'torc-image-'));
+    image = await Image.build(folder, machine?.path ?? '');
+  });
+  after(async () => {
+    await image?.remove();
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  async function run(deployment: Deployment): Promise<void> {
+    const { names, domain } = deployment;
+    await using network = await Network.of([...names, 'client'], domain);
+    const client = network.host('client');
+    await client.sh(`torc cert init --dir .
+      for name in ${names.join(' ')}; do torc cert node $name --dir . --host $name.${domain}; done
+      printf 'user default off\\nuser admin on >sesame ~* +@all\\n' > users.acl`);
+    const fileOf = (name: string): string => join(client.folder, basename(name));
+    const nodes = names.map((name) =>
+      (image as Image).start(network, network.host(name), deployment.containerOf(name, fileOf)),
+    );
+    await Promise.all(nodes.map((node) => node.says(/^torc joined/m)));
+    await deployment.probe?.(network.host(names[0] ?? ''), client);
+    const torc = (words: string, name: string | undefined): string =>
+      `TORC_PASSWORD=sesame torc ${words} --host ${name} --user admin --tls-ca ca.crt`;
+    await client.eventually(torc('status', names[0]), /all is well/);
+    assert.match(await client.sh(`${torc('put k value', names[1])}; ${torc('get k', names[2])}`), /value$/);
+    assert.deepEqual(await Promise.all(nodes.map((node) => node.stop())), [0, 0, 0]);
+  }
+
+  test('and makes certificates for one', async () => {
+    await using network = await Network.of(['client']);
+    const line =
+      'cd $(mktemp -d) && torc cert init && torc cert node n1 && openssl verify -x509_strict -CAfile certs/ca.crt certs/n1.crt';
+    assert.equal(await image?.exec(network.host('client'), ['sh', '-c', line]), 0);
+  });
+
+  test('as the compose file says', async () => {
+    const { services, secrets: files } = parse(textOf('docker/compose.yaml'), { merge: true }) as Compose;
+    await run({
+      names: Object.keys(services),
+      domain: 'test',
+      containerOf(name, fileOf) {
+        const { environment, volumes, secrets } = services[name] as ComposeService;
+        const mounted = secrets.map((one) => (typeof one === 'string' ? { source: one, target: one } : one));
+        const paths = mounted.map(
+          ({ source, target }) => [`/run/secrets/${target}`, fileOf(files[source]?.file ?? '')] as const,
+        );
+        return { environment, secrets: Object.fromEntries(paths), volume: volumes[0].split(':')[1] ?? '' };
+      },
+      async probe(host, client) {
+        const command = services[host.name]?.healthcheck.test.slice(1) ?? [];
+        await until('it is healthy', LIMIT_MS, async () => (await image?.exec(host, command)) === 0 || undefined);
+        assert.equal(await image?.exec(client, command), 1, 'a host without a node is not healthy');
+      },
+    });
+  });
+
+  test('as the manifests for Kubernetes say', async () => {
+    const manifests = parseAllDocuments(textOf('kubernetes/torc.yaml')).map((one) => one.toJS() as StatefulSet);
+    const { metadata, spec } = manifests.find(({ kind }) => kind === 'StatefulSet') as StatefulSet;
+    const { stringData } = parse(textOf('kubernetes/secret.yaml')) as { readonly stringData: object };
+    const [{ env, ports, volumeMounts, startupProbe, livenessProbe, readinessProbe }] = spec.template.spec.containers;
+    await run({
+      names: Array.from({ length: spec.replicas }, (_, at) => `${metadata.name}-${at}`),
+      domain: `${spec.serviceName}.shop.svc`,
+      containerOf(pod, fileOf) {
+        const fields: Readonly<Record<string, string>> = { 'metadata.name': pod, 'metadata.namespace': 'shop' };
+        const environment: Record<string, string> = {};
+        for (const { name, value, valueFrom } of env) {
+          const expanded = value?.replaceAll(/\$\((\w+)\)/g, (whole, earlier: string) => environment[earlier] ?? whole);
+          environment[name] = expanded ?? fields[valueFrom?.fieldRef.fieldPath ?? ''] ?? '';
+        }
+        const paths = Object.keys(stringData).map(
+          (key) => [`${volumeMounts[1].mountPath}/${key}`, fileOf(key)] as const,
+        );
+        return { environment, secrets: Object.fromEntries(paths), volume: volumeMounts[0].mountPath };
+      },
+      async probe(host, client) {
+        for (const { httpGet } of [startupProbe, livenessProbe, readinessProbe]) {
+          const url = `http://${host.name}:${ports.find(({ name }) => name === httpGet.port)?.containerPort}${httpGet.path}`;
+          await client.eventually(
+            `'${process.execPath}' -e 'fetch("${url}").then(({ status }) => console.log(status))'`,
+            /^200$/,
+          );
+        }
+      },
+    });
+  });
+
+  test('with the settings of the unit for systemd and its ring.conf', async () => {
+    const lines = [...(textOf('systemd/torc.service') + textOf('systemd/ring.conf')).matchAll(/^Environment=(.*)$/gm)];
+    await run({
+      names: ['db1', 'db2', 'db3'],
+      domain: 'test',
+      containerOf(name, fileOf) {
+        const pairs = lines.flatMap(([, line = '']) => line.replaceAll('%l', name).split(' '));
+        const own = Object.fromEntries(pairs.map((pair) => pair.split('=') as [string, string]));
+        const paths = ['ca.crt', `${name}.crt`, `${name}.key`, 'users.acl'].map(
+          (file) => [`/etc/torc/${file}`, fileOf(file)] as const,
+        );
+        const environment = { ...own, TORC_PEERS: 'db1=db1:17379,db2=db2:17379,db3=db3:17379' };
+        return { environment, secrets: Object.fromEntries(paths), volume: '/var/lib/torc' };
+      },
+    });
+  });
+});

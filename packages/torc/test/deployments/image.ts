@@ -1,0 +1,133 @@
+/**
+ * The image's file system, built and run without a daemon. An overlay of this machine's root stands for the base image,
+ * and the last stage of the Dockerfile is carried out in it. All mounts are in namespaces of the test's own.
+ */
+import assert from 'node:assert/strict';
+import { mkdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { pack } from '../../../../tools/pack/stage.ts';
+import { root } from '../../../../tools/root.ts';
+import { type Host, HostProcess, type Network } from '../../../server/test/support/hosts.ts';
+
+/** The user `node` of the base image. */
+const UID = 1000;
+
+export interface Container {
+  readonly environment: Readonly<Record<string, string>>;
+  /** Files of this machine, by their paths inside. */
+  readonly secrets: Readonly<Record<string, string>>;
+  /** The one path that can be written to. */
+  readonly volume: string;
+}
+
+export class Image {
+  readonly #folder: string;
+  readonly #holder: HostProcess;
+  readonly #path: string;
+  readonly #environment: Record<string, string> = {};
+  readonly #command: string[] = [];
+  #user = 'root';
+
+  private constructor(folder: string, node: string) {
+    this.#folder = folder;
+    this.#path = `/usr/local/bin:${dirname(node)}:/usr/sbin:/usr/bin:/sbin:/bin`;
+    const script = `cd ${quoted(folder)}; mount -t tmpfs layers layers; mkdir layers/upper layers/work
+      mount -t overlay image -o lowerdir=/,upperdir=layers/upper,workdir=layers/work root
+      mount --rbind /dev root/dev; mount -t proc proc root/proc; echo held; exec cat`;
+    this.#holder = new HostProcess('unshare', ['--mount', 'sh', '-ec', script]);
+  }
+
+  /** `node`: the machine's own Node, which stands for that of the base image. */
+  static async build(folder: string, node: string): Promise<Image> {
+    for (const name of ['layers', 'root']) mkdirSync(join(folder, name));
+    // The first stage is `npm run pack`.
+    const tarball = pack(join(folder, 'torc'));
+    const image = new Image(folder, node);
+    await image.#holder.says(/^held$/m);
+    await image.#run(`id node || useradd --non-unique --uid ${UID} node`);
+    const text = readFileSync(join(root, 'packaging/docker/Dockerfile'), 'utf8').replaceAll(/\\\n\s*/g, '');
+    for (const [, name = '', rest = ''] of text.slice(text.lastIndexOf('\nFROM ')).matchAll(/^([A-Z]+) (.*)$/gm)) {
+      await image.#carryOut(name, rest, tarball);
+    }
+    return image;
+  }
+
+  /** Runs the image's command on a host, as its user, with a root that cannot be written to. */
+  start(network: Network, host: Host, { environment, secrets, volume }: Container): HostProcess {
+    const data = join(host.folder, 'volume');
+    const folders = new Set(Object.keys(secrets).map(dirname));
+    const mounts = [
+      ...[...folders, volume].map((path) => `mkdir -p root${path}`),
+      'mount --rbind root root',
+      ...[...folders].map((path) => `mount -t tmpfs secrets root${path}`),
+      ...Object.entries(secrets).map(
+        ([path, file]) => `install -m 440 -g ${this.#id('g')} ${quoted(file)} root${path}`,
+      ),
+      `install -d -o ${this.#id('u')} ${quoted(data)}; mount --bind ${quoted(data)} root${volume}`,
+      `mount --bind ${quoted(network.hostsFile)} root/etc/hosts`,
+      'mount -o remount,bind,ro root',
+    ];
+    return network.adopt(this.#enter(host, mounts, environment, this.#command));
+  }
+
+  /** The exit code of a command in the image, on a host. */
+  exec(host: Host, command: readonly string[]): Promise<number | null> {
+    return this.#enter(host, [], {}, command).ended;
+  }
+
+  async remove(): Promise<void> {
+    await this.#holder.stop('SIGKILL');
+  }
+
+  async #carryOut(name: string, rest: string, tarball: string): Promise<void> {
+    if (name === 'RUN') await this.#run(rest);
+    else if (name === 'COPY') await this.#outside(`cp ${quoted(tarball)} root${rest.split(' ').at(-1)}`);
+    else if (name === 'USER') this.#user = rest;
+    else if (name === 'ENV')
+      Object.assign(this.#environment, Object.fromEntries(rest.split(' ').map((one) => one.split('='))));
+    else if (name === 'ENTRYPOINT' || name === 'CMD') this.#command.push(...(JSON.parse(rest) as string[]));
+    else assert.match(name, /^(FROM|VOLUME|HEALTHCHECK)$/, 'an instruction that this test does not know');
+  }
+
+  /** With this machine's settings for npm, but none of the script that runs the tests. */
+  #run(line: string): Promise<void> {
+    const npm = 'npm_config_prefix=/usr/local npm_config_global_prefix=/usr/local npm_config_prefer_offline=true';
+    return this.#outside(`chroot root env PATH=${this.#path} ${npm} sh -c ${quoted(line)}`);
+  }
+
+  async #outside(line: string): Promise<void> {
+    const args = [
+      '--target',
+      `${this.#holder.child.pid}`,
+      '--mount',
+      'sh',
+      '-ec',
+      `cd ${quoted(this.#folder)}; ${line}`,
+    ];
+    const step = new HostProcess('nsenter', args);
+    assert.equal(await step.ended, 0, `${line}\n${step.output}`);
+  }
+
+  #id(kind: 'u' | 'g'): string {
+    return `$(chroot root id -${kind} ${this.#user})`;
+  }
+
+  #enter(
+    host: Host,
+    mounts: readonly string[],
+    environment: Container['environment'],
+    command: readonly string[],
+  ): HostProcess {
+    const variables = Object.entries({ PATH: this.#path, ...this.#environment, ...environment }).map((one) =>
+      one.join('='),
+    );
+    const run = `exec chroot --userspec=${this.#id('u')}:${this.#id('g')} root env -i ${[...variables, ...command].map(quoted).join(' ')}`;
+    const script = [`cd ${quoted(this.#folder)}`, ...mounts, run].join('\n');
+    const namespaces = [`--mount=/proc/${this.#holder.child.pid}/ns/mnt`, `--net=/proc/${host.pid}/ns/net`];
+    return new HostProcess('nsenter', [...namespaces, 'unshare', '--mount', 'sh', '-ec', script]);
+  }
+}
+
+function quoted(word: string): string {
+  return `'${word.replaceAll("'", String.raw`'\''`)}'`;
+}

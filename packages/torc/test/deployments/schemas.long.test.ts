@@ -1,0 +1,51 @@
+/** The compose file and the manifests against the published schemas, as two packages of PyPI ship them. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { root } from '../../../../tools/root.ts';
+
+const LIMIT_MS = 600_000;
+const folder = join(root, 'build', 'schemas');
+const skip = install();
+
+/** Once, into `build`. Gives the reason why that is not possible here. */
+function install(): string | false {
+  const requirements = join(import.meta.dirname, 'requirements.txt');
+  const [wanted, complete] = [readFileSync(requirements, 'utf8'), join(folder, 'complete')];
+  if (existsSync(complete) && readFileSync(complete, 'utf8') === wanted) return false;
+  rmSync(folder, { recursive: true, force: true });
+  const script = 'python3 -m venv "$0" && "$0/bin/python" -m pip install --quiet --no-compile -r "$1"';
+  const { status, stderr } = spawnSync('sh', ['-c', script, folder, requirements], {
+    encoding: 'utf8',
+    timeout: LIMIT_MS,
+  });
+  if (status !== 0) return `needs Python (Debian: python3-venv) and PyPI: ${stderr.slice(-500)}`;
+  writeFileSync(complete, wanted);
+  return false;
+}
+
+/** The file passes, and no longer with one name misspelt. Gives the output for the file. */
+function check(command: readonly string[], path: string, name: string): string {
+  const [tool = '', ...args] = command;
+  const run = (file: string): { readonly status: number | null; readonly stdout: string; readonly stderr: string } =>
+    spawnSync(join(folder, 'bin', tool), [...args, file], { encoding: 'utf8', timeout: LIMIT_MS });
+  const [file, spoilt] = [join(root, 'packaging', path), join(folder, 'spoilt.yaml')];
+  const { status, stdout, stderr } = run(file);
+  assert.equal(status, 0, stdout + stderr);
+  writeFileSync(spoilt, readFileSync(file, 'utf8').replace(`${name}:`, `${name}x:`));
+  assert.notEqual(run(spoilt).status, 0, `${name}x passes`);
+  return stdout;
+}
+
+test('the compose file', { skip }, () => {
+  check(['check-jsonschema', '--builtin-schema', 'vendor.compose-spec'], 'docker/compose.yaml', 'stop_grace_period');
+});
+
+test('the manifests for Kubernetes', { skip }, () => {
+  const validate = ['kubernetes-validate', '--strict'];
+  const said =
+    check(validate, 'kubernetes/torc.yaml', 'readinessProbe') + check(validate, 'kubernetes/secret.yaml', 'stringData');
+  assert.equal(said.match(/passed for resource/g)?.length, 5, said);
+});
