@@ -5,7 +5,8 @@
  * 2. The command runs here, on their merge.
  * 3. Its writes are kept as hints: on this disk always, and on as many as the level asks for.
  *
- * A step waits for a peer while that can be reached. A sloppy level goes on with the answers that it has then.
+ * A step waits for a peer while that can be reached. A sloppy level goes on with the answers that it has then, and asks
+ * stand-ins in the place of replicas that it cannot reach. Those keep and show hints, but have no copy.
  */
 import { assert } from '@torc/base/assert';
 import type { Hints } from '@torc/cluster/leader/hints';
@@ -44,8 +45,9 @@ export interface WeakHost {
   hints(): Hints | undefined;
   isReachable(node: number): boolean;
   nextName(): CommandName;
-  /** Asks a replica for records; its answer comes to `fetched`. */
-  fetch(node: number, count: number, partition: number, keys: Uint8Array): void;
+  standInsOf(partition: number): readonly number[];
+  /** Asks a replica for records, or a stand-in for hints; its answer comes to `fetched`. */
+  fetch(node: number, count: number, partition: number, keys: Uint8Array, isStandIn: boolean): void;
   /** `goOn` is to be called at the end of this turn. */
   wake(): void;
 }
@@ -90,7 +92,9 @@ export class WeakCommand {
       if (isMet(demand, this.#done)) return this.#run(hasCopy);
       this.#await('gathers', this.#reachable());
       const list = listOf(keys);
-      for (const node of this.#awaited) this.#host.fetch(node, name.count, command.partition, list);
+      for (const node of this.#awaited) {
+        this.#host.fetch(node, name.count, command.partition, list, !demand.nodes.includes(node));
+      }
     });
   }
 
@@ -99,7 +103,7 @@ export class WeakCommand {
     if (this.#step !== 'gathers' || !this.#awaited.includes(node)) return;
     if (records !== undefined) {
       this.#gathered.addList(records);
-      this.#done.push(node);
+      if (this.#ask.demand.nodes.includes(node)) this.#done.push(node);
     }
     this.lost(node);
   }
@@ -128,8 +132,14 @@ export class WeakCommand {
     return this.#host.node.identity.actor;
   }
 
+  /** The replicas that can be reached, and as many stand-ins as the level lacks then; without this node. */
   #reachable(): number[] {
-    return this.#ask.demand.nodes.filter((node) => node !== this.#self && this.#host.isReachable(node));
+    const { command, demand } = this.#ask;
+    const isReachable = (node: number): boolean => this.#host.isReachable(node);
+    const replicas = demand.nodes.filter(isReachable);
+    const lacking = demand.isSloppy ? demand.count - replicas.length : 0;
+    const standIns = lacking > 0 ? this.#host.standInsOf(command.partition).filter(isReachable).slice(0, lacking) : [];
+    return [...replicas, ...standIns].filter((node) => node !== this.#self);
   }
 
   #await(step: 'gathers' | 'keeps', nodes: number[]): void {

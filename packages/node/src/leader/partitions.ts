@@ -3,6 +3,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { CLASS_SHIFT } from '@torc/cluster/ring/partition-map';
+import { standInsOf } from '@torc/cluster/topology/stand-ins';
 import { PartitionNumbers } from '@torc/cluster/topology/partition-numbers';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { KeyRange } from '@torc/storage/key';
@@ -21,6 +22,7 @@ export interface PartitionName {
 
 export class Partitions extends PartitionNumbers {
   readonly #topology: Topology;
+  readonly #standIns = new Map<number, readonly number[]>();
 
   constructor(topology: Topology) {
     super(topology);
@@ -56,6 +58,18 @@ export class Partitions extends PartitionNumbers {
   countedOf(partition: number): number[] {
     const placement = this.#topology.classes[Math.floor(partition / PER_CLASS)]?.placements[partition % PER_CLASS];
     return placement?.replicas.filter(({ counted }) => counted).map(({ actor }) => actor) ?? [];
+  }
+
+  /** The actors that take its hints in the place of replicas, in order of preference. */
+  standInsOf(partition: number): readonly number[] {
+    const { classes, members } = this.#topology;
+    let standIns = this.#standIns.get(partition);
+    if (standIns === undefined) {
+      const placements = classes[Math.floor(partition / PER_CLASS)]?.placements ?? [];
+      const actors = members.map(({ actor }) => actor);
+      this.#standIns.set(partition, (standIns = standInsOf(placements, partition % PER_CLASS, actors)));
+    }
+    return standIns;
   }
 
   /** The keys of a partition, a range for each bucket, in the order of the engine's keys. */

@@ -67,6 +67,9 @@ const FETCH = {
   isFetch: true,
 } as const;
 
+/** Its sender knows that the receiver has no copy, and wants its hints. */
+const STAND_IN_FETCH = { ...FETCH, level: 'quorum' } as const;
+
 export class Router {
   readonly routes: Routes;
   readonly gathering: Gathering;
@@ -251,7 +254,8 @@ export class Router {
     const gathered = new Gathered();
     const keys = gathered.addList(body);
     this.#weakHost.nearby.read(partition, keys, gathered, (hasCopy) => {
-      const reply = listOf(hasCopy ? keys : [], (key) => gathered.get(key));
+      const showsHints = command.level === STAND_IN_FETCH.level && this.#weakHost.hints() !== undefined;
+      const reply = listOf(hasCopy || showsHints ? keys : [], (key) => gathered.get(key));
       const fits = reply.length <= LEADER_LIMITS.changesBytes;
       onEnd(command, fits ? { what: 'fetched', reply, leader: 0 } : endWithout('fetched'));
     });
@@ -284,8 +288,11 @@ export class Router {
       hints: () => (trusted()?.isPlaced === true ? trusted()?.hints : undefined),
       isReachable: (peer) => this.routes.isReachable(peer),
       nextName: () => this.#commands.nextName(),
-      fetch: (to, count, partition, body) =>
-        this.#forwarding.send(to, { ...FETCH, count, partition, body }, node.ports.clock.monotonicMs()),
+      standInsOf: (partition) => parts.partitions().standInsOf(partition),
+      fetch: (to, count, partition, body, isStandIn) => {
+        const command = { ...(isStandIn ? STAND_IN_FETCH : FETCH), count, partition, body };
+        this.#forwarding.send(to, command, node.ports.clock.monotonicMs());
+      },
     };
   }
 }

@@ -1,8 +1,9 @@
 /**
- * Three whole nodes with their RESP servers in the simulator, and a transcript of everything that they send. The ring
+ * Three or four whole nodes with their RESP servers in the simulator, and a transcript of everything that they send. The ring
  * has one partition, and its network has no jitter, so that the transcript stays short and regular.
  */
 import assert from 'node:assert/strict';
+import type { Topology } from '@torc/cluster/topology/topology';
 import { RingApi } from '@torc/node/api/ring-api';
 import { compose, type NodePorts } from '@torc/node/compose';
 import type { NodeListener, TorcNode } from '@torc/node/node';
@@ -21,28 +22,12 @@ import { FakeSocket } from '../resp-server/fake-socket.ts';
 import { messageLines, replyText } from './message-text.ts';
 import { tapped } from './tapped-transport.ts';
 
-const NAMES = ['n1', 'n2', 'n3'] as const;
+const NAMES = ['n1', 'n2', 'n3', 'n4'] as const;
 const LATENCY = { baseMs: 1, jitterMs: 0, tailShare: 0, tailMs: 0 };
-const PLANNED = topologyOf({
-  members: NAMES.map((id) => ({ id, host: id, rack: 'rack', dc: 'dc', weight: 100 })),
-  partitionBits: 0,
-  classes: [{ name: 'main', copies: 3, copiesByDc: [] }],
-  buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'main' }],
-});
-/** With `n1` as the preferred leader. */
-const TOPOLOGY = {
-  ...PLANNED,
-  classes: PLANNED.classes.map((placed) => ({
-    ...placed,
-    placements: placed.placements.map((one) => ({
-      ...one,
-      replicas: one.replicas.toSorted((a, b) => a.actor - b.actor),
-    })),
-  })),
-};
+const BUCKETS = [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'main' }] as const;
 const OPTIONS = {
   ...DEFAULT_NODE_OPTIONS,
-  buckets: TOPOLOGY.buckets,
+  buckets: BUCKETS,
   engine: { ...DEFAULT_NODE_OPTIONS.engine, segmentBytes: 256 * 1024, reserveBytes: 64 * 1024 },
 };
 
@@ -66,6 +51,7 @@ export class SimRing {
     { scheduler: this.#scheduler, random: this.#random.fork('network') },
     { distances: { host: LATENCY, rack: LATENCY, dc: LATENCY, world: LATENCY } },
   );
+  readonly #topology: Topology;
   readonly #processes = new Map<Name, Process>();
   readonly #lines: string[] = [];
   #beganMs: number | undefined;
@@ -73,11 +59,16 @@ export class SimRing {
   #linesOf: LinesOf = messageLines;
   #starts = 0;
 
+  private constructor(names: readonly Name[]) {
+    this.#topology = ringOf(names);
+  }
+
   /** Resolves when the first election is long over. */
-  static async start(): Promise<SimRing> {
-    const ring = new SimRing();
-    for (const name of NAMES) ring.network.addHost({ name });
-    for (const name of NAMES) await ring.startNode(name);
+  static async start(nodes: number): Promise<SimRing> {
+    const names = NAMES.slice(0, nodes);
+    const ring = new SimRing(names);
+    for (const name of names) ring.network.addHost({ name });
+    for (const name of names) await ring.startNode(name);
     await ring.pass(3000);
     return ring;
   }
@@ -159,7 +150,7 @@ export class SimRing {
     const ports = enginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
     const composed = compose(ports, listener, OPTIONS, {
       actor: NAMES.indexOf(name) + 1,
-      topology: TOPOLOGY,
+      topology: this.#topology,
       transport: (identity) => tapped(this.network.open({ host: name, clock, identity }), onSend),
     });
     process.server = serve(await this.#scheduler.settle(composed), ports);
@@ -172,6 +163,24 @@ export class SimRing {
       `${ms.padStart(5)}  ${from.padStart(6)} ${(to === undefined ? '' : `-> ${to}`).padEnd(10)} ${text}`,
     );
   }
+}
+
+/** The replicas are on `n1`, the preferred leader, `n2` and `n3`. */
+function ringOf(names: readonly Name[]): Topology {
+  const planned = topologyOf({
+    members: names.map((id) => ({ id, host: id, rack: 'rack', dc: 'dc', weight: 100 })),
+    partitionBits: 0,
+    classes: [{ name: 'main', copies: 3, copiesByDc: [] }],
+    buckets: BUCKETS,
+  });
+  const classes = planned.classes.map((placed) => ({
+    ...placed,
+    placements: placed.placements.map((one) => ({
+      ...one,
+      replicas: one.replicas.map((replica, at) => ({ ...replica, actor: at + 1 })),
+    })),
+  }));
+  return { ...planned, classes };
 }
 
 function serve(node: TorcNode, { clock }: NodePorts): RespServer {

@@ -5,15 +5,15 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { gossipLines } from './message-text.ts';
+import { gossipLines, messageLines } from './message-text.ts';
 import { SimRing } from './sim-ring.ts';
 
 const PAGE = new URL('../../../../docs/concepts/transcripts.md', import.meta.url);
 
 /** The transcript is the first block of text below its heading. */
-function transcript(heading: string, run: (ring: SimRing) => Promise<void>): void {
+function transcript(heading: string, run: (ring: SimRing) => Promise<void>, nodes = 3): void {
   test(`the transcript "${heading}" is that of a run`, async () => {
-    const ring = await SimRing.start();
+    const ring = await SimRing.start(nodes);
     await run(ring);
     const block = new RegExp(`(\n## ${heading}\n.*?\`{3}text\n)(.*?)(?=\n\`{3})`, 's');
     if (process.env['TORC_WRITE_PAGES'] === '1') {
@@ -83,6 +83,30 @@ transcript('A hint is handed over', async (ring) => {
   await ring.show('The network is whole again.', () => ring.pass(3000));
   assert.equal(await ring.connect('n1')('GET colour'), 'blue');
 });
+
+transcript(
+  'n4 writes for n2 and hands back',
+  async (ring) => {
+    for (const name of ['n2', 'n3'] as const) ring.killAfter(0, name);
+    await ring.pass(2000);
+    const said = new Set<string>();
+    const isNew = (line: string): boolean => !said.has(line) && said.add(line).size > 0;
+    ring.describeBy((bytes, from, to) =>
+      messageLines(bytes).filter((line) => /hint|colour|fetched/.test(line) && isNew(`${from} ${to} ${line}`)),
+    );
+    await ring.show('n2 and n3 are down. n1 finds no majority, and n4 stands in.', async () =>
+      assert.equal(await ring.connect('n1')('SET colour blue'), 'OK'),
+    );
+    ring.killAfter(100, 'n1');
+    await ring.show('Now only n4 has the write.', () => ring.pass(200));
+    await ring.show('n2 and n3 start again and elect a leader. n4 hands the hint over.', async () => {
+      for (const name of ['n2', 'n3'] as const) await ring.startNode(name);
+      await ring.pass(3000);
+    });
+    assert.equal(await ring.connect('n2')('GET colour'), 'blue');
+  },
+  4,
+);
 
 transcript('Gossip marks n2 down', async (ring) => {
   const said = new Set<string>();

@@ -1,0 +1,57 @@
+/** Members without a replica take hints in the place of replicas that cannot be reached. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { nodesOf, Story, valuesOf } from '../cluster/story.ts';
+import { isLevel, start } from '../recovery/ring.ts';
+
+const KEY = 'key';
+
+/** Six nodes, of which so many replicas of the key are dead. */
+async function ringWithout(dead: number): Promise<{ story: Story; replicas: readonly string[]; others: string[] }> {
+  const story = await Story.start({ seed: 'stand-ins', members: nodesOf('a', 6), copies: 3, partitionBits: 3 });
+  await story.until(() => isLevel(story));
+  const replicas = story.replicas(KEY);
+  for (const id of replicas.slice(0, dead)) story.sim(id).crash('process');
+  await story.world.pass(2000);
+  return { story, replicas, others: story.world.members.map(({ id }) => id).filter((id) => !replicas.includes(id)) };
+}
+
+function holdersOf({ world }: Story): string[] {
+  return world.members.filter(({ member }) => (member?.leaders.hintCount ?? 0) > 0).map(({ id }) => id);
+}
+
+test('a write at quorum with one replica left is on two disks, and survives the loss of that replica', async () => {
+  const { story, replicas } = await ringWithout(2);
+  const last = replicas[2] as string;
+  assert.equal((await story.write(last, KEY, 'v', 'quorum')).outcome, 'applied');
+  assert.equal(holdersOf(story).length, 2);
+  story.sim(last).loseDisk();
+  await start(story, ...replicas);
+  await story.until(() => isLevel(story) && holdersOf(story).length === 0);
+  assert.deepEqual(valuesOf(await story.read(last, KEY, 'strict')), ['v']);
+});
+
+test('with no replica left, a write through any node is read through any other', async () => {
+  const { story, others } = await ringWithout(3);
+  for (const writer of others) {
+    assert.equal((await story.write(writer, KEY, writer, 'quorum')).outcome, 'applied');
+    for (const reader of others) assert.deepEqual(valuesOf(await story.read(reader, KEY, 'quorum')), [writer]);
+  }
+  const absent = await story.read(others[0] as string, `{${KEY}}other`, 'quorum');
+  assert.equal(absent.code, 'unavailable', 'a stand-in cannot tell that a key is absent');
+});
+
+test('trap: reads leave nothing at a stand-in, so it hands back no more than was written', async () => {
+  const { story, replicas, others } = await ringWithout(0);
+  await story.write(others[0] as string, KEY, 'v', 'all');
+  for (const id of replicas.slice(0, 2)) story.sim(id).crash('process');
+  await story.world.pass(2000);
+  for (const reader of others) assert.deepEqual(valuesOf(await story.read(reader, KEY, 'quorum')), ['v']);
+  assert.deepEqual(holdersOf(story), []);
+});
+
+test('a write at one needs no stand-in', async () => {
+  const { story, others } = await ringWithout(3);
+  await story.write(others[2] as string, KEY, 'v', 'one');
+  assert.deepEqual(holdersOf(story), [others[2]]);
+});
