@@ -1,6 +1,7 @@
 /**
  * One node of a simulated ring of leaders: the protocol as it is shipped, a store, a clock of its own, and commands that wait for their answers.
  */
+import { decodeLeader, encodeLeader } from '@torc/cluster/leader/codec';
 import { rangeOf } from '@torc/cluster/leader/changes';
 import { type EarlierCommand, type Found, Leadership } from '@torc/cluster/leader/leadership';
 import { LEADER_OPTIONS, type LeaderOptions } from '@torc/cluster/leader/context';
@@ -53,6 +54,8 @@ export class LeaderNode {
   readonly #parts: LeaderNodeParts;
   readonly #waiting = new Map<number, Ended>();
   #ended: Ended[] = [];
+  /** Messages of a batch that began within the turn. */
+  #leaving: Sent[] = [];
   /** Survives crashes, as the ceiling of stamps does. */
   #stamp = 0;
   #boot = 0;
@@ -186,7 +189,7 @@ export class LeaderNode {
   /** Ends the turn. Gives what leaves, what the world has to know, and which commands have an end. */
   flush(atMs: number): { readonly sent: Sent[]; readonly notices: Notice[]; readonly ended: Ended[] } {
     this.leadership.flush(this.ownMs(atMs));
-    const sent = this.leadership.takeMessages();
+    const sent = [...this.#leaving.splice(0), ...this.leadership.takeMessages()];
     const notices = this.leadership.takeNotices();
     for (const notice of notices) {
       if (notice.type === 'committed') this.#end(notice.token);
@@ -217,7 +220,14 @@ export class LeaderNode {
     };
     const leadership = new Leadership(parts, this.store.hints);
     // Its marks go into the same batch as the changes that they describe, whatever triggers the write.
-    this.store.beforeBatch?.(() => leadership.flush(this.ownMs(this.#atMs)));
+    this.#leaving = [];
+    this.store.beforeBatch?.(() => {
+      leadership.flush(this.ownMs(this.#atMs));
+      // Copies, since the next entry writes over the bytes of a frame. A real node sends them at once.
+      for (const { to, message } of leadership.takeMessages()) {
+        this.#leaving.push({ to, message: decodeLeader(encodeLeader(message)) });
+      }
+    });
     return leadership;
   }
 }
