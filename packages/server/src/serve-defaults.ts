@@ -5,6 +5,6 @@ export const DEFAULT_PORT = 7379;
 export const DEFAULT_MAX_CONNECTIONS = 10_000;
 export const DEFAULT_VALUE_BYTES: number = DEFAULT_NODE_OPTIONS.limits.valueBytes;
 export const LARGEST_VALUE_BYTES: number = MAX_VALUE_BYTES;
-/** New connections in a second. A handshake takes about a millisecond of the thread that answers all clients. */
+/** New connections in a second. A handshake takes some two milliseconds of the thread that answers all clients. */
 export const DEFAULT_CONNECTION_RATE = 20_000;
 export const DEFAULT_TLS_CONNECTION_RATE = 300;

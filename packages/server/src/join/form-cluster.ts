@@ -102,6 +102,7 @@ async function waitForAll(options: FormOptions, stopped: Promise<unknown>): Prom
   const { own, address, server, peerPort } = ports;
   const end = new AbortController();
   try {
+    if (options.insecure === true) log.emit('insecure', { bind: address.bind.join() });
     credentials.watch(log);
     peerPort.gate.answerer = (from, line) => {
       const question = parseQuestion(line);

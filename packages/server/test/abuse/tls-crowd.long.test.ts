@@ -1,0 +1,60 @@
+/** Thousands of TLS clients come at the same moment, while another keeps writing to the ring. */
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { TestAuthority } from '../support/certificates.ts';
+import { freePorts } from '../support/free-ports.ts';
+import { HostProcess } from '../support/hosts.ts';
+import { torcOnly } from '../support/launch.ts';
+import { RawClient } from '../support/raw-client.ts';
+import { TorcProcess } from '../support/torc-process.ts';
+import { joined } from '../support/torc-ring.ts';
+
+const CROWD = 5000;
+/** One process with all of them would be slower than the node. */
+const PROCESSES = 5;
+const CLIENTS = fileURLToPath(new URL('../fixtures/tls-clients.ts', import.meta.url));
+const LIMIT_MS = 60_000;
+
+test(`${CROWD} clients are served within a minute, and the ring answers meanwhile`, { skip: torcOnly }, async (t) => {
+  using authority = await TestAuthority.make();
+  const ports = await freePorts(3);
+  const list = ports.map((port, at) => `n${at}=127.0.0.1:${port + 10_000}`).join();
+  const start = async (at: number): Promise<TorcProcess> => {
+    const flags = `--bootstrap --node n${at} --peers ${list} --port ${ports[at]} --tls-port ${ports[at]} --tls-cluster --tls-auth-clients no`;
+    return TorcProcess.begin(...flags.split(' '), ...(await authority.node(`n${at}`)).flags);
+  };
+  await using first = await start(0);
+  await using second = await start(1);
+  await using third = await start(2);
+  await Promise.all([first, second, third].map(joined));
+  const [port = 0] = ports;
+  using steady = await RawClient.connectTls(port, { ca: authority.cert });
+
+  const args = ['--conditions=torc-src', CLIENTS, `${port}`, `${CROWD / PROCESSES}`];
+  const crowd = Array.from({ length: PROCESSES }, () => new HostProcess(process.execPath, args));
+  t.after(() => Promise.all(crowd.map((one) => one.stop())));
+  await Promise.all(crowd.map((one) => one.says(/^ready$/m)));
+  const beganMs = performance.now();
+  for (const { child } of crowd) child.stdin?.write('go\n');
+  const state = { isOver: false };
+  const served = Promise.all(crowd.map((one) => one.says(/^served/m))).finally(() => (state.isOver = true));
+  const waitsMs: number[] = [];
+  const write = async (): Promise<void> => {
+    while (!state.isOver) {
+      const askedMs = performance.now();
+      assert.equal(await steady.command('INCR', 'steady'), waitsMs.length + 1);
+      waitsMs.push(performance.now() - askedMs);
+      await sleep(20);
+    }
+  };
+  await Promise.all([served, write()]);
+  const tookMs = performance.now() - beganMs;
+  const medianMs = waitsMs.toSorted((a, b) => a - b)[waitsMs.length >> 1] ?? Infinity;
+  t.diagnostic(`served in ${Math.round(tookMs)} ms; ${waitsMs.length} writes beside, median ${medianMs.toFixed(1)} ms`);
+  for (const { output } of crowd) assert.equal(output, `ready\nserved ${CROWD / PROCESSES}\n`);
+  assert.ok(tookMs < LIMIT_MS, `${tookMs} ms`);
+  assert.ok(tookMs > (CROWD / 300) * 1000 - 100, 'handshakes were not paced');
+  assert.ok(medianMs < 500, `${medianMs} ms`);
+});
