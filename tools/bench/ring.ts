@@ -1,5 +1,6 @@
 /** Three Torc nodes with their defaults, as every bench of a ring starts them. */
 import { join } from 'node:path';
+import { COLLECTOR_FLAGS } from '@torc/server/process/relaunch';
 import { root } from '../root.ts';
 import { freePorts, type Program } from './server-process.ts';
 
@@ -9,9 +10,9 @@ export function mainFileOf(checkout: string = root): string {
   return join(checkout, 'packages', 'cli', 'src', 'main.ts');
 }
 
-/** Flags that make Node write a `.cpuprofile` into the folder, if there is one. */
+/** Flags that make Node write a `.cpuprofile` into the folder, if there is one. A profiled node sets no flags itself. */
 export function profileFlags(folder: string | undefined): readonly string[] {
-  return folder === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${folder}`];
+  return folder === undefined ? [] : [...COLLECTOR_FLAGS, '--cpu-prof', `--cpu-prof-dir=${folder}`];
 }
 
 /** A `main` that ends in `.ts` runs from source. */

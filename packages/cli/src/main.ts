@@ -4,6 +4,7 @@
  */
 import { argv, env, exitCode, stderr } from 'node:process';
 import { CommanderError } from 'commander';
+import { relaunch } from '@torc/server/process/relaunch';
 import { setExitCode } from './exit.ts';
 import { loadProblem } from './load-problem.ts';
 import { torcProgram } from './program.ts';
@@ -16,6 +17,7 @@ const USAGE = 2;
 
 dropServiceLinks(env);
 const typed = asNamed(argv.slice(2));
+if (typed[0] === 'start') relaunch();
 watchReader(typed[0]);
 try {
   const program = await torcProgram(argv[1] ?? '', typed[0]);

@@ -7,6 +7,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import process from 'node:process';
+import { COLLECTOR_FLAGS } from '@torc/server/process/relaunch';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { liveHolder } from '@torc/server/directory/lock-holder';
@@ -78,7 +79,16 @@ export class DevCluster {
     const args = ['start', '--bootstrap', '--node', name, '--port', String(port), '--peers', peers];
     const child = spawn(
       process.execPath,
-      [...process.execArgv, this.#main, ...args, '--data', join(data, name), '--log-level', logLevel],
+      [
+        ...COLLECTOR_FLAGS,
+        ...process.execArgv,
+        this.#main,
+        ...args,
+        '--data',
+        join(data, name),
+        '--log-level',
+        logLevel,
+      ],
       // A group of its own: Ctrl-C at the terminal reaches this process, which then stops the nodes.
       { stdio: ['ignore', 'pipe', 'inherit', 'ipc'], detached: true },
     );

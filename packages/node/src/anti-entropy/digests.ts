@@ -13,6 +13,7 @@ import type { KeyRange } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { NodeParts } from '../node.ts';
+import { hullOf, isBelow } from '../replica/ranges.ts';
 import { isAbsent } from '../replica/record-putter.ts';
 import { RecordWalk } from '../replica/record-walk.ts';
 import { type Pace, SLICE_MS, type Urgency } from './pace.ts';
@@ -89,13 +90,14 @@ export class Digests {
     const { engine, ports } = this.#node;
     const urgency: Urgency = reading.isUrgent ? 'urgent' : 'background';
     const rule = { horizon: reading.horizon - 1, wallMs: 0 };
-    // Several walks may begin in one turn.
-    await this.#pace.rest(urgency, SLICE_MS);
+    await this.#pace.slice();
     let [beganMs, sizeBytes] = [ports.clock.monotonicMs(), 0];
-    for (const range of ranges) {
-      if (this.#isClosed) return false;
-      const walk = new RecordWalk(engine, snapshot, range);
-      for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
+    if (this.#isClosed) return false;
+    const walk = new RecordWalk(engine, snapshot, hullOf(ranges), engine.parts.blocks.passing);
+    let more = await walk.begin();
+    for (const { from, to } of ranges) {
+      if (more && isBelow(walk.cursor, from)) more = await walk.seek(from);
+      for (; more && isBelow(walk.cursor, to); more = walk.nextNow() ?? (await walk.next())) {
         const { recordBytes, recordStart, recordEnd } = walk.cursor;
         const isNone = isAbsent(recordBytes, recordStart) || isForgettable(recordBytes, recordStart, recordEnd, rule);
         if (!isNone && !visit(walk, this.#digestAt(walk, reading))) return true;
@@ -104,11 +106,13 @@ export class Digests {
         sizeBytes = 0;
         const workedMs = ports.clock.monotonicMs() - beganMs;
         if (workedMs < SLICE_MS) continue;
-        await this.#pace.rest(urgency, workedMs);
+        this.#pace.worked(urgency, workedMs);
+        await this.#pace.slice();
         if (this.#hasClosed()) return false;
         beganMs = ports.clock.monotonicMs();
       }
     }
+    this.#pace.worked(urgency, ports.clock.monotonicMs() - beganMs);
     return true;
   }
 

@@ -1,9 +1,9 @@
 /**
- * The share of the event loop that all walks of anti-entropy have together. A walk works for a slice of about a
- * millisecond, and then all of them rest: the longer, the less urgent the walk, and the busier the node.
+ * The share of the event loop that all walks of anti-entropy have together. One walk at a time works for a slice of
+ * about a millisecond, and then all of them rest: the longer, the less urgent the walk, and the
+ * busier the node.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import { sleep } from '../time/sleep.ts';
 
 /** `urgent`: a replica does not count, or an operator waits. */
 export type Urgency = 'urgent' | 'background';
@@ -22,6 +22,8 @@ const MOST_COUNTED_MS = 4;
 export class Pace {
   readonly #clock: Clock;
   readonly #activity: () => number;
+  /** Walks that wait for a slice, in order. */
+  readonly #waiting: (() => void)[] = [];
   #lastActivity = 0;
   #restEndMs = 0;
 
@@ -31,13 +33,25 @@ export class Pace {
     this.#activity = activity;
   }
 
-  /** Settles when a walk that has worked so long may go on. */
-  rest(urgency: Urgency, workedMs: number): Promise<void> {
-    const [nowMs, activity] = [this.#clock.monotonicMs(), this.#activity()];
+  /** Counts a slice that has ended. */
+  worked(urgency: Urgency, tookMs: number): void {
+    const activity = this.#activity();
     const factor = REST_MS[urgency][activity === this.#lastActivity ? 'idle' : 'busy'];
     this.#lastActivity = activity;
-    this.#restEndMs = Math.max(this.#restEndMs, nowMs) + factor * Math.min(workedMs, MOST_COUNTED_MS);
-    if (this.#restEndMs - nowMs >= 1) return sleep(this.#clock, this.#restEndMs - nowMs);
-    return new Promise((resolve) => this.#clock.onTurnEnd(resolve));
+    this.#restEndMs = this.#clock.monotonicMs() + factor * Math.min(tookMs, MOST_COUNTED_MS);
   }
+
+  /** Settles when it is this walk's turn. No two slices begin in one turn of the event loop. */
+  slice(): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.#waiting.push(resolve) === 1) this.#clock.onTurnEnd(this.#next);
+    });
+  }
+
+  readonly #next = (): void => {
+    const restMs = this.#restEndMs - this.#clock.monotonicMs();
+    if (restMs >= 1) return void this.#clock.setTimer(restMs, this.#next);
+    this.#waiting.shift()?.();
+    if (this.#waiting.length > 0) this.#clock.onTurnEnd(this.#next);
+  };
 }

@@ -1,5 +1,6 @@
 /** Ranges of engine's keys, as scans and drops name them. */
 import { compareBytes } from '@torc/base/bytes';
+import type { Cursor } from '@torc/storage/cursor';
 import { KEY_PREFIX_BYTES, type KeyRange, writeKeyPrefix } from '@torc/storage/key';
 
 const LAST_POSITION = 0xffffffff;
@@ -20,9 +21,20 @@ export function positionRange(bucket: number, first: number, last: number): KeyR
   return { from, to };
 }
 
+/** From the first of these ranges to the last. They are in ascending order. */
+export function hullOf(ranges: readonly KeyRange[]): KeyRange {
+  const [from = new Uint8Array(0), to] = [ranges[0]?.from, ranges.at(-1)?.to];
+  return to === undefined ? { from } : { from, to };
+}
+
+/** Whether the key of a cursor is below a bound. Every key is below a bound that is absent. */
+export function isBelow({ keyBytes, keyStart, keyEnd }: Cursor, bound: Uint8Array | undefined): boolean {
+  return bound === undefined || compareBytes(keyBytes, keyStart, keyEnd, bound, 0, bound.length) < 0;
+}
+
 /** Whether a key may lie in both. */
 export function overlap(a: KeyRange, b: KeyRange): boolean {
-  const isBelow = (one: KeyRange, other: KeyRange): boolean =>
+  const endsBefore = (one: KeyRange, other: KeyRange): boolean =>
     one.to !== undefined && compareBytes(one.to, 0, one.to.length, other.from, 0, other.from.length) <= 0;
-  return !isBelow(a, b) && !isBelow(b, a);
+  return !endsBefore(a, b) && !endsBefore(b, a);
 }

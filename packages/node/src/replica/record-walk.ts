@@ -5,6 +5,7 @@ import { decodeRecord } from '@torc/base/record/codec';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { Engine } from '@torc/storage/engine';
 import type { Snapshot } from '@torc/storage/read/snapshot';
+import type { BlockSource } from '@torc/storage/sstable/block-source';
 import { EngineKey, KEY_PREFIX_BYTES, type KeyRange, writeKeyPrefix } from '@torc/storage/key';
 import { AT_ENTRY, NEEDS_DISK, type Cursor, type CursorCode } from '@torc/storage/cursor';
 
@@ -22,16 +23,16 @@ export class RecordWalk {
   readonly #engine: Engine;
   readonly #range: KeyRange;
 
-  constructor(engine: Engine, snapshot: Snapshot, range: KeyRange) {
+  constructor(engine: Engine, snapshot: Snapshot, range: KeyRange, blocks?: BlockSource) {
     this.#engine = engine;
     this.#range = range;
-    this.cursor = snapshot.cursor(range);
+    this.cursor = snapshot.cursor(range, blocks);
   }
 
   /** To the first record, or the first behind a place. Whether there is one. */
   async begin(after?: ScanPlace): Promise<boolean> {
     const { from } = this.#range;
-    if (after === undefined) return this.#settle(() => this.cursor.seek(from, 0, from.length));
+    if (after === undefined) return this.seek(from);
     const place = new Uint8Array(KEY_PREFIX_BYTES + after.key.length);
     writeKeyPrefix(place, 0, ((from[0] ?? 0) << 8) | (from[1] ?? 0), after.position);
     place.set(after.key, KEY_PREFIX_BYTES);
@@ -39,6 +40,11 @@ export class RecordWalk {
     const { keyBytes, keyStart, keyEnd } = this.cursor;
     if (!found || compareBytes(keyBytes, keyStart, keyEnd, place, 0, place.length) > 0) return found;
     return this.next();
+  }
+
+  /** To the first record at or above an engine's key. */
+  seek(key: Uint8Array): Promise<boolean> {
+    return this.#settle(() => this.cursor.seek(key, 0, key.length));
   }
 
   next(): Promise<boolean> {

@@ -8,8 +8,9 @@
  * 2. A block from `get` or `put` stays as it is for the rest of the turn, evicted or not.
  *    Nobody but the cache writes into it.
  * 3. `get` makes no object.
- * 4. The blocks of dropped tables leave a few hundred a turn, and before any other block. A compaction drops tens of
- *    thousands at once, which would stop the event loop for 10 to 40 ms.
+ * 4. Of dropped tables a few hundred blocks leave at once. The others leave one for each block that comes, which gets
+ *    the buffer, and before any live block. A compaction drops tens of thousands: to let them go would stop the event
+ *    loop for 10 to 40 ms, and the next collection for as long again.
  */
 import { copyBytes } from '@torc/base/bytes';
 import { BlockMemory, sizeFor } from './block-memory.ts';
@@ -31,7 +32,7 @@ const LEAST_SPARE_SHARE = 1 / 16;
 const MOST_SPARE_SHARE = 1 / 3;
 const SPARE_TURNS = 256;
 
-/** Blocks of dropped tables that leave in one turn without being pushed out. */
+/** Blocks of dropped tables that leave at once, in one turn. */
 export const DROPS_PER_TURN = 512;
 
 const TWO_32 = 4294967296;
@@ -124,6 +125,7 @@ export class BlockCache {
     // Before anybody leaves: a buffer that is taken makes place for one that comes back.
     const block = this.#memory.take(end - start);
     copyBytes(bytes, start, end, block, 0);
+    this.#dropOne();
     this.#evictTo(this.#blockLimit - charge);
     this.#add(hash, tableNumber, offset, block);
     return block;
@@ -133,7 +135,7 @@ export class BlockCache {
   dropTable(tableNumber: number): void {
     if (this.#slots.firstOf(tableNumber) < 0) return;
     this.#dropped.push(tableNumber);
-    this.#dropSome();
+    while (this.#dropsLeft > 0 && this.#dropOne()) this.#dropsLeft -= 1;
   }
 
   resize(limitBytes: number): void {
@@ -146,7 +148,6 @@ export class BlockCache {
   turnEnded(): void {
     const leftBytes = this.#memory.turnEnded();
     this.#dropsLeft = DROPS_PER_TURN;
-    this.#dropSome();
     this.#largestTurnBytes = Math.max(this.#largestTurnBytes, leftBytes);
     this.#turns += 1;
     if (leftBytes > this.#spareLimit) this.#divide(leftBytes);
@@ -198,10 +199,6 @@ export class BlockCache {
     this.#count -= 1;
     this.#slots.remove(slot);
     this.#memory.retire(block);
-  }
-
-  #dropSome(): void {
-    while (this.#dropsLeft > 0 && this.#dropOne()) this.#dropsLeft -= 1;
   }
 
   /** False: no block of a dropped table is left. */

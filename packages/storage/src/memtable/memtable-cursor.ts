@@ -8,7 +8,7 @@
 import { assert } from '@torc/base/assert';
 import { compareBytes } from '@torc/base/bytes';
 import { AT_END, AT_ENTRY, type BlockWant, type Cursor, type CursorCode } from '../cursor.ts';
-import { bucketAt } from '../key.ts';
+import { bucketAt, prefixNumber } from '../key.ts';
 import { MEMTABLE_PARTS } from './bucket-parts.ts';
 import type { Memtable } from './memtable.ts';
 
@@ -35,9 +35,26 @@ export class MemtableOrder {
     if (table.count === 0) return NO_REFS;
     const kept = this.#orders[part];
     if (kept !== undefined && kept.changes === table.changes) return kept.refs;
-    const refs = this.#memtable.partRefs(part).sort((a, b) => this.#compare(a, b));
+    const refs = this.#sorted(this.#memtable.partRefs(part));
     this.#orders[part] = { changes: table.changes, refs };
     return refs;
+  }
+
+  /** Bucket and position nearly always decide, and are read once: entries lie all over the memory. */
+  #sorted(refs: Uint32Array): Uint32Array {
+    const table = this.#memtable;
+    const prefixes = new Float64Array(refs.length);
+    const places: number[] = [];
+    for (let at = 0; at < refs.length; at += 1) {
+      const ref = refs[at] as number;
+      prefixes[at] = prefixNumber(table.bytesOf(ref), table.keyAt(ref));
+      places.push(at);
+    }
+    places.sort(
+      (a, b) =>
+        (prefixes[a] as number) - (prefixes[b] as number) || this.#compare(refs[a] as number, refs[b] as number),
+    );
+    return refs.map((_, at) => refs[places[at] as number] as number);
   }
 
   #compare(a: number, b: number): number {

@@ -43,6 +43,13 @@ export class BlockStore implements BlockSource {
   readonly pace: TurnPace = new TurnPace(FAST_READ_MS);
   /** Called from within each read that meets a damaged block, before the read fails. */
   onDamage: ((error: DamageError) => void) | undefined;
+  /**
+   * For a cursor that passes over much once: reads blocks itself while the turn has room, and keeps none. So the walk
+   * pushes nothing out of the cache, and leaves no buffers to the collector. A block lasts until the next read.
+   */
+  readonly passing: BlockSource = {
+    peek: (owner, handle) => this.peek(owner, handle) ?? (this.mayBlock ? this.#readInto(owner, handle) : undefined),
+  };
   readonly #ports: BlockStorePorts;
   readonly #cache: BlockCache;
   readonly #room = new BlockRoom();
@@ -137,11 +144,16 @@ export class BlockStore implements BlockSource {
   /** Reads a block in this turn, and keeps it in the cache. It stays as it is for the rest of the turn. */
   loadNow(want: BlockWant): Uint8Array {
     const { owner, handle } = want;
+    const block = this.#readInto(owner, handle);
+    return this.#keep(owner, handle, block) ?? block.slice();
+  }
+
+  #readInto(owner: BlockOwner, handle: BlockHandle): Uint8Array {
     const began = this.#ports.clock.monotonicMs();
     try {
       const block = readBlockInto(this.#room, fileOf(owner), owner, handle, this.#ports.compressor);
       this.#measure(began);
-      return this.#keep(owner, handle, block) ?? block.slice();
+      return block;
     } catch (error) {
       if (error instanceof DamageError) this.onDamage?.(error);
       throw error;
@@ -182,6 +194,7 @@ export class BlockStore implements BlockSource {
     this.pace.observe(took);
     this.#turnMs += took;
     this.#turnBlocks += 1;
+    this.#watchTurn();
   }
 
   /** Reads a block on the pool; readers that want the same one share the read. */

@@ -12,6 +12,7 @@ import type { EngineParts } from '../engine-parts.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 import { MemtableCursor } from '../memtable/memtable-cursor.ts';
 import type { HeldMemtable } from '../memtable/memtable-set.ts';
+import type { BlockSource } from '../sstable/block-source.ts';
 import { TableCursor } from '../sstable/table-cursor.ts';
 import type { Version } from '../version/table-shelf.ts';
 import type { Run } from '../version/version.ts';
@@ -72,12 +73,12 @@ export class Snapshot {
   }
 
   /** A cursor over the range, in the order of engine's keys. `Engine.provide` brings what it wants. */
-  cursor(range: KeyRange = EVERYTHING): Cursor {
+  cursor(range: KeyRange = EVERYTHING, blocks: BlockSource = this.#parts.blocks): Cursor {
     assert(!this.#isClosed, 'a snapshot is read while it is open');
     const sources = this.#memtables.map(
       ({ memtable, order }) => new MemtableCursor(memtable, order, memtable === this.active.memtable ? this.batch : -1),
     );
-    const runs = this.#version.runs.map((run) => runCursor(run, this.#parts, this.#skipsMoved));
+    const runs = this.#version.runs.map((run) => runCursor(run, this.#parts, blocks, this.#skipsMoved));
     return new BoundedCursor(new MergeCursor([...sources, ...runs]), range, []);
   }
 
@@ -96,17 +97,17 @@ export function currentCursor(parts: EngineParts, range: KeyRange): Cursor {
   const sources = [memtables.active, ...memtables.frozen].map(
     ({ memtable, order }) => new MemtableCursor(memtable, order),
   );
-  const runs = shelf.current.runs.map((run) => runCursor(run, parts, false));
+  const runs = shelf.current.runs.map((run) => runCursor(run, parts, parts.blocks, false));
   return new BoundedCursor(new MergeCursor([...sources, ...runs]), range, []);
 }
 
 /** `skipsMoved` is a planted bug: what a compaction moved down meanwhile is not shown. */
-function runCursor(run: Run, parts: EngineParts, skipsMoved: boolean): Cursor {
+function runCursor(run: Run, parts: EngineParts, blocks: BlockSource, skipsMoved: boolean): Cursor {
   const tables = run.tables.map(({ placed: { meta, holes }, table }) => ({
     firstKey: meta.firstKey,
     lastKey: meta.lastKey,
     open: (): Cursor => {
-      const cursor = new TableCursor(table, parts.blocks, holes);
+      const cursor = new TableCursor(table, blocks, holes);
       const now = parts.manifest.contents.tables.get(meta.number);
       if (skipsMoved && now !== undefined) return new BoundedCursor(cursor, EVERYTHING, now.holes);
       return holes.length === 0 ? cursor : new BoundedCursor(cursor, EVERYTHING, holes);

@@ -72,15 +72,15 @@ test('a dropped table leaves nothing, and touches no other', () => {
   assert.equal(cache.evictions, 0);
 });
 
-test('the blocks of dropped tables leave over several turns', () => {
+test('the blocks of dropped tables leave a few at once, and then one for each that comes', () => {
   const cache = cacheFor(4 * DROPS_PER_TURN);
   for (const table of [1, 2, 3]) for (let n = 0; n < DROPS_PER_TURN; n += 1) cache.put(table, n, BLOCK);
   cache.dropTable(1);
   cache.dropTable(2);
   assert.equal(cache.count, 2 * DROPS_PER_TURN);
-  cache.turnEnded();
-  assert.equal(cache.count, DROPS_PER_TURN);
-  assert.equal(present(cache, 3, DROPS_PER_TURN).length, DROPS_PER_TURN);
+  for (let n = 0; n < DROPS_PER_TURN; n += 1) cache.put(4, n, BLOCK);
+  assert.equal(cache.count, 2 * DROPS_PER_TURN);
+  for (const table of [3, 4]) assert.equal(present(cache, table, DROPS_PER_TURN).length, DROPS_PER_TURN);
 });
 
 test('no block is evicted while a dropped table has one', () => {

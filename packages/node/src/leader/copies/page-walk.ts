@@ -4,11 +4,11 @@
  * Blocks that are not in memory are read in the turn where it has room for them. Otherwise a walk of its own brings them first, over a snapshot and as
  * long as that takes; what has changed meanwhile the page has as it is then.
  */
-import { compareBytes } from '@torc/base/bytes';
 import type { Page } from '@torc/cluster/leader/changes';
 import type { Engine } from '@torc/storage/engine';
 import { AT_END, NEEDS_DISK } from '@torc/storage/cursor';
 import type { KeyRange } from '@torc/storage/key';
+import { isBelow } from '../../replica/ranges.ts';
 import { isAbsent } from '../../replica/record-putter.ts';
 import { ChangeWriter } from './change-list.ts';
 import { RangeScan } from './record-scan.ts';
@@ -59,9 +59,7 @@ export class PageWalk {
             await this.#engine.provide(cursor);
             continue;
           }
-          const { to } = range;
-          if (to !== undefined && compareBytes(cursor.keyBytes, cursor.keyStart, cursor.keyEnd, to, 0, to.length) >= 0)
-            break;
+          if (!isBelow(cursor, range.to)) break;
           isFirst = false;
           sizeBytes += cursor.keyEnd - cursor.keyStart + cursor.recordEnd - cursor.recordStart;
         }

@@ -1,10 +1,10 @@
 /** Walks over records as they are at this moment, what is not durable yet included, within one turn. */
-import { compareBytes } from '@torc/base/bytes';
 import type { Engine } from '@torc/storage/engine';
 import { AT_ENTRY, type BlockWant, type Cursor, type CursorCode, NEEDS_DISK } from '@torc/storage/cursor';
 import type { KeyRange } from '@torc/storage/key';
 import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
 import { currentCursor } from '@torc/storage/read/snapshot';
+import { hullOf, isBelow } from '../../replica/ranges.ts';
 
 /**
  * One cursor for several ranges in ascending order, since a cursor costs far more than a record. Nothing is to be written
@@ -19,8 +19,7 @@ export class RangeScan {
 
   /** Without `mayWait` its calls throw `NEEDS_LOAD` when the turn has no room for another block from the disk. */
   constructor(engine: Engine, ranges: readonly KeyRange[], mayWait: boolean) {
-    const [from = new Uint8Array(0), to] = [ranges[0]?.from, ranges.at(-1)?.to];
-    this.cursor = currentCursor(engine.parts, to === undefined ? { from } : { from, to });
+    this.cursor = currentCursor(engine.parts, hullOf(ranges));
     this.#engine = engine;
     this.#mayWait = mayWait;
   }
@@ -30,7 +29,7 @@ export class RangeScan {
     const { from } = range;
     this.#range = range;
     // The record behind the last range is often in this one, or behind it.
-    if (this.#code === undefined || (this.#code === AT_ENTRY && this.#isBelow(from))) {
+    if (this.#code === undefined || (this.#code === AT_ENTRY && isBelow(this.cursor, from))) {
       do this.#code = this.cursor.seek(from, 0, from.length);
       while (this.#provided());
     }
@@ -52,13 +51,7 @@ export class RangeScan {
   }
 
   #isInRange(): boolean {
-    const to = this.#range?.to;
-    return this.#code === AT_ENTRY && (to === undefined || this.#isBelow(to));
-  }
-
-  #isBelow(key: Uint8Array): boolean {
-    const { keyBytes, keyStart, keyEnd } = this.cursor;
-    return compareBytes(keyBytes, keyStart, keyEnd, key, 0, key.length) < 0;
+    return this.#code === AT_ENTRY && isBelow(this.cursor, this.#range?.to);
   }
 }
 

@@ -1,0 +1,25 @@
+/** A node's process starts its runtime anew once, as the same process, and never where that would close a descriptor. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { test } from 'node:test';
+import { COLLECTOR_FLAGS, wantsRelaunch } from '../src/process/relaunch.ts';
+
+test('the process keeps its id, its input and its environment, and says nothing of it', () => {
+  const script = `
+    const { relaunch } = await import('${import.meta.resolve('../src/process/relaunch.ts')}');
+    relaunch();
+    const input = (await import('node:fs')).readFileSync(0, 'utf8');
+    console.log(process.pid, process.execArgv[0], input, process.env.WORD);`;
+  const options = { input: 'in', env: { WORD: 'kept' }, encoding: 'utf8', timeout: 60_000 } as const;
+  const { pid, stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', script], options);
+  assert.deepEqual([stdout, stderr], [`${pid} ${COLLECTOR_FLAGS[0]} in kept\n`, '']);
+});
+
+test('a process stays as it is with a channel, a named descriptor, a profiler, or a flag that has decided', () => {
+  const plain = { flags: [], words: ['start', undefined], hasChannel: false };
+  assert.equal(wantsRelaunch(plain), true);
+  assert.equal(wantsRelaunch({ ...plain, flags: ['--cpu-prof'] }), false);
+  assert.equal(wantsRelaunch({ ...plain, hasChannel: true }), false);
+  assert.equal(wantsRelaunch({ ...plain, words: ['--config=/dev/fd/63'] }), false);
+  assert.equal(wantsRelaunch({ ...plain, flags: ['--no-single-threaded-gc'] }), false);
+});
