@@ -98,12 +98,9 @@ describe('test lines', () => {
 describe('a process of its own', () => {
   it('is for tests that start others, by whatever helper, and for those that change the runtime', () => {
     const needs = (file: string): boolean => needsOwnProcess(`packages/server/test/${file}.test.ts`);
-    assert.deepEqual(['e2e/ring', 'directory-lock', 'small-heap', 'resp/glob', 'resp-server/turns'].map(needs), [
-      true,
-      true,
-      true,
-      false,
-      false,
-    ]);
+    assert.deepEqual(
+      ['e2e/ring', 'directory-lock', 'small-heap', 'resp/command-table', 'resp-server/turns'].map(needs),
+      [true, true, true, false, false],
+    );
   });
 });

@@ -17,7 +17,7 @@ export interface Stall {
   readonly ms: number;
   /** On a processor; exact to a tick of the kernel, usually 4 ms. */
   readonly ranMs: number;
-  /** Ready, but waiting for a processor. */
+  /** Ready, but waiting for a processor, of the kernel or of a hypervisor. */
   readonly processorMs: number;
   /** Asleep, as far as calls of the file system can account for it. */
   readonly diskMs: number;
@@ -26,7 +26,7 @@ export interface Stall {
 export type Pause = Collection | Stall;
 
 export interface ExplainedStall extends Stall {
-  /** Without the waits for a processor and the disk. Waits for other threads, or for a hypervisor, stay in it. */
+  /** Without the waits for a processor and the disk. Waits for other threads stay in it. */
   readonly ownMs: number;
   /** All collections within it, by the clock. */
   readonly collectingMs: number;

@@ -76,7 +76,7 @@ async function runMixedLoad(
 
 /** The node compares Merkle trees with the followers of all its partitions. */
 async function beginRepair(port: number): Promise<void> {
-  const client = new Redis({ host: '127.0.0.1', port });
+  const client = new Redis({ host: '127.0.0.1', port, enableReadyCheck: false, disableClientInfo: true });
   await client.call('TORC.REPAIR').finally(() => client.disconnect());
 }
 

@@ -54,19 +54,29 @@ function timeFileCalls(): void {
 
 function watchStalls(): void {
   const account = fs.openSync(`/proc/self/task/${process.pid}/schedstat`, 'r');
-  let last = readAccount(account);
+  const machine = fs.openSync('/proc/stat', 'r');
+  let last = { ...readAccount(account), stolenMs: readStolenMs(machine) };
   setInterval(() => {
-    const now = readAccount(account);
+    const now = { ...readAccount(account), stolenMs: readStolenMs(machine) };
     const ms = now.atMs - last.atMs;
     if (ms >= LEAST_STALL_MS) {
       const ranMs = now.ranMs - last.ranMs;
-      const processorMs = now.waitedMs - last.waitedMs;
-      const diskMs = Math.min(fileCallsMs, Math.max(0, ms - ranMs - processorMs));
+      const waitedMs = now.waitedMs - last.waitedMs;
+      const restMs = Math.max(0, ms - ranMs - waitedMs);
+      const diskMs = Math.min(fileCallsMs, restMs);
+      // The count is of all processors, so it explains only time in which this thread did not run.
+      const processorMs = waitedMs + Math.min(now.stolenMs - last.stolenMs, restMs - diskMs);
       record({ kind: 'stall', atMs: performance.timeOrigin + last.atMs, ms, ranMs, processorMs, diskMs });
     }
     fileCallsMs = 0;
     last = now;
   }, TICK_MS).unref();
+}
+
+/** How long a hypervisor has kept this machine's processors from it, in steps of 10 ms: `steal` in proc_stat(5). */
+function readStolenMs(machine: number): number {
+  const length = readSync(machine, accountBytes, 0, accountBytes.length, 0);
+  return 10 * Number(accountBytes.toString('latin1', 0, length).split(/\s+/)[8] ?? 0);
 }
 
 /** The kernel's account of this thread: how long it has run, and how long it was ready without a processor. */
