@@ -21,5 +21,5 @@ test('a process stays as it is with a channel, a named descriptor, a profiler, o
   assert.equal(wantsRelaunch({ ...plain, flags: ['--cpu-prof'] }), false);
   assert.equal(wantsRelaunch({ ...plain, hasChannel: true }), false);
   assert.equal(wantsRelaunch({ ...plain, words: ['--config=/dev/fd/63'] }), false);
-  assert.equal(wantsRelaunch({ ...plain, flags: ['--no-single-threaded-gc'] }), false);
+  assert.equal(wantsRelaunch({ ...plain, flags: ['--max-semi-space-size=16'] }), false);
 });

@@ -19,6 +19,10 @@ const NOT_RUN: readonly (readonly [command: RegExp, why: string])[] = [
   [/^npm run pack/, 'packages/torc/test/pack.long.test.ts packs and installs in every way'],
   [/^npm install --global/, 'packages/torc/test/pack.long.test.ts packs and installs in every way'],
   [/^(cp|systemctl|journalctl) /, 'needs systemd: packages/torc/test/packaging.long.test.ts checks the unit'],
+  [
+    /--host db1 |@db1:/,
+    'needs hosts, TLS and users: three-machines.long.test.ts, and login.long.test.ts of the server',
+  ],
   [/^docker /, 'needs Docker: packages/torc/test/packaging.long.test.ts runs what the Dockerfile runs'],
   [/^TORC_(LOG_LEVEL|FLAGS)=/, 'lines of a file for systemd'],
   [

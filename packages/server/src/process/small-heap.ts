@@ -24,8 +24,8 @@ export function keepHeapSmall(): void {
 
 /**
  * A heap this small is collected in a few ms, unless the collector moves old objects or waits for its helper threads.
- * `relaunch.ts` takes all those threads away where it can. Elsewhere this takes those that can be switched off safely once
- * the runtime has started, which marking and sweeping cannot.
+ * This takes away the threads that can be switched off safely once the runtime has started. Those of marking and
+ * sweeping cannot.
  */
 function keepCollectionsShort(): void {
   const off = ['compact', 'parallel-scavenge', 'parallel-compaction', 'parallel-pointer-update'];

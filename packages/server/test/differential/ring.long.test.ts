@@ -18,10 +18,13 @@ import { runStream, STREAMED } from './stream.ts';
 const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? 1500);
 const seed = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 1e9));
 
-/** Those that go from node to node; each has to be compared. Where slots live, a script of the ring's own looks at. */
+/**
+ * Those that go from node to node; each has to be compared. A script of the ring's own looks at where slots live. Changes
+ * of users run on the node that was asked, as in `rights.test.ts`, and reach the others as a document.
+ */
 const CARRIED = COMMANDS.rows
   .flatMap((row) => row.subcommands ?? [row])
-  .filter(({ keys, name, onRing }) => (keys[0] > 0 || onRing !== undefined) && !/^(torc\.|cluster\|)/.test(name));
+  .filter(({ keys, name, onRing }) => (keys[0] > 0 || onRing !== undefined) && !/^(torc\.|cluster\||acl\|)/.test(name));
 
 describe('a ring of three and redis-server answer alike', {
   skip: torcOnly || redisServerMissing || redisCliMissing,
