@@ -23,7 +23,7 @@ export function keepHeapSmall(): void {
 }
 
 /**
- * A heap this small is collected in a few ms, unless the collector moves old objects or waits for its helper threads.
+ * A collection takes longer when the collector moves old objects or waits for its helper threads.
  * This takes away the threads that can be switched off safely once the runtime has started. Those of marking and
  * sweeping cannot.
  */
