@@ -25,6 +25,7 @@ import { Cursors } from './scan/cursor.ts';
 import { RingScan } from './scan/ring-scan.ts';
 import { PlacementRequests } from './membership/placement-requests.ts';
 import { StartCheck } from './membership/start-check.ts';
+import type { TopologyChanges } from './membership/topology-changes.ts';
 import { UsersExchange, type UsersReplica } from './membership/users-exchange.ts';
 import type { HeardStarts } from './membership/heard-starts.ts';
 import { RecoveryStatus } from './replica/recovery-status.ts';
@@ -52,6 +53,7 @@ export interface Membership {
 export interface Member {
   readonly node: TorcNode;
   readonly ring: RingView;
+  readonly changes: TopologyChanges;
   readonly peers: Peers;
   readonly gossip: GossipHost;
   readonly users: UsersExchange | undefined;
@@ -98,8 +100,8 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const deadlines = new Deadlines(clock);
   const peers = new Peers(peerPorts, { ring, stamps, detector, deadlines, boot, ...peerListener(() => listening) });
   const shared = { clock, probe, ring, peers, deadlines, recoveryStatus };
-  const authority = new PlacementAuthority({ ...shared, stamps, start });
-  const requests = new PlacementRequests({ clock, ring, peers, authority });
+  const changes = new PlacementAuthority({ ...shared, stamps, start });
+  const requests = new PlacementRequests({ clock, ring, peers, authority: changes });
   const forgotDots = forgetting(stamps, recordStore);
   const forgetCopies = (): boolean => leaders.recovery.forgetCopies();
   const startCheck = new StartCheck({ ...shared, ...files, requests, start, forgotDots, forgetCopies });
@@ -113,7 +115,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const { gossip, horizon } = gossipOf(opened, { ring, peers, leaders }, policy, membership.release);
   const others = (): number[] => ring.topology.members.map(({ actor }) => actor).filter((one) => one !== ring.actor);
   const users = membership.users && new UsersExchange({ clock, peers, others, replica: membership.users });
-  const listening = { ...shared, gossip, users, stamps, node, cursors, authority, startCheck, leaders };
+  const listening = { ...shared, gossip, users, stamps, node, cursors, authority: changes, startCheck, leaders };
   peers.begin();
   startCheck.begin();
   const leave = async (): Promise<void> => {
@@ -122,7 +124,8 @@ export function joinRing(opened: Opened, membership: Membership): Member {
     await transport.close();
   };
   const scans = new RingScan(listening);
-  return { scans, node, ring, peers, gossip, horizon, users, recoveryStatus, leaders, heard: files.heard, leave };
+  const { heard } = files;
+  return { scans, node, ring, changes, peers, gossip, horizon, users, recoveryStatus, leaders, heard, leave };
 }
 
 /** Gossip, and the horizon that rests on it. */

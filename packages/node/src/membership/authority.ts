@@ -10,12 +10,14 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { skipEpoch } from '@torc/cluster/topology/edits';
-import { changeReplicas, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
+import { changeReplicas } from '@torc/cluster/topology/replica-edits';
 import { TopologyError, type Topology } from '@torc/cluster/topology/topology';
-import type { ChangeReplicas, ReplicaName, StartName } from '@torc/wire/peer/messages';
+import type { StartName } from '@torc/wire/peer/messages';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { Answer } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
+import { isLoss, requestedEdits, type ReplicasRequest } from './requested-edits.ts';
+import type { TopologyChange, TopologyChanges } from './topology-changes.ts';
 import type { RingView } from './ring-view.ts';
 import type { RecoveryStatus } from '../replica/recovery-status.ts';
 
@@ -23,7 +25,7 @@ import type { RecoveryStatus } from '../replica/recovery-status.ts';
 const CONFIRM_MS = 1000;
 const AGAIN_MS = 10;
 
-const NO_MAJORITY: Answer = { kind: 'refused', code: 'too-busy', text: 'no majority has confirmed the topology' };
+const NOT_MADE: Answer = { kind: 'refused', code: 'not-authority', text: 'this node cannot change the topology now' };
 
 export interface AuthorityParts {
   readonly clock: Clock;
@@ -34,7 +36,7 @@ export interface AuthorityParts {
   readonly start: StartName;
 }
 
-export class PlacementAuthority {
+export class PlacementAuthority implements TopologyChanges {
   readonly #parts: AuthorityParts;
   /** One change after the other. */
   #turn: Promise<unknown> = Promise.resolve();
@@ -48,38 +50,50 @@ export class PlacementAuthority {
     return voters[0];
   }
 
-  serve(from: number, request: Pick<ChangeReplicas, 'change' | 'replicas'>, deadlineMs: number): Promise<Answer> {
-    const isLate = (): boolean => this.#parts.clock.monotonicMs() >= deadlineMs;
-    const turn = this.#turn.then(() => (isLate() ? NO_MAJORITY : this.#serve(from, request)));
-    this.#turn = turn;
-    return turn;
+  get isLeading(): boolean {
+    const { ring, recoveryStatus } = this.#parts;
+    return PlacementAuthority.of(ring.topology) === ring.actor && recoveryStatus.state === 'sound';
   }
 
-  async #serve(from: number, { change, replicas }: Pick<ChangeReplicas, 'change' | 'replicas'>): Promise<Answer> {
-    const { ring, recoveryStatus, peers, stamps } = this.#parts;
-    const isLoss = change === 'rebuilding' && replicas.length === 0;
-    const isOwnLoss = isLoss && from === ring.actor;
-    if (PlacementAuthority.of(ring.topology) !== ring.actor || (recoveryStatus.state !== 'sound' && !isOwnLoss)) {
-      return { kind: 'refused', code: 'not-authority', text: 'this node does not change the topology now' };
-    }
-    const members = ring.topology.members.length;
-    // With this node they are a majority.
-    const others = members >> 1;
-    if (!(await this.#confirm(isOwnLoss ? Math.min(members - others, members - 1) : others))) return NO_MAJORITY;
-    const edits = isLoss ? this.#lossEdits(from) : this.#flagEdits(from, replicas, change === 'rebuilding');
-    if (edits.length === 0 && !isLoss) return { kind: 'replicas-changed', document: ring.bytes };
+  propose(change: TopologyChange, deadlineMs: number): Promise<boolean> {
+    return this.#inTurn(change, deadlineMs, false);
+  }
+
+  async serve(from: number, request: ReplicasRequest, deadlineMs: number): Promise<Answer> {
+    const { ring } = this.#parts;
+    const change: TopologyChange = (now) => {
+      const edits = requestedEdits(now, from, request);
+      return edits.length === 0 && !isLoss(request) ? undefined : changeReplicas(now, edits);
+    };
     try {
-      if (!(await ring.adopt(changeReplicas(isOwnLoss ? skipEpoch(ring.topology) : ring.topology, edits)))) {
-        return { kind: 'refused', code: 'disk-full', text: 'the authority cannot write the topology' };
-      }
+      const isMade = await this.#inTurn(change, deadlineMs, isLoss(request) && from === ring.actor);
+      return isMade ? { kind: 'replicas-changed', document: ring.bytes } : NOT_MADE;
     } catch (error) {
       if (!(error instanceof TopologyError)) throw error;
       return { kind: 'refused', code: 'bad-message', text: error.message };
     }
+  }
+
+  #inTurn(change: TopologyChange, deadlineMs: number, isOwnLoss: boolean): Promise<boolean> {
+    const turn = this.#turn.then(() => this.#parts.clock.monotonicMs() < deadlineMs && this.#make(change, isOwnLoss));
+    this.#turn = Promise.allSettled([turn]);
+    return turn;
+  }
+
+  async #make(change: TopologyChange, isOwnLoss: boolean): Promise<boolean> {
+    const { ring, peers, stamps } = this.#parts;
+    if (isOwnLoss ? PlacementAuthority.of(ring.topology) !== ring.actor : !this.isLeading) return false;
+    const members = ring.topology.members.length;
+    // With this node they are a majority.
+    const others = members >> 1;
+    if (!(await this.#confirm(isOwnLoss ? Math.min(members - others, members - 1) : others))) return false;
+    const next = change(isOwnLoss ? skipEpoch(ring.topology) : ring.topology);
+    if (next === undefined) return true;
+    if (!(await ring.adopt(next))) return false;
     const document = ring.bytes;
     for (const { actor } of ring.topology.members)
       peers.send(actor, { kind: 'topology', stamp: stamps.last, document });
-    return (await this.#confirm(others)) ? { kind: 'replicas-changed', document } : NO_MAJORITY;
+    return this.#confirm(others);
   }
 
   /** Whether so many other members have this node's topology on disk, and no newer one. */
@@ -103,29 +117,6 @@ export class PlacementAuthority {
           if (missing === 0 || open < missing) resolve(missing === 0 && ring.epoch === epoch);
         });
       for (const { actor } of members) if (actor !== ring.actor) ask(actor);
-    });
-  }
-
-  /** The node's promises are lost with its disk, so each of its partitions gets a new number. */
-  #lossEdits(actor: number): readonly ReplicaEdit[] {
-    const edits: ReplicaEdit[] = [];
-    for (const { name, placements } of this.#parts.ring.topology.classes) {
-      for (const [partition, { replicas }] of placements.entries()) {
-        // A single replica has no other to be rebuilt from.
-        if (replicas.length < 2 || !replicas.some((replica) => replica.actor === actor)) continue;
-        edits.push({ kind: 'rebuilding', placementClass: name, partition, actor });
-      }
-    }
-    return edits;
-  }
-
-  #flagEdits(actor: number, names: readonly ReplicaName[], rebuilding: boolean): readonly ReplicaEdit[] {
-    return names.flatMap(({ placementClass, partition, placement }): ReplicaEdit[] => {
-      const now = this.#parts.ring.placementOf(placementClass, partition);
-      const replica = now?.replicas.find((one) => one.actor === actor);
-      if (now?.number !== placement || replica?.rebuilding !== !rebuilding) return [];
-      const at = { placementClass, partition, actor };
-      return [replica.counted || rebuilding ? { ...at, kind: 'flag', rebuilding } : { ...at, kind: 'filled' }];
     });
   }
 }
