@@ -1,9 +1,10 @@
 /** The programs of one language with their pinned libraries, installed once into `build`. */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { installOnce } from '../support/install-once.ts';
 
 const LIMIT_MS = 600_000;
 
@@ -27,10 +28,10 @@ export function installed(language: keyof typeof LANGUAGES): Installed {
   const folder = fileURLToPath(new URL(`../../../../build/clients-${language}`, import.meta.url));
   const hash = createHash('sha256');
   for (const name of readdirSync(source).sort()) hash.update(name).update(readFileSync(join(source, name)));
-  // Written last, so that an interrupted or outdated installation is made again.
-  const complete = join(folder, `complete-${hash.digest('hex')}`);
-  if (existsSync(complete)) return { folder, missing: false };
-  rmSync(folder, { recursive: true, force: true });
+  return { folder, missing: installOnce(folder, hash.digest('hex'), () => install(language, source, folder)) };
+}
+
+function install(language: keyof typeof LANGUAGES, source: string, folder: string): string | false {
   cpSync(source, folder, { recursive: true });
   const { needs, steps } = LANGUAGES[language];
   // Go then needs no C compiler.
@@ -38,8 +39,7 @@ export function installed(language: keyof typeof LANGUAGES): Installed {
   for (const step of steps) {
     const [file = '', ...args] = step.split(' ');
     const { status, error, stderr } = spawnSync(file, args, { cwd: folder, env, encoding: 'utf8', timeout: LIMIT_MS });
-    if (status !== 0) return { folder, missing: `needs ${needs}; ${step}: ${error?.message ?? stderr.slice(-500)}` };
+    if (status !== 0) return `needs ${needs}; ${step}: ${error?.message ?? stderr.slice(-500)}`;
   }
-  writeFileSync(complete, '');
-  return { folder, missing: false };
+  return false;
 }

@@ -3,9 +3,9 @@
  * PyPI; the machine's own packages are left alone.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { installOnce } from './install-once.ts';
 
 const VERSION = '6.4.0';
 const LIMIT_MS = 240_000;
@@ -16,17 +16,13 @@ export type RedisPy = { readonly python: string } | { readonly missing: string }
 export function redisPy(): RedisPy {
   const folder = fileURLToPath(new URL(`../../../../build/redis-py-${VERSION}`, import.meta.url));
   const python = join(folder, 'bin', 'python');
-  const whole = join(folder, 'whole');
-  if (existsSync(whole)) return { python };
-  // What a run left that was ended in the middle.
-  rmSync(folder, { recursive: true, force: true });
-  const venv = run('python3', ['-m', 'venv', folder]);
-  if (venv !== undefined)
-    return { missing: `python3 cannot make a virtual environment (Debian: python3-venv): ${venv}` };
-  const install = run(python, ['-m', 'pip', 'install', '--quiet', '--disable-pip-version-check', `redis==${VERSION}`]);
-  if (install !== undefined) return { missing: `redis-py ${VERSION} cannot be had from PyPI: ${install}` };
-  writeFileSync(whole, '');
-  return { python };
+  const missing = installOnce(folder, VERSION, () => {
+    const venv = run('python3', ['-m', 'venv', folder]);
+    if (venv !== undefined) return `python3 cannot make a virtual environment (Debian: python3-venv): ${venv}`;
+    const pip = run(python, ['-m', 'pip', 'install', '--quiet', '--disable-pip-version-check', `redis==${VERSION}`]);
+    return pip !== undefined && `redis-py ${VERSION} cannot be had from PyPI: ${pip}`;
+  });
+  return missing === false ? { python } : { missing };
 }
 
 /** The last line of what went wrong. */

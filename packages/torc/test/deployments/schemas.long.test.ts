@@ -1,29 +1,25 @@
 /** The compose file and the manifests against the published schemas, as two packages of PyPI ship them. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { root } from '../../../../tools/root.ts';
+import { installOnce } from '../../../server/test/support/install-once.ts';
 
 const LIMIT_MS = 600_000;
 const folder = join(root, 'build', 'schemas');
-const skip = install();
+const requirements = join(import.meta.dirname, 'requirements.txt');
+const skip = installOnce(folder, readFileSync(requirements, 'utf8'), install);
 
-/** Once, into `build`. Gives the reason why that is not possible here. */
+/** Gives the reason why it is not possible here. */
 function install(): string | false {
-  const requirements = join(import.meta.dirname, 'requirements.txt');
-  const [wanted, complete] = [readFileSync(requirements, 'utf8'), join(folder, 'complete')];
-  if (existsSync(complete) && readFileSync(complete, 'utf8') === wanted) return false;
-  rmSync(folder, { recursive: true, force: true });
   const script = 'python3 -m venv "$0" && "$0/bin/python" -m pip install --quiet --no-compile -r "$1"';
   const { status, stderr } = spawnSync('sh', ['-c', script, folder, requirements], {
     encoding: 'utf8',
     timeout: LIMIT_MS,
   });
-  if (status !== 0) return `needs Python (Debian: python3-venv) and PyPI: ${stderr.slice(-500)}`;
-  writeFileSync(complete, wanted);
-  return false;
+  return status !== 0 && `needs Python (Debian: python3-venv) and PyPI: ${stderr.slice(-500)}`;
 }
 
 /** The file passes, and no longer with one name misspelt. Gives the output for the file. */
