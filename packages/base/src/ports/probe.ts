@@ -58,6 +58,7 @@ export const PLANTED_BUGS = [
   'leader-lost-disk-votes',
   'leader-commands-forgotten',
   'leader-undone-replies-kept',
+  'leader-names-outlive-copy',
   'leader-hints-taken-early',
   'leader-hints-let-go-early',
   'leader-log-not-kept',

@@ -17,6 +17,7 @@ const BUGS = {
   lostDiskVotes: 'leader-lost-disk-votes',
   commandsForgotten: 'leader-commands-forgotten',
   undoneRepliesKept: 'leader-undone-replies-kept',
+  namesOutliveCopy: 'leader-names-outlive-copy',
   hintsTakenEarly: 'leader-hints-taken-early',
   hintsLetGoEarly: 'leader-hints-let-go-early',
   horizonIgnored: 'hint-below-horizon-merged',

@@ -280,7 +280,7 @@ export class Following {
     // What was carried out before a copy that came whole is not known here.
     const known = copying === undefined ? join.commandsSince : stamp;
     // Then `since` is the leader's commit, and names below it may be of changes that the copy has undone.
-    const trusted = copying === undefined ? since : NOWHERE;
+    const trusted = copying === undefined || flaws.namesOutliveCopy ? since : NOWHERE;
     replica.commands.rejoin(flaws.undoneRepliesKept ? at : trusted, at, commands, known);
     const state = isOld && !settled.includes(partition) ? 'old' : 'whole';
     replica.copy = { state, at, commit: since, horizon: horizonOf(replica.copy), stream: incoming.mark };

@@ -19,7 +19,7 @@ import { FlipRun } from '../runs/flip-run.ts';
 import { NodeRun } from '../runs/node-run.ts';
 import { FLUSHING_WEIGHTS, HARSH_TABLE_WEIGHTS, HARSH_WEIGHTS, type Weights } from '../runs/script.ts';
 import { runReturningFollower } from './returning-follower.ts';
-import { runUndoneCommand } from './undone-command.ts';
+import { runUndoneCommand, runUndoneHint } from './undone-writes.ts';
 
 export interface Catcher {
   readonly name: string;
@@ -200,6 +200,11 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
     name: 'an undone command: linearizable',
     cost: 300,
     run: (_, planted) => Promise.resolve(runUndoneCommand(planted)),
+  },
+  'leader-names-outlive-copy': {
+    name: 'an undone hint: not lost',
+    cost: 300,
+    run: (_, planted) => Promise.resolve(runUndoneHint(planted)),
   },
   'leader-hints-taken-early': leaderRun,
   'leader-hints-let-go-early': leaderRun,

@@ -40,9 +40,3 @@ test('two replicas need both, and a third takes over from a lost one', () => {
     assert.deepEqual(new LeaderRun({ seed, nodes: 3, copies: 2 }).run().violations, [], `seed ${seed}`);
   }
 });
-
-test('a follower that is copied whole forgets the names of commands that the copy has undone', () => {
-  // It merges a hint as a leader without a majority, is copied, leads again, and is given the same hint.
-  const seed = 846;
-  assert.deepEqual(new LeaderRun({ seed, ...drawnRing(seed) }).run().violations, []);
-});

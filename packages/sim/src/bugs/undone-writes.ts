@@ -1,0 +1,111 @@
+/**
+ * Histories that random runs reach once in thousands: a leader takes a write that the next leader undoes, then leads
+ * again, and only then is sent the write once more.
+ */
+import type { PlantedBug } from '@torc/base/ports/probe';
+import { LEADER_OPTIONS } from '@torc/cluster/leader/context';
+import { History, type Request } from '../checkers/history.ts';
+import { checkRegister } from '../checkers/linearizability.ts';
+import { LeaderNode, type Forwarded } from '../leader/leader-node.ts';
+import { SimProbe } from '../probe.ts';
+import { SimRandom } from '../random.ts';
+
+/** The write is a command, and the first leader joins the next one by its backlog. */
+export function runUndoneCommand(planted: readonly PlantedBug[]): readonly string[] {
+  const ring = new StoryRing(planted);
+  const write = ring.command(ring.first, 'a', { kind: 'write', value: 'v' });
+  ring.first.run(write, false, ring.nowMs);
+  ring.depose();
+  ring.restore(ring.replicas);
+  ring.first.run(write, true, ring.nowMs);
+  ring.pass(ring.replicas);
+  ring.run(ring.first, 'a', { kind: 'read' }, ring.replicas);
+  const judged = checkRegister(ring.history.operations());
+  return judged.verdict === 'illegal' ? [`not linearizable: ${judged.explanation.text}`] : [];
+}
+
+/** The write is a hint of a node without a replica, and the first leader is away for so many writes that it is copied whole. */
+export function runUndoneHint(planted: readonly PlantedBug[]): readonly string[] {
+  const ring = new StoryRing(planted);
+  const { first, others, outsider, replicas } = ring;
+  outsider.keepHint(ring.command(outsider, 'a', { kind: 'write', value: 'v' }), 1, []);
+  ring.pass([first, outsider], 40);
+  if (first.store.versionOf(0, 'a') === undefined) throw new Error('the story needs a leader that merges the hint');
+  ring.depose();
+  for (const value of ['1', '2', '3']) {
+    const leader = others.find(({ leadership }) => leadership.canRun(0)) ?? first;
+    ring.run(leader, 'b', { kind: 'write', value: value.repeat(LEADER_OPTIONS.backlogBytes) }, others);
+  }
+  ring.restore(replicas);
+  ring.pass([...replicas, outsider]);
+  const isKept = outsider.leadership.hints.has(0) || first.store.versionOf(0, 'a')?.[0] === 'v';
+  return isKept ? [] : ['a hint was let go that no replica has'];
+}
+
+/** Three replicas of one partition, and one node more. */
+class StoryRing {
+  readonly history: History = new History();
+  readonly first: LeaderNode;
+  readonly others: readonly LeaderNode[];
+  readonly outsider: LeaderNode;
+  readonly replicas: readonly LeaderNode[];
+  readonly #nodes: readonly LeaderNode[];
+  nowMs = 0;
+
+  constructor(planted: readonly PlantedBug[]) {
+    const probe = new SimProbe({ random: new SimRandom(0), cruelty: 0, planted });
+    const nodeOf = (node: number): LeaderNode => new LeaderNode({ node, probe, rate: 1, offsetMs: 0 }, 0);
+    this.first = nodeOf(0);
+    this.others = [nodeOf(1), nodeOf(2)];
+    this.outsider = nodeOf(3);
+    this.replicas = [this.first, ...this.others];
+    this.#nodes = [...this.replicas, this.outsider];
+    const replicas = this.replicas.map(({ node }) => ({ node, counts: true }));
+    for (const node of this.#nodes) node.place(0, { number: 1, replicas }, true, 0);
+    this.#connect(this.#nodes);
+  }
+
+  /** Messages arrive only `among` these nodes. */
+  pass(among: readonly LeaderNode[], forMs: number = 3000): void {
+    for (const untilMs = this.nowMs + forMs; this.nowMs < untilMs; this.nowMs += 4) {
+      for (const node of this.#nodes) {
+        node.leadership.tick(this.nowMs);
+        const { sent, ended } = node.flush(this.nowMs);
+        node.sync(this.nowMs);
+        for (const { operation, reply } of ended)
+          this.history.reply(operation, reply ?? { outcome: 'unknown' }, this.nowMs);
+        for (const { to, message } of among.includes(node) ? sent : [])
+          among.find((peer) => peer.node === to)?.receive(node.node, message, this.nowMs);
+      }
+    }
+  }
+
+  command(asked: LeaderNode, key: string, request: Request): Forwarded {
+    const operation = this.history.invoke('client', key, request, this.nowMs);
+    const name = { node: asked.node, boot: 1, count: operation };
+    return { operation, name, request, partition: 0, key, isStrict: true, firstSent: asked.stamp() };
+  }
+
+  run(leader: LeaderNode, key: string, request: Request, among: readonly LeaderNode[]): void {
+    leader.run(this.command(leader, key, request), false, this.nowMs);
+    this.pass(among);
+  }
+
+  /** The other replicas lose the first one, and elect a leader. */
+  depose(): void {
+    for (const { leadership } of this.others) leadership.disconnected(this.first.node, this.nowMs);
+    this.pass(this.others);
+  }
+
+  /** The first replica returns, and is handed the partition. */
+  restore(among: readonly LeaderNode[]): void {
+    this.#connect(among);
+    for (const { leadership } of this.others) leadership.handOver(0, this.first.node);
+    this.pass(among);
+  }
+
+  #connect(among: readonly LeaderNode[]): void {
+    for (const node of among) for (const peer of among) if (peer !== node) node.leadership.connected(peer.node);
+    this.pass(among);
+  }
+}
