@@ -16,6 +16,8 @@ import { benchOpen } from './open/open.ts';
 import { openHelp, parseOpenOptions } from './open/options.ts';
 import { parsePausesOptions, pausesHelp } from './pauses/options.ts';
 import { benchPauses } from './pauses/pauses.ts';
+import { parseProfileOptions, profileHelp } from './profile/options.ts';
+import { benchProfile } from './profile/profile.ts';
 import { parseRespOptions, respHelp } from './resp/options.ts';
 import { benchResp } from './resp/resp.ts';
 import { parseReturnOptions, returnHelp } from './return/options.ts';
@@ -25,6 +27,7 @@ const help = `npm run bench -- NAME [options]
 
   resp      one node over RESP beside redis-server and the floor of the runtime
   cluster   three nodes beside three of Redis, etcd, Cassandra and an earlier Torc
+  profile   where a node and a ring spend their processor time
   engine    the engine beside other stores that a program embeds: classic-level, lmdb, better-sqlite3
   open      opening a large store, cleanly and after kill -9; memory and amplification while it is used
   pauses    garbage collections and stalls of the event loop in a ring under load
@@ -46,6 +49,7 @@ for (const [signal, code] of [
 const benches: Readonly<Record<string, (args: readonly string[]) => Promise<void>>> = {
   resp: (args) => run(parseRespOptions(args), respHelp, benchResp),
   cluster: (args) => run(parseClusterOptions(args), clusterHelp, benchCluster),
+  profile: (args) => run(parseProfileOptions(args), profileHelp, benchProfile),
   engine: (args) => run(parseEngineOptions(args), engineHelp, benchEngine),
   open: (args) => run(parseOpenOptions(args), openHelp, benchOpen),
   pauses: (args) => run(parsePausesOptions(args), pausesHelp, benchPauses),

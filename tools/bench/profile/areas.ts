@@ -1,0 +1,39 @@
+/** Sorts the lines of `perf report --sort dso,sym` into areas of the code. Pure. */
+
+/** The first pattern that fits a line decides. Compiled functions of the project are named with their files. */
+const PATTERNS = {
+  kernel: /\[k\] /,
+  runtime: /^(?!.*\/packages\/)/,
+  lookup: /\/memtable\/|\/storage\/src\/(read|cache|key\.ts)|keyspace\.ts|base\/src\/(position|hash)\.ts/,
+  leader: /\/(leader|routing|peers|transport)\//,
+  RESP: /\/resp\//,
+  records: /./,
+} as const;
+
+export type Area = keyof typeof PATTERNS;
+
+export const AREAS = Object.keys(PATTERNS) as readonly Area[];
+
+export interface Sampled {
+  readonly percent: number;
+  readonly area: Area;
+  readonly name: string;
+}
+
+/** The most expensive first, with the shares of a function in all processes added up. */
+export function sampledIn(report: string): readonly Sampled[] {
+  const byName = new Map<string, Sampled>();
+  for (const [, share = '', line = ''] of report.matchAll(/^ *([\d.]+)% +.*?(\[[.k]\] .*?) *$/gm)) {
+    const area = AREAS.find((one) => PATTERNS[one].test(line)) as Area;
+    const name = line.slice('[.] '.length).replace(/file:\S*\/packages\//, '');
+    byName.set(name, { name, area, percent: Number(share) + (byName.get(name)?.percent ?? 0) });
+  }
+  return [...byName.values()].sort((a, b) => b.percent - a.percent);
+}
+
+export function percentByArea(sampled: readonly Sampled[]): Readonly<Record<Area, number>> {
+  const sums = Object.fromEntries(AREAS.map((area) => [area, 0])) as Record<Area, number>;
+  const all = sampled.reduce((sum, { percent }) => sum + percent, 0);
+  for (const { area, percent } of sampled) sums[area] += (100 * percent) / all;
+  return sums;
+}
