@@ -38,6 +38,7 @@ export function benchText({ figures, seconds, neverBegun, rate, busy, isStopped 
       : [
           `torc bench itself was busy ${(busy * 100).toFixed(0)} % of the time: the node may do more; run several of it at once`,
         ]),
+    ...(figures.retries === 0 ? [] : [`${countText(figures.retries, 'attempt')} failed and had a retry`]),
     ...[...figures.failed].map(([code, { count, first }]) => `${count.toLocaleString('en')} failed, ${code}: ${first}`),
     ...(figures.wrong === 0
       ? []
@@ -53,7 +54,7 @@ export function benchText({ figures, seconds, neverBegun, rate, busy, isStopped 
 }
 
 export function benchJson({ figures, seconds, neverBegun, rate, busy, isStopped }: BenchResult): object {
-  const { reads, writes, all, missed, failed, wrong, wrongExamples } = figures;
+  const { reads, writes, all, missed, retries, failed, wrong, wrongExamples } = figures;
   return {
     seconds: Number(seconds.toFixed(3)),
     stopped: isStopped,
@@ -64,6 +65,7 @@ export function benchJson({ figures, seconds, neverBegun, rate, busy, isStopped 
     writes: jsonOf(writes, seconds),
     missed,
     neverBegun,
+    retries,
     failed: Object.fromEntries([...failed].map(([code, { count }]) => [code, count])),
     wrong,
     wrongExamples,

@@ -47,6 +47,8 @@ export class Figures {
   readonly all: Latencies = new Latencies();
   /** Reads of keys that have no value. */
   missed = 0;
+  /** Attempts that failed and were followed by another. */
+  retries = 0;
   /** By code: how many, and what the first of them said. */
   readonly failed: Map<string, { count: number; readonly first: string }> = new Map();
   wrong = 0;

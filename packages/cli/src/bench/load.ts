@@ -21,6 +21,8 @@ export interface LoadOptions {
   readonly prefix: string;
   readonly verify: boolean;
   readonly seed: number;
+  /** How often a request that failed is sent again. */
+  readonly retries: number;
 }
 
 /** After a failure a client holds back, so that a node that is down is not run over when it comes back. */
@@ -62,18 +64,22 @@ export class Load {
 
   /** Until the pace says that it is over, and all that had begun have ended. */
   async run(pace: Pace): Promise<void> {
-    const { reads } = this.#options;
+    const { reads, retries } = this.#options;
     await this.#sideBySide(async (store) => {
       for (let fromMs = await pace.next(); fromMs !== undefined; fromMs = await pace.next()) {
         const isRead = this.#random() < reads;
         const key = this.#draw();
-        try {
-          await (isRead ? this.#read(store, key) : this.#write(store, key));
-          this.#figures.answered(isRead ? 'reads' : 'writes', performance.now() - fromMs);
-        } catch (error) {
-          if (!(error instanceof TorcError)) throw error;
-          this.#figures.fail(error.code, error.message);
-          await sleep(PAUSE_MS);
+        for (let retriesLeft = retries; retriesLeft >= 0; retriesLeft -= 1) {
+          try {
+            await (isRead ? this.#read(store, key) : this.#write(store, key));
+            this.#figures.answered(isRead ? 'reads' : 'writes', performance.now() - fromMs);
+            break;
+          } catch (error) {
+            if (!(error instanceof TorcError)) throw error;
+            if (retriesLeft > 0) this.#figures.retries += 1;
+            else this.#figures.fail(error.code, error.message);
+            await sleep(PAUSE_MS);
+          }
         }
       }
     });

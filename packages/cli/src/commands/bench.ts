@@ -30,6 +30,7 @@ interface BenchFlags extends DataFlags, Omit<LoadOptions, 'reads'> {
 const MOST_CONNECTIONS = 1000;
 const MOST_PIPELINE = 1000;
 const MOST_KEYS = 100_000_000;
+const MOST_RETRIES = 100;
 
 const NO_LIMIT = Number.MAX_SAFE_INTEGER;
 const KIB = 1024;
@@ -73,6 +74,7 @@ function loadOptions(): readonly Option[] {
       .argParser((text) => parseSize(text, LEAST_VALUE_BYTES, 16 * KIB * KIB)),
     whole('--connections <number>', 'to each node', 4, 1, MOST_CONNECTIONS),
     whole('--pipeline <number>', 'requests under way at a time for each connection', 16, 1, MOST_PIPELINE),
+    whole('--retries <number>', 'send a failed request again so often; its latency includes that', 0, 0, MOST_RETRIES),
     levelOption(),
     new Option('--prefix <text>', 'prefix of the keys').default('torc-bench:'),
     new Option('--fill', 'write every key once before it begins, so that reads find something').default(false),

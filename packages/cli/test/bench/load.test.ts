@@ -49,6 +49,7 @@ async function measured(store: Store, pace: Partial<PaceOptions>, load: Partial<
     prefix: 'b:',
     verify: true,
     seed: 1,
+    retries: 0,
   } as const;
   const loaded = new Load([store], { ...usual, ...load }, figures);
   await loaded.fill(RUNNING, () => {});
@@ -87,6 +88,7 @@ test('what was acknowledged and has no value is wrong; what nobody wrote is only
     prefix: 'b:',
     verify: true,
     seed: 1,
+    retries: 0,
   } as const;
   await new Load([storeOf(() => {})], options, figures).run(
     new Pace({ rate: undefined, requests: 50, timeMs: 20_000 }, RUNNING),
@@ -102,4 +104,13 @@ test('failures are counted by code, and are no latencies', async () => {
     {},
   );
   assert.deepEqual([figures.failed.get('unavailable')?.count, figures.all.count], [5, 495]);
+});
+
+test('a request fails only when its retries have failed, too', async () => {
+  const failing = new Set([20, 30, 31]);
+  const store = storeOf((request) => {
+    if (failing.has(request)) throw new TorcError('unavailable', 'nobody is there');
+  });
+  const figures = await measured(store, {}, { retries: 1 });
+  assert.deepEqual([figures.retries, figures.failures, figures.all.count], [2, 1, 499]);
 });

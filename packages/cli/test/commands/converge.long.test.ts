@@ -2,24 +2,11 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freeRow } from '../../../server/test/support/free-ports.ts';
 import { forgetKey } from '../../../server/test/support/forget-key.ts';
-import { Place, type RunningTorc } from '../running-torc.ts';
+import { memberProcesses } from '../member-processes.ts';
 
 test('they say what a node lacks, wait for it, and find and mend a lost record', { timeout: 480_000 }, async (t) => {
-  const place = new Place();
-  t.after(() => place.remove());
-  const port = await freeRow(3);
-  const peers = [0, 1, 2].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();
-  const start = (n: number): Promise<RunningTorc> => {
-    const flags = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n}`;
-    return place.start(/^torc ready/m, 'start', ...flags.split(' '));
-  };
-  const run = async (line: string, wanted: number): Promise<string> => {
-    const { code, text, err } = await place.sh(line, port);
-    assert.equal(code, wanted, `${line}\n${text}${err}`);
-    return text;
-  };
+  const { place, port, start, run } = await memberProcesses(t, 1);
   const [, , third] = await Promise.all([start(1), start(2), start(3)]);
   assert.match(await run('torc converge --wait', 0), /^converged/);
 

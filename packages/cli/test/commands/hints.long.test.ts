@@ -1,25 +1,12 @@
 /** `torc hints`, the cap on their age, and the horizon, on a ring of processes of which two are away for a while. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { freeRow } from '../../../server/test/support/free-ports.ts';
-import { Place, type RunningTorc } from '../running-torc.ts';
+import { memberProcesses } from '../member-processes.ts';
 
 test('hints are listed while a majority is away, capped by age, and delivered; then the horizon passes them', {
   timeout: 240_000,
 }, async (t) => {
-  const place = new Place();
-  t.after(() => place.remove());
-  const port = await freeRow(3);
-  const peers = [0, 1, 2].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();
-  const start = (n: number): Promise<RunningTorc> => {
-    const flags = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n}`;
-    return place.start(/^torc ready/m, 'start', ...`${flags} --hint-age 1s --tombstone-grace 1s`.split(' '));
-  };
-  const run = async (line: string, wanted: number): Promise<string> => {
-    const { code, text, err } = await place.sh(line, port + 2);
-    assert.equal(code, wanted, `${line}\n${text}${err}`);
-    return text + err;
-  };
+  const { port, start, run } = await memberProcesses(t, 3, '--hint-age 1s --tombstone-grace 1s');
   const [first, second] = await Promise.all([start(1), start(2), start(3)]);
   await run('until torc status; do sleep 0.5; done', 0);
   assert.equal(await run('torc hints', 0), 'No member holds a hint.\n');

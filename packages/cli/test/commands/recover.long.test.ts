@@ -3,25 +3,12 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freeRow } from '../../../server/test/support/free-ports.ts';
-import { Place, type RunningTorc } from '../running-torc.ts';
+import { memberProcesses } from '../member-processes.ts';
 
 test('it names what may be missing, and goes on with what is left only when told to', {
   timeout: 480_000,
 }, async (t) => {
-  const place = new Place();
-  t.after(() => place.remove());
-  const port = await freeRow(3);
-  const peers = [0, 1, 2].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();
-  const start = (n: number): Promise<RunningTorc> => {
-    const flags = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n}`;
-    return place.start(/^torc ready/m, 'start', ...flags.split(' '));
-  };
-  const run = async (line: string, wanted: number): Promise<string> => {
-    const { code, text, err } = await place.sh(line, port + 2);
-    assert.equal(code, wanted, `${line}\n${text}${err}`);
-    return text + err;
-  };
+  const { place, port, start, run } = await memberProcesses(t, 3);
   const well = 'until torc status; do sleep 0.5; done';
   const [first, second] = await Promise.all([start(1), start(2), start(3)]);
   await run(`${well}; until torc put greeting hello --level all; do sleep 0.5; done`, 0);

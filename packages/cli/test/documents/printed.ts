@@ -42,11 +42,17 @@ export function commandsOf({ language, lines }: PrintedBlock): readonly PrintedC
   if (language !== 'sh' && (language !== '' || !COMMAND.test(lines[0] ?? ''))) return [];
   const isSession = lines[0]?.startsWith('$ ') === true;
   const typed = isSession ? lines.filter((line) => line.startsWith('$ ')) : lines;
-  return typed.map((line) => {
-    const [command = '', about = ''] = line.replace(/^\$ /, '').split(/ +# /);
-    const quoted = /^"([^"]*)"/.exec(about)?.[1];
-    return { command: command.trim(), prints: quoted };
-  });
+  const commands: PrintedCommand[] = [];
+  // A job in the background needs one shell up to its `wait`.
+  let job = '';
+  for (const line of typed) {
+    const [words = '', about = ''] = line.replace(/^\$ /, '').split(/ +# /);
+    const command = job + words.trim();
+    job = command.endsWith('&') || (job !== '' && !words.startsWith('wait')) ? `${command}\n` : '';
+    if (job === '') commands.push({ command, prints: /^"([^"]*)"/.exec(about)?.[1] });
+  }
+  if (job !== '') throw new Error(`no line waits for ${job}`);
+  return commands;
 }
 
 /** Behind `console.log` a program says what it prints. */

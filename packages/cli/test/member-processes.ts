@@ -1,0 +1,32 @@
+/** A ring of three processes that a test starts and stops one by one, and lines for a shell that ask it. */
+import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+import { freeRow } from '../../server/test/support/free-ports.ts';
+import { Place, type RunningTorc } from './running-torc.ts';
+
+export interface MemberProcesses {
+  readonly place: Place;
+  /** Of n1; n2 and n3 have the next ones. */
+  readonly port: number;
+  readonly start: (member: number) => Promise<RunningTorc>;
+  /** Checks the exit code, and gives both streams of output. */
+  readonly run: (line: string, wantedCode: number) => Promise<string>;
+}
+
+/** Lines ask the member with the number `asked`. */
+export async function memberProcesses(t: TestContext, asked: number, flags: string = ''): Promise<MemberProcesses> {
+  const place = new Place();
+  t.after(() => place.remove());
+  const port = await freeRow(3);
+  const peers = [0, 1, 2].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();
+  const start = (n: number): Promise<RunningTorc> => {
+    const all = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n} ${flags}`;
+    return place.start(/^torc ready/m, 'start', ...all.trim().split(' '));
+  };
+  const run = async (line: string, wantedCode: number): Promise<string> => {
+    const { code, text, err } = await place.sh(line, port + asked - 1);
+    assert.equal(code, wantedCode, `${line}\n${text}${err}`);
+    return text + err;
+  };
+  return { place, port, start, run };
+}
