@@ -20,6 +20,7 @@ import { RingView } from './membership/ring-view.ts';
 import { PlacementAuthority } from './membership/authority.ts';
 import type { ClusterFiles } from './membership/cluster-files.ts';
 import { GossipHost } from './membership/gossip-host.ts';
+import { DEFAULT_SPARE_AFTER_MS, Mover } from './moves/mover.ts';
 import { OwnFacts } from './own-facts.ts';
 import { Cursors } from './scan/cursor.ts';
 import { RingScan } from './scan/ring-scan.ts';
@@ -44,6 +45,8 @@ export interface Membership {
   readonly hintPolicy?: HintPolicy | undefined;
   readonly withoutMajority?: WithoutMajority | undefined;
   readonly leaderPlacement?: LeaderPlacement | undefined;
+  /** So long a member is down before spares take its replicas. Infinite: they never do. */
+  readonly spareAfterMs?: number | undefined;
   /** Of a node that clients log in to: kept the same as the other members'. */
   readonly users?: UsersReplica;
   /** Opens the connections of this start. The node closes them. */
@@ -63,6 +66,7 @@ export interface Member {
   /** Begins when a server gives it a runner for commands. */
   readonly leaders: LeaderRing;
   readonly scans: RingScan;
+  readonly mover: Mover;
   /** Hands its partitions over and ends its connections: the first step of `TorcNode.close`. */
   leave(): Promise<void>;
 }
@@ -115,17 +119,28 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const { gossip, horizon } = gossipOf(opened, { ring, peers, leaders }, policy, membership.release);
   const others = (): number[] => ring.topology.members.map(({ actor }) => actor).filter((one) => one !== ring.actor);
   const users = membership.users && new UsersExchange({ clock, peers, others, replica: membership.users });
-  const listening = { ...shared, gossip, users, stamps, node, cursors, authority: changes, startCheck, leaders };
+  const mover = moverOf(opened, { ring, peers, changes, gossip, leaders }, membership);
+  const listening = { ...shared, gossip, mover, users, stamps, node, cursors, authority: changes, startCheck, leaders };
   peers.begin();
   startCheck.begin();
+  mover.begin();
   const leave = async (): Promise<void> => {
+    mover.close();
     await leaders.recovery.handOver();
     for (const sender of [leaders, startCheck, users, peers]) sender?.close();
     await transport.close();
   };
   const scans = new RingScan(listening);
   const { heard } = files;
-  return { scans, node, ring, changes, peers, gossip, horizon, users, recoveryStatus, leaders, heard, leave };
+  return { scans, node, ring, changes, peers, gossip, horizon, users, recoveryStatus, leaders, mover, heard, leave };
+}
+
+function moverOf(
+  { parts: { engine, ports }, disk }: Opened,
+  member: Pick<Member, 'ring' | 'peers' | 'changes' | 'gossip' | 'leaders'>,
+  { spareAfterMs = DEFAULT_SPARE_AFTER_MS }: Membership,
+): Mover {
+  return new Mover({ ...member, clock: ports.clock, probe: ports.probe, disk, engine, spareAfterMs });
 }
 
 /** Gossip, and the horizon that rests on it. */

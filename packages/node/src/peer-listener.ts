@@ -2,6 +2,7 @@
 import type { StampSource } from './time/stamp-source.ts';
 import type { PlacementAuthority } from './membership/authority.ts';
 import type { GossipHost } from './membership/gossip-host.ts';
+import type { Mover } from './moves/mover.ts';
 import { fetchRecord } from './peers/fetch-record.ts';
 import type { PeerListener, Peers } from './peers/peers.ts';
 import { listKeys, type ScanParts } from './scan/key-lister.ts';
@@ -16,6 +17,7 @@ export interface Listening extends ScanParts {
   readonly authority: PlacementAuthority;
   readonly startCheck: StartCheck;
   readonly gossip: GossipHost;
+  readonly mover: Mover;
   readonly users: UsersExchange | undefined;
 }
 
@@ -30,6 +32,7 @@ export function peerListener(parts: () => Listening): PeerListener {
       if (request.kind === 'merge-users') {
         return parts().users?.serve(from, request.document) ?? Promise.resolve(refused('bad-message', 'no users here'));
       }
+      if (request.kind === 'survey') return parts().mover.serve(request.partitions);
       if (request.kind === 'fetch') return fetchRecord(node, request.bucket, request.key);
       return parts().leaders.antiEntropy.follower.serve(from, request);
     },

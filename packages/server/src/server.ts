@@ -136,7 +136,8 @@ export class TorcServer {
       // Before there is a node: with room for no client there is to be none.
       const placed = { ...options, host: bind[0] as string, bind, port };
       const serving = respOptions(placed, runtime, credentials.certificates);
-      const manners = { withoutMajority, leaderPlacement, hintPolicy: hintPolicyOf(options) };
+      const { spareAfterMs } = options;
+      const manners = { withoutMajority, leaderPlacement, spareAfterMs, hintPolicy: hintPolicyOf(options) };
       const membership = enrolled && { ...enrolled, ...manners, release, users: access.users };
       const node = await compose(ports, runtime.listener, runtime.options, membership);
       taken.push(node);

@@ -95,11 +95,14 @@ export const GOSSIP = 'gossip';
 /** Of a node that compares partitions by Merkle trees. */
 export const TREES = 'trees';
 
+/** Of a node whose replicas can move, and that answers a `survey`. */
+export const MOVES = 'moves';
+
 /** Of a node that has users, and exchanges them. It is announced beside `FEATURES`: an embedded node has none. */
 export const USERS = 'users';
 
 /** The features that a node announces. */
-export const FEATURES: readonly string[] = [LEADERS, GOSSIP, TREES];
+export const FEATURES: readonly string[] = [LEADERS, GOSSIP, TREES, MOVES];
 
 export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {
   return a.features.includes(LEADERS) !== b.features.includes(LEADERS);

@@ -7,12 +7,15 @@ import type { ClusterView } from './cluster-view.ts';
 export interface Pending extends Unconverged {
   /** Writes that the replicas which are behind lack, at least. */
   readonly missedWrites: number;
+  /** Partitions with a replica at a spare. Absent: there are none. */
+  readonly displaced?: number;
   /** Members that do not answer, or do not trust their disks yet. */
   readonly absent: readonly string[];
 }
 
 export function pendingOf({ answers }: ClusterView): Pending {
   const sum = { behind: 0, leaderless: 0, hints: 0, missedWrites: 0, absent: [] as string[] };
+  let displaced = 0;
   for (const [node, answer] of answers) {
     const ring = answer instanceof AskError ? undefined : answer.ring;
     const leaders = ring?.leaders;
@@ -25,22 +28,24 @@ export function pendingOf({ answers }: ClusterView): Pending {
     sum.behind += behind;
     sum.leaderless += leaderless;
     sum.hints += hints;
+    displaced += ring?.moves?.ledAwayFromHome ?? 0;
     for (const writes of Object.values(leaders.missed ?? {})) sum.missedWrites += writes;
   }
-  return sum;
+  return displaced === 0 ? sum : { ...sum, displaced };
 }
 
 /** The figure that falls to 0. */
-export function countOf({ behind, leaderless, hints, absent }: Pending): number {
-  return behind + leaderless + hints + absent.length;
+export function countOf({ behind, leaderless, hints, displaced = 0, absent }: Pending): number {
+  return behind + leaderless + hints + displaced + absent.length;
 }
 
-export function pendingText({ behind, leaderless, hints, missedWrites, absent }: Pending): string {
+export function pendingText({ behind, leaderless, hints, displaced = 0, missedWrites, absent }: Pending): string {
   const missed = missedWrites > 0 ? ` by ${countText(missedWrites, 'write')} or more` : '';
   return [
     ...(behind > 0 ? [`${countText(behind, 'replica')} behind${missed}`] : []),
     ...(leaderless > 0 ? [`${countText(leaderless, 'replica')} without a leader`] : []),
     ...(hints > 0 ? [countText(hints, 'hint')] : []),
+    ...(displaced > 0 ? [`${countText(displaced, 'partition')} with a spare`] : []),
     ...(absent.length > 0 ? [`waiting for ${absent.join(', ')}`] : []),
   ].join(', ');
 }

@@ -2,6 +2,7 @@
 import { figure, renderTable } from '../table.ts';
 import { paint } from '../terminal.ts';
 import type { Ring } from './cluster-view.ts';
+import { moveNotes } from './moves-text.ts';
 import { lettersOf, ringPicture } from './ring-picture.ts';
 
 const BAR = 24;
@@ -48,6 +49,7 @@ export function ringText(ring: Ring): string {
     renderTable(rows),
     `\nBALANCE: replicas held, relative to the share of the weight.\n`,
     ...warnings.map((text) => `${paint('yellow', 'note:')} ${text}\n`),
+    moveNotes(ring),
   ].join('');
 }
 

@@ -7,6 +7,7 @@ import { paint } from '../terminal.ts';
 import { certificateCell, certificateProblems } from './certificate-text.ts';
 import { setBackProblem } from './clock-text.ts';
 import { durationText } from './duration-text.ts';
+import { moveNotes } from './moves-text.ts';
 import { countOf, pendingOf, pendingText } from './pending.ts';
 import { problemsOf, type ClusterView } from './cluster-view.ts';
 
@@ -40,7 +41,7 @@ export function statusText(view: ClusterView): string {
   });
   const problems = problemsOf(view);
   const head = `cluster ${ring.clusterId}, topology ${ring.epoch}, ${ring.partitions} partitions, as ${ring.node} sees it\n\n`;
-  return `${head}${renderTable(rows)}\n${pendingLine(view)}${verdict(problems)}`;
+  return `${head}${renderTable(rows)}\n${moveNotes(ring)}${pendingLine(view)}${verdict(problems)}`;
 }
 
 /** A node that is alone. */

@@ -9,6 +9,7 @@ import { MOST_MEMBERS, parsePeerList, PeerListError } from '@torc/server/join/pe
 import { parseAddress, parseAdvertised } from '@torc/server/join/node-address';
 import {
   DEFAULT_HINT_POLICY,
+  DEFAULT_SPARE_AFTER_MS,
   KEY_SCOPES,
   LEADER_PLACEMENTS,
   MULTI_OVER_SLOTS,
@@ -23,7 +24,7 @@ import {
 } from '@torc/server/serve-defaults';
 import { DEFAULT_ENGINE_OPTIONS as USUAL } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
-import { sizeText } from '../flags/flag-values.ts';
+import { parseDuration, sizeText } from '../flags/flag-values.ts';
 import { parseHosts } from '../flags/host-list.ts';
 import {
   choice,
@@ -249,6 +250,15 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         `${DEFAULT_HINT_POLICY.tombstoneGraceMs / HOUR_MS}h`,
         option('tombstoneGraceMs'),
       ),
+      {
+        ...duration(
+          'spare-after',
+          'how long a member is down before spares take its replicas, until it returns; or off',
+          `${DEFAULT_SPARE_AFTER_MS / 1000}s`,
+          option('spareAfterMs'),
+        ),
+        read: (typed) => ({ spareAfterMs: typed.toLowerCase() === 'off' ? Infinity : parseDuration(typed) }),
+      },
       choice(
         'leader-placement',
         'where partitions are led: at the node that takes nearly all commands, while there is one, or always spread over the ring',

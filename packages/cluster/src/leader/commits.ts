@@ -8,6 +8,7 @@
  * 2. `upTo` never falls, and holds for all partitions that are led.
  */
 import { assert } from '@torc/base/assert';
+import type { Flaws } from './flaws.ts';
 import type { Led } from './led.ts';
 import type { Outgoing } from './outgoing.ts';
 
@@ -62,19 +63,22 @@ export class Group {
 
 export class Commits {
   readonly #groups = new Map<string, Group>();
-  readonly #countsAll: boolean;
+  readonly #flaws: Partial<Flaws>;
   #upTo = 0;
 
-  /** `countsAll` is a bug for tests: what a follower acknowledges counts before it has joined. */
-  constructor(countsAll: boolean) {
-    this.#countsAll = countsAll;
+  constructor(flaws: Partial<Flaws> = {}) {
+    this.#flaws = flaws;
   }
 
   /** Puts a partition where it belongs after the followers that are level there changed. */
   regroup(led: Led, streams: Iterable<Outgoing>, ownSynced: number): void {
     const { replica } = led;
-    const level = [...streams].filter(
-      (stream) => replica.counts(stream.to) && (this.#countsAll || stream.isLevel(replica.partition)),
+    const { countsBeforeJoin = false, countsRemoved = false } = this.#flaws;
+    // A node whose replica was dropped still acknowledges the frames of other partitions.
+    const level = [...streams].filter((stream) =>
+      replica.counts(stream.to)
+        ? countsBeforeJoin || stream.isLevel(replica.partition)
+        : countsRemoved && !replica.holds(stream.to),
     );
     level.sort((a, b) => a.to - b.to);
     const key = `${replica.majority}:${level.map(({ to, name }) => `${to}.${name.count}`).join()}`;

@@ -8,6 +8,7 @@ const BUGS = {
   leaseIgnored: 'leader-lease-ignored',
   answersEarly: 'leader-answers-early',
   countsBeforeJoin: 'leader-counts-before-join',
+  countsRemoved: 'move-removed-still-counts',
   apartUnnamed: 'leader-apart-unnamed',
   leftUnnamed: 'leader-left-unnamed',
   inventoryUnpromised: 'leader-inventory-unpromised',

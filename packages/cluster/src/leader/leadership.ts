@@ -146,10 +146,11 @@ export class Leadership {
     return this.#context.placements.size > 0;
   }
 
-  /** Whether the copy here is whole, up to some position. */
+  /** Whether the copy here is whole, up to some position, and counts: no write waits for one that does not. */
   hasCopy(partition: number): boolean {
-    const state = this.care.stateOf(partition);
-    return state === 'whole' || state === 'old';
+    const replica = this.#context.replicas.get(partition);
+    const state = replica?.copy.state;
+    return (state === 'whole' || state === 'old') && replica?.counts(this.#context.node) === true;
   }
 
   /** Everything up to this frame is committed, in all partitions that this node leads. */

@@ -61,7 +61,7 @@ export class Leading {
   constructor(context: Context) {
     this.#context = context;
     this.#streamCount = context.streamsBefore;
-    this.#commits = new Commits(context.flaws.countsBeforeJoin);
+    this.#commits = new Commits(context.flaws);
     this.#oldCopies = new OldCopies(context, this);
     this.#joining = new Joining(
       context,

@@ -83,6 +83,21 @@ export class ReplicaCare {
     return this.#leading.byPartition.get(partition)?.group?.followers.map(({ to }) => to) ?? [];
   }
 
+  /** Of a partition that is served here: the placement of its term, and the replicas that are level, counted or not. */
+  servedOf(partition: number): { readonly placement: number; readonly level: readonly number[] } | undefined {
+    const led = this.#leading.byPartition.get(partition);
+    if (led?.serves !== true) return undefined;
+    const level = led.replica.placement.replicas
+      .map(({ node }) => node)
+      .filter((node) => node === this.#context.node || this.#leading.streamTo(node)?.isLevel(partition) === true);
+    return { placement: led.term.placement, level };
+  }
+
+  /** Whether a copy from before there were leaders is left here. */
+  get hasOldCopies(): boolean {
+    return [...this.#context.replicas.values()].some(({ copy }) => copy.state === 'old');
+  }
+
   /** How the replica here follows the leader of this term; undefined: it does not. */
   following(partition: number, term: Term): 'joined' | 'copying' | undefined {
     const role = this.#context.replicas.get(partition)?.role;

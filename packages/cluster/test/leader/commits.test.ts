@@ -25,7 +25,7 @@ function join(stream: Outgoing, partition: number, number: number): void {
 }
 
 test('two disks of three are a majority, and a follower counts from its join on', () => {
-  const commits = new Commits(false);
+  const commits = new Commits();
   const [second, third] = streams(2, 3) as [Outgoing, Outgoing];
   const led = ledAt(7, 1);
   join(second, 7, 5);
@@ -43,7 +43,7 @@ test('two disks of three are a majority, and a follower counts from its join on'
 });
 
 test('one number says what is committed in all partitions, and never falls', () => {
-  const commits = new Commits(false);
+  const commits = new Commits();
   const all = streams(2, 3);
   const quiet = ledAt(1, 1);
   const busy = ledAt(2, 1);
@@ -62,7 +62,7 @@ test('one number says what is committed in all partitions, and never falls', () 
 });
 
 test('a partition that is led no more does not hold up the idle ones with the same silent follower', () => {
-  const commits = new Commits(false);
+  const commits = new Commits();
   const [silent] = streams(2) as [Outgoing];
   const [idle, left, waiting] = [ledAt(1, 1), ledAt(2, 1), ledAt(3, 1)];
   for (const partition of [1, 2, 3]) join(silent, partition, 1);

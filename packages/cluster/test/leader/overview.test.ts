@@ -31,7 +31,7 @@ function ledWith(partition: number, serves: boolean, ...level: readonly number[]
     stream.enter(partition, { at: 'joined', number: 1 });
     stream.ack(1, 0);
   }
-  new Commits(false).regroup(led, streams, 1);
+  new Commits().regroup(led, streams, 1);
   led.noteAbsences(1);
   led.writes = 10;
   led.touched = 5;

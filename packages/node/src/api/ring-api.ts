@@ -9,6 +9,7 @@ import type { GossipFigures } from '../membership/gossip-host.ts';
 import type { Rejected } from '../outcome.ts';
 import type { LinkFigures } from '../peers/peer-link.ts';
 import { type WaitingHints, waitingHints } from './hint-status.ts';
+import { type MoveStatus, moveStatus } from './move-status.ts';
 import { canServe, hasMet, isBalanced } from './readiness.ts';
 import type { RequestCounts } from '../routing/request-counts.ts';
 import { firstCursor } from '../scan/cursor.ts';
@@ -58,6 +59,7 @@ export interface RingFigures {
   readonly horizonMs: number;
   readonly leaders: LeaderStatus;
   readonly comparisons: ComparisonFigures;
+  readonly moves: MoveStatus;
 }
 
 export class RingApi {
@@ -182,6 +184,7 @@ export class RingApi {
       gossip: this.#member.gossip.figures(),
       leaders: leaderStatus(this.#member, leaders),
       comparisons: leaders.antiEntropy.figures,
+      moves: moveStatus(this.#member),
     };
   }
 

@@ -8,6 +8,7 @@ import type { LeaderRing } from '../leader/leader-ring.ts';
 import type { Member } from '../member.ts';
 import type { GossipStatus } from '../membership/gossip-host.ts';
 import { type WaitingHints, waitingHints } from './hint-status.ts';
+import { type MoveStatus, moveStatus } from './move-status.ts';
 
 export interface MemberStatus {
   readonly node: string;
@@ -78,6 +79,8 @@ export interface RingStatus {
   readonly hints?: readonly WaitingHints[];
   /** It forgets tombstones from before this time, in ms since 1970; 0: none. */
   readonly horizonMs?: number;
+  /** Absent in the answers of releases whose replicas do not move. */
+  readonly moves?: MoveStatus;
 }
 
 export function ringStatus(member: Member): RingStatus {
@@ -106,6 +109,7 @@ export function ringStatus(member: Member): RingStatus {
     leaders: leaderStatus(member, leaders),
     hints: waitingHints(member),
     horizonMs: member.horizon.forgetsBeforeMs,
+    moves: moveStatus(member),
   };
 }
 

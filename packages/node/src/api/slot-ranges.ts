@@ -6,7 +6,7 @@ export interface SlotRange {
   readonly from: number;
   /** The last one of the range. */
   readonly to: number;
-  /** The actors of its replicas. The first takes what clients send to a master. */
+  /** The actors of its counted replicas. The first takes what clients send to a master. */
   readonly replicas: readonly number[];
 }
 
@@ -21,7 +21,7 @@ export function slotRanges(topology: Topology, db: number, isDown: (actor: numbe
   const perPartition = SLOT_COUNT / placements.length;
   const ranges: SlotRange[] = [];
   for (const [partition, placement] of placements.entries()) {
-    const actors = placement.replicas.map(({ actor }) => actor);
+    const actors = placement.replicas.filter(({ counted }) => counted).map(({ actor }) => actor);
     const replicas = [...actors.filter((actor) => !isDown(actor)), ...actors.filter(isDown)];
     const from = partition * perPartition;
     const to = from + perPartition - 1;

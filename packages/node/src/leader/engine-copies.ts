@@ -53,7 +53,7 @@ export class EngineCopies implements Copies {
     this.#records = new PartitionRecords(engine, this.#putter, new Loads(ports.clock));
     parts.recordStore.running.onCut = () => this.#marks.writes();
     this.#dropped = new DroppedPartitions(engine, ports.clock, {
-      holds: (partition) => this.#marks.holds(partition),
+      isDropped: (partition) => this.#marks.isDropped(partition),
       isGone: (partition) => this.#marks.forget(partition),
     });
     [this.#marks, this.#hints] = this.#read();
@@ -148,6 +148,11 @@ export class EngineCopies implements Copies {
 
   page(partition: number, from: Uint8Array | undefined, within?: readonly Range[]): Page | undefined {
     return this.#records.page(partition, within ?? this.#partitions().rangesOf(partition), from);
+  }
+
+  /** Whether a mark says that this node has a copy of the partition, in any state. */
+  holds(partition: number): boolean {
+    return this.#marks.holds(partition);
   }
 
   /** Whether records of the partition may still vanish, because it was dropped. */

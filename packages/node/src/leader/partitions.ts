@@ -5,7 +5,7 @@ import { assert } from '@torc/base/assert';
 import { CLASS_SHIFT } from '@torc/cluster/ring/partition-map';
 import { standInsOf } from '@torc/cluster/topology/stand-ins';
 import { PartitionNumbers } from '@torc/cluster/topology/partition-numbers';
-import type { Topology } from '@torc/cluster/topology/topology';
+import type { Placement, Topology } from '@torc/cluster/topology/topology';
 import type { KeyRange } from '@torc/storage/key';
 import { positionRange } from '../replica/ranges.ts';
 
@@ -34,7 +34,7 @@ export class Partitions extends PartitionNumbers {
   }
 
   /** Every partition of every class, with who has replicas of it. */
-  *all(): Generator<{ readonly partition: number; readonly placement: Topology['classes'][0]['placements'][0] }> {
+  *all(): Generator<{ readonly partition: number; readonly placement: Placement }> {
     for (const [i, { placements }] of this.#topology.classes.entries()) {
       for (const [partition, placement] of placements.entries())
         yield { partition: i * PER_CLASS + partition, placement };
@@ -54,10 +54,15 @@ export class Partitions extends PartitionNumbers {
     return at < 0 || bits !== this.#topology.partitionBits ? undefined : at * PER_CLASS + index;
   }
 
+  /** The actors that have a replica, counted or not. */
+  replicasOf(partition: number): number[] {
+    return this.#placementOf(partition)?.replicas.map(({ actor }) => actor) ?? [];
+  }
+
   /** The actors whose replicas count for majorities, in order of preference. */
   countedOf(partition: number): number[] {
-    const placement = this.#topology.classes[Math.floor(partition / PER_CLASS)]?.placements[partition % PER_CLASS];
-    return placement?.replicas.filter(({ counted }) => counted).map(({ actor }) => actor) ?? [];
+    const replicas = this.#placementOf(partition)?.replicas ?? [];
+    return replicas.filter(({ counted }) => counted).map(({ actor }) => actor);
   }
 
   /** The actors that take its hints in the place of replicas, in order of preference. */
@@ -82,5 +87,9 @@ export class Partitions extends PartitionNumbers {
     return buckets
       .filter(({ placementClass }) => placementClass === placed.name)
       .map(({ db }) => positionRange(db, first, first + width - 1));
+  }
+
+  #placementOf(partition: number): Placement | undefined {
+    return this.#topology.classes[Math.floor(partition / PER_CLASS)]?.placements[partition % PER_CLASS];
   }
 }

@@ -59,6 +59,10 @@ export class Placing {
   /** The marks of this disk are not to be believed: all copies that others can rebuild become empty. */
   forget(copies: EngineCopies): void {
     for (const partition of this.#shared()) copies.markPartition(partition, { promised: NO_TERM, copy: EMPTY_COPY });
+    for (const { partition, placement } of this.partitions.all()) {
+      if (placement.replicas.some(({ actor }) => actor === this.#parts.ring.actor)) continue;
+      if (copies.areMarksLost || copies.holds(partition)) copies.drop(partition);
+    }
   }
 
   /** Whether promises to other replicas are lost with a damaged block. */
@@ -111,7 +115,10 @@ export class Placing {
         this.#draining.set(partition, { placement: next, untilMs });
         continue;
       }
-      const isHeld = replicas.some((replica) => replica.actor === actor && !replica.rebuilding);
+      const own = replicas.find((replica) => replica.actor === actor);
+      // It has moved away while this node was down.
+      if (own === undefined && copies.holds(partition)) copies.drop(partition);
+      const isHeld = own?.rebuilding === false;
       const found = copies.found(partition) ?? (isHeld ? UNMARKED : undefined);
       // A single copy is all there is, whatever a salvage took from it.
       const isAll = replicas.length === 1 && found?.mark.copy.state === 'empty';

@@ -37,8 +37,8 @@ function flagEdits(
   return names.flatMap(({ placementClass, partition, placement }): ReplicaEdit[] => {
     const now = topology.classes.find(({ name }) => name === placementClass)?.placements[partition];
     const replica = now?.replicas.find((one) => one.actor === actor);
-    if (now?.number !== placement || replica?.rebuilding !== !rebuilding) return [];
-    const at = { placementClass, partition, actor };
-    return [replica.counted || rebuilding ? { ...at, kind: 'flag', rebuilding } : { ...at, kind: 'filled' }];
+    // An added replica is counted by the word of its leader, not by its own.
+    if (now?.number !== placement || replica?.rebuilding !== !rebuilding || !replica.counted) return [];
+    return [{ placementClass, partition, actor, kind: 'flag', rebuilding }];
   });
 }

@@ -26,6 +26,7 @@ export class Routes {
   readonly #away = new Map<number, number>();
   readonly #demands = new Map<Level, Map<number, Demand | Impossible>>();
   #demandsOf: Partitions | undefined;
+  #heardOf: Partitions | undefined;
   #nowMs = 0;
 
   constructor(parts: RoutesParts) {
@@ -36,6 +37,7 @@ export class Routes {
   look(nowMs: number): void {
     const { peers, ring } = this.#parts;
     this.#nowMs = nowMs;
+    this.#forgetDropped();
     for (const { actor } of ring.topology.members) {
       if (actor === ring.actor || (peers.isConnected(actor) && !peers.isDown(actor))) this.#away.delete(actor);
       else if (!this.#away.has(actor)) this.#away.set(actor, nowMs);
@@ -113,6 +115,16 @@ export class Routes {
       'unavailable',
       `${names.sort().join(', ')} run without leaders, and this node with them: stop all nodes of the ring, then start them all alike`,
     );
+  }
+
+  /** A node whose replica has moved away leads no more. */
+  #forgetDropped(): void {
+    const partitions = this.#parts.partitions();
+    if (this.#heardOf === partitions) return;
+    this.#heardOf = partitions;
+    for (const [partition, leader] of this.#heard) {
+      if (!partitions.countedOf(partition).includes(leader)) this.#heard.delete(partition);
+    }
   }
 
   /** The other replicas that can be reached, in order of preference. */

@@ -164,6 +164,16 @@ export const EVENTS = {
     text: 'a member that gossip had marked down is alive: it has started again, or denied it',
     fields: { peer: 'its name', downMs: '' },
   },
+  'replicas-displaced': {
+    level: 'warn',
+    text: 'a member has been down for --spare-after, and spares are taking its replicas',
+    fields: { member: 'its name' },
+  },
+  'replicas-returned': {
+    level: 'info',
+    text: 'a member has all its replicas back from the spares',
+    fields: { member: 'its name', displacedMs: '' },
+  },
   'accusation-denied': {
     level: 'info',
     text: 'this node was suspected or marked down, and denied it: it had stalled, or was cut off',

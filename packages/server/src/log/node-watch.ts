@@ -8,6 +8,7 @@ import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { RingApi, RingFigures } from '@torc/node/api/ring-api';
 import type { NodeFigures } from '@torc/node/node';
 import { GossipWatch } from './gossip-watch.ts';
+import { MoveWatch } from './move-watch.ts';
 import type { NodeLog } from './node-log.ts';
 import { Spell } from './spell.ts';
 
@@ -51,6 +52,7 @@ export class NodeWatch {
   /** Members that were reached, and whether they are down. */
   readonly #met = new Map<number, Spell>();
   readonly #gossip: GossipWatch;
+  readonly #moves: MoveWatch;
   readonly #full = new Spell(ROOM_MS);
   readonly #slowed = new Spell(FREE_MS);
   readonly #sloppy = new Spell(SLOPPY_MS);
@@ -74,6 +76,7 @@ export class NodeWatch {
     this.#clock = clock;
     this.#log = log;
     this.#gossip = new GossipWatch(log);
+    this.#moves = new MoveWatch(log);
     this.#node = node;
     this.#ring = ring;
     this.#beganMs = clock.monotonicMs();
@@ -123,11 +126,12 @@ export class NodeWatch {
   }
 
   #lookAtRing(ring: WatchedRing): void {
-    const { comparisons, gossip, leaders, members, links, recoveryStatus } = ring.figures();
+    const { comparisons, gossip, leaders, members, links, moves, recoveryStatus } = ring.figures();
     const open = new Set(links.filter(({ isOpen }) => isOpen).map(({ actor }) => actor));
     for (const actor of open) if (!this.#met.has(actor)) this.#met.set(actor, new Spell());
     for (const { actor, node, isUp } of members) if (actor !== ring.actor) this.#lookAtPeer(actor, node, isUp);
     this.#gossip.look({ gossip, members }, this.#clock.monotonicMs());
+    this.#moves.look({ members, moves }, this.#clock.monotonicMs());
     if (this.#recoveryStatus !== undefined && recoveryStatus !== this.#recoveryStatus) {
       this.#log.emit('standing-changed', { from: this.#recoveryStatus, to: recoveryStatus });
     }

@@ -61,6 +61,14 @@ export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
     help: 'Of those, the ones that are being rebuilt and do not count: after a lost disk, an old copy, damage or a long absence. It falls to 0 while their partitions have leaders.',
     read: ({ members, node }) => members.find((one) => one.node === node)?.fillingSeats ?? 0,
   },
+  torc_ring_displaced_replicas: {
+    help: 'Replicas that spares keep for members that were away, in the whole ring. It falls to 0 within minutes after all members are back.',
+    read: ({ moves }) => Object.values(moves.displaced).reduce((sum, count) => sum + count, 0),
+  },
+  torc_ring_moves: {
+    help: 'Replicas that are on their way to a spare, or back, in the whole ring.',
+    read: ({ moves }) => moves.underWay,
+  },
   torc_leader_partitions: {
     help: 'Partitions of which this node has a copy, by its role: it leads, it follows, or it knows of no leader (none). Commands on keys of the last wait.',
     labels: ['role'],
@@ -87,11 +95,14 @@ export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
     },
   },
   torc_ring_unconverged: {
-    help: "This node's share of the count of torc converge: followers that are behind, replicas without a leader, hints. The ring has converged when it is 0 on all nodes.",
+    help: "This node's share of the count of torc converge: followers that are behind, replicas without a leader, hints, partitions with a spare. The ring has converged when it is 0 on all nodes.",
     labels: ['kind'],
-    read: ({ leaders }) => {
+    read: ({ leaders, moves }) => {
       const { behind, leaderless, hints } = unconvergedOf(leaders);
-      return Object.entries({ behind, leaderless, hints }).map(([kind, count]) => [{ kind }, count]);
+      return Object.entries({ behind, leaderless, hints, displaced: moves.ledAwayFromHome }).map(([kind, count]) => [
+        { kind },
+        count,
+      ]);
     },
   },
   torc_tree_comparisons_total: {

@@ -199,6 +199,7 @@ class FakeRing implements WatchedRing {
       ],
       links: [{ actor: 2, isOpen: this.isOpen, queuedBytes: 0, waiting: 0 }],
       gossip: { denials: 0 },
+      moves: { displaced: {} },
       recoveryStatus: this.recoveryStatus,
       leaders: this.leaders,
     } as unknown as RingFigures;

@@ -18,6 +18,7 @@ import { CutRun } from '../runs/cut-run.ts';
 import { FlipRun } from '../runs/flip-run.ts';
 import { NodeRun } from '../runs/node-run.ts';
 import { FLUSHING_WEIGHTS, HARSH_TABLE_WEIGHTS, HARSH_WEIGHTS, type Weights } from '../runs/script.ts';
+import { runHinderedMoves } from './hindered-moves.ts';
 import { runReturningFollower } from './returning-follower.ts';
 import { runUndoneCommand, runUndoneHint } from './undone-writes.ts';
 
@@ -147,6 +148,12 @@ const returningFollower: Catcher = {
   run: runReturningFollower,
 };
 
+const hinderedMoves: Catcher = {
+  name: 'moves under cuts: one step at a time',
+  cost: 10,
+  run: runHinderedMoves,
+};
+
 const resurrectionRun: Catcher = {
   name: 'resurrection run: deletes hold',
   cost: 5,
@@ -213,6 +220,9 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'leader-horizon-without-hints': leaderRun,
   'leader-old-copies-alike': oldRun,
   'leader-old-copies-not-gathered': oldRun,
+  'move-counted-unfilled': hinderedMoves,
+  'move-before-last-in-force': hinderedMoves,
+  'move-removed-still-counts': staleOnly(leaderRunOf({ nodes: 4, copies: 3 })),
   'tree-of-keys-only': returningFollower,
   'trees-at-different-positions': returningFollower,
   'detector-on-wall-clock': gossipRun,

@@ -24,6 +24,8 @@ export interface Call extends Intent, Span {
   readonly node: string;
   readonly dc: string;
   readonly isAtReplica: boolean;
+  /** Since when the key has had the replicas that it had throughout the call. Undefined: they were moving. */
+  readonly placedMs?: number | undefined;
   readonly answer: Answer;
 }
 
@@ -45,9 +47,11 @@ export class CallLog {
   async ask(at: SimMember, intent: Intent, timeoutMs?: number): Promise<Call> {
     const invoked = this.now();
     const hadCopy = at.hasCopy(intent);
+    const before = this.#world.placements.settledSinceMs(intent);
     const answer = await at.ask(intent, timeoutMs);
     const isAtReplica = hadCopy && at.hasCopy(intent);
-    const call = { ...intent, node: at.id, dc: at.dc, isAtReplica, invoked, replied: this.now(), answer };
+    const placedMs = this.#world.placements.settledSinceMs(intent) === before ? before : undefined;
+    const call = { ...intent, node: at.id, dc: at.dc, isAtReplica, placedMs, invoked, replied: this.now(), answer };
     this.calls.push(call);
     this.#world.trace.note(() => `${nameOf(call)} ${describeCall(call)}`);
     return call;

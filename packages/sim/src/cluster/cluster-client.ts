@@ -97,7 +97,8 @@ export class ClusterClient {
     if (reached === undefined || ![undefined, 'unavailable', 'timed-out'].includes(answer.code)) return false;
     const replicas = this.#run.world.replicasOf(call);
     const { length } = replicas.filter((replica) => reached.includes(replica));
-    if (length === replicas.length) return true;
+    // After a step of a move the followers join anew, and levels beyond a majority are refused until they have.
+    if (length === replicas.length && call.placedMs !== undefined) return true;
     if (level !== 'one' && level !== 'quorum' && level !== 'strict') return false;
     if (length > replicas.length / 2) return true;
     if (!isPlain || level === 'strict') return false;
@@ -113,7 +114,12 @@ export class ClusterClient {
     const key = { db: LATEST_DB, key: `sample-${value}`, use: 'mixed', isPlain: true } as const;
     const write = await log.ask(at, { ...key, client: this.#plan.name, kind: 'write', value, level });
     const replicas = world.replicasOf(write);
-    if (!isStrong(write) || replicas.some(({ lostAtMs }) => lostAtMs >= write.invoked.atMs)) return;
+    if (
+      !isStrong(write) ||
+      write.placedMs === undefined ||
+      replicas.some(({ lostAtMs }) => lostAtMs >= write.invoked.atMs)
+    )
+      return;
     samples.push({ write, disks: replicas.map(({ dc, disk }) => ({ dc, image: disk.snapshot('dropped') })) });
   }
 

@@ -83,6 +83,7 @@ export class ClusterRun {
       hasSlack: true,
       settings: plan.shape.isCruel === true ? CRUEL_NETWORK : CALM_NETWORK,
       hintPolicy: { tombstoneGraceMs: plan.shape.tombstoneGraceMs ?? DEFAULT_HINT_POLICY.tombstoneGraceMs },
+      spareAfterMs: plan.shape.spareAfterMs,
       print: options.print,
       accuse: (what) => this.#violations.push(what),
     });

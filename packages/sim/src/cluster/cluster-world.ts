@@ -21,6 +21,7 @@ import { drawEngineOptions } from '../runs/engine-setting.ts';
 import { Scheduler } from '../scheduler.ts';
 import { TimerSlack } from '../timer-slack.ts';
 import type { BucketKey } from './buckets.ts';
+import { Placements } from './placements.ts';
 import { SimMember } from './sim-member.ts';
 import { Trace } from './trace.ts';
 
@@ -44,6 +45,7 @@ export interface ClusterWorldOptions {
   readonly roomyShare?: number;
   readonly settings?: NetworkSettings;
   readonly hintPolicy?: Partial<HintPolicy>;
+  readonly spareAfterMs?: number | undefined;
   /** Timers are late while the ring is idle. */
   readonly hasSlack?: boolean;
   accuse(what: string): void;
@@ -55,6 +57,7 @@ export class ClusterWorld {
   readonly trace: Trace;
   readonly network: SimNetwork;
   readonly members: readonly SimMember[];
+  readonly placements: Placements;
   /** Of nobody: clients go by it. */
   readonly clock: SimClock;
   readonly #options: ClusterWorldOptions;
@@ -74,6 +77,11 @@ export class ClusterWorld {
       },
       settings,
     );
+    this.placements = new Placements(topology, {
+      members: () => this.members,
+      nowMs: () => this.scheduler.nowMs(),
+      accuse: (what) => options.accuse(what),
+    });
     this.members = topology.members.map(({ id, actor, host, rack, dc }) => {
       this.network.addHost({ name: host, rack, dc });
       return this.#member({ id, actor, host, rack, dc }, random.fork(`member ${id}`));
@@ -88,9 +96,9 @@ export class ClusterWorld {
     }, this.#topology);
   }
 
-  /** Starts every member and lets them meet. */
-  async start(): Promise<void> {
-    await this.settle(Promise.all(this.members.map((member) => member.start())));
+  /** Starts every member but the absent ones, and lets them meet. */
+  async start(absent: readonly string[] = []): Promise<void> {
+    await this.settle(Promise.all(this.members.filter(({ id }) => !absent.includes(id)).map((one) => one.start())));
     await this.pass(500);
   }
 
@@ -114,12 +122,13 @@ export class ClusterWorld {
     return new Promise((resolve) => void this.clock.setTimer(ms, resolve));
   }
 
-  /** In order of preference. */
+  /** Those that count, in order of preference. */
   replicasOf({ db, key }: BucketKey): readonly SimMember[] {
     const { buckets, classes, partitionBits } = this.topology;
     const placed = classes.find(({ name }) => name === buckets.find((bucket) => bucket.db === db)?.placementClass);
     const placement = placed?.placements[partitionOf(positionOf(asciiBytes(key), 0, key.length), partitionBits)];
-    return placement?.replicas.flatMap(({ actor }) => this.members.filter((member) => member.actor === actor)) ?? [];
+    const counted = placement?.replicas.filter((replica) => replica.counted) ?? [];
+    return counted.flatMap(({ actor }) => this.members.filter((member) => member.actor === actor));
   }
 
   #member(place: Pick<SimMember, 'id' | 'actor' | 'host' | 'rack' | 'dc'>, random: SimRandom): SimMember {
@@ -139,6 +148,8 @@ export class ClusterWorld {
       rate: skewMs === 0 ? 1 : 1 + (random.fraction() - 0.5) * 0.001,
       topology: this.#topology,
       hintPolicy: { ...DEFAULT_HINT_POLICY, ...this.#options.hintPolicy },
+      spareAfterMs: this.#options.spareAfterMs,
+      adopted: (topology) => this.placements.saw(topology),
       accuse: (what) => this.#options.accuse(what),
       note: (text) => this.trace.note(text),
     });

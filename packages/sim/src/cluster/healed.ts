@@ -22,6 +22,8 @@ export function unhealed(world: ClusterWorld, keys: readonly BucketKey[]): reado
     return behind.size > 0 ? [`followers of ${id} are behind`] : [];
   });
   if (ofNodes.length > 0) return ofNodes;
+  const leftOver = world.placements.leftOver();
+  if (leftOver.length > 0) return leftOver;
   return keys.flatMap((key) => {
     const copies = world.replicasOf(key).map((replica) => copyAt(replica, key));
     return new Set(copies).size > 1 ? [`key ${nameOf(key)}: replicas differ [${copies.join('; ')}]`] : [];
@@ -32,7 +34,9 @@ export function unhealed(world: ClusterWorld, keys: readonly BucketKey[]): reado
 export function isWhole(member: Member | undefined): boolean {
   if (member?.recoveryStatus.state !== 'sound' || member.ring.isRebuildingAnywhere) return false;
   const reports = member.leaders.recovery.reports();
-  return reports.length > 0 && reports.every(({ state, hasDamage }) => state === 'whole' && !hasDamage);
+  return (
+    member.leaders.trusted !== undefined && reports.every(({ state, hasDamage }) => state === 'whole' && !hasDamage)
+  );
 }
 
 /** Tombstones and values with an expiry are left out, since each replica drops them when it compacts. */

@@ -8,7 +8,8 @@
  * 3. A write takes effect once: a value that a leader has returned and then no longer returned never comes back.
  *
  * A read without a leader may return a version that is never committed. If its command runs again at the next leader,
- * the value exists as two versions. Such a read may return both, and its context may supersede the wrong one.
+ * the value exists as two versions. Such a read may return both, and its context may supersede the wrong one. The next
+ * leader may also refuse the command for want of room.
  */
 import { SIBLINGS_DB } from './buckets.ts';
 import { describeCall, isStrong, LAST_READER, precedes, type Call } from './calls.ts';
@@ -17,12 +18,15 @@ import { describeCall, isStrong, LAST_READER, precedes, type Call } from './call
 export function judgeMixed(calls: readonly Call[], lostAtMs: number): readonly string[] {
   const reads = calls.filter(({ kind, answer }) => kind === 'read' && answer.outcome === 'applied');
   const writes = calls.filter(({ kind, answer }) => kind !== 'read' && answer.outcome !== 'rejected');
+  const refused = calls.filter(({ kind, answer }) => kind !== 'read' && answer.code === 'disk-full');
   const kept = writes.filter((write) => isStrong(write) || write.invoked.atMs > lostAtMs);
   const strongReads = reads.filter(isStrong);
   return reads.flatMap((read) => {
     const { values } = read.answer;
     const begun = writes.filter((write) => !precedes(read, write));
     const shown = begun.filter((write) => shows(read, write.value));
+    const undone = isStrong(read) ? [] : refused.filter((write) => !precedes(read, write) && shows(read, write.value));
+    if (undone.length > 0) return [];
     if (shown.length < (isStrong(read) ? values.length : new Set(values).size))
       return [`${describeCall(read)} returns a value twice, or one that nobody wrote`];
     const missed = kept.find((write) => isBound(read, write) && !reflects(read, shown, write, begun));
@@ -47,9 +51,12 @@ function isBound(read: Call, write: Call): boolean {
   return read.client === LAST_READER || (read.node === write.node && (read.isAtReplica || isStrong(read)));
 }
 
-/** Levels whose replicas overlap without a leader. A delete is left out: it writes nothing if the key is absent. */
-function sharesReplica(read: Call, { dc, level, value }: Call): boolean {
-  if (value === undefined) return false;
+/**
+ * Levels whose replicas overlap without a leader, while the key keeps its replicas. A delete is left out: it writes
+ * nothing if the key is absent.
+ */
+function sharesReplica(read: Call, { dc, level, placedMs, value }: Call): boolean {
+  if (value === undefined || placedMs === undefined || placedMs !== read.placedMs) return false;
   if (read.level !== 'local_quorum') return level === 'all' && read.isAtReplica;
   return level === 'each_quorum' || (level === 'local_quorum' && dc === read.dc);
 }

@@ -70,16 +70,20 @@ export function drawPlan(options: DrawOptions): ClusterPlan {
     fitted(fault, random, shape, { pace, burstMs, lastsMs, isLong: pace.everyMs > 5000 }),
   );
   const tombstoneGraceMs = random.fork('grace').pick([takesDisks ? 0 : -60 * MINUTE_MS, 0, 10_000, 60 * MINUTE_MS]);
+  // Mostly so short that ordinary faults make replicas move.
+  const spareAfterMs = random.fork('spares').pick([1, 1, 1000, 5000, MINUTE_MS]);
   faults.sort((a, b) => a.atMs - b.atMs);
-  return { format: 1, seed, shape: { ...shape, tombstoneGraceMs }, workload, faults };
+  return { format: 1, seed, shape: { ...shape, tombstoneGraceMs, spareAfterMs }, workload, faults };
 }
 
 /** One data centre of three to five nodes; in a part of the seeds two or three of them. */
 function drawShape(random: SimRandom, given: 1 | 2 | 3 | undefined): ShapePlan {
   const dcs = given ?? random.pick([1, 1, 1, 1, 1, 1, 2, 3] as const);
   const each = dcs === 1 ? random.pick([3, 3, 4, 5]) : dcs === 2 ? 3 : random.pick([1, 2]);
+  // With three racks each has a replica, and few members can stand in for another.
+  const racks = each > 3 && random.fork('racks').chance(0.7) ? each : 3;
   const members = Array.from({ length: dcs * each }, (_, n): MemberPlan => {
-    return { id: `n${n + 1}`, host: `h${n + 1}`, rack: `r${n % 3}`, dc: `d${Math.floor(n / each) + 1}` };
+    return { id: `n${n + 1}`, host: `h${n + 1}`, rack: `r${n % racks}`, dc: `d${Math.floor(n / each) + 1}` };
   });
   // Two data centres with an unequal number of copies, three with as many each.
   const copiesIn = (n: number): number => (dcs === 1 ? 3 : dcs === 2 ? 3 - n : each);

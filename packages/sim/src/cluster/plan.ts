@@ -33,6 +33,8 @@ export interface ShapePlan {
   readonly isCruel?: boolean;
   /** In the place of the usual hour. Negative: the horizon follows the stamps, even where they are ahead of the clocks. */
   readonly tombstoneGraceMs?: number;
+  /** In the place of the usual minute: so long a member is down before spares take its replicas. */
+  readonly spareAfterMs?: number;
 }
 
 export interface MemberPlan {

@@ -44,6 +44,8 @@ export interface SimMemberOptions {
   /** The first topology, which it gets at every start. Newer ones it has on its disk, or is told by its peers. */
   readonly topology: Topology;
   readonly hintPolicy: Membership['hintPolicy'];
+  readonly spareAfterMs: Membership['spareAfterMs'];
+  adopted(topology: Topology): void;
   accuse(what: string): void;
   note(text: () => string): void;
 }
@@ -133,7 +135,7 @@ export class SimMember {
     this.#isStarting = true;
     this.#isHeld = false;
     this.#lives += 1;
-    const { host, network, random, probe, options, topology, hintPolicy } = this.#options;
+    const { host, network, random, probe, options, topology, hintPolicy, spareAfterMs } = this.#options;
     const life = this.#lives;
     const disk = this.#disk;
     const clock = this.#clock;
@@ -154,9 +156,12 @@ export class SimMember {
           clock.onTurnEnd(() => disk.crash('its log stopped'));
         },
       };
-      const composed = compose(ports, events, options, { actor: this.actor, topology, hintPolicy, transport });
+      const membership = { actor: this.actor, topology, hintPolicy, spareAfterMs, transport };
+      const composed = compose(ports, events, options, membership);
       const { member } = await disk.alive(composed);
       assert(member !== undefined, 'a node with a membership is a member');
+      this.#options.adopted(member.ring.topology);
+      member.ring.onChange((newer) => this.#options.adopted(newer));
       const runner = new SimRunner(member.node);
       server = new SimServer(member.leaders, runner, ports.clock);
       member.leaders.begin(runner);

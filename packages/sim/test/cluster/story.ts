@@ -26,6 +26,9 @@ export interface StoryShape {
   readonly partitionBits?: number;
   readonly planted?: readonly PlantedBug[];
   readonly hintPolicy?: Partial<HintPolicy>;
+  readonly spareAfterMs?: number;
+  /** Members that are not started. */
+  readonly absent?: readonly string[];
 }
 
 /** `count` nodes of a data centre, on hosts of their own: `a1`, `a2`, and so on. */
@@ -55,6 +58,8 @@ export class Story {
     partitionBits = 0,
     planted = [],
     hintPolicy = {},
+    spareAfterMs,
+    absent,
   }: StoryShape): Promise<Story> {
     const random = new SimRandom(`story ${seed}`);
     const probe = new SimProbe({ random: random.fork('probe'), cruelty: 0, planted });
@@ -62,6 +67,7 @@ export class Story {
       random,
       probe,
       hintPolicy,
+      spareAfterMs,
       topology: topologyOf({
         members,
         partitionBits,
@@ -73,7 +79,7 @@ export class Story {
       }),
       accuse: (what) => assert.fail(what),
     });
-    await world.start();
+    await world.start(absent);
     return new Story(world, random.fork('story'), probe);
   }
 

@@ -22,6 +22,7 @@ import {
   type ReplicaName,
   type StartName,
 } from './messages.ts';
+import { ROOMS, type ServedPartition } from './move-messages.ts';
 import type { KeysDigested, TreeNodes, TreeSubject } from './tree-messages.ts';
 
 type Kind = PeerMessage['kind'];
@@ -56,6 +57,10 @@ const treeNodes = list(struct<TreeNodes['nodes'][0]>({ node: u32, low: u32, high
 const digests = list(
   struct<KeysDigested['digests'][0]>({ key: blob('engineKeyBytes'), low: u32, high: u32 }),
   'pageEntries',
+);
+const served = list(
+  struct<ServedPartition>({ partition: u32, placement: u32, level: list(u32, 'replicas') }),
+  'replicas',
 );
 
 /** No `struct`, since the flag of the topology stands apart from it, in front of the text. */
@@ -109,4 +114,6 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   'tree-nodes': [52, struct({ ...reply, nodes: treeNodes })],
   'digest-keys': [53, struct({ ...request, ...subject, leaves: nodeNumbers })],
   'key-digests': [54, struct({ ...reply, digests, isCut: flag })],
+  survey: [70, struct({ ...request, partitions: list(u32, 'replicas') })],
+  surveyed: [71, struct({ ...reply, room: oneOf(ROOMS, 'room'), hasOldCopies: flag, served })],
 };

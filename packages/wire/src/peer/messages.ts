@@ -8,6 +8,7 @@
  * Every message carries the sender's stamp, to which the receiver advances, and every request how long its sender still
  * waits: as what is left and not as a time, because clocks differ.
  */
+import type { Survey, Surveyed } from './move-messages.ts';
 import type { TreeMessage } from './tree-messages.ts';
 
 export interface Sent {
@@ -223,5 +224,7 @@ export type PeerMessage =
   | MergeUsers
   | UsersMerged
   | TreeMessage
+  | Survey
+  | Surveyed
   | Lead
   | Run;

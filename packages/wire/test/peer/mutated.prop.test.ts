@@ -105,7 +105,7 @@ test(`${RUNS} mutated messages: a CodecError or a message of exactly those bytes
   }
   const read = RUNS - refused;
   assert.equal(readByKind.size, KINDS);
-  for (const [kind, count] of readByKind) assert.ok(count > 400, `${kind}: only ${count} were read`);
+  for (const [kind, count] of readByKind) assert.ok(count > RUNS / KINDS / 20, `${kind}: only ${count} were read`);
   assert.ok(refused > RUNS / 4 && read > RUNS / 10, `${refused} refused, ${read} read`);
 });
 

@@ -18,8 +18,8 @@ interface Dropped {
 }
 
 export interface DroppedHooks {
-  /** It came back. */
-  holds(partition: number): boolean;
+  /** False: it came back, or the disk still has the mark of a copy, which must not outlive its records. */
+  isDropped(partition: number): boolean;
   /** Nothing of it is left, unless it came back. */
   isGone(partition: number): void;
 }
@@ -38,6 +38,7 @@ export class DroppedPartitions {
   }
 
   add(partition: number, ranges: readonly KeyRange[]): void {
+    if (this.#dropped.findLastIndex((dropped) => dropped.partition === partition) > 0) return;
     this.#dropped.push({ partition, ranges });
     if (!this.#isRunning) void runAside(this.#clock, this.#run());
   }
@@ -53,8 +54,10 @@ export class DroppedPartitions {
     try {
       for (let next = this.#dropped[0]; next !== undefined; next = this.#dropped[0]) {
         for (const range of next.ranges) await this.#drop(next.partition, range);
+        // It may have come back and gone once more.
+        const isLast = this.#dropped.findLast(({ partition }) => partition === next?.partition) === next;
+        if (isLast) this.#hooks.isGone(next.partition);
         this.#dropped.shift();
-        this.#hooks.isGone(next.partition);
       }
     } catch (error) {
       const mayGoLater =
@@ -73,6 +76,6 @@ export class DroppedPartitions {
   async #drop(partition: number, range: KeyRange): Promise<void> {
     // Most buckets have nothing there, and each drop costs a flush.
     const isEmpty = currentCursor(this.#engine.parts, range).seek(range.from, 0, range.from.length) === AT_END;
-    if (!isEmpty) await this.#engine.dropRange(range, () => !this.#hooks.holds(partition));
+    if (!isEmpty) await this.#engine.dropRange(range, () => this.#hooks.isDropped(partition));
   }
 }

@@ -10,6 +10,7 @@ import { winnerIsTombstone, winnerValueAt } from '@torc/base/record/single';
 import { ByteWriter } from '@torc/base/byte-writer';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey, FIRST_SYSTEM_BUCKET, KEY_PREFIX_BYTES } from '@torc/storage/key';
+import { RecordView } from '@torc/storage/read/record-view';
 import { bucketRange } from '../../replica/ranges.ts';
 import { NOBODY, type RecordPutter } from '../../replica/record-putter.ts';
 import type { PartitionName } from '../partitions.ts';
@@ -101,6 +102,13 @@ export class MarkRecords {
     write(writer);
     writeU32(writer.bytes, VALUE_BYTES_AT, writer.end - HEAD.length);
     this.#engine.withLoaded(() => this.#putter.put(key, writer.bytes, 0, writer.end));
+  }
+
+  /** Whether the record is there, with a value of no bytes. */
+  isEmpty(key: EngineKey): boolean {
+    const view = new RecordView();
+    if (!this.#engine.withLoaded(() => this.#engine.read(key, view))) return false;
+    return !winnerIsTombstone(view.bytes, view.start) && winnerValueAt(view.bytes, view.start) === view.end;
   }
 
   remove(key: EngineKey, kind?: PlaceKind): void {

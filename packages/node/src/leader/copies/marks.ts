@@ -113,7 +113,7 @@ export class Marks {
   markPartition(partition: number, mark: PartitionMark): void {
     const text = this.#textOf(partition);
     const before = this.#held.get(text);
-    const key = before?.key ?? this.#records.partitionKey(this.#partitions().nameOf(partition));
+    const key = before?.key ?? this.#keyOf(partition);
     const { at, stream } = mark.copy;
     // A join has all that came after the last commit; without one that stays where it was.
     const isJoined =
@@ -151,18 +151,23 @@ export class Marks {
   drop(partition: number): void {
     const text = this.#textOf(partition);
     const held = this.#held.get(text);
-    if (held === undefined) return;
     this.#held.delete(text);
-    if (held.stream !== undefined) {
+    if (held?.stream !== undefined) {
       held.stream.followers -= 1;
       this.#letGo(held.stream);
     }
-    this.#records.put(held.key, () => {});
+    this.#records.put(this.#keyOf(partition), () => {});
+  }
+
+  /** Whether the disk says so, durably. Memory may say more: the log can refuse the batch with that mark. */
+  isDropped(partition: number): boolean {
+    this.#engine.settleNow();
+    return !this.holds(partition) && this.#records.isEmpty(this.#keyOf(partition));
   }
 
   /** No record of it is left, unless it came back. */
   forget(partition: number): void {
-    if (!this.holds(partition)) this.#records.remove(this.#records.partitionKey(this.#partitions().nameOf(partition)));
+    if (this.isDropped(partition)) this.#records.remove(this.#keyOf(partition));
   }
 
   /** The first batch of the log that somebody needs; durable marks say so. */
@@ -249,6 +254,10 @@ export class Marks {
     if (stream !== undefined) stream.followers += 1;
     const copy = { ...mark.copy, stream: stream?.live };
     this.#held.set(nameText(name), { key, mark: { ...mark, copy }, stream, sinceBatch });
+  }
+
+  #keyOf(partition: number): EngineKey {
+    return this.#records.partitionKey(this.#partitions().nameOf(partition));
   }
 
   #textOf(partition: number): string {

@@ -32,7 +32,8 @@ export class DamageCare {
   readonly #parts: DamageCareParts;
   /** By block: damage that a read has met, and that the manifest does not have yet. */
   readonly #unmarked = new Map<string, KeyRange>();
-  readonly #partitionsOf = new WeakMap<KeyRange, readonly number[] | undefined>();
+  /** Of the whole ring. */
+  readonly #partitionsOf = new WeakMap<KeyRange, readonly number[]>();
   #damaged = new Set<number>();
   #dueMs = 0;
   #isGivingUp = false;
@@ -109,15 +110,18 @@ export class DamageCare {
 
   /** The partitions of this node that may have keys in the range. Undefined: one of them has no other replica. */
   #partitionsIn(range: KeyRange): readonly number[] | undefined {
-    if (this.#partitionsOf.has(range)) return this.#partitionsOf.get(range);
+    const { copies, node } = this.#parts;
     const partitions = this.#parts.partitions();
-    const met = [...partitions.all()].filter(
-      ({ partition, placement }) =>
-        placement.replicas.some(({ actor }) => actor === this.#parts.node.identity.actor) &&
-        partitions.rangesOf(partition).some((own) => overlap(own, range)),
+    const within =
+      this.#partitionsOf.get(range) ??
+      [...partitions.all()]
+        .map(({ partition }) => partition)
+        .filter((partition) => partitions.rangesOf(partition).some((own) => overlap(own, range)));
+    this.#partitionsOf.set(range, within);
+    // A copy that has moved away is in use until its mark is gone.
+    const met = within.filter(
+      (partition) => copies.holds(partition) || partitions.replicasOf(partition).includes(node.identity.actor),
     );
-    const isShared = met.every(({ placement }) => placement.replicas.length > 1);
-    this.#partitionsOf.set(range, isShared ? met.map(({ partition }) => partition) : undefined);
-    return this.#partitionsOf.get(range);
+    return met.every((partition) => partitions.replicasOf(partition).length > 1) ? met : undefined;
   }
 }

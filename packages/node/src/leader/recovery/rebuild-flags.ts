@@ -38,7 +38,8 @@ export class RebuildFlags {
     for (const { partition, placement } of partitions.all()) {
       const own = placement.replicas.find(({ actor }) => actor === ring.actor);
       const state = care.stateOf(partition);
-      if (own === undefined || state === undefined || state === 'old' || own.rebuilding === (state !== 'whole'))
+      // An added replica is counted by the word of its leader.
+      if (own?.counted !== true || state === undefined || state === 'old' || own.rebuilding === (state !== 'whole'))
         continue;
       const { placementClass, index } = partitions.nameOf(partition);
       wrong[own.rebuilding ? 'filled' : 'rebuilding'].push({

@@ -110,11 +110,12 @@ export class Recovery {
     }
   }
 
-  /** All replicas that are placed here; none while the node does not trust its disk. */
+  /** All replicas that count here; none while the node does not trust its disk. */
   reports(): NamedReport[] {
     const { partitions } = this.#parts.placing;
     if (this.#parts.isBehindDisk()) return [];
     return [...partitions.all()].flatMap(({ partition }) => {
+      if (!partitions.countedOf(partition).includes(this.#parts.ring.actor)) return [];
       const report = this.#parts.leadership().care.reportOf(partition);
       const { placementClass, index } = partitions.nameOf(partition);
       return report === undefined ? [] : [{ placementClass, partition: index, ...report }];

@@ -9,6 +9,7 @@ import {
   WITHOUT_MAJORITY,
   type WithoutMajority,
 } from '@torc/node/leader/led-command';
+import { DEFAULT_SPARE_AFTER_MS } from '@torc/node/moves/mover';
 import type { JoinAnswer } from '../../join/join-answer.ts';
 import type { ListedMember, MemberAddress } from '../../join/peer-list.ts';
 
@@ -18,13 +19,15 @@ export const MULTI_OVER_SLOTS = ['each', 'refuse'] as const;
 /** Whose keys a command about all keys is for. `node`: those that the asked node leads, so that what all masters answer adds up. */
 export const KEY_SCOPES = ['ring', 'node'] as const;
 
-export { DEFAULT_HINT_POLICY, LEADER_PLACEMENTS, WITHOUT_MAJORITY };
+export { DEFAULT_HINT_POLICY, DEFAULT_SPARE_AFTER_MS, LEADER_PLACEMENTS, WITHOUT_MAJORITY };
 
 /** How an operator wants a ring to answer. */
 export interface RingManners extends Partial<HintPolicy> {
   readonly multiOverSlots?: (typeof MULTI_OVER_SLOTS)[number];
   readonly withoutMajority?: WithoutMajority;
   readonly leaderPlacement?: LeaderPlacement;
+  /** Infinite: no spare takes replicas. */
+  readonly spareAfterMs?: number;
   readonly keyScope?: (typeof KEY_SCOPES)[number];
 }
 

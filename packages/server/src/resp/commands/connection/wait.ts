@@ -27,6 +27,8 @@ export const wait: Row = {
 
 function acknowledgedBy({ host, lastReplicas, lastLedDb }: Session): number {
   if (lastLedDb === undefined) return lastReplicas;
-  const copies = host?.ring.slots(lastLedDb)[0]?.replicas.length ?? 0;
+  // A partition whose replica moves counts one more for a moment.
+  const counts = host?.ring.slots(lastLedDb).map(({ replicas }) => replicas.length) ?? [];
+  const copies = counts.length === 0 ? 0 : Math.min(...counts);
   return Math.floor(copies / 2) + 1;
 }

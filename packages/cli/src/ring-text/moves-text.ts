@@ -1,0 +1,16 @@
+/** The replicas that are away from home, for `torc status` and `torc ring`. */
+import { countText } from '../table.ts';
+import { paint } from '../terminal.ts';
+import type { Ring } from './cluster-view.ts';
+
+/** One line for each member whose replicas spares keep, and one for the moves under way. */
+export function moveNotes({ members, moves }: Pick<Ring, 'members' | 'moves'>): string {
+  if (moves === undefined) return '';
+  const displaced = Object.entries(moves.displaced).map(([name, count]) => {
+    const isUp = members.some((member) => member.node === name && member.isUp);
+    const until = isUp ? 'they return when it has been up for a while and has room' : 'they return when it is back';
+    return `spares keep ${countText(count, 'replica')} of ${name}: ${until}`;
+  });
+  const underWay = moves.underWay > 0 ? [`${countText(moves.underWay, 'replica')} on the move`] : [];
+  return [...displaced, ...underWay].map((text) => `${paint('yellow', 'note:')} ${text}\n`).join('');
+}

@@ -1,0 +1,55 @@
+/** A ring of four processes: a spare takes the replicas of a killed node, a second node dies, and both return. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { freeRow } from '../../../server/test/support/free-ports.ts';
+import { Place, type RunningTorc } from '../running-torc.ts';
+
+interface RingJson {
+  readonly classes: readonly { readonly seats: readonly (readonly number[])[] }[];
+  readonly moves: { readonly underWay: number; readonly displaced: Readonly<Record<string, number>> };
+}
+
+const KEYS = 'a b c d e f';
+
+test('spares keep the replicas of a node that is away, until it is back', { timeout: 480_000 }, async (t) => {
+  const place = new Place();
+  t.after(() => place.remove());
+  const port = await freeRow(4);
+  const peers = [0, 1, 2, 3].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();
+  const start = (n: number): Promise<RunningTorc> => {
+    const flags = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n} --spare-after 2s`;
+    return place.start(/^torc ready/m, 'start', ...flags.split(' '));
+  };
+  const run = async (line: string, wanted: number): Promise<string> => {
+    const { code, text, err } = await place.sh(line, port);
+    assert.equal(code, wanted, `${line}\n${text}${err}`);
+    return text;
+  };
+  const ring = async (): Promise<RingJson> => (JSON.parse(await run('torc ring --json', 0)) as { ring: RingJson }).ring;
+  const replicasOf = ({ classes }: RingJson): unknown => classes.map(({ seats }) => seats);
+  const putAll = (value: string): Promise<string> =>
+    run(`for key in ${KEYS}; do until torc put $key ${value} --level strict; do sleep 0.2; done; done`, 0);
+  const [first, , third, fourth] = await Promise.all([start(1), start(2), start(3), start(4)]);
+  await run('torc converge --wait', 0);
+  await putAll('before');
+  const home = replicasOf(await ring());
+
+  fourth.child.kill('SIGKILL');
+  for (let now = await ring(); now.moves.displaced['n4'] !== 192 || now.moves.underWay > 0; now = await ring())
+    await sleep(1000);
+  assert.match(await run('torc status', 1), /spares keep 192 replicas of n4: they return when it is back/);
+  assert.match(first.output, /replicas-displaced.*n4/);
+
+  // Half of the partitions had both nodes among their three replicas.
+  third.child.kill('SIGKILL');
+  await putAll('after');
+  await run('until torc del a --level strict; do sleep 0.2; done', 0);
+
+  await Promise.all([start(3), start(4)]);
+  await run('torc converge --wait --timeout 300', 0);
+  assert.deepEqual(replicasOf(await ring()), home);
+  assert.match(await run('torc verify', 0), /256 partitions of 256 equal/);
+  await run(`torc get a --level one --port ${port + 3}`, 1);
+  assert.match(await run(`torc get f --level one --port ${port + 3}`, 0), /^after/);
+});

@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { type Presence, PresenceWatch } from '../../src/moves/presence.ts';
+
+const MEMBERS = [1, 2, 3, 4, 5];
+
+/** Looks once a second for so long, with these members down. */
+function watching(spareAfterMs: number): (seconds: number, down: readonly number[], stepMs?: number) => Presence {
+  const watch = new PresenceWatch(spareAfterMs);
+  let nowMs = 0;
+  return (seconds, down, stepMs = 1000) => {
+    const look = (): Presence => watch.look(MEMBERS, (actor) => down.includes(actor), (nowMs += stepMs));
+    for (let ms = stepMs; ms < 1000 * seconds; ms += stepMs) look();
+    return look();
+  };
+}
+
+describe('how long members are up or down', () => {
+  it('holds a member away after the wait, and steady half a minute after its return', () => {
+    const pass = watching(60_000);
+    assert.deepEqual([...pass(60, [5]).away], []);
+    assert.deepEqual([...pass(1, [5]).away], [5]);
+    const back = pass(30, []);
+    assert.deepEqual([[...back.away], [...back.steady]], [[], [1, 2, 3, 4]]);
+    assert.ok(pass(1, []).steady.has(5));
+  });
+
+  it('holds a member that comes and goes neither away nor steady', () => {
+    const pass = watching(60_000);
+    for (let round = 0; round < 5; round += 1) assert.ok(!pass(50, [5]).away.has(5) && !pass(20, []).steady.has(5));
+  });
+
+  it('does not count the time in which this node was cut off, or stood still', () => {
+    const cutOff = watching(60_000);
+    cutOff(600, [3, 4, 5]);
+    assert.equal(cutOff(10, [5]).away.size, 0);
+    const stalled = watching(60_000);
+    stalled(1, [5]);
+    assert.equal(stalled(600, [5], 600_000).away.size, 0);
+  });
+
+  it('holds nobody away when spares are off, and still lets replicas return', () => {
+    const { away, steady } = watching(Number.POSITIVE_INFINITY)(600, [5]);
+    assert.deepEqual([away.size, steady.size], [0, 4]);
+  });
+});

@@ -1,0 +1,38 @@
+/** Which replicas are away from home, by the topology of one member. The names of the fields are published. */
+import type { Member } from '../member.ts';
+
+export interface MoveStatus {
+  /** Partitions that have one replica more than their home: it is being filled, or another is about to be dropped. */
+  readonly underWay: number;
+  /** By name: replicas that have their home at this member, and are kept by spares. */
+  readonly displaced: Readonly<Record<string, number>>;
+  /** By name: replicas that this member keeps as a spare, or is being filled with. */
+  readonly spares: Readonly<Record<string, number>>;
+  /** Partitions that the answering member leads, and whose replicas are not those of their home. */
+  readonly ledAwayFromHome: number;
+}
+
+export function moveStatus({ leaders, mover, ring }: Pick<Member, 'leaders' | 'mover' | 'ring'>): MoveStatus {
+  const { homePlan } = mover;
+  const { buckets, classes } = ring.topology;
+  const [displaced, spares] = [new Map<string, number>(), new Map<string, number>()];
+  const count = (counts: Map<string, number>, actor: number): void => {
+    const name = ring.member(actor)?.id ?? String(actor);
+    counts.set(name, (counts.get(name) ?? 0) + 1);
+  };
+  let [underWay, ledAwayFromHome] = [0, 0];
+  for (const { name, placements } of classes) {
+    const db = buckets.find(({ placementClass }) => placementClass === name)?.db;
+    const first = db === undefined ? undefined : leaders.partitionAt(db, 0);
+    for (const [partition, home] of homePlan?.get(name)?.replicas.entries() ?? []) {
+      const replicas = placements[partition]?.replicas ?? [];
+      if (replicas.every(({ actor }) => home.includes(actor))) continue;
+      if (replicas.length > home.length) underWay += 1;
+      if (first !== undefined && leaders.leaderOf(first + partition) === ring.actor) ledAwayFromHome += 1;
+      for (const { actor } of replicas) if (!home.includes(actor)) count(spares, actor);
+      for (const actor of home)
+        if (!replicas.some((one) => one.actor === actor && one.counted)) count(displaced, actor);
+    }
+  }
+  return { underWay, displaced: Object.fromEntries(displaced), spares: Object.fromEntries(spares), ledAwayFromHome };
+}

@@ -1,0 +1,36 @@
+/** A member's answer to the node that moves replicas: its room, and the partitions that it serves as their leader. */
+import { DiskError } from '@torc/base/errors';
+import type { Disk } from '@torc/base/ports/disk';
+import type { Room } from '@torc/cluster/moves/next-steps';
+import type { Engine } from '@torc/storage/engine';
+import type { LeaderRing } from '../leader/leader-ring.ts';
+import { type Answer, refused } from '../peers/peer-request.ts';
+
+/** A member is given replicas while so much is free, and this share of the size of its tables. */
+const FREE = { bytes: 256 * 1024 * 1024, share: 0.25 };
+
+export interface SurveyParts {
+  readonly disk: Pick<Disk, 'freeBytes'>;
+  readonly engine: Engine;
+  readonly leaders: Pick<LeaderRing, 'trusted'>;
+}
+
+export function answerSurvey(parts: SurveyParts, partitions: readonly number[]): Answer {
+  const care = parts.leaders.trusted?.care;
+  if (care === undefined) return refused('rebuilding', 'this node does not trust its disk yet');
+  const served = partitions.flatMap((partition) => {
+    const report = care.servedOf(partition);
+    return report === undefined ? [] : [{ partition, ...report }];
+  });
+  return { kind: 'surveyed', room: roomOf(parts), hasOldCopies: care.hasOldCopies, served };
+}
+
+function roomOf({ disk, engine }: SurveyParts): Room {
+  if (engine.isFull) return 'none';
+  try {
+    return disk.freeBytes() >= Math.max(FREE.bytes, FREE.share * engine.parts.shelf.liveBytes) ? 'enough' : 'little';
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    return 'little';
+  }
+}

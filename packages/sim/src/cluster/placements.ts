@@ -1,0 +1,137 @@
+/**
+ * The checker for replicas that move. It goes by the copies that the members have, never by what they report.
+ *
+ * 1. A partition never counts fewer replicas than it began with, and has one more at most.
+ * 2. Its replicas change only when a majority of them has reached the present placement.
+ * 3. A replica is counted only when it has a copy.
+ * 4. After healing the replicas are those of the beginning, and no member has a record outside its replicas.
+ */
+import { asciiBytes } from '@torc/base/bytes';
+import { DamageError } from '@torc/base/errors';
+import { positionOf } from '@torc/base/position';
+import type { ReplicaReport } from '@torc/cluster/leader/recovery-plan';
+import type { Placement, Topology } from '@torc/cluster/topology/topology';
+import { eachRecordNow } from '@torc/node/leader/copies/record-scan';
+import { Partitions } from '@torc/node/leader/partitions';
+import type { BucketKey } from './buckets.ts';
+import type { SimMember } from './sim-member.ts';
+
+/** By then the members that know of a new placement have ended the terms of the old one. */
+const SETTLED_MS = 2000;
+
+export interface PlacementsWorld {
+  members(): readonly SimMember[];
+  nowMs(): number;
+  accuse(what: string): void;
+}
+
+export class Placements {
+  readonly #world: PlacementsWorld;
+  readonly #partitions: Partitions;
+  readonly #first: ReadonlyMap<number, Placement>;
+  #newest: Topology;
+  /** By partition: when its replicas last changed. */
+  readonly #movedMs = new Map<number, number>();
+
+  constructor(first: Topology, world: PlacementsWorld) {
+    this.#world = world;
+    this.#partitions = new Partitions(first);
+    this.#first = placementsOf(first);
+    this.#newest = first;
+  }
+
+  /** A member has adopted a topology, and has not acted on it yet. */
+  saw(topology: Topology): void {
+    if (topology.epoch <= this.#newest.epoch) return;
+    const before = placementsOf(this.#newest);
+    const isNext = topology.epoch === this.#newest.epoch + 1;
+    this.#newest = topology;
+    for (const [partition, now] of placementsOf(topology)) {
+      const last = before.get(partition) as Placement;
+      if (textOf(last) === textOf(now)) continue;
+      const fault = this.#faultOfSize(partition, now) ?? (isNext ? this.#faultOfStep(partition, last, now) : undefined);
+      if (fault !== undefined)
+        this.#world.accuse(`partition ${partition}, ${textOf(last)} to ${textOf(now)}: ${fault}`);
+      this.#movedMs.set(partition, this.#world.nowMs());
+    }
+  }
+
+  /** Since when the key has had its replicas. Undefined: they have only just changed, or a member does not know them. */
+  settledSinceMs({ db, key }: BucketKey): number | undefined {
+    const partition = this.#partitions.at(db, positionOf(asciiBytes(key), 0, key.length)) ?? 0;
+    const movedMs = this.#movedMs.get(partition);
+    if (movedMs === undefined) return 0;
+    const { placementClass, index } = this.#partitions.nameOf(partition);
+    const at = ({ classes }: Topology): string =>
+      textOf(classes.find(({ name }) => name === placementClass)?.placements[index] as Placement);
+    const isKnown = this.#world
+      .members()
+      .every(({ member }) => !member || at(member.ring.topology) === at(this.#newest));
+    return isKnown && this.#world.nowMs() - movedMs >= SETTLED_MS ? movedMs : undefined;
+  }
+
+  /** Rule 4. All members run. */
+  leftOver(): string[] {
+    return [...placementsOf(this.#newest)].flatMap(([partition, now]) => {
+      const first = textOf(this.#first.get(partition) as Placement);
+      if (textOf(now) !== first) return [`partition ${partition} is at ${textOf(now)}, and not at ${first}`];
+      return this.#world
+        .members()
+        .filter(
+          (member) => !now.replicas.some(({ actor }) => actor === member.actor) && this.#hasAny(member, partition),
+        )
+        .map(({ id }) => `${id} has keys of partition ${partition}, and no replica of it`);
+    });
+  }
+
+  #hasAny({ running }: SimMember, partition: number): boolean {
+    let records = 0;
+    try {
+      eachRecordNow(running.node.engine, this.#partitions.rangesOf(partition), () => {
+        records += 1;
+      });
+    } catch (error) {
+      // The block may belong to a neighbour. It is given up, and the next look can tell.
+      if (!(error instanceof DamageError)) throw error;
+      return true;
+    }
+    return records > 0;
+  }
+
+  #faultOfSize(partition: number, now: Placement): string | undefined {
+    const copies = this.#first.get(partition)?.replicas.length ?? 0;
+    if (countedOf(now).length < copies) return 'too few copies';
+    return now.replicas.length > copies + 1 ? 'two moves at once' : undefined;
+  }
+
+  #faultOfStep(partition: number, last: Placement, now: Placement): string | undefined {
+    const counted = countedOf(last);
+    const behind = counted.filter((actor) => {
+      const report = this.#reportOf(actor, partition);
+      return report?.state === 'whole' && report.position.term.placement < last.number;
+    });
+    if (2 * behind.length >= counted.length) return `no leader has served under placement ${last.number}`;
+    const added = countedOf(now).find((actor) => !counted.includes(actor));
+    const isEmpty = added !== undefined && this.#reportOf(added, partition)?.state === 'empty';
+    return isEmpty ? `actor ${added} is counted before it is filled` : undefined;
+  }
+
+  /** Undefined: it does not run, or its disk has lost something since the last step. */
+  #reportOf(actor: number, partition: number): ReplicaReport | undefined {
+    const sim = this.#world.members().find((member) => member.actor === actor);
+    if (sim === undefined || sim.lostAtMs >= (this.#movedMs.get(partition) ?? 0)) return undefined;
+    return sim.member?.leaders.trusted?.care.reportOf(partition);
+  }
+}
+
+function placementsOf(topology: Topology): Map<number, Placement> {
+  return new Map([...new Partitions(topology).all()].map(({ partition, placement }) => [partition, placement]));
+}
+
+function countedOf({ replicas }: Placement): number[] {
+  return replicas.filter(({ counted }) => counted).map(({ actor }) => actor);
+}
+
+function textOf({ replicas }: Placement): string {
+  return replicas.map(({ actor, counted }) => (counted ? actor : `(${actor})`)).join(' ');
+}

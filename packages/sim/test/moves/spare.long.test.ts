@@ -1,0 +1,189 @@
+/** Stories of spares that take the replicas of a member that is away, and give them back. */
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { moveStatus } from '@torc/node/api/move-status';
+import { compactAll } from '../../src/cluster/compact-all.ts';
+import { unhealed } from '../../src/cluster/healed.ts';
+import { LATEST, nodesOf, Story, valuesOf } from '../cluster/story.ts';
+
+const KEYS = Array.from({ length: 24 }, (_, n) => `key-${n}`);
+const WAIT_MS = 3000;
+
+/** A ring in one rack, and the value that each key has by the answers that its writes got. */
+class Ring {
+  readonly story: Story;
+  readonly #values = new Map<string, (string | undefined)[]>();
+  #writes = 0;
+
+  private constructor(story: Story) {
+    this.story = story;
+  }
+
+  static async start(seed: number | string, nodes: number, spareAfterMs = WAIT_MS): Promise<Ring> {
+    const members = nodesOf('a', nodes).map((member) => ({ ...member, rack: 'r' }));
+    const hintPolicy = { tombstoneGraceMs: 0 };
+    const ring = new Ring(await Story.start({ seed, members, copies: 3, partitionBits: 2, spareAfterMs, hintPolicy }));
+    await ring.story.world.pass(2000);
+    for (const key of KEYS) assert.ok(await ring.write('a1', key));
+    return ring;
+  }
+
+  get replicas(): readonly { readonly id: string; readonly counted: boolean; readonly of: number }[] {
+    const { classes, members } = this.story.world.topology;
+    return (classes[0]?.placements ?? []).flatMap(({ replicas }) =>
+      replicas.map(({ actor, counted }) => ({ id: members[actor - 1]?.id ?? '', counted, of: replicas.length })),
+    );
+  }
+
+  /** Whether it was acknowledged. */
+  async write(at: string, key: string, deletes = false): Promise<boolean> {
+    this.#writes += 1;
+    const value = deletes ? undefined : `v${this.#writes}`;
+    const isApplied = (await this.story.write(at, key, value, 'strict')).outcome === 'applied';
+    this.#values.set(key, [value, ...(isApplied ? [] : (this.#values.get(key) ?? []))]);
+    return isApplied;
+  }
+
+  async replaced(id: string, withinMs?: number): Promise<void> {
+    await this.story.until(() => this.replicas.every((replica) => replica.id !== id && replica.of === 3), withinMs);
+  }
+
+  /** All replicas are at home and equal, no key is left elsewhere, and each key has its last value. */
+  async healed(): Promise<void> {
+    const { story } = this;
+    const keys = KEYS.map((key) => ({ db: LATEST, key }));
+    for (let n = 0; n < 120 && unhealed(story.world, keys).length > 0; n += 1) await story.world.pass(500);
+    assert.deepEqual(unhealed(story.world, keys), []);
+    await this.check('a1');
+  }
+
+  async check(at: string): Promise<void> {
+    for (const [key, values] of this.#values) {
+      const [value] = valuesOf(await this.story.read(at, key, 'strict'));
+      assert.ok(values.includes(value), `${key} is ${value}, and not ${values.join(' or ')}`);
+    }
+  }
+}
+
+describe('a spare', () => {
+  it('takes the third copy after a minute, so that strong writes outlast a second death, and gives it back', async () => {
+    const ring = await Ring.start('minute', 4, 60_000);
+    const { story } = ring;
+    const before = ring.replicas;
+    story.sim('a4').crash('dropped');
+    await story.world.pass(59_000);
+    assert.deepEqual(ring.replicas, before);
+    await ring.replaced('a4', 15_000);
+    const { displaced, spares } = moveStatus(story.node('a1'));
+    assert.deepEqual([displaced, spares], [{ a4: 3 }, { a1: 1, a2: 1, a3: 1 }]);
+    await story.world.pass(1000);
+    story.sim('a3').crash('dropped');
+    for (const key of KEYS) assert.ok(await ring.write('a2', key), key);
+    await ring.check('a1');
+    await story.world.settle(Promise.all([story.sim('a3').start(), story.sim('a4').start()]));
+    await story.world.pass(25_000);
+    assert.ok(ring.replicas.every(({ id }) => id !== 'a4'));
+    assert.ok(KEYS.every((key) => story.held('a4', key).length === 0));
+    await ring.healed();
+    assert.deepEqual(ring.replicas, before);
+  });
+
+  it('fails no strong write while replicas move either way', async () => {
+    const ring = await Ring.start('load', 5);
+    const { story } = ring;
+    const writeWhile = async (goesOn: () => boolean): Promise<void> => {
+      for (let n = 0; goesOn(); n += 1) {
+        assert.ok(n < 3000 && (await ring.write(`a${1 + (n % 4)}`, story.random.pick(KEYS))), `write ${n}`);
+        await story.world.pass(20);
+      }
+    };
+    const before = JSON.stringify(ring.replicas);
+    await story.world.settle(story.sim('a5').stop());
+    await writeWhile(() => ring.replicas.some(({ id }) => id === 'a5'));
+    await story.world.settle(story.sim('a5').start());
+    await writeWhile(() => JSON.stringify(ring.replicas) !== before);
+    await ring.healed();
+  });
+
+  for (const how of ['killed', 'cut off', 'restored from an old copy'] as const) {
+    it(`lets no key return that was deleted while a member was ${how}`, async () => {
+      const ring = await Ring.start(how, 4);
+      const { story } = ring;
+      const away = story.sim('a4');
+      const image = away.copyDisk();
+      away.crash('process');
+      await story.world.settle(away.start());
+      await ring.healed();
+      const cut = story.cutOff('a4');
+      if (how !== 'cut off') away.crash('dropped');
+      await ring.replaced('a4');
+      for (const key of KEYS.slice(0, 12)) assert.ok(await ring.write('a2', key, true));
+      cut.heal();
+      await story.world.settle(away.start());
+      await ring.healed();
+      await story.world.pass(10_000);
+      await compactAll(story.world);
+      if (how === 'restored from an old copy') away.restoreDisk(image);
+      await story.world.settle(away.start());
+      await ring.healed();
+      for (const { id } of story.world.members)
+        assert.deepEqual(
+          KEYS.slice(0, 12).flatMap((key) => story.held(id, key)),
+          [],
+        );
+    });
+  }
+
+  const STEPS = {
+    added: (ring: Ring) => ring.replicas.some(({ counted }) => !counted),
+    counted: (ring: Ring) => ring.replicas.some(({ of }) => of === 4) && ring.replicas.every(({ counted }) => counted),
+  };
+  for (const way of ['out', 'home'] as const) {
+    for (const [step, isReached] of Object.entries(STEPS)) {
+      it(`goes on after any member lost power on the way ${way}, when a replica was just ${step}`, async () => {
+        // The first leads the topology. Each of the others sends one partition and receives another.
+        for (const victim of way === 'out' ? ['a1', 'a2', 'a3', 'a4'] : ['a1', 'a2', 'a3', 'a5']) {
+          const ring = await Ring.start(`${way} ${step} ${victim}`, 5);
+          const { story } = ring;
+          story.sim('a5').crash('dropped');
+          if (way === 'home') await ring.replaced('a5').then(() => story.world.settle(story.sim('a5').start()));
+          await story.until(() => isReached(ring));
+          story.sim(victim).crash('dropped');
+          for (const key of KEYS.slice(0, 3)) await ring.write(victim === 'a2' ? 'a3' : 'a2', key, key === KEYS[0]);
+          await story.world.settle(story.sim(victim).start());
+          if (way === 'out') await ring.replaced('a5').then(() => story.world.settle(story.sim('a5').start()));
+          await ring.healed();
+        }
+      });
+    }
+  }
+
+  it('takes nothing when spares are off, or when two of five members are cut off', async () => {
+    for (const [spareAfterMs, ids] of [
+      [Number.POSITIVE_INFINITY, ['a5']],
+      [WAIT_MS, ['a4', 'a5']],
+      [WAIT_MS, ['a1', 'a2']],
+    ] as const) {
+      const ring = await Ring.start('none', 5, spareAfterMs);
+      const cut = ring.story.cutOff(...ids);
+      await ring.story.world.pass(20_000);
+      cut.heal();
+      await ring.healed();
+      assert.equal(ring.story.probe.counts.get('moves: add'), undefined, ids.join());
+    }
+  });
+
+  it('takes nothing before every member was there once', async () => {
+    const members = nodesOf('a', 4).map((member) => ({ ...member, rack: 'r' }));
+    const story = await Story.start({
+      seed: 'early',
+      members,
+      copies: 3,
+      partitionBits: 2,
+      spareAfterMs: WAIT_MS,
+      absent: ['a4'],
+    });
+    await story.world.pass(20_000);
+    assert.equal(story.probe.counts.get('moves: add'), undefined);
+  });
+});

@@ -1,0 +1,30 @@
+/** The messages by which the node that moves replicas asks the members. Only nodes with the feature `moves` get them. */
+import type { Reply, Request } from './messages.ts';
+
+/** In this order from 1 in the format. */
+export const ROOMS = ['enough', 'little', 'none'] as const;
+
+export interface Survey extends Request {
+  readonly kind: 'survey';
+  /** As the messages about leaders number them: u32 each. */
+  readonly partitions: readonly number[];
+}
+
+/** A partition that the sender leads and serves. */
+export interface ServedPartition {
+  readonly partition: number;
+  /** The placement number of its term: u32. */
+  readonly placement: number;
+  /** The sender, and the followers that have joined it: u32 each. */
+  readonly level: readonly number[];
+}
+
+export interface Surveyed extends Reply {
+  readonly kind: 'surveyed';
+  /** Whether the sender's disk can take further replicas. */
+  readonly room: (typeof ROOMS)[number];
+  /** It has a copy from before there were leaders, with writes that no other replica may have. */
+  readonly hasOldCopies: boolean;
+  /** Of the partitions that were asked for. */
+  readonly served: readonly ServedPartition[];
+}
