@@ -51,6 +51,14 @@ export const EXIT_CODES: readonly ExitRow[] = [
     ],
   },
   {
+    commands: ['topology'],
+    means: [
+      'shown; enough voters answer, or new ones have taken over',
+      'too few voters answer, or the recovery was refused',
+      'the command was not understood, no node was reached, or the node is alone, on no ring',
+    ],
+  },
+  {
     commands: ['ring'],
     means: ['shown', '–', 'the command was not understood, no node was reached, or the node is alone, on no ring'],
   },

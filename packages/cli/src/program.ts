@@ -28,6 +28,7 @@ const ENTRIES: readonly Entry[] = [
   { name: 'repair', group: NODES, load: async () => (await import('./commands/compare.ts')).repairCommand() },
   { name: 'hints', group: NODES, load: async () => (await import('./commands/hints.ts')).hintsCommand() },
   { name: 'recover', group: NODES, load: async () => (await import('./commands/recover.ts')).recoverCommand() },
+  { name: 'topology', group: NODES, load: async () => (await import('./commands/topology.ts')).topologyCommand() },
   { name: 'ring', group: NODES, load: async () => (await import('./commands/ring.ts')).ringCommand() },
   { name: 'info', group: NODES, load: async () => (await import('./commands/info.ts')).infoCommand() },
   { name: 'get', group: KEYS, load: async () => (await import('./commands/get.ts')).getCommand() },

@@ -17,7 +17,6 @@ import { SKEW_MS } from './peers/receive-message.ts';
 import { peerListener } from './peer-listener.ts';
 import { Peers } from './peers/peers.ts';
 import { RingView } from './membership/ring-view.ts';
-import { PlacementAuthority } from './membership/authority.ts';
 import type { ClusterFiles } from './membership/cluster-files.ts';
 import { GossipHost } from './membership/gossip-host.ts';
 import { DEFAULT_SPARE_AFTER_MS, Mover } from './moves/mover.ts';
@@ -26,13 +25,13 @@ import { Cursors } from './scan/cursor.ts';
 import { RingScan } from './scan/ring-scan.ts';
 import { PlacementRequests } from './membership/placement-requests.ts';
 import { StartCheck } from './membership/start-check.ts';
-import type { TopologyChanges } from './membership/topology-changes.ts';
+import { TopologyMaker } from './membership/topology-maker.ts';
 import { UsersExchange, type UsersReplica } from './membership/users-exchange.ts';
 import type { HeardStarts } from './membership/heard-starts.ts';
 import { RecoveryStatus } from './replica/recovery-status.ts';
 
 /** The newest format that this node reads and writes. */
-const FORMAT_NUMBER = 1;
+const FORMAT_NUMBER = 3;
 
 export interface Membership {
   readonly actor: number;
@@ -56,7 +55,7 @@ export interface Membership {
 export interface Member {
   readonly node: TorcNode;
   readonly ring: RingView;
-  readonly changes: TopologyChanges;
+  readonly changes: TopologyMaker;
   readonly peers: Peers;
   readonly gossip: GossipHost;
   readonly users: UsersExchange | undefined;
@@ -104,8 +103,8 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const deadlines = new Deadlines(clock);
   const peers = new Peers(peerPorts, { ring, stamps, detector, deadlines, boot, ...peerListener(() => listening) });
   const shared = { clock, probe, ring, peers, deadlines, recoveryStatus };
-  const changes = new PlacementAuthority({ ...shared, stamps, start });
-  const requests = new PlacementRequests({ clock, ring, peers, authority: changes });
+  const changes = new TopologyMaker({ ...shared, ...files, stamps, start, random: random.fork('votes') });
+  const requests = new PlacementRequests({ clock, ring, peers, changes });
   const forgotDots = forgetting(stamps, recordStore);
   const forgetCopies = (): boolean => leaders.recovery.forgetCopies();
   const startCheck = new StartCheck({ ...shared, ...files, requests, start, forgotDots, forgetCopies });
@@ -120,7 +119,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const others = (): number[] => ring.topology.members.map(({ actor }) => actor).filter((one) => one !== ring.actor);
   const users = membership.users && new UsersExchange({ clock, peers, others, replica: membership.users });
   const mover = moverOf(opened, { ring, peers, changes, gossip, leaders }, membership);
-  const listening = { ...shared, gossip, mover, users, stamps, node, cursors, authority: changes, startCheck, leaders };
+  const listening = { ...shared, gossip, mover, users, stamps, node, cursors, changes, startCheck, leaders };
   peers.begin();
   startCheck.begin();
   mover.begin();

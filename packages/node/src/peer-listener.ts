@@ -1,6 +1,5 @@
 /** Who answers what a peer says. */
 import type { StampSource } from './time/stamp-source.ts';
-import type { PlacementAuthority } from './membership/authority.ts';
 import type { GossipHost } from './membership/gossip-host.ts';
 import type { Mover } from './moves/mover.ts';
 import { fetchRecord } from './peers/fetch-record.ts';
@@ -8,13 +7,14 @@ import type { PeerListener, Peers } from './peers/peers.ts';
 import { listKeys, type ScanParts } from './scan/key-lister.ts';
 import { spreadTopology } from './membership/spread-topology.ts';
 import type { StartCheck } from './membership/start-check.ts';
+import type { TopologyMaker } from './membership/topology-maker.ts';
 import type { UsersExchange } from './membership/users-exchange.ts';
 import { refused } from './peers/peer-request.ts';
 
 export interface Listening extends ScanParts {
   readonly stamps: StampSource;
   readonly peers: Peers;
-  readonly authority: PlacementAuthority;
+  readonly changes: TopologyMaker;
   readonly startCheck: StartCheck;
   readonly gossip: GossipHost;
   readonly mover: Mover;
@@ -25,10 +25,11 @@ export interface Listening extends ScanParts {
 export function peerListener(parts: () => Listening): PeerListener {
   return {
     serve: (from, request, deadlineMs) => {
-      const { authority, startCheck, node } = parts();
+      const { changes, startCheck, node } = parts();
       if (request.kind === 'list-keys') return listKeys(parts(), request, deadlineMs);
       if (request.kind === 'greet') return startCheck.serve(from, request);
-      if (request.kind === 'change-replicas') return authority.serve(from, request, deadlineMs);
+      if (request.kind === 'change-replicas') return changes.serve(from, request, deadlineMs);
+      if (request.kind === 'ask-voter') return changes.vote(from, request.body);
       if (request.kind === 'merge-users') {
         return parts().users?.serve(from, request.document) ?? Promise.resolve(refused('bad-message', 'no users here'));
       }
@@ -49,7 +50,10 @@ export function peerListener(parts: () => Listening): PeerListener {
       parts().leaders.reached(peer);
       parts().users?.reached(peer);
     },
-    round: () => parts().gossip.round(),
+    round: () => {
+      parts().gossip.round();
+      parts().changes.round();
+    },
     lost: (peer) => {
       parts().leaders.lost(peer);
       parts().users?.lost(peer);

@@ -3,6 +3,8 @@ import type { RingStatus } from '@torc/node/api/ring-status';
 import type { MemberAddress } from './join/peer-list.ts';
 import type { CertificateDays } from './tls/expiry.ts';
 
+export type { TopologyHistory, VotersReport } from '@torc/node/api/topology-api';
+
 export interface EngineStatus {
   readonly keys: number;
   readonly tables: number;

@@ -98,11 +98,14 @@ export const TREES = 'trees';
 /** Of a node whose replicas can move, and that answers a `survey`. */
 export const MOVES = 'moves';
 
+/** Of a node that votes on the topology, and reads agreed documents. */
+export const VOTES = 'votes';
+
 /** Of a node that has users, and exchanges them. It is announced beside `FEATURES`: an embedded node has none. */
 export const USERS = 'users';
 
 /** The features that a node announces. */
-export const FEATURES: readonly string[] = [LEADERS, GOSSIP, TREES, MOVES];
+export const FEATURES: readonly string[] = [LEADERS, GOSSIP, TREES, MOVES, VOTES];
 
 export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {
   return a.features.includes(LEADERS) !== b.features.includes(LEADERS);

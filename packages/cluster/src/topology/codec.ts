@@ -11,19 +11,22 @@ import { crc32c } from '@torc/base/crc32c';
 import { CodecError } from '@torc/base/errors';
 import { faultsOf } from './faults.ts';
 import { LIMITS } from './limits.ts';
-import type {
-  Bucket,
-  DcCopies,
-  Member,
-  MemberState,
-  PlacedClass,
-  Placement,
-  PlacedReplica,
-  Topology,
+import {
+  isAgreed,
+  type Bucket,
+  type DcCopies,
+  type Member,
+  type MemberState,
+  type PastChange,
+  type PlacedClass,
+  type Placement,
+  type PlacedReplica,
+  type Topology,
 } from './topology.ts';
 
 const MAGIC = 'TORCTOPO';
-const VERSION = 1;
+/** The newest. Version 2 has a history, and is that of agreed documents. */
+const VERSION = 2;
 const CRC_BYTES = 4;
 /** In this order from 0 in the format. */
 const STATES: readonly MemberState[] = ['joining', 'active', 'leaving'];
@@ -37,7 +40,7 @@ const RULES: readonly Bucket['conflict'][] = ['latest', 'siblings'];
 export function encodeTopology(topology: Topology): Uint8Array {
   const writer = new ByteWriter(4096);
   writer.raw(asciiBytes(MAGIC));
-  writer.u8(VERSION);
+  writer.u8(versionOf(topology));
   writer.u8(topology.partitionBits);
   writer.u16(topology.formatNumber);
   writer.u53(topology.epoch);
@@ -57,6 +60,7 @@ export function encodeTopology(topology: Topology): Uint8Array {
     writer.u8(topology.classes.findIndex((one) => one.name === placementClass));
     writeName(writer, name);
   }
+  if (isAgreed(topology)) writeHistory(writer, topology.history ?? []);
   writer.u32(crc32c(writer.bytes, 0, writer.end));
   return writer.bytes.slice(0, writer.end);
 }
@@ -68,14 +72,21 @@ export function decodeTopology(bytes: Uint8Array): Topology {
   if (printableText(reader.raw(MAGIC.length)) !== MAGIC)
     throw new CodecError('no topology: it does not begin with TORCTOPO');
   const version = reader.u8();
-  if (version !== VERSION) throw new CodecError(`a topology of version ${version}; version ${VERSION} is known here`);
+  if (version < 1 || version > VERSION) {
+    throw new CodecError(`a topology of version ${version}; versions 1 to ${VERSION} are known here`);
+  }
   const sum = readU32(bytes, bytes.length - CRC_BYTES);
   if (sum !== crc32c(bytes, 0, bytes.length - CRC_BYTES)) throw new CodecError('a topology whose checksum is wrong');
   const topology = readBody(reader);
+  if (version !== versionOf(topology)) throw new CodecError('a topology whose version and format number disagree');
   if (!reader.isDone) throw new CodecError(`a topology with bytes too many at byte ${reader.at}`);
   const faults = faultsOf(topology);
   if (faults.length > 0) throw new CodecError(`a topology that breaks its rules: ${faults.slice(0, 3).join('; ')}`);
   return topology;
+}
+
+function versionOf(topology: Topology): number {
+  return isAgreed(topology) ? 2 : 1;
 }
 
 function readBody(reader: ByteReader): Topology {
@@ -88,7 +99,24 @@ function readBody(reader: ByteReader): Topology {
   const voters = readList(reader, reader.u8(), () => reader.u32());
   const classes = readList(reader, reader.u8(), () => readClass(reader, partitionBits, members));
   const buckets = readList(reader, reader.u16(), () => readBucket(reader, classes));
-  return { clusterId, formatNumber, epoch, partitionBits, nextActor, members, voters, classes, buckets };
+  const history = isAgreed({ formatNumber }) ? readList(reader, reader.u8(), () => readChange(reader)) : [];
+  const body = { clusterId, formatNumber, epoch, partitionBits, nextActor, members, voters, classes, buckets };
+  return history.length === 0 ? body : { ...body, history };
+}
+
+function writeHistory(writer: ByteWriter, history: readonly PastChange[]): void {
+  writer.u8(history.length);
+  for (const { epoch, wallMs, by, text } of history) {
+    writer.u53(epoch);
+    writer.u53(wallMs);
+    writeName(writer, by);
+    writeName(writer, text);
+  }
+}
+
+function readChange(reader: ByteReader): PastChange {
+  const [epoch, wallMs, by] = [reader.u53(), reader.u53(), readName(reader)];
+  return { epoch, wallMs, by, text: String.fromCharCode(...reader.raw(reader.u8())) };
 }
 
 function writeMember(writer: ByteWriter, { actor, weight, state, id, host, rack, dc }: Member): void {

@@ -83,6 +83,12 @@ export function setVoters(topology: Topology, voters: readonly number[]): Topolo
   return edited(topology, { voters: sortedBy(voters, (actor) => actor) });
 }
 
+/** The first of these members, as many as may vote. Their number is odd, since one more would outlive no more failures. */
+export function votersAmong(actors: readonly number[]): readonly number[] {
+  const voters = actors.slice(0, LIMITS.voters);
+  return voters.length % 2 === 0 ? voters.slice(0, -1) : voters;
+}
+
 /**
  * A new class without replicas, or another number of copies for one that is there. Its replicas stay as they are. A class never
  * goes: one that came again under its name would count its placements from 0 again.
@@ -113,13 +119,13 @@ export function doublePartitions(topology: Topology): Topology {
   return edited(topology, { partitionBits, classes });
 }
 
-/** The same document above an epoch, and above all placement numbers of it, that may have been given and forgotten. */
-export function skipEpoch(topology: Topology): Topology {
+/** The same document above `count` epochs, and above all placement numbers of them, that may have been forgotten. */
+export function skipEpochs(topology: Topology, count: number): Topology {
   const classes = topology.classes.map((one) => ({
     ...one,
-    placements: one.placements.map(({ number, replicas }) => ({ number: number === 0 ? 0 : number + 1, replicas })),
+    placements: one.placements.map(({ number, replicas }) => ({ number: number === 0 ? 0 : number + count, replicas })),
   }));
-  return edited(topology, { classes });
+  return checked({ ...topology, classes, epoch: topology.epoch + count });
 }
 
 function unplaced(count: number): readonly Placement[] {

@@ -1,7 +1,7 @@
 /** Validates a document against `topology.ts` and `limits.ts`, with a sentence for each fault. */
 import { MAX_PARTITION_BITS } from '../ring/partitions.ts';
 import { isName, LIMITS } from './limits.ts';
-import { TopologyError, type Member, type PlacedClass, type Placement, type Topology } from './topology.ts';
+import { isAgreed, TopologyError, type Member, type PlacedClass, type Placement, type Topology } from './topology.ts';
 
 /** A document with one fault in every partition has thousands; nobody reads more than these. */
 const MAX_FAULTS = 20;
@@ -20,6 +20,7 @@ export function faultsOf(topology: Topology): readonly string[] {
   checkSorted('classes', topology.classes, (one) => one.name, fault);
   for (const placed of topology.classes) checkClass(topology, placed, byActor, fault);
   checkBuckets(topology, fault);
+  checkHistory(topology, fault);
   return faults;
 }
 
@@ -66,6 +67,20 @@ function checkVoters({ voters }: Topology, byActor: ReadonlyMap<number, Member>,
   );
   checkSorted('voters', voters, (actor) => actor, fault);
   for (const actor of voters) fault(!byActor.has(actor), () => `voter ${actor} is no member`);
+}
+
+function checkHistory(topology: Topology, fault: Fault): void {
+  const { history = [] } = topology;
+  fault(
+    history.length > (isAgreed(topology) ? LIMITS.history : 0),
+    () => `${history.length} past changes are too many`,
+  );
+  checkSorted('past changes', history, ({ epoch }) => epoch, fault);
+  for (const { epoch, wallMs, by, text } of history) {
+    const isText = text.length <= LIMITS.changeBytes && /^[ -~]+$/.test(text);
+    const isSound = isWhole(epoch, 1, topology.epoch) && isWhole(wallMs, 0, Number.MAX_SAFE_INTEGER) && isName(by);
+    fault(!isText || !isSound, () => `the change of epoch ${epoch} is malformed`);
+  }
 }
 
 function checkClass(topology: Topology, placed: PlacedClass, byActor: ReadonlyMap<number, Member>, fault: Fault): void {

@@ -11,6 +11,9 @@ export const LIMITS = {
   /** Buckets from 0xff00 on belong to the store (`docs/formats/position.md`). */
   bucketNumber: 0xfeff,
   nameBytes: 64,
+  /** Entries of the history, and the text of one. */
+  history: 64,
+  changeBytes: 255,
   weight: 65535,
   actor: 0xfffffffe,
   placementNumber: 0xffffffff,

@@ -77,6 +77,18 @@ export interface Bucket {
   readonly placementClass: string;
 }
 
+/** An entry of the history. */
+export interface PastChange {
+  /** Of the document that it made. */
+  readonly epoch: number;
+  /** By the wall clock of the member that proposed it. */
+  readonly wallMs: number;
+  /** The name of that member. */
+  readonly by: string;
+  /** For people: printable ASCII. */
+  readonly text: string;
+}
+
 export interface Topology {
   /** Guards against joining the wrong cluster. */
   readonly clusterId: string;
@@ -92,6 +104,15 @@ export interface Topology {
   readonly voters: readonly number[];
   readonly classes: readonly PlacedClass[];
   readonly buckets: readonly Bucket[];
+  /** The last changes, oldest first. Absent when there are none; only agreed documents have any. */
+  readonly history?: readonly PastChange[];
+}
+
+/** From this format number on the voters agree on each document. Below it the first voter makes them alone. */
+export const AGREED_FORMAT = 2;
+
+export function isAgreed({ formatNumber }: Pick<Topology, 'formatNumber'>): boolean {
+  return formatNumber >= AGREED_FORMAT;
 }
 
 /** A document, or an edit of one, that breaks a rule. Nothing was changed. */

@@ -27,6 +27,7 @@ import {
   type RingStatus,
 } from './ring-status.ts';
 import { slotRanges, type SlotRange } from './slot-ranges.ts';
+import { TopologyApi } from './topology-api.ts';
 
 export { firstCursor, levelText, LevelError, parseLevel };
 export type { Level, Rejected, SlotRange };
@@ -64,6 +65,7 @@ export interface RingFigures {
 
 export class RingApi {
   readonly options: RingApiOptions;
+  readonly topology: TopologyApi;
   readonly #member: Member;
   readonly #clock: Clock;
   #hasServed = false;
@@ -73,6 +75,7 @@ export class RingApi {
     this.#member = member;
     this.#clock = clock;
     this.options = options;
+    this.topology = new TopologyApi(member);
   }
 
   /** A page of the bucket's keys, from a cursor on: `docs/concepts/scan.md`. `isWanted`: only keys at such positions. */

@@ -1,31 +1,27 @@
 /**
- * The one node that changes the topology: its first voter. It raises placement numbers for a node that lost its disk,
- * and notes which replicas are being rebuilt. A node speaks for its own replicas only.
+ * The first voter as the only node that changes the topology, as earlier releases expect it. It acts until the voters
+ * have taken over (`topology-maker.ts`).
  *
  * No placement number is given twice, even if the authority loses its own disk:
  *
  * 1. A change is answered, and the next one is made, only when a majority of the members has it on disk.
- * 2. An authority that doubts its disk first hears from enough other members to meet every majority.
- * 3. By rule 1 the members that it did not hear know one more change at most. It skips that epoch and its numbers.
+ * 2. An authority that doubts its disk first hears from every member: a single one may know that the voters took over.
+ * 3. By rule 1 its lost disk knew one more change at most. It skips that epoch and its numbers.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import { skipEpoch } from '@torc/cluster/topology/edits';
-import { changeReplicas } from '@torc/cluster/topology/replica-edits';
-import { TopologyError, type Topology } from '@torc/cluster/topology/topology';
+import { skipEpochs } from '@torc/cluster/topology/edits';
+import { isAgreed } from '@torc/cluster/topology/topology';
 import type { StartName } from '@torc/wire/peer/messages';
-import type { StampSource } from '../time/stamp-source.ts';
-import type { Answer } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
-import { isLoss, requestedEdits, type ReplicasRequest } from './requested-edits.ts';
-import type { TopologyChange, TopologyChanges } from './topology-changes.ts';
-import type { RingView } from './ring-view.ts';
 import type { RecoveryStatus } from '../replica/recovery-status.ts';
+import type { StampSource } from '../time/stamp-source.ts';
+import type { RingView } from './ring-view.ts';
+import { announceTopology } from './spread-topology.ts';
+import type { TopologyChange } from './topology-changes.ts';
 
 /** How long a majority has to confirm a topology, and how often a member that lacks it is asked again. */
 const CONFIRM_MS = 1000;
 const AGAIN_MS = 10;
-
-const NOT_MADE: Answer = { kind: 'refused', code: 'not-authority', text: 'this node cannot change the topology now' };
 
 export interface AuthorityParts {
   readonly clock: Clock;
@@ -36,7 +32,7 @@ export interface AuthorityParts {
   readonly start: StartName;
 }
 
-export class PlacementAuthority implements TopologyChanges {
+export class FixedAuthority {
   readonly #parts: AuthorityParts;
   /** One change after the other. */
   #turn: Promise<unknown> = Promise.resolve();
@@ -45,33 +41,14 @@ export class PlacementAuthority implements TopologyChanges {
     this.#parts = parts;
   }
 
-  /** The actor of the authority. */
-  static of({ voters }: Topology): number | undefined {
-    return voters[0];
-  }
-
-  get isLeading(): boolean {
-    const { ring, recoveryStatus } = this.#parts;
-    return PlacementAuthority.of(ring.topology) === ring.actor && recoveryStatus.state === 'sound';
-  }
-
+  /** As `TopologyChanges.propose`. False on every node but the authority. */
   propose(change: TopologyChange, deadlineMs: number): Promise<boolean> {
     return this.#inTurn(change, deadlineMs, false);
   }
 
-  async serve(from: number, request: ReplicasRequest, deadlineMs: number): Promise<Answer> {
-    const { ring } = this.#parts;
-    const change: TopologyChange = (now) => {
-      const edits = requestedEdits(now, from, request);
-      return edits.length === 0 && !isLoss(request) ? undefined : changeReplicas(now, edits);
-    };
-    try {
-      const isMade = await this.#inTurn(change, deadlineMs, isLoss(request) && from === ring.actor);
-      return isMade ? { kind: 'replicas-changed', document: ring.bytes } : NOT_MADE;
-    } catch (error) {
-      if (!(error instanceof TopologyError)) throw error;
-      return { kind: 'refused', code: 'bad-message', text: error.message };
-    }
+  /** The one change that the authority makes while it doubts its disk: that of its own loss. */
+  proposeAfterLoss(change: TopologyChange, deadlineMs: number): Promise<boolean> {
+    return this.#inTurn(change, deadlineMs, true);
   }
 
   #inTurn(change: TopologyChange, deadlineMs: number, isOwnLoss: boolean): Promise<boolean> {
@@ -81,18 +58,18 @@ export class PlacementAuthority implements TopologyChanges {
   }
 
   async #make(change: TopologyChange, isOwnLoss: boolean): Promise<boolean> {
-    const { ring, peers, stamps } = this.#parts;
-    if (isOwnLoss ? PlacementAuthority.of(ring.topology) !== ring.actor : !this.isLeading) return false;
-    const members = ring.topology.members.length;
+    const { ring, peers, recoveryStatus, stamps } = this.#parts;
+    const { topology } = ring;
+    if (isAgreed(topology) || topology.voters[0] !== ring.actor) return false;
+    if (recoveryStatus.state !== 'sound' && !isOwnLoss) return false;
+    const members = topology.members.length;
     // With this node they are a majority.
     const others = members >> 1;
-    if (!(await this.#confirm(isOwnLoss ? Math.min(members - others, members - 1) : others))) return false;
-    const next = change(isOwnLoss ? skipEpoch(ring.topology) : ring.topology);
+    if (!(await this.#confirm(isOwnLoss ? members - 1 : others))) return false;
+    const next = change(isOwnLoss ? skipEpochs(topology, 1) : topology);
     if (next === undefined) return true;
     if (!(await ring.adopt(next))) return false;
-    const document = ring.bytes;
-    for (const { actor } of ring.topology.members)
-      peers.send(actor, { kind: 'topology', stamp: stamps.last, document });
+    announceTopology(ring, peers, stamps);
     return this.#confirm(others);
   }
 

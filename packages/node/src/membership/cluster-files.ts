@@ -1,18 +1,21 @@
 /**
- * The files in a member's `cluster/`: its topology, its own starts and those of its peers, and a mark that exists while
- * its disk may lack data.
+ * The files in a member's `cluster/`: its topology and its vote on the next one, its own starts and those of its peers,
+ * and a mark that exists while its disk may lack data.
  *
  * The mark is made before whatever may lose something, and goes when all replicas are rebuilding: so no crash on the
  * way forgets it.
  */
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
+import type { Vote } from '@torc/cluster/agreement/messages';
+import { NO_VOTE } from '@torc/cluster/agreement/voter';
 import { encodeTopology } from '@torc/cluster/topology/codec';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { HeardStarts } from './heard-starts.ts';
 import { OwnStarts } from './own-starts.ts';
 import { AtomicFile } from './atomic-file.ts';
 import { storedTopology, TOPOLOGY_FILE } from './topology-file.ts';
+import { storedVote, VOTE_FILE } from './vote-file.ts';
 
 export const STARTS_FILE = 'cluster/starts';
 export const HEARD_FILE = 'cluster/heard';
@@ -23,6 +26,8 @@ export interface ClusterFiles {
   /** The newest document that is known: the stored one, or the one that was given. */
   readonly topology: Topology;
   readonly topologyFile: AtomicFile;
+  readonly vote: Vote;
+  readonly voteFile: AtomicFile;
   readonly heard: HeardStarts;
   readonly starts: OwnStarts;
   readonly marker: AtomicFile;
@@ -40,15 +45,18 @@ export async function openClusterFiles(
   { actor, salvage }: { readonly actor: number; readonly salvage: boolean },
 ): Promise<ClusterFiles> {
   const topologyFile = new AtomicFile(disk, TOPOLOGY_FILE);
+  const voteFile = new AtomicFile(disk, VOTE_FILE);
   const heardFile = new AtomicFile(disk, HEARD_FILE);
   const startsFile = new AtomicFile(disk, STARTS_FILE);
   const marker = new AtomicFile(disk, 'cluster/lacking');
   const stored = readable(salvage, () => storedTopology(topologyFile.read()));
+  const vote = readable(salvage, () => storedVote(voteFile.read()));
   const heard = readable(salvage, () => new HeardStarts(heardFile));
   const starts = readable(salvage, () => new OwnStarts(startsFile, actor));
   const wasMarked = marker.read() !== undefined;
-  const isMarked = wasMarked || stored === undefined || heard === undefined || starts === undefined;
+  const isMarked = wasMarked || [stored, vote, heard, starts].includes(undefined);
   if (!wasMarked && (isMarked || salvage)) await marker.save(MARK);
+  if (vote === undefined) voteFile.remove();
   if (heard === undefined) heardFile.remove();
   if (starts === undefined) startsFile.remove();
   // Rings without leaders kept their Merkle trees here.
@@ -58,6 +66,8 @@ export async function openClusterFiles(
   return {
     topology,
     topologyFile,
+    voteFile,
+    vote: vote ?? NO_VOTE,
     marker,
     isMarked,
     heard: heard ?? new HeardStarts(heardFile),

@@ -4,16 +4,23 @@
  */
 import { editsOf } from '@torc/cluster/placement/moves';
 import { planReplicas } from '@torc/cluster/placement/plan';
-import { addMember, bootstrap, changeMember, setVoters, type NewMember } from '@torc/cluster/topology/edits';
+import {
+  addMember,
+  bootstrap,
+  changeMember,
+  setVoters,
+  votersAmong,
+  type NewMember,
+} from '@torc/cluster/topology/edits';
 import { changeReplicas } from '@torc/cluster/topology/replica-edits';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { DEFAULT_BUCKETS, type Bucket } from '../bucket.ts';
 
 /** 256 partitions. */
 const PARTITION_BITS = 8;
+/** Every release founds with the same bytes. The first voter raises it when all members can vote. */
 const FORMAT_NUMBER = 1;
 const COPIES = 3;
-const MOST_VOTERS = 5;
 const DEFAULT_CLASS = 'default';
 
 export interface FirstOptions {
@@ -41,7 +48,6 @@ export function firstTopology(
     const actor = topology.nextActor;
     topology = changeMember(addMember(topology, member), actor, { state: 'active' });
   }
-  const voters = topology.members.slice(0, MOST_VOTERS).map(({ actor }) => actor);
-  topology = setVoters(topology, voters.length % 2 === 0 ? voters.slice(0, -1) : voters);
+  topology = setVoters(topology, votersAmong(topology.members.map(({ actor }) => actor)));
   return changeReplicas(topology, editsOf(topology, planReplicas(topology)));
 }

@@ -1,12 +1,12 @@
 /**
- * How a node has the states of its own replicas changed: it asks the authority, which may be itself, and adopts what
- * that says.
+ * How a node has the states of its own replicas changed: it asks a voter, which may be itself, and adopts the
+ * resulting topology.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { ChangeReplicas, ReplicaName } from '@torc/wire/peer/messages';
-import { PlacementAuthority } from './authority.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { RingView } from './ring-view.ts';
+import type { TopologyMaker } from './topology-maker.ts';
 
 const WITHIN_MS = 5000;
 
@@ -14,7 +14,7 @@ export interface PlacementRequestsParts {
   readonly clock: Clock;
   readonly ring: RingView;
   readonly peers: Peers;
-  readonly authority: PlacementAuthority;
+  readonly changes: TopologyMaker;
 }
 
 export class PlacementRequests {
@@ -24,17 +24,18 @@ export class PlacementRequests {
     this.#parts = parts;
   }
 
-  /** Whether the authority has answered, and its topology is in use here. Which replicas it changed stands in that. */
+  /** Whether a voter has answered, and its topology is in use here. Which replicas it changed stands in that. */
   async make(change: ChangeReplicas['change'], replicas: readonly ReplicaName[]): Promise<boolean> {
-    const { clock, ring, peers, authority } = this.#parts;
-    const actor = PlacementAuthority.of(ring.topology);
-    if (actor === undefined) return false;
-    const deadlineMs = clock.monotonicMs() + WITHIN_MS;
-    const answer =
-      actor === ring.actor
-        ? await authority.serve(ring.actor, { change, replicas }, deadlineMs)
-        : await peers.ask(actor, { kind: 'change-replicas', change, replicas }, deadlineMs);
-    if (typeof answer === 'string' || answer.kind !== 'replicas-changed') return false;
-    return ring.adoptBytes(answer.document);
+    const { clock, ring, peers, changes } = this.#parts;
+    // A voter that this node reaches may reach no majority itself.
+    for (const actor of changes.makers) {
+      const deadlineMs = clock.monotonicMs() + WITHIN_MS;
+      const answer =
+        actor === ring.actor
+          ? await changes.serve(ring.actor, { change, replicas }, deadlineMs)
+          : await peers.ask(actor, { kind: 'change-replicas', change, replicas }, deadlineMs);
+      if (typeof answer !== 'string' && answer.kind === 'replicas-changed') return ring.adoptBytes(answer.document);
+    }
+    return false;
   }
 }

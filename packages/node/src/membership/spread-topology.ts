@@ -6,6 +6,12 @@ import type { StampSource } from '../time/stamp-source.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { RingView } from './ring-view.ts';
 
+/** Sends this node's document to every member. */
+export function announceTopology(ring: RingView, peers: Peers, stamps: StampSource): void {
+  const message = { kind: 'topology', stamp: stamps.last, document: ring.bytes } as const;
+  for (const { actor } of ring.topology.members) peers.send(actor, message);
+}
+
 /** Does what a message that is neither a request nor a reply asks for. */
 export function spreadTopology(
   clock: Clock,

@@ -1,6 +1,6 @@
 /**
  * A start among its peers: it greets each of them, and hears from them whether its disk went back in time. If so, it
- * has the authority make all its replicas rebuilding, and acts for nothing before (`recovery-status.ts`).
+ * has the voters make all its replicas rebuilding, and acts for nothing before (`recovery-status.ts`).
  *
  * Afterwards its disk knows of the starts that it had forgotten, so that the next one is not suspected again.
  */
@@ -123,7 +123,7 @@ export class StartCheck {
         if (!this.#parts.forgotDots()) return;
         await starts.add(knows);
       } else if (!starts.knows(knows)) {
-        // It is told again and again while the authority is down, which may be for days.
+        // It is told again and again while most voters are down, which may be for days.
         if (!this.#forgotten.some((start) => sameStart(start, knows))) this.#forgotten.push(knows);
         recoveryStatus.suspect('forgot');
         // The next start may meet nobody who knows better.

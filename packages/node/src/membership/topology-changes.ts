@@ -1,8 +1,7 @@
 /** How the parts of a node change the topology. */
-import type { Topology } from '@torc/cluster/topology/topology';
+import type { TopologyChange } from '@torc/cluster/agreement/proposer';
 
-/** Gives the next document, or `undefined` to leave it. It may run more than once, so it has no side effects. */
-export type TopologyChange = (now: Topology) => Topology | undefined;
+export type { TopologyChange };
 
 export interface TopologyChanges {
   /**

@@ -12,7 +12,7 @@ import { type MoveFlaws, nextSteps, type Reports, type Situation, unsettled } fr
 import { type Presence, PresenceWatch } from '@torc/cluster/moves/presence';
 import { edited } from '@torc/cluster/topology/edits';
 import { changeReplicas, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
-import type { Topology } from '@torc/cluster/topology/topology';
+import { isAgreed, type Topology } from '@torc/cluster/topology/topology';
 import { runAside } from '@torc/storage/run-aside';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { Surveyed } from '@torc/wire/peer/move-messages';
@@ -31,7 +31,6 @@ export const DEFAULT_SPARE_AFTER_MS = 60_000;
  * there were leaders, which must not be dropped. The topology says so, because a member that is away cannot.
  */
 const MOVES_FORMAT = 3;
-const FORMAT_BEFORE = 1;
 
 /** Between two looks: at rest, and for a while after a step. */
 const LOOK_MS = { resting: 500, moving: 100, movingFor: 2000 };
@@ -113,8 +112,8 @@ export class Mover {
 
   async #allowMoves(): Promise<void> {
     const { changes, clock, peers, ring, spareAfterMs } = this.#parts;
-    const { formatNumber, members } = ring.topology;
-    if (formatNumber < FORMAT_BEFORE || spareAfterMs === Number.POSITIVE_INFINITY) return;
+    const { members } = ring.topology;
+    if (!isAgreed(ring.topology) || spareAfterMs === Number.POSITIVE_INFINITY) return;
     if (!members.every(({ actor }) => actor === ring.actor || peers.hasFeature(actor, MOVES))) return;
     if (!hasSpares(this.#homePlanOf(ring.topology))) return;
     const answers = await this.#survey([]);

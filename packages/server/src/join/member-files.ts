@@ -9,6 +9,7 @@ import { IDENTITY_FILE, readIdentity } from '@torc/node/membership/identity-file
 import { readSmallFile } from '@torc/node/membership/small-file';
 import { readTopology } from '@torc/node/membership/topology-file';
 import { decodeStarts } from '@torc/node/membership/start-list';
+import { storedVote, VOTE_FILE } from '@torc/node/membership/vote-file';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { readUsersFile, USERS_FILE } from '../acl/users-file.ts';
 import { MEMBERS_FILE, readMembers } from './members-file.ts';
@@ -17,13 +18,14 @@ const READS: readonly ((disk: Disk) => unknown)[] = [
   readIdentity,
   readMembers,
   readTopology,
+  (disk) => storedVote(readSmallFile(disk, VOTE_FILE, PEER_LIMITS.messageBytes)),
   readUsersFile,
   (disk) => readStarts(disk, STARTS_FILE),
   (disk) => readStarts(disk, HEARD_FILE),
 ];
 
 /** A start with `--salvage` puts these aside, and has the node filled before it votes. */
-const GIVEN_UP = [STARTS_FILE, HEARD_FILE];
+const GIVEN_UP = [STARTS_FILE, HEARD_FILE, VOTE_FILE];
 
 const USERS_CURE =
   'Move the file away and start with --aclfile or --requirepass-file; a member also gets the users back from its peers';

@@ -68,6 +68,43 @@ const ENDS_WITHOUT_THE_THIRD: Step[] = [
 ];
 
 describe('a cluster that is founded and joined', () => {
+  test('two nodes that start together never make two clusters: one if either founds, none if each joins the other', () => {
+    const pairs: readonly (readonly [lists: number, plans: readonly NodePlan[]])[] = [
+      [
+        1,
+        [
+          { name: 'n1', expect: 2 },
+          { name: 'n2', join: 0 },
+        ],
+      ],
+      [
+        0,
+        [
+          { name: 'n1', join: 1 },
+          { name: 'n2', join: 0 },
+        ],
+      ],
+      // Both are told to found: each waits for the other to join.
+      [
+        0,
+        [
+          { name: 'n1', expect: 2 },
+          { name: 'n2', expect: 2 },
+        ],
+      ],
+    ];
+    fc.assert(
+      fc.property(fc.constantFrom(...pairs), steps, ([count, plans], drawn) => {
+        const world = new FormingWorld(plans);
+        const plan = drawn.map(([what, value]): Step => [what, what === 'pass' ? value : value % 2]);
+        run(world, plan, () => assert.ok(lists(world).length <= count));
+        settle(world);
+        assert.equal(lists(world).length, count);
+      }),
+      { numRuns: 300 },
+    );
+  });
+
   test('has one list at every moment, and all have it when all are up', () => {
     fc.assert(
       fc.property(steps, (plan) => {

@@ -6,6 +6,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import { CRASH_MOMENTS } from '../disk/operations.ts';
 import { OneKeyModel, type BrokenRules } from '../models/one-key.ts';
 import { SimRandom } from '../random.ts';
+import { AgreementRun } from '../agreement/agreement-run.ts';
 import { ClusterRun } from '../cluster/cluster-run.ts';
 import { drawPlan } from '../cluster/plan-draw.ts';
 import { ResurrectionRun, RETURNS } from '../deletes/resurrection-run.ts';
@@ -142,6 +143,12 @@ const gossipRun: Catcher = {
   run: (seed, planted) => Promise.resolve(runGossip(seed, planted)),
 };
 
+const agreementRun: Catcher = {
+  name: 'agreement run: one topology for each epoch',
+  cost: 1,
+  run: (seed, planted) => new AgreementRun(seed, planted).run(),
+};
+
 const returningFollower: Catcher = {
   name: 'a follower returns: replicas are equal',
   cost: 10,
@@ -225,6 +232,12 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'move-removed-still-counts': staleOnly(leaderRunOf({ nodes: 4, copies: 3 })),
   'tree-of-keys-only': returningFollower,
   'trees-at-different-positions': returningFollower,
+  'topology-vote-not-durable': agreementRun,
+  'topology-lower-term-accepted': agreementRun,
+  'topology-lost-disk-votes': agreementRun,
+  'topology-open-proposal-ignored': agreementRun,
+  'topology-used-before-majority': agreementRun,
+  'topology-lost-epochs-reused': agreementRun,
   'detector-on-wall-clock': gossipRun,
   'accusation-undeniable': gossipRun,
   'tombstone-purged-by-age': resurrectionRun,

@@ -1,16 +1,17 @@
 /**
- * A cluster in virtual time: members on simulated disks, a network between them, clocks that lie, and one topology that
- * stands for the authority which raises placement numbers.
+ * A cluster in virtual time: members on simulated disks, a network between them, and clocks that lie. Every
+ * topology that a member uses is checked against those of the others.
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { partitionOf, positionOf } from '@torc/base/position';
 import { editsOf } from '@torc/cluster/placement/moves';
 import { planReplicas } from '@torc/cluster/placement/plan';
-import { addMember, bootstrap, changeMember, type NewMember } from '@torc/cluster/topology/edits';
+import { addMember, bootstrap, changeMember, votersAmong, type NewMember } from '@torc/cluster/topology/edits';
 import { changeReplicas } from '@torc/cluster/topology/replica-edits';
-import type { Bucket, PlacementClass, Topology } from '@torc/cluster/topology/topology';
+import { AGREED_FORMAT, type Bucket, type PlacementClass, type Topology } from '@torc/cluster/topology/topology';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/node/hints/hint-policy';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
+import { EpochLedger } from '../checkers/epoch-ledger.ts';
 import { SimClock } from '../clock.ts';
 import { Crash } from '../crash.ts';
 import { SimNetwork } from '../network/network.ts';
@@ -62,11 +63,13 @@ export class ClusterWorld {
   readonly clock: SimClock;
   readonly #options: ClusterWorldOptions;
   readonly #topology: Topology;
+  readonly #epochs: EpochLedger;
 
   constructor(options: ClusterWorldOptions) {
     const { random, topology, print, settings = CALM_NETWORK } = options;
     this.#options = options;
     this.#topology = topology;
+    this.#epochs = new EpochLedger((what) => options.accuse(what));
     this.trace = new Trace(() => this.scheduler.nowMs(), print);
     this.clock = new SimClock(this.scheduler);
     this.network = new SimNetwork(
@@ -149,7 +152,10 @@ export class ClusterWorld {
       topology: this.#topology,
       hintPolicy: { ...DEFAULT_HINT_POLICY, ...this.#options.hintPolicy },
       spareAfterMs: this.#options.spareAfterMs,
-      adopted: (topology) => this.placements.saw(topology),
+      adopted: (topology) => {
+        this.#epochs.used(place.id, topology);
+        this.placements.saw(topology);
+      },
       accuse: (what) => this.#options.accuse(what),
       note: (text) => this.trace.note(text),
     });
@@ -161,15 +167,22 @@ export interface ClusterShape {
   readonly partitionBits: number;
   readonly classes: readonly PlacementClass[];
   readonly buckets: readonly Bucket[];
+  /** How many of the first members vote; by default as in a real ring. */
+  readonly voters?: number | undefined;
+  /** The voters have not taken over yet. */
+  readonly hasFixedAuthority?: boolean | undefined;
 }
 
 /** The topology of such a cluster: all members active, all replicas planned and full. */
-export function topologyOf({ members, partitionBits, classes, buckets }: ClusterShape): Topology {
+export function topologyOf(shape: ClusterShape): Topology {
+  const { members, partitionBits, classes, buckets } = shape;
+  const formatNumber = shape.hasFixedAuthority === true ? 1 : AGREED_FORMAT;
   const [first, ...others] = members as readonly [NewMember, ...NewMember[]];
-  let topology = bootstrap({ clusterId: 'sim', formatNumber: 1, partitionBits, member: first, classes, buckets });
+  let topology = bootstrap({ clusterId: 'sim', formatNumber, partitionBits, member: first, classes, buckets });
   for (const member of others) {
     const actor = topology.nextActor;
     topology = changeMember(addMember(topology, member), actor, { state: 'active' });
   }
-  return changeReplicas(topology, editsOf(topology, planReplicas(topology)));
+  const voters = votersAmong(topology.members.slice(0, shape.voters).map(({ actor }) => actor));
+  return changeReplicas({ ...topology, voters }, editsOf(topology, planReplicas(topology)));
 }

@@ -58,6 +58,8 @@ export class SimMember {
   readonly actor: number;
   /** When its disk last lost data; infinite while a wrong bit may still cost some. */
   lostAtMs = -1;
+  /** Features that it does not announce from its next start on, like an earlier release. */
+  lacks: readonly string[] = [];
   readonly #options: SimMemberOptions;
   #clock: SimClock;
   #disk: SimDisk;
@@ -142,7 +144,10 @@ export class SimMember {
     disk.onCrash(() => this.#died(life));
     disk.faults.set({ shortWrites: 0.1 });
     const ports = enginePorts({ clock, disk, random: random.fork(`life ${life}`), probe });
-    const transport: Membership['transport'] = (identity) => network.open({ host, clock, identity });
+    const transport: Membership['transport'] = (identity) => {
+      const features = identity.features.filter((feature) => !this.lacks.includes(feature));
+      return network.open({ host, clock, identity: { ...identity, features } });
+    };
     this.#options.note(() => `${this.id} starts, life ${life}`);
     try {
       let server: SimServer | undefined;

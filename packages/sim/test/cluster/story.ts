@@ -8,7 +8,7 @@ import type { DcCopies } from '@torc/cluster/topology/topology';
 import type { Level } from '@torc/base/level';
 import type { HintPolicy } from '@torc/node/hints/hint-policy';
 import type { Member } from '@torc/node/member';
-import { ClusterWorld, topologyOf } from '../../src/cluster/cluster-world.ts';
+import { type ClusterShape, ClusterWorld, topologyOf } from '../../src/cluster/cluster-world.ts';
 import type { Answer, SimRequest } from '../../src/cluster/sim-server.ts';
 import { recordAt, valuesIn } from '../../src/cluster/sim-runner.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
@@ -18,7 +18,7 @@ import { SimRandom } from '../../src/random.ts';
 export const LATEST = 0;
 export const SIBLINGS = 1;
 
-export interface StoryShape {
+export interface StoryShape extends Pick<ClusterShape, 'voters' | 'hasFixedAuthority'> {
   readonly seed: number | string;
   readonly members: readonly NewMember[];
   readonly copies: number;
@@ -29,6 +29,8 @@ export interface StoryShape {
   readonly spareAfterMs?: number;
   /** Members that are not started. */
   readonly absent?: readonly string[];
+  /** Features that no member announces at first. */
+  readonly lacks?: readonly string[];
 }
 
 /** `count` nodes of a data centre, on hosts of their own: `a1`, `a2`, and so on. */
@@ -60,6 +62,9 @@ export class Story {
     hintPolicy = {},
     spareAfterMs,
     absent,
+    lacks = [],
+    voters,
+    hasFixedAuthority,
   }: StoryShape): Promise<Story> {
     const random = new SimRandom(`story ${seed}`);
     const probe = new SimProbe({ random: random.fork('probe'), cruelty: 0, planted });
@@ -71,6 +76,8 @@ export class Story {
       topology: topologyOf({
         members,
         partitionBits,
+        voters,
+        hasFixedAuthority,
         classes: [{ name: 'main', copies, copiesByDc }],
         buckets: [
           { name: 'default', db: LATEST, conflict: 'latest', placementClass: 'main' },
@@ -79,6 +86,7 @@ export class Story {
       }),
       accuse: (what) => assert.fail(what),
     });
+    for (const member of world.members) member.lacks = lacks;
     await world.start(absent);
     return new Story(world, random.fork('story'), probe);
   }

@@ -48,7 +48,7 @@ for (const copies of [3, 2]) {
   }
 }
 
-test('a follower takes a write over a damaged record, and is rebuilt while the authority is down', async () => {
+test('a follower takes a write over a damaged record, and is rebuilt while the first voter is down', async () => {
   const story = await startRing('follower');
   story.sim('a1').crash('process');
   await assertRead(story, 'a2', 'a');

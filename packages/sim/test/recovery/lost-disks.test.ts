@@ -20,6 +20,9 @@ function numbersAt(story: Story, id: string): number[] {
   return story.node(id).ring.topology.classes.flatMap(({ placements }) => placements.map(({ number }) => number));
 }
 
+/** The only voter is a1, so that a disk can be cleared while its partitions have no majority. */
+const ONE_VOTER = { voters: 1 };
+
 /** Leaves `b` on a2 and a3 only, and a1 down. Gives a copy of a3's disk from before. */
 async function writeWithoutA1(story: Story): Promise<DiskImage> {
   const copy = story.sim('a3').copyDisk();
@@ -58,7 +61,7 @@ test('a node with a new disk never reads a key as absent', async () => {
 
 for (const how of ['lost', 'an old copy']) {
   test(`a disk that is ${how} gives no vote to a replica that missed a write`, async () => {
-    const story = await startRing(how);
+    const story = await startRing(how, ONE_VOTER);
     const copy = await writeWithoutA1(story);
     story.sim('a2').crash('process');
     if (how === 'lost') story.sim('a3').loseDisk();
@@ -73,7 +76,7 @@ for (const how of ['lost', 'an old copy']) {
 }
 
 test('an old copy that began alone is found out before it votes', async () => {
-  const story = await startRing('late');
+  const story = await startRing('late', ONE_VOTER);
   const copy = await writeWithoutA1(story);
   story.sim('a2').crash('process');
   story.sim('a3').restoreDisk(copy);
@@ -90,7 +93,7 @@ test('an old copy that began alone is found out before it votes', async () => {
 });
 
 test('an old copy that crashes at any step of giving up its marks does not believe them afterwards', async () => {
-  const story = await startRing('half-way', { partitionBits: 0 });
+  const story = await startRing('half-way', { ...ONE_VOTER, partitionBits: 0 });
   const copy = await writeWithoutA1(story);
   story.sim('a2').crash('process');
   await start(story, 'a1');
@@ -144,8 +147,8 @@ test('all disks are replaced one after the other, and rebuilt nodes lead', async
   await assertRead(story, 'a1', 'a');
 });
 
-test('a lost disk waits for the authority without writing files, and is not suspected a second time', async (t) => {
-  const story = await startRing('no authority', { partitionBits: 0 });
+test('a lost disk waits for a majority of voters without writing files, and is not suspected a second time', async (t) => {
+  const story = await startRing('no majority', { partitionBits: 0 });
   story.sim('a1').crash('process');
   await replaceDisks(story, 'a3');
   const created = t.mock.method(story.sim('a3').disk, 'create');
@@ -174,7 +177,7 @@ for (const [beforeHours, afterHours] of [
   });
 }
 
-test('no placement number is given without a majority of the members', async () => {
+test('no placement number is given without a majority of the voters', async () => {
   const story = await startRing('minority', { nodes: 5 });
   const { epoch } = story.node('a1').ring;
   const cut = story.cutOff('a1', 'a2');
@@ -184,28 +187,4 @@ test('no placement number is given without a majority of the members', async () 
   cut.heal();
   await story.until(() => isLevel(story));
   assertHeld(story, 'a2', 'a');
-});
-
-test('an authority that lost its disk gives no number again that only a minority has', async () => {
-  const story = await startRing('twice', { nodes: 5, copies: 5 });
-  const { epoch } = story.node('a1').ring;
-  let cut: { heal(): void } | undefined;
-  story.node('a1').ring.onChange(() => void (cut ??= story.cutOff('a1', 'a2')));
-  await replaceDisks(story, 'a2');
-  await story.until(() => story.node('a2').ring.epoch > epoch);
-  const given = numbersAt(story, 'a2');
-  await story.world.pass(5000);
-  assert.deepEqual([story.node('a1').ring.epoch, story.node('a2').recoveryStatus.state], [epoch + 1, 'suspect']);
-  for (const id of ['a1', 'a2', 'a3', 'a4', 'a5']) story.sim(id).crash('process');
-  cut?.heal();
-  await start(story, 'a3', 'a4');
-  await replaceDisks(story, 'a1');
-  await story.world.pass(5000);
-  assert.equal(story.node('a1').ring.epoch, epoch, 'two others are too few to ask');
-  await start(story, 'a5');
-  await story.until(() => story.node('a1').recoveryStatus.isCleared);
-  assert.ok(numbersAt(story, 'a1').every((number, at) => number > (given[at] as number)));
-  await start(story, 'a2');
-  await story.until(() => isLevel(story));
-  await assertRead(story, 'a2', 'a');
 });

@@ -1,4 +1,4 @@
-/** What the stories of recovery share: a ring with some keys, and clients that count. `a1` is the authority. */
+/** What the stories of recovery share: a ring with some keys, and clients that count. */
 import assert from 'node:assert/strict';
 import { asciiBytes } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
@@ -7,13 +7,17 @@ import type { KeyRange } from '@torc/storage/key';
 import { tableBlocks } from '@torc/storage/sstable/table-blocks';
 import { BLOCK_DATA } from '@torc/storage/sstable/table-format';
 import { SimCompressor } from '../../src/compressor.ts';
-import { LATEST, nodesOf, Story, valuesOf } from '../cluster/story.ts';
+import { LATEST, nodesOf, Story, type StoryShape, valuesOf } from '../cluster/story.ts';
 
 export const KEYS: readonly string[] = Array.from({ length: 40 }, (_, n) => `key-${n}`);
 
+interface RingShape extends Partial<StoryShape> {
+  readonly nodes?: number;
+}
+
 /** Every key has the value `a` on every replica. */
-export async function startRing(seed: string, { nodes = 3, copies = 3, partitionBits = 2 } = {}): Promise<Story> {
-  const story = await Story.start({ seed, members: nodesOf('a', nodes), copies, partitionBits });
+export async function startRing(seed: string, { nodes = 3, ...shape }: RingShape = {}): Promise<Story> {
+  const story = await Story.start({ seed, members: nodesOf('a', nodes), copies: 3, partitionBits: 2, ...shape });
   await writeAll(story, 'a1', 'a');
   await story.until(() => isLevel(story));
   await story.world.pass(100);

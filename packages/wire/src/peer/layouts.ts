@@ -114,6 +114,8 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   'tree-nodes': [52, struct({ ...reply, nodes: treeNodes })],
   'digest-keys': [53, struct({ ...request, ...subject, leaves: nodeNumbers })],
   'key-digests': [54, struct({ ...reply, digests, isCut: flag })],
+  'ask-voter': [60, struct({ ...request, body: payload })],
+  voted: [61, struct({ ...reply, body: payload })],
   survey: [70, struct({ ...request, partitions: list(u32, 'replicas') })],
   surveyed: [71, struct({ ...reply, room: oneOf(ROOMS, 'room'), hasOldCopies: flag, served })],
 };

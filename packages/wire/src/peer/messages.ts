@@ -89,7 +89,7 @@ export const PEER_REFUSAL_CODES = [
   'key-too-long',
   'value-too-long',
   'too-many-siblings',
-  /** The receiver does not change the topology. */
+  /** The receiver cannot change the topology, or vote on it, now. */
   'not-authority',
 ] as const;
 
@@ -180,7 +180,7 @@ export interface ReplicaName {
   readonly placement: number;
 }
 
-/** Of the sender's own replicas, to the authority. */
+/** Of the sender's own replicas, to a voter. */
 export interface ChangeReplicas extends Request {
   readonly kind: 'change-replicas';
   /** `rebuilding`: these may lack something, or all when none is named. `filled`: these lack nothing any more. */
@@ -192,6 +192,17 @@ export interface ReplicasChanged extends Reply {
   readonly kind: 'replicas-changed';
   /** The topology that holds now, encoded. */
   readonly document: Uint8Array;
+}
+
+/** Only to a peer with the feature `votes`; in bytes of its own (`docs/protocols/agreement-messages.md`). */
+export interface AskVoter extends Request {
+  readonly kind: 'ask-voter';
+  readonly body: Uint8Array;
+}
+
+export interface Voted extends Reply {
+  readonly kind: 'voted';
+  readonly body: Uint8Array;
 }
 
 /** The sender's users (`docs/formats/users.md`), for the receiver to merge. */
@@ -221,6 +232,8 @@ export type PeerMessage =
   | Greeted
   | ChangeReplicas
   | ReplicasChanged
+  | AskVoter
+  | Voted
   | MergeUsers
   | UsersMerged
   | TreeMessage

@@ -90,6 +90,8 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     digests: few(fields({ key: bytes, low: u32, high: u32 })),
     isCut: fc.boolean(),
   }),
+  'ask-voter': fields({ kind: only('ask-voter'), ...request, body: bytes }),
+  voted: fields({ kind: only('voted'), ...reply, body: bytes }),
   survey: fields({ kind: only('survey'), ...request, partitions: few(u32) }),
   surveyed: fields({
     kind: only('surveyed'),

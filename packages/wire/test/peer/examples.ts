@@ -63,6 +63,8 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     digests: [{ key: Uint8Array.of(0, 0, 0xc9, 0x20, 0x70, 0x01, 0x62), ...digest }],
     isCut: false,
   },
+  'ask-voter': { kind: 'ask-voter', ...request, body: asciiBytes('body') },
+  voted: { kind: 'voted', ...reply, body: asciiBytes('body') },
   survey: { kind: 'survey', ...request, partitions: [201] },
   surveyed: {
     kind: 'surveyed',

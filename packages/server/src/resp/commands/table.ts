@@ -51,6 +51,7 @@ import { torcRecover } from './torc/recover.ts';
 import { torcResolve } from './torc/resolve.ts';
 import { torcSiblings } from './torc/siblings.ts';
 import { torcStatus } from './torc/status.ts';
+import { torcTopology, torcVoters } from './torc/topology.ts';
 import { exec } from './transactions/exec.ts';
 import { MULTI_ROWS } from './transactions/multi.ts';
 import { WATCH_ROWS } from './transactions/watch.ts';
@@ -100,5 +101,7 @@ export const COMMANDS: CommandTable = new CommandTable([
     torcResolve,
     torcSiblings,
     torcStatus,
+    torcTopology,
+    torcVoters,
   ]),
 ]);

@@ -1,0 +1,87 @@
+/** The last changes of a topology. They travel in the document, so every member shows the same ones. */
+import { checked } from './faults.ts';
+import { LIMITS } from './limits.ts';
+import { AGREED_FORMAT, isAgreed, memberOf, type PastChange, type PlacedReplica, type Topology } from './topology.ts';
+
+export interface Author extends Pick<PastChange, 'by' | 'wallMs'> {
+  /** Stands before the differences. */
+  readonly reason?: string | undefined;
+}
+
+/** `next` with an entry on how it differs from `last`. Only agreed documents have a history, so it is one of those. */
+export function recorded(last: Topology, next: Topology, { by, wallMs, reason }: Author): Topology {
+  const told = [
+    ...(reason === undefined ? [] : [reason]),
+    ...formatChanges(last, next),
+    ...memberChanges(last, next),
+    ...layoutChanges(last, next),
+    ...(last.partitionBits === next.partitionBits ? replicaChanges(last, next) : []),
+  ].join('; ');
+  const text = told.length > LIMITS.changeBytes ? `${told.slice(0, LIMITS.changeBytes - 3)}...` : told;
+  const entry = { epoch: next.epoch, wallMs: Math.max(Math.floor(wallMs), 0), by, text: text || 'a new epoch only' };
+  const history = [...(last.history ?? []), entry].slice(-LIMITS.history);
+  return checked({ ...next, formatNumber: Math.max(next.formatNumber, AGREED_FORMAT), history });
+}
+
+function formatChanges(last: Topology, next: Topology): string[] {
+  if (!isAgreed(last)) return ['the voters take over'];
+  return last.formatNumber === next.formatNumber ? [] : [`format number ${next.formatNumber}`];
+}
+
+function memberChanges(last: Topology, next: Topology): string[] {
+  const changes = next.members.flatMap(({ actor, id, state, weight, host, rack, dc }) => {
+    const was = memberOf(last, actor);
+    if (was === undefined) return [`${id} joins`];
+    return [
+      ...(was.state === state ? [] : [`${id} is ${state}`]),
+      ...(was.weight === weight ? [] : [`${id} has weight ${weight}`]),
+      ...(was.host === host && was.rack === rack && was.dc === dc ? [] : [`${id} stands at ${dc}/${rack}/${host}`]),
+    ];
+  });
+  for (const { actor, id } of last.members) if (memberOf(next, actor) === undefined) changes.push(`${id} has left`);
+  const voters = next.voters.map((actor) => memberOf(next, actor)?.id);
+  return last.voters.join() === next.voters.join() ? changes : [...changes, `voters: ${voters.join(', ')}`];
+}
+
+function layoutChanges(last: Topology, next: Topology): string[] {
+  const classesOf = ({ classes }: Topology): string =>
+    JSON.stringify(classes.map(({ name, copies, copiesByDc }) => [name, copies, copiesByDc]));
+  return [
+    ...(last.partitionBits === next.partitionBits ? [] : [`${2 ** next.partitionBits} partitions`]),
+    ...(classesOf(last) === classesOf(next) ? [] : ['other placement classes']),
+    ...(JSON.stringify(last.buckets) === JSON.stringify(next.buckets) ? [] : ['other buckets']),
+  ];
+}
+
+/** Such as `n3 rebuilds 256 replicas`. */
+function replicaChanges(last: Topology, next: Topology): string[] {
+  const counts = new Map<string, number>();
+  let renumbered = 0;
+  for (const { name, placements } of next.classes) {
+    const earlier = last.classes.find((one) => one.name === name)?.placements;
+    for (const [partition, { number, replicas }] of placements.entries()) {
+      const was = earlier?.[partition] ?? { number: 0, replicas: [] };
+      if (was.number !== number) renumbered += 1;
+      for (const actor of new Set([...was.replicas, ...replicas].map((replica) => replica.actor))) {
+        const [before, after] = [was.replicas, replicas].map((list) => list.find((one) => one.actor === actor));
+        const verb = verbOf(before, after);
+        if (verb === undefined) continue;
+        const subject = `${(memberOf(next, actor) ?? memberOf(last, actor))?.id} ${verb}`;
+        counts.set(subject, (counts.get(subject) ?? 0) + 1);
+      }
+    }
+  }
+  const changes = [...counts].map(([subject, count]) => `${subject} ${counted(count, 'replica')}`).sort();
+  return renumbered === 0 ? changes : [...changes, counted(renumbered, 'new placement number')];
+}
+
+function verbOf(before: PlacedReplica | undefined, after: PlacedReplica | undefined): string | undefined {
+  if (before === undefined) return 'gets';
+  if (after === undefined) return 'gives up';
+  if (before.rebuilding === after.rebuilding) return undefined;
+  return after.rebuilding ? 'rebuilds' : 'has rebuilt';
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}

@@ -1,0 +1,84 @@
+/** Votes, messages and agreed documents as bytes. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { CodecError } from '@torc/base/errors';
+import {
+  decodeReply,
+  decodeRequest,
+  decodeVote,
+  encodeReply,
+  encodeRequest,
+  encodeVote,
+} from '../../src/agreement/codec.ts';
+import type { AgreementReply, AgreementRequest } from '../../src/agreement/messages.ts';
+import { NO_VOTE } from '../../src/agreement/voter.ts';
+import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
+import { example, successor, VOTE } from './examples.ts';
+
+const term = VOTE.promised;
+
+function fixture(name: string): Uint8Array {
+  return Uint8Array.from(readFileSync(new URL(`../fixtures/${name}`, import.meta.url)));
+}
+
+function assertEveryCutRefused(bytes: Uint8Array, decode: (bytes: Uint8Array) => unknown): void {
+  for (let length = 0; length < bytes.length; length += 1) {
+    assert.throws(() => decode(bytes.subarray(0, length)), CodecError);
+  }
+  assert.throws(() => decode(Uint8Array.of(...bytes, 0)), CodecError);
+}
+
+test('the fixtures are read, and are what the code writes', () => {
+  assert.deepEqual(decodeVote(fixture('vote-1')), VOTE);
+  assert.deepEqual(encodeVote(VOTE), fixture('vote-1'));
+  assert.deepEqual(decodeTopology(fixture('topology-2')), example);
+  assert.deepEqual(encodeTopology(example), fixture('topology-2'));
+});
+
+test('an agreed document has a version that a fixed authority of an earlier release refuses', () => {
+  assert.equal(encodeTopology(example)[8], 2);
+});
+
+test('a vote with a flipped bit, or of another length, is refused', () => {
+  const bytes = encodeVote(VOTE);
+  assertEveryCutRefused(bytes, decodeVote);
+  for (let bit = 0; bit < bytes.length * 8; bit += 1) {
+    const flipped = bytes.with(bit >>> 3, (bytes[bit >>> 3] as number) ^ (1 << (bit & 7)));
+    assert.throws(() => decodeVote(flipped), CodecError);
+  }
+});
+
+test('the example in docs/formats/vote.md is what the code writes', () => {
+  const page = readFileSync(new URL('../../../../docs/formats/vote.md', import.meta.url), 'utf8');
+  const rows = [...page.matchAll(/^[\da-f]{4} {2}((?:[\da-f]{2} )*[\da-f]{2})/gm)];
+  const bytes = rows.flatMap(([, row = '']) => row.split(' ').map((pair) => Number.parseInt(pair, 16)));
+  assert.deepEqual(Uint8Array.from(bytes), encodeVote({ promised: term, accepted: undefined }));
+});
+
+test('requests and replies come back as they were, and at no other length', () => {
+  const requests: AgreementRequest[] = [
+    { type: 'ask', base: example },
+    { type: 'claim', base: example, term },
+    { type: 'propose', base: example, term, document: successor },
+  ];
+  for (const request of requests) {
+    assert.deepEqual(decodeRequest(encodeRequest(request)), request);
+    assertEveryCutRefused(encodeRequest(request), decodeRequest);
+  }
+  const replies: AgreementReply[] = [
+    { type: 'newer', document: successor },
+    { type: 'vote', isGranted: true, isTrusted: false, ...VOTE },
+    { type: 'vote', isGranted: false, isTrusted: true, ...NO_VOTE },
+  ];
+  for (const reply of replies) {
+    assert.deepEqual(decodeReply(encodeReply(reply)), reply);
+    assertEveryCutRefused(encodeReply(reply), decodeReply);
+  }
+});
+
+test('a term or a proposal that does not belong to its base is refused', () => {
+  assert.throws(() => decodeRequest(encodeRequest({ type: 'claim', base: successor, term })), /another epoch/);
+  const same = encodeRequest({ type: 'propose', base: example, term, document: example });
+  assert.throws(() => decodeRequest(same), /no successor/);
+});

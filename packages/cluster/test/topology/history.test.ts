@@ -1,0 +1,37 @@
+/** The history says what changed, and stays within its limits. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { addMember, doublePartitions, edited, removeMember, setVoters } from '../../src/topology/edits.ts';
+import { recorded } from '../../src/topology/history.ts';
+import { LIMITS } from '../../src/topology/limits.ts';
+import { changeReplicas } from '../../src/topology/replica-edits.ts';
+import type { Topology } from '../../src/topology/topology.ts';
+import { AUTHOR, successor } from '../agreement/examples.ts';
+
+const AT = { placementClass: 'two', partition: 0 };
+
+function told(last: Topology, next: Topology): string | undefined {
+  return recorded(last, next, AUTHOR).history?.at(-1)?.text;
+}
+
+test('an entry names members, voters and replicas', () => {
+  const placed = changeReplicas(successor, [{ ...AT, kind: 'add', to: 1 }]);
+  const added = changeReplicas(placed, [{ ...AT, kind: 'add', to: 2 }]);
+  const filled = changeReplicas(added, [{ ...AT, kind: 'flag', actor: 1, rebuilding: true }]);
+  assert.equal(told(placed, added), 'n2 gets 1 replica; 1 new placement number');
+  assert.equal(told(added, filled), 'n1 rebuilds 1 replica');
+  assert.equal(told(placed, setVoters(placed, [2])), 'voters: n2');
+  assert.equal(told(placed, removeMember(placed, 2)), 'n2 has left');
+  assert.equal(told(placed, doublePartitions(placed)), '4 partitions');
+  assert.equal(told(placed, edited(placed, {})), 'a new epoch only');
+});
+
+test('a long text is cut, and the oldest entries go', () => {
+  let topology = successor;
+  for (let n = 0; n < 40; n += 1)
+    topology = addMember(topology, { id: `m${n}`, host: 'h', rack: 'r', dc: 'd', weight: 1 });
+  assert.match(told(successor, topology) ?? '', /^m0 joins; .{242}\.\.\.$/);
+  for (let n = 0; n < 70; n += 1) topology = recorded(topology, edited(topology, {}), AUTHOR);
+  assert.equal(topology.history?.length, LIMITS.history);
+  assert.equal(topology.history.at(-1)?.epoch, topology.epoch);
+});

@@ -1,0 +1,137 @@
+/**
+ * Makes new topologies on a member: through the voters, or through the fixed authority until they have taken over.
+ *
+ * The authority hands over when every member announces that it can vote. Its last document has a format that earlier
+ * releases cannot read, so a node that is downgraded afterwards can never act as the authority again.
+ */
+import { VOTES } from '@torc/base/ports/transport';
+import { decodeRequest, encodeReply } from '@torc/cluster/agreement/codec';
+import type { Vote } from '@torc/cluster/agreement/messages';
+import { Proposer } from '@torc/cluster/agreement/proposer';
+import { Voter } from '@torc/cluster/agreement/voter';
+import type { VotersPlan } from '@torc/cluster/agreement/voters-plan';
+import { edited } from '@torc/cluster/topology/edits';
+import { recorded } from '@torc/cluster/topology/history';
+import { changeReplicas } from '@torc/cluster/topology/replica-edits';
+import { isAgreed, TopologyError, type Topology } from '@torc/cluster/topology/topology';
+import { runAside } from '@torc/storage/run-aside';
+import { decoded } from '../peers/decoded.ts';
+import { refused, type Answer } from '../peers/peer-request.ts';
+import { FixedAuthority, type AuthorityParts } from './authority.ts';
+import { isLoss, requestedEdits, type ReplicasRequest } from './requested-edits.ts';
+import { announceTopology } from './spread-topology.ts';
+import type { TopologyChange, TopologyChanges } from './topology-changes.ts';
+import { voterHost, type VoterHostParts } from './voter-host.ts';
+
+/** For the hand-over to the voters, and for a recovery. */
+const WITHIN_MS = 5000;
+
+export interface TopologyMakerParts extends AuthorityParts, VoterHostParts {
+  /** The vote on the disk. */
+  readonly vote: Vote;
+}
+
+export class TopologyMaker implements TopologyChanges {
+  readonly #parts: TopologyMakerParts;
+  readonly #authority: FixedAuthority;
+  readonly #voter: Voter;
+  readonly #proposer: Proposer;
+  #isHandingOver = false;
+
+  constructor(parts: TopologyMakerParts) {
+    const host = voterHost(parts);
+    this.#parts = parts;
+    this.#authority = new FixedAuthority(parts);
+    this.#voter = new Voter(host, parts.vote);
+    this.#proposer = new Proposer(host, this.#voter);
+  }
+
+  /** The members to ask for a change, in this order. All prefer the same one, so that leaders rarely compete. */
+  get makers(): readonly number[] {
+    const { ring, peers } = this.#parts;
+    const { voters } = ring.topology;
+    if (!isAgreed(ring.topology)) return voters.slice(0, 1);
+    return voters.filter((actor) => actor === ring.actor || (peers.isConnected(actor) && !peers.isDown(actor)));
+  }
+
+  get isLeading(): boolean {
+    const { ring, recoveryStatus } = this.#parts;
+    return recoveryStatus.state === 'sound' && this.makers[0] === ring.actor;
+  }
+
+  /** The connected members that run a release without voters. */
+  get outdated(): readonly number[] {
+    const { ring, peers } = this.#parts;
+    const actors = ring.topology.members.map(({ actor }) => actor);
+    return actors.filter((actor) => peers.isConnected(actor) && !peers.hasFeature(actor, VOTES));
+  }
+
+  propose(change: TopologyChange, deadlineMs: number): Promise<boolean> {
+    if (!isAgreed(this.#parts.ring.topology)) return this.#authority.propose(change, deadlineMs);
+    return this.#announced(() => this.#proposer.propose(change, deadlineMs));
+  }
+
+  /** For `torc topology recover`: see `Proposer`. */
+  plan(): Promise<VotersPlan | undefined> {
+    return this.#proposer.plan();
+  }
+
+  recover(gone: readonly number[]): Promise<boolean> {
+    return this.#announced(() => this.#proposer.recover(gone, this.#parts.clock.monotonicMs() + WITHIN_MS));
+  }
+
+  /** Serves `change-replicas`. */
+  async serve(from: number, request: ReplicasRequest, deadlineMs: number): Promise<Answer> {
+    const { ring } = this.#parts;
+    const change: TopologyChange = (now) => {
+      const edits = requestedEdits(now, from, request);
+      return edits.length === 0 && !isLoss(request) ? undefined : changeReplicas(now, edits);
+    };
+    try {
+      const isMade = await (isLoss(request) && from === ring.actor && !isAgreed(ring.topology)
+        ? this.#authority.proposeAfterLoss(change, deadlineMs)
+        : this.propose(change, deadlineMs));
+      if (isMade) return { kind: 'replicas-changed', document: ring.bytes };
+      return refused('not-authority', 'this node cannot change the topology now');
+    } catch (error) {
+      if (!(error instanceof TopologyError)) throw error;
+      return refused('bad-message', error.message);
+    }
+  }
+
+  /** Serves `ask-voter`. */
+  async vote(from: number, body: Uint8Array): Promise<Answer> {
+    const request = decoded(() => decodeRequest(body));
+    if (request === undefined) return refused('bad-message', 'that is no request to a voter');
+    const reply = await this.#voter.serve(from, request);
+    if (reply === undefined) return refused('not-authority', 'this node cannot vote now');
+    return { kind: 'voted', body: encodeReply(reply) };
+  }
+
+  /** Once a round of gossip: hands over to the voters, if this node is the fixed authority and the time has come. */
+  round(): void {
+    const { clock, ring, peers } = this.#parts;
+    if (isAgreed(ring.topology) || this.#isHandingOver || !this.isLeading) return;
+    const canVote = (actor: number): boolean => actor === ring.actor || peers.hasFeature(actor, VOTES);
+    const isTime = ({ members }: Topology): boolean => members.every(({ actor }) => canVote(actor));
+    if (!isTime(ring.topology)) return;
+    const author = { by: ring.self?.id ?? '', wallMs: clock.wallMs() };
+    const handOver: TopologyChange = (now) => (isTime(now) ? recorded(now, edited(now, {}), author) : undefined);
+    this.#isHandingOver = true;
+    void runAside(
+      clock,
+      this.#authority.propose(handOver, clock.monotonicMs() + WITHIN_MS).finally(() => {
+        this.#isHandingOver = false;
+      }),
+    );
+  }
+
+  /** Gossip would bring the new document, too, but a new placement number holds up partitions until all replicas have it. */
+  async #announced(work: () => Promise<boolean>): Promise<boolean> {
+    const { ring, peers, stamps } = this.#parts;
+    const { epoch } = ring;
+    const isAgreedOn = await work();
+    if (ring.epoch > epoch) announceTopology(ring, peers, stamps);
+    return isAgreedOn;
+  }
+}

@@ -1,0 +1,66 @@
+/** The agreement of `@torc/cluster/agreement` with the node's connections, files and recovery status. */
+import { DiskError } from '@torc/base/errors';
+import type { Clock } from '@torc/base/ports/clock';
+import type { Probe } from '@torc/base/ports/probe';
+import type { Random } from '@torc/base/ports/random';
+import { VOTES } from '@torc/base/ports/transport';
+import { decodeReply, encodeRequest, encodeVote } from '@torc/cluster/agreement/codec';
+import type { AgreementHost, Trust } from '@torc/cluster/agreement/host';
+import type { AgreementReply, AgreementRequest, Vote } from '@torc/cluster/agreement/messages';
+import { decoded } from '../peers/decoded.ts';
+import type { Peers } from '../peers/peers.ts';
+import type { RecoveryStatus } from '../replica/recovery-status.ts';
+import type { AtomicFile } from './atomic-file.ts';
+import type { RingView } from './ring-view.ts';
+
+export interface VoterHostParts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly probe: Probe;
+  readonly ring: RingView;
+  readonly peers: Peers;
+  readonly recoveryStatus: RecoveryStatus;
+  readonly voteFile: AtomicFile;
+}
+
+export function voterHost(parts: VoterHostParts): AgreementHost {
+  const { clock, random, probe, ring, peers, recoveryStatus, voteFile } = parts;
+  return {
+    actor: ring.actor,
+    clock,
+    random,
+    probe,
+    topology: () => ring.topology,
+    adopt: (topology) => ring.adopt(topology),
+    saveVote: (vote) => saveVote(voteFile, vote),
+    trustWith: (actor) => trustOf(recoveryStatus, actor === ring.actor || recoveryStatus.isAcceptedBy(actor)),
+    ask: (actor, request, deadlineMs) => ask(peers, actor, request, deadlineMs),
+  };
+}
+
+function trustOf({ state }: RecoveryStatus, isAccepted: boolean): Trust | undefined {
+  if (state === 'suspect') return 'doubtful';
+  return state === 'sound' && isAccepted ? 'trusted' : undefined;
+}
+
+async function saveVote(file: AtomicFile, vote: Vote): Promise<boolean> {
+  try {
+    await file.save(encodeVote(vote));
+    return true;
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    return false;
+  }
+}
+
+async function ask(
+  peers: Peers,
+  actor: number,
+  request: AgreementRequest,
+  deadlineMs: number,
+): Promise<AgreementReply | undefined> {
+  // An earlier release would close the connection.
+  if (!peers.hasFeature(actor, VOTES)) return undefined;
+  const reply = await peers.ask(actor, { kind: 'ask-voter', body: encodeRequest(request) }, deadlineMs);
+  return typeof reply !== 'string' && reply.kind === 'voted' ? decoded(() => decodeReply(reply.body)) : undefined;
+}

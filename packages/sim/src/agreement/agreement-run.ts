@@ -1,0 +1,200 @@
+/**
+ * The agreement on the topology alone. Members compete with changes, also of the voters, while messages are lost, late
+ * and doubled, nodes crash, and disks are lost or replaced by old copies. The checks:
+ *
+ * 1. One document for each epoch.
+ * 2. One leader, with one proposal, for each term.
+ * 3. No change is made twice, and none that was used or called agreed is lost, unless a majority of voters lost it.
+ * 4. Progress: after the faults every disk is trusted again, and a bare majority of the voters agrees on a change.
+ */
+import type { PlantedBug } from '@torc/base/ports/probe';
+import { decodeReply, decodeRequest, encodeReply, encodeRequest } from '@torc/cluster/agreement/codec';
+import type { AgreementReply, AgreementRequest } from '@torc/cluster/agreement/messages';
+import { LEAP } from '@torc/cluster/agreement/proposer';
+import { edited, setVoters } from '@torc/cluster/topology/edits';
+import type { Topology } from '@torc/cluster/topology/topology';
+import { EpochLedger } from '../checkers/epoch-ledger.ts';
+import { topologyOf } from '../cluster/cluster-world.ts';
+import { SimProbe } from '../probe.ts';
+import { SimRandom } from '../random.ts';
+import { Scheduler } from '../scheduler.ts';
+import { type VoterDisk, VoterNode } from './voter-node.ts';
+
+const STEPS = 150;
+const WITHIN_MS = 3000;
+const SIZES = [1, 2, 3, 3, 3, 4, 5, 5, 7];
+
+export class AgreementRun {
+  readonly probe: SimProbe;
+  readonly #scheduler = new Scheduler();
+  readonly #random: SimRandom;
+  readonly #nodes: readonly VoterNode[];
+  /** It never loses its disk. */
+  readonly #keeper: VoterNode;
+  /** Whether a disk may be lost while another one is still doubted. */
+  readonly #losesMany: boolean;
+  readonly #violations: string[] = [];
+  readonly #epochs = new EpochLedger((what) => this.#violations.push(what));
+  readonly #proposals = new Map<string, string>();
+  readonly #copies = new Map<VoterNode, VoterDisk>();
+  /** The changes that were called agreed. Each adds a bucket of its number. */
+  readonly #agreed: number[] = [];
+  /** The nodes with a change under way, by the life that began it. */
+  readonly #busy = new Set<unknown>();
+  #cutOff = new Set<number>();
+  #lastChange = 0;
+  #isHealed = false;
+
+  constructor(seed: number, planted: readonly PlantedBug[] = []) {
+    const random = new SimRandom(seed).fork('agreement run');
+    this.#random = random;
+    this.probe = new SimProbe({ random: random.fork('probe'), cruelty: 0, planted });
+    const first = firstOf(random.pick(SIZES));
+    const world = {
+      scheduler: this.#scheduler,
+      random,
+      probe: this.probe,
+      first,
+      refusals: () => (this.#isHealed ? 0 : 0.02),
+      send: this.#send.bind(this),
+      used: (actor: number, topology: Topology) => this.#epochs.used(`n${actor}`, topology),
+    };
+    this.#nodes = first.members.map(({ actor }) => new VoterNode(actor, world));
+    this.#keeper = random.pick(this.#nodes);
+    this.#losesMany = random.chance(0.4);
+  }
+
+  /** Answers the violations. */
+  async run(): Promise<readonly string[]> {
+    for (const node of this.#nodes) node.start();
+    for (let step = 0; step < STEPS && this.#violations.length === 0; step += 1) {
+      this.#step(this.#random.pick(this.#nodes));
+      await this.#scheduler.runFor(this.#random.below(this.#random.pick([5, 30, 30, 400])));
+    }
+    if (this.#violations.length === 0) await this.#heal();
+    this.#judgeChanges();
+    return this.#violations;
+  }
+
+  #step(node: VoterNode): void {
+    const random = this.#random;
+    const draw = random.below(100);
+    if (draw < 55) {
+      node.start();
+      void this.#change(node);
+    } else if (draw < 65) {
+      for (const one of this.#nodes) one.start();
+    } else if (draw < 77) {
+      node.crash();
+      if (random.chance(0.7)) node.start();
+    } else if (draw < 85) {
+      this.#cutOff = new Set(random.chance(0.5) ? [] : this.#someActors());
+    } else if (draw < 90) {
+      // Gossip.
+      if (!this.#cutOff.has(node.actor)) void node.life?.host.adopt(random.pick(this.#nodes).disk.topology);
+    } else if (draw < 93) {
+      this.#copies.set(node, node.disk);
+    } else if (node !== this.#keeper && (this.#losesMany || this.#nodes.every(({ isDoubtful }) => !isDoubtful))) {
+      node.replaceDisk(random.chance(0.5) ? this.#copies.get(node) : undefined);
+      node.start();
+    }
+  }
+
+  #someActors(): number[] {
+    return this.#nodes.filter(() => this.#random.chance(0.5)).map(({ actor }) => actor);
+  }
+
+  async #change(node: VoterNode): Promise<boolean> {
+    const { life } = node;
+    if (life === undefined || this.#busy.has(life)) return false;
+    this.#busy.add(life);
+    this.#lastChange += 1;
+    const db = this.#lastChange;
+    const voters = !this.#isHealed && this.#random.chance(0.1) ? this.#someActors().slice(0, 5) : [];
+    const isAgreed = await life.proposer.propose((now) => {
+      if (now.buckets.some((bucket) => bucket.db === db)) {
+        this.#violations.push(`change ${db} is made twice`);
+        return undefined;
+      }
+      const buckets = [...now.buckets, { name: `b${db}`, db, conflict: 'latest', placementClass: 'main' } as const];
+      const next = edited(now, { buckets: buckets.sort((a, b) => a.db - b.db) });
+      return voters.length === 0 ? next : setVoters(next, voters);
+    }, life.clock.monotonicMs() + WITHIN_MS);
+    this.#busy.delete(life);
+    if (!isAgreed) return false;
+    this.probe.reached('agreed');
+    this.#agreed.push(db);
+    node.isDoubtful = false;
+    return true;
+  }
+
+  #send(from: number, to: number, request: AgreementRequest, onReply: (reply: AgreementReply) => void): void {
+    const bytes = encodeRequest(request);
+    if (request.type === 'propose') {
+      const [term, proposal] = [JSON.stringify(request.term), bytes.join()];
+      if ((this.#proposals.get(term) ?? proposal) !== proposal) this.#violations.push(`two proposals in term ${term}`);
+      this.#proposals.set(term, proposal);
+    }
+    const arrive = async (): Promise<void> => {
+      const reply = await this.#nodes[to - 1]?.life?.voter.serve(from, decodeRequest(bytes));
+      if (reply !== undefined) this.#carry(to, from, () => onReply(decodeReply(encodeReply(reply))));
+    };
+    this.#carry(from, to, () => void arrive());
+    if (!this.#isHealed && this.#random.chance(0.03)) this.#carry(from, to, () => void arrive());
+  }
+
+  #carry(from: number, to: number, arrive: () => void): void {
+    const random = this.#random;
+    const isCruel = !this.#isHealed;
+    if (this.#cutOff.has(from) !== this.#cutOff.has(to) || (isCruel && random.chance(0.03))) return;
+    this.#scheduler.at(this.#scheduler.nowMs() + random.below(isCruel && random.chance(0.15) ? 300 : 8), arrive);
+  }
+
+  async #heal(): Promise<void> {
+    const scheduler = this.#scheduler;
+    this.#isHealed = true;
+    this.#cutOff.clear();
+    for (const node of this.#nodes) node.start();
+    await scheduler.runUntilIdle();
+    for (const node of [...this.#nodes.filter(({ isDoubtful }) => isDoubtful), ...this.#nodes]) {
+      if (await scheduler.settle(this.#change(node))) continue;
+      this.#violations.push(`after healing: no change of n${node.actor} is agreed`);
+      return;
+    }
+    const { voters } = this.#epochs.documents.at(-1) as Topology;
+    await scheduler.runUntilIdle();
+    const left = this.#nodes.filter(({ actor }) => voters.slice(-1 - (voters.length >> 1)).includes(actor));
+    for (const node of this.#nodes) if (!left.includes(node)) node.crash();
+    if (!(await scheduler.settle(this.#change(this.#random.pick(left))))) {
+      this.#violations.push('a majority of the voters agrees on nothing');
+    }
+  }
+
+  #judgeChanges(): void {
+    const { documents } = this.#epochs;
+    const has = ({ buckets }: Topology, db: number): boolean => buckets.some((bucket) => bucket.db === db);
+    for (const [at, later] of documents.entries()) {
+      const earlier = documents[at - 1];
+      if (earlier === undefined || later.epoch - earlier.epoch > LEAP / 2) continue;
+      const lost = earlier.buckets.find(({ db }) => !has(later, db));
+      if (lost !== undefined) this.#violations.push(`epoch ${later.epoch} lacks change ${lost.db} of ${earlier.epoch}`);
+    }
+    const unused = this.#agreed.find((db) => !documents.some((document) => has(document, db)));
+    if (unused !== undefined) this.#violations.push(`change ${unused} is called agreed, and no document has it`);
+  }
+}
+
+function firstOf(size: number): Topology {
+  return topologyOf({
+    members: Array.from({ length: size }, (_, n) => ({
+      id: `n${n + 1}`,
+      host: `h${n}`,
+      rack: 'r',
+      dc: 'd',
+      weight: 1,
+    })),
+    partitionBits: 0,
+    classes: [{ name: 'main', copies: 1, copiesByDc: [] }],
+    buckets: [],
+  });
+}

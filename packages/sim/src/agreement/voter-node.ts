@@ -1,0 +1,106 @@
+/** A member that does nothing but agree on topologies, through its lives. Its disk takes time, and sometimes refuses. */
+import type { Probe } from '@torc/base/ports/probe';
+import type { AgreementHost } from '@torc/cluster/agreement/host';
+import type { AgreementReply, AgreementRequest, Vote } from '@torc/cluster/agreement/messages';
+import { Proposer } from '@torc/cluster/agreement/proposer';
+import { NO_VOTE, Voter } from '@torc/cluster/agreement/voter';
+import type { Topology } from '@torc/cluster/topology/topology';
+import { SimClock } from '../clock.ts';
+import type { SimRandom } from '../random.ts';
+import type { Scheduler } from '../scheduler.ts';
+
+export interface VoterDisk {
+  readonly topology: Topology;
+  readonly vote: Vote;
+}
+
+export interface VoterWorld {
+  readonly scheduler: Scheduler;
+  readonly random: SimRandom;
+  readonly probe: Probe;
+  readonly first: Topology;
+  /** How often a disk refuses to write, from 0 to 1. */
+  refusals(): number;
+  /** `onReply` is called once at most. */
+  send(from: number, to: number, request: AgreementRequest, onReply: (reply: AgreementReply) => void): void;
+  used(actor: number, topology: Topology): void;
+}
+
+export interface Life {
+  readonly host: AgreementHost;
+  readonly clock: SimClock;
+  readonly voter: Voter;
+  readonly proposer: Proposer;
+}
+
+export class VoterNode {
+  readonly actor: number;
+  disk: VoterDisk;
+  /** From the loss of its disk until it uses a document that was proposed afterwards. */
+  isDoubtful = false;
+  life: Life | undefined;
+  readonly #world: VoterWorld;
+
+  constructor(actor: number, world: VoterWorld) {
+    this.actor = actor;
+    this.#world = world;
+    this.disk = { topology: world.first, vote: NO_VOTE };
+  }
+
+  start(): void {
+    if (this.life !== undefined) return;
+    const { actor } = this;
+    const world = this.#world;
+    const clock = new SimClock(world.scheduler);
+    const host: AgreementHost = {
+      actor,
+      clock,
+      random: world.random,
+      probe: world.probe,
+      topology: () => this.disk.topology,
+      adopt: async (topology) =>
+        topology.epoch <= this.disk.topology.epoch || this.#write(clock, () => this.#use(topology)),
+      saveVote: (vote) => this.#write(clock, () => void (this.disk = { ...this.disk, vote })),
+      trustWith: () => (this.isDoubtful ? 'doubtful' : 'trusted'),
+      ask: (to, request, deadlineMs) =>
+        new Promise((resolve) => {
+          clock.setTimer(Math.max(deadlineMs - clock.monotonicMs(), 0), () => resolve(undefined));
+          world.send(actor, to, request, (reply) => {
+            if (this.life?.clock === clock) resolve(reply);
+          });
+        }),
+    };
+    const voter = new Voter(host, this.disk.vote);
+    this.life = { host, clock, voter, proposer: new Proposer(host, voter) };
+  }
+
+  crash(): void {
+    this.life?.clock.kill();
+    this.life = undefined;
+  }
+
+  /** It dies, and starts next with an old copy of its disk, or with an empty one. */
+  replaceDisk(copy: VoterDisk = { topology: this.#world.first, vote: NO_VOTE }): void {
+    this.crash();
+    this.disk = copy;
+    this.isDoubtful = true;
+  }
+
+  #use(topology: Topology): void {
+    if (topology.epoch <= this.disk.topology.epoch) return;
+    this.disk = { ...this.disk, topology };
+    this.#world.used(this.actor, topology);
+  }
+
+  /** A crash may come between the write and the word that it is durable. */
+  #write(clock: SimClock, write: () => void): Promise<boolean> {
+    const { random } = this.#world;
+    const isRefused = random.chance(this.#world.refusals());
+    return new Promise((resolve) => {
+      clock.setTimer(random.below(5), () => {
+        if (!isRefused) write();
+        clock.setTimer(random.below(5), () => resolve(!isRefused));
+      });
+    });
+  }
+}

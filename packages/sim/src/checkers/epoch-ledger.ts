@@ -1,0 +1,48 @@
+/** Checks the topologies that nodes use: one document for each epoch, and placement numbers that never fall. */
+import { Buffer } from 'node:buffer';
+import { encodeTopology } from '@torc/cluster/topology/codec';
+import type { Topology } from '@torc/cluster/topology/topology';
+
+interface Used {
+  /** The node that used it first. */
+  readonly by: string;
+  readonly topology: Topology;
+  readonly bytes: Uint8Array;
+}
+
+export class EpochLedger {
+  readonly #accuse: (what: string) => void;
+  readonly #used = new Map<number, Used>();
+
+  constructor(accuse: (what: string) => void) {
+    this.#accuse = accuse;
+  }
+
+  /** In the order of their epochs. */
+  get documents(): readonly Topology[] {
+    return [...this.#used.values()].map(({ topology }) => topology).sort((a, b) => a.epoch - b.epoch);
+  }
+
+  used(by: string, topology: Topology): void {
+    const { epoch } = topology;
+    const bytes = encodeTopology(topology);
+    const first = this.#used.get(epoch);
+    if (first !== undefined) {
+      if (Buffer.compare(first.bytes, bytes) !== 0) this.#accuse(`${first.by} and ${by} differ on epoch ${epoch}`);
+      return;
+    }
+    const before = this.documents.findLast((one) => one.epoch < epoch);
+    if (before !== undefined && hasFallen(before, topology)) {
+      this.#accuse(`a placement number of epoch ${epoch} is below that of epoch ${before.epoch}`);
+    }
+    this.#used.set(epoch, { by, topology, bytes });
+  }
+}
+
+function hasFallen(before: Topology, after: Topology): boolean {
+  const doublings = after.partitionBits - before.partitionBits;
+  return after.classes.some(({ name, placements }) => {
+    const earlier = before.classes.find((one) => one.name === name)?.placements;
+    return placements.some(({ number }, partition) => number < (earlier?.[partition >> doublings]?.number ?? 0));
+  });
+}

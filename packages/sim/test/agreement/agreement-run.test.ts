@@ -1,0 +1,14 @@
+/** The agreement on the topology under faults. `npm run bugs` shows that the checkers of these runs see planted bugs. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { AgreementRun } from '../../src/agreement/agreement-run.ts';
+
+test('one document for each epoch, one leader for each term, nothing agreed is lost, and a majority goes on', async () => {
+  const reached = new Set<string>();
+  for (let seed = 0; seed < 25; seed += 1) {
+    const run = new AgreementRun(seed);
+    assert.deepEqual(await run.run(), [], `seed ${seed}`);
+    for (const branch of run.probe.counts.keys()) reached.add(branch);
+  }
+  assert.deepEqual([...reached].sort(), ['agreed', 'topology: leap', 'topology: open proposal']);
+});
