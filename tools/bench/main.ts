@@ -14,6 +14,8 @@ import { benchFailover } from './failover/failover.ts';
 import { failoverHelp, parseFailoverOptions } from './failover/options.ts';
 import { benchOpen } from './open/open.ts';
 import { openHelp, parseOpenOptions } from './open/options.ts';
+import { overloadHelp, parseOverloadOptions } from './overload/options.ts';
+import { benchOverload } from './overload/overload.ts';
 import { parsePausesOptions, pausesHelp } from './pauses/options.ts';
 import { benchPauses } from './pauses/pauses.ts';
 import { parseProfileOptions, profileHelp } from './profile/options.ts';
@@ -34,6 +36,7 @@ const help = `npm run bench -- NAME [options]
   abuse     how long others wait while clients ask for much and do not read; memory
   failover  how long clients wait when the leader of their keys is killed
   return    how long a node takes to get the writes that it missed, and what clients notice
+  overload  goodput and refusals of a ring that is offered three times what it can do
 
 npm run bench -- NAME --help shows the options of one.
 `;
@@ -56,6 +59,7 @@ const benches: Readonly<Record<string, (args: readonly string[]) => Promise<void
   abuse: (args) => run(parseAbuseOptions(args), abuseHelp, benchAbuse),
   failover: (args) => run(parseFailoverOptions(args), failoverHelp, benchFailover),
   return: (args) => run(parseReturnOptions(args), returnHelp, benchReturn),
+  overload: (args) => run(parseOverloadOptions(args), overloadHelp, benchOverload),
 };
 
 async function run<Options>(

@@ -21,6 +21,7 @@ import {
 } from '@torc/storage/state-names';
 import { Keyspace } from './replica/keyspace.ts';
 import { TorcNode, type NodeListener, type NodeParts } from './node.ts';
+import { Pacer } from './pacing/pacer.ts';
 import { ExpiryClock } from './time/expiry-clock.ts';
 import { RecordStore } from './replica/record-store.ts';
 import { StampSource, type CeilingStore } from './time/stamp-source.ts';
@@ -100,8 +101,12 @@ export async function composeParts(
   const reuseStamps = ports.probe.planted('stamp-reused-after-restart');
   const dropsSiblings = ports.probe.planted('merge-drops-a-sibling');
   const keepFloor = ports.probe.planted('lineage-floor-not-raised');
+  const pacer = new Pacer(ports.clock, ports.probe);
   const events: NodeListener = {
-    durable: (batch) => listener.durable(batch),
+    durable: (batch) => {
+      if (role.isAlone) pacer.committed(batch);
+      listener.durable(batch);
+    },
     refused: (batch) => {
       if (!keepFloor) recordStore.raiseLineageFloor();
       listener.refused(batch);
@@ -109,6 +114,10 @@ export async function composeParts(
     stopped: (error) => listener.stopped(error),
   };
   const engine = await Engine.open(ports, options.engine, events);
+  engine.beforeBatch(() => {
+    if (engine.openBytes > 0) pacer.committing(engine.openBatch);
+  });
+  engine.parts.control.rates.share = (job) => pacer.rateShare(job);
   const ceiling = reuseStamps ? 0 : engine.state(STATE_STAMP_CEILING);
   const clock = new ExpiryClock(ports.clock, engine.state(STATE_WALL_MS));
   const stamps = new StampSource(
@@ -138,7 +147,7 @@ export async function composeParts(
     throw new DiskError('full', '', 'there is no room to record this start: free some space on the disk');
   }
   const keyspace = new Keyspace(recordStore);
-  return { ports, clock, engine, recordStore, stamps, keyspace, identity: { actor, boot }, limits, buckets };
+  return { ports, clock, engine, pacer, recordStore, stamps, keyspace, identity: { actor, boot }, limits, buckets };
 }
 
 function ceilingsIn(engine: Engine, clock: ExpiryClock): CeilingStore {

@@ -41,6 +41,8 @@ export interface ServeOptions extends NodeRuntimeOptions, RingManners, AddressOp
   /** New connections in a second, plain and with TLS. */
   readonly connectionRate?: number;
   readonly tlsConnectionRate?: number;
+  /** A command that has waited so long is refused with `OVERLOADED`. Without it, or with 0, none is. */
+  readonly latencyBudgetMs?: number;
   readonly version: string;
   /** Whether DEBUG may be used. */
   readonly debugCommand?: boolean;
@@ -258,6 +260,7 @@ export function respOptions(
     maxConnections: Math.min(maxConnections, roomForClients()),
     roomForClients,
     limits: DEFAULT_RESP_LIMITS,
+    latencyBudgetMs: options.latencyBudgetMs,
     version,
     runId: randomBytes(20).toString('hex'),
     directory: resolve(dataDirectory),

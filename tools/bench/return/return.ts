@@ -1,5 +1,6 @@
 /** `npm run bench -- return`: how long a node takes to get what it missed, and what that costs the others' clients. */
 import { execFile } from 'node:child_process';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { startRing } from '../cluster/contenders/torc.ts';
 import { fillCluster, type LoadResult, type LoadTarget, runClusterLoad, sharesOf } from '../cluster/load.ts';
@@ -14,6 +15,7 @@ import type { ReturnOptions } from './options.ts';
 const SLICE_SECONDS = 2;
 const CALM_SLICES = 5;
 const CONNECTIONS = 10;
+const TOOL_START_MS = 2000;
 
 /** The measured clients keep to so many keys, so that they add few to those that the node misses. */
 const BUSY_KEYS = 1000;
@@ -39,12 +41,14 @@ export async function benchReturn(options: ReturnOptions): Promise<void> {
   await fillCluster(others, options.missed);
   const away = await calm();
 
-  const beganMs = performance.now();
-  const restarted = startServer(programs[2] as Program);
   const end: { tookMs?: number } = {};
   const converged = torc('converge', '--timeout', '10m').finally(() => {
     end.tookMs = performance.now() - beganMs;
   });
+  // The start of that process is no cost of the return.
+  await sleep(TOOL_START_MS);
+  const beganMs = performance.now();
+  const restarted = startServer(programs[2] as Program);
   const [back] = await Promise.all([loadUntil(others, options, () => end.tookMs !== undefined), converged]);
   const verified = (await torc('verify')).stdout;
   await Promise.all([...ring.servers, await restarted].map((server) => server.stop()));

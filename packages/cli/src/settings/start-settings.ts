@@ -29,6 +29,7 @@ import { parseHosts } from '../flags/host-list.ts';
 import {
   choice,
   duration,
+  durationOrOff,
   engine,
   list,
   onOff,
@@ -99,6 +100,11 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         DEFAULT_CONNECTION_RATE,
         [1, 1_000_000],
         option('connectionRate'),
+      ),
+      durationOrOff(
+        'latency-budget',
+        'refuse a command that has waited so long with OVERLOADED; off: commands wait, and clients are slowed',
+        option('latencyBudgetMs'),
       ),
       size(
         'max-value-bytes',

@@ -12,6 +12,7 @@ const CODES: Readonly<Record<string, TorcErrorCode>> = {
   NOPERM: 'denied',
   DISKFULL: 'full',
   OOM: 'full',
+  OVERLOADED: 'busy',
   SIBLINGS: 'too-many-siblings',
   UNAVAILABLE: 'unavailable',
   LEVEL: 'level-impossible',

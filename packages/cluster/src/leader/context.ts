@@ -36,6 +36,8 @@ export const LEADER_OPTIONS: LeaderOptions = {
   messageBytes: LEADER_LIMITS.changesBytes,
 };
 
+export type PacedWork = 'catch-up' | 'hints';
+
 export interface ContextParts {
   readonly node: number;
   readonly boot: number;
@@ -53,6 +55,10 @@ export interface ContextParts {
   readonly isDamaged?: (partition: number) => boolean;
   /** Begins to compare the copy here with one that is being replaced by it. Without this all of it is sent. */
   readonly compare?: (partition: number, follower: number) => Comparison;
+  /** Does a slice of background work, or answers false: then it is tried again by the next tick. Without this all is done at once. */
+  readonly pace?: (kind: PacedWork, work: () => void) => boolean;
+  /** Whether commands of this node's clients wait. They may wait for hints, so those are not paced then. */
+  readonly holdsCommands?: () => boolean;
 }
 
 /** So many streams begin between two beginnings at most. */
@@ -61,6 +67,11 @@ const STREAMS_EACH = 2 ** 24;
 export const ALL_DIFFERS: Comparison = { differing: 'all' };
 
 const MOST_DOUBLINGS = 3;
+
+function atOnce(_kind: PacedWork, work: () => void): boolean {
+  work();
+  return true;
+}
 
 export class Context {
   readonly node: number;
@@ -73,6 +84,8 @@ export class Context {
   readonly onJoin: ContextParts['onJoin'];
   readonly isDamaged: (partition: number) => boolean;
   readonly compare: (partition: number, follower: number) => Comparison;
+  readonly pace: (kind: PacedWork, work: () => void) => boolean;
+  readonly holdsCommands: () => boolean;
   /** By node, this one too: its `Ack.condition`, unless that is 0. */
   readonly conditions: Map<number, number> = new Map();
   readonly flaws: Flaws;
@@ -97,6 +110,8 @@ export class Context {
   constructor(parts: ContextParts) {
     const { node, boot, copies, options, probe, stamp, nowMs, onJoin, isDamaged, compare, begunAgain = 0 } = parts;
     this.compare = compare ?? (() => ALL_DIFFERS);
+    this.pace = parts.pace ?? atOnce;
+    this.holdsCommands = parts.holdsCommands ?? (() => false);
     this.node = node;
     this.boot = boot;
     this.copies = copies;

@@ -10,6 +10,7 @@
  * 5. A node says up to which stamp it brings nothing more, and takes no hint below that from others.
  * 6. A command that became a hint is answered as one, whatever a leader says of it later: a `DEL` that found nothing
  *    left no trace there, and the hint is still to come.
+ * 7. Only a backlog is paced. While new hints come, delivery has to keep up with them, and commands wait behind hints.
  */
 import { STAMPS_PER_MS } from '@torc/base/record/dot';
 import { rangeOf } from './changes.ts';
@@ -23,6 +24,9 @@ import { comparePositions, type Position } from './position.ts';
 
 /** Hints of one partition that are on their way to a leader that answers. */
 const WINDOW = 128;
+
+/** So long after the last new hint, those that are left are a backlog. */
+const BACKLOG_MS = 1000;
 
 interface Held {
   readonly hint: Hint;
@@ -70,6 +74,7 @@ export class Hints {
   /** When it last said what it may bring: writes that began in other nodes since then are not refused. */
   #saidAtStamp: number;
   #serial = 0;
+  #newestMs: number = Number.NEGATIVE_INFINITY;
 
   /** `hints`: those that a start finds. */
   constructor(context: Context, leading: Leading, hints: readonly Hint[]) {
@@ -168,15 +173,25 @@ export class Hints {
 
   /** Gives hints to their leaders, and lets go of those that are done. It writes, so no command may be running. */
   deliver(): void {
-    let roomBytes = this.#context.options.messageBytes / 16;
+    if (this.#due.size > 0) this.#deliverDue();
+  }
+
+  #deliverDue(): void {
+    const { holdsCommands, nowMs, options, pace } = this.#context;
+    const isBacklog = nowMs - this.#newestMs >= BACKLOG_MS && !holdsCommands();
+    let roomBytes = options.messageBytes / 16;
     for (const partition of this.#due) {
       if (roomBytes <= 0) return;
-      this.#due.delete(partition);
-      const queue = this.#queues.get(partition);
-      if (queue === undefined) continue;
-      this.#letGo(partition, queue);
-      if (queue.open.size > 0) roomBytes -= this.#give(partition, queue, roomBytes);
-      else if (queue.taken.size === 0) this.#queues.delete(partition);
+      const step = (): void => {
+        this.#due.delete(partition);
+        const queue = this.#queues.get(partition);
+        if (queue === undefined) return;
+        this.#letGo(partition, queue);
+        if (queue.open.size > 0) roomBytes -= this.#give(partition, queue, roomBytes);
+        else if (queue.taken.size === 0) this.#queues.delete(partition);
+      };
+      if (!isBacklog) step();
+      else if (!pace('hints', step)) return;
     }
   }
 
@@ -221,6 +236,7 @@ export class Hints {
   }
 
   #hold(hint: Hint): void {
+    this.#newestMs = this.#context.nowMs;
     if (!this.#held.has(nameText(hint.name))) this.#enqueue(hint, 0);
     // Also one that is here already: so the batch that the answer waits for has it.
     this.#context.copies.keepHint(hint);

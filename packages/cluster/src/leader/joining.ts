@@ -12,6 +12,7 @@
  *    partition's changes, at any moments from then on: a key that changes afterwards travels in a frame, and a key that
  *    does not is equal if its range was.
  * 6. A copy that has diverged is gathered first, as an old one is, where the leader may be the replica at fault.
+ * 7. Reading records for a follower is paced while the partition has a majority without it. Otherwise writes wait for it.
  */
 import { type Changes, rangeOf } from './changes.ts';
 import { isCommitted } from './commits.ts';
@@ -77,11 +78,10 @@ export class Joining {
         continue;
       }
       const isFull = isPiece ? sentBytes > PIECES_BYTES || loading >= MOST_LOADING : sentBytes > JOINS_BYTES;
-      if (isFull || turnBytes > TURN_BYTES) {
+      if (isFull || turnBytes > TURN_BYTES || !this.#attempt(stream, role.led, stage)) {
         role.led.progressMs = Math.max(role.led.progressMs, stream.ackedSentMs);
         continue;
       }
-      this.#step(stream, role.led, stage);
       const isHeldUp = isPiece && stream.acked >= stage.number && stream.stageOf(partition) === stage;
       if (isHeldUp && !this.#context.isDamaged(partition)) loading += 1;
       const sizeBytes = stream.sizeBytes - before;
@@ -90,6 +90,15 @@ export class Joining {
       sentBytes += sizeBytes;
       turnBytes += sizeBytes;
     }
+  }
+
+  /** False: the step has to wait for its share of the node's time. */
+  #attempt(stream: Outgoing, led: Led, stage: Stage): boolean {
+    const reads = stage.at === 'known' || (stage.at === 'copied' && stream.acked >= stage.number);
+    const hasMajority = led.serves && (led.group?.followers.length ?? 0) + 1 >= led.replica.majority;
+    if (reads && hasMajority) return this.#context.pace('catch-up', () => this.#step(stream, led, stage));
+    this.#step(stream, led, stage);
+    return true;
   }
 
   #step(stream: Outgoing, led: Led, stage: Stage): void {

@@ -11,8 +11,7 @@ import { runAside } from '@torc/storage/run-aside';
 import { CatchUp } from './catch-up.ts';
 import { Digests } from './digests.ts';
 import { FollowerTrees } from './follower-trees.ts';
-import { LeaderTrees, type LeaderTreesParts } from './leader-trees.ts';
-import { Pace, type Urgency } from './pace.ts';
+import { LeaderTrees, type LeaderTreesParts, type Urgency } from './leader-trees.ts';
 
 /** All partitions are compared once in this time. */
 const ROUND_MS = 24 * 3_600_000;
@@ -21,8 +20,6 @@ const ROUND_MS = 24 * 3_600_000;
 const CRUEL_REST_MS = 2000;
 
 export interface AntiEntropyParts extends LeaderTreesParts {
-  /** A number that changes whenever the node does its foreground work. */
-  activity(): number;
   /** The protocol has something to do. */
   wake(): void;
 }
@@ -61,7 +58,7 @@ export class AntiEntropy {
 
   constructor(parts: AntiEntropyParts) {
     this.#parts = parts;
-    this.#digests = new Digests(parts.node, new Pace(parts.node.ports.clock, () => parts.activity()));
+    this.#digests = new Digests(parts.node);
     this.follower = new FollowerTrees(parts, this.#digests);
     this.#trees = new LeaderTrees(parts, this.#digests);
     this.#catchUp = new CatchUp(parts, this.#trees, () => parts.wake());

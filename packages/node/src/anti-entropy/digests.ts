@@ -2,7 +2,7 @@
  * Reads the digests of a replica's records, into a Merkle tree or key by key. Trees are built when they are needed, so
  * a write pays nothing for them, and no stored tree can disagree with the records.
  *
- * Each call takes its snapshot before it returns, and reads it in slices (`pace.ts`). It gives `undefined` when the
+ * Each call takes its snapshot before it returns, and reads it in slices (`pacing/pacer.ts`). It gives `undefined` when the
  * records cannot be read: a block is damaged, or the node stops.
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
@@ -13,10 +13,11 @@ import type { KeyRange } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { NodeParts } from '../node.ts';
+import { SLICE_MS } from '../pacing/pacer.ts';
+import type { WorkKind } from '../pacing/shares.ts';
 import { hullOf, isBelow } from '../replica/ranges.ts';
 import { isAbsent } from '../replica/record-putter.ts';
 import { RecordWalk } from '../replica/record-walk.ts';
-import { type Pace, SLICE_MS, type Urgency } from './pace.ts';
 
 /** The clock is looked at after so many bytes of records, or so many steps. */
 const LOOK_BYTES = 16 * 1024;
@@ -29,6 +30,7 @@ const LISTED_BYTES = 1024 * 1024;
 export interface Reading extends DigestKey {
   /** Tombstones with smaller stamps are left out, since each replica forgets them when it compacts. */
   readonly horizon: number;
+  readonly isLevel: boolean;
   readonly isUrgent: boolean;
 }
 
@@ -37,13 +39,11 @@ type Visit = (walk: RecordWalk, digest: Digest) => boolean;
 
 export class Digests {
   readonly #node: NodeParts;
-  readonly #pace: Pace;
   readonly #ignoresRecords: boolean;
   #isClosed = false;
 
-  constructor(node: NodeParts, pace: Pace) {
+  constructor(node: NodeParts) {
     this.#node = node;
-    this.#pace = pace;
     this.#ignoresRecords = node.ports.probe.planted('tree-of-keys-only');
   }
 
@@ -87,10 +87,10 @@ export class Digests {
   }
 
   async #walk(snapshot: Snapshot, ranges: readonly KeyRange[], reading: Reading, visit: Visit): Promise<boolean> {
-    const { engine, ports } = this.#node;
-    const urgency: Urgency = reading.isUrgent ? 'urgent' : 'background';
+    const { engine, pacer, ports } = this.#node;
+    const kind = kindOf(reading);
     const rule = { horizon: reading.horizon - 1, wallMs: 0 };
-    await this.#pace.slice();
+    await pacer.slice(kind);
     let [beganMs, sizeBytes] = [ports.clock.monotonicMs(), 0];
     if (this.#isClosed) return false;
     const walk = new RecordWalk(engine, snapshot, hullOf(ranges), engine.parts.blocks.passing);
@@ -104,15 +104,14 @@ export class Digests {
         sizeBytes += STEP_BYTES + recordEnd - recordStart;
         if (sizeBytes < LOOK_BYTES) continue;
         sizeBytes = 0;
-        const workedMs = ports.clock.monotonicMs() - beganMs;
-        if (workedMs < SLICE_MS) continue;
-        this.#pace.worked(urgency, workedMs);
-        await this.#pace.slice();
+        if (ports.clock.monotonicMs() - beganMs < SLICE_MS) continue;
+        pacer.worked(kind, beganMs);
+        await pacer.slice(kind);
         if (this.#hasClosed()) return false;
         beganMs = ports.clock.monotonicMs();
       }
     }
-    this.#pace.worked(urgency, ports.clock.monotonicMs() - beganMs);
+    pacer.worked(kind, beganMs);
     return true;
   }
 
@@ -125,4 +124,9 @@ export class Digests {
     const { keyBytes, keyStart, keyEnd } = cursor;
     return digestOf({ keyBytes, keyStart, keyEnd, recordBytes: keyBytes, recordStart: 0, recordEnd: 0 }, key);
   }
+}
+
+function kindOf({ isLevel, isUrgent }: Reading): WorkKind {
+  if (!isLevel) return 'catch-up';
+  return isUrgent ? 'repair' : 'daily-repair';
 }

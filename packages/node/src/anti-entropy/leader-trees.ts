@@ -15,7 +15,6 @@ import type { NodeParts } from '../node.ts';
 import type { Ask, NoReply, PeerReply } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Digests } from './digests.ts';
-import type { Urgency } from './pace.ts';
 import { rangesBelow, type ReplicaParts } from './replica-parts.ts';
 
 /** A follower has so long to read a partition. A follower that falls silent loses its connection much sooner. */
@@ -30,6 +29,9 @@ export interface LeaderTreesParts extends ReplicaParts {
   readonly peers: Peers;
   readonly random: Random;
 }
+
+/** `urgent`: an operator waits. */
+export type Urgency = 'urgent' | 'background';
 
 /** `copy`: the follower's copy is being replaced. Otherwise the follower is level. */
 export type Purpose = 'copy' | Urgency;

@@ -12,7 +12,7 @@ import type { Probe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
 import type { Comparison } from '@torc/cluster/leader/changes';
 import { decodeLeader, encodeLeader } from '@torc/cluster/leader/codec';
-import { LEADER_OPTIONS } from '@torc/cluster/leader/context';
+import { LEADER_OPTIONS, type PacedWork } from '@torc/cluster/leader/context';
 import type { LeaderPlacement } from '@torc/cluster/leader/gathering';
 import type { HeldHints } from '@torc/cluster/leader/hints';
 import { Leadership } from '@torc/cluster/leader/leadership';
@@ -287,7 +287,6 @@ export class LeaderRing implements LeaderApi {
       partitions: () => this.#placing.partitions,
       leadership: () => (this.#isBehindDisk || this.#isClosed ? undefined : this.#leadership),
       isUnsteady: (partition) => this.recovery.damage.has(partition) || this.#copies.isDropping(partition),
-      activity: () => this.#node.engine.log.batches + this.counts.localReads,
       wake: () => this.#turnSoon(),
     });
   }
@@ -301,6 +300,8 @@ export class LeaderRing implements LeaderApi {
       isDamaged: (partition: number): boolean => this.recovery.damage.has(partition),
       onJoin: (outcome: string): void => void this.joins.set(outcome, (this.joins.get(outcome) ?? 0) + 1),
       compare: (partition: number, follower: number): Comparison => this.antiEntropy.compare(partition, follower),
+      pace: (kind: PacedWork, work: () => void): boolean => this.#node.pacer.attempt(kind, work),
+      holdsCommands: (): boolean => this.router.holdsCommands,
       copies: this.#copies,
       options: LEADER_OPTIONS,
       probe,
@@ -379,6 +380,7 @@ export class LeaderRing implements LeaderApi {
     const { agreedBatch } = this.#frames;
     if (agreedBatch <= this.#agreedBatch) return;
     this.#agreedBatch = agreedBatch;
+    this.#node.pacer.committed(agreedBatch);
     this.#parts.agreed(agreedBatch);
   }
 

@@ -135,6 +135,11 @@ export class Router {
     return this.#commands.open;
   }
 
+  /** Whether commands wait here: for a leader, for followers, or behind hints. */
+  get holdsCommands(): boolean {
+    return this.#commands.held.size > 0;
+  }
+
   get oldestSent(): number {
     return this.#commands.oldestSent;
   }

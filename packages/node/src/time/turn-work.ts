@@ -23,7 +23,9 @@ const LOOK_BYTES = 4096;
 export class TurnWork {
   readonly #clock: Clock;
   readonly #probe: Probe;
+  readonly #onServed: ((sinceMs: number) => void) | undefined;
   readonly #turnEnded = (): void => {
+    if (this.#began) this.#onServed?.(this.#beganMs);
     this.#began = false;
     this.#over = false;
   };
@@ -33,7 +35,9 @@ export class TurnWork {
   #steps = 0;
   #bytes = 0;
 
-  constructor(clock: Clock, probe: Probe) {
+  /** `onServed` is told at the end of a turn when its first command began. */
+  constructor(clock: Clock, probe: Probe, onServed?: (sinceMs: number) => void) {
+    this.#onServed = onServed;
     this.#clock = clock;
     this.#probe = probe;
   }

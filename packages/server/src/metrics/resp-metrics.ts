@@ -8,6 +8,7 @@ import { type Labels, type Metric, metricsOf, withZeros } from './metric.ts';
 export const ERROR_CODES: readonly string[] = [
   ...new Set(Object.values(REJECTION_CODES)),
   'IOERR',
+  'OVERLOADED',
   'EXECABORT',
   'NOAUTH',
   'WRONGPASS',
@@ -53,6 +54,11 @@ export const RESP_METRICS: readonly Metric[] = metricsOf({
         days === undefined ? [] : [[{ of }, days] as const],
       );
     },
+  },
+  torc_overloaded_commands_total: {
+    help: 'Commands refused under --latency-budget. They waited for this node, or behind commands that were in the ring.',
+    labels: ['scope'],
+    read: ({ info }) => Object.entries(info.overloaded).map(([scope, count]) => [{ scope }, count] as const),
   },
   torc_client_received_bytes_total: {
     help: 'Bytes that came from clients.',

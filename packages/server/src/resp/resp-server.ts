@@ -18,9 +18,10 @@ import type { CommandTable } from './table/command-table.ts';
 import { COMMANDS } from './commands/table.ts';
 import { Connection } from './connection.ts';
 import type { ConnectionHost } from './connection/connection-host.ts';
-import type { ServerInfo } from './server-info.ts';
+import { countsAtStart, type ServerInfo } from './server-info.ts';
 import { endSlowly } from './connection/end-slowly.ts';
 import { HeldMemory } from './connection/held-memory.ts';
+import { LatencyBudget } from './connection/late-commands.ts';
 import { LedRunner } from './forwarding/runner.ts';
 import type { RingHost } from './ring/ring-host.ts';
 import { processInfo } from './info/process-info.ts';
@@ -38,6 +39,8 @@ export interface RespServerOptions extends ClientPortOptions {
   /** How many of them the system has room for just now. */
   readonly roomForClients?: () => number;
   readonly limits: RespLimits;
+  /** A command that has waited so long is refused. Without it, or with 0, none is. */
+  readonly latencyBudgetMs?: number | undefined;
   readonly version: string;
   readonly runId: string;
   readonly directory: string;
@@ -95,6 +98,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   readonly #connections = new Map<number, Connection>();
   readonly clock: Clock;
   readonly mostWaitingBytes: number;
+  readonly budget: LatencyBudget | undefined;
   readonly #waiting: Connection[] = [];
   readonly #parked = new TurnQueue<Connection>();
   #resumeIsSet = false;
@@ -133,6 +137,7 @@ export class RespServer implements NodeListener, ConnectionHost {
     this.clock = clock;
     this.limits = options.limits;
     this.ringHost = options.ringHost;
+    this.budget = options.latencyBudgetMs ? new LatencyBudget(options.latencyBudgetMs) : undefined;
     this.#options = options;
     const half = Math.max(LEAST_UNFINISHED_BYTES, options.memoryBytes / 2);
     this.unfinished = new HeldMemory(Math.min(half, MOST_UNFINISHED_BYTES), (one) => one.dropInput());
@@ -176,12 +181,9 @@ export class RespServer implements NodeListener, ConnectionHost {
       shutdown: () => options.shutdown(),
       refusedBatches: 0,
       connections: () => this.#connections.size,
-      totalConnections: 0,
-      refusedConnections: 0,
-      brokenInput: 0,
+      ...countsAtStart(),
       unfinished: this.unfinished,
       unsent: this.unsent,
-      totalCommands: 0,
       traffic: { inputBytes: 0, outputBytes: 0 },
       clients: () => [...this.#connections.values()].map((connection) => this.#factsOf(connection)),
       client: (id) => this.#client(id),

@@ -66,6 +66,8 @@ export interface ServerInfo {
   readonly unfinished: HeldFigures;
   readonly unsent: HeldFigures;
   totalCommands: number;
+  /** Commands that were refused under `--latency-budget`, by scope. */
+  readonly overloaded: { node: number; ring: number };
   /** Bytes that went over client connections since the start: counted by chunk, not by command. */
   readonly traffic: Traffic;
   /** Resident memory of the process, in bytes. */
@@ -82,4 +84,16 @@ export interface ServerInfo {
   client(id: number): ClientFacts | undefined;
   /** Ends a connection: at once, or for the one that asks when it has been answered. */
   kill(id: number): void;
+}
+
+type Count = 'totalConnections' | 'refusedConnections' | 'brokenInput' | 'totalCommands' | 'overloaded';
+
+export function countsAtStart(): Pick<ServerInfo, Count> {
+  return {
+    totalConnections: 0,
+    refusedConnections: 0,
+    brokenInput: 0,
+    totalCommands: 0,
+    overloaded: { node: 0, ring: 0 },
+  };
 }

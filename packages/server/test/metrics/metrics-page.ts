@@ -1,6 +1,7 @@
 /** The page `docs/operating/metrics.md`, from the table of metrics and the file of rules. */
 import { readFileSync } from 'node:fs';
 import { ENGINE_METRICS } from '../../src/metrics/engine-metrics.ts';
+import { PACING_METRICS } from '../../src/metrics/pacing-metrics.ts';
 import type { Metric } from '../../src/metrics/metric.ts';
 import { PROCESS_METRICS } from '../../src/metrics/process-metrics.ts';
 import { RESP_METRICS } from '../../src/metrics/resp-metrics.ts';
@@ -10,6 +11,7 @@ export const METRICS: readonly (readonly [title: string, metrics: readonly Metri
   ['The process', PROCESS_METRICS],
   ['Clients and commands', RESP_METRICS],
   ['The engine', ENGINE_METRICS],
+  ['Background work', PACING_METRICS],
   ['The ring', RING_METRICS],
 ];
 

@@ -31,6 +31,7 @@ export interface RespWorldOptions {
   readonly engine?: Partial<EngineOptions>;
   readonly disk?: SimDiskOptions;
   readonly planted?: readonly PlantedBug[];
+  readonly latencyBudgetMs?: number;
 }
 
 export class RespWorld {
@@ -66,7 +67,7 @@ export class RespWorld {
 
   static async open(options: RespWorldOptions = {}): Promise<RespWorld> {
     const world = new RespWorld(options);
-    await world.#open();
+    await world.#open(options.latencyBudgetMs);
     return world;
   }
 
@@ -106,7 +107,7 @@ export class RespWorld {
     this.ledger.judgeImage(node, known, name);
   }
 
-  async #open(): Promise<void> {
+  async #open(latencyBudgetMs: number | undefined): Promise<void> {
     const { clock, disk, probe, ledger } = this;
     const listener: NodeListener = {
       durable: (batch) => {
@@ -130,6 +131,7 @@ export class RespWorld {
       port: 0,
       maxConnections: 100,
       limits: DEFAULT_RESP_LIMITS,
+      latencyBudgetMs,
       version: '0',
       runId: '0',
       directory: 'nowhere',

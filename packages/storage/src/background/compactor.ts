@@ -18,6 +18,7 @@ import type { PlacedTable } from '../manifest/edit.ts';
 import { isKnownDamage, withRange } from '../version/key-ranges.ts';
 import { tableNumbers } from '../sstable/names.ts';
 import type { LiveTable, Run } from '../version/version.ts';
+import { compactionRate } from './job-rates.ts';
 import { freeBytes, StepRoom, tableBytesFor } from './room.ts';
 import { settingsOf, type TablesContext } from './tables-context.ts';
 
@@ -28,9 +29,6 @@ const STEP_TABLES = 2;
 
 /** The reckoning is not exact: it does not say that next to nothing will be left. */
 const LEAST_LIVE_SHARE = 0.2;
-
-/** Runs from here on let compactions write without a limit. */
-const BEHIND_RUNS = 10;
 
 const BRANCHES = {
   tier: 'compacted-a-tier',
@@ -43,6 +41,8 @@ export class Compactor {
   readonly #context: TablesContext;
   #running: Promise<void> | undefined;
   #turn: Promise<unknown> = Promise.resolve();
+  /** Callers of `exclusively` whose work has not begun. */
+  #waiting = 0;
   #retry: Timer | undefined;
   #wantsRoom = false;
   readonly #room = new StepRoom();
@@ -78,7 +78,11 @@ export class Compactor {
 
   /** Runs `work` while no step runs. */
   exclusively<T>(work: () => Promise<T>): Promise<T> {
-    const done = this.#turn.then(work);
+    this.#waiting += 1;
+    const done = this.#turn.then(() => {
+      this.#waiting -= 1;
+      return work();
+    });
     this.#turn = Promise.allSettled([done]);
     return done;
   }
@@ -170,16 +174,18 @@ export class Compactor {
   }
 
   async #run(plan: CompactionPlan, rule: ForgetRule, tableBytes: number): Promise<void> {
-    const { control, manifest, shelf, probe, options } = this.#context;
-    const behind = shelf.current.runs.length >= BEHIND_RUNS;
-    control.setRate(behind || this.#wantsRoom ? 0 : options.compactionBytesPerSecond);
+    const { control, manifest, shelf, probe } = this.#context;
     const dropEarly = probe.planted('table-removed-before-the-manifest');
     if (dropEarly) this.#removeInputs(plan);
     const known = shelf.forNextTable();
     // A merge writes keys of its inputs: mostly the filter has them.
     const hasAll = plan.inputs.every(({ tables }) => tables.every(({ table }) => table.known === known));
     const shared = hasAll ? [] : [known.buffer];
-    const result = await control.run<CompactResult>('compact', this.#jobOf(plan, rule, tableBytes), shared);
+    const result = await control.rates.pace(
+      'compaction',
+      (share) => this.#setRate(share),
+      () => control.run<CompactResult>('compact', this.#jobOf(plan, rule, tableBytes), shared),
+    );
     for (const { number } of result.metas) shelf.prepare(number, known);
     let dropped: DroppedCount | undefined;
     let isDurable = false;
@@ -209,6 +215,12 @@ export class Compactor {
     this.replaced.merged(plan.inputs, plan.bytes, outBytes, shelf.current.runs);
     probe.reached(BRANCHES[plan.why]);
     this.#context.changed();
+  }
+
+  #setRate(share: number): void {
+    const { control, options, shelf } = this.#context;
+    const need = { runs: shelf.current.runs.length, wantsRoom: this.#wantsRoom, isAwaited: this.#waiting > 0 };
+    control.setRate('compaction', compactionRate(options.compactionBytesPerSecond, share, need));
   }
 
   #jobOf(plan: CompactionPlan, rule: ForgetRule, tableBytes: number): CompactJob {

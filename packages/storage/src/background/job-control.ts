@@ -6,12 +6,14 @@ import {
   CONTROL_ABORT,
   CONTROL_BYTES,
   CONTROL_RATE,
+  CONTROL_SCRUB_RATE,
   CONTROL_YIELD,
   decodeJob,
   encodeJob,
   type OutputFile,
   type RemoveJob,
 } from '../jobs/job-codec.ts';
+import { JobRates, type PacedJob } from './job-rates.ts';
 
 export interface JobPorts {
   readonly executor: Executor;
@@ -26,6 +28,7 @@ export interface JobPorts {
 const AFTERMATH_MS = 1000;
 
 export class JobControl {
+  readonly rates: JobRates;
   readonly #executor: Executor;
   readonly #clock: Clock;
   readonly #aside: (work: Promise<unknown>) => void;
@@ -39,6 +42,7 @@ export class JobControl {
 
   /** `aside` takes work that nobody waits for. */
   constructor(ports: JobPorts, nextTable: number, aside: (work: Promise<unknown>) => void) {
+    this.rates = new JobRates(ports.clock);
     this.#executor = ports.executor;
     this.#clock = ports.clock;
     this.#aside = aside;
@@ -91,8 +95,12 @@ export class JobControl {
     }
   }
 
-  setRate(bytesPerSecond: number): void {
-    Atomics.store(this.#words, CONTROL_RATE, Math.min(bytesPerSecond, 0x7fffffff));
+  setRate(job: PacedJob, bytesPerSecond: number): void {
+    Atomics.store(
+      this.#words,
+      job === 'scrub' ? CONTROL_SCRUB_RATE : CONTROL_RATE,
+      Math.min(bytesPerSecond, 0x7fffffff),
+    );
   }
 
   /** Jobs that run end with an error at their next look. */

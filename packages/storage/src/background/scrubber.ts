@@ -158,7 +158,11 @@ export class Scrubber {
     this.#steps += 1;
     this.#scrubbed.set(number, this.#steps);
     try {
-      const { blocks, bytes, damaged, unreadable } = await control.run<ScrubResult>('scrub', job);
+      const { blocks, bytes, damaged, unreadable } = await control.rates.pace(
+        'scrub',
+        (share) => control.setRate('scrub', Math.ceil(share * job.bytesPerSecond)),
+        () => control.run<ScrubResult>('scrub', job),
+      );
       this.#tables += 1;
       this.#blocks += blocks;
       this.#bytes += bytes;

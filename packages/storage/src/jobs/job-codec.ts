@@ -16,6 +16,8 @@ export const CONTROL_ABORT = 0;
 export const CONTROL_RATE = 1;
 /** Not 0: a flush waits; compactions stand still. */
 export const CONTROL_YIELD = 2;
+/** Bytes a second that a scrub may read; 0: the rate of its job. */
+export const CONTROL_SCRUB_RATE = 3;
 
 export interface OutputFile {
   readonly number: number;

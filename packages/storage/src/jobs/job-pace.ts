@@ -4,7 +4,7 @@
  */
 import { ExecutorError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
-import { CONTROL_ABORT, CONTROL_RATE, CONTROL_YIELD } from './job-codec.ts';
+import { CONTROL_ABORT, CONTROL_RATE, CONTROL_SCRUB_RATE, CONTROL_YIELD } from './job-codec.ts';
 
 /** How long a job stands still before it looks again whether it may go on. */
 const YIELD_MS = 2;
@@ -17,18 +17,21 @@ export class JobPace {
   readonly #control: Int32Array;
   readonly #yields: boolean;
   readonly #ownRate: number | undefined;
+  /** The rate that was seen last, and the work that counts against it since `#beganMs`. */
+  #rate = 0;
   #beganMs: number;
   #bytes = 0;
 
   /**
-   * `yields`: the job stands still while a more urgent one waits. A rate of its own, in bytes a second, goes before that of
-   * the control words; 0 is no limit in either.
+   * `yields`: the job stands still while a more urgent one waits. `ownRate`: of a scrub, in bytes a second, unless the control
+   * words name one; 0 is no limit.
    */
   constructor(clock: Clock, control: SharedArrayBuffer, yields: boolean, ownRate?: number) {
     this.#clock = clock;
     this.#control = new Int32Array(control);
     this.#yields = yields;
     this.#ownRate = ownRate;
+    this.#rate = this.#rateNow();
     this.#beganMs = clock.monotonicMs();
   }
 
@@ -53,9 +56,21 @@ export class JobPace {
 
   /** How far the job is before its rate. */
   #aheadMs(): number {
-    const rate = this.#ownRate ?? Atomics.load(this.#control, CONTROL_RATE);
+    const [rate, nowMs] = [this.#rateNow(), this.#clock.monotonicMs()];
+    if (rate !== this.#rate) {
+      // A new rate is not held against the work that the old one has paid for.
+      const paidBytes = this.#rate === 0 ? this.#bytes : (this.#rate * (nowMs - this.#beganMs)) / 1000;
+      this.#bytes = Math.max(this.#bytes - paidBytes, 0);
+      this.#rate = rate;
+      this.#beganMs = nowMs;
+    }
     const dueMs = rate > 0 && this.#yields ? (this.#bytes / rate) * 1000 : 0;
-    return dueMs - (this.#clock.monotonicMs() - this.#beganMs);
+    return dueMs - (nowMs - this.#beganMs);
+  }
+
+  #rateNow(): number {
+    if (this.#ownRate === undefined) return Atomics.load(this.#control, CONTROL_RATE);
+    return Atomics.load(this.#control, CONTROL_SCRUB_RATE) || this.#ownRate;
   }
 
   #look(): void {

@@ -22,13 +22,20 @@ export class CommandInput {
   /** Bytes that wait behind what the decoder has. */
   waitingBytes = 0;
   #pieces: Piece[] = [];
+  readonly #onMove: () => void;
 
-  constructor(limits: RespLimits) {
+  /** `onMove` is called before `next` moves the decoder's bytes: ranges in them mean something else from then on. */
+  constructor(limits: RespLimits, onMove: () => void) {
+    this.#onMove = onMove;
     this.decoder = new RespDecoder(limits);
   }
 
   get heldBytes(): number {
     return this.decoder.heldBytes + this.waitingBytes;
+  }
+
+  get unreadBytes(): number {
+    return this.decoder.unreadBytes + this.waitingBytes;
   }
 
   /** Keeps a copy of the first `length` bytes of a chunk for later. */
@@ -50,6 +57,7 @@ export class CommandInput {
     while (progress === MORE && this.waitingBytes > 0) {
       const { bytes, end } = this.#pieces.shift() as Piece;
       this.waitingBytes -= end;
+      this.#onMove();
       this.decoder.keep();
       this.decoder.feed(bytes, end);
       progress = this.decoder.next();

@@ -7,6 +7,7 @@ import type { CommandTable } from '../table/command-table.ts';
 import type { Connection } from '../connection.ts';
 import type { ServerInfo } from '../server-info.ts';
 import type { HeldMemory } from './held-memory.ts';
+import type { LatencyBudget } from './late-commands.ts';
 import type { RingHost } from '../ring/ring-host.ts';
 
 export interface ConnectionHost {
@@ -21,6 +22,8 @@ export interface ConnectionHost {
   readonly unsent: HeldMemory<Connection>;
   /** Of commands that one connection keeps because their replies are not taken. */
   readonly mostWaitingBytes: number;
+  /** Without one, commands wait for as long as it takes. */
+  readonly budget: LatencyBudget | undefined;
   readonly info: ServerInfo;
   /** The connection ends for the memory that it takes. */
   onCut(connection: Connection, why: ClientCut['why'], heldBytes: number): void;

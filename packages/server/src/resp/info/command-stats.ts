@@ -160,6 +160,13 @@ export class CommandStats {
     this.#countError(reply, begin);
   }
 
+  /** So many calls were refused because they had waited for too long. */
+  overloaded(command: Command, calls: number): void {
+    const code = command.name === 'exec' ? 'EXECABORT' : 'OVERLOADED';
+    this.#of(command).rejected += calls;
+    this.#errors.set(code, (this.#errors.get(code) ?? 0) + calls);
+  }
+
   #of(command: Command): CommandCounts {
     let counts = this.#counts.get(command);
     if (counts === undefined) {

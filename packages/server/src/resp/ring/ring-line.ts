@@ -102,8 +102,8 @@ export class RingLine {
     void onRing(session, host.ring, host).then(answered, (error: unknown) => answered(thrown(error)));
   }
 
-  /** What stands in the replies from `began` on goes behind those that are still to come. */
-  line(began: number, batch = 0, writes = false): void {
+  /** What stands in the replies from `began` on goes behind those that are still to come. It is so many replies. */
+  line(began: number, batch = 0, writes = false, replies = 1): void {
     const { lastLedDb, reply } = this.#session;
     if (!this.#replies.any || reply.end === began) return;
     const bytes = cutCopy(reply.bytes, began, reply.end);
@@ -112,7 +112,7 @@ export class RingLine {
       into.raw(bytes);
       // WAIT speaks of the last write, and earlier ones note theirs when their replies are written.
       if (writes) this.#session.lastLedDb = lastLedDb;
-      this.#onWritten();
+      for (let i = 0; i < replies; i += 1) this.#onWritten();
     };
     this.#replies.add(holding(bytes.length, write), batch);
   }

@@ -1,0 +1,94 @@
+/** The scheduler in simulated time: slices of a millisecond beside a foreground that commits a batch every 10 ms. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SILENT_PROBE } from '@torc/base/ports/probe';
+import { SimClock } from '@torc/sim/clock';
+import { Scheduler } from '@torc/sim/scheduler';
+import { Pacer, SLICE_MS } from '../../src/pacing/pacer.ts';
+import { SHARES, type WorkKind } from '../../src/pacing/shares.ts';
+import { sleep } from '../../src/time/sleep.ts';
+
+class World {
+  readonly scheduler = new Scheduler();
+  readonly clock = new SimClock(this.scheduler);
+  readonly pacer = new Pacer(this.clock, SILENT_PROBE);
+  /** Undefined: no clients. */
+  commitMs: number | undefined;
+
+  constructor() {
+    this.#commit(1);
+  }
+
+  /** Works for ever. */
+  async work(kind: WorkKind): Promise<void> {
+    for (;;) {
+      await this.pacer.slice(kind);
+      const beganMs = this.clock.monotonicMs();
+      this.clock.block(SLICE_MS);
+      this.pacer.worked(kind, beganMs);
+      // Only a timer lets simulated time catch up with a blocked clock.
+      await sleep(this.clock, 0);
+    }
+  }
+
+  /** After two seconds to adapt, the kind has this share of the next. */
+  async assertShare(kind: WorkKind, expected: number): Promise<void> {
+    const workedMs = (): number => this.pacer.figures.kinds.find((one) => one.kind === kind)?.workedMs ?? 0;
+    await this.scheduler.runFor(2500);
+    const beforeMs = workedMs();
+    await this.scheduler.runFor(1000);
+    const share = (workedMs() - beforeMs) / 1000;
+    assert.ok(Math.abs(share - expected) <= expected / 10, `${kind} has ${share}, not ${expected}`);
+  }
+
+  #commit(batch: number): void {
+    if (this.commitMs !== undefined) this.pacer.committing(batch);
+    this.clock.setTimer(this.commitMs ?? 0, () => {
+      this.pacer.committed(batch);
+      this.clock.setTimer(10, () => this.#commit(batch + 1));
+    });
+  }
+}
+
+test('work goes from its ceiling to its floor when commits get slow, back again, and is free without clients', async () => {
+  const world = new World();
+  world.commitMs = 5;
+  await world.scheduler.runFor(1000);
+  void world.work('catch-up');
+  await world.assertShare('catch-up', SHARES['catch-up'].ceiling);
+  world.commitMs = 15;
+  await world.assertShare('catch-up', SHARES['catch-up'].floor);
+  assert.equal(world.pacer.rateShare('compaction'), SHARES.compaction.floor);
+  world.commitMs = 5;
+  await world.assertShare('catch-up', SHARES['catch-up'].ceiling);
+  world.commitMs = undefined;
+  await world.assertShare('catch-up', 1);
+});
+
+test('a kind of lower priority keeps its floor', async () => {
+  const world = new World();
+  world.commitMs = 20;
+  void world.work('repair');
+  void world.work('hints');
+  await world.assertShare('hints', SHARES.hints.ceiling);
+  await world.assertShare('repair', SHARES.repair.floor);
+});
+
+test('an attempt is turned down while its kind rests, and no timer is set for that', () => {
+  const clock = new SimClock(new Scheduler());
+  clock.setTimer = (): never => assert.fail('a timer');
+  const pacer = new Pacer(clock, SILENT_PROBE);
+  const attempt = (kind: WorkKind): boolean => pacer.attempt(kind, () => clock.block(2));
+  pacer.served(0);
+  assert.deepEqual([attempt('catch-up'), attempt('catch-up'), attempt('hints')], [true, false, true]);
+  clock.block(2 / SHARES['catch-up'].floor);
+  assert.ok(attempt('catch-up'));
+});
+
+test('the p99 of a window passes over its slowest hundredth', () => {
+  const clock = new SimClock(new Scheduler());
+  const pacer = new Pacer(clock, SILENT_PROBE);
+  for (let n = 0; n < 300; n += 1) pacer.served(-((n * 7) % 300));
+  clock.block(1000);
+  assert.equal(pacer.figures.p99Ms, 296);
+});

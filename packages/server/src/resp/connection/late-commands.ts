@@ -1,0 +1,113 @@
+/**
+ * Refuses the commands of a connection that have waited beyond the latency budget (`@torc/node/pacing/admission`).
+ *
+ * 1. A refused command has not begun, and its error stands at its place among the replies.
+ * 2. Only commands on keys are refused, and EXEC. The others set up the connection, or are an operator's. WATCH is never
+ *    refused: a transaction behind it in the pipeline would run unguarded.
+ * 3. A refusal inside MULTI spoils the transaction, so it runs whole or not at all.
+ * 4. Nothing is refused under `CLIENT REPLY OFF` or `SKIP`, because the client could not learn of it.
+ */
+import { asciiBytes } from '@torc/base/bytes';
+import { Admission } from '@torc/node/pacing/admission';
+import { COMMAND, MORE } from '@torc/wire/resp/decoder';
+import type { Command } from '../command.ts';
+import { arityFits } from '../dispatch.ts';
+import type { Session } from '../session.ts';
+import type { CommandTable } from '../table/command-table.ts';
+import { endTransaction } from '../transaction.ts';
+import type { CommandInput } from './command-input.ts';
+
+/** A command waited for its turn on this node, or behind commands of its connection that other nodes had. */
+export type OverloadScope = 'node' | 'ring';
+
+/** `--latency-budget`, with the replies of a server that has one. They are encoded once: a refusal has to be cheap. */
+export class LatencyBudget {
+  readonly ms: number;
+  readonly #replies: Readonly<Record<OverloadScope, Uint8Array>>;
+
+  constructor(ms: number) {
+    this.ms = ms;
+    this.#replies = { node: asciiBytes(`-${this.text('node')}\r\n`), ring: asciiBytes(`-${this.text('ring')}\r\n`) };
+  }
+
+  text(scope: OverloadScope): string {
+    return `OVERLOADED scope=${scope} retry-after-ms=${Math.ceil(this.ms)} the command waited too long and was not run`;
+  }
+
+  reply(scope: OverloadScope): Uint8Array {
+    return this.#replies[scope];
+  }
+}
+
+export class LateCommands {
+  /** The cause of the connection's last wait. */
+  scope: OverloadScope = 'node';
+  readonly #budget: LatencyBudget;
+  readonly #admission: Admission;
+  readonly #session: Session;
+  readonly #input: CommandInput;
+  readonly #table: CommandTable;
+
+  constructor(budget: LatencyBudget, session: Session, input: CommandInput, table: CommandTable) {
+    this.#budget = budget;
+    this.#admission = new Admission(budget.ms);
+    this.#session = session;
+    this.#input = input;
+    this.#table = table;
+  }
+
+  /** Before the input takes the chunk. */
+  arrived(sizeBytes: number, isOwing: boolean, nowMs: number): void {
+    this.#admission.arrived(sizeBytes, this.#input.unreadBytes, isOwing, nowMs);
+  }
+
+  /** Answers the late commands at the head of the input, until the replies have `enoughBytes`. Gives their number. */
+  refuse(nowMs: number, enoughBytes: number): number {
+    const [session, input, admission] = [this.#session, this.#input, this.#admission];
+    if (input.unreadBytes === 0 || !admission.isLate(input.unreadBytes - 1, nowMs)) return 0;
+    if (session.replies !== 'on' || session.account === undefined) return 0;
+    session.replyBegin = session.reply.end;
+    let count = 0;
+    let last: Command | undefined;
+    let run = 0;
+    while (session.reply.end < enoughBytes) {
+      const progress = input.next();
+      if (progress === MORE) break;
+      const isLate = progress === COMMAND && admission.isLate(input.unreadBytes, nowMs);
+      const command = isLate ? this.#refusable() : undefined;
+      if (command === undefined) {
+        input.decoder.rewind();
+        break;
+      }
+      this.#answer(command);
+      if (command !== last && last !== undefined) session.info.stats.overloaded(last, run);
+      run = command === last ? run + 1 : 1;
+      last = command;
+      count += 1;
+    }
+    if (last === undefined) return 0;
+    session.info.stats.overloaded(last, run);
+    session.info.overloaded[this.scope] += count;
+    session.info.totalCommands += count;
+    admission.refused(nowMs);
+    return count;
+  }
+
+  #refusable(): Command | undefined {
+    const { args, transaction } = this.#session;
+    const command = this.#table.find(args.bytes, args.starts[0] as number, args.ends[0] as number);
+    if (command === undefined || !arityFits(command, args.count)) return undefined;
+    if (command.name === 'exec') return transaction?.isOpen === true ? command : undefined;
+    return command.keys[0] > 0 && command.name !== 'watch' ? command : undefined;
+  }
+
+  #answer(command: Command): void {
+    const { reply, transaction } = this.#session;
+    if (command.name === 'exec') {
+      endTransaction(this.#session);
+      return reply.error(`EXECABORT Transaction discarded because of: ${this.#budget.text(this.scope)}`);
+    }
+    if (transaction?.isOpen === true) transaction.isSpoilt = true;
+    reply.raw(this.#budget.reply(this.scope));
+  }
+}

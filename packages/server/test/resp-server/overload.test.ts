@@ -1,0 +1,176 @@
+/** A server with a latency budget, in simulated time. Each command that runs takes half a millisecond of the node. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { PlainClient, wire } from './plain-client.ts';
+import { RespWorld } from './resp-world.ts';
+
+const COMMAND_MS = 0.5;
+const BUDGET_MS = 100;
+const REFUSAL = /^-?OVERLOADED scope=node retry-after-ms=100 /;
+
+async function open(latencyBudgetMs: number, seed = 1): Promise<RespWorld> {
+  const world = await RespWorld.open({ latencyBudgetMs, seed });
+  const { stats } = world.server.info;
+  const count = stats.ran.bind(stats);
+  stats.ran = (...args): void => {
+    count(...args);
+    world.clock.block(COMMAND_MS);
+  };
+  return world;
+}
+
+async function ask(world: RespWorld, commands: readonly string[], client = new PlainClient(world)): Promise<string[]> {
+  const before = client.replies.length;
+  client.send(...commands);
+  assert.ok(await world.scheduler.runUntil(() => client.replies.length === before + commands.length, 60_000));
+  return client.replies.slice(before);
+}
+
+function repeated(count: number, command: (n: number) => string): string[] {
+  return Array.from({ length: count }, (_, n) => command(n));
+}
+
+interface Answer {
+  readonly dueMs: number;
+  readonly tookMs: number;
+  readonly reply: string;
+}
+
+/** Four clients send INCRs at so many times the node's capacity, for a second for each entry, whatever is answered. */
+async function openLoop(world: RespWorld, loads: readonly number[]): Promise<Answer[]> {
+  const answers: Answer[] = [];
+  const beganMs = world.clock.monotonicMs();
+  const lines = Array.from({ length: 4 }, () => ({ client: new PlainClient(world), dueMs: [] as number[] }));
+  let [ms, owed] = [0, 0];
+  const tick = (): void => void world.clock.setTimer(1, tick);
+  const betweenTurns = (): boolean => {
+    const nowMs = world.clock.monotonicMs() - beganMs;
+    const chunks = lines.map((): string[] => []);
+    for (; ms < Math.min(nowMs, 1000 * loads.length); ms += 1) {
+      for (owed += (loads[Math.floor(ms / 1000)] as number) / COMMAND_MS; owed >= 1; owed -= 1) {
+        const at = world.random.uint32() % lines.length;
+        chunks[at]?.push('INCR n');
+        lines[at]?.dueMs.push(ms);
+      }
+    }
+    for (const [at, { client, dueMs }] of lines.entries()) {
+      for (const reply of client.replies.splice(0)) {
+        const due = dueMs.shift() as number;
+        answers.push({ dueMs: due, tookMs: nowMs - due, reply });
+      }
+      if (chunks[at]?.length !== 0) client.send(...(chunks[at] ?? []));
+    }
+    return ms === 1000 * loads.length && lines.every(({ dueMs }) => dueMs.length === 0);
+  };
+  tick();
+  assert.ok(await world.scheduler.runUntil(betweenTurns, 60_000));
+  return answers;
+}
+
+/** Of the commands that were due in this second, the share of the node's capacity that was answered within 200 ms. */
+function goodput(answers: readonly Answer[], second: number): number {
+  const due = answers.filter(({ dueMs }) => Math.floor(dueMs / 1000) === second);
+  return (due.filter(({ reply, tookMs }) => !REFUSAL.test(reply) && tookMs <= 200).length * COMMAND_MS) / 1000;
+}
+
+test('at three times capacity goodput holds, refusals come early and change nothing, and calm returns', async () => {
+  const world = await open(BUDGET_MS);
+  const answers = await openLoop(world, [0.5, 3, 3, 0.5, 0.5]);
+  const refusals = answers.filter(({ reply }) => REFUSAL.test(reply));
+  assert.ok(goodput(answers, 2) >= 0.8, String(goodput(answers, 2)));
+  assert.ok(refusals.every(({ dueMs }) => dueMs >= 1000 && dueMs < 4000));
+  const slowestMs = Math.max(...refusals.filter(({ dueMs }) => dueMs >= 1500).map(({ tookMs }) => tookMs));
+  assert.ok(slowestMs <= 50, String(slowestMs));
+  assert.equal(goodput(answers, 4), 0.5);
+  assert.deepEqual(await ask(world, ['GET n']), [String(answers.length - refusals.length)]);
+  assert.deepEqual(world.server.info.overloaded, { node: refusals.length, ring: 0 });
+});
+
+test('without a budget the same load is refused nothing, and answered too late', async () => {
+  const answers = await openLoop(await open(0), [3, 3]);
+  assert.ok(answers.every(({ reply }) => /^\d+$/.test(reply)));
+  assert.ok(goodput(answers, 1) < 0.1);
+});
+
+test('a pipeline within the budget is not refused, nor a client that waits for its replies beside a flood', async () => {
+  const world = await open(BUDGET_MS);
+  const [patient, flood] = [new PlainClient(world), new PlainClient(world)];
+  const burst = repeated(150, () => 'SET a 1');
+  assert.deepEqual(new Set(await ask(world, burst, patient)), new Set(['OK']));
+  for (let round = 0; round < 50; round += 1) {
+    flood.send(...burst);
+    assert.deepEqual(await ask(world, ['SET b 1', 'GET b'], patient), ['OK', '1']);
+  }
+  assert.ok(flood.replies.some((reply) => REFUSAL.test(reply)));
+});
+
+test('a command that arrives slowly has not waited', async () => {
+  const world = await open(BUDGET_MS);
+  const client = new PlainClient(world);
+  for (const byte of wire(['SET a 1'])) {
+    client.socket.push(Buffer.of(byte));
+    await world.scheduler.runFor(2 * BUDGET_MS);
+  }
+  assert.deepEqual(client.replies, ['OK']);
+});
+
+const SLOW = repeated(300, () => 'PING');
+
+test('late commands that set up the connection run, in their order; broken input is still named', async () => {
+  const world = await open(BUDGET_MS);
+  const client = new PlainClient(world);
+  const replies = await ask(world, [...SLOW, 'SET a 1', 'SELECT 1', 'GET', 'WATCH a', 'GET a', 'ECHO e'], client);
+  const codes = replies.slice(SLOW.length).map((reply) => /\w+/.exec(reply)?.[0]);
+  assert.deepEqual(codes, ['OVERLOADED', 'OK', 'ERR', 'OK', 'OVERLOADED', 'e']);
+  client.socket.push(Buffer.concat([wire(SLOW), Buffer.from('*2\r\n$3\r\nGET\r\n$1\r\nab\r\n')]));
+  await world.scheduler.runFor(1000);
+  assert.match(client.replies.at(-1) ?? '', /does not end with CRLF/);
+});
+
+test('a transaction runs whole or not at all, wherever the budget ends', async () => {
+  const world = await open(BUDGET_MS);
+  const outcomes = new Set<boolean>();
+  const transaction = ['MULTI', ...repeated(10, () => 'INCR a'), 'EXEC'];
+  for (let before = 180; before < 225; before += 1) {
+    const replies = await ask(world, [...SLOW.slice(0, before), ...transaction, 'EXEC']);
+    const isAborted = replies.at(-2)?.includes('EXECABORT') === true;
+    assert.match(replies.at(-1) ?? '', /EXEC without MULTI/);
+    assert.deepEqual(await ask(world, ['GETDEL a']), [isAborted ? 'nothing' : '10']);
+    outcomes.add(isAborted);
+  }
+  assert.deepEqual(outcomes, new Set([false, true]));
+  // A nested MULTI takes its time, and does not spoil the transaction.
+  const replies = await ask(world, ['MULTI', 'INCR a', ...repeated(300, () => 'MULTI'), 'EXEC']);
+  assert.match(replies.at(-1) ?? '', /EXECABORT .* OVERLOADED scope=node/);
+  assert.deepEqual(await ask(world, ['GET a']), ['nothing']);
+});
+
+test('a client that waits for its replies keeps its whole budget after a refusal', async () => {
+  const world = await open(BUDGET_MS);
+  const client = new PlainClient(world);
+  const sets = repeated(300, () => 'SET a 1');
+  assert.match((await ask(world, sets, client)).at(-1) ?? '', REFUSAL);
+  assert.deepEqual(new Set(await ask(world, sets.slice(0, 150), client)), new Set(['OK']));
+});
+
+test('a client that has turned replies off is not refused', async () => {
+  const world = await open(BUDGET_MS);
+  const client = new PlainClient(world);
+  client.send('CLIENT REPLY OFF', ...repeated(400, () => 'INCR a'), 'CLIENT REPLY ON');
+  await world.scheduler.runFor(1000);
+  assert.deepEqual(await ask(world, ['GET a'], client), ['400']);
+});
+
+test('commands that wait in many small pieces keep their own keys', async () => {
+  const world = await open(60_000);
+  const client = new PlainClient(world);
+  const value = 'v'.repeat(1500);
+  const keys = repeated(300, (n) => `key${1000 + n}`);
+  const bytes = wire([...SLOW, ...keys.map((key) => `SET ${key} ${value}`)]);
+  for (let at = 0; at < bytes.length; at += 4000) {
+    client.socket.push(bytes.subarray(at, at + 4000));
+    await world.scheduler.runFor(1);
+  }
+  await world.scheduler.runFor(1000);
+  assert.deepEqual(await ask(world, [`EXISTS ${keys.join(' ')}`]), ['300']);
+});

@@ -1,0 +1,49 @@
+/** Compaction and scrub follow the node's scheduler while they run, and never so far that writers would wait. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimClock } from '@torc/sim/clock';
+import { Scheduler } from '@torc/sim/scheduler';
+import { compactionRate, JobRates } from '../../src/background/job-rates.ts';
+import { pressureOf } from '../../src/background/pressure.ts';
+import { CONTROL_BYTES, CONTROL_RATE, CONTROL_SCRUB_RATE } from '../../src/jobs/job-codec.ts';
+import { JobPace } from '../../src/jobs/job-pace.ts';
+
+const AT_EASE = { runs: 4, wantsRoom: false, isAwaited: false };
+
+test('a compaction has no limit before writers are slowed, nor on a full disk, and its whole rate when awaited', () => {
+  assert.equal(compactionRate(1000, 0.25, AT_EASE), 250);
+  assert.equal(compactionRate(1000, 0.25, { ...AT_EASE, runs: 8 }), 600);
+  assert.equal(compactionRate(1000, 0.25, { ...AT_EASE, runs: 10 }), 0);
+  assert.equal(pressureOf({ runs: 10, unflushedBytes: 0, memtableBytes: 1, flushBytesPerSecond: 1 }), 0);
+  assert.equal(compactionRate(1000, 0.25, { ...AT_EASE, wantsRoom: true }), 0);
+  assert.equal(compactionRate(1000, 0.25, { ...AT_EASE, isAwaited: true }), 1000);
+  assert.equal(compactionRate(0, 0.25, AT_EASE), 0);
+});
+
+for (const [job, word, ownRate] of [
+  ['compaction', CONTROL_RATE, undefined],
+  ['scrub', CONTROL_SCRUB_RATE, 1000],
+] as const) {
+  test(`a running ${job} takes a new share without paying again for its past, and nobody asks after its end`, async () => {
+    const scheduler = new Scheduler();
+    const clock = new SimClock(scheduler);
+    const control = new SharedArrayBuffer(CONTROL_BYTES);
+    const rates = new JobRates(clock);
+    let asked = 0;
+    rates.share = (): number => {
+      asked += 1;
+      return clock.monotonicMs() < 10_000 ? 1 : 0.25;
+    };
+    const run = async (): Promise<void> => {
+      const pace = new JobPace(clock, control, true, ownRate);
+      for (let bytes = 0; bytes < 11_000; bytes += 50) await pace.worked(50);
+    };
+    await scheduler.settle(
+      rates.pace(job, (share) => void Atomics.store(new Int32Array(control), word, 1000 * share), run),
+    );
+    assert.ok(Math.abs(clock.monotonicMs() - 14_000) < 1000, String(clock.monotonicMs()));
+    const askedAtEnd = asked;
+    await scheduler.runFor(10_000);
+    assert.equal(asked, askedAtEnd);
+  });
+}

@@ -1,0 +1,144 @@
+/**
+ * A load that does not wait for answers: SETs leave at a set rate. Each is timed from the moment at which it was due, so
+ * time in the client's own buffers counts, and it is booked to the second in which it was due.
+ */
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { nameOf, valueOf } from '../cluster/lane.ts';
+import { VALUE_BYTES } from '../cluster/load.ts';
+
+const KEYS = 100_000;
+const [PLUS, LF, LETTER_V] = [0x2b, 0x0a, 0x56];
+const READ = Buffer.alloc(256 * 1024);
+
+/** Counts by whole ms, rounded up. The last one takes all that are slower. */
+const MOST_MS = 10_000;
+
+export class Tally {
+  offered = 0;
+  /** Errors other than `OVERLOADED`. */
+  failed = 0;
+  readonly okByMs: Uint32Array = new Uint32Array(MOST_MS + 1);
+  readonly refusedByMs: Uint32Array = new Uint32Array(MOST_MS + 1);
+}
+
+/** Commands of one connection that were due together. */
+interface Burst {
+  left: number;
+  readonly dueMs: number;
+  readonly tally: Tally;
+}
+
+class Line {
+  readonly socket: Socket;
+  readonly #bursts: Burst[] = [];
+  #first = 0;
+  /** The first bytes of a reply that a read has cut. */
+  #cut: number[] = [];
+
+  constructor(port: number) {
+    const onread = { buffer: READ, callback: (length: number): boolean => this.#read(length) };
+    this.socket = connect({ host: '127.0.0.1', port, onread }).setNoDelay(true);
+  }
+
+  get isAnswered(): boolean {
+    return this.#first === this.#bursts.length;
+  }
+
+  send(commands: Buffer, burst: Burst): void {
+    if (this.isAnswered) this.#first = this.#bursts.length = 0;
+    this.#bursts.push(burst);
+    this.socket.write(commands);
+  }
+
+  /** Each reply is one line, and its first and third byte tell its kind: no other code has the V of `OVERLOADED`. */
+  #read(length: number): true {
+    const nowMs = performance.now();
+    for (let at = 0; at < length; ) {
+      const isOk = this.#cut.length === 0 && READ[at] === PLUS;
+      const end = isOk ? at + 4 : READ.indexOf(LF, at);
+      if (end < 0 || end >= length) {
+        this.#cut = [...this.#cut, ...READ.subarray(at, length)].slice(0, 3);
+        break;
+      }
+      if (this.#cut.length === 0) this.#count(READ[at], READ[at + 2], nowMs);
+      else {
+        this.#count(this.#cut[0], this.#cut[2] ?? READ[at + 2 - this.#cut.length], nowMs);
+        this.#cut = [];
+      }
+      at = end + 1;
+    }
+    return true;
+  }
+
+  #count(first: number | undefined, third: number | undefined, nowMs: number): void {
+    const burst = this.#bursts[this.#first] as Burst;
+    const { tally } = burst;
+    const ms = Math.min(Math.ceil(nowMs - burst.dueMs), MOST_MS);
+    const byMs = first === PLUS ? tally.okByMs : third === LETTER_V ? tally.refusedByMs : undefined;
+    if (byMs === undefined) tally.failed += 1;
+    else byMs[ms] = (byMs[ms] as number) + 1;
+    burst.left -= 1;
+    if (burst.left === 0) this.#first += 1;
+  }
+}
+
+export class OpenLoop {
+  readonly #lines: readonly Line[];
+  /** A SET of each key, all of one length. */
+  readonly #commands = Buffer.from(Array.from({ length: KEYS }, (_, key) => setOf(key)).join(''));
+  #nextKey = 0;
+  #nextLine = 0;
+
+  private constructor(lines: readonly Line[]) {
+    this.#lines = lines;
+  }
+
+  static async open(ports: readonly number[], connections: number): Promise<OpenLoop> {
+    const lines = Array.from({ length: connections }, (_, n) => new Line(ports[n % ports.length] as number));
+    await Promise.all(lines.map(({ socket }) => once(socket, 'connect')));
+    return new OpenLoop(lines);
+  }
+
+  /** Gives a tally for each second. They go on filling while answers come. */
+  async offer(rate: number, seconds: number): Promise<Tally[]> {
+    const tallies = Array.from({ length: seconds }, () => new Tally());
+    const beganMs = performance.now();
+    for (let sent = 0; sent < rate * seconds; ) {
+      await sleep(1);
+      const due = Math.min(Math.floor(((performance.now() - beganMs) * rate) / 1000), rate * seconds);
+      const each = Math.ceil((due - sent) / this.#lines.length);
+      const dueMs = beganMs + (1000 * sent) / rate;
+      while (sent < due)
+        sent += this.#send(Math.min(each, due - sent), dueMs, tallies[Math.floor(sent / rate)] as Tally);
+    }
+    return tallies;
+  }
+
+  /** Waits until everything is answered, or the time is up. */
+  async drain(withinMs: number): Promise<void> {
+    const untilMs = performance.now() + withinMs;
+    while (performance.now() < untilMs && !this.#lines.every((line) => line.isAnswered)) await sleep(10);
+  }
+
+  close(): void {
+    for (const { socket } of this.#lines) socket.destroy();
+  }
+
+  /** Gives how many were sent. */
+  #send(wanted: number, dueMs: number, tally: Tally): number {
+    const count = Math.min(wanted, KEYS - this.#nextKey);
+    const commandBytes = this.#commands.length / KEYS;
+    const commands = this.#commands.subarray(this.#nextKey * commandBytes, (this.#nextKey + count) * commandBytes);
+    this.#lines[this.#nextLine]?.send(commands, { left: count, dueMs, tally });
+    this.#nextKey = (this.#nextKey + count) % KEYS;
+    this.#nextLine = (this.#nextLine + 1) % this.#lines.length;
+    tally.offered += count;
+    return count;
+  }
+}
+
+function setOf(key: number): string {
+  return `*3\r\n$3\r\nSET\r\n$16\r\n${nameOf(key)}\r\n$${VALUE_BYTES}\r\n${valueOf(key, VALUE_BYTES)}\r\n`;
+}

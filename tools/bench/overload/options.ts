@@ -1,0 +1,63 @@
+/** The options of `npm run bench -- overload`, and their help. */
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { root } from '../../root.ts';
+import { number, whole } from '../arguments.ts';
+import { text } from '../run-options.ts';
+
+export interface OverloadOptions {
+  readonly seconds: number;
+  readonly times: number;
+  readonly deadlineMs: number;
+  readonly budget: string;
+  readonly connections: number;
+  readonly peak: number | undefined;
+  readonly jsonFile: string;
+  readonly dataFolder: string;
+}
+
+export const overloadHelp = `npm run bench -- overload [options]
+
+Three nodes share one core, and the load has another (Linux, taskset). The load is an open loop: it sends SETs at a set
+rate to all nodes, whatever is answered. The rate rises until goodput, the OKs within the deadline, has its peak. Then
+several times the peak is offered, and after that half of it.
+
+  --seconds N      of overload (60)
+  --times N        so many times the peak is offered (3)
+  --deadline N     an answer counts if it comes within so many ms (200)
+  --budget TIME    the nodes' --latency-budget, or off (100ms)
+  --connections N  of the load (12)
+  --peak N         skips the search, and takes so many SETs a second as the peak
+  --json FILE      where the numbers go (build/bench/overload.json)
+  --dir FOLDER     where the nodes keep their data, on a real disk (build/bench)
+  --help           this
+`;
+
+/** Undefined when help was asked for. Throws an error that a user can read. */
+export function parseOverloadOptions(args: readonly string[]): OverloadOptions | undefined {
+  const { values } = parseArgs({
+    args: [...args],
+    options: {
+      seconds: text,
+      times: text,
+      deadline: text,
+      budget: text,
+      connections: text,
+      peak: text,
+      json: text,
+      dir: text,
+      help: { type: 'boolean', default: false },
+    },
+  });
+  if (values.help) return undefined;
+  return {
+    seconds: whole('--seconds', values.seconds ?? '60', 1, 3600),
+    times: number('--times', values.times ?? '3', 1, 100),
+    deadlineMs: whole('--deadline', values.deadline ?? '200', 1, 60_000),
+    budget: values.budget ?? '100ms',
+    connections: whole('--connections', values.connections ?? '12', 1, 1000),
+    peak: values.peak === undefined ? undefined : whole('--peak', values.peak, 100, 10_000_000),
+    jsonFile: resolve(values.json ?? join(root, 'build', 'bench', 'overload.json')),
+    dataFolder: resolve(values.dir ?? join(root, 'build', 'bench')),
+  };
+}

@@ -1,0 +1,128 @@
+/** `npm run bench -- overload`: what a ring does when it is offered several times what it can do, and afterwards. */
+import { execFileSync } from 'node:child_process';
+import { startRing } from '../cluster/contenders/torc.ts';
+import { describeMachine } from '../machine.ts';
+import { mainFileOf, ringPrograms } from '../ring.ts';
+import { makeDataRoot, writeResult } from '../run-folder.ts';
+import { machineText, rate, table } from '../text.ts';
+import { OpenLoop } from './open-loop.ts';
+import type { OverloadOptions } from './options.ts';
+import { type Summary, secondsToCalm, summaryOf } from './summary.ts';
+
+const AIMS = { goodputShare: 0.8, refusalMs: 50, calmSeconds: 10 };
+
+/** Before anything is measured, so that the nodes' code is compiled. */
+const WARM_UP = { rates: [2000, 10_000, 20_000, 30_000], seconds: 3 };
+
+/** The search ends at the second rate of which less than this share is answered in time. */
+const SEARCH = { firstRate: 20_000, growth: 1.2, seconds: 2, leastShare: 0.9 };
+const AFTER_SECONDS = 13;
+const DRAIN_MS = 10_000;
+
+export async function benchOverload(options: OverloadOptions): Promise<void> {
+  const dataRoot = makeDataRoot(options.dataFolder);
+  const machine = describeMachine(dataRoot);
+  const [nodesCore, loadCore] = twoCores();
+  const programs = (await ringPrograms(dataRoot, mainFileOf())).map((program) => ({
+    ...program,
+    file: 'taskset',
+    args: ['-c', nodesCore, program.file, ...program.args, '--latency-budget', options.budget],
+  }));
+  execFileSync('taskset', ['-a', '-p', '-c', loadCore, String(process.pid)]);
+  const ring = await startRing(programs);
+  process.stderr.write('warming up\n');
+  const load = await OpenLoop.open(ring.ports, options.connections);
+  for (const warmRate of WARM_UP.rates) await load.offer(warmRate, WARM_UP.seconds);
+  await load.drain(DRAIN_MS);
+  const search = options.peak === undefined ? await searchPeak(load, options) : [];
+  const peak = options.peak ?? Math.max(...search.map(({ goodput }) => goodput));
+
+  process.stderr.write(`offering ${options.times} times ${rate(peak)} for ${options.seconds} s\n`);
+  const cpuBefore = process.cpuUsage();
+  const during = await load.offer(Math.round(options.times * peak), options.seconds);
+  const { user, system } = process.cpuUsage(cpuBefore);
+  const after = await load.offer(Math.round(peak / 2), AFTER_SECONDS);
+  await load.drain(DRAIN_MS);
+  load.close();
+  await Promise.all(ring.servers.map((server) => server.stop()));
+
+  const [overload, calm] = [summaryOf(during, options.deadlineMs), summaryOf(after, options.deadlineMs)];
+  const seconds = [...during, ...after].map((tally) => summaryOf([tally], options.deadlineMs));
+  const calmSeconds = secondsToCalm(seconds.slice(during.length));
+  const loadShare = (user + system) / 1e6 / options.seconds;
+  const lines = [
+    `SETs a second; goodput: answered OK within ${options.deadlineMs} ms\n`,
+    table(HEADING, [...search.map((step) => rowOf('search', step)), rowOf('overload', overload), rowOf('after', calm)]),
+    aimsText(overload, peak, calmSeconds),
+    `The load used ${Math.round(100 * loadShare)} % of its core during the overload.\n`,
+    machineText(machine, machine.runtime),
+  ];
+  process.stdout.write(lines.join('\n'));
+  const result = { peak, search, overload, calm, calmSeconds, loadShare, seconds };
+  writeResult(options.jsonFile, { bench: 'overload', machine, options, ...result });
+}
+
+/** The first two that this process may use. */
+function twoCores(): readonly [string, string] {
+  const said = execFileSync('taskset', ['-p', String(process.pid)], { encoding: 'utf8' });
+  const mask = BigInt(`0x${said.trim().split(' ').at(-1)?.replaceAll(',', '')}`);
+  const bits = mask.toString(2).split('').reverse();
+  const [first, second] = bits.flatMap((bit, core) => (bit === '1' ? [String(core)] : []));
+  if (first === undefined || second === undefined)
+    throw new Error('overload needs two cores: for the nodes, and the load');
+  return [first, second];
+}
+
+async function searchPeak(load: OpenLoop, { deadlineMs }: OverloadOptions): Promise<Summary[]> {
+  process.stderr.write('looking for the peak\n');
+  const steps: Summary[] = [];
+  const isBeyond = ({ goodput, offered }: Summary): boolean => goodput < SEARCH.leastShare * offered;
+  for (let offered = SEARCH.firstRate; steps.length < 2 || !steps.slice(-2).every(isBeyond); offered *= SEARCH.growth) {
+    const tallies = await load.offer(Math.round(offered), SEARCH.seconds);
+    await load.drain(DRAIN_MS);
+    steps.push(summaryOf(tallies, deadlineMs));
+  }
+  return steps;
+}
+
+const HEADING = ['', 'offered', 'goodput', 'p99 of OK, ms', 'refused', 'p50 of refusals', 'p99', 'other errors'];
+
+function rowOf(name: string, one: Summary): string[] {
+  const refusalMs = [one.refusedP50Ms, one.refusedP99Ms].map((ms) => (one.refused === 0 ? '-' : String(ms)));
+  return [
+    name,
+    rate(one.offered),
+    rate(one.goodput),
+    String(one.okP99Ms),
+    rate(one.refused),
+    ...refusalMs,
+    String(one.failed),
+  ];
+}
+
+function aimsText({ goodput, refused, refusedP99Ms }: Summary, peak: number, calmSeconds: number | undefined): string {
+  const verdict = (isMet: boolean): string => (isMet ? 'met' : 'MISSED');
+  return table(
+    ['', '', 'aim', 'measured'],
+    [
+      [
+        verdict(goodput >= AIMS.goodputShare * peak),
+        `goodput, of a peak of ${rate(peak)}`,
+        `>= ${100 * AIMS.goodputShare} %`,
+        `${Math.round((100 * goodput) / peak)} %`,
+      ],
+      [
+        verdict(refused > 0 && refusedP99Ms <= AIMS.refusalMs),
+        'p99 of refusals',
+        `<= ${AIMS.refusalMs} ms`,
+        refused > 0 ? `${refusedP99Ms} ms` : 'none was refused',
+      ],
+      [
+        verdict(calmSeconds !== undefined && calmSeconds <= AIMS.calmSeconds),
+        'calm again after',
+        `<= ${AIMS.calmSeconds} s`,
+        calmSeconds === undefined ? 'not calm' : `${calmSeconds} s`,
+      ],
+    ],
+  );
+}

@@ -1,0 +1,56 @@
+/** The figures of some seconds of an open loop. Pure. */
+import type { Tally } from './open-loop.ts';
+
+/** Rates are by the second. */
+export interface Summary {
+  readonly offered: number;
+  readonly goodput: number;
+  readonly refused: number;
+  /** In all. */
+  readonly failed: number;
+  readonly okP99Ms: number;
+  readonly refusedP50Ms: number;
+  readonly refusedP99Ms: number;
+}
+
+export function summaryOf(tallies: readonly Tally[], deadlineMs: number): Summary {
+  const ok = added(tallies.map(({ okByMs }) => okByMs));
+  const refused = added(tallies.map(({ refusedByMs }) => refusedByMs));
+  return {
+    offered: sum(tallies.map(({ offered }) => offered)) / tallies.length,
+    goodput: sum(ok.slice(0, deadlineMs + 1)) / tallies.length,
+    refused: sum(refused) / tallies.length,
+    failed: sum(tallies.map(({ failed }) => failed)),
+    okP99Ms: quantileMs(ok, 0.99),
+    refusedP50Ms: quantileMs(refused, 0.5),
+    refusedP99Ms: quantileMs(refused, 0.99),
+  };
+}
+
+/** So many seconds in a row have no refusal, and 99 % of their commands answered in time. */
+const CALM_SECONDS = 3;
+
+/** The seconds before calm begins; undefined: it does not. */
+export function secondsToCalm(seconds: readonly Summary[]): number | undefined {
+  const areCalm = seconds.map(({ goodput, offered, refused }) => refused === 0 && goodput >= 0.99 * offered);
+  const first = areCalm.findIndex(
+    (_, at) => areCalm.slice(at, at + CALM_SECONDS).filter(Boolean).length === CALM_SECONDS,
+  );
+  return first < 0 ? undefined : first;
+}
+
+function added(counts: readonly Uint32Array[]): number[] {
+  return Array.from(counts[0] ?? [], (_, ms) => sum(counts.map((byMs) => byMs[ms] as number)));
+}
+
+function quantileMs(byMs: readonly number[], quantile: number): number {
+  let left = sum(byMs) * quantile;
+  return byMs.findIndex((count) => {
+    left -= count;
+    return left <= 0;
+  });
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((all, one) => all + one, 0);
+}
