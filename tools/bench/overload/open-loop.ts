@@ -8,8 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { nameOf, valueOf } from '../cluster/lane.ts';
 import { VALUE_BYTES } from '../cluster/load.ts';
 
-const KEYS = 100_000;
 const [PLUS, LF, LETTER_V] = [0x2b, 0x0a, 0x56];
+const SET_BYTES = setOf(0).length;
 const READ = Buffer.alloc(256 * 1024);
 
 /** Counts by whole ms, rounded up. The last one takes all that are slower. */
@@ -36,8 +36,12 @@ class Line {
   #first = 0;
   /** The first bytes of a reply that a read has cut. */
   #cut: number[] = [];
+  /** A SET of each of its keys, all of one length. */
+  readonly #commands: Buffer;
+  #nextByte = 0;
 
-  constructor(port: number) {
+  constructor(port: number, keys: readonly number[]) {
+    this.#commands = Buffer.from(keys.map(setOf).join(''));
     const onread = { buffer: READ, callback: (length: number): boolean => this.#read(length) };
     this.socket = connect({ host: '127.0.0.1', port, onread }).setNoDelay(true);
   }
@@ -46,10 +50,16 @@ class Line {
     return this.#first === this.#bursts.length;
   }
 
-  send(commands: Buffer, burst: Burst): void {
+  /** Gives how many were sent. */
+  send(wanted: number, dueMs: number, tally: Tally): number {
+    const commands = this.#commands.subarray(this.#nextByte, this.#nextByte + wanted * SET_BYTES);
+    const count = commands.length / SET_BYTES;
+    this.#nextByte = (this.#nextByte + commands.length) % this.#commands.length;
     if (this.isAnswered) this.#first = this.#bursts.length = 0;
-    this.#bursts.push(burst);
+    this.#bursts.push({ left: count, dueMs, tally });
     this.socket.write(commands);
+    tally.offered += count;
+    return count;
   }
 
   /** Each reply is one line, and its first and third byte tell its kind: no other code has the V of `OVERLOADED`. */
@@ -86,17 +96,24 @@ class Line {
 
 export class OpenLoop {
   readonly #lines: readonly Line[];
-  /** A SET of each key, all of one length. */
-  readonly #commands = Buffer.from(Array.from({ length: KEYS }, (_, key) => setOf(key)).join(''));
-  #nextKey = 0;
   #nextLine = 0;
 
   private constructor(lines: readonly Line[]) {
     this.#lines = lines;
   }
 
-  static async open(ports: readonly number[], connections: number): Promise<OpenLoop> {
-    const lines = Array.from({ length: connections }, (_, n) => new Line(ports[n % ports.length] as number));
+  /** `keys`: for each port. Its connections share them out. */
+  static async open(
+    ports: readonly number[],
+    keys: readonly (readonly number[])[],
+    connections: number,
+  ): Promise<OpenLoop> {
+    const lines = Array.from({ length: connections }, (_, n) => {
+      const [node, each] = [n % ports.length, Math.ceil(connections / ports.length)];
+      const own = (keys[node] ?? []).filter((_key, at) => at % each === Math.floor(n / ports.length));
+      if (own.length === 0) throw new Error(`the node at port ${ports[node]} leads no keys`);
+      return new Line(ports[node] as number, own);
+    });
     await Promise.all(lines.map(({ socket }) => once(socket, 'connect')));
     return new OpenLoop(lines);
   }
@@ -128,14 +145,8 @@ export class OpenLoop {
 
   /** Gives how many were sent. */
   #send(wanted: number, dueMs: number, tally: Tally): number {
-    const count = Math.min(wanted, KEYS - this.#nextKey);
-    const commandBytes = this.#commands.length / KEYS;
-    const commands = this.#commands.subarray(this.#nextKey * commandBytes, (this.#nextKey + count) * commandBytes);
-    this.#lines[this.#nextLine]?.send(commands, { left: count, dueMs, tally });
-    this.#nextKey = (this.#nextKey + count) % KEYS;
     this.#nextLine = (this.#nextLine + 1) % this.#lines.length;
-    tally.offered += count;
-    return count;
+    return (this.#lines[this.#nextLine] as Line).send(wanted, dueMs, tally);
   }
 }
 

@@ -10,6 +10,8 @@ export interface OverloadOptions {
   readonly times: number;
   readonly deadlineMs: number;
   readonly budget: string;
+  /** The load ignores who leads a key, so two of three commands are forwarded. */
+  readonly anyNode: boolean;
   readonly connections: number;
   readonly peak: number | undefined;
   readonly jsonFile: string;
@@ -19,7 +21,7 @@ export interface OverloadOptions {
 export const overloadHelp = `npm run bench -- overload [options]
 
 Three nodes share one core, and the load has another (Linux, taskset). The load is an open loop: it sends SETs at a set
-rate to all nodes, whatever is answered. The rate rises until goodput, the OKs within the deadline, has its peak. Then
+rate to their keys' leaders, whatever is answered. The rate rises until goodput, the OKs within the deadline, has its peak. Then
 several times the peak is offered, and after that half of it.
 
   --seconds N      of overload (60)
@@ -27,6 +29,7 @@ several times the peak is offered, and after that half of it.
   --deadline N     an answer counts if it comes within so many ms (200)
   --budget TIME    the nodes' --latency-budget, or off (100ms)
   --connections N  of the load (12)
+  --any-node       keys go to any node, so that two of three are forwarded
   --peak N         skips the search, and takes so many SETs a second as the peak
   --json FILE      where the numbers go (build/bench/overload.json)
   --dir FOLDER     where the nodes keep their data, on a real disk (build/bench)
@@ -43,6 +46,7 @@ export function parseOverloadOptions(args: readonly string[]): OverloadOptions |
       deadline: text,
       budget: text,
       connections: text,
+      'any-node': { type: 'boolean', default: false },
       peak: text,
       json: text,
       dir: text,
@@ -55,6 +59,7 @@ export function parseOverloadOptions(args: readonly string[]): OverloadOptions |
     times: number('--times', values.times ?? '3', 1, 100),
     deadlineMs: whole('--deadline', values.deadline ?? '200', 1, 60_000),
     budget: values.budget ?? '100ms',
+    anyNode: values['any-node'],
     connections: whole('--connections', values.connections ?? '12', 1, 1000),
     peak: values.peak === undefined ? undefined : whole('--peak', values.peak, 100, 10_000_000),
     jsonFile: resolve(values.json ?? join(root, 'build', 'bench', 'overload.json')),

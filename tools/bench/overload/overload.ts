@@ -1,6 +1,8 @@
 /** `npm run bench -- overload`: what a ring does when it is offered several times what it can do, and afterwards. */
 import { execFileSync } from 'node:child_process';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { startRing } from '../cluster/contenders/torc.ts';
+import type { LoadTarget } from '../cluster/load.ts';
 import { describeMachine } from '../machine.ts';
 import { mainFileOf, ringPrograms } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
@@ -9,13 +11,15 @@ import { OpenLoop } from './open-loop.ts';
 import type { OverloadOptions } from './options.ts';
 import { type Summary, secondsToCalm, summaryOf } from './summary.ts';
 
+const KEYS = 100_000;
+const SETTLE_MS = 4000;
 const AIMS = { goodputShare: 0.8, refusalMs: 50, calmSeconds: 10 };
 
 /** Before anything is measured, so that the nodes' code is compiled. */
-const WARM_UP = { rates: [2000, 10_000, 20_000, 30_000], seconds: 3 };
+const WARM_UP = { rates: [2000, 10_000, 30_000, 10_000], seconds: 3 };
 
 /** The search ends at the second rate of which less than this share is answered in time. */
-const SEARCH = { firstRate: 20_000, growth: 1.2, seconds: 2, leastShare: 0.9 };
+const SEARCH = { firstRate: 8000, growth: 1.25, seconds: 2, leastShare: 0.9 };
 const AFTER_SECONDS = 13;
 const DRAIN_MS = 10_000;
 
@@ -31,9 +35,7 @@ export async function benchOverload(options: OverloadOptions): Promise<void> {
   execFileSync('taskset', ['-a', '-p', '-c', loadCore, String(process.pid)]);
   const ring = await startRing(programs);
   process.stderr.write('warming up\n');
-  const load = await OpenLoop.open(ring.ports, options.connections);
-  for (const warmRate of WARM_UP.rates) await load.offer(warmRate, WARM_UP.seconds);
-  await load.drain(DRAIN_MS);
+  const load = await warmLoad(ring, options);
   const search = options.peak === undefined ? await searchPeak(load, options) : [];
   const peak = options.peak ?? Math.max(...search.map(({ goodput }) => goodput));
 
@@ -71,6 +73,21 @@ function twoCores(): readonly [string, string] {
   if (first === undefined || second === undefined)
     throw new Error('overload needs two cores: for the nodes, and the load');
   return [first, second];
+}
+
+async function warmLoad(ring: LoadTarget, { anyNode, connections }: OverloadOptions): Promise<OpenLoop> {
+  const all = Array.from({ length: KEYS }, (_, key) => key);
+  const anywhere = ring.ports.map((_, node) => all.filter((key) => key % ring.ports.length === node));
+  // The first leaders of a new ring are a matter of chance, and soon hand over.
+  await sleep(SETTLE_MS);
+  const load = await OpenLoop.open(
+    ring.ports,
+    (anyNode ? undefined : await ring.keysByLeader?.(all)) ?? anywhere,
+    connections,
+  );
+  for (const warmRate of WARM_UP.rates) await load.offer(warmRate, WARM_UP.seconds);
+  await load.drain(DRAIN_MS);
+  return load;
 }
 
 async function searchPeak(load: OpenLoop, { deadlineMs }: OverloadOptions): Promise<Summary[]> {

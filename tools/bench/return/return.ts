@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { startRing } from '../cluster/contenders/torc.ts';
-import { fillCluster, type LoadResult, type LoadTarget, runClusterLoad, sharesOf } from '../cluster/load.ts';
+import { type LoadResult, type LoadTarget, runClusterLoad, sharesOf, VALUE_BYTES } from '../cluster/load.ts';
 import { describeMachine } from '../machine.ts';
 import { mainFileOf, ringPrograms } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
@@ -12,9 +12,11 @@ import { spreadOf } from '../spread.ts';
 import { machineText, table } from '../text.ts';
 import type { ReturnOptions } from './options.ts';
 
-const SLICE_SECONDS = 2;
-const CALM_SLICES = 5;
+const SLICE_SECONDS = 1;
+const CALM_SLICES = 10;
 const CONNECTIONS = 10;
+const FAILOVER_MS = 1000;
+const FILL = { pipeline: 1000, tries: 10 };
 const TOOL_START_MS = 2000;
 
 /** The measured clients keep to so many keys, so that they add few to those that the node misses. */
@@ -31,14 +33,17 @@ export async function benchReturn(options: ReturnOptions): Promise<void> {
     return promisify(execFile)(process.execPath, words);
   };
   const calm = (): Promise<LoadResult[]> => loadUntil(others, options, (slices) => slices >= CALM_SLICES);
+  // The first leaders of a new ring are a matter of chance, and soon hand over.
+  await sleep(FAILOVER_MS);
   process.stderr.write(`filling the ring with ${options.keys} keys\n`);
-  await fillCluster(ring, options.keys);
+  await fill(ring, options.keys);
   await calm();
   const before = await calm();
 
   process.stderr.write(`the third node is killed, and misses ${options.missed} keys\n`);
   await ring.servers[2]?.kill();
-  await fillCluster(others, options.missed);
+  await sleep(FAILOVER_MS);
+  await fill(ring, options.missed);
   const away = await calm();
 
   const end: { tookMs?: number } = {};
@@ -53,7 +58,7 @@ export async function benchReturn(options: ReturnOptions): Promise<void> {
   const verified = (await torc('verify')).stdout;
   await Promise.all([...ring.servers, await restarted].map((server) => server.stop()));
 
-  const phases = { 'all three up': before, 'one away': away, 'while it catches up': back };
+  const phases = { 'all three up': before, 'one away': away, 'while it starts and catches up': back };
   const rows = Object.entries(phases).map(([name, slices]) => {
     const { median, max } = spreadOf(slices.map(({ p99Ms }) => p99Ms));
     return [name, median.toFixed(1), max.toFixed(1), String(slices.reduce((sum, { errors }) => sum + errors, 0))];
@@ -67,6 +72,23 @@ export async function benchReturn(options: ReturnOptions): Promise<void> {
   ];
   process.stdout.write(lines.join('\n'));
   writeResult(options.jsonFile, { bench: 'return', machine, options, tookMs: end.tookMs, phases });
+}
+
+/** Each key goes to its leader, which is several times as fast as forwarding. */
+async function fill(ring: LoadTarget, count: number): Promise<void> {
+  const led = (await ring.keysByLeader?.(Array.from({ length: count }, (_, key) => key))) ?? [];
+  const fillAt = async (keys: readonly number[], node: number): Promise<void> => {
+    if (keys.length === 0) return;
+    const lane = await ring.open(ring.ports[node] as number, VALUE_BYTES);
+    for (let from = 0; from < keys.length; from += FILL.pipeline) {
+      // A ring that has just started may time out.
+      for (let tries = 1; (await lane.exchange('SET', keys.slice(from, from + FILL.pipeline))) > 0; tries += 1) {
+        if (tries === FILL.tries) throw new Error(`a node refused the same SETs ${tries} times`);
+      }
+    }
+    lane.close();
+  };
+  await Promise.all(led.map(fillAt));
 }
 
 async function loadUntil(

@@ -35,8 +35,17 @@ const JOINS_BYTES: number = 4 * 1024 * 1024;
 /** With so much for one follower, the other partitions wait for the next turn: reading it takes a few ms. */
 const TURN_BYTES: number = 64 * 1024;
 
-/** Pages that are read from the disk for one follower at a time. More would be read and not fit the window. */
+/** Pages, and joins that no write waits for, that are read from the disk for one follower at a time. Those reads are not paced. */
 const MOST_LOADING = 4;
+
+/** Whether the next step reads records. */
+function reads(stream: Outgoing, stage: Stage): boolean {
+  return stage.at === 'known' || (stage.at === 'copied' && stream.acked >= stage.number);
+}
+
+function hasMajority({ group, replica, serves }: Led): boolean {
+  return serves && (group?.followers.length ?? 0) + 1 >= replica.majority;
+}
 
 export class Joining {
   readonly #unacknowledged = new WeakMap<Outgoing, { readonly number: number; readonly sizeBytes: number }[]>();
@@ -77,12 +86,13 @@ export class Joining {
         role.led.progressMs = this.#context.nowMs;
         continue;
       }
-      const isFull = isPiece ? sentBytes > PIECES_BYTES || loading >= MOST_LOADING : sentBytes > JOINS_BYTES;
+      const mayLoad = isPiece || (stage.at === 'known' && hasMajority(role.led));
+      const isFull = sentBytes > (isPiece ? PIECES_BYTES : JOINS_BYTES) || (mayLoad && loading >= MOST_LOADING);
       if (isFull || turnBytes > TURN_BYTES || !this.#attempt(stream, role.led, stage)) {
         role.led.progressMs = Math.max(role.led.progressMs, stream.ackedSentMs);
         continue;
       }
-      const isHeldUp = isPiece && stream.acked >= stage.number && stream.stageOf(partition) === stage;
+      const isHeldUp = mayLoad && reads(stream, stage) && stream.stageOf(partition) === stage;
       if (isHeldUp && !this.#context.isDamaged(partition)) loading += 1;
       const sizeBytes = stream.sizeBytes - before;
       if (sizeBytes <= 0) continue;
@@ -94,9 +104,8 @@ export class Joining {
 
   /** False: the step has to wait for its share of the node's time. */
   #attempt(stream: Outgoing, led: Led, stage: Stage): boolean {
-    const reads = stage.at === 'known' || (stage.at === 'copied' && stream.acked >= stage.number);
-    const hasMajority = led.serves && (led.group?.followers.length ?? 0) + 1 >= led.replica.majority;
-    if (reads && hasMajority) return this.#context.pace('catch-up', () => this.#step(stream, led, stage));
+    if (reads(stream, stage) && hasMajority(led))
+      return this.#context.pace('catch-up', () => this.#step(stream, led, stage));
     this.#step(stream, led, stage);
     return true;
   }

@@ -6,10 +6,15 @@
  *    budget only: those that run are answered in time, and the others learn early that they will not be.
  * 3. The queue stands only while commands are late and more pile up behind them. A client that waits for its replies
  *    keeps the whole budget, and any other has it again a budget's time after it has slowed down.
+ * 4. While commits lag, a connection that waits for one begins nothing more. A command that has begun cannot be refused,
+ *    so the queue has to stand in front of the log, not in it.
  */
 
 /** Of the budget, while the queue stands. */
 const STANDING_SHARE = 0.05;
+
+/** Of the budget: commits lag when a batch has waited for longer. */
+const COMMIT_SHARE = 0.1;
 
 /** Bytes that arrive within this time share one entry, which bounds the entries by the time that a command waits. */
 const GRAIN_MS = 1;
@@ -54,6 +59,10 @@ export class Admission {
     this.#forget(this.#receivedBytes - behindBytes);
     const isStanding = nowMs - Math.min(this.#refusedMs, this.#piledUpMs) < this.#budgetMs;
     return nowMs - (this.#arrivals[0]?.atMs ?? nowMs) > this.#budgetMs * (isStanding ? STANDING_SHARE : 1);
+  }
+
+  commitsLag(committingSinceMs: number, nowMs: number): boolean {
+    return nowMs - committingSinceMs > this.#budgetMs * COMMIT_SHARE;
   }
 
   /** A late command was refused. */

@@ -67,6 +67,11 @@ export class Pacer {
     return { p99Ms: this.#p99Ms, usualMs: this.#outlook.usualMs ?? 0, kinds };
   }
 
+  /** A batch that is not committed yet went to the disk then. Infinity: none is known. */
+  get committingSinceMs(): number {
+    return this.#timedBatch === 0 ? Number.POSITIVE_INFINITY : this.#timedSinceMs;
+  }
+
   /** Foreground work that began then is done: the commands of a turn, or a batch. */
   served(sinceMs: number): void {
     const nowMs = this.#clock.monotonicMs();

@@ -153,6 +153,26 @@ test('a client that waits for its replies keeps its whole budget after a refusal
   assert.deepEqual(new Set(await ask(world, sets.slice(0, 150), client)), new Set(['OK']));
 });
 
+test('while the disk stalls, a connection that waits for it begins no more writes', async () => {
+  const world = await open(BUDGET_MS);
+  const client = new PlainClient(world);
+  const { server } = world;
+  const durable = server.durable.bind(server);
+  const sinceMs = world.clock.monotonicMs();
+  Object.defineProperty(world.node, 'committingSinceMs', { get: () => sinceMs });
+  server.durable = (): void => {};
+  for (let n = 0; n < 10; n += 1) {
+    client.send('INCR a');
+    await world.scheduler.runFor(2 * BUDGET_MS);
+  }
+  durable(world.node.durableBatch);
+  await world.scheduler.runFor(10);
+  assert.deepEqual(
+    client.replies.map((reply) => REFUSAL.test(reply) || reply),
+    ['1', ...Array.from({ length: 9 }, () => true)],
+  );
+});
+
 test('a client that has turned replies off is not refused', async () => {
   const world = await open(BUDGET_MS);
   const client = new PlainClient(world);

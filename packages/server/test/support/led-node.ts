@@ -42,7 +42,7 @@ export class LedNode implements AsyncDisposable {
 
   /** `beside`: the nodes of the ring, each of which leads a part of the partitions. It is the one with that number. */
   static async start(
-    options: Pick<ServeOptions, 'dataDirectory' | 'debugCommand' | 'engine' | 'maxValueBytes'>,
+    options: Pick<ServeOptions, 'dataDirectory' | 'debugCommand' | 'engine' | 'maxValueBytes' | 'latencyBudgetMs'>,
     beside: Beside = new Beside(1),
     number = 1,
   ): Promise<LedNode> {

@@ -13,11 +13,13 @@ export class LedRing implements AsyncDisposable {
     this.#folder = folder;
   }
 
-  static async start(): Promise<LedRing> {
+  static async start(options: { readonly latencyBudgetMs?: number } = {}): Promise<LedRing> {
     const folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
     const beside = new Beside(3);
     const nodes = await Promise.all(
-      [1, 2, 3].map((number) => LedNode.start({ dataDirectory: join(folder, `n${number}`) }, beside, number)),
+      [1, 2, 3].map((number) =>
+        LedNode.start({ ...options, dataDirectory: join(folder, `n${number}`) }, beside, number),
+      ),
     );
     return new LedRing(nodes, folder);
   }

@@ -17,7 +17,7 @@ import type { CommandTable } from '../table/command-table.ts';
 import { endTransaction } from '../transaction.ts';
 import type { CommandInput } from './command-input.ts';
 
-/** A command waited for its turn on this node, or behind commands of its connection that other nodes had. */
+/** A command waited for its turn on this node, or behind commands of its connection that needed other nodes. */
 export type OverloadScope = 'node' | 'ring';
 
 /** `--latency-budget`, with the replies of a server that has one. They are encoded once: a refusal has to be cheap. */
@@ -91,6 +91,11 @@ export class LateCommands {
     session.info.totalCommands += count;
     admission.refused(nowMs);
     return count;
+  }
+
+  /** Of a connection that waits for a commit: whether its next command is to wait for that, too. */
+  mustWait(nowMs: number): boolean {
+    return this.#admission.commitsLag(this.#session.node.committingSinceMs, nowMs) && this.#input.unreadBytes > 0;
   }
 
   #refusable(): Command | undefined {

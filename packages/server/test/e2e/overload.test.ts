@@ -1,0 +1,33 @@
+/** Refusals stand among the replies of forwarded and local commands at their own places, and change nothing. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LedRing } from '../support/led-ring.ts';
+import { RawClient } from '../support/raw-client.ts';
+import { textOf } from '../support/reply-reader.ts';
+import { until } from '../support/until.ts';
+
+const KEYS = 20;
+
+test('under a budget that no pipeline keeps, each counter is the number of its INCRs that were not refused', async () => {
+  await using ring = await LedRing.start({ latencyBudgetMs: 1 });
+  using client = await RawClient.connect(ring.port);
+  const counts = Array.from({ length: KEYS }, () => 0);
+  /** Counts that may be higher: a busy machine may leave the outcome of a write open. */
+  const unsure = new Set<number>();
+  for (let round = 0; round < 20; round += 1) {
+    const replies = await Promise.all(Array.from({ length: 500 }, (_, n) => client.command('INCR', `key${n % KEYS}`)));
+    for (const [n, reply] of replies.map(textOf).entries()) {
+      const key = n % KEYS;
+      if (reply.includes('UNKNOWN')) unsure.add(key);
+      if (/OVERLOADED scope=(node|ring) retry-after-ms=1 |UNAVAILABLE/.test(reply) || unsure.has(key)) continue;
+      counts[key] = (counts[key] as number) + 1;
+      assert.equal(reply, String(counts[key]));
+    }
+  }
+  assert.ok((ring.nodes[0]?.server.info.overloaded.ring ?? 0) > 0);
+  for (const [key, count] of counts.entries()) {
+    const read = async (): Promise<string | undefined> =>
+      /^\d+$/.exec(textOf(await client.command('INCRBY', `key${key}`, '0')))?.[0];
+    if (!unsure.has(key)) assert.equal(await until('a command is not refused', 30_000, read), String(count));
+  }
+});
