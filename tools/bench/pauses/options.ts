@@ -13,6 +13,7 @@ export interface PausesOptions {
   readonly pipeline: number;
   readonly connections: number;
   readonly profileFolder: string | undefined;
+  readonly usesPerf: boolean;
   readonly jsonFile: string;
   readonly dataFolder: string;
 }
@@ -30,6 +31,8 @@ for the disk set apart. Needs Linux.
   --pipeline N      commands sent before waiting for their replies (16)
   --connections N   so many (50)
   --profile FOLDER  each node writes a .cpuprofile there when it stops
+  --perf            sample the event loops with perf (Debian: linux-perf): names the functions in each stall, and sets
+                    apart the time in which a hypervisor stopped the processor without saying so
   --json FILE       where the numbers go (build/bench/pauses.json)
   --dir FOLDER      where the nodes keep their data, on a real disk (build/bench)
   --help            this
@@ -38,9 +41,10 @@ for the disk set apart. Needs Linux.
 /** Undefined when help was asked for. Throws an error that a user can read. */
 export function parsePausesOptions(args: readonly string[]): PausesOptions | undefined {
   const load = { minutes: text, rate: text, keys: text, pipeline: text, connections: text };
+  const flag = { type: 'boolean', default: false } as const;
   const { values } = parseArgs({
     args: [...args],
-    options: { ...load, profile: text, json: text, dir: text, help: { type: 'boolean', default: false } },
+    options: { ...load, profile: text, perf: flag, json: text, dir: text, help: flag },
   });
   if (values.help) return undefined;
   return {
@@ -50,6 +54,7 @@ export function parsePausesOptions(args: readonly string[]): PausesOptions | und
     pipeline: whole('--pipeline', values.pipeline ?? '16', 1, 1000),
     connections: whole('--connections', values.connections ?? '50', 2, 1000),
     profileFolder: values.profile === undefined ? undefined : resolve(values.profile),
+    usesPerf: values.perf,
     jsonFile: resolve(values.json ?? join(root, 'build', 'bench', 'pauses.json')),
     dataFolder: resolve(values.dir ?? join(root, 'build', 'bench')),
   };

@@ -21,11 +21,15 @@ export interface Stall {
   readonly processorMs: number;
   /** Asleep, as far as calls of the file system can account for it. */
   readonly diskMs: number;
+  /** With `--perf`: the part of `ranMs` in which the processor stood still, and the function with the most samples. */
+  readonly stoppedMs?: number;
+  readonly mostlyIn?: string;
 }
 
 export type Pause = Collection | Stall;
 
 export interface ExplainedStall extends Stall {
+  readonly stoppedMs: number;
   /** Without the waits for a processor and the disk. Waits for other threads stay in it. */
   readonly ownMs: number;
   /** All collections within it, by the clock. */
@@ -46,7 +50,10 @@ export function summarise(pauses: readonly Pause[]): PauseSummary {
   const collections = pauses.filter((pause) => pause.kind === 'collection');
   const stalls = pauses
     .filter((pause) => pause.kind === 'stall')
-    .map((stall) => ({ ...stall, ownMs: stall.ms - stall.processorMs - stall.diskMs, collectingMs: 0 }));
+    .map((stall) => {
+      const { ms, processorMs, diskMs, stoppedMs = 0 } = stall;
+      return { ...stall, stoppedMs, ownMs: ms - processorMs - diskMs - stoppedMs, collectingMs: 0 };
+    });
   let longestOwnCollectionMs = 0;
   let at = 0;
   for (const { atMs, ms } of collections) {

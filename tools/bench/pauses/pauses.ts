@@ -7,6 +7,7 @@ import { Progress } from '../../progress.ts';
 import { startRing } from '../cluster/contenders/torc.ts';
 import { fillCluster, runClusterLoad, type Share, sharesOf } from '../cluster/load.ts';
 import { describeMachine } from '../machine.ts';
+import { PERF_FLAGS, perf, record, requirePerf } from '../perf.ts';
 import { mainFileOf, NODE_NAMES, profileFlags, ringPrograms } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { freePorts } from '../server-process.ts';
@@ -14,11 +15,13 @@ import { machineText } from '../text.ts';
 import type { PausesOptions } from './options.ts';
 import { type Pause, summarise, WRITE_EVERY_MS } from './pause.ts';
 import { type Loads, type NodePauses, pausesReport, type Work } from './report.ts';
+import { SAMPLES_PER_SECOND, samplesIn, withSamples } from './samples.ts';
 
 const WARM_SECONDS = 5;
 const REPAIR_EVERY_MS = 45_000;
 
 export async function benchPauses(options: PausesOptions): Promise<void> {
+  if (options.usesPerf) requirePerf();
   const dataRoot = makeDataRoot(options.dataFolder);
   const machine = describeMachine(dataRoot);
   const probe = new URL('./probe.ts', import.meta.url);
@@ -27,6 +30,7 @@ export async function benchPauses(options: PausesOptions): Promise<void> {
     '--import',
     probe.href,
     ...profileFlags(options.profileFolder),
+    ...(options.usesPerf ? PERF_FLAGS : []),
   ]);
   const metricsPorts = await freePorts(programs.length);
   const ring = await startRing(
@@ -43,10 +47,13 @@ export async function benchPauses(options: PausesOptions): Promise<void> {
   const progress = new Progress('pauses', lengthMs);
   const timer = setInterval(() => progress.at(Date.now() - beganMs), 1000);
   const repairs = setInterval(() => void Promise.all(ring.ports.map(beginRepair)), REPAIR_EVERY_MS);
+  const pids = ring.servers.map(({ pid }) => pid);
+  const sampling = options.usesPerf ? sampled(pids, lengthMs / 1000, join(dataRoot, 'perf.data')) : undefined;
   const loads = await runMixedLoad(shares, options, lengthMs / 1000);
   clearInterval(timer);
   clearInterval(repairs);
 
+  const script = (await sampling) ?? '';
   await sleep(2 * WRITE_EVERY_MS);
   const after = await Promise.all(metricsPorts.map(metricsAt));
   await Promise.all(ring.servers.map((server) => server.stop()));
@@ -54,7 +61,9 @@ export async function benchPauses(options: PausesOptions): Promise<void> {
     ({ pid }, i): NodePauses => ({
       name: NODE_NAMES[i] as string,
       ...workBetween(before[i] as string, after[i] as string),
-      ...summarise(pausesIn(join(dataRoot, `${pid}.jsonl`), beganMs, lengthMs)),
+      ...summarise(
+        during(withSamples(pausesIn(join(dataRoot, `${pid}.jsonl`)), samplesIn(script, pid)), beganMs, lengthMs),
+      ),
     }),
   );
   process.stdout.write(`${pausesReport(options, loads, nodes)}\n${machineText(machine, machine.runtime)}`);
@@ -72,6 +81,12 @@ async function runMixedLoad(
     runClusterLoad(half(1), { command: 'GET', pipeline, rate, seconds }),
   ]);
   return { SET, GET };
+}
+
+/** The samples of the event loops, as text. They are read only after the load, which must not share its cores. */
+async function sampled(pids: readonly number[], seconds: number, file: string): Promise<string> {
+  await record({ pids, threads: 'main', perSecond: SAMPLES_PER_SECOND, seconds: seconds + 1, file });
+  return perf('script', '--input', file, '--fields', 'tid,time,ip,sym');
 }
 
 /** The node compares Merkle trees with the followers of all its partitions. */
@@ -96,12 +111,16 @@ function workBetween(before: string, after: string): Work {
   };
 }
 
-/** The pauses during the load, with times counted from its beginning. */
-function pausesIn(file: string, beganMs: number, lengthMs: number): readonly Pause[] {
+function pausesIn(file: string): readonly Pause[] {
   return readFileSync(file, 'utf8')
     .split('\n')
     .slice(0, -1)
-    .map((line) => JSON.parse(line) as Pause)
+    .map((line) => JSON.parse(line) as Pause);
+}
+
+/** The pauses during the load, with times counted from its beginning. */
+function during(pauses: readonly Pause[], beganMs: number, lengthMs: number): readonly Pause[] {
+  return pauses
     .map((pause) => ({ ...pause, atMs: pause.atMs - beganMs }))
     .filter(({ atMs }) => atMs >= 0 && atMs < lengthMs);
 }

@@ -14,7 +14,7 @@ export interface NodePauses extends Work, PauseSummary {
   readonly name: string;
 }
 
-type Part = Exclude<keyof ExplainedStall, 'kind'>;
+type Part = Exclude<keyof ExplainedStall, 'kind' | 'mostlyIn'>;
 
 const SHOWN_STALLS = 4;
 
@@ -31,14 +31,16 @@ const FIGURES: Readonly<Record<string, (node: NodePauses) => number>> = {
   '  by waits for a processor': (node) => longest(node, 'processorMs'),
   '  by waits for the disk': (node) => longest(node, 'diskMs'),
   '  by time on a processor': (node) => longest(node, 'ranMs'),
+  '    of it stopped by a hypervisor': (node) => longest(node, 'stoppedMs'),
   '  by own time': (node) => longest(node, 'ownMs'),
   [`stalls over ${AIM_MS} ms`]: (node) => node.stalls.filter(({ ms }) => ms > AIM_MS).length,
+  '  without waits': (node) => node.stalls.filter(({ ownMs, stoppedMs }) => ownMs + stoppedMs > AIM_MS).length,
   '  of own time': (node) => node.stalls.filter(({ ownMs }) => ownMs > AIM_MS).length,
 };
 
 export function pausesReport(options: PausesOptions, loads: Loads, nodes: readonly NodePauses[]): string {
   const { minutes, keys, connections, pipeline } = options;
-  const parts: readonly Part[] = ['atMs', 'ms', 'processorMs', 'diskMs', 'ownMs', 'ranMs', 'collectingMs'];
+  const parts: readonly Part[] = ['atMs', 'ms', 'processorMs', 'diskMs', 'stoppedMs', 'ownMs', 'ranMs', 'collectingMs'];
   return [
     `Three nodes for ${minutes} min: ${keys} keys, ${connections} connections, pipelines of ${pipeline}. Times in ms\n`,
     table(
@@ -56,9 +58,11 @@ export function pausesReport(options: PausesOptions, loads: Loads, nodes: readon
     ),
     'The stalls with the most own time\n',
     table(
-      ['node', 'began at', 'stall', 'processor wait', 'disk wait', 'own', 'on a processor', 'in collections'],
+      ['node', 'began at', 'stall', 'processor wait', 'disk wait', 'stopped', 'own', 'ran', 'collecting', 'samples'],
       nodes.flatMap(({ name, stalls }) =>
-        stalls.slice(0, SHOWN_STALLS).map((stall) => [name, ...parts.map((part) => shown(stall[part]))]),
+        stalls
+          .slice(0, SHOWN_STALLS)
+          .map((stall) => [name, ...parts.map((part) => shown(stall[part])), stall.mostlyIn ?? '']),
       ),
     ),
     `Aim, no stall with more than ${AIM_MS} ms of own time: ${verdictOf(nodes)}\n`,

@@ -1,4 +1,5 @@
 /** Sorts the lines of `perf report --sort dso,sym` into areas of the code. Pure. */
+import { shortName } from '../perf.ts';
 
 /** The first pattern that fits a line decides. Compiled functions of the project are named with their files. */
 const PATTERNS = {
@@ -25,7 +26,7 @@ export function sampledIn(report: string): readonly Sampled[] {
   const byName = new Map<string, Sampled>();
   for (const [, share = '', line = ''] of report.matchAll(/^ *([\d.]+)% +.*?(\[[.k]\] .*?) *$/gm)) {
     const area = AREAS.find((one) => PATTERNS[one].test(line)) as Area;
-    const name = line.slice('[.] '.length).replace(/file:\S*\/packages\//, '');
+    const name = shortName(line.slice('[.] '.length));
     byName.set(name, { name, area, percent: Number(share) + (byName.get(name)?.percent ?? 0) });
   }
   return [...byName.values()].sort((a, b) => b.percent - a.percent);

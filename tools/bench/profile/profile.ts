@@ -1,14 +1,13 @@
 /** `npm run bench -- profile`: the processor time of nodes under load, by area of the code. */
-import { execFile, spawnSync } from 'node:child_process';
-import { mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import type { Cluster } from '../cluster/contenders/contender.ts';
 import { startRing } from '../cluster/contenders/torc.ts';
 import { fillCluster, runClusterLoad, sharesOf } from '../cluster/load.ts';
 import { respLanes } from '../cluster/resp-lane.ts';
 import { type ClusterRow, rowName } from '../cluster/rows.ts';
 import { describeMachine } from '../machine.ts';
+import { PERF_FLAGS, perf, record, requirePerf } from '../perf.ts';
 import { mainFileOf, ringPrograms } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { freePort, startServer } from '../server-process.ts';
@@ -17,8 +16,6 @@ import { AREAS, percentByArea, type Sampled, sampledIn } from './areas.ts';
 import type { ProfileOptions, Setup } from './options.ts';
 
 const SIZE = { keys: 100_000, connections: 50 };
-/** The runtime then names its compiled functions in `/tmp/perf-PID.map`, and writes no log beside that. */
-const RUNTIME_FLAGS = ['--perf-basic-prof', '--logfile=/dev/null', '--no-logfile-per-isolate'];
 
 interface Profiled {
   readonly name: string;
@@ -27,7 +24,7 @@ interface Profiled {
 }
 
 export async function benchProfile(options: ProfileOptions): Promise<void> {
-  if (spawnSync('perf', ['--version']).status !== 0) throw new Error('it needs perf (Debian: linux-perf)');
+  requirePerf();
   const dataRoot = makeDataRoot(options.dataFolder);
   const machine = describeMachine(dataRoot);
   const profiles: Profiled[] = [];
@@ -35,7 +32,6 @@ export async function benchProfile(options: ProfileOptions): Promise<void> {
     const folder = join(dataRoot, setup);
     mkdirSync(folder);
     const cluster = await start(setup, folder);
-    for (const { pid } of cluster.servers) process.once('exit', () => rmSync(`/tmp/perf-${pid}.map`, { force: true }));
     await fillCluster(cluster, SIZE.keys);
     for (const command of options.commands) {
       for (const pipeline of options.pipelines) {
@@ -53,9 +49,9 @@ export async function benchProfile(options: ProfileOptions): Promise<void> {
 }
 
 async function start(setup: Setup, folder: string): Promise<Cluster> {
-  if (setup !== 'lone') return startRing(await ringPrograms(folder, mainFileOf(), RUNTIME_FLAGS));
+  if (setup !== 'lone') return startRing(await ringPrograms(folder, mainFileOf(), PERF_FLAGS));
   const port = await freePort();
-  const args = ['--conditions=torc-src', ...RUNTIME_FLAGS, mainFileOf(), 'start', '--data', join(folder, 'data')];
+  const args = ['--conditions=torc-src', ...PERF_FLAGS, mainFileOf(), 'start', '--data', join(folder, 'data')];
   const server = await startServer({ file: process.execPath, args, ready: /^torc ready/m, port });
   return { servers: [server], ports: [port], open: respLanes(false) };
 }
@@ -68,16 +64,12 @@ async function profile(
 ): Promise<Omit<Profiled, 'name'>> {
   await runClusterLoad(await sharesOf(cluster, row.clients, SIZE), { ...row, seconds: warmSeconds });
   const shares = await sharesOf(cluster, row.clients, SIZE);
-  const pids = cluster.servers.map(({ pid }) => pid).join();
+  const pids = cluster.servers.map(({ pid }) => pid);
   const [{ opsPerSec }] = await Promise.all([
     runClusterLoad(shares, { ...row, seconds }),
-    perf('record', '--quiet', '--freq=2000', '--no-buildid', '-o', file, '-p', pids, '--', 'sleep', String(seconds)),
+    record({ pids, threads: 'all', perSecond: 2000, seconds, file }),
   ]);
   return { opsPerSec, sampled: sampledIn(await perf('report', '-i', file, '--sort', 'dso,sym', '--stdio')) };
-}
-
-async function perf(...args: readonly string[]): Promise<string> {
-  return (await promisify(execFile)('perf', args, { maxBuffer: 64 * 1024 * 1024 })).stdout;
 }
 
 function report(profiles: readonly Profiled[], functions: number): string {

@@ -1,0 +1,46 @@
+/**
+ * Explains stalls by the samples of `perf`. Pure.
+ *
+ * A hypervisor that stops a processor, to fetch a page of memory for example, does not always report that as stolen
+ * time, and the kernel then books it as the thread's own. But the kernel's timer is stopped too, so samples are missing.
+ */
+import { shortName } from '../perf.ts';
+import type { Pause } from './pause.ts';
+
+export const SAMPLES_PER_SECOND = 1000;
+const SAMPLE_MS = 1000 / SAMPLES_PER_SECOND;
+/** So much of a stall may lack samples by chance, and stays the thread's own. */
+const SLACK_MS = 3;
+
+export interface Sample {
+  readonly atMs: number;
+  readonly name: string;
+}
+
+/** Of one thread, from `perf script --fields tid,time,ip,sym`. */
+export function samplesIn(script: string, thread: number): readonly Sample[] {
+  const lines = script.matchAll(new RegExp(`^ *${thread} +([\\d.]+): +\\w+ (.*)$`, 'gm'));
+  return Array.from(lines, ([, seconds, name = '']) => ({ atMs: 1000 * Number(seconds), name }));
+}
+
+/** Stalls and samples come in the order of time. A stall beyond the first or last sample stays as it is. */
+export function withSamples(pauses: readonly Pause[], samples: readonly Sample[]): readonly Pause[] {
+  let first = 0;
+  return pauses.map((pause) => {
+    if (pause.kind !== 'stall') return pause;
+    while ((samples[first]?.atMs ?? Infinity) < pause.atMs) first += 1;
+    let end = first;
+    while ((samples[end]?.atMs ?? Infinity) < pause.atMs + pause.ms) end += 1;
+    if (first === 0 || end === samples.length) return pause;
+    const stoppedMs = Math.max(0, pause.ranMs - (end - first) * SAMPLE_MS - SLACK_MS);
+    return { ...pause, stoppedMs, mostlyIn: commonest(samples.slice(first, end)) };
+  });
+}
+
+function commonest(samples: readonly Sample[]): string {
+  const [name = '', count = 0] =
+    [...Map.groupBy(samples, (sample) => sample.name)]
+      .map(([key, { length }]) => [key, length] as const)
+      .sort((a, b) => b[1] - a[1])[0] ?? [];
+  return `${count} of ${samples.length}: ${shortName(name).slice(0, 60)}`;
+}

@@ -1,0 +1,42 @@
+/** Linux's `perf`, and what a node needs to be read by it. */
+import { execFile, spawnSync } from 'node:child_process';
+import { rmSync } from 'node:fs';
+import { promisify } from 'node:util';
+
+/** The runtime then names its compiled functions in a file of its own, and writes no log beside that. */
+export const PERF_FLAGS: readonly string[] = ['--perf-basic-prof', '--logfile=/dev/null', '--no-logfile-per-isolate'];
+
+export function requirePerf(): void {
+  if (spawnSync('perf', ['--version']).status !== 0) throw new Error('it needs perf (Debian: linux-perf)');
+}
+
+export interface Recording {
+  readonly pids: readonly number[];
+  /** `main`: only the thread of the event loop. */
+  readonly threads: 'main' | 'all';
+  readonly perSecond: number;
+  readonly seconds: number;
+  readonly file: string;
+}
+
+/** Samples are taken by a timer while a thread runs, and carry the time of the wall clock. */
+export async function record({ pids, threads, perSecond, seconds, file }: Recording): Promise<void> {
+  for (const pid of pids) namesOf.add(pid);
+  const sampling = ['--event=cpu-clock', '--clockid=realtime', `--freq=${perSecond}`, '--no-buildid', '--quiet'];
+  const target = [threads === 'main' ? '--tid' : '--pid', pids.join()];
+  await perf('record', ...sampling, ...target, '--output', file, '--', 'sleep', String(seconds));
+}
+
+export async function perf(...args: readonly string[]): Promise<string> {
+  return (await promisify(execFile)('perf', args, { maxBuffer: 500 * 1024 * 1024 })).stdout;
+}
+
+/** A symbol of `perf` without the folder of the checkout. */
+export function shortName(symbol: string): string {
+  return symbol.replace(/file:\S*\/packages\//, '');
+}
+
+const namesOf = new Set<number>();
+process.on('exit', () => {
+  for (const pid of namesOf) rmSync(`/tmp/perf-${pid}.map`, { force: true });
+});
