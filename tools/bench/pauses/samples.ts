@@ -38,9 +38,8 @@ export function withSamples(pauses: readonly Pause[], samples: readonly Sample[]
 }
 
 function commonest(samples: readonly Sample[]): string {
-  const [name = '', count = 0] =
-    [...Map.groupBy(samples, (sample) => sample.name)]
-      .map(([key, { length }]) => [key, length] as const)
-      .sort((a, b) => b[1] - a[1])[0] ?? [];
+  const counts = new Map<string, number>();
+  for (const { name } of samples) counts.set(name, (counts.get(name) ?? 0) + 1);
+  const [name = '', count = 0] = [...counts].sort((a, b) => b[1] - a[1])[0] ?? [];
   return `${count} of ${samples.length}: ${shortName(name).slice(0, 60)}`;
 }

@@ -1,15 +1,137 @@
 /**
- * From arguments to the call of a row: subcommands, the arity, rights, MULTI, which keeps commands for later, and whether a
- * member may run the command at once. Errors are answered here, in Redis's words and order.
+ * From arguments to the call of a row: subcommands, the arity, rights, MULTI, which keeps commands for later, and whether
+ * the command runs here and now. Errors are answered here, in Redis's words and order.
  */
 import type { LeaderApi } from '@torc/node/leader/led-command';
+import { NeedsDisk } from '@torc/storage/read/needs-disk';
+import type { RespDecoder } from '@torc/wire/resp/decoder';
 import { accessRefusal } from './access/refusal.ts';
 import type { Command } from './command.ts';
+import type { CommandWait } from './connection/command-wait.ts';
+import type { ConnectionHost } from './connection/connection-host.ts';
+import { keysAhead } from './connection/look-ahead.ts';
+import type { RingLine } from './ring/ring-line.ts';
+import { commandKeys, hasSeveralKeys } from './table/command-keys.ts';
 import type { CommandTable } from './table/command-table.ts';
-import { failureText, unknownCommand, unknownSubcommand } from './refusals.ts';
+import { failureText, unknownCommand, unknownSubcommand, wrongArity } from './refusals.ts';
 import type { Session } from './session.ts';
 import { endTransaction, queued } from './transaction.ts';
 import { commandLevel } from './forwarding/command-level.ts';
+
+/** The parts of a connection that decide whether its next command can run now. */
+export interface CommandLine {
+  readonly decoder: RespDecoder;
+  readonly ring: RingLine;
+  readonly wait: CommandWait;
+}
+
+/** Stops the connection until `work` is done. `isAll`: then the command has all that it needs. */
+type Bring = (work: Promise<unknown>, isAll: boolean) => void;
+
+/** Takes the commands of one connection to their rows: at once, after a wait for the disk, or by way of the ring. */
+export class Dispatcher {
+  readonly #session: Session;
+  readonly #host: ConnectionHost;
+  readonly #local: LeaderApi['local'] | undefined;
+  readonly #decoder: RespDecoder;
+  readonly #ring: RingLine;
+  readonly #wait: CommandWait;
+  readonly #bring: Bring;
+
+  constructor(session: Session, host: ConnectionHost, { decoder, ring, wait }: CommandLine, bring: Bring) {
+    this.#session = session;
+    this.#host = host;
+    this.#local = host.ringHost?.leaders.local;
+    this.#decoder = decoder;
+    this.#ring = ring;
+    this.#wait = wait;
+    this.#bring = bring;
+  }
+
+  /** The row of the command that was decoded last; `undefined` when it has been answered. */
+  find(): Command | undefined {
+    const command = dispatch(this.#session, this.#host.table);
+    if (command === undefined) this.#forgetLoad();
+    return command;
+  }
+
+  /** False: there is no reply yet. The command comes again, or the ring answers it. */
+  run(command: Command): boolean {
+    const session = this.#session;
+    if (session.command !== command.name) session.command = command.name;
+    if (!(this.#local === undefined ? this.#perform(command) : this.#route(command, this.#local))) return false;
+    this.#host.info.stats.ran(command, session.reply.bytes, session.replyBegin, session.reply.end, session);
+    return true;
+  }
+
+  /** The command came again and did not run here: the next one must not count as loaded. */
+  #forgetLoad(): void {
+    this.#wait.isLoaded = false;
+    this.#wait.takeFailure();
+  }
+
+  /** As `#perform`, on a member; also `false` when the reply comes from the ring. */
+  #route(command: Command, local: LeaderApi['local']): boolean {
+    const ring = this.#ring;
+    if (ring.any && ring.waitsBehind(command)) this.#decoder.rewind();
+    else if ((command.isSimple || ring.isSimple(command)) && beginLocal(this.#session, command, local)) {
+      if (!this.#perform(command)) local.cancel();
+      else if (endLocal(this.#session, local)) return true;
+      else ring.ask(command);
+    } else if (!ring.isRouted(command)) return this.#perform(command);
+    else if (!this.#waitsFor(this.#host.info.pauses.waitFor(command), false)) {
+      if (this.#wait.isLoaded) this.#forgetLoad();
+      ring.ask(command);
+    }
+    return false;
+  }
+
+  /** Takes the command back until `work` is done, if there is any. */
+  #waitsFor(work: Promise<unknown> | undefined, isAll: boolean): boolean {
+    if (work === undefined) return false;
+    this.#decoder.rewind();
+    this.#bring(work, isAll);
+    return true;
+  }
+
+  /** Runs the command; `false` when what it needs has to be brought first. Then it has done nothing. */
+  #perform(command: Command): boolean {
+    const { info, node } = this.#host;
+    const loaded = this.#wait.isLoaded;
+    this.#wait.isLoaded = false;
+    if (!loaded) {
+      if (info.pauses.isOn && this.#waitsFor(info.pauses.waitFor(command), false)) return false;
+      if (command.begin !== undefined && this.#waitsFor(command.begin(this.#session), true)) {
+        this.#session.begun = command;
+        return false;
+      }
+    }
+    const several = !command.isSimple && !node.isInMemory && hasSeveralKeys(command, this.#session.args);
+    try {
+      if (loaded) this.#callLoaded(command, several);
+      else callCommand(this.#session, command, several);
+    } catch (error) {
+      if (!(error instanceof NeedsDisk)) throw error;
+      this.#load(command);
+      return false;
+    }
+    return true;
+  }
+
+  /** Apart from `#perform`, as `#load` is: a function with a closure in it allocates in every call. */
+  #callLoaded(command: Command, several: boolean): void {
+    this.#session.begun = undefined;
+    this.#host.node.withLoaded(() => callCommand(this.#session, command, several, this.#wait.takeFailure()));
+  }
+
+  #load(command: Command): void {
+    const keys = commandKeys(command, this.#session);
+    // First: the commands behind this one are looked at, too.
+    this.#decoder.rewind();
+    const loading = this.#host.node.load(keys, () => keysAhead(this.#decoder, this.#session.db));
+    this.#bring(loading, true);
+  }
+}
 
 /** The command to run now; `undefined` when it has been answered. */
 export function dispatch(session: Session, table: CommandTable): Command | undefined {
@@ -39,7 +161,7 @@ export function dispatch(session: Session, table: CommandTable): Command | undef
 }
 
 /** Whether a member runs a command with one key at once. Then `endLocal` or `local.cancel` follows. */
-export function beginLocal(session: Session, { keys, writes }: Command, local: LeaderApi['local']): boolean {
+function beginLocal(session: Session, { keys, writes }: Command, local: LeaderApi['local']): boolean {
   const { args, db, keyspace } = session;
   const position = keyspace.positionOf(db, args.bytes, args.starts[keys[0]] as number, args.ends[keys[0]] as number);
   const readLevel = session.readsCopies ? 'one' : session.readLevel;
@@ -49,7 +171,7 @@ export function beginLocal(session: Session, { keys, writes }: Command, local: L
 }
 
 /** False: the command has to go by way of a majority after all. It changed nothing, and its reply is taken back. */
-export function endLocal(session: Session, local: LeaderApi['local']): boolean {
+function endLocal(session: Session, local: LeaderApi['local']): boolean {
   if (local.readsCopy) session.waitBatch = 0;
   if (local.end(session.lastInputMs)) return true;
   session.reply.end = session.replyBegin;
@@ -122,8 +244,4 @@ export function subcommandOf(session: Session, container: Command): Command | un
 
 export function arityFits(command: Command, count: number): boolean {
   return command.arity >= 0 ? count === command.arity : count >= -command.arity;
-}
-
-export function wrongArity({ name }: Pick<Command, 'name'>): string {
-  return `ERR wrong number of arguments for '${name}' command`;
 }

@@ -154,3 +154,7 @@ export function unknownSubcommand(session: Session, container: Command): string 
 export function badSubcommand(session: Session, container: string): string {
   return `ERR unknown subcommand or wrong number of arguments for '${session.text(1)}'. Try ${container} HELP.`;
 }
+
+export function wrongArity({ name }: { readonly name: string }): string {
+  return `ERR wrong number of arguments for '${name}' command`;
+}

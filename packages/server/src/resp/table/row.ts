@@ -1,6 +1,6 @@
 /** A command as its file writes it: without defaults, and without what follows from its other fields or its family. */
 import type { AclCategory, Command, CommandGroup, KeySpec } from '../command.ts';
-import { wrongArity } from '../dispatch.ts';
+import { wrongArity } from '../refusals.ts';
 import { helpLines } from './command-help.ts';
 import { arityOf } from './command-syntax.ts';
 

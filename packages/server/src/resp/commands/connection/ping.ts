@@ -1,5 +1,5 @@
 /** PING and ECHO: whether the server answers. */
-import { wrongArity } from '../../dispatch.ts';
+import { wrongArity } from '../../refusals.ts';
 import type { Row } from '../../table/row.ts';
 
 const ping: Row = {

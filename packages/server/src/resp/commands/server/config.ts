@@ -6,7 +6,7 @@ import { isError } from '../../forwarding/reply-parts.ts';
 import type { Render } from '../../ring/parked-replies.ts';
 import { SETTINGS, type Setting } from '../../server-settings.ts';
 import { Glob } from '@torc/base/glob';
-import { wrongArity } from '../../dispatch.ts';
+import { wrongArity } from '../../refusals.ts';
 import { clampToSafe } from '../../values/int64.ts';
 import type { Session } from '../../session.ts';
 import type { Container } from '../../table/row.ts';

@@ -1,5 +1,5 @@
 /** SLOWLOG: the last slow commands. */
-import { wrongArity } from '../../dispatch.ts';
+import { wrongArity } from '../../refusals.ts';
 import { clampToSafe } from '../../values/int64.ts';
 import type { Container } from '../../table/row.ts';
 

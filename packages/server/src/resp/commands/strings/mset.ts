@@ -1,5 +1,5 @@
 /** MSET and MSETNX: all keys are written or none; across slots of a ring, an error names those that are not. */
-import { wrongArity } from '../../dispatch.ts';
+import { wrongArity } from '../../refusals.ts';
 import { writeArg, requireSizes, readKey } from '../../key-access.ts';
 import type { Session } from '../../session.ts';
 import type { Row } from '../../table/row.ts';
