@@ -50,6 +50,12 @@ test('spares keep the replicas of a node that is away, until it is back', { time
   await run('torc converge --wait --timeout 300', 0);
   assert.deepEqual(replicasOf(await ring()), home);
   assert.match(await run('torc verify', 0), /256 partitions of 256 equal/);
+  // Each node counts its own copies, so the sum falls to three for each key when the spares have dropped theirs.
+  const copies = async (): Promise<number> => {
+    const { text } = await place.sh('torc status', port);
+    return [...text.matchAll(/^n\d +up(?: +\S+){6} +(\d+) /gm)].reduce((sum, [, keys]) => sum + Number(keys), 0);
+  };
+  while ((await copies()) !== 15) await sleep(1000);
   await run(`torc get a --level one --port ${port + 3}`, 1);
   assert.match(await run(`torc get f --level one --port ${port + 3}`, 0), /^after/);
 });

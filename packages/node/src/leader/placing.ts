@@ -82,9 +82,13 @@ export class Placing {
   }
 
   place(leadership: Leadership, copies: EngineCopies): void {
+    const { clock, ring } = this.#parts;
     this.#placeNewest(leadership, copies);
     for (const [partition, { placement, untilMs }] of this.#draining) {
-      const nowMs = this.#parts.clock.monotonicMs();
+      const nowMs = clock.monotonicMs();
+      // Records that are written while their range is being dropped would be counted wrongly.
+      const comesBack = !copies.holds(partition) && placement.replicas.some(({ node }) => node === ring.actor);
+      if (comesBack && copies.isDropping(partition)) continue;
       if (!leadership.care.drain(partition) && nowMs < untilMs) continue;
       this.#draining.delete(partition);
       leadership.place(partition, placement, undefined, nowMs);

@@ -7,8 +7,7 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { KeyRange } from '@torc/storage/key';
 import { runAside } from '@torc/storage/run-aside';
 import type { Engine } from '@torc/storage/engine';
-import { AT_END } from '@torc/storage/cursor';
-import { currentCursor } from '@torc/storage/read/snapshot';
+import { RangeScan } from './record-scan.ts';
 
 const RETRY_MS = 5000;
 
@@ -75,7 +74,7 @@ export class DroppedPartitions {
 
   async #drop(partition: number, range: KeyRange): Promise<void> {
     // Most buckets have nothing there, and each drop costs a flush.
-    const isEmpty = currentCursor(this.#engine.parts, range).seek(range.from, 0, range.from.length) === AT_END;
+    const isEmpty = !new RangeScan(this.#engine, [range], true).begin(range);
     if (!isEmpty) await this.#engine.dropRange(range, () => this.#hooks.isDropped(partition));
   }
 }
