@@ -181,16 +181,18 @@ test('a client that has turned replies off is not refused', async () => {
   assert.deepEqual(await ask(world, ['GET a'], client), ['400']);
 });
 
-test('commands that wait in many small pieces keep their own keys', async () => {
-  const world = await open(60_000);
+test('a key that comes to stand where another stood in the input has its own hash', async () => {
+  const world = await RespWorld.open({ latencyBudgetMs: 60_000, seed: 1 });
+  // Only the PINGs take time, so the SETs wait behind them, and then run in one turn.
+  world.server.info.stats.ran = ({ name }): void => world.clock.block(name === 'ping' ? COMMAND_MS : 0);
   const client = new PlainClient(world);
-  const value = 'v'.repeat(1500);
-  const keys = repeated(300, (n) => `key${1000 + n}`);
-  const bytes = wire([...SLOW, ...keys.map((key) => `SET ${key} ${value}`)]);
-  for (let at = 0; at < bytes.length; at += 4000) {
-    client.socket.push(bytes.subarray(at, at + 4000));
-    await world.scheduler.runFor(1);
-  }
+  const aroundBytes = wire([`SET k ${'v'.repeat(1000)}`]).length - 1000;
+  const setOf = (key: string, sizeBytes: number): string => `SET ${key} ${'v'.repeat(sizeBytes - aroundBytes)}`;
+  // The keys `c` and `e` come to stand at the same offset of the decoder's buffer, and only `c` is hashed ahead.
+  const sets = Object.entries({ a: 1200, b: 1200, c: 1200, d: 2400, e: 1200 }).map(([key, size]) => setOf(key, size));
+  const bytes = wire([...SLOW, ...sets]);
+  const cuts = [0, ...[-7100, -3500, 0].map((behind) => bytes.length + behind)];
+  for (const [at, end] of cuts.slice(1).entries()) client.socket.push(bytes.subarray(cuts[at], end));
   await world.scheduler.runFor(1000);
-  assert.deepEqual(await ask(world, [`EXISTS ${keys.join(' ')}`]), ['300']);
+  assert.deepEqual(await ask(world, ['EXISTS a b c d e']), ['5']);
 });
