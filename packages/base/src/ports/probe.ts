@@ -61,6 +61,7 @@ export const PLANTED_BUGS = [
   'leader-names-outlive-copy',
   'leader-hints-taken-early',
   'leader-hints-let-go-early',
+  'hint-dropped-at-first-error',
   'leader-log-not-kept',
   'leader-tail-forgotten',
   'leader-horizon-without-hints',

@@ -21,6 +21,7 @@ const BUGS = {
   namesOutliveCopy: 'leader-names-outlive-copy',
   hintsTakenEarly: 'leader-hints-taken-early',
   hintsLetGoEarly: 'leader-hints-let-go-early',
+  hintsDroppedAtError: 'hint-dropped-at-first-error',
   horizonIgnored: 'hint-below-horizon-merged',
   horizonWithoutHints: 'leader-horizon-without-hints',
   oldCopiesAlike: 'leader-old-copies-alike',

@@ -20,7 +20,7 @@ import type { Leading } from './leading.ts';
 import { horizonOf, positionOf } from './marks.ts';
 import type { CommandName, Hint, HintMessage, Taken } from './messages.ts';
 import { sizeOf } from './portions.ts';
-import { comparePositions, type Position } from './position.ts';
+import { comparePositions, NOWHERE, type Position } from './position.ts';
 
 /** Hints of one partition that are on their way to a leader that answers. */
 const WINDOW = 128;
@@ -202,6 +202,7 @@ export class Hints {
     if (role?.state === 'alone' || role?.state === 'claims') return 0;
     const to = role?.state === 'follows' ? role.incoming.from : role === undefined ? undefined : node;
     if (queue.givenTo !== to || nowMs >= queue.againMs) {
+      if (this.#context.flaws.hintsDroppedAtError && queue.givenTo === to) this.#dropOldest(queue);
       // A leader that did not answer gets one hint at a time until it does.
       queue.window = queue.givenTo === to ? 1 : WINDOW;
       queue.givenTo = to;
@@ -221,6 +222,11 @@ export class Hints {
       else for (const receiver of receivers) outbox.hints(receiver).give.push(hint);
     }
     return bytes;
+  }
+
+  /** Only as a planted bug. */
+  #dropOldest({ open: [oldest] }: Queue): void {
+    if (oldest !== undefined) this.#took({ name: oldest.hint.name, at: NOWHERE });
   }
 
   #took({ name, at }: Taken): void {

@@ -222,6 +222,7 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   },
   'leader-hints-taken-early': leaderRun,
   'leader-hints-let-go-early': leaderRun,
+  'hint-dropped-at-first-error': leaderRun,
   'leader-log-not-kept': engineLeaderRun,
   'leader-tail-forgotten': engineLeaderRun,
   'leader-horizon-without-hints': leaderRun,

@@ -4,6 +4,7 @@ import { test, type TestContext } from 'node:test';
 import { CommandNames } from '@torc/cluster/leader/command-names';
 import { HintMaker } from '@torc/node/hints/hint-maker';
 import { RunningCommand } from '@torc/node/replica/running-command';
+import { Routes } from '@torc/node/routing/routes';
 import { CallLog, type Call, type Intent } from '../../src/cluster/calls.ts';
 import { judgeMixed } from '../../src/cluster/mixed-keys.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
@@ -79,6 +80,21 @@ test('a write that was both forwarded and kept as a hint takes effect once', asy
     return make.call(this, { ...write, sentStamp: 0 });
   });
   assert.match(judgeMixed(await play(script), -1).join(), /returns first again/);
+});
+
+test('a hint does not count as a replica at strict', async (t) => {
+  const script = async ({ story, leader, follower, ask }: Stage): Promise<void> => {
+    const cut = story.cutOff(follower);
+    await ask(follower, { kind: 'write', value: 'v', isPlain: true });
+    await ask(leader);
+    cut.heal();
+  };
+  assert.equal(judgeRegister(await play(script)).verdict, 'legal');
+  const demandOf = Reflect.get(Routes.prototype, 'demandOf');
+  t.mock.method(Routes.prototype, 'demandOf', function (this: Routes, partition: number) {
+    return demandOf.call(this, partition, 'quorum');
+  });
+  assert.equal(judgeRegister(await play(script)).verdict, 'illegal');
 });
 
 test('a value that was seen expired stays gone under a leader whose clock is behind', async (t) => {
