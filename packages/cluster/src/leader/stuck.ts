@@ -6,6 +6,8 @@ import type { Led } from './led.ts';
 /** Notes in `led` whether it holds commands, and answers whether it has to step down. */
 export function reviewWait(led: Led, { nowMs, options, patience }: Context, stalledMs: number): 'leads' | 'stuck' {
   if (nowMs > led.handOverEndMs) led.successor = undefined;
+  // Patience covers a short stall. After a long one the wait begins anew, or the next review would count the stall.
+  if (stalledMs > options.stuckMs) led.waitingSinceMs = nowMs;
   // Not every host asks for a notice: a write that is not committed waits, too.
   const isWaiting = led.waits.length > 0 || (led.serves && !isCommitted(led, led.touched));
   const waitedMs = isWaiting ? nowMs - Math.max(led.waitingSinceMs, led.group?.advancedMs ?? 0) : 0;

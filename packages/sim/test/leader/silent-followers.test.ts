@@ -32,3 +32,17 @@ test('a frame that still gathers is not committed by a tick that finds nothing i
   leadership.flush(150);
   assert.ok(leadership.committed < number, 'no follower has the write');
 });
+
+test('a leader that stood still gives its followers their time for a write that it runs before its next tick', () => {
+  const story = new Transcript();
+  story.pass(150);
+  const { leadership, store } = story.nodes[0] ?? assert.fail();
+  leadership.wrote(0, rangeOf(store.write(0, 'a', ['1', 1000])));
+  const tickFrom = (fromMs: number, untilMs: number): void => {
+    for (let nowMs = fromMs; nowMs < untilMs; nowMs += 10) leadership.tick(nowMs);
+  };
+  tickFrom(6000, 6500);
+  assert.equal(leadership.takeAbandoned(), false);
+  tickFrom(6500, 9000);
+  assert.equal(leadership.takeAbandoned(), true);
+});
