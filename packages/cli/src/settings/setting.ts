@@ -98,7 +98,10 @@ export function duration(name: string, about: string, usual: string, into: Into<
 
 /** Off unless it is set. `off` is read as 0. */
 export function durationOrOff(name: string, about: string, into: Into<number>): Setting {
-  return { ...duration(name, about, 'off', into), read: (text) => into(text === 'off' ? 0 : parseDuration(text)) };
+  return {
+    ...duration(name, about, 'off', into),
+    read: (text) => into(text.toLowerCase() === 'off' ? 0 : parseDuration(text)),
+  };
 }
 
 export function choice<const Name extends string>(

@@ -65,6 +65,7 @@ function other(name: string, usual: string | undefined): string {
     'without-majority': 'refuse',
     'leader-placement': 'spread',
     'key-scope': 'node',
+    'latency-budget': '100ms',
     codec: 'none',
     'bottom-codec': 'deflate',
     'upper-share': '0.5',
