@@ -5,7 +5,8 @@ import { ErrorReply, textOf, type Reply } from '../support/reply-reader.ts';
 import { CounterHistory } from './counter-history.ts';
 import type { NemesisKey, NemesisLoad } from './load.ts';
 
-const JUDGES = 32;
+/** Connections that read side by side. */
+export const JUDGES = 32;
 const ATTEMPTS = 20;
 
 export interface Verdict {

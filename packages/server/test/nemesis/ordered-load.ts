@@ -68,16 +68,26 @@ export class OrderedLoad {
 }
 
 /** Ends each history with a read of its keys on the healed ring, so that a lost last write shows, and judges it. */
-export async function judgeHistories(histories: readonly SlotHistory[], reader: Caller): Promise<Disorder[]> {
-  for (const history of histories) {
-    for (const key of history.keys) {
-      await until(`the healed ring answers GET ${key}`, HEAL_MS, async () => {
-        const { kind } = await history.call(reader, [['GET', key]]);
-        return kind === 'answered' || kind === 'wrong' ? true : undefined;
-      });
-    }
-  }
+export async function judgeHistories(
+  histories: readonly SlotHistory[],
+  ...readers: readonly Caller[]
+): Promise<Disorder[]> {
+  const unread = histories.values();
+  await Promise.all(
+    readers.map(async (reader) => {
+      for (const history of unread) await readKeys(history, reader);
+    }),
+  );
   return histories.flatMap((history) => history.judge() ?? []);
+}
+
+async function readKeys(history: SlotHistory, reader: Caller): Promise<void> {
+  for (const key of history.keys) {
+    await until(`the healed ring answers GET ${key}`, HEAL_MS, async () => {
+      const { kind } = await history.call(reader, [['GET', key]]);
+      return kind === 'answered' || kind === 'wrong' ? true : undefined;
+    });
+  }
 }
 
 function nameOf([words = [], ...more]: Transaction): string {

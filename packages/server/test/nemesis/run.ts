@@ -12,7 +12,7 @@ import { FAULTS, type FaultName } from './faults/faults.ts';
 import { NemesisRing } from './faults/ring.ts';
 import { whyNoSmallDisk } from './faults/small-disk.ts';
 import { Trouble } from './faults/trouble.ts';
-import { judgeKeys } from './judge.ts';
+import { JUDGES, judgeKeys } from './judge.ts';
 import { isViolation } from './key-history.ts';
 import { NemesisLoad, SIBLINGS_DB } from './load.ts';
 import { leaderMix, strictMix } from './mixes.ts';
@@ -130,12 +130,16 @@ async function judge({ ring, random, load, ordered, trouble }: Cast, { progress 
   progress?.('torc verify');
   ending.verify = await ring.verify();
   progress?.('reading and judging every key');
+  const readers = Array.from(
+    { length: JUDGES },
+    (_, n) => new NemesisClient(ring.ports, random.fork(`reader ${n}`), true),
+  );
   try {
     ending.verdict = await judgeKeys(ring.ports, load);
-    using reader = new NemesisClient(ring.ports, random.fork('reader'), true);
-    ending.disorders = await judgeHistories(ordered.histories, reader);
+    ending.disorders = await judgeHistories(ordered.histories, ...readers);
   } catch (error) {
     ending.failures.push(`the last reads failed: ${String(error)}`);
   }
+  for (const reader of readers) reader.close();
   return ending;
 }
