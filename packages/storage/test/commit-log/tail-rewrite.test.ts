@@ -74,3 +74,17 @@ test('a clean close marks its end: the next start rewrites nothing', async () =>
   assert.deepEqual([recovered.nextBatch, recovered.cutBytes], [3, 0]);
   assert.equal(world.probe.counts.get('tail-rewritten'), undefined);
 });
+
+test('an entry that background work appends while the log closes is neither written nor called durable', async () => {
+  const world = new World();
+  const { log } = openLog(world);
+  appendEach(log, ['a=1']);
+  const closed = log.close();
+  append(log, 'b=2');
+  const batch = log.openBatch;
+  await world.scheduler.settle(closed);
+  await world.turn();
+  assert.ok(log.durableBatch < batch);
+  world.restart('dropped');
+  assert.deepEqual(openLog(world).lines, ['a=1']);
+});
