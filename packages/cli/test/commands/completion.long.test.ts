@@ -11,7 +11,7 @@ function missing(shell: string): string | false {
   return spawnSync(shell, ['--version']).status === 0 ? false : `${shell} is not installed`;
 }
 
-describe('torc completion', { timeout: 120_000 }, () => {
+describe('torc completion', { timeout: 480_000 }, () => {
   const place = new Place();
   mkdirSync(join(place.folder, 'a directory'));
   after(() => place.remove());

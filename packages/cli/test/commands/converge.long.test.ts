@@ -17,7 +17,7 @@ test('they say what a node lacks, wait for it, and find and mend a lost record',
   assert.match(await run('torc verify', 1), /not compared in full: 256, since n3 did not take part/);
   const back = await start(3);
   const nothing = { pending: 0, behind: 0, leaderless: 0, hints: 0, missedWrites: 0, absent: [] };
-  assert.deepEqual(JSON.parse(await run('torc converge --wait --json', 0)), { converged: true, ...nothing });
+  assert.deepEqual(JSON.parse(await run('torc converge --wait --json 2>progress', 0)), { converged: true, ...nothing });
   assert.match(await run(`torc get c --level one --port ${port + 2}`, 0), /^1/);
 
   assert.equal(await back.stop(), 0);
@@ -29,7 +29,7 @@ test('they say what a node lacks, wait for it, and find and mend a lost record',
   }
   assert.match(await run('torc repair --wait', 0), /256 partitions of 256 equal on all replicas, 1 after a repair/);
   assert.match(await run(`torc get b --level one --port ${port + 2}`, 0), /^1/);
-  assert.deepEqual(JSON.parse(await run('torc verify --json', 0)), {
+  assert.deepEqual(JSON.parse(await run('torc verify --json 2>progress', 0)), {
     equal: 256,
     repaired: 0,
     differ: 0,
