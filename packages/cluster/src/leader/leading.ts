@@ -171,9 +171,10 @@ export class Leading {
     return (group?.confirmedMs ?? Number.NEGATIVE_INFINITY) + 0.9 * this.#context.options.leaseMs;
   }
 
-  /** The nodes whose disks are known to have everything up to this frame, as far as it is committed. */
+  /** The nodes whose disks are known to have everything up to this frame; infinite: up to the commit. */
   replicasWith({ group }: Led, number: number): number[] {
-    const upTo = Math.min(number, group?.committed ?? 0);
+    // A group's commit is no bound for a write: it falls when a follower that had the write leaves the group.
+    const upTo = Number.isFinite(number) ? number : (group?.committed ?? 0);
     const followers = group?.followers.filter(({ acked }) => acked >= upTo) ?? [];
     return [...(this.#synced >= upTo ? [this.#context.node] : []), ...followers.map(({ to }) => to)];
   }

@@ -46,3 +46,15 @@ test('a leader that stood still gives its followers their time for a write that 
   tickFrom(6500, 9000);
   assert.equal(leadership.takeAbandoned(), true);
 });
+
+test('a silent follower is not said to have a write when the follower that has it is gone', () => {
+  const story = new Transcript();
+  story.pass(150);
+  const { leadership, store } = story.nodes[0] ?? assert.fail();
+  (story.nodes[2] ?? assert.fail()).receive = (): void => {};
+  const number = leadership.wrote(0, rangeOf(store.write(0, 'a', ['1', 1000])));
+  story.pass(20);
+  assert.deepEqual(leadership.replicasWith(0, number), [0, 1]);
+  story.kill(1);
+  assert.deepEqual(leadership.replicasWith(0, number), [0]);
+});
