@@ -51,7 +51,15 @@ export async function benchProfile(options: ProfileOptions): Promise<void> {
 async function start(setup: Setup, folder: string): Promise<Cluster> {
   if (setup !== 'lone') return startRing(await ringPrograms(folder, mainFileOf(), PERF_FLAGS));
   const port = await freePort();
-  const args = ['--conditions=torc-src', ...PERF_FLAGS, mainFileOf(), 'start', '--data', join(folder, 'data')];
+  const args = [
+    '--conditions=torc-src',
+    ...PERF_FLAGS,
+    mainFileOf(),
+    'start',
+    `--port=${port}`,
+    '--data',
+    join(folder, 'data'),
+  ];
   const server = await startServer({ file: process.execPath, args, ready: /^torc ready/m, port });
   return { servers: [server], ports: [port], open: respLanes(false) };
 }
