@@ -3,8 +3,8 @@ import { execFile, spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { promisify } from 'node:util';
 
-/** The runtime then names its compiled functions in a file of its own, and writes no log beside that. */
-export const PERF_FLAGS: readonly string[] = ['--perf-basic-prof', '--logfile=/dev/null', '--no-logfile-per-isolate'];
+/** The runtime then names its compiled functions in a file of its own. The `+` sends its log to a temporary file. */
+export const PERF_FLAGS: readonly string[] = ['--perf-basic-prof', '--logfile=+', '--no-logfile-per-isolate'];
 
 export function requirePerf(): void {
   if (spawnSync('perf', ['--version']).status !== 0) throw new Error('it needs perf (Debian: linux-perf)');
