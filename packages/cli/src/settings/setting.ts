@@ -96,11 +96,11 @@ export function duration(name: string, about: string, usual: string, into: Into<
   };
 }
 
-/** Off unless it is set. `off` is read as 0. */
-export function durationOrOff(name: string, about: string, into: Into<number>): Setting {
+/** As `duration`; the word `off` is read as `offMs`. */
+export function durationOrOff(name: string, about: string, usual: string, offMs: number, into: Into<number>): Setting {
   return {
-    ...duration(name, about, 'off', into),
-    read: (text) => into(text.toLowerCase() === 'off' ? 0 : parseDuration(text)),
+    ...duration(name, about, usual, into),
+    read: (text) => into(text.toLowerCase() === 'off' ? offMs : parseDuration(text)),
   };
 }
 

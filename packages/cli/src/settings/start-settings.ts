@@ -24,7 +24,7 @@ import {
 } from '@torc/server/serve-defaults';
 import { DEFAULT_ENGINE_OPTIONS as USUAL } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
-import { parseDuration, sizeText } from '../flags/flag-values.ts';
+import { sizeText } from '../flags/flag-values.ts';
 import { parseHosts } from '../flags/host-list.ts';
 import {
   choice,
@@ -104,6 +104,8 @@ export const START_SETTINGS: readonly SettingGroup[] = [
       durationOrOff(
         'latency-budget',
         'refuse a command that has waited so long with OVERLOADED; off: commands wait, and clients are slowed',
+        'off',
+        0,
         option('latencyBudgetMs'),
       ),
       size(
@@ -256,15 +258,13 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         `${DEFAULT_HINT_POLICY.tombstoneGraceMs / HOUR_MS}h`,
         option('tombstoneGraceMs'),
       ),
-      {
-        ...duration(
-          'spare-after',
-          'how long a member is down before spares take its replicas, until it returns; or off',
-          `${DEFAULT_SPARE_AFTER_MS / 1000}s`,
-          option('spareAfterMs'),
-        ),
-        read: (typed) => ({ spareAfterMs: typed.toLowerCase() === 'off' ? Infinity : parseDuration(typed) }),
-      },
+      durationOrOff(
+        'spare-after',
+        'how long a member is down before spares take its replicas, until it returns; or off',
+        `${DEFAULT_SPARE_AFTER_MS / 1000}s`,
+        Number.POSITIVE_INFINITY,
+        option('spareAfterMs'),
+      ),
       choice(
         'leader-placement',
         'where partitions are led: at the node that takes nearly all commands, while there is one, or always spread over the ring',

@@ -271,3 +271,8 @@ test('a member has the ports of its list; another one that was asked for is a mi
   assert.match(problemsOf(() => plan({ flags: { ...ring, node: 'n3' } })).join(), /does not name n3/);
   assert.match(problemsOf(() => plan({ flags: { bind: '0.0.0.0' } })).join(), /clients need no password/);
 });
+
+test('off, in any case, is no latency budget and an endless wait for spares', () => {
+  const { options } = settled({ flags: { 'latency-budget': 'OFF', 'spare-after': 'Off' } });
+  assert.deepEqual([options.latencyBudgetMs, options.spareAfterMs], [0, Number.POSITIVE_INFINITY]);
+});

@@ -102,7 +102,7 @@ export class RingLine {
     void onRing(session, host.ring, host).then(answered, (error: unknown) => answered(thrown(error)));
   }
 
-  /** What stands in the replies from `began` on goes behind those that are still to come. It is so many replies. */
+  /** Moves the bytes from `began` on, which are so many replies, behind the replies that are still to come. */
   line(began: number, batch = 0, writes = false, replies = 1): void {
     const { lastLedDb, reply } = this.#session;
     if (!this.#replies.any || reply.end === began) return;
