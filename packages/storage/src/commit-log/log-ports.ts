@@ -46,3 +46,7 @@ export interface LogListener {
 export function stoppedBy(error: Error): Refusal {
   return new Refusal('stopped', `the log stopped: ${error.message}`);
 }
+
+export function closedLog(): Refusal {
+  return new Refusal('stopped', 'the log is closed');
+}

@@ -88,3 +88,19 @@ test('an entry that background work appends while the log closes is neither writ
   world.restart('dropped');
   assert.deepEqual(openLog(world).lines, ['a=1']);
 });
+
+test('a closed log writes nothing for work that outlived it, and refuses what needs a sync', async () => {
+  const world = new World();
+  const { log } = openLog(world);
+  appendEach(log, ['a=1']);
+  await world.scheduler.settle(log.close());
+  append(log, 'b=2');
+  log.commitNow();
+  assert.ok(log.durableBatch < log.openBatch);
+  const closed = { code: 'stopped', message: 'the log is closed' };
+  assert.throws(() => log.settleNow(), closed);
+  assert.throws(() => log.boundaryNow(), closed);
+  assert.throws(() => log.boundaryLater(() => {}), closed);
+  world.restart('dropped');
+  assert.deepEqual(openLog(world).lines, ['a=1']);
+});
