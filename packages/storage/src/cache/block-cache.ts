@@ -64,7 +64,7 @@ export class BlockCache {
   #evictions = 0;
 
   constructor(limitBytes: number, parts: BlockCacheParts = {}) {
-    this.#memory = new BlockMemory(parts.poison ?? false);
+    this.#memory = new BlockMemory(parts.poison ?? false, (slot) => this.#evict(slot));
     this.resize(limitBytes);
   }
 
@@ -127,6 +127,7 @@ export class BlockCache {
     copyBytes(bytes, start, end, block, 0);
     this.#dropOne();
     this.#evictTo(this.#blockLimit - charge);
+    if (this.#memory.isGone(block)) return undefined;
     this.#add(hash, tableNumber, offset, block);
     return block;
   }
@@ -184,6 +185,7 @@ export class BlockCache {
     }
     const slot = this.#slots.add(tableNumber, offset, block);
     this.#index.insert(hash, slot + 1);
+    this.#memory.placed(block, slot);
     const charge = chargeOf(block);
     this.#eviction.add(slot, charge);
     this.#blockBytes += charge;
@@ -219,9 +221,13 @@ export class BlockCache {
       if (this.#dropOne()) continue;
       const victim = this.#eviction.victim();
       if (victim < 0) return;
-      this.#remove(victim);
-      this.#evictions += 1;
+      this.#evict(victim);
     }
+  }
+
+  #evict(slot: number): void {
+    this.#remove(slot);
+    this.#evictions += 1;
   }
 }
 
@@ -234,5 +240,5 @@ export function blockHash(tableNumber: number, offset: number): number {
 }
 
 function chargeOf(block: Uint8Array): number {
-  return block.buffer.byteLength + BLOCK_OVERHEAD_BYTES;
+  return sizeFor(block.length) + BLOCK_OVERHEAD_BYTES;
 }

@@ -7,9 +7,11 @@
  * the limit meanwhile goes to the garbage collector, which is always safe. Without `turnEnded` nothing is ever used again.
  * `turnEnded` says how much left in the turn, so that the owner can choose a limit with which nothing goes that way.
  *
- * Buffers come in sizes, 16 to a doubling, so that one fits every block that is at most a sixteenth smaller.
+ * Buffers come in sizes, 16 to a doubling, so that one fits every block that is at most a sixteenth smaller. In a
+ * large cache they are cells of slabs (`block-slabs.ts`).
  */
 import { assert } from '@torc/base/assert';
+import { BlockSlabs, occupy, SLAB_CELLS } from './block-slabs.ts';
 
 const STEPS_BITS = 4;
 const SMALLEST_BYTES = 256;
@@ -18,84 +20,143 @@ const LARGEST_BYTES = 1 << 30;
 /** The byte that a reader sees if it stays beyond its turn, when `poison` is asked for. */
 const POISON = 0xdb;
 
+/** A slab is made only where the limit has room for so many, so that small caches stay exact. */
+const LEAST_SLABS = 16;
+
 export class BlockMemory {
+  readonly #slabs = new BlockSlabs();
   /** By size: buffers that nobody reads. */
   readonly #spare: Uint8Array[][] = [];
+  #spareCount = 0;
   /** Buffers that somebody may still read. */
-  #waiting: Uint8Array[] = [];
+  readonly #waiting: Uint8Array[] = [];
+  /** The lists may hold cells of slabs that were given up. Those do not count in `bytes`. */
+  #hasGone = false;
   #limitBytes = 0;
-  #spareBytes = 0;
-  #waitingBytes = 0;
-  /** Of those who left in this turn, what the limit had no room for. */
-  #unkeptBytes = 0;
+  #bytes = 0;
+  /** Of the blocks that left in this turn. */
+  #leftBytes = 0;
   /** The size of which the last spare was dropped: the next one is of another, so that none is used up for the rest. */
   #droppedAt = 0;
   readonly #poison: boolean;
+  readonly #evict: (slot: number) => void;
 
-  constructor(poison: boolean) {
+  /** `evict` removes a block whose slab is given up. `retire` and `resize` may call it. */
+  constructor(poison: boolean, evict: (slot: number) => void) {
     this.#poison = poison;
+    this.#evict = evict;
   }
 
   /** Held here and in no block: at most the limit. */
   get bytes(): number {
-    return this.#spareBytes + this.#waitingBytes;
+    return this.#bytes;
   }
 
   resize(limitBytes: number): void {
     this.#limitBytes = limitBytes;
-    this.#dropSpares(limitBytes);
-    if (this.bytes > limitBytes) this.#dropWaiting();
+    this.#dropSpares();
+    if (this.#bytes > limitBytes) for (const block of this.#waiting.splice(0)) this.#letGo(block);
+    this.#forgetGone();
   }
 
   /** A block of `length` bytes, whatever they are. */
   take(length: number): Uint8Array {
     const sizeBytes = sizeFor(length);
-    const spare = this.#spare[sizeIndex(sizeBytes)]?.pop();
-    if (spare === undefined) return new Uint8Array(new ArrayBuffer(sizeBytes), 0, length);
-    this.#spareBytes -= sizeBytes;
-    return spare.length === length ? spare : new Uint8Array(spare.buffer, 0, length);
+    const spares = (this.#spare[sizeIndex(sizeBytes)] ??= []);
+    for (;;) {
+      if (spares.length === 0) this.#addSlab(spares, sizeBytes);
+      const spare = spares.pop();
+      if (spare === undefined) return new Uint8Array(new ArrayBuffer(sizeBytes), 0, length);
+      this.#spareCount -= 1;
+      const slab = this.#slabs.of(spare, sizeBytes);
+      if (slab === 'gone') continue;
+      if (slab !== 'own') slab.idle -= 1;
+      this.#bytes -= sizeBytes;
+      return spare.length === length ? spare : new Uint8Array(spare.buffer, spare.byteOffset, length);
+    }
+  }
+
+  /** Whether the slab of a block was given up since `take`. Such a block must not come into the cache. */
+  isGone(block: Uint8Array): boolean {
+    return this.#slabs.of(block, sizeFor(block.length)) === 'gone';
+  }
+
+  /** The block stands in this slot of the cache. */
+  placed(block: Uint8Array, slot: number): void {
+    const sizeBytes = sizeFor(block.length);
+    const slab = this.#slabs.of(block, sizeBytes);
+    if (typeof slab !== 'string') occupy(slab, block, sizeBytes, slot);
   }
 
   /** Takes an evicted block back. It must come from `take`. */
   retire(block: Uint8Array): void {
-    const sizeBytes = block.buffer.byteLength;
-    // Spares of sizes that nobody asks for any more would keep the place for ever.
-    this.#dropSpares(this.#limitBytes - sizeBytes);
-    if (this.bytes + sizeBytes > this.#limitBytes) {
-      this.#unkeptBytes += sizeBytes;
-      return;
+    const sizeBytes = sizeFor(block.length);
+    const slab = this.#slabs.of(block, sizeBytes);
+    if (slab === 'gone') return;
+    if (slab !== 'own') {
+      occupy(slab, block, sizeBytes);
+      slab.idle += 1;
     }
-    this.#waiting.push(block);
-    this.#waitingBytes += sizeBytes;
+    this.#leftBytes += sizeBytes;
+    this.#bytes += sizeBytes;
+    // Spares of sizes that nobody asks for any more would keep the place for ever.
+    this.#dropSpares();
+    if (this.#bytes > this.#limitBytes) this.#letGo(block);
+    else this.#waiting.push(block);
   }
 
   /** Answers the bytes that left in the turn, kept here or not. */
   turnEnded(): number {
-    const leftBytes = this.#waitingBytes + this.#unkeptBytes;
-    this.#unkeptBytes = 0;
-    if (this.#waiting.length === 0) return leftBytes;
+    const leftBytes = this.#leftBytes;
+    this.#leftBytes = 0;
     for (const block of this.#waiting) {
-      const sizeBytes = block.buffer.byteLength;
-      if (this.#poison) new Uint8Array(block.buffer).fill(POISON);
-      (this.#spare[sizeIndex(sizeBytes)] ??= []).push(block);
+      if (this.#poison) block.fill(POISON);
+      (this.#spare[sizeIndex(sizeFor(block.length))] ??= []).push(block);
     }
-    this.#spareBytes += this.#waitingBytes;
-    this.#dropWaiting();
+    this.#spareCount += this.#waiting.length;
+    this.#waiting.length = 0;
+    this.#forgetGone();
     return leftBytes;
   }
 
-  /** Lets spares go until all that is held here is at most `bytes`, or none is left; one of each size in turn. */
-  #dropSpares(bytes: number): void {
-    while (this.#spareBytes > 0 && this.bytes > bytes) {
+  #addSlab(spares: Uint8Array[], sizeBytes: number): void {
+    const slabBytes = SLAB_CELLS * sizeBytes;
+    if (LEAST_SLABS * slabBytes > this.#limitBytes || this.#bytes + slabBytes > this.#limitBytes) return;
+    spares.push(...this.#slabs.make(sizeBytes));
+    this.#spareCount += SLAB_CELLS;
+    this.#bytes += slabBytes;
+  }
+
+  /** Lets spares go until the limit is kept, or none is left; one of each size in turn. */
+  #dropSpares(): void {
+    while (this.#spareCount > 0 && this.#bytes > this.#limitBytes) {
       this.#droppedAt = (this.#droppedAt + 1) % this.#spare.length;
       const dropped = this.#spare[this.#droppedAt]?.pop();
-      if (dropped !== undefined) this.#spareBytes -= dropped.buffer.byteLength;
+      if (dropped === undefined) continue;
+      this.#spareCount -= 1;
+      this.#letGo(dropped);
     }
   }
 
-  #dropWaiting(): void {
-    this.#waiting.length = 0;
-    this.#waitingBytes = 0;
+  /** Leaves an idle buffer to the garbage collector, with the rest of its slab. */
+  #letGo(block: Uint8Array): void {
+    const sizeBytes = sizeFor(block.length);
+    const slab = this.#slabs.of(block, sizeBytes);
+    if (slab === 'gone') return;
+    this.#bytes -= slab === 'own' ? sizeBytes : slab.idle * sizeBytes;
+    if (slab === 'own') return;
+    this.#hasGone = true;
+    for (const slot of this.#slabs.giveUp(block)) this.#evict(slot);
+  }
+
+  #forgetGone(): void {
+    if (!this.#hasGone) return;
+    this.#hasGone = this.#waiting.length > 0;
+    this.#spareCount = 0;
+    this.#spare.forEach((spares, index) => {
+      this.#spare[index] = spares.filter((spare) => !this.isGone(spare));
+      this.#spareCount += this.#spare[index].length;
+    });
   }
 }
 

@@ -119,7 +119,7 @@ test('buffers are used again only after the turn', () => {
 });
 
 test('spares of sizes that nobody asks for make way', () => {
-  const memory = new BlockMemory(false);
+  const memory = new BlockMemory(false, () => assert.fail('so small a limit has no slabs'));
   memory.resize(10_000);
   for (let n = 0; n < 9; n += 1) memory.retire(memory.take(1024));
   memory.turnEnded();
@@ -132,7 +132,7 @@ test('spares of sizes that nobody asks for make way', () => {
 });
 
 test('of spares of several sizes each makes way in turn', () => {
-  const memory = new BlockMemory(false);
+  const memory = new BlockMemory(false, () => assert.fail('so small a limit has no slabs'));
   memory.resize(12_000);
   const lengths = [1024, 1024, 1024, 1024, 2048, 2048, 2048];
   for (const block of lengths.map((length) => memory.take(length))) memory.retire(block);
