@@ -19,4 +19,10 @@ export const allowed: readonly Allowed[] = [
     reason:
       'The loop over commands and every reason to stop it share their state; its other parts are in `connection/`.',
   },
+  {
+    rule: 'file-length',
+    path: 'packages/storage/src/commit-log/commit-log.ts',
+    subject: 'file',
+    reason: 'The way of a batch to the disk is one state machine; files, rolls, timers and waits are carved out of it.',
+  },
 ];
