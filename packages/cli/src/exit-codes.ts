@@ -22,6 +22,7 @@ export const EXIT_CODES: readonly ExitRow[] = [
   { commands: ['del'], means: ['all are deleted', 'some were absent, or it failed', NOT_ASKED] },
   { commands: ['scan'], means: ['there are such keys', 'there are none, or it failed', NOT_ASKED] },
   { commands: ['info'], means: ['shown', 'there is no such section', NOT_ASKED] },
+  { commands: ['hot'], means: ['shown', 'the clients of some member are missing', NOT_ASKED] },
   { commands: ['explain'], means: ['told', 'the node refused, and the message says why', NOT_ASKED] },
   { commands: ['bench'], means: ['every request was answered, and rightly', 'some were not', NOT_ASKED] },
   { commands: ['status'], means: ['all is well', 'there are problems, listed with their remedies', NOT_ASKED] },

@@ -6,6 +6,7 @@ import { SilenceDetector } from '@torc/cluster/failure/detector';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { StartName } from '@torc/wire/peer/messages';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
+import { MemberHeat } from './heat/member-heat.ts';
 import { HorizonKeeper } from './horizon-keeper.ts';
 import { LeaderRing } from './leader/leader-ring.ts';
 import type { LeaderPlacement, WithoutMajority } from './leader/led-command.ts';
@@ -66,6 +67,7 @@ export interface Member {
   readonly leaders: LeaderRing;
   readonly scans: RingScan;
   readonly mover: Mover;
+  readonly heat: MemberHeat;
   /** Hands its partitions over and ends its connections: the first step of `TorcNode.close`. */
   leave(): Promise<void>;
 }
@@ -119,19 +121,20 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const others = (): number[] => ring.topology.members.map(({ actor }) => actor).filter((one) => one !== ring.actor);
   const users = membership.users && new UsersExchange({ clock, peers, others, replica: membership.users });
   const mover = moverOf(opened, { ring, peers, changes, gossip, leaders }, membership);
-  const listening = { ...shared, gossip, mover, users, stamps, node, cursors, changes, startCheck, leaders };
+  const heat = new MemberHeat({ ...parts, ...shared, disk: opened.disk, leaders, leaderPlacement });
+  const listening = { ...shared, heat, gossip, mover, users, stamps, node, cursors, changes, startCheck, leaders };
   peers.begin();
   startCheck.begin();
   mover.begin();
   const leave = async (): Promise<void> => {
     mover.close();
     await leaders.recovery.handOver();
-    for (const sender of [leaders, startCheck, users, peers]) sender?.close();
+    for (const sender of [heat, leaders, startCheck, users, peers]) sender?.close();
     await transport.close();
   };
   const scans = new RingScan(listening);
-  const { heard } = files;
-  return { scans, node, ring, changes, peers, gossip, horizon, users, recoveryStatus, leaders, mover, heard, leave };
+  const own = { scans, heat, horizon, users, heard: files.heard, leave };
+  return { ...own, node, ring, changes, peers, gossip, recoveryStatus, leaders, mover };
 }
 
 function moverOf(

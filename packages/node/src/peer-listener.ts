@@ -1,5 +1,6 @@
 /** Who answers what a peer says. */
 import type { StampSource } from './time/stamp-source.ts';
+import type { MemberHeat } from './heat/member-heat.ts';
 import type { GossipHost } from './membership/gossip-host.ts';
 import type { Mover } from './moves/mover.ts';
 import { fetchRecord } from './peers/fetch-record.ts';
@@ -18,6 +19,7 @@ export interface Listening extends ScanParts {
   readonly startCheck: StartCheck;
   readonly gossip: GossipHost;
   readonly mover: Mover;
+  readonly heat: MemberHeat;
   readonly users: UsersExchange | undefined;
 }
 
@@ -34,6 +36,7 @@ export function peerListener(parts: () => Listening): PeerListener {
         return parts().users?.serve(from, request.document) ?? Promise.resolve(refused('bad-message', 'no users here'));
       }
       if (request.kind === 'survey') return parts().mover.serve(request.partitions);
+      if (request.kind === 'ask-load') return parts().heat.survey.serve();
       if (request.kind === 'fetch') return fetchRecord(node, request.bucket, request.key);
       return parts().leaders.antiEntropy.follower.serve(from, request);
     },

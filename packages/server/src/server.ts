@@ -16,6 +16,7 @@ import { Seldom } from './log/seldom.ts';
 import { isLoopback } from './net/loopback.ts';
 import { NodeCredentials } from './node-credentials.ts';
 import { openAccess } from './open-users.ts';
+import { LoopUse } from './process/loop-use.ts';
 import { type ProtectionOptions, requireProtection } from './protection.ts';
 import { NodeRuntime, type NodeRuntimeOptions } from './runtime.ts';
 import { RespServer, type RespServerOptions } from './resp/resp-server.ts';
@@ -103,6 +104,11 @@ export class TorcServer {
     runtime.log.emit('ready', { host, port, metricsPort: metrics?.port, tookMs: runtime.ageMs });
     runtime.watch.begin();
     this.#clocks.begin();
+    resp.node.member?.heat.begin({
+      meter: resp.info.stats.sampler.meter,
+      loop: new LoopUse(resp.clock),
+      canAutoscale: false,
+    });
     // From now on writes come: the first memtable that is full must not wait for a thread to start.
     runtime.ports.executor.warm();
   }

@@ -98,6 +98,9 @@ export const TREES = 'trees';
 /** Of a node whose replicas can move, and that answers a `survey`. */
 export const MOVES = 'moves';
 
+/** Of a node that tells its load, and moves leaders by heat. */
+export const LOAD = 'load';
+
 /** Of a node that votes on the topology, and reads agreed documents. */
 export const VOTES = 'votes';
 
@@ -105,7 +108,7 @@ export const VOTES = 'votes';
 export const USERS = 'users';
 
 /** The features that a node announces. */
-export const FEATURES: readonly string[] = [LEADERS, GOSSIP, TREES, MOVES, VOTES];
+export const FEATURES: readonly string[] = [LEADERS, GOSSIP, TREES, MOVES, LOAD, VOTES];
 
 export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {
   return a.features.includes(LEADERS) !== b.features.includes(LEADERS);

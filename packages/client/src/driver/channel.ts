@@ -10,6 +10,8 @@ export interface Request {
   readonly args: readonly Argument[];
   /** Whether it may be sent again after it may have arrived. */
   readonly mayRepeat: boolean;
+  /** It is a read that any replica may answer. */
+  readonly readsAnyCopy?: boolean;
   /** The command takes `MET`. */
   readonly wantsMet?: true;
   /** For a command that takes no `LEVEL`. */

@@ -30,9 +30,11 @@ export class CommandDriver implements StoreDriver {
   }
 
   read(key: Uint8Array, call: Call): Reading | Promise<Reading> {
-    const options = levelWords(call.level ?? this.#options.readLevel);
+    const level = call.level ?? this.#options.readLevel;
+    const options = levelWords(level);
     if (this.#isPlain(options)) return this.#ask(call, { key, args: ['GET', key], mayRepeat: true }, plainReadingOf);
-    return this.#ask(call, { key, args: ['TORC.GET', key, ...options], mayRepeat: true, wantsMet: true }, readingOf);
+    const [args, readsAnyCopy] = [['TORC.GET', key, ...options], level === 'one' || level === 1];
+    return this.#ask(call, { key, args, mayRepeat: true, wantsMet: true, readsAnyCopy }, readingOf);
   }
 
   write(key: Uint8Array, value: Uint8Array, how: WriteHow, call: Call): Applied | Promise<Applied> {

@@ -12,6 +12,7 @@ import { ConnectionLost, PipelineFull, type PipelineLimits } from '../connection
 import type { Machine } from '../connection/machine.ts';
 import { isDenial, type Setup } from '../connection/setup.ts';
 import { Endpoint } from './endpoint.ts';
+import { ReadTurns } from './read-turns.ts';
 import { SlotTable } from './slot-table.ts';
 
 /** Published in `docs/operating/limits.md`. */
@@ -32,6 +33,7 @@ export class Endpoints {
   readonly #options: EndpointsOptions;
   readonly #endpoints = new Map<string, Endpoint>();
   #table: SlotTable | undefined;
+  readonly #turns = new ReadTurns(() => this.#machine.fraction());
   #isAlone = false;
   #isPlain = false;
   #learnedMs = Number.NEGATIVE_INFINITY;
@@ -71,9 +73,16 @@ export class Endpoints {
   }
 
   /** The nodes to try for a key: its replicas, then the others, and recently failed ones last. */
-  inOrder(key: Uint8Array | undefined): readonly Endpoint[] {
+  inOrder(key: Uint8Array | undefined, access?: 'writes' | 'reads-any-copy'): readonly Endpoint[] {
     this.#followSoon();
-    return this.#endpointsOf(key === undefined ? [] : (this.#table?.replicasOf(key) ?? []));
+    const table = this.#table;
+    if (key === undefined || table === undefined) return this.#endpointsOf([]);
+    const replicas = table.replicasOf(key);
+    if (access === 'writes') this.#turns.wrote(key, this.#machine.clock.monotonicMs());
+    if (access !== 'reads-any-copy') return this.#endpointsOf(replicas);
+    const up = replicas.filter((address) => table.leaders.has(address));
+    const first = this.#turns.pick(key, up, this.#machine.clock.monotonicMs());
+    return this.#endpointsOf(first === undefined ? replicas : [first, ...replicas]);
   }
 
   /** First these, then all others that are known; those that broke lately behind. */

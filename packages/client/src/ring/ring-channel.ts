@@ -59,7 +59,7 @@ export class RingChannel implements Channel {
     let refusal: TorcError | undefined;
     for (let attempt = 0; ; attempt += 1) {
       call.check();
-      const endpoint = this.#next(request.key, tried);
+      const endpoint = this.#next(request, call, tried);
       const outcome = await this.#attempt(endpoint, request, call);
       if ('reply' in outcome) {
         this.#budget.succeeded();
@@ -79,8 +79,9 @@ export class RingChannel implements Channel {
   }
 
   /** The next node to ask: one that has not been asked yet, where there is one. */
-  #next(key: Uint8Array | undefined, tried: Set<string>): Endpoint {
-    const endpoints = this.#endpoints.inOrder(key);
+  #next({ key, readsAnyCopy }: Request, { isWrite }: Call, tried: Set<string>): Endpoint {
+    const read = readsAnyCopy === true ? 'reads-any-copy' : undefined;
+    const endpoints = this.#endpoints.inOrder(key, isWrite ? 'writes' : read);
     if (endpoints.every(({ address }) => tried.has(address))) tried.clear();
     const endpoint = endpoints.find(({ address }) => !tried.has(address));
     if (endpoint === undefined) throw new TorcError('unavailable', 'no node is known');

@@ -16,11 +16,14 @@ export class SlotTable {
   readonly #replicas: readonly (readonly string[])[];
   /** All addresses that it names, once. */
   readonly addresses: readonly string[];
+  /** Those that stand first for some slot. The table does not say which nodes are down, but these are not. */
+  readonly leaders: ReadonlySet<string | undefined>;
 
   private constructor(slots: Int32Array, replicas: readonly (readonly string[])[]) {
     this.#slots = slots;
     this.#replicas = replicas;
     this.addresses = [...new Set(replicas.flat())];
+    this.leaders = new Set(replicas.map(([first]) => first));
   }
 
   /** Of a reply of `CLUSTER SLOTS`. Anything else is a `CodecError`. */

@@ -50,6 +50,22 @@ it('a ring that does not know MET is asked without it from then on', async () =>
 });
 
 describe('where it goes', () => {
+  it('reads at one go to all replicas that lead something, but stay with a write for a second', async (t) => {
+    const { machine, store } = await begin(([name]) => (name === 'TORC.PUT' ? APPLIED : ABSENT));
+    let draws = 0;
+    t.mock.method(machine, 'fraction', () => (draws++ % 6) / 6);
+    const asked = async (level: 'one' | 'quorum'): Promise<string> => {
+      machine.seen.length = 0;
+      for (let n = 0; n < 6; n += 1) await machine.drive(store.read('foo', { level }));
+      return [...new Set(commands(machine).map((line) => line[0] ?? ''))].sort().join();
+    };
+    assert.deepEqual([await asked('one'), await asked('quorum')], ['a,b', 'b']);
+    await machine.drive(store.put('foo', 'v'));
+    assert.equal(await asked('one'), 'b');
+    machine.nowMs += 1000;
+    assert.equal(await asked('one'), 'a,b');
+  });
+
   it('nothing leaves for a bucket that a node does not have', async () => {
     const script: Script = ([name]) => (name === 'SELECT' ? '-ERR DB index is out of range\r\n' : APPLIED);
     const machine = new FakeMachine(script);

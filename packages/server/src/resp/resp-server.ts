@@ -170,10 +170,7 @@ export class RespServer implements NodeListener, ConnectionHost {
       sync: options.sync,
       debugAllowed: options.debugAllowed,
       access: options.access ?? openToAll(clock),
-      stats: new CommandStats(
-        () => clock.monotonicMs(),
-        () => node.wallMs(),
-      ),
+      stats: new CommandStats(clock, () => node.wallMs()),
       pauses: new ClientPause(() => clock.monotonicMs()),
       saves: new Saves({ ...options.saves, checkpoint: (name) => node.checkpoint(name), wallMs: () => node.wallMs() }),
       scanCursors: new ScanCursors(node.identity.boot),
@@ -213,6 +210,7 @@ export class RespServer implements NodeListener, ConnectionHost {
       else connection.waiting = false;
     }
     this.#waiting.length = kept;
+    this.info.stats.sampler.committed(batch);
     this.#resumeLater();
   }
 

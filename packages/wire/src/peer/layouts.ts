@@ -15,6 +15,7 @@ import {
   u32,
   u53,
 } from './fields.ts';
+import type { Load, Steer } from './load-messages.ts';
 import {
   PEER_REFUSAL_CODES,
   type PeerMessage,
@@ -62,6 +63,20 @@ const served = list(
   struct<ServedPartition>({ partition: u32, placement: u32, level: list(u32, 'replicas') }),
   'replicas',
 );
+const load = {
+  epoch: u53,
+  commandsPerSecond: u32,
+  busyPermille: u32,
+  p99Us: u32,
+  dataBytes: u53,
+  freeBytes: u53,
+  leads: u32,
+  lagging: u32,
+  refusesSteering: flag,
+  canAutoscale: flag,
+  partitions: list(struct<Load['partitions'][0]>({ partition: u32, heat: u32 }), 'replicas'),
+};
+const steered = list(struct<Steer['leaders'][0]>({ partition: u32, node: u32 }), 'replicas');
 
 /** No `struct`, since the flag of the topology stands apart from it, in front of the text. */
 function refusal(): Field<Body<'refused'>> {
@@ -116,6 +131,9 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   'key-digests': [54, struct({ ...reply, digests, isCut: flag })],
   'ask-voter': [60, struct({ ...request, body: payload })],
   voted: [61, struct({ ...reply, body: payload })],
+  'ask-load': [90, struct(request)],
+  load: [91, struct({ ...reply, ...load })],
+  steer: [92, struct({ leaders: steered })],
   survey: [70, struct({ ...request, partitions: list(u32, 'replicas') })],
   surveyed: [71, struct({ ...reply, room: oneOf(ROOMS, 'room'), hasOldCopies: flag, served })],
 };

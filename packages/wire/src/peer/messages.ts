@@ -8,6 +8,7 @@
  * Every message carries the sender's stamp, to which the receiver advances, and every request how long its sender still
  * waits: as what is left and not as a time, because clocks differ.
  */
+import type { LoadMessage } from './load-messages.ts';
 import type { Survey, Surveyed } from './move-messages.ts';
 import type { TreeMessage } from './tree-messages.ts';
 
@@ -239,5 +240,6 @@ export type PeerMessage =
   | TreeMessage
   | Survey
   | Surveyed
+  | LoadMessage
   | Lead
   | Run;

@@ -26,6 +26,7 @@ import { acl } from './server/acl.ts';
 import { command } from './server/command.ts';
 import { config } from './server/config.ts';
 import { debug } from './server/debug.ts';
+import { hotkeys } from './server/hotkeys.ts';
 import { info } from './server/info.ts';
 import { latency } from './server/latency.ts';
 import { memory } from './server/memory.ts';
@@ -44,6 +45,7 @@ import { SET_ROWS } from './strings/set.ts';
 import { torcRepair, torcVerify } from './torc/compare.ts';
 import { torcExplain } from './torc/explain.ts';
 import { torcGet } from './torc/get.ts';
+import { torcHot } from './torc/hot.ts';
 import { torcJoin } from './torc/join.ts';
 import { torcLevel } from './torc/level.ts';
 import { torcPut } from './torc/put.ts';
@@ -79,6 +81,7 @@ export const COMMANDS: CommandTable = new CommandTable([
     command,
     config,
     debug,
+    hotkeys,
     info,
     latency,
     memory,
@@ -92,6 +95,7 @@ export const COMMANDS: CommandTable = new CommandTable([
   ...family('server', [
     torcExplain,
     torcGet,
+    torcHot,
     torcJoin,
     torcLevel,
     torcPut,

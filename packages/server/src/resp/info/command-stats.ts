@@ -1,10 +1,13 @@
 /**
  * Statistics of commands: calls, time, failures, a histogram of times, errors by their code, the slow log, and events
- * of the latency monitor. The time a command waits for the disk is not its own.
+ * of the latency monitor. It also counts down to the next sample of heat. The time a command waits for the disk is not its own.
  */
 import { DurationHistogram } from '@torc/base/duration-histogram';
+import type { Clock } from '@torc/base/ports/clock';
 import type { Command } from '../command.ts';
 import type { CommandArgs } from '../command-args.ts';
+import { CommandSampler, type SampleEnd } from '../heat/command-sampler.ts';
+import type { Session } from '../session.ts';
 import { LatencyEvents } from './latency-events.ts';
 import { SlowLog, withoutSecrets } from './slow-log.ts';
 
@@ -37,6 +40,7 @@ export interface Caller {
 export class CommandStats {
   readonly slowLog: SlowLog = new SlowLog();
   readonly latency: LatencyEvents = new LatencyEvents();
+  readonly sampler: CommandSampler;
   #counts = new Map<Command, CommandCounts>();
   readonly #errors = new Map<string, number>();
   readonly #nowMs: () => number;
@@ -48,9 +52,11 @@ export class CommandStats {
   #isQuick = false;
   /** Calls of the last command since the clock was read. */
   #unsettled = 0;
+  #untilSample = 1;
 
-  constructor(nowMs: () => number, wallMs: () => number) {
-    this.#nowMs = nowMs;
+  constructor(clock: Clock, wallMs: () => number) {
+    this.sampler = new CommandSampler(clock);
+    this.#nowMs = () => clock.monotonicMs();
     this.#wallMs = wallMs;
   }
 
@@ -82,7 +88,7 @@ export class CommandStats {
   }
 
   /** A command has run; its reply begins at `begin`. */
-  ran(command: Command, reply: Uint8Array, begin: number, end: number, caller: Caller): void {
+  ran(command: Command, reply: Uint8Array, begin: number, end: number, session: Session): void {
     if (command !== this.#lastCommand) {
       if (this.#unsettled > 0) this.#settle();
       this.#lastCommand = command;
@@ -96,8 +102,31 @@ export class CommandStats {
       this.#countError(reply, begin);
     }
     this.#unsettled += 1;
-    if (this.#unsettled < SHARED_CALLS && this.#mayShare()) return;
-    this.#note(command, this.#settle(), caller);
+    this.#untilSample -= 1;
+    if (this.#unsettled < SHARED_CALLS && this.#untilSample > 0 && this.#mayShare()) return;
+    const tookUs = this.#settle();
+    this.#note(command, tookUs, session);
+    if (this.#untilSample > 0) return;
+    this.#sample(command, session)(tookUs, end - begin, session.waitBatch);
+    // The time of a sample is not that of the next command.
+    this.#markMs = this.#nowMs();
+  }
+
+  /** A command leaves for the ring. If it is a sample, the result is to be called with its reply. */
+  leaves(command: Command, session: Session): SampleEnd | undefined {
+    this.#untilSample -= 1;
+    return this.#untilSample > 0 ? undefined : this.#sample(command, session);
+  }
+
+  /** The sampler has changed its mind about the gap. */
+  sampleNext(): void {
+    this.#untilSample = 1;
+  }
+
+  #sample(command: Command, session: Session): SampleEnd {
+    const end = this.sampler.take(command, session);
+    this.#untilSample = this.sampler.gap;
+    return end;
   }
 
   /** Keeps what took long. */

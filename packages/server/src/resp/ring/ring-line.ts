@@ -90,8 +90,12 @@ export class RingLine {
     this.#host.info.totalCommands += 1;
     this.#host.underWay(1);
     if (isLed(this.#session, command)) {
+      const endSample = stats.leaves(command, session);
       return askLeader(session, host, command, (render, tookUs, caller) =>
-        settle(render, ({ bytes, end }, begin) => stats.forwarded(command, tookUs, bytes, begin, end, caller)),
+        settle(render, ({ bytes, end }, begin) => {
+          stats.forwarded(command, tookUs, bytes, begin, end, caller);
+          endSample?.(tookUs, end - begin, 0);
+        }),
       );
     }
     const { onRing } = command;

@@ -1,0 +1,73 @@
+/** `torc hot`: the nodes, partitions and keys that take the most commands just now. */
+import process from 'node:process';
+import { Command } from 'commander';
+import { addressOf } from '@torc/client/connection/redis-url';
+import { AskError, replyText } from '@torc/server/net/ask-server';
+import type { HeatReport } from '@torc/server/resp/heat/heat-report';
+import { ask, type Asked, askStatus } from '../ask-node.ts';
+import { wholeIn } from '../flags/flag-values.ts';
+import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { heatText, type PlacedClass, ringHeatOf } from '../heat/ring-heat.ts';
+import { reportErrors } from '../keys/with-store.ts';
+import { printJson } from '../print-json.ts';
+import { type ClusterView, viewFrom, withLeaders } from '../ring-text/cluster-view.ts';
+import { teach } from '../teach.ts';
+
+const MOST_ROWS = 256;
+
+interface HotFlags extends NodeFlags {
+  readonly count: number;
+}
+
+export function hotCommand(): Command {
+  const command = new Command('hot')
+    .summary('list the hottest partitions and keys')
+    .description(
+      'Lists the nodes, partitions and keys that took the most commands in the last five to ten seconds. The figures are estimates from samples that every node takes all the time.',
+    )
+    .option('--count <number>', 'of partitions, and of keys', wholeIn(1, MOST_ROWS), 10);
+  addNodeOptions(command);
+  command.option('--json', 'print it as JSON', false);
+  teach(command, {
+    examples: [
+      ['torc hot', 'of the node or ring on port 7379'],
+      ['torc hot --count 3 --json | jq .keys', ''],
+    ],
+    notes: ['It needs the right to run TORC.HOT, which is in @admin, and shows only keys that the user may read.'],
+  });
+  return command.action((flags: HotFlags) => reportErrors(() => hot(flags)));
+}
+
+async function hot({ host, port, credentials, count, json }: HotFlags): Promise<number> {
+  const view = await viewFrom(await askStatus({ host, port, credentials }), credentials);
+  const own = await askHeat({ host, port, credentials });
+  const members = view?.ring.members.map(async ({ node }): Promise<[string, HeatReport | string]> => {
+    const place = view.places[node];
+    if (node === view.ring.node) return [node, own];
+    if (place === undefined) return [node, 'its address is not known'];
+    try {
+      return [node, await askHeat({ host: place.host, port: place.respPort, credentials })];
+    } catch (error) {
+      if (!(error instanceof AskError)) throw error;
+      return [node, error.message];
+    }
+  });
+  const reports = new Map(members === undefined ? [[addressOf(host, port), own]] : await Promise.all(members));
+  const heat = ringHeatOf(reports, view === undefined ? [] : classesOf(view), count);
+  if (json) printJson(heat);
+  else process.stdout.write(heatText(heat));
+  return Object.keys(heat.unknown).length === 0 ? 0 : 1;
+}
+
+async function askHeat(asked: Asked): Promise<HeatReport> {
+  const answer = replyText(await ask(asked, ['TORC.HOT']));
+  if (!answer.startsWith('-')) return JSON.parse(answer) as HeatReport;
+  const why = answer.startsWith('-ERR unknown command') ? 'runs an earlier release' : `refused: ${answer.slice(1)}`;
+  throw new AskError(`${addressOf(asked.host, asked.port)} ${why}`);
+}
+
+function classesOf(view: ClusterView): PlacedClass[] {
+  const { classes, members } = withLeaders(view);
+  const names = new Map(members.map(({ actor, node }) => [actor, node]));
+  return classes.map(({ name, leaders = [] }) => ({ name, leaders: leaders.map((actor) => names.get(actor)) }));
+}

@@ -1,0 +1,117 @@
+/** The heat that the nodes have told, added up, and as text. The names of the fields are published. */
+import { groupBy } from '@torc/base/group-by';
+import type { HeatReport } from '@torc/server/resp/heat/heat-report';
+import { jsonBytes, type JsonBytes, quoted } from '../keys/shown-bytes.ts';
+import { type Cell, figure, renderTable } from '../table.ts';
+
+/** Partitions of all placement classes are numbered in one row, so many for each. */
+const PER_CLASS = 2 ** 16;
+
+export interface PlacedClass {
+  readonly name: string;
+  /** By partition: the name of its leader, where one is known. */
+  readonly leaders: readonly (string | undefined)[];
+}
+
+interface Place {
+  readonly placementClass?: string | undefined;
+  readonly partition?: number | undefined;
+  readonly leader?: string | undefined;
+}
+
+/** All figures are a second. */
+export interface RingHeat {
+  /** `asked`: commands of its own clients. `led`: accesses to the partitions that it leads, but for reads of copies. */
+  readonly nodes: readonly { readonly node: string; readonly asked: number; readonly led: number }[];
+  readonly partitions: readonly (Place & Omit<HeatReport['partitions'][number], 'partition'> & { share: number })[];
+  readonly keys: readonly (Place & { readonly db: number; readonly key: JsonBytes; readonly accesses: number })[];
+  /** Members whose clients are missing from the figures, with the reason. */
+  readonly unknown: Readonly<Record<string, string>>;
+}
+
+/** `reports`: by node, or why it gave none. */
+export function ringHeatOf(
+  reports: ReadonlyMap<string, HeatReport | string>,
+  classes: readonly PlacedClass[],
+  count: number,
+): RingHeat {
+  const told = [...reports].flatMap(([node, report]) => (typeof report === 'string' ? [] : [{ node, ...report }]));
+  const placeOf = (number: number | undefined): Place => {
+    const placed = number === undefined ? undefined : classes[Math.floor(number / PER_CLASS)];
+    const partition = (number ?? 0) % PER_CLASS;
+    return placed === undefined ? {} : { placementClass: placed.name, partition, leader: placed.leaders[partition] };
+  };
+  const allPartitions = told.flatMap((report) => report.partitions);
+  const total = sum(allPartitions, accessesOf);
+  const partitions = groups(allPartitions, ({ partition }) => partition).map((same) => ({
+    ...placeOf(same[0].partition),
+    writes: sum(same, ({ writes }) => writes),
+    reads: sum(same, ({ reads }) => reads),
+    copyReads: sum(same, ({ copyReads }) => copyReads),
+    share: Math.round((1000 * sum(same, accessesOf)) / total) / 1000 || 0,
+    steeredTo: same[0].steeredTo,
+  }));
+  const allKeys = told.flatMap((report) => report.keys);
+  const keys = groups(allKeys, ({ db, hex }) => `${db} ${hex}`).map((same) => ({
+    db: same[0].db,
+    key: jsonBytes(Buffer.from(same[0].hex, 'hex')),
+    accesses: sum(same, ({ accesses }) => accesses),
+    ...placeOf(same[0].partition),
+  }));
+  const ledBy = (node: string): number =>
+    sum(partitions, ({ leader, reads, writes }) => (leader === node ? reads + writes : 0));
+  return {
+    nodes: told.map(({ node, commands }) => ({ node, asked: commands, led: ledBy(node) })),
+    partitions: partitions.sort((a, b) => accessesOf(b) - accessesOf(a)).slice(0, count),
+    keys: keys.sort((a, b) => b.accesses - a.accesses).slice(0, count),
+    unknown: Object.fromEntries([...reports].flatMap(([node, why]) => (typeof why === 'string' ? [[node, why]] : []))),
+  };
+}
+
+export function heatText({ nodes, partitions, keys, unknown }: RingHeat): string {
+  const hasClasses = new Set(partitions.map(({ placementClass }) => placementClass)).size > 1;
+  const nameOf = ({ placementClass, partition }: Place): Cell =>
+    hasClasses ? `${placementClass}/${partition}` : partition;
+  const isRing = partitions.length > 0;
+  const tables = [
+    nodes.map(({ node, asked, led }) => ({
+      NODE: node,
+      'ASKED/S': rate(asked),
+      ...(isRing && { 'LED/S': rate(led) }),
+    })),
+    partitions.map((one) => ({
+      PARTITION: nameOf(one),
+      SHARE: figure(`${(100 * one.share).toFixed(1)} %`),
+      'WRITES/S': rate(one.writes),
+      'READS/S': rate(one.reads),
+      'AT ONE/S': rate(one.copyReads),
+      LEADER: one.leader !== undefined && one.leader === one.steeredTo ? `${one.leader}, by heat` : one.leader,
+    })),
+    keys.map((one) => ({
+      'ACCESSES/S': rate(one.accesses),
+      DB: one.db,
+      ...(isRing && { PARTITION: nameOf(one) }),
+      KEY: quoted(typeof one.key === 'string' ? Buffer.from(one.key) : Buffer.from(one.key.hex, 'hex')),
+    })),
+  ];
+  const notes = Object.entries(unknown).map(([node, why]) => `The clients of ${node} are missing: ${why}\n`);
+  if (nodes.every(({ asked }) => asked === 0)) notes.push('Hardly any command has named a key in the last seconds.\n');
+  return [...tables.map(renderTable), notes.join('')].filter((text) => text !== '').join('\n');
+}
+
+function accessesOf({ writes, reads, copyReads }: Omit<HeatReport['partitions'][number], 'partition'>): number {
+  return writes + reads + copyReads;
+}
+
+function rate(perSecond: number): Cell {
+  return figure(perSecond > 0 && perSecond < 10 ? perSecond.toFixed(1) : Math.round(perSecond).toLocaleString('en'));
+}
+
+/** To one decimal, as the nodes tell their figures. */
+function sum<T>(items: readonly T[], valueOf: (item: T) => number): number {
+  return Math.round(10 * items.reduce((total, item) => total + valueOf(item), 0)) / 10;
+}
+
+function groups<T>(items: readonly T[], nameOf: (item: T) => string | number): [T, ...T[]][] {
+  return [...groupBy(items, nameOf).values()] as [T, ...T[]][];
+}

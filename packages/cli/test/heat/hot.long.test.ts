@@ -1,0 +1,57 @@
+/** A ring of processes under a skewed load: `torc hot` names the keys, leaders spread, and reads at `one` reach all. */
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Store } from '@torc/client/api/store';
+import { connectWith } from '@torc/client/connect';
+import { MACHINE } from '@torc/client/socket';
+import { TorcRing } from '../../../server/test/support/torc-ring.ts';
+import { until } from '../../../server/test/support/until.ts';
+import type { RingHeat } from '../../src/heat/ring-heat.ts';
+import { Place } from '../running-torc.ts';
+
+const LIMIT_MS = 120_000;
+
+const place = new Place();
+let ring: TorcRing;
+let store: Store;
+before(async () => {
+  ring = await TorcRing.start(3);
+  await ring.balanced();
+  store = await connectWith(MACHINE, { nodes: [`127.0.0.1:${ring.node(1).port}`] });
+});
+after(async () => {
+  await store.close();
+  await Promise.all([ring[Symbol.asyncDispose](), place.remove()]);
+});
+
+async function heatWhen(what: string, holds: (heat: RingHeat) => boolean): Promise<RingHeat> {
+  return until(what, LIMIT_MS, async () => {
+    await sleep(1000);
+    const heat = JSON.parse((await place.sh('torc hot --json', ring.node(2).port)).text) as RingHeat;
+    return holds(heat) ? heat : undefined;
+  });
+}
+
+/** Sends 3,000 requests a second at most while `during` runs. Any that fails, fails the test. */
+async function underLoad(request: (n: number) => Promise<unknown>, during: () => Promise<unknown>): Promise<void> {
+  const stop = new AbortController();
+  const load = async (): Promise<void> => {
+    while (!stop.signal.aborted) await Promise.all([sleep(100), ...Array.from({ length: 300 }, (_, n) => request(n))]);
+  };
+  await Promise.all([load(), during().finally(() => stop.abort())]);
+}
+
+test('reads of one key at level one are shared by its replicas', async () => {
+  await store.put('famous', 'v', { level: 'all' });
+  const isShared = ({ nodes }: RingHeat): boolean =>
+    nodes.every(({ asked }) => asked > (nodes[0]?.asked ?? 0) / 2 + 50);
+  await underLoad(
+    async () => assert.equal(String(await store.get('famous', { level: 'one' })), 'v'),
+    async () => {
+      const { keys, partitions } = await heatWhen('all three are asked', isShared);
+      assert.deepEqual([keys[0]?.key, partitions[0]?.reads], ['famous', 0]);
+      assert.match((await place.sh('torc hot', ring.node(1).port)).text, /^ *[\d,]+ +0 +\d+ +"famous"$/m);
+    },
+  );
+});

@@ -1,0 +1,63 @@
+/**
+ * The heaviest items of a stream, in bounded memory: the summary of Misra and Gries, pruned in batches.
+ *
+ * 1. It holds at most twice `capacity` items.
+ * 2. An item's weight is never overstated, so a cold item cannot pass for a hot one.
+ * 3. It is understated by at most `total / (capacity + 1)`. Every item that is heavier than that is held.
+ */
+import { assert } from '@torc/base/assert';
+
+interface Counter {
+  /** Since the item was last taken in. */
+  weight: number;
+  /** The most that it can have had before. */
+  readonly missed: number;
+}
+
+export interface Hitter {
+  readonly item: string;
+  readonly weight: number;
+}
+
+export class HeavyHitters {
+  readonly #capacity: number;
+  readonly #counters = new Map<string, Counter>();
+  /** The most that an item which is not held can have had. */
+  #floor = 0;
+
+  constructor(capacity: number) {
+    assert(capacity >= 1, 'a sketch holds something');
+    this.#capacity = capacity;
+  }
+
+  add(item: string, weight: number): void {
+    const counter = this.#counters.get(item);
+    if (counter !== undefined) {
+      counter.weight += weight;
+      return;
+    }
+    if (this.#counters.size >= 2 * this.#capacity) this.#prune();
+    this.#counters.set(item, { weight, missed: this.#floor });
+  }
+
+  /** In no order. */
+  *[Symbol.iterator](): Generator<Hitter> {
+    for (const [item, { weight }] of this.#counters) yield { item, weight };
+  }
+
+  #prune(): void {
+    const bounds = Float64Array.from(this.#counters.values(), ({ weight, missed }) => weight + missed).sort();
+    this.#floor = bounds[bounds.length - this.#capacity - 1] as number;
+    for (const [item, { weight, missed }] of this.#counters) {
+      if (weight + missed <= this.#floor) this.#counters.delete(item);
+    }
+  }
+}
+
+/** The `count` heaviest, with the weights of equal items added up. */
+export function heaviest(hitters: Iterable<Hitter>, count: number): Hitter[] {
+  const sums = new Map<string, number>();
+  for (const { item, weight } of hitters) sums.set(item, (sums.get(item) ?? 0) + weight);
+  const all = Array.from(sums, ([item, weight]) => ({ item, weight }));
+  return all.sort((a, b) => b.weight - a.weight || (a.item < b.item ? -1 : 1)).slice(0, count);
+}

@@ -1,0 +1,28 @@
+/** The share of the last five to ten seconds in which this thread's event loop was busy. */
+import { performance } from 'node:perf_hooks';
+import type { Clock, Timer } from '@torc/base/ports/clock';
+
+const WINDOW_MS = 5000;
+
+export class LoopUse {
+  #older = performance.eventLoopUtilization();
+  #newer = this.#older;
+  #timer: Timer;
+
+  constructor(clock: Clock) {
+    const roll = (): void => {
+      this.#older = this.#newer;
+      this.#newer = performance.eventLoopUtilization();
+      this.#timer = clock.setTimer(WINDOW_MS, roll);
+    };
+    this.#timer = clock.setTimer(WINDOW_MS, roll);
+  }
+
+  get share(): number {
+    return performance.eventLoopUtilization(this.#older).utilization || 0;
+  }
+
+  close(): void {
+    this.#timer.cancel();
+  }
+}
