@@ -25,6 +25,7 @@ Whole clusters on simulated disks, networks and clocks, under faults, judged whe
   --jobs J         so many at a time, in processes of their own (1)
   --operations N   client operations of a run (2200)
   --faults N       faults of a run (14, and one for each minute, or each round of a trickle)
+  --changes N      changes of members in a run (0)
   --pace P         dense, bursts or trickle; drawn by default. hours: two to four of them
   --dcs N          1, 2 or 3 data centres; drawn by default
   --plan FILE      a stored plan instead of seeds
@@ -51,6 +52,7 @@ const { values } = parseArgs({
     jobs: text,
     operations: text,
     faults: text,
+    changes: text,
     pace: text,
     dcs: text,
     plan: text,
@@ -89,6 +91,7 @@ function planOfSeed(seed: number): ClusterPlan {
     seed,
     operations: wholeNumber('operations', values.operations, 2200, 1),
     ...(values.faults === undefined ? {} : { faults: wholeNumber('faults', values.faults, 14) }),
+    ...(values.changes === undefined ? {} : { changes: wholeNumber('changes', values.changes, 0) }),
     ...(values.pace === undefined ? {} : { pace: oneOf('pace', values.pace, ALL_PACES) }),
     ...(values.dcs === undefined ? {} : { dcs: Number(oneOf('dcs', values.dcs, ['1', '2', '3'])) as 1 | 2 | 3 }),
   });

@@ -17,9 +17,11 @@ import { Deadlines } from './time/deadlines.ts';
 import { SKEW_MS } from './peers/receive-message.ts';
 import { peerListener } from './peer-listener.ts';
 import { Peers } from './peers/peers.ts';
+import { actorFeature } from './peers/strangers.ts';
 import { RingView } from './membership/ring-view.ts';
 import type { ClusterFiles } from './membership/cluster-files.ts';
 import { GossipHost } from './membership/gossip-host.ts';
+import { DEFAULT_DRAIN_MS } from './moves/inquiries.ts';
 import { DEFAULT_SPARE_AFTER_MS, Mover } from './moves/mover.ts';
 import { OwnFacts } from './own-facts.ts';
 import { Cursors } from './scan/cursor.ts';
@@ -32,7 +34,7 @@ import type { HeardStarts } from './membership/heard-starts.ts';
 import { RecoveryStatus } from './replica/recovery-status.ts';
 
 /** The newest format that this node reads and writes. */
-const FORMAT_NUMBER = 3;
+const FORMAT_NUMBER = 4;
 
 export interface Membership {
   readonly actor: number;
@@ -47,6 +49,8 @@ export interface Membership {
   readonly leaderPlacement?: LeaderPlacement | undefined;
   /** So long a member is down before spares take its replicas. Infinite: they never do. */
   readonly spareAfterMs?: number | undefined;
+  /** So long it stays when it leaves and has no replica left, for its clients to go elsewhere. */
+  readonly drainMs?: number | undefined;
   /** Of a node that clients log in to: kept the same as the other members'. */
   readonly users?: UsersReplica;
   /** Opens the connections of this start. The node closes them. */
@@ -99,7 +103,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
     node: name,
     boot,
     formatNumber: FORMAT_NUMBER,
-    features: membership.users === undefined ? FEATURES : [...FEATURES, USERS],
+    features: [...FEATURES, actorFeature(ring.actor), ...(membership.users === undefined ? [] : [USERS])],
   });
   const peerPorts = { clock, random: random.fork('peers'), transport };
   const deadlines = new Deadlines(clock);
@@ -140,9 +144,9 @@ export function joinRing(opened: Opened, membership: Membership): Member {
 function moverOf(
   { parts: { engine, ports }, disk }: Opened,
   member: Pick<Member, 'ring' | 'peers' | 'changes' | 'gossip' | 'leaders'>,
-  { spareAfterMs = DEFAULT_SPARE_AFTER_MS }: Membership,
+  { spareAfterMs = DEFAULT_SPARE_AFTER_MS, drainMs = DEFAULT_DRAIN_MS }: Membership,
 ): Mover {
-  return new Mover({ ...member, clock: ports.clock, probe: ports.probe, disk, engine, spareAfterMs });
+  return new Mover({ ...member, clock: ports.clock, probe: ports.probe, disk, engine, spareAfterMs, drainMs });
 }
 
 /** Gossip, and the horizon that rests on it. */
@@ -161,7 +165,9 @@ function gossipOf(
     others: () =>
       ring.topology.members
         .filter(({ actor }) => actor !== ring.actor)
-        .map(({ actor }) => gossip.statusOf(actor).facts),
+        .map(({ actor }) => gossip.statusOf(actor).facts)
+        // A newer topology may have a member whose promise is missing here.
+        .map((facts) => (facts !== undefined && facts.epoch > ring.epoch ? { ...facts, oldestStamp: 0 } : facts)),
   });
   const facts = new OwnFacts({ clock, disk, ring, leaders, horizon, formatNumber: FORMAT_NUMBER, release });
   const ports = { clock, probe, random: random.fork('gossip'), stamps: parts.stamps };
@@ -199,8 +205,8 @@ function forgetting(stamps: StampSource, recordStore: RecordStore): () => boolea
 }
 
 /** The topology of the disk, with the effects of its changes on stamps and version vectors. */
-function ringView({ identity, recordStore, stamps }: NodeParts, files: ClusterFiles): RingView {
-  const ring = new RingView(identity.actor, files.topology, (bytes) => files.topologyFile.save(bytes));
+function ringView({ identity, ports, recordStore, stamps }: NodeParts, files: ClusterFiles): RingView {
+  const ring = new RingView(identity.actor, files.topology, (bytes) => files.topologyFile.save(bytes), ports.probe);
   stamps.believeAll(ring.isRebuildingAnywhere);
   ring.onChange(() => stamps.believeAll(ring.isRebuildingAnywhere));
   let held = ring.heldReplicas;

@@ -35,8 +35,8 @@ export function peerListener(parts: () => Listening): PeerListener {
       if (request.kind === 'merge-users') {
         return parts().users?.serve(from, request.document) ?? Promise.resolve(refused('bad-message', 'no users here'));
       }
-      if (request.kind === 'survey') return parts().mover.serve(request.partitions);
       if (request.kind === 'ask-load') return parts().heat.survey.serve();
+      if (request.kind === 'survey' || request.kind === 'take-stock') return parts().mover.inquiries.serve(request);
       if (request.kind === 'fetch') return fetchRecord(node, request.bucket, request.key);
       return parts().leaders.antiEntropy.follower.serve(from, request);
     },

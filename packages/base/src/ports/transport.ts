@@ -101,6 +101,9 @@ export const MOVES = 'moves';
 /** Of a node that tells its load, and moves leaders by heat. */
 export const LOAD = 'load';
 
+/** Of a node that reads topologies whose members change, and answers `take-stock`. */
+export const MEMBERS = 'members';
+
 /** Of a node that votes on the topology, and reads agreed documents. */
 export const VOTES = 'votes';
 
@@ -108,7 +111,7 @@ export const VOTES = 'votes';
 export const USERS = 'users';
 
 /** The features that a node announces. */
-export const FEATURES: readonly string[] = [LEADERS, GOSSIP, TREES, MOVES, LOAD, VOTES];
+export const FEATURES: readonly string[] = [LEADERS, GOSSIP, TREES, MOVES, LOAD, MEMBERS, VOTES];
 
 export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {
   return a.features.includes(LEADERS) !== b.features.includes(LEADERS);

@@ -17,6 +17,7 @@ export class Voter {
   readonly #host: AgreementHost;
   readonly #forgetsPromises: boolean;
   readonly #acceptsLowerTerms: boolean;
+  readonly #votesInTwoGroups: boolean;
   #vote: Vote;
   /** One request after the other, since each waits for the disk. */
   #turn: Promise<unknown> = Promise.resolve();
@@ -27,6 +28,7 @@ export class Voter {
     this.#vote = saved;
     this.#forgetsPromises = host.probe.planted('topology-vote-not-durable');
     this.#acceptsLowerTerms = host.probe.planted('topology-lower-term-accepted');
+    this.#votesInTwoGroups = host.probe.planted('topology-voter-in-two-groups');
   }
 
   /** Undefined: it does not know yet whether its disk is trusted, or the disk refuses to write. */
@@ -57,7 +59,8 @@ export class Voter {
     const host = this.#host;
     if (!(await host.adopt(request.base))) return undefined;
     const document = host.topology();
-    if (document.epoch > request.base.epoch) return { type: 'newer', document };
+    const staysInOldGroup = this.#votesInTwoGroups && document.voters.join() !== request.base.voters.join();
+    if (document.epoch > request.base.epoch && !staysInOldGroup) return { type: 'newer', document };
     const trust = host.trustWith(from);
     if (trust === undefined) return undefined;
     const before = this.#voteOn(document);

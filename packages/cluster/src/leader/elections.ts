@@ -147,7 +147,7 @@ export class Elections {
     const { flaws, node } = this.#context;
     if (replica === undefined || replica.placement.number !== claim.term.placement) return 'placement';
     const { state } = replica.copy;
-    const isPair = replica.placement.replicas.length === 2;
+    const isPair = replica.placement.replicas.filter(({ counts }) => counts).length === 2;
     if (!replica.counts(node) || (state === 'empty' && !isPair && !flaws.lostDiskVotes)) return 'cannot';
     if (compareTerms(claim.term, replica.promised) <= 0) return 'term';
     const isReleased = claim.released !== undefined && compareTerms(claim.released, replica.promised) === 0;

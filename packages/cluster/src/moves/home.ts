@@ -1,14 +1,18 @@
 /**
- * The home of each partition: the replicas that it has while all members are up. It is derived and not stored: members
- * are fixed, so the planner gives the placement with which the ring began, on every node and at any time.
+ * The home of each partition: the replicas that it has while all members are up and nothing moves. The first change of
+ * members writes it into the topology. Until then the planner gives the placement with which the ring began, on every
+ * node and at any time.
  */
 import { type Domains, domainsOf } from '../placement/domains.ts';
 import { replicasAt } from '../placement/moves.ts';
 import { planReplicas } from '../placement/plan.ts';
-import type { Topology } from '../topology/topology.ts';
+import { canGrow, GROWTH_FORMAT, type Member, type PlacedClass, type Topology } from '../topology/topology.ts';
 
 /** With fewer copies, one that is down leaves no leader to fill a spare. */
 export const LEAST_COPIES = 3;
+
+/** Two replicas on one host weigh more than any spread over racks and data centres. */
+const SHARED_HOST = 1000;
 
 export interface ClassHome {
   /** By partition: actor numbers in preference order. */
@@ -22,26 +26,40 @@ export interface ClassHome {
 export type HomePlan = ReadonlyMap<string, ClassHome>;
 
 export function homePlanOf(topology: Topology): HomePlan {
-  const classes = topology.classes.map((placed) => ({
-    ...placed,
-    placements: placed.placements.map(() => ({ number: 0, replicas: [] })),
-  }));
-  const plan = planReplicas({ ...topology, classes });
   return new Map(
-    classes.map((placed, at) => {
-      const planned = plan.classes[at] as (typeof plan.classes)[0];
+    withHomePlan(topology).classes.map((placed) => {
       const domains = domainsOf(topology.members, placed);
-      const replicas = placed.placements.map((_, partition) => replicasAt(planned, partition));
-      return [
-        placed.name,
-        { replicas, domains, nodeOf: new Map(domains.nodes.map(({ actor }, node) => [actor, node])) },
-      ];
+      const nodeOf = new Map(domains.nodes.map(({ actor }, node) => [actor, node]));
+      return [placed.name, { replicas: placed.homes ?? [], domains, nodeOf }];
     }),
   );
 }
 
-/** Documents with the same text have the same home. */
-export function homePlanKey({ classes, members, partitionBits }: Topology): string {
+/** The same document, at the same epoch, in the format that lets members change. */
+export function withHomePlan(topology: Topology): Topology {
+  if (canGrow(topology)) return topology;
+  const unplaced = topology.classes.map((placed) => ({
+    ...placed,
+    placements: placed.placements.map(() => ({ number: 0, replicas: [] })),
+  }));
+  const first = plannedClasses({ ...topology, classes: unplaced });
+  const classes = topology.classes.map((placed, at) => ({ ...placed, homes: first[at]?.homes ?? [] }));
+  return { ...topology, formatNumber: GROWTH_FORMAT, classes, changes: [], labels: [] };
+}
+
+/** The classes with a new home plan for the present members, as few moves away from the present replicas as the planner finds. */
+export function plannedClasses(topology: Topology): PlacedClass[] {
+  const plan = planReplicas(topology);
+  return topology.classes.map((placed, at) => {
+    const planned = plan.classes[at] as (typeof plan.classes)[0];
+    return { ...placed, homes: placed.placements.map((_, partition) => replicasAt(planned, partition)) };
+  });
+}
+
+/** Documents with the same text have the same derived home. Undefined: the home is stored. */
+export function homePlanKey(topology: Topology): string | undefined {
+  const { classes, members, partitionBits } = topology;
+  if (canGrow(topology)) return undefined;
   return JSON.stringify([
     members,
     partitionBits,
@@ -49,18 +67,18 @@ export function homePlanKey({ classes, members, partitionBits }: Topology): stri
   ]);
 }
 
-/** Whether the replicas are spread over data centres, racks and hosts as the planner has to spread them. */
-export function isSpread({ domains, nodeOf }: ClassHome, actors: readonly number[], without: number): boolean {
-  const nodes = actors.filter((actor) => actor !== without).map((actor) => nodeOf.get(actor) ?? -1);
-  // Only the domain of the replica that leaves can fall below its bound.
-  return [domains.dcOf, domains.rackOf, domains.hostOf].every((domainOf) =>
-    actors.every((actor) => {
-      const domain = domainOf[nodeOf.get(actor) ?? -1];
-      if (domain === undefined) return actor === without;
-      const count = nodes.filter((node) => domainOf[node] === domain).length;
-      return count >= (domains.low[domain] as number) && count <= (domains.high[domain] as number);
-    }),
-  );
+/** How far these replicas are from the spread over data centres, racks and hosts that the planner keeps; 0: not at all. */
+export function crowding({ domains }: ClassHome, holders: readonly Member[]): number {
+  let sum = SHARED_HOST * (holders.length - new Set(holders.map(({ host }) => host)).size);
+  for (const dc of domains.root.children) {
+    const inDc = holders.filter((holder) => holder.dc === dc.name);
+    sum += Math.max(dc.low - inDc.length, inDc.length - dc.high, 0);
+    for (const { name, low, high } of dc.children) {
+      const { length } = inDc.filter(({ rack }) => rack === name);
+      sum += Math.max(low - length, length - high, 0);
+    }
+  }
+  return sum;
 }
 
 /** Whether any partition could give a replica to a spare. */

@@ -9,9 +9,12 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import { asciiBytes, printableText, readU32 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import { CodecError } from '@torc/base/errors';
+import { readList, readName, writeName } from './codec-fields.ts';
 import { faultsOf } from './faults.ts';
+import { readGrowth, writeGrowth } from './growth-codec.ts';
 import { LIMITS } from './limits.ts';
 import {
+  canGrow,
   isAgreed,
   type Bucket,
   type DcCopies,
@@ -25,8 +28,8 @@ import {
 } from './topology.ts';
 
 const MAGIC = 'TORCTOPO';
-/** The newest. Version 2 has a history, and is that of agreed documents. */
-const VERSION = 2;
+/** The newest. Version 2 has a history, and is that of agreed documents; version 3 lets members change. */
+const VERSION = 3;
 const CRC_BYTES = 4;
 /** In this order from 0 in the format. */
 const STATES: readonly MemberState[] = ['joining', 'active', 'leaving'];
@@ -61,6 +64,7 @@ export function encodeTopology(topology: Topology): Uint8Array {
     writeName(writer, name);
   }
   if (isAgreed(topology)) writeHistory(writer, topology.history ?? []);
+  if (canGrow(topology)) writeGrowth(writer, topology, places);
   writer.u32(crc32c(writer.bytes, 0, writer.end));
   return writer.bytes.slice(0, writer.end);
 }
@@ -77,7 +81,8 @@ export function decodeTopology(bytes: Uint8Array): Topology {
   }
   const sum = readU32(bytes, bytes.length - CRC_BYTES);
   if (sum !== crc32c(bytes, 0, bytes.length - CRC_BYTES)) throw new CodecError('a topology whose checksum is wrong');
-  const topology = readBody(reader);
+  const body = readBody(reader);
+  const topology = canGrow(body) ? readGrowth(reader, body) : body;
   if (version !== versionOf(topology)) throw new CodecError('a topology whose version and format number disagree');
   if (!reader.isDone) throw new CodecError(`a topology with bytes too many at byte ${reader.at}`);
   const faults = faultsOf(topology);
@@ -86,7 +91,7 @@ export function decodeTopology(bytes: Uint8Array): Topology {
 }
 
 function versionOf(topology: Topology): number {
-  return isAgreed(topology) ? 2 : 1;
+  return canGrow(topology) ? 3 : isAgreed(topology) ? 2 : 1;
 }
 
 function readBody(reader: ByteReader): Topology {
@@ -183,23 +188,4 @@ function readBucket(reader: ByteReader, classes: readonly PlacedClass[]): Bucket
   const conflict = reader.choice(RULES, 'rule');
   const placementClass = reader.choice(classes, 'class').name;
   return { db, conflict, placementClass, name: readName(reader) };
-}
-
-/** Every item has one byte at least, so a count above the bytes that are left is found before anything is made for it. */
-function readList<T>(reader: ByteReader, count: number, read: () => T): readonly T[] {
-  reader.need(count);
-  const list: T[] = [];
-  for (let n = 0; n < count; n += 1) list.push(read());
-  return list;
-}
-
-function writeName(writer: ByteWriter, name: string): void {
-  writer.u8(name.length);
-  writer.raw(asciiBytes(name));
-}
-
-function readName(reader: ByteReader): string {
-  const length = reader.u8();
-  if (length > LIMITS.nameBytes) throw reader.error(`a name of ${length} bytes`);
-  return String.fromCharCode(...reader.raw(length));
 }

@@ -6,6 +6,7 @@ import { MAX_PARTITION_BITS, partitionCount } from '../ring/partitions.ts';
 import { checked } from './faults.ts';
 import { LIMITS } from './limits.ts';
 import {
+  canGrow,
   memberOf,
   TopologyError,
   type Bucket,
@@ -98,34 +99,38 @@ export function putClass(topology: Topology, { name, copies, copiesByDc }: Place
   const placements = old?.placements ?? unplaced(partitionCount(topology.partitionBits));
   const rest = topology.classes.filter((one) => one !== old);
   const placed = { name, copies, copiesByDc: sortedBy(copiesByDc, ({ dc }) => dc), placements };
-  return edited(topology, { classes: sortedBy([...rest, placed], (one) => one.name) });
+  const homes = canGrow(topology) ? { homes: old?.homes ?? placements.map(() => []) } : {};
+  return edited(topology, { classes: sortedBy([...rest, { ...placed, ...homes }], (one) => one.name) });
 }
 
 /**
  * Twice the partitions. Both children of a partition have its replicas and their states, so no data move. Their number is one
- * above the parent's: a request aimed at the parent is refused, and its sender learns that there are more partitions.
+ * above the highest of their class: messages number partitions alike in both generations, so only that keeps terms apart.
  */
 export function doublePartitions(topology: Topology): Topology {
   const partitionBits = topology.partitionBits + 1;
   if (partitionBits > MAX_PARTITION_BITS)
     throw new TopologyError(`there are ${2 ** MAX_PARTITION_BITS} partitions: the most`);
-  const classes = topology.classes.map((one) => ({
-    ...one,
-    placements: one.placements.flatMap((parent) => {
-      const child = parent.number === 0 ? parent : { number: parent.number + 1, replicas: parent.replicas };
+  const classes = topology.classes.map((one) => {
+    const number = one.placements.reduce((highest, parent) => Math.max(highest, parent.number), 0) + 1;
+    const placements = one.placements.flatMap((parent) => {
+      const child = parent.number === 0 ? parent : { number, replicas: parent.replicas };
       return [child, child];
-    }),
-  }));
+    });
+    const homes = one.homes === undefined ? {} : { homes: one.homes.flatMap((home) => [home, home]) };
+    return { ...one, placements, ...homes };
+  });
   return edited(topology, { partitionBits, classes });
 }
 
-/** The same document above `count` epochs, and above all placement numbers of them, that may have been forgotten. */
+/** The same document above `count` epochs, and above all placement and actor numbers of them, that may have been forgotten. */
 export function skipEpochs(topology: Topology, count: number): Topology {
   const classes = topology.classes.map((one) => ({
     ...one,
     placements: one.placements.map(({ number, replicas }) => ({ number: number === 0 ? 0 : number + count, replicas })),
   }));
-  return checked({ ...topology, classes, epoch: topology.epoch + count });
+  const nextActor = topology.nextActor + (canGrow(topology) ? count : 0);
+  return checked({ ...topology, classes, nextActor, epoch: topology.epoch + count });
 }
 
 function unplaced(count: number): readonly Placement[] {

@@ -1,7 +1,16 @@
 /** Validates a document against `topology.ts` and `limits.ts`, with a sentence for each fault. */
 import { MAX_PARTITION_BITS } from '../ring/partitions.ts';
-import { isName, LIMITS } from './limits.ts';
-import { isAgreed, TopologyError, type Member, type PlacedClass, type Placement, type Topology } from './topology.ts';
+import { isName, isText, LIMITS } from './limits.ts';
+import { isOpen } from './member-change.ts';
+import {
+  canGrow,
+  isAgreed,
+  TopologyError,
+  type Member,
+  type PlacedClass,
+  type Placement,
+  type Topology,
+} from './topology.ts';
 
 /** A document with one fault in every partition has thousands; nobody reads more than these. */
 const MAX_FAULTS = 20;
@@ -21,6 +30,12 @@ export function faultsOf(topology: Topology): readonly string[] {
   for (const placed of topology.classes) checkClass(topology, placed, byActor, fault);
   checkBuckets(topology, fault);
   checkHistory(topology, fault);
+  if (canGrow(topology)) checkGrowth(topology, byActor, fault);
+  else
+    fault(
+      hasGrowth(topology),
+      () => `format ${topology.formatNumber} has no addresses, the home plan, changes or labels`,
+    );
   return faults;
 }
 
@@ -77,9 +92,56 @@ function checkHistory(topology: Topology, fault: Fault): void {
   );
   checkSorted('past changes', history, ({ epoch }) => epoch, fault);
   for (const { epoch, wallMs, by, text } of history) {
-    const isText = text.length <= LIMITS.changeBytes && /^[ -~]+$/.test(text);
     const isSound = isWhole(epoch, 1, topology.epoch) && isWhole(wallMs, 0, Number.MAX_SAFE_INTEGER) && isName(by);
-    fault(!isText || !isSound, () => `the change of epoch ${epoch} is malformed`);
+    fault(!isText(text, LIMITS.changeBytes) || !isSound, () => `the change of epoch ${epoch} is malformed`);
+  }
+}
+
+function hasGrowth({ changes, classes, labels, members }: Topology): boolean {
+  const parts = [changes, labels, ...classes.map(({ homes }) => homes), ...members.map(({ address }) => address)];
+  return parts.some((part) => part !== undefined);
+}
+
+function checkGrowth(topology: Topology, byActor: ReadonlyMap<number, Member>, fault: Fault): void {
+  const { classes, labels = [], members } = topology;
+  for (const { id, address } of members) {
+    fault(address !== undefined && !isText(address, LIMITS.addressBytes), () => `the address of ${id} is malformed`);
+  }
+  for (const { name, placements, homes = [] } of classes) {
+    fault(homes.length !== placements.length, () => `class ${name}: ${homes.length} homes`);
+    for (const [partition, home] of homes.entries()) {
+      const hosts = new Set(home.flatMap((actor) => byActor.get(actor)?.host ?? []));
+      const least = Math.min(placements[partition]?.replicas.length ?? 0, 1);
+      fault(
+        hosts.size !== home.length || !isWhole(home.length, least, LIMITS.copies),
+        () => `class ${name}, partition ${partition}: its home is not at members on distinct hosts`,
+      );
+    }
+  }
+  fault(labels.length > LIMITS.labels, () => `more than ${LIMITS.labels} labels`);
+  checkSorted('labels', labels, ({ key }) => key, fault);
+  for (const { key, value } of labels) {
+    fault(!isName(key) || !isText(value, LIMITS.labelBytes), () => `the label "${key}" is malformed`);
+  }
+  checkChanges(topology, fault);
+}
+
+function checkChanges({ changes = [] }: Topology, fault: Fault): void {
+  const open = changes.filter(isOpen).length;
+  fault(open > LIMITS.openChanges, () => `more than ${LIMITS.openChanges} changes would be under way`);
+  fault(changes.length - open > LIMITS.endedChanges, () => `more than ${LIMITS.endedChanges} ended changes`);
+  checkSorted('changes', changes, ({ id }) => id, fault);
+  for (const { id, node, replacement, by, weight, formerWeight, replicas, bytes, log } of changes) {
+    const isSound =
+      isWhole(id, 1, 0xffffffff) &&
+      isName(by) &&
+      [node, replacement].every((name) => name === '' || isName(name)) &&
+      [weight, formerWeight].every((one) => isWhole(one, 0, LIMITS.weight)) &&
+      isWhole(replicas, 0, 0xffffffff) &&
+      isWhole(bytes, 0, Number.MAX_SAFE_INTEGER) &&
+      isWhole(log.length, 1, LIMITS.changeLines) &&
+      log.every(({ wallMs, text }) => isWhole(wallMs, 0, Number.MAX_SAFE_INTEGER) && isText(text, LIMITS.changeBytes));
+    fault(!isSound, () => `change ${id} is malformed`);
   }
 }
 
@@ -100,12 +162,18 @@ function checkClass(topology: Topology, placed: PlacedClass, byActor: ReadonlyMa
     () => `class ${name}: ${placements.length} placements, ${partitions} partitions`,
   );
   for (const [partition, placement] of placements.entries()) {
-    const why = faultOfPlacement(placement, byActor);
+    const why = faultOfPlacement(placement, byActor, canGrow(topology) ? 1 : 0);
     fault(why !== undefined, () => `class ${name}, partition ${partition}: ${why}`);
   }
 }
 
-function faultOfPlacement({ number, replicas }: Placement, byActor: ReadonlyMap<number, Member>): string | undefined {
+/** `mostShared`: so many replicas may be on their way to another member of their host. */
+function faultOfPlacement(
+  { number, replicas }: Placement,
+  byActor: ReadonlyMap<number, Member>,
+  mostShared: number,
+): string | undefined {
+  let shared = 0;
   if (!isWhole(number, 0, LIMITS.placementNumber)) return `${number} is no placement number`;
   if (number === 0 && replicas.length > 0) return 'replicas, but never placed';
   if (replicas.length > LIMITS.replicas) return `${replicas.length} replicas, more than ${LIMITS.replicas}`;
@@ -116,7 +184,9 @@ function faultOfPlacement({ number, replicas }: Placement, byActor: ReadonlyMap<
     if (member.state === 'joining') return `${member.id} is still joining and holds a replica`;
     for (let before = 0; before < at; before += 1) {
       const other = byActor.get((replicas[before] as Placement['replicas'][number]).actor);
-      if (other?.host === member.host) return `two replicas on host ${member.host}`;
+      if (other?.host !== member.host) continue;
+      shared += 1;
+      if (other === member || shared > mostShared) return `two replicas on host ${member.host}`;
     }
   }
   return undefined;

@@ -1,5 +1,6 @@
 /** The last changes of a topology. They travel in the document, so every member shows the same ones. */
 import { checked } from './faults.ts';
+import { labelOf } from './labels.ts';
 import { LIMITS } from './limits.ts';
 import { AGREED_FORMAT, isAgreed, memberOf, type PastChange, type PlacedReplica, type Topology } from './topology.ts';
 
@@ -13,7 +14,9 @@ export function recorded(last: Topology, next: Topology, { by, wallMs, reason }:
   const told = [
     ...(reason === undefined ? [] : [reason]),
     ...formatChanges(last, next),
+    ...changeStates(last, next),
     ...memberChanges(last, next),
+    ...labelChanges(last, next),
     ...layoutChanges(last, next),
     ...(last.partitionBits === next.partitionBits ? replicaChanges(last, next) : []),
   ].join('; ');
@@ -28,12 +31,26 @@ function formatChanges(last: Topology, next: Topology): string[] {
   return last.formatNumber === next.formatNumber ? [] : [`format number ${next.formatNumber}`];
 }
 
+function changeStates(last: Topology, { changes = [] }: Topology): string[] {
+  return changes
+    .filter(({ id, state }) => last.changes?.find((was) => was.id === id)?.state !== state)
+    .map(({ id, kind, state }) => `change ${id} (${kind}) is ${state}`);
+}
+
+function labelChanges(last: Topology, next: Topology): string[] {
+  const keys = new Set([...(last.labels ?? []), ...(next.labels ?? [])].map(({ key }) => key));
+  return [...keys]
+    .filter((key) => labelOf(last, key) !== labelOf(next, key))
+    .map((key) => `${key}: ${labelOf(next, key) ?? 'none'}`);
+}
+
 function memberChanges(last: Topology, next: Topology): string[] {
-  const changes = next.members.flatMap(({ actor, id, state, weight, host, rack, dc }) => {
+  const changes = next.members.flatMap(({ actor, id, state, weight, host, rack, dc, address }) => {
     const was = memberOf(last, actor);
     if (was === undefined) return [`${id} joins`];
     return [
       ...(was.state === state ? [] : [`${id} is ${state}`]),
+      ...(was.address === undefined || was.address === address ? [] : [`${id} has another address`]),
       ...(was.weight === weight ? [] : [`${id} has weight ${weight}`]),
       ...(was.host === host && was.rack === rack && was.dc === dc ? [] : [`${id} stands at ${dc}/${rack}/${host}`]),
     ];

@@ -14,10 +14,22 @@ export const LIMITS = {
   /** Entries of the history, and the text of one. */
   history: 64,
   changeBytes: 255,
+  /** Changes of members that are kept, and the lines in the log of one. */
+  openChanges: 64,
+  endedChanges: 32,
+  changeLines: 12,
+  addressBytes: 1024,
+  labels: 255,
+  labelBytes: 4096,
   weight: 65535,
   actor: 0xfffffffe,
   placementNumber: 0xffffffff,
 } as const;
+
+/** Printable ASCII, from one byte to so many. */
+export function isText(text: string, mostBytes: number): boolean {
+  return text.length <= mostBytes && /^[ -~]+$/.test(text);
+}
 
 /** Printable ASCII without spaces. */
 export function isName(text: string): boolean {

@@ -3,7 +3,7 @@
  * Plain data that never changes: an edit makes the next document.
  *
  * 1. Lists are sorted: members and voters by actor number, classes by name, buckets by number. Replicas are in preference order.
- * 2. The replicas of a partition stand on distinct hosts, and their nodes are members.
+ * 2. The replicas of a partition stand on distinct hosts, but for one that moves within its host. Their nodes are members.
  * 3. An actor number is given once: `nextActor` is above all that ever were.
  * 4. A placement's number rises with every change of its replicas, of their order or of those that count, and with
  *    each lost disk. It never falls: not even when the number of partitions doubles.
@@ -11,6 +11,7 @@
  * `faults.ts` checks all of it.
  */
 import type { ConflictRule } from '@torc/base/record/fate';
+import type { MemberChange } from './member-change.ts';
 
 /** `joining`: known, may hold no replica yet. `leaving`: keeps what it holds until it has moved, and is given nothing more. */
 export type MemberState = 'joining' | 'active' | 'leaving';
@@ -27,6 +28,8 @@ export interface Member {
   /** Its part of all data in proportion to the others', a whole number; 0: none. */
   readonly weight: number;
   readonly state: MemberState;
+  /** Where the others reach it: text that only the server reads. Absent: they know by other means. */
+  readonly address?: string;
 }
 
 /** One of the stored places of a partition. */
@@ -66,6 +69,8 @@ export interface PlacementClass {
 export interface PlacedClass extends PlacementClass {
   /** By partition. */
   readonly placements: readonly Placement[];
+  /** By partition: the actors that its replicas move towards, in preference order. Derived while members are fixed. */
+  readonly homes?: readonly (readonly number[])[];
 }
 
 export interface Bucket {
@@ -89,6 +94,12 @@ export interface PastChange {
   readonly text: string;
 }
 
+export interface Label {
+  readonly key: string;
+  /** Printable ASCII. */
+  readonly value: string;
+}
+
 export interface Topology {
   /** Guards against joining the wrong cluster. */
   readonly clusterId: string;
@@ -106,6 +117,10 @@ export interface Topology {
   readonly buckets: readonly Bucket[];
   /** The last changes, oldest first. Absent when there are none; only agreed documents have any. */
   readonly history?: readonly PastChange[];
+  /** By id: the open changes of members, and the last that have ended. Absent while members are fixed. */
+  readonly changes?: readonly MemberChange[];
+  /** By key. Absent while members are fixed. */
+  readonly labels?: readonly Label[];
 }
 
 /** From this format number on the voters agree on each document. Below it the first voter makes them alone. */
@@ -115,6 +130,13 @@ export function isAgreed({ formatNumber }: Pick<Topology, 'formatNumber'>): bool
   return formatNumber >= AGREED_FORMAT;
 }
 
+/** From this format number on members may change, and the document has addresses, the home plan, changes and labels. */
+export const GROWTH_FORMAT = 4;
+
+export function canGrow({ formatNumber }: Pick<Topology, 'formatNumber'>): boolean {
+  return formatNumber >= GROWTH_FORMAT;
+}
+
 /** A document, or an edit of one, that breaks a rule. Nothing was changed. */
 export class TopologyError extends Error {
   override readonly name = 'TopologyError';
@@ -122,6 +144,17 @@ export class TopologyError extends Error {
 
 export function memberOf(topology: Topology, actor: number): Member | undefined {
   return topology.members.find((member) => member.actor === actor);
+}
+
+export function memberNamed(topology: Topology, id: string): Member | undefined {
+  return topology.members.find((member) => member.id === id);
+}
+
+/** Whether the member has a replica of any partition, counted or not. */
+export function holdsReplicas({ classes }: Topology, actor: number): boolean {
+  return classes.some(({ placements }) =>
+    placements.some(({ replicas }) => replicas.some((replica) => replica.actor === actor)),
+  );
 }
 
 export function classOf(topology: Topology, name: string): PlacedClass {

@@ -85,8 +85,8 @@ test('bytes with a right checksum are refused, or are the one form of what they 
 
 test('a version that is not known is told by its number', () => {
   const later = encodeTopology(example());
-  later[8] = 3;
-  assert.throws(() => decodeTopology(resealed(later)), /topology of version 3; versions 1 to 2 are known here/);
+  later[8] = 4;
+  assert.throws(() => decodeTopology(resealed(later)), /topology of version 4; versions 1 to 3 are known here/);
 });
 
 test('the example in docs/formats/topology.md is what the code writes', () => {

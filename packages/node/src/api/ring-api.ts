@@ -8,6 +8,7 @@ import type { Member } from '../member.ts';
 import type { GossipFigures } from '../membership/gossip-host.ts';
 import type { Rejected } from '../outcome.ts';
 import type { LinkFigures } from '../peers/peer-link.ts';
+import { GrowthApi } from './growth-api.ts';
 import { type WaitingHints, waitingHints } from './hint-status.ts';
 import { type MoveStatus, moveStatus } from './move-status.ts';
 import { canServe, hasMet, isBalanced } from './readiness.ts';
@@ -66,6 +67,7 @@ export interface RingFigures {
 export class RingApi {
   readonly options: RingApiOptions;
   readonly topology: TopologyApi;
+  readonly growth: GrowthApi;
   readonly #member: Member;
   readonly #clock: Clock;
   #hasServed = false;
@@ -76,6 +78,7 @@ export class RingApi {
     this.#clock = clock;
     this.options = options;
     this.topology = new TopologyApi(member);
+    this.growth = new GrowthApi(member, clock);
   }
 
   /** A page of the bucket's keys, from a cursor on: `docs/concepts/scan.md`. `isWanted`: only keys at such positions. */

@@ -71,7 +71,7 @@ export class Partitions extends PartitionNumbers {
     let standIns = this.#standIns.get(partition);
     if (standIns === undefined) {
       const placements = classes[Math.floor(partition / PER_CLASS)]?.placements ?? [];
-      const actors = members.map(({ actor }) => actor);
+      const actors = members.filter(({ state }) => state !== 'leaving').map(({ actor }) => actor);
       this.#standIns.set(partition, (standIns = standInsOf(placements, partition % PER_CLASS, actors)));
     }
     return standIns;

@@ -125,7 +125,7 @@ export class Placing {
       const isHeld = own?.rebuilding === false;
       const found = copies.found(partition) ?? (isHeld ? UNMARKED : undefined);
       // A single copy is all there is, whatever a salvage took from it.
-      const isAll = replicas.length === 1 && found?.mark.copy.state === 'empty';
+      const isAll = replicas.every((one) => one.counted === (one === own)) && found?.mark.copy.state === 'empty';
       leadership.place(partition, next, this.#based(partition, isAll ? UNMARKED : found), clock.monotonicMs());
     }
     this.#old = undefined;

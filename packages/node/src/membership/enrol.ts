@@ -8,9 +8,9 @@
  */
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { encodeTopology } from '@torc/cluster/topology/codec';
+import { decodeTopology, encodeTopology } from '@torc/cluster/topology/codec';
 import type { NewMember } from '@torc/cluster/topology/edits';
-import { TopologyError, type Topology } from '@torc/cluster/topology/topology';
+import { canGrow, memberOf, TopologyError, type Topology } from '@torc/cluster/topology/topology';
 import { logNumbers, manifestNumbers } from '@torc/storage/commit-log/names';
 import type { Bucket } from '../bucket.ts';
 import { STARTS_FILE } from './cluster-files.ts';
@@ -35,6 +35,8 @@ export interface Expected {
   readonly first?: Topology;
   /** A directory that belongs to nobody may become a member's. */
   readonly mayFound: boolean;
+  /** A ring of one may be founded on the data of a node that was alone. */
+  readonly keepsData?: boolean;
   /** Of a cluster that is founded; the default ones without. */
   readonly buckets?: readonly Bucket[];
 }
@@ -47,6 +49,28 @@ export interface Enrolled {
 export async function enrol(disk: Disk, expected: Expected): Promise<Enrolled> {
   const found = identityOf(disk);
   return found === undefined ? begin(disk, expected) : goOn(disk, expected, found);
+}
+
+/** Makes an unused directory that of a node which a ring has admitted. `admission.topology` is encoded. */
+export async function enrolAdmitted(
+  disk: Disk,
+  node: string,
+  admission: { readonly actor: number; readonly topology: Uint8Array },
+): Promise<Enrolled> {
+  const first = decodeTopology(admission.topology);
+  if (memberOf(first, admission.actor)?.id !== node) throw new MembershipError(`the ring has not admitted ${node}`);
+  return begin(disk, { node, members: [], clusterId: first.clusterId, first, mayFound: true });
+}
+
+/** Refuses the directory of a node that knows that it was removed. */
+export function requireNotRemoved(disk: Disk): void {
+  const found = identityOf(disk);
+  const topology = found && readTopology(disk);
+  if (found === undefined || topology?.clusterId !== found.clusterId || !canGrow(topology)) return;
+  if (memberOf(topology, found.actor) !== undefined) return;
+  throw new MembershipError(
+    `${found.node} was removed from cluster ${found.clusterId}: to add it again, start it with an empty directory`,
+  );
 }
 
 /** `undefined`: the directory is nobody's. One that a member has started in, and whose identity is missing, is not. */
@@ -80,12 +104,13 @@ export function requireUnused(disk: Disk): void {
   throw new MembershipError('the directory holds the data of a node that was alone: it cannot become a member');
 }
 
-async function begin(disk: Disk, { node, members, clusterId, first, mayFound, buckets }: Expected): Promise<Enrolled> {
+async function begin(disk: Disk, expected: Expected): Promise<Enrolled> {
+  const { node, members, clusterId, first, mayFound, buckets, keepsData = false } = expected;
   if (!mayFound) {
     throw new MembershipError('the directory belongs to no cluster: with --bootstrap it becomes a member of a new one');
   }
-  requireUnused(disk);
   const topology = first ?? founded(clusterId, members, buckets);
+  if (!keepsData || topology.members.length > 1) requireUnused(disk);
   const member = topology.members.find(({ id }) => id === node);
   if (member === undefined) throw new MembershipError(`the list of members does not name ${node}`);
   const identity = { clusterId, node, actor: member.actor, boot: 1 };
@@ -109,6 +134,7 @@ async function goOn(disk: Disk, { node, members }: Expected, found: DirectoryIde
   }
   const topology = readTopology(disk);
   if (topology === undefined) throw new DamageError(TOPOLOGY_FILE, 0, 'it is missing, and there is an identity');
+  requireNotRemoved(disk);
   const known = topology.members.find(({ actor }) => actor === found.actor);
   if (topology.clusterId !== found.clusterId || known?.id !== node) {
     throw new DamageError(TOPOLOGY_FILE, 0, `it is not that of node ${node} of cluster ${found.clusterId}`);
@@ -119,7 +145,8 @@ async function goOn(disk: Disk, { node, members }: Expected, found: DirectoryIde
       .sort()
       .join(', '),
   );
-  if (named !== stored) {
+  // Once members change, the topology is the only list of them.
+  if (named !== stored && !canGrow(topology)) {
     throw new MembershipError(`the list names ${String(named)}; the members of the cluster are ${String(stored)}`);
   }
   const identity = { ...found, boot: found.boot + 1 };

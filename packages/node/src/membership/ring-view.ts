@@ -4,9 +4,11 @@
 import { assert } from '@torc/base/assert';
 import { CodecError, DiskError } from '@torc/base/errors';
 import { partitionOf, positionOf } from '@torc/base/position';
+import type { Probe } from '@torc/base/ports/probe';
 import { decodeTopology, encodeTopology } from '@torc/cluster/topology/codec';
 import {
   classOf,
+  holdsReplicas,
   memberOf,
   type Bucket,
   type Member,
@@ -25,13 +27,17 @@ export class RingView {
   readonly actor: number;
   #topology: Topology;
   #bytes: Uint8Array | undefined;
+  #isDraining: boolean;
   readonly #listeners: ((topology: Topology) => void)[] = [];
   readonly #save: (bytes: Uint8Array) => Promise<void>;
   /** Documents are taken one after the other. */
   #turn: Promise<unknown> = Promise.resolve();
+  readonly #alwaysKeepsHints: boolean;
 
   /** `save` makes a document durable. */
-  constructor(actor: number, topology: Topology, save: (bytes: Uint8Array) => Promise<void>) {
+  constructor(actor: number, topology: Topology, save: (bytes: Uint8Array) => Promise<void>, probe?: Probe) {
+    this.#alwaysKeepsHints = probe?.planted('member-removed-acknowledges') === true;
+    this.#isDraining = isDraining(topology, actor);
     this.actor = actor;
     this.#save = save;
     this.#topology = topology;
@@ -53,6 +59,16 @@ export class RingView {
 
   get self(): Member | undefined {
     return memberOf(this.#topology, this.actor);
+  }
+
+  /** This node leaves and has no replica left, or it has left. */
+  get isDraining(): boolean {
+    return this.#isDraining;
+  }
+
+  /** A node that is draining takes no hint, since it may be removed at any moment. */
+  get keepsHints(): boolean {
+    return !this.#isDraining || this.#alwaysKeepsHints;
   }
 
   member(actor: number): Member | undefined {
@@ -141,7 +157,13 @@ export class RingView {
     }
     this.#topology = topology;
     this.#bytes = bytes;
+    this.#isDraining = isDraining(topology, this.actor);
     for (const listener of this.#listeners) listener(topology);
     return true;
   }
+}
+
+function isDraining(topology: Topology, actor: number): boolean {
+  const state = memberOf(topology, actor)?.state;
+  return state === undefined || (state === 'leaving' && !holdsReplicas(topology, actor));
 }

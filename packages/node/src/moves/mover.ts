@@ -1,28 +1,27 @@
 /**
- * Moves replicas to spares and home again: the clock and the messages around `@torc/cluster/moves`.
+ * Moves replicas home and to spares, and ends changes of members: the clock and the messages around
+ * `@torc/cluster/moves`.
  *
  * Every member watches who is down. The one that leads the topology asks the others for their reports and proposes the
- * next steps, and sends nothing while no partition has a step to take.
+ * next steps, and sends nothing while no partition and no change has a step to take.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
 import { MOVES } from '@torc/base/ports/transport';
+import { hasEnds, nextEnd } from '@torc/cluster/moves/change-ends';
 import { hasSpares, type HomePlan, homePlanKey, homePlanOf } from '@torc/cluster/moves/home';
 import { type MoveFlaws, nextSteps, type Reports, type Situation, unsettled } from '@torc/cluster/moves/next-steps';
+import { deadLeavers, openChanges } from '@torc/cluster/moves/open-changes';
 import { type Presence, PresenceWatch } from '@torc/cluster/moves/presence';
 import { edited } from '@torc/cluster/topology/edits';
 import { changeReplicas, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
 import { isAgreed, type Topology } from '@torc/cluster/topology/topology';
 import { runAside } from '@torc/storage/run-aside';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import type { Surveyed } from '@torc/wire/peer/move-messages';
 import { Partitions } from '../leader/partitions.ts';
 import type { GossipHost } from '../membership/gossip-host.ts';
-import type { RingView } from '../membership/ring-view.ts';
 import type { TopologyChanges } from '../membership/topology-changes.ts';
-import type { Answer } from '../peers/peer-request.ts';
-import type { Peers } from '../peers/peers.ts';
-import { answerSurvey, type SurveyParts } from './survey.ts';
+import { Inquiries, type InquiriesParts, type Stocks, type Surveys } from './inquiries.ts';
 
 export const DEFAULT_SPARE_AFTER_MS = 60_000;
 
@@ -30,31 +29,29 @@ export const DEFAULT_SPARE_AFTER_MS = 60_000;
  * The topology's format number from which replicas move: every member can take part, and none has a copy from before
  * there were leaders, which must not be dropped. The topology says so, because a member that is away cannot.
  */
-const MOVES_FORMAT = 3;
+export const MOVES_FORMAT = 3;
 
 /** Between two looks: at rest, and for a while after a step. */
 const LOOK_MS = { resting: 500, moving: 100, movingFor: 2000 };
-const SURVEY_MS = 1000;
 const PROPOSE_MS = 5000;
 
-export interface MoverParts extends SurveyParts {
+export interface MoverParts extends InquiriesParts {
   readonly clock: Clock;
   readonly probe: Probe;
-  readonly ring: RingView;
-  readonly peers: Peers;
   readonly gossip: Pick<GossipHost, 'statusOf'>;
   readonly changes: TopologyChanges;
   /** So long a member is down before spares take its replicas. Infinite: they never do. */
   readonly spareAfterMs: number;
 }
 
-type Answers = ReadonlyMap<number, Omit<Surveyed, 'id' | 'stamp'>>;
+type NumberOf = (placementClass: string, partition: number) => number;
 
 export class Mover {
+  readonly inquiries: Inquiries;
   readonly #parts: MoverParts;
   readonly #watch: PresenceWatch;
   readonly #flaws: MoveFlaws;
-  #known: { readonly topology: Topology; readonly key: string; readonly homePlan: HomePlan } | undefined;
+  #known: { readonly topology: Topology; readonly key: string | undefined; readonly homePlan: HomePlan } | undefined;
   #timer: Timer | undefined;
   #steppedMs = Number.NEGATIVE_INFINITY;
   #isBusy = false;
@@ -62,11 +59,16 @@ export class Mover {
 
   constructor(parts: MoverParts) {
     this.#parts = parts;
+    this.inquiries = new Inquiries(parts);
     this.#watch = new PresenceWatch(parts.spareAfterMs);
     this.#flaws = {
       countsUnfilled: parts.probe.planted('move-counted-unfilled'),
       stepsUnserved: parts.probe.planted('move-before-last-in-force'),
+      stepsTwice: parts.probe.planted('move-two-steps-at-once'),
     };
+    parts.ring.onChange((topology) => {
+      if (openChanges(topology).length > 0) this.#steppedMs = parts.clock.monotonicMs();
+    });
   }
 
   /** Undefined: no replica has ever moved, or can. */
@@ -84,8 +86,10 @@ export class Mover {
     });
   }
 
-  serve(partitions: readonly number[]): Promise<Answer> {
-    return Promise.resolve(answerSurvey(this.#parts, partitions));
+  /** By this node's own evidence, or by the verdict of gossip. */
+  isDown(actor: number): boolean {
+    const { gossip, peers, ring } = this.#parts;
+    return actor !== ring.actor && (peers.isDown(actor) || gossip.statusOf(actor).health === 'down');
   }
 
   close(): void {
@@ -94,14 +98,15 @@ export class Mover {
   }
 
   #look(): void {
-    const { changes, clock, gossip, peers, ring } = this.#parts;
-    const isDown = (actor: number): boolean =>
-      actor !== ring.actor && (peers.isDown(actor) || gossip.statusOf(actor).health === 'down');
+    const { changes, clock, ring } = this.#parts;
     const members = ring.topology.members.map(({ actor }) => actor);
-    const presence = this.#watch.look(members, isDown, clock.monotonicMs());
+    const presence = this.#watch.look(members, (actor) => this.isDown(actor), clock.monotonicMs());
     if (this.#isBusy || !changes.isLeading) return;
     this.#isBusy = true;
-    const round = ring.topology.formatNumber >= MOVES_FORMAT ? this.#step(presence) : this.#allowMoves();
+    const round =
+      ring.topology.formatNumber >= MOVES_FORMAT
+        ? this.#step(presence).then(() => this.#endChange(presence))
+        : this.#allowMoves();
     void runAside(
       clock,
       round.finally(() => {
@@ -116,7 +121,7 @@ export class Mover {
     if (!isAgreed(ring.topology) || spareAfterMs === Number.POSITIVE_INFINITY) return;
     if (!members.every(({ actor }) => actor === ring.actor || peers.hasFeature(actor, MOVES))) return;
     if (!hasSpares(this.#homePlanOf(ring.topology))) return;
-    const answers = await this.#survey([]);
+    const answers = await this.inquiries.survey([]);
     if (this.#isClosed || !members.every(({ actor }) => answers.get(actor)?.hasOldCopies === false)) return;
     await changes.propose(
       (now) => (now.formatNumber < MOVES_FORMAT ? edited(now, { formatNumber: MOVES_FORMAT }) : undefined),
@@ -132,13 +137,15 @@ export class Mover {
     const asked = unsettled(situationOf(ring.topology)).slice(0, PEER_LIMITS.replicas);
     if (asked.length === 0) return;
     const [partitions, bits] = [new Partitions(ring.topology), ring.topology.partitionBits];
-    const numberOf = (placementClass: string, index: number): number =>
-      partitions.numberOf({ placementClass, bits, index }) ?? -1;
-    const answers = await this.#survey(
-      asked.map(({ placementClass, partition }) => numberOf(placementClass, partition)),
-    );
-    const reports = reportsOf(answers, numberOf);
-    const stepsAt = (topology: Topology): ReplicaEdit[] => nextSteps(situationOf(topology), reports);
+    const numberOf: NumberOf = (placementClass, index) => partitions.numberOf({ placementClass, bits, index }) ?? -1;
+    const numbers = asked.map(({ placementClass, partition }) => numberOf(placementClass, partition));
+    const [surveys, stocks] = await Promise.all([
+      this.inquiries.survey(numbers),
+      deadLeavers(ring.topology, presence.down).length > 0 ? this.inquiries.takeStock(numbers) : undefined,
+    ]);
+    const reports = reportsOf(surveys, stocks, numberOf);
+    const stepsAt = (topology: Topology): ReplicaEdit[] =>
+      topology.partitionBits === bits ? nextSteps(situationOf(topology), reports) : [];
     const steps = stepsAt(ring.topology);
     if (this.#isClosed || steps.length === 0) return;
     // Reports name their placement numbers, so they allow no step on a newer document that they do not fit.
@@ -151,36 +158,35 @@ export class Mover {
     for (const { kind } of steps) if (kind !== 'order') probe.reached(`moves: ${kind}`);
   }
 
-  /** By the members that have answered in time. */
-  async #survey(partitions: readonly number[]): Promise<Answers> {
-    const { clock, peers, ring } = this.#parts;
-    const deadlineMs = clock.monotonicMs() + SURVEY_MS;
-    const answers = new Map<number, Omit<Surveyed, 'id' | 'stamp'>>();
-    const ask = async (actor: number): Promise<void> => {
-      if (actor !== ring.actor && (peers.isDown(actor) || !peers.hasFeature(actor, MOVES))) return;
-      const answer = await (actor === ring.actor
-        ? this.serve(partitions)
-        : peers.ask(actor, { kind: 'survey', partitions }, deadlineMs));
-      if (typeof answer !== 'string' && answer.kind === 'surveyed') answers.set(actor, answer);
-    };
-    await Promise.all(ring.topology.members.map(({ actor }) => ask(actor)));
-    return answers;
+  async #endChange({ down }: Presence): Promise<void> {
+    const { changes, clock, ring } = this.#parts;
+    if (this.#isClosed || !hasEnds(ring.topology, down)) return;
+    const stocks = await this.inquiries.takeStock([]);
+    const drained = new Map([...stocks].map(([actor, { drainedFor }]) => [actor, drainedFor]));
+    const facts = { down, up: new Set(stocks.keys()), drained, wallMs: clock.wallMs() };
+    if (this.#isClosed || nextEnd(ring.topology, facts) === undefined) return;
+    await changes.propose((now) => nextEnd(now, facts), clock.monotonicMs() + PROPOSE_MS);
   }
 
   #homePlanOf(topology: Topology): HomePlan {
     if (this.#known?.topology === topology) return this.#known.homePlan;
     const key = homePlanKey(topology);
-    this.#known = { topology, key, homePlan: this.#known?.key === key ? this.#known.homePlan : homePlanOf(topology) };
+    const known = key !== undefined && this.#known?.key === key ? this.#known.homePlan : undefined;
+    this.#known = { topology, key, homePlan: known ?? homePlanOf(topology) };
     return this.#known.homePlan;
   }
 }
 
-function reportsOf(answers: Answers, numberOf: (placementClass: string, partition: number) => number): Reports {
+function reportsOf(surveys: Surveys, stocks: Stocks | undefined, numberOf: NumberOf): Reports {
   // A deposed leader may not know yet: the highest placement number stays.
-  const all = [...answers.values()].flatMap(({ served }) => served).sort((a, b) => a.placement - b.placement);
+  const all = [...surveys.values()].flatMap(({ served }) => served).sort((a, b) => a.placement - b.placement);
   const served = new Map(all.map((report) => [report.partition, report]));
   return {
-    rooms: new Map([...answers].map(([actor, { room }]) => [actor, room])),
+    rooms: new Map([...surveys].map(([actor, { room }]) => [actor, room])),
     served: (placementClass, partition) => served.get(numberOf(placementClass, partition)),
+    reached: ({ placementClass, partition }, actor) => {
+      const number = numberOf(placementClass, partition);
+      return stocks?.get(actor)?.reached.find((one) => one.partition === number)?.placement;
+    },
   };
 }

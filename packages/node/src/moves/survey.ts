@@ -1,18 +1,16 @@
 /** A member's answer to the node that moves replicas: its room, and the partitions that it serves as their leader. */
 import { DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
+import { reserveBytes } from '@torc/cluster/moves/change-plan';
 import type { Room } from '@torc/cluster/moves/next-steps';
 import type { Engine } from '@torc/storage/engine';
 import type { LeaderRing } from '../leader/leader-ring.ts';
 import { type Answer, refused } from '../peers/peer-request.ts';
 
-/** A member is given replicas while so much is free, and this share of the size of its tables. */
-const FREE = { bytes: 256 * 1024 * 1024, share: 0.25 };
-
 export interface SurveyParts {
   readonly disk: Pick<Disk, 'freeBytes'>;
   readonly engine: Engine;
-  readonly leaders: Pick<LeaderRing, 'trusted'>;
+  readonly leaders: Pick<LeaderRing, 'hintCount' | 'trusted'>;
 }
 
 export function answerSurvey(parts: SurveyParts, partitions: readonly number[]): Answer {
@@ -28,7 +26,7 @@ export function answerSurvey(parts: SurveyParts, partitions: readonly number[]):
 function roomOf({ disk, engine }: SurveyParts): Room {
   if (engine.isFull) return 'none';
   try {
-    return disk.freeBytes() >= Math.max(FREE.bytes, FREE.share * engine.parts.shelf.liveBytes) ? 'enough' : 'little';
+    return disk.freeBytes() >= reserveBytes(engine.parts.shelf.liveBytes) ? 'enough' : 'little';
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     return 'little';

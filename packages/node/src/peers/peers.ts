@@ -30,6 +30,7 @@ import {
 } from './peer-request.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import { Speaking } from './speaking.ts';
+import { memberActor, strangerHandler } from './strangers.ts';
 
 const FIRST_BACKOFF_MS = 50;
 const MOST_BACKOFF_MS = 2000;
@@ -209,16 +210,18 @@ export class Peers {
     return connection.send(bytes, 0, length) !== 'refused';
   }
 
-  /** A link to each member; none to those that have gone. */
+  /** A link to each member; none to those that have gone, and none at all from a node that has. */
   #meetMembers(): void {
     if (this.#isClosed) return;
     const { ring } = this.#parts;
-    const members = new Map(ring.topology.members.map(({ actor, id }) => [actor, id]));
+    const members = new Map((ring.self === undefined ? [] : ring.topology.members).map(({ actor, id }) => [actor, id]));
     members.delete(ring.actor);
     for (const [actor, link] of this.#links) {
       if (members.has(actor)) continue;
       this.#links.delete(actor);
       this.#drop(link, 'lost');
+      this.speaking.of(actor)?.close();
+      this.#parts.lost(actor);
     }
     for (const [actor, address] of members) {
       if (this.#links.has(actor)) continue;
@@ -232,6 +235,7 @@ export class Peers {
     const { transport, clock } = this.#ports;
     const connection = transport.connect(link.address, 'urgent', {
       opened: () => {
+        if (memberActor(this.#parts.ring.topology, connection.peer) !== link.actor) return connection.close();
         link.isOpen = true;
         link.gossips = connection.peer?.features.includes(GOSSIP) === true;
         this.unlike.delete(link.actor);
@@ -255,8 +259,8 @@ export class Peers {
   }
 
   /** A peer that connects is up. Waiting out the backoff would leave it without votes and frames for seconds. */
-  #dialBack(actor: number | undefined): void {
-    const link = actor === undefined ? undefined : this.#links.get(actor);
+  #dialBack(actor: number): void {
+    const link = this.#links.get(actor);
     if (link === undefined || link.connection !== undefined) return;
     link.retry?.cancel();
     link.retry = this.#ports.clock.setTimer(FIRST_BACKOFF_MS, () => this.#connect(link));
@@ -294,21 +298,15 @@ export class Peers {
 
   #incoming(connection: Connection): ConnectionHandler {
     const { ring } = this.#parts;
-    let epoch = -1;
-    let actor: number | undefined;
-    const actorOf = (): number | undefined => {
-      if (epoch !== ring.epoch) {
-        epoch = ring.epoch;
-        actor = ring.topology.members.find(({ id }) => id === connection.peer?.node)?.actor;
-      }
-      return actor;
-    };
+    const from = memberActor(ring.topology, connection.peer);
+    if (from === undefined)
+      return strangerHandler(connection, this.#parts, (said) => void this.#send(connection, said));
     return {
-      opened: () => this.#dialBack(actorOf()),
+      opened: () => this.#dialBack(from),
       received: (bytes, start, end) => {
-        const from = actorOf();
-        const message = from === undefined ? undefined : receiveMessage(bytes, start, end, this.#parts.stamps);
-        if (from === undefined || message === undefined) {
+        // Without a link one of the two nodes has been removed.
+        const message = this.#links.has(from) ? receiveMessage(bytes, start, end, this.#parts.stamps) : undefined;
+        if (message === undefined) {
           connection.close();
           return;
         }

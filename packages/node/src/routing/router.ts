@@ -290,7 +290,7 @@ export class Router {
       ...parts,
       nearby: new Nearby({ node, hasCopy, hinted: () => copies.hinted }),
       maker: new HintMaker(node, () => copies.hinted.memoryBytes >= parts.policy.hintBytes),
-      hints: () => (trusted()?.isPlaced === true ? trusted()?.hints : undefined),
+      hints: () => (trusted()?.isPlaced === true && parts.ring.keepsHints ? trusted()?.hints : undefined),
       isReachable: (peer) => this.routes.isReachable(peer),
       nextName: () => this.#commands.nextName(),
       standInsOf: (partition) => parts.partitions().standInsOf(partition),

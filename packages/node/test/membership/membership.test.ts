@@ -4,7 +4,15 @@ import { test } from 'node:test';
 import { asciiBytes, printableText } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { encodeTopology } from '@torc/cluster/topology/codec';
-import { enrol, MembershipError, requireNoMember, requireUnused, type Expected } from '@torc/node/membership/enrol';
+import { startChange } from '@torc/cluster/moves/requests';
+import {
+  enrol,
+  enrolAdmitted,
+  MembershipError,
+  requireNoMember,
+  requireUnused,
+  type Expected,
+} from '@torc/node/membership/enrol';
 import { firstTopology } from '@torc/node/membership/first-topology';
 import { IDENTITY_FILE, readIdentity, writeIdentity } from '@torc/node/membership/identity-file';
 import { readSmallFile, replaceSmallFile } from '@torc/node/membership/small-file';
@@ -190,4 +198,24 @@ test('the documented identity is what the code writes', async () => {
     [...disk.list('cluster').map((name) => `cluster/${name}`), ...disk.list('')],
     [TOPOLOGY_FILE, 'cluster', IDENTITY_FILE],
   );
+});
+
+test('an admitted node starts again without a list of members, and not once it was removed', async () => {
+  const disk = freshDisk();
+  const first = firstTopology('ducks', MEMBERS, { partitionBits: 1 });
+  const node = { id: 'n4', host: 'n4', rack: 'r', dc: 'd', weight: 1, address: 'n4:6379' };
+  const grown = startChange(first, { kind: 'add', node }, { by: 'n1', wallMs: 0, silent: [] });
+  const admission = { actor: 4, topology: encodeTopology(grown) };
+  await assert.rejects(settle(disk, enrolAdmitted(disk, 'n3', admission)), /the ring has not admitted n3/);
+  await settle(disk, enrolAdmitted(disk, 'n4', admission));
+  const again = expected('n4', { members: [], mayFound: false });
+  assert.deepEqual((await settle(disk, enrol(disk, again))).identity, {
+    clusterId: 'ducks',
+    node: 'n4',
+    actor: 4,
+    boot: 2,
+  });
+  const without = startChange(first, { kind: 'rebalance' }, { by: 'n1', wallMs: 0, silent: [] });
+  await settle(disk, replaceSmallFile(disk, TOPOLOGY_FILE, encodeTopology(without)));
+  await assert.rejects(settle(disk, enrol(disk, again)), /n4 was removed from cluster ducks/);
 });

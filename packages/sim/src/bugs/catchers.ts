@@ -20,6 +20,7 @@ import { FlipRun } from '../runs/flip-run.ts';
 import { NodeRun } from '../runs/node-run.ts';
 import { FLUSHING_WEIGHTS, HARSH_TABLE_WEIGHTS, HARSH_WEIGHTS, type Weights } from '../runs/script.ts';
 import { runHinderedMoves } from './hindered-moves.ts';
+import { runLeavingMember } from './leaving-member.ts';
 import { runReturningFollower } from './returning-follower.ts';
 import { runUndoneCommand, runUndoneHint } from './undone-writes.ts';
 
@@ -161,6 +162,12 @@ const hinderedMoves: Catcher = {
   run: runHinderedMoves,
 };
 
+const leavingMember: Catcher = {
+  name: 'a member leaves: no write is lost',
+  cost: 10,
+  run: runLeavingMember,
+};
+
 const resurrectionRun: Catcher = {
   name: 'resurrection run: deletes hold',
   cost: 5,
@@ -231,6 +238,8 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'move-counted-unfilled': hinderedMoves,
   'move-before-last-in-force': hinderedMoves,
   'move-removed-still-counts': staleOnly(leaderRunOf({ nodes: 4, copies: 3 })),
+  'move-two-steps-at-once': leavingMember,
+  'member-removed-acknowledges': leavingMember,
   'tree-of-keys-only': returningFollower,
   'trees-at-different-positions': returningFollower,
   'topology-vote-not-durable': agreementRun,
@@ -239,6 +248,7 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'topology-open-proposal-ignored': agreementRun,
   'topology-used-before-majority': agreementRun,
   'topology-lost-epochs-reused': agreementRun,
+  'topology-voter-in-two-groups': agreementRun,
   'detector-on-wall-clock': gossipRun,
   'accusation-undeniable': gossipRun,
   'tombstone-purged-by-age': resurrectionRun,

@@ -55,14 +55,17 @@ export class ClusterClient {
     const { pauseMs, burst, everyMs } = plan.workload.pace;
     const { name, operations, dc } = this.#plan;
     const beganMs = world.scheduler.nowMs();
-    const members = world.members.filter((member) => dc === null || member.dc === dc);
+    const anyMember = (): SimMember => {
+      const near = world.members.filter((member) => member.dc === dc);
+      return this.#random.pick(near.length > 0 ? near : world.members);
+    };
     for (let done = 0; done < operations; done += 1) {
       const untilBurstMs = burst > 0 ? beganMs + Math.floor(done / burst) * everyMs - world.scheduler.nowMs() : 0;
       await world.sleep(Math.max(0, untilBurstMs) + this.#random.fraction() * 2 * pauseMs);
-      let at = this.#random.pick(members);
+      let at = anyMember();
       for (let looks = 0; at.member === undefined && looks < MOST_LOOKS; looks += 1) {
         await world.sleep(LOOK_MS);
-        at = this.#random.pick(members);
+        at = anyMember();
       }
       if (at.member === undefined) continue;
       await (this.#random.chance(SAMPLES) ? this.#sample(at, `${name}.${done}`) : this.#ask(at, `${name}.${done}`));

@@ -18,7 +18,7 @@ import { ClusterWorld } from './cluster-world.ts';
 import { compactAll } from './compact-all.ts';
 import type { FaultKind } from './fault-plan.ts';
 import { FaultRunner } from './fault-runner.ts';
-import { unhealed } from './healed.ts';
+import { retireForgotten, unhealed } from './healed.ts';
 import { judgeMixed } from './mixed-keys.ts';
 import { judgeDisks, type DiskSample } from './on-disks.ts';
 import { drawPlan, type DrawOptions } from './plan-draw.ts';
@@ -81,6 +81,7 @@ export class ClusterRun {
       skewMs: 1000,
       roomyShare: 0.7,
       hasSlack: true,
+      lingersMs: 300,
       settings: plan.shape.isCruel === true ? CRUEL_NETWORK : CALM_NETWORK,
       hintPolicy: { tombstoneGraceMs: plan.shape.tombstoneGraceMs ?? DEFAULT_HINT_POLICY.tombstoneGraceMs },
       spareAfterMs: plan.shape.spareAfterMs,
@@ -153,6 +154,8 @@ export class ClusterRun {
     let left: readonly string[] = [];
     for (let waitedMs = 0; waitedMs < HEALED_WITHIN_MS; waitedMs += LOOK_EVERY_MS) {
       world.slack.wake();
+      this.#faults.operator.resumeAll();
+      retireForgotten(world);
       await world.pass(LOOK_EVERY_MS);
       left = unhealed(world, keys);
       if (left.length === 0) break;
@@ -173,7 +176,8 @@ export class ClusterRun {
     this.#probe.counts.set('judged: disks', this.#samples.length).set('judged: scans', this.#scans.length);
     const diverged = this.#probe.counts.get('trees: differs') ?? 0;
     if (diverged > 0) this.#violations.push(`${diverged} comparisons found a level follower unlike its leader`);
-    const lostAtMs = Math.max(...this.#world.members.map((member) => member.lostAtMs));
+    const { departed, members } = this.#world;
+    const lostAtMs = Math.max(...[...members, ...departed].map((member) => member.lostAtMs));
     for (const [name, calls] of this.log.byKey()) {
       const { use } = calls[0] as Call;
       const [first] =

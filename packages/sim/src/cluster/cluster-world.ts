@@ -4,11 +4,18 @@
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { partitionOf, positionOf } from '@torc/base/position';
+import { leaverOf, openChanges } from '@torc/cluster/moves/open-changes';
 import { editsOf } from '@torc/cluster/placement/moves';
 import { planReplicas } from '@torc/cluster/placement/plan';
 import { addMember, bootstrap, changeMember, votersAmong, type NewMember } from '@torc/cluster/topology/edits';
 import { changeReplicas } from '@torc/cluster/topology/replica-edits';
-import { AGREED_FORMAT, type Bucket, type PlacementClass, type Topology } from '@torc/cluster/topology/topology';
+import {
+  AGREED_FORMAT,
+  type Bucket,
+  memberOf,
+  type PlacementClass,
+  type Topology,
+} from '@torc/cluster/topology/topology';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/node/hints/hint-policy';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { EpochLedger } from '../checkers/epoch-ledger.ts';
@@ -49,6 +56,8 @@ export interface ClusterWorldOptions {
   readonly spareAfterMs?: number | undefined;
   /** Timers are late while the ring is idle. */
   readonly hasSlack?: boolean;
+  /** So long a node runs on when it has learned of its removal. */
+  readonly lingersMs?: number;
   accuse(what: string): void;
 }
 
@@ -57,18 +66,29 @@ export class ClusterWorld {
   readonly slack: TimerSlack = new TimerSlack(this.scheduler);
   readonly trace: Trace;
   readonly network: SimNetwork;
-  readonly members: readonly SimMember[];
+  /** With those that were removed and do not know it yet. */
+  readonly members: SimMember[];
+  /** Those that were removed, and have stopped. */
+  readonly departed: SimMember[] = [];
+  /** When a node last came or went. */
+  changedAtMs: number = Number.NEGATIVE_INFINITY;
   readonly placements: Placements;
   /** Of nobody: clients go by it. */
   readonly clock: SimClock;
   readonly #options: ClusterWorldOptions;
   readonly #topology: Topology;
   readonly #epochs: EpochLedger;
+  /** The newest that any member has used. */
+  #newest: Topology;
+  /** The actors that were removed as dead. */
+  readonly #givenUp = new Set<number>();
+  readonly #retiring = new Set<SimMember>();
 
   constructor(options: ClusterWorldOptions) {
     const { random, topology, print, settings = CALM_NETWORK } = options;
     this.#options = options;
     this.#topology = topology;
+    this.#newest = topology;
     this.#epochs = new EpochLedger((what) => options.accuse(what));
     this.trace = new Trace(() => this.scheduler.nowMs(), print);
     this.clock = new SimClock(this.scheduler);
@@ -87,16 +107,13 @@ export class ClusterWorld {
     });
     this.members = topology.members.map(({ id, actor, host, rack, dc }) => {
       this.network.addHost({ name: host, rack, dc });
-      return this.#member({ id, actor, host, rack, dc }, random.fork(`member ${id}`));
+      return this.#member({ id, actor, host, rack, dc }, random.fork(`member ${id}`), topology);
     });
   }
 
   /** The newest that anybody knows. */
   get topology(): Topology {
-    return this.members.reduce((newest, { member }) => {
-      const known = member?.ring.topology;
-      return known !== undefined && known.epoch > newest.epoch ? known : newest;
-    }, this.#topology);
+    return this.#newest;
   }
 
   /** Starts every member but the absent ones, and lets them meet. */
@@ -134,7 +151,49 @@ export class ClusterWorld {
     return counted.flatMap(({ actor }) => this.members.filter((member) => member.actor === actor));
   }
 
-  #member(place: Pick<SimMember, 'id' | 'actor' | 'host' | 'rack' | 'dc'>, random: SimRandom): SimMember {
+  /** Stops a node that was removed. Unless it was waited for, the hints that only it had are lost. */
+  async retire(sim: SimMember): Promise<void> {
+    if (this.#retiring.has(sim)) return;
+    this.#retiring.add(sim);
+    await sim.retire();
+    if (this.#givenUp.has(sim.actor)) sim.lostAtMs = Math.max(sim.lostAtMs, this.scheduler.nowMs());
+    this.members.splice(this.members.indexOf(sim), 1);
+    this.departed.push(sim);
+    this.changedAtMs = this.scheduler.nowMs();
+  }
+
+  /** Starts the nodes that a new topology has admitted, each on a machine of its own, and stops one that learns of its removal. */
+  #follow(actor: number, topology: Topology): void {
+    const { random } = this.#options;
+    const sim = this.members.find((member) => member.actor === actor);
+    if (sim !== undefined && memberOf(topology, actor) === undefined)
+      this.clock.setTimer(this.#options.lingersMs ?? 0, () => void this.retire(sim));
+    const last = this.#newest;
+    if (topology.epoch <= last.epoch) return;
+    this.#newest = topology;
+    for (const change of openChanges(last)) {
+      const leaver = leaverOf(last, change)?.actor;
+      if (leaver === undefined || memberOf(topology, leaver) !== undefined) continue;
+      this.#options.probe.reached(change.isDead ? 'members: removed as dead' : 'members: left');
+      if (change.isDead) this.#givenUp.add(leaver);
+      this.changedAtMs = this.scheduler.nowMs();
+    }
+    for (const { id, actor: next, rack, dc } of topology.members.filter((one) => one.actor >= last.nextActor)) {
+      const place = { id, actor: next, host: `m${next}`, rack, dc };
+      this.network.addHost({ name: place.host, rack, dc });
+      const joiner = this.#member(place, random.fork(`actor ${next}`), topology);
+      this.members.push(joiner);
+      this.#options.probe.reached('members: joined');
+      this.changedAtMs = this.scheduler.nowMs();
+      this.clock.setTimer(random.fork(`start ${next}`).below(200), () => void joiner.start());
+    }
+  }
+
+  #member(
+    place: Pick<SimMember, 'id' | 'actor' | 'host' | 'rack' | 'dc'>,
+    random: SimRandom,
+    first: Topology,
+  ): SimMember {
     const { probe, skewMs = 0 } = this.#options;
     // Tiny engines flush and compact all the time, which is slow. The first member always has one.
     const sizes = place.actor > 1 && random.fork('sizes').chance(this.#options.roomyShare ?? 0) ? ROOMY : {};
@@ -149,12 +208,13 @@ export class ClusterWorld {
       options: { ...DEFAULT_NODE_OPTIONS, engine, buckets: this.#topology.buckets },
       skewMs: Math.floor((random.fraction() * 2 - 1) * skewMs),
       rate: skewMs === 0 ? 1 : 1 + (random.fraction() - 0.5) * 0.001,
-      topology: this.#topology,
+      topology: first,
       hintPolicy: { ...DEFAULT_HINT_POLICY, ...this.#options.hintPolicy },
       spareAfterMs: this.#options.spareAfterMs,
       adopted: (topology) => {
         this.#epochs.used(place.id, topology);
         this.placements.saw(topology);
+        this.#follow(place.actor, topology);
       },
       accuse: (what) => this.#options.accuse(what),
       note: (text) => this.trace.note(text),

@@ -3,7 +3,25 @@ import type { LossMode } from '../disk/loss.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
 
-export type FaultKind =
+/** An operator's requests. They stand among the faults, so that they are shrunk and counted alike. */
+const CHANGE_WEIGHTS = {
+  'add-node': 5,
+  'remove-node': 4,
+  /** As `remove-node`, even if fewer copies are left. */
+  shrink: 3,
+  /** The node is killed first, and comes back when it may have been removed. */
+  'replace-node': 3,
+  weight: 2,
+  rebalance: 1,
+  'pause-change': 0,
+  'cancel-change': 0,
+} as const;
+
+export type ChangeKind = keyof typeof CHANGE_WEIGHTS;
+
+export type FaultKind = ChangeKind | Mishap;
+
+type Mishap =
   /** The process dies; what it wrote is still with the machine. */
   | 'kill'
   /** The machine loses power. */
@@ -51,7 +69,7 @@ export interface Fault {
 }
 
 /** How often each kind comes, relative to the others. */
-const WEIGHTS: Readonly<Record<FaultKind, number>> = {
+const WEIGHTS: Readonly<Record<Mishap, number>> = {
   kill: 4,
   power: 4,
   'power-all': 1,
@@ -72,7 +90,14 @@ const WEIGHTS: Readonly<Record<FaultKind, number>> = {
   'bit-rot': 3,
 };
 
-export const FAULT_KINDS = Object.keys(WEIGHTS) as readonly FaultKind[];
+const MISHAPS = Object.keys(WEIGHTS) as readonly Mishap[];
+const CHANGE_KINDS = Object.keys(CHANGE_WEIGHTS) as readonly ChangeKind[];
+
+export const FAULT_KINDS: readonly FaultKind[] = [...MISHAPS, ...CHANGE_KINDS];
+
+export function isChange(kind: FaultKind): kind is ChangeKind {
+  return kind in CHANGE_WEIGHTS;
+}
 
 /** Faults that destroy stored data. Seeds without them are judged more strictly. */
 export const DISK_FAULTS: ReadonlySet<FaultKind> = new Set(['disk-lost', 'disk-copy', 'bit-rot']);
@@ -84,7 +109,7 @@ export function drawFaults(
   count: number,
   { withinMs, takesDisks }: { readonly withinMs: number; readonly takesDisks: boolean },
 ): readonly Fault[] {
-  const drawn = FAULT_KINDS.filter((kind) => takesDisks || !DISK_FAULTS.has(kind));
+  const drawn = MISHAPS.filter((kind) => takesDisks || !DISK_FAULTS.has(kind));
   // Each seed favours some kinds, so that rare ones also meet each other.
   const kinds = drawn.flatMap((kind) => new Array<FaultKind>(WEIGHTS[kind] * random.pick([1, 1, 3, 12])).fill(kind));
   const faults = Array.from({ length: count }, (): Fault => {
@@ -100,4 +125,22 @@ export function drawFaults(
     };
   });
   return faults.sort((a, b) => a.atMs - b.atMs);
+}
+
+/**
+ * `count` changes of members, most of them just before one of `faults`, so that it strikes in the middle. Some are paused
+ * or cancelled at once. Copies stay as many where disks lose data.
+ */
+export function drawChanges(random: SimRandom, faults: readonly Fault[], count: number, takesDisks: boolean): Fault[] {
+  const kinds = CHANGE_KINDS.filter((kind) => kind !== 'shrink' || !takesDisks).flatMap((kind) =>
+    new Array<ChangeKind>(CHANGE_WEIGHTS[kind] * random.pick([1, 1, 3])).fill(kind),
+  );
+  return Array.from({ length: faults.length === 0 ? 0 : count }).flatMap(() => {
+    const beforeMs = random.below(random.pick([300, 1500, 5000]));
+    const atMs = Math.max(random.pick(faults).atMs - beforeMs, 0);
+    const change = { ...random.pick(faults), kind: random.pick(kinds), atMs, side: [] };
+    if (random.chance(0.65)) return [change];
+    const kind = random.pick(['pause-change', 'cancel-change', 'cancel-change'] as const);
+    return [change, { ...change, kind, atMs: atMs + 20 + random.below(800) }];
+  });
 }

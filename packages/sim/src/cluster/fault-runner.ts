@@ -1,9 +1,11 @@
 /** Carries out the faults of a plan on a running cluster, and undoes them when their time is over. */
+import { openChanges } from '@torc/cluster/moves/open-changes';
 import type { LossMode } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
 import type { ClusterWorld } from './cluster-world.ts';
-import { DISK_FAULTS, type Fault, type FaultKind } from './fault-plan.ts';
+import { type ChangeKind, DISK_FAULTS, type Fault, type FaultKind, isChange } from './fault-plan.ts';
 import { isWhole } from './healed.ts';
+import { Operator } from './operator.ts';
 import type { SimMember } from './sim-member.ts';
 
 /** How long after a crash of itself a node is started again, at most. */
@@ -17,10 +19,14 @@ const RECONNECT_MS = 5000;
 
 export class FaultRunner {
   readonly struck: Fault[] = [];
+  readonly operator: Operator;
   readonly #world: ClusterWorld;
   readonly #random: SimRandom;
   /** The active faults, by the function that ends each. */
   readonly #ends = new Map<() => void, Fault>();
+  /** The hosts on the two sides of a cut. */
+  readonly #sides = new WeakMap<Fault, readonly (readonly string[])[]>();
+  #founders = 0;
   #steadyFromMs = 0;
   #isHealed = false;
   /** The member whose disk has a flipped bit. */
@@ -29,10 +35,12 @@ export class FaultRunner {
   constructor(world: ClusterWorld, random: SimRandom) {
     this.#random = random;
     this.#world = world;
+    this.operator = new Operator(world, random.fork('operator'));
   }
 
   begin(faults: readonly Fault[]): void {
-    const { scheduler } = this.#world;
+    const { members, scheduler } = this.#world;
+    this.#founders = members.length;
     for (const fault of faults) {
       scheduler.at(scheduler.nowMs() + fault.atMs, () => {
         if (!this.#isHealed) this.#strike(fault);
@@ -55,6 +63,7 @@ export class FaultRunner {
       member.revive('process');
     }
     await Promise.all(members.map((member) => member.start()));
+    await this.operator.rest();
   }
 
   /** The running members that `from` has reached ever since `sinceMs`. Undefined: faults leave that in doubt. */
@@ -62,15 +71,39 @@ export class FaultRunner {
     const { members } = this.#world;
     const holding = [...this.#ends.values()];
     if (sinceMs < this.#steadyFromMs || holding.some(({ kind }) => !CLEAN.has(kind))) return undefined;
-    if (sinceMs < this.#world.network.slowedUntilMs) return undefined;
+    if (sinceMs < Math.max(this.#world.network.slowedUntilMs, this.#world.changedAtMs + RECONNECT_MS)) return undefined;
+    // A node that leaves takes no hints, and one that was removed reaches nobody.
+    if (
+      from.member?.ring.isDraining === true ||
+      !this.#world.topology.members.some(({ actor }) => actor === from.actor)
+    )
+      return undefined;
     const isShaky = ({ disk, member }: SimMember): boolean =>
       disk.crashed !== undefined || (member !== undefined && !isWhole(member));
     if (members.some(isShaky)) return undefined;
-    const cuts = holding.filter(({ kind }) => kind === 'cut');
+    const sides = holding.flatMap((fault) => (fault.kind === 'cut' ? [this.#sides.get(fault) ?? []] : []));
+    // A node that has joined during a cut reaches both sides.
+    if (sides.some((both) => members.some(({ host }) => !both.flat().includes(host)))) return undefined;
     return members.filter(
-      ({ member }, at) =>
-        member !== undefined && cuts.every(({ side }) => side.includes(at) === side.includes(members.indexOf(from))),
+      ({ host, member }) =>
+        member !== undefined && sides.flat().every((side) => side.includes(host) === side.includes(from.host)),
     );
+  }
+
+  /** The member at a place of the plan. The places turn as nodes come and go, so that new ones are struck, too. */
+  #memberAt(place: number): SimMember {
+    const { departed, members } = this.#world;
+    const turns = members.length + departed.length - this.#founders;
+    return members[(place + turns) % members.length] as SimMember;
+  }
+
+  #change(fault: Fault, kind: ChangeKind, member: SimMember): void {
+    if (kind === 'replace-node') {
+      member.crash('process');
+      this.#later({ ...fault, lastsMs: 4 * fault.lastsMs }, () => void member.start());
+    }
+    if (kind === 'pause-change') this.#later(fault, () => this.operator.resumeAll());
+    this.operator.ask(kind, member);
   }
 
   #unsettle(forMs: number): void {
@@ -93,12 +126,14 @@ export class FaultRunner {
 
   #strike(fault: Fault): void {
     const { members, network } = this.#world;
-    const member = members[fault.node] as SimMember;
-    const names = fault.side.map((at) => (members[at] as SimMember).host);
+    const member = this.#memberAt(fault.node);
+    const names = [...new Set(fault.side.map((at) => this.#memberAt(at).host))];
     const others = members.map(({ host }) => host).filter((host) => !names.includes(host));
     this.#world.trace.note(() => `fault: ${fault.kind} ${member.id} [${names.join(' ')}] for ${fault.lastsMs} ms`);
     if (!DISK_FAULTS.has(fault.kind)) this.struck.push(fault);
     this.#unsettle(CLEAN.has(fault.kind) ? FAILOVER_MS : RECONNECT_MS);
+    this.#sides.set(fault, [names, others]);
+    if (isChange(fault.kind)) return this.#change(fault, fault.kind, member);
     switch (fault.kind) {
       case 'kill':
         member.crash('process');
@@ -178,11 +213,16 @@ export class FaultRunner {
 
   /**
    * One disk at a time, and only where every other node runs and knows of a start that the new disk does not: what only a
-   * node knows that is down goes unnoticed (`recovery-status.ts`). Never where a bucket has one copy.
+   * node knows that is down goes unnoticed (`recovery-status.ts`). Never where a bucket has one copy, nor
+   * while one with two may move.
    */
   #mayLose(member: SimMember, knownBoot: number): boolean {
-    const { members } = this.#world;
-    if (this.#isHealed || this.#world.topology.classes.some(({ copies }) => copies < 2)) return false;
+    const { members, topology } = this.#world;
+    const least = openChanges(topology).length > 0 ? 3 : 2;
+    const hasFew = topology.classes.some(({ placements }) =>
+      placements.some(({ replicas }) => replicas.filter(({ counted }) => counted).length < least),
+    );
+    if (this.#isHealed || hasFew || !members.includes(member)) return false;
     // Nobody knows when that is mended.
     if (this.#rotten !== undefined && this.#rotten !== member) return false;
     const others = members.filter((one) => one !== member);

@@ -1,5 +1,7 @@
 /** The state that a ring must reach by itself once all faults have ended. */
 import { DamageError } from '@torc/base/errors';
+import { openChanges } from '@torc/cluster/moves/open-changes';
+import { memberOf } from '@torc/cluster/topology/topology';
 import type { Member } from '@torc/node/member';
 import { nameOf, type BucketKey } from './buckets.ts';
 import type { ClusterWorld } from './cluster-world.ts';
@@ -8,6 +10,11 @@ import { recordAt, textOf } from './sim-runner.ts';
 
 /** Lists how the ring still differs from that state. */
 export function unhealed(world: ClusterWorld, keys: readonly BucketKey[]): readonly string[] {
+  const { topology } = world;
+  const [change] = openChanges(topology);
+  if (change !== undefined) return [`change ${change.id}, ${change.kind} ${change.node}, is still ${change.state}`];
+  const stray = world.members.find(({ actor }) => memberOf(topology, actor)?.state !== 'active');
+  if (stray !== undefined) return [`${stray.id} has not left`];
   const ofNodes = world.members.flatMap(({ id, member }) => {
     if (member === undefined) return [`${id} does not start`];
     // An idle leader does not notice a silent follower, so the figures below may look sound before a link is back.
@@ -28,6 +35,13 @@ export function unhealed(world: ClusterWorld, keys: readonly BucketKey[]): reado
     const copies = world.replicasOf(key).map((replica) => copyAt(replica, key));
     return new Set(copies).size > 1 ? [`key ${nameOf(key)}: replicas differ [${copies.join('; ')}]`] : [];
   });
+}
+
+/** Stops removed nodes that cannot learn it, since they know no member that is left. */
+export function retireForgotten(world: ClusterWorld): void {
+  const isMember = ({ actor }: { readonly actor: number }): boolean => memberOf(world.topology, actor) !== undefined;
+  for (const sim of world.members)
+    if (sim.member?.ring.topology.members.some(isMember) === false) void world.retire(sim);
 }
 
 /** The node runs, trusts its disk, and knows of no replica that is being rebuilt. */

@@ -1,16 +1,18 @@
 /**
  * The checker for replicas that move. It goes by the copies that the members have, never by what they report.
  *
- * 1. A partition never counts fewer replicas than it began with, and has one more at most.
+ * 1. An epoch adds, counts or drops one replica of a partition at most, and none is dropped below the copies of its home.
  * 2. Its replicas change only when a majority of them has reached the present placement.
  * 3. A replica is counted only when it has a copy.
- * 4. After healing the replicas are those of the beginning, and no member has a record outside its replicas.
+ * 4. After healing the replicas are at home, and no member has a record outside its replicas.
+ * 5. A change that runs alone copies at most 1.1 times its plan, beside replicas that return from spares.
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { positionOf } from '@torc/base/position';
 import type { ReplicaReport } from '@torc/cluster/leader/recovery-plan';
-import type { Placement, Topology } from '@torc/cluster/topology/topology';
+import { leaverOf, openChanges } from '@torc/cluster/moves/open-changes';
+import { memberOf, type Placement, type Topology } from '@torc/cluster/topology/topology';
 import { eachRecordNow } from '@torc/node/leader/copies/record-scan';
 import { Partitions } from '@torc/node/leader/partitions';
 import type { BucketKey } from './buckets.ts';
@@ -29,6 +31,8 @@ export class Placements {
   readonly #world: PlacementsWorld;
   readonly #partitions: Partitions;
   readonly #first: ReadonlyMap<number, Placement>;
+  /** Of the change that has run alone since its home plan was made. */
+  #allowance: { readonly homes: string; readonly id: number; planned: number; copied: number } | undefined;
   #newest: Topology;
   /** By partition: when its replicas last changed. */
   readonly #movedMs = new Map<number, number>();
@@ -45,11 +49,20 @@ export class Placements {
     if (topology.epoch <= this.#newest.epoch) return;
     const before = placementsOf(this.#newest);
     const isNext = topology.epoch === this.#newest.epoch + 1;
+    const previous = this.#newest;
     this.#newest = topology;
+    this.#allow(previous, topology);
     for (const [partition, now] of placementsOf(topology)) {
       const last = before.get(partition) as Placement;
       if (textOf(last) === textOf(now)) continue;
-      const fault = this.#faultOfSize(partition, now) ?? (isNext ? this.#faultOfStep(partition, last, now) : undefined);
+      const home = this.#homeOf(partition);
+      const isForced = countedOf(last).length === 2 && dropped(last, now).some((actor) => isGivenUp(previous, actor));
+      const fault =
+        isNext && !isForced
+          ? (faultOfSize(topology, last, now, home) ??
+            this.#faultOfStep(partition, last, now) ??
+            this.#faultOfCopying(last, now, home))
+          : undefined;
       if (fault !== undefined)
         this.#world.accuse(`partition ${partition}, ${textOf(last)} to ${textOf(now)}: ${fault}`);
       this.#movedMs.set(partition, this.#world.nowMs());
@@ -73,8 +86,8 @@ export class Placements {
   /** Rule 4. All members run. */
   leftOver(): string[] {
     return [...placementsOf(this.#newest)].flatMap(([partition, now]) => {
-      const first = textOf(this.#first.get(partition) as Placement);
-      if (textOf(now) !== first) return [`partition ${partition} is at ${textOf(now)}, and not at ${first}`];
+      const home = this.#homeOf(partition).join(' ');
+      if (textOf(now) !== home) return [`partition ${partition} is at ${textOf(now)}, and not at ${home}`];
       return this.#world
         .members()
         .filter(
@@ -98,10 +111,28 @@ export class Placements {
     return records > 0;
   }
 
-  #faultOfSize(partition: number, now: Placement): string | undefined {
-    const copies = this.#first.get(partition)?.replicas.length ?? 0;
-    if (countedOf(now).length < copies) return 'too few copies';
-    return now.replicas.length > copies + 1 ? 'two moves at once' : undefined;
+  #homeOf(partition: number): readonly number[] {
+    const { placementClass, index } = this.#partitions.nameOf(partition);
+    const stored = this.#newest.classes.find(({ name }) => name === placementClass)?.homes?.[index];
+    return stored ?? countedOf(this.#first.get(partition) as Placement);
+  }
+
+  #allow(previous: Topology, topology: Topology): void {
+    const homes = JSON.stringify(topology.classes.map((placed) => placed.homes));
+    const [change, ...others] = openChanges(topology);
+    if (change === undefined || homes !== this.#allowance?.homes) this.#allowance = undefined;
+    const isNew = change !== undefined && previous.changes?.some(({ id }) => id === change.id) !== true;
+    if (isNew && others.length === 0) this.#allowance = { homes, id: change.id, planned: change.replicas, copied: 0 };
+  }
+
+  /** Rule 5. */
+  #faultOfCopying(last: Placement, now: Placement, home: readonly number[]): string | undefined {
+    const allowance = this.#allowance;
+    if (allowance === undefined) return undefined;
+    allowance.planned += dropped(last, now).filter((actor) => home.includes(actor)).length;
+    allowance.copied += dropped(now, last).filter((actor) => home.includes(actor)).length;
+    const { id, copied, planned } = allowance;
+    return copied > 1.1 * planned ? `change ${id} has copied ${copied} replicas, and planned ${planned}` : undefined;
   }
 
   #faultOfStep(partition: number, last: Placement, now: Placement): string | undefined {
@@ -122,6 +153,24 @@ export class Placements {
     if (sim === undefined || sim.lostAtMs >= (this.#movedMs.get(partition) ?? 0)) return undefined;
     return sim.member?.leaders.trusted?.care.reportOf(partition);
   }
+}
+
+/** Rule 1. A replica that has moved within its host leaves the partition with as many hosts as before. */
+function faultOfSize(topology: Topology, last: Placement, now: Placement, home: readonly number[]): string | undefined {
+  const filled = countedOf(now).filter((actor) => !countedOf(last).includes(actor));
+  const steps = dropped(last, now).length + dropped(now, last).length + filled.length;
+  if (steps > 1 || now.replicas.length > countedOf(now).length + 1) return 'two steps at once';
+  const hostsOf = (placement: Placement): number =>
+    new Set(countedOf(placement).map((actor) => memberOf(topology, actor)?.host)).size;
+  return hostsOf(now) < Math.min(hostsOf(last), home.length) ? 'too few copies' : undefined;
+}
+
+function dropped(last: Placement, now: Placement): number[] {
+  return last.replicas.map(({ actor }) => actor).filter((actor) => !now.replicas.some((one) => one.actor === actor));
+}
+
+function isGivenUp(topology: Topology, actor: number): boolean {
+  return openChanges(topology).some((change) => change.isDead && leaverOf(topology, change)?.actor === actor);
 }
 
 function placementsOf(topology: Topology): Map<number, Placement> {

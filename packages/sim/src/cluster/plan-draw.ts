@@ -6,7 +6,7 @@
  */
 import type { Level } from '@torc/base/level';
 import { SimRandom } from '../random.ts';
-import { drawFaults, type Fault } from './fault-plan.ts';
+import { drawChanges, drawFaults, type Fault } from './fault-plan.ts';
 import type { ClientPlan, ClusterPlan, MemberPlan, PacePlan, ShapePlan, WorkloadPlan } from './plan.ts';
 
 export const PACES = ['dense', 'bursts', 'trickle'] as const;
@@ -26,6 +26,8 @@ export interface DrawOptions {
   readonly dcs?: 1 | 2 | 3;
   /** Whether disks lose something; drawn where it is not given. */
   readonly takesDisks?: boolean;
+  /** How many changes of members. */
+  readonly changes?: number;
 }
 
 const CLIENTS = 8;
@@ -69,6 +71,7 @@ export function drawPlan(options: DrawOptions): ClusterPlan {
   const faults = drawn.map((fault) =>
     fitted(fault, random, shape, { pace, burstMs, lastsMs, isLong: pace.everyMs > 5000 }),
   );
+  faults.push(...drawChanges(random.fork('changes'), faults, options.changes ?? 0, takesDisks));
   const tombstoneGraceMs = random.fork('grace').pick([takesDisks ? 0 : -60 * MINUTE_MS, 0, 10_000, 60 * MINUTE_MS]);
   // Mostly so short that ordinary faults make replicas move.
   const spareAfterMs = random.fork('spares').pick([1, 1, 1000, 5000, MINUTE_MS]);

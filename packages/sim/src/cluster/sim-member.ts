@@ -25,6 +25,8 @@ const WALL_START_MS = 1_800_000_000_000;
 const TIMEOUT_MS = 2500;
 /** A client gives up so long after the deadline that it gave the node. */
 const PATIENCE_MS = 500;
+/** Short, so that the hints of a member that leaves decide when it may go. */
+const DRAIN_MS = 50;
 
 export interface SimMemberOptions {
   readonly id: string;
@@ -41,7 +43,7 @@ export interface SimMemberOptions {
   /** How far its wall clock is off, and how much faster it runs. */
   readonly skewMs: number;
   readonly rate: number;
-  /** The first topology, which it gets at every start. Newer ones it has on its disk, or is told by its peers. */
+  /** The topology of its founding or admission, which it gets at every start. Newer ones it has on its disk, or is told by its peers. */
   readonly topology: Topology;
   readonly hintPolicy: Membership['hintPolicy'];
   readonly spareAfterMs: Membership['spareAfterMs'];
@@ -73,6 +75,7 @@ export class SimMember {
   #losesPower = false;
   /** Set while it is down on purpose. */
   #isHeld = false;
+  #isRetired = false;
 
   constructor(options: SimMemberOptions) {
     this.id = options.id;
@@ -133,7 +136,7 @@ export class SimMember {
   /** Starts it, and again whenever a start dies of a crash that was armed. */
   async start(): Promise<void> {
     await this.#stopping;
-    if (this.#member !== undefined || this.#isStarting) return;
+    if (this.#member !== undefined || this.#isStarting || this.#isRetired) return;
     this.#isStarting = true;
     this.#isHeld = false;
     this.#lives += 1;
@@ -161,7 +164,7 @@ export class SimMember {
           clock.onTurnEnd(() => disk.crash('its log stopped'));
         },
       };
-      const membership = { actor: this.actor, topology, hintPolicy, spareAfterMs, transport };
+      const membership = { actor: this.actor, topology, hintPolicy, spareAfterMs, drainMs: DRAIN_MS, transport };
       const composed = compose(ports, events, options, membership);
       const { member } = await disk.alive(composed);
       assert(member !== undefined, 'a node with a membership is a member');
@@ -191,6 +194,12 @@ export class SimMember {
   stop(): Promise<void> {
     this.#stopping = this.#stopping.then(() => this.#stop());
     return this.#stopping;
+  }
+
+  /** It stops, and never starts again. */
+  retire(): Promise<void> {
+    this.#isRetired = true;
+    return this.stop();
   }
 
   async #stop(): Promise<void> {

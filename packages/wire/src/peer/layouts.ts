@@ -23,7 +23,7 @@ import {
   type ReplicaName,
   type StartName,
 } from './messages.ts';
-import { ROOMS, type ServedPartition } from './move-messages.ts';
+import { type ReachedPlacement, ROOMS, type ServedPartition } from './move-messages.ts';
 import type { KeysDigested, TreeNodes, TreeSubject } from './tree-messages.ts';
 
 type Kind = PeerMessage['kind'];
@@ -77,6 +77,7 @@ const load = {
   partitions: list(struct<Load['partitions'][0]>({ partition: u32, heat: u32 }), 'replicas'),
 };
 const steered = list(struct<Steer['leaders'][0]>({ partition: u32, node: u32 }), 'replicas');
+const reached = list(struct<ReachedPlacement>({ partition: u32, placement: u32 }), 'replicas');
 
 /** No `struct`, since the flag of the topology stands apart from it, in front of the text. */
 function refusal(): Field<Body<'refused'>> {
@@ -136,4 +137,6 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   steer: [92, struct({ leaders: steered })],
   survey: [70, struct({ ...request, partitions: list(u32, 'replicas') })],
   surveyed: [71, struct({ ...reply, room: oneOf(ROOMS, 'room'), hasOldCopies: flag, served })],
+  'take-stock': [72, struct({ ...request, partitions: list(u32, 'replicas') })],
+  stock: [73, struct({ ...reply, storedBytes: u53, freeBytes: u53, drainedFor: u32, reached })],
 };

@@ -9,7 +9,7 @@
  * waits: as what is left and not as a time, because clocks differ.
  */
 import type { LoadMessage } from './load-messages.ts';
-import type { Survey, Surveyed } from './move-messages.ts';
+import type { Stock, Survey, Surveyed, TakeStock } from './move-messages.ts';
 import type { TreeMessage } from './tree-messages.ts';
 
 export interface Sent {
@@ -241,5 +241,7 @@ export type PeerMessage =
   | Survey
   | Surveyed
   | LoadMessage
+  | TakeStock
+  | Stock
   | Lead
   | Run;

@@ -93,6 +93,15 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
   'ask-voter': fields({ kind: only('ask-voter'), ...request, body: bytes }),
   voted: fields({ kind: only('voted'), ...reply, body: bytes }),
   survey: fields({ kind: only('survey'), ...request, partitions: few(u32) }),
+  'take-stock': fields({ kind: only('take-stock'), ...request, partitions: few(u32) }),
+  stock: fields({
+    kind: only('stock'),
+    ...reply,
+    storedBytes: u53,
+    freeBytes: u53,
+    drainedFor: u32,
+    reached: few(fields({ partition: u32, placement: u32 })),
+  }),
   surveyed: fields({
     kind: only('surveyed'),
     ...reply,

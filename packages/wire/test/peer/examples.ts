@@ -66,6 +66,15 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
   'ask-voter': { kind: 'ask-voter', ...request, body: asciiBytes('body') },
   voted: { kind: 'voted', ...reply, body: asciiBytes('body') },
   survey: { kind: 'survey', ...request, partitions: [201] },
+  'take-stock': { kind: 'take-stock', ...request, partitions: [201] },
+  stock: {
+    kind: 'stock',
+    ...reply,
+    storedBytes: 4096,
+    freeBytes: 65_536,
+    drainedFor: 3,
+    reached: [{ partition: 201, placement: 7 }],
+  },
   surveyed: {
     kind: 'surveyed',
     ...reply,

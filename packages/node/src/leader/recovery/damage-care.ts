@@ -122,6 +122,8 @@ export class DamageCare {
     const met = within.filter(
       (partition) => copies.holds(partition) || partitions.replicasOf(partition).includes(node.identity.actor),
     );
-    return met.every((partition) => partitions.replicasOf(partition).length > 1) ? met : undefined;
+    const isElsewhere = (partition: number): boolean =>
+      partitions.countedOf(partition).some((actor) => actor !== node.identity.actor);
+    return met.every(isElsewhere) ? met : undefined;
   }
 }

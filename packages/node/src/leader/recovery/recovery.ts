@@ -71,7 +71,8 @@ export class Recovery {
     if (message.type === 'ballot') placing.place(leadership, copies);
     if (message.type === 'frame' && message.entries.index.length + message.joins.length > 0)
       node.stamps.cover(message.stamp - 1, SKEW_MS);
-    leadership.receive(from, message, clock.monotonicMs());
+    const refusesHints = message.type === 'hints' && !this.#parts.ring.keepsHints;
+    leadership.receive(from, refusesHints ? { ...message, keep: [] } : message, clock.monotonicMs());
     if (message.type === 'ack') leadership.care.setCondition(from, message.condition);
     for (let spoiled = copies.spoiled.pop(); spoiled !== undefined; spoiled = copies.spoiled.pop()) {
       leadership.care.discard(spoiled);

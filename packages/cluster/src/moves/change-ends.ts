@@ -1,0 +1,65 @@
+/**
+ * The steps of a change of members that move no replica, each in an epoch of its own:
+ *
+ * 1. A member that leaves gives up its vote.
+ * 2. It is removed when it has no replica, and has said that it holds no hint and takes none. A dead one is not asked.
+ * 3. A change ends when its partitions are at home. The voters then follow the members.
+ */
+import { edited, removeMember, setVoters } from '../topology/edits.ts';
+import type { MemberChange } from '../topology/member-change.ts';
+import { holdsReplicas, type Topology } from '../topology/topology.ts';
+import { changesWith, leaverOf, logged, openChanges, remainderOf } from './open-changes.ts';
+import { votersFor } from './voters.ts';
+
+export interface EndFacts {
+  readonly down: ReadonlySet<number>;
+  /** The members that have answered, and trust their disks. */
+  readonly up: ReadonlySet<number>;
+  /** By actor: the id of the change under which it has handed over all hints. */
+  readonly drained: ReadonlyMap<number, number>;
+  readonly wallMs: number;
+}
+
+/** Whether `nextEnd` may have a step, so that the members have to be asked. */
+export function hasEnds(topology: Topology, down: ReadonlySet<number>): boolean {
+  return openChanges(topology).some((change) => {
+    if (change.state === 'paused') return false;
+    const leaver = leaverOf(topology, change)?.actor;
+    if (leaver === undefined) return remainderOf(topology, change, down).partitions === 0;
+    return topology.voters.includes(leaver) || !holdsReplicas(topology, leaver);
+  });
+}
+
+/** The next document. Undefined: no change has such a step to take now. */
+export function nextEnd(topology: Topology, facts: EndFacts): Topology | undefined {
+  for (const change of openChanges(topology)) {
+    const next = change.state === 'paused' ? undefined : endOf(topology, change, facts);
+    if (next !== undefined) return next;
+  }
+  return undefined;
+}
+
+function endOf(
+  topology: Topology,
+  change: MemberChange,
+  { down, drained, up, wallMs }: EndFacts,
+): Topology | undefined {
+  const noted = (next: Topology, text: string, state = change.state): Topology => {
+    return { ...next, changes: changesWith(next, [logged({ ...change, state }, wallMs, text)]) };
+  };
+  const voters = votersFor(topology, up);
+  const leaver = leaverOf(topology, change);
+  if (leaver === undefined) {
+    if (remainderOf(topology, change, down).partitions > 0) return undefined;
+    const state = change.state === 'cancelling' ? 'cancelled' : 'done';
+    return noted(edited(topology, { voters }), state, state);
+  }
+  const { actor, id } = leaver;
+  if (topology.voters.includes(actor)) {
+    return voters.includes(actor) ? undefined : noted(setVoters(topology, voters), `${id} has given up its vote`);
+  }
+  if (holdsReplicas(topology, actor)) return undefined;
+  if (drained.get(actor) === change.id) return noted(removeMember(topology, actor), `${id} has left`);
+  const isGone = change.isDead && down.has(actor) && !up.has(actor);
+  return isGone ? noted(removeMember(topology, actor), `${id} was removed without an answer`) : undefined;
+}

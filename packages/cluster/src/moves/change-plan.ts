@@ -1,0 +1,174 @@
+/**
+ * Shows a change of members before it is made: the data that moves, the balance, and the room on the disks. Bytes are
+ * estimates: all replicas are taken to be of one size, since keys are spread by a hash. The names of the fields are published.
+ */
+import { planReplicas } from '../placement/plan.ts';
+import { type Member, memberOf, type Topology } from '../topology/topology.ts';
+import { ChangeRefusal, type ChangeRequest, startChange } from './requests.ts';
+
+/** A member is given replicas while so much is free, and this share of what it stores. */
+const FREE = { bytes: 256 * 1024 * 1024, share: 0.25 };
+
+export interface Stock {
+  readonly storedBytes: number;
+  readonly freeBytes: number;
+}
+
+export interface Transfer {
+  /** The member that gives the replicas up. If none does, or it is dead: one that has a copy. */
+  readonly from: string;
+  readonly to: string;
+  readonly replicas: number;
+  readonly bytes: number;
+}
+
+export interface MemberOutlook {
+  readonly node: string;
+  readonly replicasBefore: number;
+  readonly replicasAfter: number;
+  readonly bytesBefore: number;
+  readonly bytesAfter: number;
+  /** Now. Null: it is not known. */
+  readonly freeBytes: number | null;
+}
+
+export interface ChangePlan {
+  readonly epoch: number;
+  /** To be copied, with what earlier changes have left to do. */
+  readonly replicas: number;
+  readonly bytes: number;
+  readonly transfers: readonly Transfer[];
+  readonly members: readonly MemberOutlook[];
+  /** By how much the fullest member is above the share of its weight: 0.02 is 2 %. */
+  readonly imbalanceBefore: number;
+  readonly imbalanceAfter: number;
+  /** The planner's constraints that the members cannot meet afterwards. */
+  readonly violations: readonly string[];
+  readonly warnings: readonly string[];
+  /** The member that leaves does not answer, and will not be waited for. */
+  readonly isDead: boolean;
+  /** Now: all members answer, and every partition has as many whole replicas as its home. */
+  readonly isFullyReplicated: boolean;
+}
+
+/** The free bytes that a member needs to be given further replicas. */
+export function reserveBytes(storedBytes: number): number {
+  return Math.max(FREE.bytes, FREE.share * storedBytes);
+}
+
+/** The size of an average replica. `stocks`: by the names of the members that have answered. */
+export function replicaBytesOf(topology: Topology, stocks: ReadonlyMap<string, Stock>): number {
+  const held = countsOf(countedRows(topology));
+  let [bytes, replicas] = [0, 0];
+  for (const { actor, id } of topology.members) {
+    if (!stocks.has(id) || !held.has(actor)) continue;
+    bytes += stocks.get(id)?.storedBytes ?? 0;
+    replicas += held.get(actor) ?? 0;
+  }
+  return replicas === 0 ? 0 : bytes / replicas;
+}
+
+/** `stocks`: of the members that have answered, and of a joining node. Throws a `TopologyError`, mostly a `ChangeRefusal`. */
+export function planChange(topology: Topology, request: ChangeRequest, stocks: ReadonlyMap<string, Stock>): ChangePlan {
+  const silent = topology.members.map(({ id }) => id).filter((id) => !stocks.has(id));
+  const next = startChange(topology, request, { by: 'plan', wallMs: 0, silent });
+  const replicaBytes = replicaBytesOf(topology, stocks);
+  const bytesOf = (replicas: number): number => Math.round(replicas * replicaBytes);
+  const [rows, homes] = [countedRows(topology), next.classes.flatMap((placed) => placed.homes ?? [])];
+  const [before, after] = [countsOf(rows), countsOf(homes)];
+  const transfers = transfersOf(next, rows, homes, silent).map((one) => ({ ...one, bytes: bytesOf(one.replicas) }));
+  const members = next.members.map(({ actor, id }): MemberOutlook => {
+    const [replicasBefore, replicasAfter] = [before.get(actor) ?? 0, after.get(actor) ?? 0];
+    const [bytesBefore, bytesAfter] = [bytesOf(replicasBefore), bytesOf(replicasAfter)];
+    const freeBytes = stocks.get(id)?.freeBytes ?? null;
+    return { node: id, replicasBefore, replicasAfter, bytesBefore, bytesAfter, freeBytes };
+  });
+  for (const member of members) requireRoom(member, transfers);
+  const replicas = transfers.reduce((sum, one) => sum + one.replicas, 0);
+  const { isDead = false, node = '' } = next.changes?.at(-1) ?? {};
+  return {
+    epoch: topology.epoch,
+    replicas,
+    bytes: bytesOf(replicas),
+    transfers,
+    members,
+    imbalanceBefore: imbalanceOf(topology.members, before),
+    imbalanceAfter: imbalanceOf(next.members, after),
+    violations: planReplicas(next).violations.map(({ placementClass, what }) => `class ${placementClass}: ${what}`),
+    warnings: warningsOf(next, silent, isDead ? node : undefined),
+    isDead,
+    isFullyReplicated: silent.length === 0 && isWhole(topology),
+  };
+}
+
+type Rows = readonly (readonly number[])[];
+
+function countedRows({ classes }: Topology): Rows {
+  return classes.flatMap(({ placements }) =>
+    placements.map(({ replicas }) => replicas.filter(({ counted }) => counted).map(({ actor }) => actor)),
+  );
+}
+
+function countsOf(rows: Rows): Map<number, number> {
+  const counts = new Map<number, number>();
+  for (const actor of rows.flat()) counts.set(actor, (counts.get(actor) ?? 0) + 1);
+  return counts;
+}
+
+function transfersOf(next: Topology, rows: Rows, homes: Rows, silent: readonly string[]): Omit<Transfer, 'bytes'>[] {
+  const nameOf = (actor: number): string => memberOf(next, actor)?.id ?? '';
+  const pairs = new Map<string, Omit<Transfer, 'bytes'>>();
+  for (const [at, home] of homes.entries()) {
+    const row = rows[at] ?? [];
+    const answering = row.filter((actor) => !silent.includes(nameOf(actor)));
+    const givers = answering.filter((actor) => !home.includes(actor));
+    for (const to of home.filter((actor) => !row.includes(actor)).map(nameOf)) {
+      const from = nameOf(givers.shift() ?? answering[0] ?? row[0] ?? 0);
+      const pair = `${from} ${to}`;
+      pairs.set(pair, { from, to, replicas: (pairs.get(pair)?.replicas ?? 0) + 1 });
+    }
+  }
+  return [...pairs].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, transfer]) => transfer);
+}
+
+/** The replicas that it gives up do not count: they may go last, and their room comes back with a compaction. */
+function requireRoom({ node, bytesBefore, freeBytes }: MemberOutlook, transfers: readonly Transfer[]): void {
+  const arriving = transfers.filter(({ to }) => to === node);
+  const bytes = arriving.reduce((sum, one) => sum + one.bytes, 0);
+  const neededBytes = bytes + reserveBytes(bytesBefore + bytes);
+  if (arriving.length === 0 || freeBytes === null || freeBytes >= neededBytes) return;
+  const mib = (count: number): string => `${Math.ceil(count / 2 ** 20)} MiB`;
+  throw new ChangeRefusal(
+    'room',
+    `${node} would be given ${mib(bytes)} and needs ${mib(neededBytes)} free for that: free ${mib(neededBytes - freeBytes)} more on its disk, lower its weight, or add a node first`,
+  );
+}
+
+function imbalanceOf(members: readonly Member[], counts: ReadonlyMap<number, number>): number {
+  const holders = members.filter(({ state, weight }) => state === 'active' && weight > 0);
+  const weights = holders.reduce((sum, { weight }) => sum + weight, 0);
+  const replicas = [...counts.values()].reduce((sum, count) => sum + count, 0);
+  const loads = holders.map(({ actor, weight }) => ((counts.get(actor) ?? 0) * weights) / (weight * replicas || 1));
+  return Math.round(1000 * (Math.max(1, ...loads) - 1)) / 1000;
+}
+
+function warningsOf({ classes }: Topology, silent: readonly string[], dead: string | undefined): string[] {
+  const pairs = classes.filter(({ homes, copies }) => homes?.[0]?.length === 2 && copies > 2);
+  return [
+    ...silent.map((id) =>
+      id === dead
+        ? `${id} does not answer: writes that only its hints have are lost, unless it is back before it is removed`
+        : `${id} does not answer: replicas that move to it wait for it`,
+    ),
+    ...pairs.map(({ name }) => `class ${name} will have two copies: while one is down, its partitions have no leader`),
+  ];
+}
+
+function isWhole({ classes }: Topology): boolean {
+  return classes.every(({ homes, placements }) =>
+    placements.every(
+      ({ replicas }, partition) =>
+        replicas.filter(({ rebuilding }) => !rebuilding).length >= (homes?.[partition] ?? replicas).length,
+    ),
+  );
+}

@@ -1,0 +1,234 @@
+/**
+ * An operator's requests as edits of the topology: each changes the members, makes a new home plan, and notes a change, all in
+ * one epoch. The replicas follow step by step (`next-steps.ts`), and `change-ends.ts` ends the change.
+ */
+import { edited } from '../topology/edits.ts';
+import { checked } from '../topology/faults.ts';
+import { LIMITS } from '../topology/limits.ts';
+import { isOpen, type MemberChange } from '../topology/member-change.ts';
+import { type Member, memberNamed, type PlacedClass, type Topology, TopologyError } from '../topology/topology.ts';
+import { plannedClasses, withHomePlan } from './home.ts';
+import { changesWith, leaverOf, logged, openChanges, remainderOf } from './open-changes.ts';
+
+export interface JoiningNode extends Pick<Member, 'id' | 'host' | 'rack' | 'dc' | 'weight'> {
+  readonly address: string;
+}
+
+export type ChangeRequest =
+  | { readonly kind: 'add'; readonly node: JoiningNode }
+  | { readonly kind: 'remove'; readonly node: string; readonly allowsFewerCopies?: boolean }
+  | { readonly kind: 'replace'; readonly node: string; readonly by: JoiningNode }
+  | { readonly kind: 'weight'; readonly node: string; readonly weight: number }
+  | { readonly kind: 'rebalance' };
+
+/** `unknown`: no such node or change. `outdated`: a member's release. `unavailable`: another try may succeed. */
+export type RefusalCode = 'unknown' | 'invalid' | 'copies' | 'room' | 'outdated' | 'unavailable';
+
+/** The message says what would do instead. */
+export class ChangeRefusal extends TopologyError {
+  readonly code: RefusalCode;
+
+  constructor(code: RefusalCode, message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+export interface Asker {
+  /** The name of the member that was asked. */
+  readonly by: string;
+  readonly wallMs: number;
+  /** The names of the members that do not answer it. */
+  readonly silent: readonly string[];
+}
+
+/** The next document, whose last change is the new one. `replicaBytes`: the size of an average replica. */
+export function startChange(last: Topology, request: ChangeRequest, asker: Asker, replicaBytes = 0): Topology {
+  const topology = withHomePlan(last);
+  const change = changeOf(topology, request, asker);
+  const next = replanned(topology, membersAfter(topology, request));
+  requireCopies(topology, next, request.kind === 'remove' && request.allowsFewerCopies === true);
+  if (change.isDead) requireOtherCopy(topology, change.node);
+  // A change whose leaver is another member stays open, or that member would never go.
+  const superseded = openChanges(topology)
+    .filter((old) => old.node === change.node || (old.state === 'cancelling' && old.replacement === change.node))
+    .filter((old) => (leaverOf(topology, old)?.id ?? change.node) === change.node)
+    .map((old) => logged({ ...old, state: 'cancelled' }, asker.wallMs, `superseded by change ${change.id}`));
+  const listed = { ...next, changes: changesWith(next, [...superseded, change]) };
+  const { replicas } = remainderOf(listed, change, new Set());
+  const sized = { ...change, replicas, bytes: Math.round(replicas * replicaBytes) };
+  const line = `${requestText(change)}, asked at ${asker.by}: ${replicas} replicas to copy`;
+  return edited(listed, { changes: changesWith(listed, [logged(sized, asker.wallMs, line)]) });
+}
+
+/** Holds the moves of a change back, or lets them go on. Undefined: that is its state already. */
+export function pauseChange(topology: Topology, id: number, isPaused: boolean, asker: Asker): Topology | undefined {
+  const change = openChange(topology, id);
+  if (change.state === 'cancelling') throw new ChangeRefusal('invalid', `change ${id} is being cancelled`);
+  const state = isPaused ? 'paused' : 'running';
+  if (change.state === state) return undefined;
+  const line = `${isPaused ? 'paused' : 'resumed'} at ${asker.by}`;
+  return edited(topology, { changes: changesWith(topology, [logged({ ...change, state }, asker.wallMs, line)]) });
+}
+
+/** Gives the members their former states and weights; the replicas follow. Undefined: it is cancelled already. */
+export function cancelChange(topology: Topology, id: number, asker: Asker): Topology | undefined {
+  const state = topology.changes?.find((one) => one.id === id)?.state;
+  if (state === 'cancelling' || state === 'cancelled') return undefined;
+  const change = openChange(topology, id);
+  const joiner = change.kind === 'add' ? change.node : change.replacement;
+  const next =
+    change.kind === 'rebalance'
+      ? { ...topology, classes: keptInPlace(topology) }
+      : replanned(topology, { members: membersBefore(topology, change, joiner) });
+  // A later change may count on the member that this one brought.
+  const isCountedOn = topology.changes?.some((later) => later.id > id && later.kind !== 'add') === true;
+  requireCopies(topology, next, !isCountedOn);
+  const isDead = asker.silent.includes(joiner);
+  if (isDead) requireOtherCopy(topology, joiner);
+  const cancelling = { ...change, state: 'cancelling', isDead } as const;
+  const { replicas } = remainderOf({ ...next, changes: changesWith(next, [cancelling]) }, cancelling, new Set());
+  const bytes = Math.round((replicas * change.bytes) / Math.max(change.replicas, 1));
+  const line = `cancelled at ${asker.by}: ${replicas} replicas to copy back`;
+  return edited(next, { changes: changesWith(next, [logged({ ...cancelling, replicas, bytes }, asker.wallMs, line)]) });
+}
+
+function openChange({ changes = [] }: Topology, id: number): MemberChange {
+  const change = changes.find((one) => one.id === id);
+  if (change === undefined) throw new ChangeRefusal('unknown', `there is no change ${id}`);
+  if (!isOpen(change)) throw new ChangeRefusal('invalid', `change ${id} has ended: it is ${change.state}`);
+  return change;
+}
+
+function changeOf(topology: Topology, request: ChangeRequest, { by, silent }: Asker): MemberChange {
+  const { kind } = request;
+  const node = kind === 'rebalance' ? '' : kind === 'add' ? request.node.id : request.node;
+  return {
+    id: (topology.changes?.at(-1)?.id ?? 0) + 1,
+    kind,
+    state: 'running',
+    node,
+    replacement: kind === 'replace' ? request.by.id : '',
+    weight: kind === 'weight' ? request.weight : 0,
+    formerWeight: kind === 'weight' ? named(topology, node).weight : 0,
+    isDead: (kind === 'remove' || kind === 'replace') && silent.includes(node),
+    replicas: 0,
+    bytes: 0,
+    by,
+    log: [],
+  };
+}
+
+function requestText({ kind, node, replacement, weight, formerWeight }: MemberChange): string {
+  if (kind === 'replace') return `replace ${node} by ${replacement}`;
+  return kind === 'weight' ? `weight of ${node} from ${formerWeight} to ${weight}` : `${kind} ${node}`.trim();
+}
+
+type Members = Pick<Topology, 'members'> & Partial<Pick<Topology, 'nextActor'>>;
+
+function membersAfter(topology: Topology, request: ChangeRequest): Members {
+  switch (request.kind) {
+    case 'add':
+      return joined(topology, request.node);
+    case 'remove':
+      return { members: changed(topology, request.node, { state: 'leaving' }) };
+    case 'replace':
+      return joined({ ...topology, members: changed(topology, request.node, { state: 'leaving' }) }, request.by);
+    case 'weight':
+      if (named(topology, request.node).state === 'leaving') {
+        throw new ChangeRefusal('invalid', `${request.node} is leaving: cancel that change first`);
+      }
+      return { members: changed(topology, request.node, { weight: request.weight }) };
+    case 'rebalance':
+      return { members: topology.members };
+  }
+}
+
+function membersBefore(topology: Topology, change: MemberChange, joiner: string): readonly Member[] {
+  const { kind, node, formerWeight } = change;
+  if (kind === 'weight') return changed(topology, node, { weight: formerWeight });
+  if (kind !== 'add' && leaverOf(topology, change) === undefined) {
+    throw new ChangeRefusal('invalid', `${node} has left already: add it anew, with an empty directory`);
+  }
+  return topology.members.map((member) => {
+    if (member.id === joiner) return { ...member, state: 'leaving' };
+    return member.id === node ? { ...member, state: 'active' } : member;
+  });
+}
+
+function joined(topology: Topology, { id, host, rack, dc, weight, address }: JoiningNode): Members {
+  const { members, nextActor: actor } = topology;
+  if (memberNamed(topology, id) !== undefined) {
+    throw new ChangeRefusal(
+      'invalid',
+      `${id} is a member already: give the new node another name, or start it in the place of ${id} with an empty directory`,
+    );
+  }
+  if (actor > LIMITS.actor) throw new ChangeRefusal('invalid', 'all actor numbers are given out');
+  const member: Member = { id, actor, host, rack, dc, weight, state: 'active', address };
+  return { members: [...members, member], nextActor: actor + 1 };
+}
+
+function changed(topology: Topology, name: string, change: Partial<Member>): Member[] {
+  const member = named(topology, name);
+  return topology.members.map((one) => (one === member ? { ...one, ...change } : one));
+}
+
+export function named(topology: Topology, name: string): Member {
+  const member = memberNamed(topology, name);
+  if (member !== undefined) return member;
+  const names = topology.members.map(({ id }) => id);
+  throw new ChangeRefusal('unknown', `${name} is no member; the members are ${names.sort().join(', ')}`);
+}
+
+function replanned(topology: Topology, members: Members): Topology {
+  // The planner relies on sound members.
+  const next = checked({ ...topology, ...members });
+  if (!next.members.some(({ state, weight }) => state === 'active' && weight > 0)) {
+    throw new ChangeRefusal('copies', 'no member would be left to hold the data: add a node first');
+  }
+  return { ...next, classes: plannedClasses(next) };
+}
+
+/** A partition whose counted replicas could be its home keeps them. */
+function keptInPlace({ classes, members }: Topology): PlacedClass[] {
+  const hosts = new Map(
+    members.filter((one) => one.state === 'active' && one.weight > 0).map((one) => [one.actor, one.host]),
+  );
+  return classes.map((placed) => {
+    const homes = (placed.homes ?? []).map((home, partition) => {
+      const counted = (placed.placements[partition]?.replicas ?? [])
+        .filter((one) => one.counted)
+        .map((one) => one.actor);
+      const distinct = new Set(counted.flatMap((actor) => hosts.get(actor) ?? [])).size;
+      return counted.length === home.length && distinct === home.length ? counted : home;
+    });
+    return { ...placed, homes };
+  });
+}
+
+function requireCopies(last: Topology, next: Topology, allowsFewer: boolean): void {
+  for (const [at, { name, copiesByDc, homes }] of next.classes.entries()) {
+    const [before = [], after = []] = [last.classes[at]?.homes?.[0], homes?.[0]];
+    if (after.length >= before.length || (allowsFewer && after.length > 0)) continue;
+    const inDc = (home: readonly number[], dc: string): number =>
+      next.members.filter((member) => member.dc === dc && home.includes(member.actor)).length;
+    const short = copiesByDc.find(({ dc }) => inDc(after, dc) < inDc(before, dc))?.dc;
+    throw new ChangeRefusal(
+      'copies',
+      `class ${name} would have ${after.length} of its ${before.length} copies: add a node on another host${short === undefined ? '' : ` in ${short}`} first${after.length > 0 ? ', or remove the node and allow fewer copies' : ''}`,
+    );
+  }
+}
+
+function requireOtherCopy(topology: Topology, dead: string): void {
+  const { actor } = named(topology, dead);
+  const { length } = topology.classes
+    .flatMap(({ placements }) => placements)
+    .filter(({ replicas }) => replicas.length > 0 && replicas.every((one) => one.actor === actor || !one.counted));
+  if (length === 0) return;
+  throw new ChangeRefusal(
+    'copies',
+    `${dead} does not answer, and has the only copy of ${length} partitions: start it first, with an empty directory if their data is gone`,
+  );
+}

@@ -1,0 +1,237 @@
+/** Changes of members from the request to their end, on documents alone. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { writeU32 } from '@torc/base/bytes';
+import { crc32c } from '@torc/base/crc32c';
+import { CodecError } from '@torc/base/errors';
+import { topologyOf } from '@torc/sim/cluster/cluster-world';
+import { SimRandom } from '@torc/sim/random';
+import { nextEnd } from '../../src/moves/change-ends.ts';
+import { planChange, type Stock } from '../../src/moves/change-plan.ts';
+import { homePlanOf } from '../../src/moves/home.ts';
+import { nextSteps } from '../../src/moves/next-steps.ts';
+import { leaverOf, openChanges } from '../../src/moves/open-changes.ts';
+import { cancelChange, ChangeRefusal, type ChangeRequest, pauseChange, startChange } from '../../src/moves/requests.ts';
+import { votersFor } from '../../src/moves/voters.ts';
+import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
+import { doublePartitions } from '../../src/topology/edits.ts';
+import { labelOf, withLabel } from '../../src/topology/labels.ts';
+import { changeReplicas } from '../../src/topology/replica-edits.ts';
+import { classOf, type DcCopies, type Topology } from '../../src/topology/topology.ts';
+
+const ASKER = { by: 'n1', wallMs: 1000, silent: [] };
+const GIB = 2 ** 30;
+
+/** Members are written `dc/rack/host`, or are so many on hosts of their own. */
+function ringOf(places: number | readonly string[], copies = 3, copiesByDc: readonly DcCopies[] = []): Topology {
+  const written = typeof places === 'number' ? Array.from({ length: places }, (_, n) => `d/r/h${n}`) : places;
+  return topologyOf({
+    members: written.map((place, n) => added(`n${n + 1}`, place).node).map(({ address: _, ...member }) => member),
+    partitionBits: 4,
+    classes: [{ name: 'main', copies, copiesByDc }],
+    buckets: [],
+  });
+}
+
+function added(id: string, place = `d/r/${id}`): Extract<ChangeRequest, { kind: 'add' }> {
+  const [dc = '', rack = '', host = ''] = place.split('/');
+  return { kind: 'add', node: { id, dc, rack, host, weight: 100, address: `${id}:6379` } };
+}
+
+/** The next document while all members are up and level, and how many replicas it adds. */
+function stepped(topology: Topology): { next: Topology | undefined; adds: number } {
+  const up = new Set(topology.members.map(({ actor }) => actor));
+  const down = new Set<number>();
+  const edits = nextSteps(
+    { topology, homePlan: homePlanOf(topology), down, away: down, steady: up },
+    {
+      rooms: new Map([...up].map((actor) => [actor, 'enough'])),
+      served: (name, partition) => {
+        const { number = 0, replicas = [] } = classOf(topology, name).placements[partition] ?? {};
+        return { placement: number, level: replicas.map(({ actor }) => actor) };
+      },
+    },
+  );
+  const drained = new Map(openChanges(topology).map((one) => [leaverOf(topology, one)?.actor ?? 0, one.id]));
+  const next = edits.length > 0 ? changeReplicas(topology, edits) : nextEnd(topology, { down, up, drained, wallMs: 1 });
+  return { next, adds: edits.filter(({ kind }) => kind === 'add').length };
+}
+
+function settled(first: Topology, mostSteps = 500): { topology: Topology; adds: number } {
+  let [topology, adds] = [first, 0];
+  for (let count = 0; count < mostSteps; count += 1) {
+    const step = stepped(topology);
+    if (step.next === undefined) break;
+    [topology, adds] = [step.next, adds + step.adds];
+  }
+  return { topology, adds };
+}
+
+function stocksOf(
+  { members }: Topology,
+  stock: Stock = { storedBytes: GIB, freeBytes: 100 * GIB },
+): Map<string, Stock> {
+  return new Map(members.map(({ id }) => [id, stock]));
+}
+
+function drawRequest(random: SimRandom, topology: Topology): ChangeRequest {
+  const { id: node, dc, rack, host } = random.pick(topology.members);
+  const id = `j${topology.nextActor}`;
+  const add = added(
+    id,
+    random.pick([`${dc}/${rack}/${host}`, `${dc}/${rack}/${id}`, `${dc}/${id}/${id}`, `e/r/${id}`]),
+  );
+  return random.pick<ChangeRequest>([
+    add,
+    add,
+    { kind: 'remove', node, allowsFewerCopies: random.chance(0.5) },
+    { kind: 'replace', node, by: add.node },
+    { kind: 'weight', node, weight: random.pick([0, 50, 300]) },
+    { kind: 'rebalance' },
+  ]);
+}
+
+function unlessRefused(topology: Topology, edit: () => Topology | undefined): Topology {
+  try {
+    return edit() ?? topology;
+  } catch (error) {
+    if (!(error instanceof ChangeRefusal)) throw error;
+    return topology;
+  }
+}
+
+test('a change that runs alone copies exactly the replicas of its plan', () => {
+  for (let seed = 0; seed < 40; seed += 1) {
+    const random = new SimRandom(seed);
+    let topology = ringOf(1 + random.below(5), 1 + random.below(4));
+    for (let count = 0; count < 5; count += 1) {
+      const [last, request] = [topology, drawRequest(random, topology)];
+      const started = unlessRefused(last, () => startChange(last, request, ASKER));
+      if (started === last) continue;
+      const end = settled(started);
+      assert.equal(end.adds, planChange(last, request, stocksOf(last)).replicas, `seed ${seed}`);
+      assert.equal(end.adds, started.changes?.at(-1)?.replicas, `seed ${seed}`);
+      topology = end.topology;
+    }
+  }
+});
+
+test('changes that overlap, are paused, cancelled and doubled all end, with every replica at home', () => {
+  for (let seed = 0; seed < 60; seed += 1) {
+    const random = new SimRandom(seed);
+    let topology = startChange(ringOf(1 + random.below(5), 1 + random.below(4)), { kind: 'rebalance' }, ASKER);
+    for (let count = 0; count < 10; count += 1) {
+      const [last, id] = [topology, 1 + random.below(topology.changes?.length ?? 1)];
+      const start = (): Topology => startChange(last, drawRequest(random, last), ASKER);
+      const edits = [start, start, () => cancelChange(last, id, ASKER), () => pauseChange(last, id, true, ASKER)];
+      topology = settled(unlessRefused(last, random.pick(edits)), random.below(5)).topology;
+      if (count === 5 && seed % 4 === 0) topology = doublePartitions(topology);
+    }
+    for (const { id, state } of openChanges(topology)) {
+      if (state === 'paused') topology = pauseChange(topology, id, false, ASKER) as Topology;
+    }
+    topology = settled(topology).topology;
+    const { homes, placements } = classOf(topology, 'main');
+    assert.deepEqual(openChanges(topology), [], `seed ${seed}`);
+    assert.deepEqual(
+      placements.map(({ replicas }) => replicas.map(({ actor }) => actor)),
+      homes,
+      `seed ${seed}`,
+    );
+    assert.ok(
+      topology.members.every(({ state }) => state === 'active'),
+      `seed ${seed}`,
+    );
+    assert.deepEqual(decodeTopology(encodeTopology(topology)), topology);
+  }
+});
+
+test('a refusal says what would do', () => {
+  const refuses = (
+    ring: Topology,
+    request: ChangeRequest,
+    code: string,
+    message: RegExp,
+    stocks = stocksOf(ring),
+  ): void => assert.throws(() => planChange(ring, request, stocks), { code, message });
+  const remove = { kind: 'remove', node: 'n1' } as const;
+  refuses(ringOf(3), remove, 'copies', /2 of its 3 copies: add a node on another host first, or/);
+  refuses(ringOf(3), { kind: 'weight', node: 'n1', weight: 0 }, 'copies', /2 of its 3 copies/);
+  refuses(ringOf(1), { ...remove, allowsFewerCopies: true }, 'copies', /no member would be left/);
+  const byDc = [
+    { dc: 'a', copies: 2 },
+    { dc: 'b', copies: 1 },
+  ];
+  refuses(ringOf(['a/r/1', 'a/r/2', 'b/r/3', 'b/r/4'], 3, byDc), remove, 'copies', /on another host in a first/);
+  refuses(ringOf(3), { kind: 'remove', node: 'x' }, 'unknown', /the members are n1, n2, n3/);
+  refuses(ringOf(3), added('n2'), 'invalid', /n2 is a member already/);
+  const tight = stocksOf(ringOf(4), { storedBytes: 3 * GIB, freeBytes: GIB });
+  refuses(
+    ringOf(4),
+    remove,
+    'room',
+    /n2 would be given 1024 MiB and needs 2048 MiB free for that: free 1024 MiB/,
+    tight,
+  );
+  refuses(ringOf(2, 1), remove, 'copies', /n1 does not answer, and has the only copy of 8 partitions/, new Map());
+});
+
+test('a plan shows the bytes, the balance and the constraints that cannot be met', () => {
+  const ring = ringOf(['d/r1/1', 'd/r1/2', 'd/r2/3']);
+  const plan = planChange(ring, added('n4', 'd/r2/4'), stocksOf(ring));
+  assert.deepEqual([plan.replicas, plan.bytes, plan.imbalanceAfter], [12, 0.75 * GIB, 0]);
+  assert.deepEqual(plan.violations, ['class main: 3 replicas in 2 racks']);
+  assert.deepEqual(
+    plan.members.map(({ replicasBefore, replicasAfter }) => [replicasBefore, replicasAfter]),
+    [
+      [16, 12],
+      [16, 12],
+      [16, 12],
+      [0, 12],
+    ],
+  );
+});
+
+test('a promise to hold no hints counts only for the change that it was given under', () => {
+  const first = startChange(ringOf(4), { kind: 'weight', node: 'n4', weight: 0 }, ASKER);
+  const leaving = startChange(settled(first).topology, { kind: 'remove', node: 'n4' }, ASKER);
+  const facts = { down: new Set<number>(), up: new Set([1, 2, 3, 4]), wallMs: 0 };
+  assert.equal(nextEnd(leaving, { ...facts, drained: new Map([[4, 1]]) }), undefined);
+  assert.equal(nextEnd(leaving, { ...facts, drained: new Map([[4, 2]]) })?.members.length, 3);
+});
+
+test('voters are spread over data centres, and a member that is down gets no vote', () => {
+  const ring = ringOf(['a/r/1', 'a/r/2', 'a/r/3', 'a/r/4', 'b/r/5', 'b/r/6', 'c/r/7']);
+  assert.deepEqual(votersFor(ring, new Set([1, 2, 3, 4, 5, 6, 7])), [1, 2, 5, 6, 7]);
+  assert.deepEqual(votersFor(ring, new Set([1, 2, 3, 4, 5])), [1, 2, 3, 4, 5]);
+  assert.deepEqual(votersFor({ ...ring, voters: [1] }, new Set([1, 2])), [1]);
+});
+
+function grown(): Topology {
+  return withLabel(startChange(ringOf(2), added('n3'), ASKER, 1000), 'autoscaler', 'n2');
+}
+
+test('a document of version 3 is read and written as its fixture has it', () => {
+  const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-3', import.meta.url)));
+  const read = decodeTopology(bytes);
+  assert.deepEqual(
+    [read.members[2]?.address, labelOf(read, 'autoscaler'), read.changes?.[0]?.bytes],
+    ['n3:6379', 'n2', 16_000],
+  );
+  assert.deepEqual(encodeTopology(grown()), bytes);
+});
+
+test('changed bytes of version 3 with a right checksum are refused, or are the one form of what they say', () => {
+  const random = new SimRandom('version 3');
+  const bytes = encodeTopology(grown());
+  for (let count = 0; count < 3000; count += 1) {
+    const changed = bytes.with(random.below(bytes.length), random.below(random.pick([4, 256])));
+    writeU32(changed, changed.length - 4, crc32c(changed, 0, changed.length - 4));
+    try {
+      assert.deepEqual(encodeTopology(decodeTopology(changed)), changed);
+    } catch (error) {
+      assert.ok(error instanceof CodecError, String(error));
+    }
+  }
+});

@@ -1,0 +1,70 @@
+/** A change of members with its progress, by the topology and the failure detector of one member. */
+import { reserveBytes } from '@torc/cluster/moves/change-plan';
+import { leaverOf, type Remainder, remainderOf } from '@torc/cluster/moves/open-changes';
+import { isOpen, type MemberChange } from '@torc/cluster/topology/member-change';
+import { holdsReplicas } from '@torc/cluster/topology/topology';
+import type { Member } from '../member.ts';
+import type { ChangeStatus } from './growth-types.ts';
+
+type View = Pick<Member, 'gossip' | 'mover' | 'ring'>;
+
+export function changeStatus(view: View, change: MemberChange): ChangeStatus {
+  const { topology } = view.ring;
+  const { id, kind, node, replacement, weight, state, by, replicas, bytes, log } = change;
+  const down = new Set(topology.members.map(({ actor }) => actor).filter((actor) => view.mover.isDown(actor)));
+  const remainder = isOpen(change) ? remainderOf(topology, change, down) : undefined;
+  // A later change may have given it more to do.
+  const replicasLeft = Math.min(remainder?.replicas ?? 0, replicas);
+  return {
+    id,
+    kind,
+    node: node || null,
+    replacement: replacement || null,
+    weight: kind === 'weight' ? weight : null,
+    state,
+    by,
+    beganMs: log[0]?.wallMs ?? 0,
+    endedMs: isOpen(change) ? null : (log.at(-1)?.wallMs ?? 0),
+    replicas,
+    replicasLeft,
+    bytes,
+    bytesLeft: Math.round((bytes * replicasLeft) / Math.max(replicas, 1)),
+    waitsFor: remainder === undefined || state === 'paused' ? null : obstacleOf(view, change, remainder, down),
+    log: log.map(({ wallMs, text }) => ({ timeMs: wallMs, text })),
+  };
+}
+
+function obstacleOf(
+  { gossip, ring }: View,
+  change: MemberChange,
+  { partitions, receivers }: Remainder,
+  down: ReadonlySet<number>,
+): string | null {
+  const { topology } = ring;
+  const namesOf = (actors: Iterable<number>): string => [...actors].map((actor) => ring.member(actor)?.id).join(', ');
+  const absent = topology.voters.filter((actor) => down.has(actor));
+  if (2 * absent.length >= topology.voters.length) {
+    return `a majority of the voters: start ${namesOf(absent)}, or see torc topology recover`;
+  }
+  const silent = [...receivers].filter((actor) => down.has(actor));
+  if (silent.length > 0) return `${namesOf(silent)} to answer and be given replicas`;
+  const isFull = (actor: number): boolean =>
+    (gossip.statusOf(actor).facts?.freeMiB ?? Number.POSITIVE_INFINITY) * 2 ** 20 < reserveBytes(0);
+  const full = [...receivers].filter(isFull);
+  if (full.length > 0) return `room on the disk of ${namesOf(full)}`;
+  const leaver = leaverOf(topology, change);
+  if (leaver !== undefined && down.has(leaver.actor) && !change.isDead && !holdsReplicas(topology, leaver.actor)) {
+    return `${leaver.id} to answer and hand over its hints: if it is gone for good, remove it once more`;
+  }
+  const lacksMajority = topology.classes
+    .flatMap(({ placements }) => placements)
+    .map(({ replicas }) => replicas.filter(({ counted }) => counted))
+    .some((counted) => 2 * counted.filter(({ actor }) => down.has(actor)).length >= counted.length);
+  if (partitions === 0) return null;
+  if (lacksMajority)
+    return `a leader for every partition: start ${namesOf(down)}, with an empty directory if a disk is gone`;
+  const holders = [...down].filter((actor) => actor !== leaver?.actor && holdsReplicas(topology, actor));
+  return holders.length === 0
+    ? null
+    : `${namesOf(holders)} to return or be removed, since no sound replica is dropped beside one that is down`;
+}

@@ -1,0 +1,276 @@
+/**
+ * Changes of members, for operators and the autoscaler: `docs/concepts/moves.md`. Any member takes a request and proposes
+ * it to the voters; the one that leads the topology carries it out. A refusal is a value.
+ */
+import type { Clock } from '@torc/base/ports/clock';
+import { planChange, replicaBytesOf, type Stock } from '@torc/cluster/moves/change-plan';
+import { withHomePlan } from '@torc/cluster/moves/home';
+import { openChanges } from '@torc/cluster/moves/open-changes';
+import { type Asker, cancelChange, ChangeRefusal, named, pauseChange, startChange } from '@torc/cluster/moves/requests';
+import { changeMember, edited } from '@torc/cluster/topology/edits';
+import { labelOf, withLabel } from '@torc/cluster/topology/labels';
+import type { MemberChange } from '@torc/cluster/topology/member-change';
+import { canGrow, memberNamed, type Topology, TopologyError } from '@torc/cluster/topology/topology';
+import type { Member } from '../member.ts';
+import type { TopologyChange } from '../membership/topology-changes.ts';
+import { requireGrowth } from '../moves/growth-gate.ts';
+import { MOVES_FORMAT } from '../moves/mover.ts';
+import { changeStatus } from './change-status.ts';
+import type {
+  Admission,
+  ChangeOptions,
+  ChangePlan,
+  ChangeRequest,
+  ChangeStatus,
+  JoiningNode,
+  Refused,
+} from './growth-types.ts';
+
+/** A request is tried for so long, with this pause: the node that moves replicas competes for the voters. */
+const WITHIN_MS = 5000;
+const AGAIN_MS = 100;
+
+const NO_MAJORITY =
+  'no majority of the voters has agreed in time, though it still may: see torc status and torc moves, and try again';
+
+export class GrowthApi {
+  readonly #member: Member;
+  readonly #clock: Clock;
+
+  constructor(member: Member, clock: Clock) {
+    this.#member = member;
+    this.#clock = clock;
+  }
+
+  /** The topology has let this node go: it serves nothing more, and is to be closed. */
+  get isRemoved(): boolean {
+    return this.#member.ring.self === undefined;
+  }
+
+  get isLeaving(): boolean {
+    return this.#member.ring.self?.state === 'leaving';
+  }
+
+  /** It leaves and has no replica left, so its removal is near: clients should go elsewhere. */
+  get isDraining(): boolean {
+    return this.#member.ring.isDraining;
+  }
+
+  /** `listener` is called after each new topology. */
+  onChange(listener: () => void): void {
+    this.#member.ring.onChange(listener);
+  }
+
+  /** All open changes and the last that have ended, oldest first. */
+  list(): ChangeStatus[] {
+    return (this.#member.ring.topology.changes ?? []).map((change) => changeStatus(this.#member, change));
+  }
+
+  /** Changes nothing. It refuses what `apply` would refuse. */
+  plan(request: ChangeRequest, options: ChangeOptions = {}): Promise<ChangePlan | Refused> {
+    return refusing(async () => {
+      const stocks = await this.#prepare(request, options);
+      return planChange(this.#member.ring.topology, request, stocks);
+    });
+  }
+
+  /** Settles when the voters have agreed on the change; the replicas move afterwards. */
+  apply(request: ChangeRequest, options: ChangeOptions = {}): Promise<ChangeStatus | Refused> {
+    return refusing(async () => {
+      const { ring } = this.#member;
+      const stocks = await this.#prepare(request, options);
+      const asker = this.#asker(stocks);
+      const replicaBytes = replicaBytesOf(ring.topology, stocks);
+      // A proposal that seemed to fail may be agreed after all, and must not be made twice.
+      const lastId = ring.topology.changes?.at(-1)?.id ?? 0;
+      const subject = request.kind === 'add' ? request.node.id : request.kind === 'rebalance' ? '' : request.node;
+      const own = ({ changes = [] }: Topology): MemberChange | undefined =>
+        changes.find(
+          ({ id, by, kind, node, log }) =>
+            id > lastId &&
+            by === asker.by &&
+            kind === request.kind &&
+            node === subject &&
+            log[0]?.wallMs === asker.wallMs,
+        );
+      planChange(ring.topology, request, stocks);
+      await this.#agree((now) =>
+        own(now) === undefined ? startChange(withAddresses(now, options), request, asker, replicaBytes) : undefined,
+      );
+      return this.#statusOf(own(ring.topology)?.id ?? 0);
+    });
+  }
+
+  /** Adds a node, or replaces a member by it. A member that asks again, from the same place, gets its actor number again. */
+  async admit(
+    node: JoiningNode,
+    options: ChangeOptions & { readonly replaces?: string } = {},
+  ): Promise<Admission | Refused> {
+    const { ring } = this.#member;
+    const { replaces } = options;
+    const request: ChangeRequest =
+      replaces === undefined ? { kind: 'add', node } : { kind: 'replace', node: replaces, by: node };
+    const applied = await this.apply(request, options);
+    const member = memberNamed(ring.topology, node.id);
+    const isSame = member?.host === node.host && member.rack === node.rack && member.dc === node.dc;
+    const change = openChanges(ring.topology).findLast(
+      (one) => (one.kind === 'add' ? one.node : one.replacement) === node.id,
+    );
+    const isReplaced = replaces === undefined || memberNamed(ring.topology, replaces)?.state !== 'active';
+    if (member?.state === 'active' && isSame && isReplaced) {
+      const status = change === undefined ? null : changeStatus(this.#member, change);
+      return { actor: member.actor, topology: ring.bytes, change: status };
+    }
+    if ('refused' in applied && member?.state !== 'leaving') return applied;
+    return { refused: 'unavailable', message: `${node.id} is leaving: it can join again when it has left` };
+  }
+
+  /** No further replica begins to move for this change. Those that are being filled arrive. */
+  pause(id: number): Promise<ChangeStatus | Refused> {
+    return this.#edit(id, (now, asker) => pauseChange(now, id, true, asker));
+  }
+
+  resume(id: number): Promise<ChangeStatus | Refused> {
+    return this.#edit(id, (now, asker) => pauseChange(now, id, false, asker));
+  }
+
+  /** The members get their former states and weights, and replicas move back. A node that was being added is removed. */
+  cancel(id: number): Promise<ChangeStatus | Refused> {
+    return this.#edit(id, (now, asker) => cancelChange(now, id, asker));
+  }
+
+  addressOf(name: string): string | undefined {
+    return memberNamed(this.#member.ring.topology, name)?.address;
+  }
+
+  setAddress(name: string, address: string): Promise<Refused | undefined> {
+    return this.edit((now) => {
+      const member = named(now, name);
+      return member.address === address ? undefined : changeMember(now, member.actor, { address });
+    });
+  }
+
+  label(key: string): string | undefined {
+    return labelOf(this.#member.ring.topology, key);
+  }
+
+  /** With `expected`, only if the label has that value, or the new one. */
+  setLabel(
+    key: string,
+    value: string | undefined,
+    expected?: { readonly value: string | undefined },
+  ): Promise<Refused | undefined> {
+    return this.edit((now) => {
+      const found = labelOf(now, key);
+      if (found === value) return undefined;
+      if (expected === undefined || expected.value === found) return withLabel(now, key, value);
+      throw new ChangeRefusal('invalid', `the label ${key} has changed meanwhile: it is ${found ?? 'not set'}`);
+    });
+  }
+
+  /** Takes the format that lets members change, and changes nothing else. */
+  allowChanges(): Promise<Refused | undefined> {
+    return refusing(async () => {
+      await this.#pass(() => []);
+      await this.#agree((now) => (canGrow(now) ? undefined : edited(withHomePlan(now), {})));
+      return undefined;
+    });
+  }
+
+  /** Has any edit agreed, of a document in that format. `change` runs again after a try that may have succeeded. */
+  edit(change: TopologyChange): Promise<Refused | undefined> {
+    return refusing(async () => {
+      await this.#pass(() => this.#excused(undefined));
+      await this.#agree((now) => change(withHomePlan(now)));
+      return undefined;
+    });
+  }
+
+  #edit(id: number, change: (now: Topology, asker: Asker) => Topology | undefined): Promise<ChangeStatus | Refused> {
+    return refusing(async () => {
+      const asker = this.#asker(await this.#stocks());
+      await this.#agree((now) => change(now, asker));
+      return this.#statusOf(id);
+    });
+  }
+
+  #statusOf(id: number): ChangeStatus {
+    const change = this.#member.ring.topology.changes?.find((one) => one.id === id);
+    if (change === undefined) throw new ChangeRefusal('unknown', `there is no change ${id}`);
+    return changeStatus(this.#member, change);
+  }
+
+  async #prepare(request: ChangeRequest, { freeBytes }: ChangeOptions): Promise<Map<string, Stock>> {
+    const leaves = request.kind === 'remove' || request.kind === 'replace';
+    await this.#pass(() => (leaves ? this.#excused(request.node) : []));
+    const stocks = await this.#stocks();
+    const joiner = request.kind === 'add' ? request.node : request.kind === 'replace' ? request.by : undefined;
+    if (joiner !== undefined && freeBytes !== undefined && !stocks.has(joiner.id)) {
+      stocks.set(joiner.id, { storedBytes: 0, freeBytes });
+    }
+    return stocks;
+  }
+
+  /** Once replicas may move, no member has a copy that must not be dropped, and any may be down. */
+  #excused(leaver: string | undefined): readonly string[] {
+    const { formatNumber, members } = this.#member.ring.topology;
+    return formatNumber >= MOVES_FORMAT ? members.map(({ id }) => id) : leaver === undefined ? [] : [leaver];
+  }
+
+  /** Waits for a ring that has only just started. */
+  async #pass(excused: () => readonly string[]): Promise<void> {
+    const deadlineMs = this.#clock.monotonicMs() + WITHIN_MS;
+    for (;;) {
+      try {
+        return await requireGrowth(this.#member, excused());
+      } catch (error) {
+        const mayPass = error instanceof ChangeRefusal && error.code === 'unavailable';
+        if (!mayPass || !(await this.#waitsUntil(deadlineMs))) throw error;
+      }
+    }
+  }
+
+  async #agree(change: TopologyChange): Promise<void> {
+    const deadlineMs = this.#clock.monotonicMs() + WITHIN_MS;
+    do {
+      if (this.isRemoved) throw new ChangeRefusal('unavailable', 'this node was removed: ask a member');
+      if (await this.#member.changes.propose(change, deadlineMs)) return;
+    } while (await this.#waitsUntil(deadlineMs));
+    throw new ChangeRefusal('unavailable', NO_MAJORITY);
+  }
+
+  /** Pauses before another try. False: there is to be none. */
+  async #waitsUntil(deadlineMs: number): Promise<boolean> {
+    await new Promise<void>((resolve) => void this.#clock.setTimer(AGAIN_MS, resolve));
+    return this.#clock.monotonicMs() < deadlineMs && !this.#member.peers.isClosed;
+  }
+
+  async #stocks(): Promise<Map<string, Stock>> {
+    const { mover, ring } = this.#member;
+    const stocks = await mover.inquiries.takeStock([]);
+    return new Map([...stocks].map(([actor, stock]) => [ring.member(actor)?.id ?? '', stock]));
+  }
+
+  #asker(stocks: ReadonlyMap<string, Stock>): Asker {
+    const { self, topology } = this.#member.ring;
+    const silent = topology.members.map(({ id }) => id).filter((id) => !stocks.has(id));
+    return { by: self?.id ?? '', wallMs: Math.max(Math.floor(this.#clock.wallMs()), 0), silent };
+  }
+}
+
+function withAddresses(topology: Topology, { addresses = {} }: ChangeOptions): Topology {
+  const members = topology.members.map((member) => {
+    const address = member.address ?? (Object.hasOwn(addresses, member.id) ? addresses[member.id] : undefined);
+    return address === undefined ? member : { ...member, address };
+  });
+  return { ...withHomePlan(topology), members };
+}
+
+async function refusing<T>(work: () => Promise<T>): Promise<T | Refused> {
+  try {
+    return await work();
+  } catch (error) {
+    if (!(error instanceof TopologyError)) throw error;
+    return { refused: error instanceof ChangeRefusal ? error.code : 'invalid', message: error.message };
+  }
+}

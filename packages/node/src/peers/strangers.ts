@@ -1,0 +1,62 @@
+/**
+ * Tells members from other nodes of the cluster. A name may be given again after a removal, so each node announces its
+ * actor number among its features.
+ *
+ * 1. A node that was removed is sent the topology, from which it learns that, and nothing that it says is heard.
+ * 2. A node that has joined since this node's topology is asked for its own, and is heard on its next connection.
+ */
+import type { Connection, ConnectionHandler, PeerIdentity } from '@torc/base/ports/transport';
+import { canGrow, memberNamed, type Topology } from '@torc/cluster/topology/topology';
+import type { PeerMessage } from '@torc/wire/peer/messages';
+import type { RingView } from '../membership/ring-view.ts';
+import type { StampSource } from '../time/stamp-source.ts';
+import { receiveMessage } from './receive-message.ts';
+
+const ACTOR = 'actor=';
+
+export function actorFeature(actor: number): string {
+  return `${ACTOR}${actor}`;
+}
+
+/** Undefined: the peer is no member. Earlier releases announce no number, and are known by name while members are fixed. */
+export function memberActor(topology: Topology, peer: PeerIdentity | undefined): number | undefined {
+  const actor = memberNamed(topology, peer?.node ?? '')?.actor;
+  const announced = announcedBy(peer);
+  return announced === actor || (announced === undefined && !canGrow(topology)) ? actor : undefined;
+}
+
+export interface StrangerParts {
+  readonly ring: RingView;
+  readonly stamps: StampSource;
+  onMessage(from: number, message: PeerMessage): boolean;
+}
+
+/** For a connection that no member has opened. */
+export function strangerHandler(
+  connection: Connection,
+  parts: StrangerParts,
+  send: (message: PeerMessage) => void,
+): ConnectionHandler {
+  const { ring, stamps } = parts;
+  const actor = announcedBy(connection.peer) ?? 0;
+  return {
+    opened: () => {
+      if (actor >= ring.topology.nextActor)
+        return send({ kind: 'want-topology', stamp: stamps.last, epoch: ring.epoch });
+      if (actor > 0) send({ kind: 'topology', stamp: stamps.last, document: ring.bytes });
+      connection.close();
+    },
+    received: (bytes, start, end) => {
+      const message = receiveMessage(bytes, start, end, stamps);
+      if (message?.kind === 'topology') parts.onMessage(actor, message);
+      if (message === undefined || message.kind === 'topology' || actor < ring.topology.nextActor) connection.close();
+    },
+    drained: () => {},
+    closed: () => {},
+  };
+}
+
+function announcedBy(peer: PeerIdentity | undefined): number | undefined {
+  const feature = peer?.features.find((one) => one.startsWith(ACTOR));
+  return feature === undefined ? undefined : Number(feature.slice(ACTOR.length));
+}

@@ -1,0 +1,100 @@
+/** The operator of a simulated ring: asks a member for a change of members, as a command would, whatever else is going on. */
+import { openChanges } from '@torc/cluster/moves/open-changes';
+import { memberOf } from '@torc/cluster/topology/topology';
+import { GrowthApi } from '@torc/node/api/growth-api';
+import type { ChangeStatus, JoiningNode, Refused } from '@torc/node/api/growth-types';
+import type { SimRandom } from '../random.ts';
+import type { ClusterWorld } from './cluster-world.ts';
+import type { ChangeKind } from './fault-plan.ts';
+import type { SimMember } from './sim-member.ts';
+
+/** Longer than a node tries for itself. */
+const ANSWER_MS = 15_000;
+/** A larger ring is slow to simulate, and shows nothing more. */
+const MOST_MEMBERS = 8;
+
+/** Undefined: the member gave no answer. */
+export function askGrowth<T>(at: SimMember, ask: (growth: GrowthApi) => Promise<T>): Promise<T | undefined> {
+  return at.serve(() => ask(new GrowthApi(at.running, at.clock)), ANSWER_MS);
+}
+
+export class Operator {
+  readonly #world: ClusterWorld;
+  readonly #random: SimRandom;
+  readonly #asking = new Set<Promise<unknown>>();
+  #joiners = 0;
+
+  constructor(world: ClusterWorld, random: SimRandom) {
+    this.#world = world;
+    this.#random = random;
+  }
+
+  /** Asks once. A refusal is as good an answer as any. */
+  ask(kind: ChangeKind, subject: SimMember): void {
+    const at = this.#anyRunning();
+    if (at === undefined) return;
+    const asking = askGrowth(at, (growth) => this.#request(growth, kind, subject)).then((answer) => {
+      this.#asking.delete(asking);
+      const text = answer === undefined ? 'no answer' : 'refused' in answer ? answer.message : `change ${answer.id}`;
+      this.#world.trace.note(() => `${kind} ${subject.id} at ${at.id}: ${text}`);
+    });
+    this.#asking.add(asking);
+  }
+
+  /** Settles when every request has its answer. */
+  async rest(): Promise<void> {
+    await Promise.all(this.#asking);
+  }
+
+  resumeAll(): void {
+    for (const { id, state } of openChanges(this.#world.topology)) {
+      const at = state === 'paused' ? this.#anyRunning() : undefined;
+      if (at !== undefined) void askGrowth(at, (growth) => growth.resume(id));
+    }
+  }
+
+  #anyRunning(): SimMember | undefined {
+    const running = this.#world.members.filter(({ member }) => member !== undefined);
+    return running.length === 0 ? undefined : this.#random.pick(running);
+  }
+
+  #request(growth: GrowthApi, kind: ChangeKind, subject: SimMember): Promise<ChangeStatus | Refused> {
+    const { topology } = this.#world;
+    const node = subject.id;
+    const newest = openChanges(topology).at(-1)?.id ?? 0;
+    switch (kind) {
+      case 'add-node':
+        if (topology.members.length >= MOST_MEMBERS) return growth.apply({ kind: 'remove', node });
+        return growth.apply({ kind: 'add', node: this.#joiner(subject) });
+      case 'remove-node':
+      case 'shrink':
+        return growth.apply({ kind: 'remove', node, allowsFewerCopies: kind === 'shrink' });
+      case 'replace-node':
+        return growth.apply({ kind: 'replace', node, by: this.#joiner(subject) });
+      case 'weight':
+        return growth.apply({ kind: 'weight', node, weight: this.#random.pick([0, 30, 100, 200, 400]) });
+      case 'rebalance':
+        return growth.apply({ kind: 'rebalance' });
+      case 'pause-change':
+        return growth.pause(newest);
+      case 'cancel-change':
+        return growth.cancel(newest);
+    }
+  }
+
+  /** In the data centre of a member: on its host, in its rack or in a new one. It may have the name of a node that has left. */
+  #joiner({ actor, dc, rack }: SimMember): JoiningNode {
+    const { members, departed, topology } = this.#world;
+    this.#joiners += 1;
+    const fresh = `j${this.#joiners}`;
+    const free = departed.map(({ id }) => id).filter((id) => !members.some((member) => member.id === id));
+    const id = free.length > 0 && this.#random.chance(0.5) ? this.#random.pick(free) : fresh;
+    const place = this.#random.pick([
+      { host: memberOf(topology, actor)?.host ?? fresh, rack },
+      { host: fresh, rack },
+      { host: fresh, rack },
+      { host: fresh, rack: fresh },
+    ]);
+    return { id, dc, weight: 100, address: id, ...place };
+  }
+}
