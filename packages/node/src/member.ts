@@ -125,7 +125,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const others = (): number[] => ring.topology.members.map(({ actor }) => actor).filter((one) => one !== ring.actor);
   const users = membership.users && new UsersExchange({ clock, peers, others, replica: membership.users });
   const mover = moverOf(opened, { ring, peers, changes, gossip, leaders }, membership);
-  const heat = new MemberHeat({ ...parts, ...shared, disk: opened.disk, leaders, leaderPlacement });
+  const heat = new MemberHeat({ ...parts, ...shared, disk: opened.disk, changes, gossip, leaders, leaderPlacement });
   const listening = { ...shared, heat, gossip, mover, users, stamps, node, cursors, changes, startCheck, leaders };
   peers.begin();
   startCheck.begin();

@@ -45,7 +45,8 @@ export function peerListener(parts: () => Listening): PeerListener {
       if (message.kind === 'lead') return leaders.received(from, message.body);
       if (message.kind === 'run') return leaders.onMessage(from, message.body);
       if (message.kind === 'gossip') return parts().gossip.received(from, message.body);
-      spreadTopology(clock, ring, peers, stamps, from, message);
+      if (message.kind === 'steer') parts().heat.steering.received(message);
+      else spreadTopology(clock, ring, peers, stamps, from, message);
       return true;
     },
     reached: (peer) => {

@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { partitionOf, positionOf } from '@torc/base/position';
 import type { Store } from '@torc/client/api/store';
 import { connectWith } from '@torc/client/connect';
 import { MACHINE } from '@torc/client/socket';
-import { TorcRing } from '../../../server/test/support/torc-ring.ts';
+import { statusOf, TorcRing } from '../../../server/test/support/torc-ring.ts';
 import { until } from '../../../server/test/support/until.ts';
 import type { RingHeat } from '../../src/heat/ring-heat.ts';
 import { Place } from '../running-torc.ts';
@@ -54,4 +55,25 @@ test('reads of one key at level one are shared by its replicas', async () => {
       assert.match((await place.sh('torc hot', ring.node(1).port)).text, /^ *[\d,]+ +0 +\d+ +"famous"$/m);
     },
   );
+});
+
+test('hot partitions that one node leads get a leader each, and return afterwards', async () => {
+  const { actor, classes } = (await statusOf(ring.node(1))).ring ?? assert.fail();
+  const leaders = classes[0]?.leaders ?? [];
+  const partitionAt = (key: string): number =>
+    partitionOf(positionOf(Buffer.from(key), 0, key.length), Math.log2(leaders.length));
+  const own = Array.from({ length: 50 }, (_, n) => `key-${n}`).filter((key) => leaders[partitionAt(key)] === actor);
+  const keys = [...new Map(own.map((key) => [partitionAt(key), key])).values()].slice(0, 3);
+  const isSpread = ({ nodes, keys: hottest }: RingHeat): boolean =>
+    new Set(hottest.filter(({ key }) => key !== 'famous').map(({ leader }) => leader)).size === 3 &&
+    hottest.every(({ key }) => key !== 'famous') &&
+    nodes.every(({ asked }) => asked > 200);
+  await underLoad(
+    (n) => (n < 9 ? store.put(keys[n % 3] ?? '', 'v') : store.get(keys[n % 3] ?? '')),
+    async () => {
+      const { partitions } = await heatWhen('each node leads one, and is asked for it', isSpread);
+      assert.equal(partitions.filter(({ leader, steeredTo }) => leader === steeredTo).length, 2);
+    },
+  );
+  await ring.balanced();
 });

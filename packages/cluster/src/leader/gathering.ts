@@ -26,6 +26,7 @@ export class Gathering {
   /** The peer that sent nearly all commands of the last windows. */
   #streak: { readonly node: number; readonly windows: number } | undefined;
   #idleWindows = 0;
+  #pausedUntilMs = 0;
 
   constructor(node: number) {
     this.#node = node;
@@ -41,7 +42,12 @@ export class Gathering {
   }
 
   isDue(nowMs: number): boolean {
-    return nowMs >= this.#beganMs + WINDOW_MS;
+    return nowMs >= this.#beganMs + WINDOW_MS && nowMs >= this.#pausedUntilMs;
+  }
+
+  /** The open window lasts until then at least. */
+  pause(untilMs: number): void {
+    this.#pausedUntilMs = untilMs;
   }
 
   /** Ends a window. `totals`: all commands of this node's clients so far, and those of them that it forwarded. */

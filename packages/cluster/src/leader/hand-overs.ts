@@ -32,6 +32,8 @@ interface Attempt {
 export class HandOvers {
   /** As `Gathering.favourite`; the host sets it. */
   favourite: number | undefined;
+  /** By partition: the node that is to lead it for its heat, while there is no favourite. The host sets it. */
+  steering: ReadonlyMap<number, number> = new Map();
   readonly #context: Context;
   readonly #leading: Leading;
   readonly #attempts = new Map<Led, Attempt>();
@@ -109,14 +111,19 @@ export class HandOvers {
     if (stream === undefined || !led.serves || led.successor !== undefined) return false;
     const triedMs = this.#triedMs.get(led);
     if (this.#mustGo(led)) return triedMs === undefined || nowMs - triedMs >= AGAIN_MS || this.#has(node, STOPPING);
-    if (stream.to === this.favourite) return triedMs === undefined || nowMs - triedMs >= AGAIN_MS;
+    const favourite = this.#favouriteOf(led);
+    if (stream.to === favourite) return triedMs === undefined || nowMs - triedMs >= AGAIN_MS;
     // The nodes of a new ring start one after the other, so its first leaders are a matter of chance.
     const isFirstLeader = led.replica.copy.commit.term.count === 0;
     if (isFirstLeader && triedMs === undefined && led.replica.rank(stream.to) === 0) return true;
     const known = this.#preferred.get(led);
-    if (known?.stream === stream) return nowMs - known.sinceMs >= LEVEL_MS && this.favourite !== node;
+    if (known?.stream === stream) return nowMs - known.sinceMs >= LEVEL_MS && favourite !== node;
     this.#preferred.set(led, { stream, sinceMs: nowMs });
     return false;
+  }
+
+  #favouriteOf({ partition }: Led): number | undefined {
+    return this.favourite ?? this.steering.get(partition);
   }
 
   #mustGo(led: Led): boolean {
@@ -128,8 +135,9 @@ export class HandOvers {
   #successors(led: Led): Outgoing[] {
     const { isDamaged, node } = this.#context;
     const { group, partition, replica } = led;
-    const rank = (other: number): number => (other === this.favourite && other !== node ? -1 : replica.rank(other));
-    if (!this.#mustGo(led) && rank(node) === 0 && (this.favourite ?? node) === node) return [];
+    const favourite = this.#favouriteOf(led);
+    const rank = (other: number): number => (other === favourite && other !== node ? -1 : replica.rank(other));
+    if (!this.#mustGo(led) && rank(node) === 0 && (favourite ?? node) === node) return [];
     const staying = (group?.followers ?? []).filter(({ to }) => !this.#has(to, STOPPING));
     staying.sort((a, b) => rank(a.to) - rank(b.to));
     const suited = staying.filter(({ to }) => this.#suits(led, to));

@@ -140,6 +140,12 @@ export class RingApi {
     return this.#member.node.nameOf(actor);
   }
 
+  /** The member that is to lead a partition because of its heat. */
+  steeredTo(partition: number): string | undefined {
+    const actor = this.#member.heat.steering.steering.get(partition);
+    return actor === undefined ? undefined : this.nameOf(actor);
+  }
+
   isDown(actor: number): boolean {
     return actor !== this.actor && this.#member.peers.isDown(actor);
   }

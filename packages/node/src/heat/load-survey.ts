@@ -101,6 +101,15 @@ export class LoadSurvey {
   }
 }
 
+/** By partition, over the clients of all members. */
+export function ringHeat(loads: Iterable<MemberLoad>): Map<number, number> {
+  const sums = new Map<number, number>();
+  for (const { partitions } of loads) {
+    for (const { partition, heat } of partitions) sums.set(partition, (sums.get(partition) ?? 0) + heat);
+  }
+  return sums;
+}
+
 function u32(value: number): number {
   return Math.min(Math.max(0, Math.round(value)), 0xffff_ffff);
 }

@@ -38,6 +38,7 @@ export function heatReport(session: Session): HeatReport {
       writes: tenths(write),
       reads: tenths(read),
       copyReads: tenths(copy),
+      steeredTo: host?.ring.steeredTo(partition),
     })),
     keys: meter.keys(nowMs).flatMap(({ name, perSecond }) => {
       const shown = shownKey(name, session);

@@ -1,0 +1,101 @@
+/**
+ * Which partitions are to be led by another replica than their preferred one, so that no node runs far more commands
+ * than the others. Only speed rests on the answer: leaders move by ordinary hand-overs.
+ *
+ * 1. Leaders move when the busiest node is well above the mean, and return when it would be close to the mean without
+ *    any steering. Between the two nothing changes, so noise moves nothing.
+ * 2. Each move relieves the busiest node, and leaves the receiver clearly below what that node had. So moves do not
+ *    undo each other, and a partition that is too hot for any node stays where it is.
+ */
+
+export interface HeatedPartition {
+  readonly partition: number;
+  /** Accesses a second that its leader runs. */
+  readonly heat: number;
+  /** The replicas that may lead it, the preferred one first. */
+  readonly candidates: readonly number[];
+}
+
+/** By partition: the node that is to lead it. */
+export type Steering = ReadonlyMap<number, number>;
+
+export const NO_STEERING: Steering = new Map();
+
+/** Published in `docs/operating/limits.md`. */
+export const SPREAD = {
+  /** Of the busiest node, in accesses a second: no leader moves below that, and all return below half of it. */
+  leastHeat: 1000,
+  /** The busiest node over the mean: above `begin` leaders move until it is at `end`. */
+  begin: 1.3,
+  end: 1.15,
+  /** The least relief that is worth a hand-over, as a share of the mean. */
+  gain: 0.03,
+  movesAtOnce: 16,
+  partitions: 64,
+} as const;
+
+/** `nodes`: all that may lead. `before`: the last answer. */
+export function spreadLeaders(
+  nodes: readonly number[],
+  partitions: readonly HeatedPartition[],
+  before: Steering,
+): Steering {
+  const unsteered = [...loadsOf(nodes, partitions, NO_STEERING).values()];
+  const mean = unsteered.reduce((sum, load) => sum + load, 0) / nodes.length;
+  if (Math.max(0, ...unsteered) < Math.max(SPREAD.leastHeat / 2, SPREAD.end * mean || 0)) return NO_STEERING;
+  const steering = new Map<number, number>();
+  for (const { partition, heat, candidates } of partitions) {
+    const node = before.get(partition);
+    const stillHelps = node !== undefined && candidates.indexOf(node) > 0 && heat >= (SPREAD.gain * mean) / 2;
+    if (stillHelps) steering.set(partition, node);
+  }
+  for (let moves = 0; moves < SPREAD.movesAtOnce; moves += 1) {
+    const loads = loadsOf(nodes, partitions, steering);
+    const enough = moves === 0 ? Math.max(SPREAD.leastHeat, SPREAD.begin * mean) : SPREAD.end * mean;
+    const move = Math.max(...loads.values()) > enough ? bestMove(partitions, steering, loads) : undefined;
+    if (move === undefined || move.gain < SPREAD.gain * mean) break;
+    if (move.to === move.of.candidates[0]) steering.delete(move.of.partition);
+    else steering.set(move.of.partition, move.to);
+  }
+  return steering;
+}
+
+/** By node: the heat of the partitions that it leads. */
+export function loadsOf(
+  nodes: readonly number[],
+  partitions: readonly HeatedPartition[],
+  steering: Steering,
+): Map<number, number> {
+  const loads = new Map(nodes.map((node) => [node, 0]));
+  for (const { partition, heat, candidates } of partitions) {
+    const leader = steering.get(partition) ?? candidates[0];
+    if (leader !== undefined) loads.set(leader, (loads.get(leader) ?? 0) + heat);
+  }
+  return loads;
+}
+
+interface Move {
+  readonly of: HeatedPartition;
+  readonly to: number;
+  /** By so much the busier of the two nodes is below the busiest one before. */
+  readonly gain: number;
+}
+
+function bestMove(
+  partitions: readonly HeatedPartition[],
+  steering: Steering,
+  loads: ReadonlyMap<number, number>,
+): Move | undefined {
+  const most = Math.max(...loads.values());
+  let best: Move | undefined;
+  for (const one of partitions) {
+    const leader = steering.get(one.partition) ?? one.candidates[0];
+    if (leader === undefined || loads.get(leader) !== most) continue;
+    if (steering.size >= SPREAD.partitions && !steering.has(one.partition)) continue;
+    for (const to of one.candidates) {
+      const gain = Math.min(one.heat, most - (loads.get(to) ?? 0) - one.heat);
+      if (gain > (best?.gain ?? 0)) best = { of: one, to, gain };
+    }
+  }
+  return best;
+}
