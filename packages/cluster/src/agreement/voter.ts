@@ -63,7 +63,7 @@ export class Voter {
     if (document.epoch > request.base.epoch && !staysInOldGroup) return { type: 'newer', document };
     const trust = host.trustWith(from);
     if (trust === undefined) return undefined;
-    const before = this.#voteOn(document);
+    const before = this.#voteOn(request.base);
     const vote = this.#granted(before, request);
     if (vote !== undefined && vote !== before) {
       if (!this.#forgetsPromises && !(await host.saveVote(vote))) return undefined;

@@ -149,6 +149,8 @@ function unsettledOf(outlook: Outlook): Unsettled[] {
     assert(classHome !== undefined, 'every class has a home');
     return placements.flatMap((placement, partition) => {
       const home = classHome.replicas[partition] ?? [];
+      // Nearly all are, and this runs twice a second.
+      if (isAtRest(placement, home, outlook)) return [];
       const actors = placement.replicas.map(({ actor }) => actor);
       const added = placement.replicas.find(({ counted }) => !counted)?.actor;
       const hosts = new Set(actors.map((actor) => members.get(actor)?.host));
@@ -157,6 +159,13 @@ function unsettledOf(outlook: Outlook): Unsettled[] {
       return mayStep(one, outlook) ? [one] : [];
     });
   });
+}
+
+function isAtRest({ replicas }: Placement, home: readonly number[], { away }: Outlook): boolean {
+  return (
+    replicas.length === home.length &&
+    replicas.every(({ actor, counted }, place) => counted && actor === home[place] && !away.has(actor))
+  );
 }
 
 function mayStep(one: Unsettled, outlook: Outlook): boolean {

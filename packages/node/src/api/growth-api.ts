@@ -106,22 +106,17 @@ export class GrowthApi {
     node: JoiningNode,
     options: ChangeOptions & { readonly replaces?: string } = {},
   ): Promise<Admission | Refused> {
-    const { ring } = this.#member;
     const { replaces } = options;
-    const request: ChangeRequest =
-      replaces === undefined ? { kind: 'add', node } : { kind: 'replace', node: replaces, by: node };
-    const applied = await this.apply(request, options);
-    const member = memberNamed(ring.topology, node.id);
-    const isSame = member?.host === node.host && member.rack === node.rack && member.dc === node.dc;
-    const change = openChanges(ring.topology).findLast(
-      (one) => (one.kind === 'add' ? one.node : one.replacement) === node.id,
+    const known = this.#admission(node, replaces);
+    if (known !== undefined) return known;
+    const applied = await this.apply(
+      replaces === undefined ? { kind: 'add', node } : { kind: 'replace', node: replaces, by: node },
+      options,
     );
-    const isReplaced = replaces === undefined || memberNamed(ring.topology, replaces)?.state !== 'active';
-    if (member?.state === 'active' && isSame && isReplaced) {
-      const status = change === undefined ? null : changeStatus(this.#member, change);
-      return { actor: member.actor, topology: ring.bytes, change: status };
-    }
-    if ('refused' in applied && member?.state !== 'leaving') return applied;
+    // A refusal may come from a request of the same node at another member.
+    const admission = this.#admission(node, replaces);
+    if (admission !== undefined) return admission;
+    if ('refused' in applied && memberNamed(this.#member.ring.topology, node.id)?.state !== 'leaving') return applied;
     return { refused: 'unavailable', message: `${node.id} is leaving: it can join again when it has left` };
   }
 
@@ -192,6 +187,23 @@ export class GrowthApi {
       await this.#agree((now) => change(now, asker));
       return this.#statusOf(id);
     });
+  }
+
+  /** Undefined: the node is no active member at its place, or the one that it replaces still is. */
+  #admission(node: JoiningNode, replaces: string | undefined): Admission | undefined {
+    const { bytes, topology } = this.#member.ring;
+    const member = memberNamed(topology, node.id);
+    const isSame = member?.host === node.host && member.rack === node.rack && member.dc === node.dc;
+    if (!isSame || member.state !== 'active' || memberNamed(topology, replaces ?? '')?.state === 'active')
+      return undefined;
+    const change = openChanges(topology).findLast(
+      (one) => (one.kind === 'add' ? one.node : one.replacement) === node.id,
+    );
+    return {
+      actor: member.actor,
+      topology: bytes,
+      change: change === undefined ? null : changeStatus(this.#member, change),
+    };
   }
 
   #statusOf(id: number): ChangeStatus {
