@@ -12,6 +12,8 @@ import { benchEngine } from './engine/engine.ts';
 import { engineHelp, parseEngineOptions } from './engine/options.ts';
 import { benchFailover } from './failover/failover.ts';
 import { failoverHelp, parseFailoverOptions } from './failover/options.ts';
+import { benchGrow } from './grow/grow.ts';
+import { growHelp, parseGrowOptions } from './grow/options.ts';
 import { benchOpen } from './open/open.ts';
 import { openHelp, parseOpenOptions } from './open/options.ts';
 import { overloadHelp, parseOverloadOptions } from './overload/options.ts';
@@ -36,6 +38,7 @@ const help = `npm run bench -- NAME [options]
   abuse     how long others wait while clients ask for much and do not read; memory
   failover  how long clients wait when the leader of their keys is killed
   return    how long a node takes to get the writes that it missed, and what clients notice
+  grow      how fast a new node is filled, beside cp, and what clients notice
   overload  goodput and refusals of a ring that is offered three times what it can do
 
 npm run bench -- NAME --help shows the options of one.
@@ -59,6 +62,7 @@ const benches: Readonly<Record<string, (args: readonly string[]) => Promise<void
   abuse: (args) => run(parseAbuseOptions(args), abuseHelp, benchAbuse),
   failover: (args) => run(parseFailoverOptions(args), failoverHelp, benchFailover),
   return: (args) => run(parseReturnOptions(args), returnHelp, benchReturn),
+  grow: (args) => run(parseGrowOptions(args), growHelp, benchGrow),
   overload: (args) => run(parseOverloadOptions(args), overloadHelp, benchOverload),
 };
 

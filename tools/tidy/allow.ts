@@ -25,4 +25,10 @@ export const allowed: readonly Allowed[] = [
     subject: 'file',
     reason: 'The way of a batch to the disk is one state machine; files, rolls, timers and waits are carved out of it.',
   },
+  {
+    rule: 'file-length',
+    path: 'packages/node/src/leader/leader-ring.ts',
+    subject: 'file',
+    reason: 'It ties the protocol to the turns of the node and decides nothing; most of its lines are wiring.',
+  },
 ];

@@ -8,6 +8,7 @@ import type { StartName } from '@torc/wire/peer/messages';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
 import { MemberHeat } from './heat/member-heat.ts';
 import { HorizonKeeper } from './horizon-keeper.ts';
+import { Doubler } from './leader/doubler.ts';
 import { LeaderRing } from './leader/leader-ring.ts';
 import type { LeaderPlacement, WithoutMajority } from './leader/led-command.ts';
 import type { RecordStore } from './replica/record-store.ts';
@@ -49,6 +50,8 @@ export interface Membership {
   readonly leaderPlacement?: LeaderPlacement | undefined;
   /** So long a member is down before spares take its replicas. Infinite: they never do. */
   readonly spareAfterMs?: number | undefined;
+  /** Partitions double while there are fewer for each member: 16 at most, and without it. */
+  readonly partitionsPerMember?: number | undefined;
   /** So long it stays when it leaves and has no replica left, for its clients to go elsewhere. */
   readonly drainMs?: number | undefined;
   /** Of a node that clients log in to: kept the same as the other members'. */
@@ -126,7 +129,9 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const users = membership.users && new UsersExchange({ clock, peers, others, replica: membership.users });
   const mover = moverOf(opened, { ring, peers, changes, gossip, leaders }, membership);
   const heat = new MemberHeat({ ...parts, ...shared, disk: opened.disk, changes, gossip, leaders, leaderPlacement });
-  const listening = { ...shared, heat, gossip, mover, users, stamps, node, cursors, changes, startCheck, leaders };
+  const doubler = new Doubler({ ...shared, changes, perMember: membership.partitionsPerMember });
+  const serving = { heat, doubler, gossip, mover, users, changes, startCheck, leaders };
+  const listening = { ...shared, ...serving, stamps, node, cursors };
   peers.begin();
   startCheck.begin();
   mover.begin();

@@ -1,6 +1,7 @@
 /** Who answers what a peer says. */
 import type { StampSource } from './time/stamp-source.ts';
 import type { MemberHeat } from './heat/member-heat.ts';
+import type { Doubler } from './leader/doubler.ts';
 import type { GossipHost } from './membership/gossip-host.ts';
 import type { Mover } from './moves/mover.ts';
 import { fetchRecord } from './peers/fetch-record.ts';
@@ -20,6 +21,7 @@ export interface Listening extends ScanParts {
   readonly gossip: GossipHost;
   readonly mover: Mover;
   readonly heat: MemberHeat;
+  readonly doubler: Doubler;
   readonly users: UsersExchange | undefined;
 }
 
@@ -37,6 +39,7 @@ export function peerListener(parts: () => Listening): PeerListener {
       }
       if (request.kind === 'ask-load') return parts().heat.survey.serve();
       if (request.kind === 'survey' || request.kind === 'take-stock') return parts().mover.inquiries.serve(request);
+      if (request.kind === 'put-slice') return parts().leaders.transfers.receiver.serve(from, request);
       if (request.kind === 'fetch') return fetchRecord(node, request.bucket, request.key);
       return parts().leaders.antiEntropy.follower.serve(from, request);
     },
@@ -57,6 +60,7 @@ export function peerListener(parts: () => Listening): PeerListener {
     round: () => {
       parts().gossip.round();
       parts().changes.round();
+      parts().doubler.round();
     },
     lost: (peer) => {
       parts().leaders.lost(peer);

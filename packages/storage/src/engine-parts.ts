@@ -44,6 +44,7 @@ const FROZEN_MEMTABLES = 2;
 
 export interface EngineParts {
   readonly probe: Probe;
+  readonly compressor: Compressor;
   readonly manifest: Manifest;
   readonly shelf: TableShelf;
   readonly memtables: MemtableSet;
@@ -62,6 +63,8 @@ export interface EngineParts {
   readonly state: Map<number, number>;
   readonly counts: ValueCounts;
   readonly dropping: Dropping;
+  /** For work on tables that is not one of the parts above. */
+  readonly tables: TablesContext;
   forgetRule: () => ForgetRule | Promise<ForgetRule>;
 }
 
@@ -89,12 +92,8 @@ export function openParts(ports: EnginePorts, options: EngineOptions, hooks: Eng
     (number) => cache.dropTable(number),
     (path) => control.remove([path]),
   );
-  const recovered = recoverEngine(
-    ports,
-    options,
-    shelf,
-    (key0, key1) => new MemtableSet(key0, key1, new ChunkPool(share)),
-  );
+  const newMemtables = (key0: number, key1: number): MemtableSet => new MemtableSet(key0, key1, new ChunkPool(share));
+  const recovered = recoverEngine(ports, options, shelf, newMemtables);
   const { manifest, memtables, counts, state } = recovered;
   const { hashKey0, hashKey1 } = manifest.contents;
   const blocks = new BlockStore(ports, cache);
@@ -116,6 +115,7 @@ export function openParts(ports: EnginePorts, options: EngineOptions, hooks: Eng
   const compactor = new Compactor(context);
   const parts: EngineParts = {
     probe: ports.probe,
+    compressor: ports.compressor,
     manifest,
     shelf,
     memtables,
@@ -133,6 +133,7 @@ export function openParts(ports: EnginePorts, options: EngineOptions, hooks: Eng
     state,
     counts,
     dropping: new Dropping(),
+    tables: context,
     forgetRule: () => ({ horizon: 0, wallMs: 0 }),
   };
   budget.setPinned(shelf.pinnedBytes);

@@ -9,8 +9,10 @@ import type { Job } from '@torc/base/ports/executor';
 import type { Probe } from '@torc/base/ports/probe';
 import { compactJob } from './jobs/compact-job.ts';
 import { flushJob } from './jobs/flush-job.ts';
+import { Receptions } from './jobs/receive-job.ts';
 import { removeJob } from './jobs/remove-job.ts';
 import { scrubJob } from './jobs/scrub-job.ts';
+import { withKnown } from './jobs/table-parts.ts';
 import { PieceMemory } from './sstable/piece-memory.ts';
 
 export interface JobPorts {
@@ -25,11 +27,15 @@ export interface WorkerParts extends JobPorts {
   readonly pieces: PieceMemory;
 }
 
-export function storageJobs(ports: JobPorts): Readonly<Record<'flush' | 'compact' | 'scrub' | 'remove', Job>> {
+export function storageJobs(
+  ports: JobPorts,
+): Readonly<Record<'flush' | 'compact' | 'scrub' | 'remove' | 'receive', Job>> {
   const parts = { ...ports, pieces: new PieceMemory() };
+  const receptions = new Receptions();
   return {
     flush: (input, shared = []) => flushJob(parts, input, shared),
     compact: (input, shared = []) => compactJob(parts, input, shared),
+    receive: (input, shared = []) => receptions.run(withKnown(parts, shared[1]), input),
     remove: (input) => removeJob(ports, input),
     scrub: (input, shared = []) => scrubJob(ports, input, shared),
   };

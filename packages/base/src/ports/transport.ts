@@ -107,11 +107,17 @@ export const MEMBERS = 'members';
 /** Of a node that votes on the topology, and reads agreed documents. */
 export const VOTES = 'votes';
 
+/** Of a node that takes the tables of a partition in slices. */
+export const TABLES = 'tables';
+
+/** Of a node to which forwarded commands name arcs, and not partitions. */
+export const ARCS = 'arcs';
+
 /** Of a node that has users, and exchanges them. It is announced beside `FEATURES`: an embedded node has none. */
 export const USERS = 'users';
 
 /** The features that a node announces. */
-export const FEATURES: readonly string[] = [LEADERS, GOSSIP, TREES, MOVES, LOAD, MEMBERS, VOTES];
+export const FEATURES: readonly string[] = [LEADERS, GOSSIP, TREES, MOVES, LOAD, MEMBERS, VOTES, TABLES, ARCS];
 
 export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {
   return a.features.includes(LEADERS) !== b.features.includes(LEADERS);

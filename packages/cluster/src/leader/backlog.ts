@@ -94,6 +94,17 @@ export class Backlog {
     return this.#sizeBytes;
   }
 
+  /** For a half of the partition. It names the keys of the other half, too, which `Copies.valuesOf` leaves out. */
+  copy(): Backlog {
+    const copy = new Backlog(this.#copier, this.#since);
+    copy.#chunks = this.#chunks.map(({ term, bytes, start, end, number, sizeBytes }) =>
+      Object.assign(new Chunk(term, bytes.slice()), { start, end, number, sizeBytes }),
+    );
+    copy.#sizeBytes = this.#sizeBytes;
+    copy.#term = this.#term;
+    return copy;
+  }
+
   add({ term, number }: Position, changes: Changes): void {
     this.goOnIn(term);
     this.addRange(number, wordsOf(changes), 0, changes.length);

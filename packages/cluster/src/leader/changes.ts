@@ -6,6 +6,7 @@ import type { Entries } from './entries.ts';
 import type { PartitionMark, StreamMark } from './marks.ts';
 import type { CommandName, Hint } from './messages.ts';
 import type { Position } from './position.ts';
+import type { Term } from './term.ts';
 
 /** Whole records of a partition, as bytes of the log; applied together or not at all. Also says which keys are absent. */
 export type Changes = Uint8Array;
@@ -46,6 +47,34 @@ export interface Comparison {
   readonly differing: readonly Range[] | 'all' | undefined;
 }
 
+/** Asks the host to send a follower the tables of a partition. */
+export interface TransferOrder {
+  readonly partition: number;
+  readonly follower: number;
+  readonly term: Term;
+  /** Of the frame with the first piece. The follower has acknowledged it. */
+  readonly frame: number;
+  /** False: the copying has broken off, and nothing more is to be sent. */
+  isWanted(): boolean;
+}
+
+/** Tables on their way to a follower, by themselves. */
+export interface Transfer {
+  /** The snapshot is taken. */
+  readonly hasBegun: boolean;
+  /** The follower has the snapshot, but for these ranges. Undefined: it is under way. */
+  readonly left: readonly Range[] | 'failed' | undefined;
+}
+
+/** How the host sends whole tables. */
+export interface Tables {
+  /** Whether this follower can take them, and there is enough here to make it worthwhile. */
+  suit(follower: number): boolean;
+  send(order: TransferOrder): Transfer;
+  /** Whether tables are being put in place in the copy here: nothing else may be written to it now. */
+  isInstalling(partition: number): boolean;
+}
+
 export interface Page {
   /** Replaces everything in a range of the partition. */
   readonly changes: Changes;
@@ -70,7 +99,10 @@ export interface Copies {
   keysOf(lists: readonly Keys[]): Keys;
   /** The same, in a list for each key. */
   eachKey(lists: readonly Keys[]): Keys[];
-  /** What these keys have here now, absent ones too; undefined: something is being loaded, and is there at a later call. */
+  /**
+   * What these keys have here now, absent ones too; undefined: something is being loaded, and is there at a later call.
+   * Keys of other partitions are left out: lists from before a doubling have some.
+   */
   valuesOf(partition: number, keys: readonly Keys[]): Changes | undefined;
   /**
    * A part of the whole partition, or of these ranges of it: from the beginning, or from `next` of the page before.

@@ -118,6 +118,22 @@ export class CommandNames {
     if (this.#count - most >= most / 4) this.#drop(this.#count - most);
   }
 
+  keepNewest(most: number): void {
+    if (this.#count > most) this.#drop(this.#count - most);
+  }
+
+  /** This one is empty, and gets all that another has. */
+  copyFrom(other: CommandNames): void {
+    this.#rows = other.#rows.slice(0, other.#count * FIELDS);
+    this.#count = other.#count;
+    this.#terms = [...other.#terms];
+    for (const [boot, count] of other.#highest) this.#highest.set(boot, count);
+    this.#since = other.#since;
+    this.#replies.raw(other.#replies.written);
+    this.#droppedBytes = other.#droppedBytes;
+    this.#firstReply = other.#firstReply;
+  }
+
   #drop(count: number): void {
     for (let row = 0; row < count; row += 1) this.#since = Math.max(this.#since, this.#field(row, STAMP));
     this.#rows.copyWithin(0, count * FIELDS, this.#count * FIELDS);

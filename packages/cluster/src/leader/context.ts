@@ -2,7 +2,7 @@
  * What the parts of the protocol on one node share.
  */
 import type { Probe } from '@torc/base/ports/probe';
-import type { Comparison, Copies } from './changes.ts';
+import type { Comparison, Copies, Tables } from './changes.ts';
 import { type Flaws, flawsOf } from './flaws.ts';
 import { Horizon } from './horizon.ts';
 import { Incoming } from './incoming.ts';
@@ -55,6 +55,8 @@ export interface ContextParts {
   readonly isDamaged?: (partition: number) => boolean;
   /** Begins to compare the copy here with one that is being replaced by it. Without this all of it is sent. */
   readonly compare?: (partition: number, follower: number) => Comparison;
+  /** Without this every copy is sent as records. */
+  readonly tables?: Tables;
   /** Does a slice of background work, or answers false: then it is tried again by the next tick. Without this all is done at once. */
   readonly pace?: (kind: PacedWork, work: () => void) => boolean;
   /** Whether commands of this node's clients wait. They may wait for hints, so those are not paced then. */
@@ -65,6 +67,12 @@ export interface ContextParts {
 const STREAMS_EACH = 2 ** 24;
 
 export const ALL_DIFFERS: Comparison = { differing: 'all' };
+
+const NO_TABLES: Tables = {
+  suit: () => false,
+  send: () => ({ hasBegun: false, left: 'failed' }),
+  isInstalling: () => false,
+};
 
 const MOST_DOUBLINGS = 3;
 
@@ -85,6 +93,7 @@ export class Context {
   readonly isDamaged: (partition: number) => boolean;
   readonly compare: (partition: number, follower: number) => Comparison;
   readonly pace: (kind: PacedWork, work: () => void) => boolean;
+  readonly tables: Tables;
   readonly holdsCommands: () => boolean;
   /** By node, this one too: its `Ack.condition`, unless that is 0. */
   readonly conditions: Map<number, number> = new Map();
@@ -110,6 +119,7 @@ export class Context {
   constructor(parts: ContextParts) {
     const { node, boot, copies, options, probe, stamp, nowMs, onJoin, isDamaged, compare, begunAgain = 0 } = parts;
     this.compare = compare ?? (() => ALL_DIFFERS);
+    this.tables = parts.tables ?? NO_TABLES;
     this.pace = parts.pace ?? atOnce;
     this.holdsCommands = parts.holdsCommands ?? (() => false);
     this.node = node;

@@ -25,6 +25,8 @@ export class Elections {
   readonly #following: Following;
   /** Leaders that another replica has doubted: the lease that they had then, and until when they may renew it. */
   readonly #doubted = new WeakMap<Incoming, { readonly leaseEndMs: number; readonly untilMs: number }>();
+  /** The last claim of each partition that came before its placement did. */
+  readonly #early = new Map<number, { readonly from: number; readonly claim: Claim }>();
 
   constructor(context: Context, leading: Leading, following: Following) {
     this.#context = context;
@@ -36,6 +38,13 @@ export class Elections {
     for (const claim of ballot.claims) this.#judge(from, claim);
     for (const vote of ballot.votes) this.#count(from, vote);
     for (const refusal of ballot.refusals) this.#refused(from, refusal);
+  }
+
+  /** The replica has a new placement. A claim that was too early for it is answered now, as if it had been slow. */
+  placed({ partition, placement }: Replica): void {
+    const early = this.#early.get(partition);
+    this.#early.delete(partition);
+    if (early?.claim.term.placement === placement.number) this.#judge(early.from, early.claim);
   }
 
   /** `stalledMs`: so long this node stood still. Answers may be waiting to be read. */
@@ -117,6 +126,7 @@ export class Elections {
       waitMs: replica === undefined ? 0 : Math.max(loyalMs, this.#leaseLeftMs(replica, from)),
     };
     outbox.refuse(from, refusal);
+    if (!asks && term.placement > refusal.placement) this.#early.set(partition, { from, claim });
     if (replica === undefined || reason !== 'ahead') return;
     probe.reached('leader: a voter was ahead');
     if (replica.role.state === 'alone') replica.role.dueMs = this.#context.nowMs;

@@ -19,6 +19,8 @@ const BUGS = {
   commandsForgotten: 'leader-commands-forgotten',
   undoneRepliesKept: 'leader-undone-replies-kept',
   namesOutliveCopy: 'leader-names-outlive-copy',
+  transferMissesChanges: 'transfer-misses-changes',
+  hintsNotRegrouped: 'doubling-leaves-hints',
   hintsTakenEarly: 'leader-hints-taken-early',
   hintsLetGoEarly: 'leader-hints-let-go-early',
   hintsDroppedAtError: 'hint-dropped-at-first-error',

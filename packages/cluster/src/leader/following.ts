@@ -227,6 +227,7 @@ export class Following {
       // Only a copy that may be elected is worth keeping until the last piece.
       const isStaged = !inPlace && (replica.copy.state === 'whole' || replica.copy.state === 'old');
       this.#follow(replica, incoming, term, {
+        firstFrame: number,
         staged: isStaged ? [] : undefined,
         recent: new Backlog(this.#context.copies, at),
       });
@@ -310,11 +311,11 @@ export class Following {
 
   /** The replica, if the leader of this term may change it; otherwise the next acknowledgement names it. */
   #acceptable(incoming: Incoming, partition: number, term: Term): Replica | undefined {
-    const { flaws, outbox, replicas } = this.#context;
+    const { flaws, isDamaged, outbox, replicas, tables } = this.#context;
     const replica = replicas.get(partition);
     const isCurrent = replica?.placement.number === term.placement;
     // Pieces have to wait until the damaged block is gone: older records may show through where it was.
-    const isReady = replica?.copy.state === 'whole' || !this.#context.isDamaged(partition);
+    const isReady = replica?.copy.state === 'whole' || !(isDamaged(partition) || tables.isInstalling(partition));
     if (
       replica !== undefined &&
       isCurrent &&

@@ -29,7 +29,7 @@ const WINDOW = 128;
 const BACKLOG_MS = 1000;
 
 interface Held {
-  readonly hint: Hint;
+  hint: Hint;
   /** Counts the hints that this node has held. */
   readonly serial: number;
   /** By the monotonic clock. Of a hint that a start found, it is worked out from its stamp. */
@@ -166,6 +166,19 @@ export class Hints {
     for (const each of taken) this.#took(each);
   }
 
+  /** Partitions have doubled: `placed` gives each hint its new one. */
+  regroup(placed: (hint: Hint) => Hint): void {
+    const taken = new Map([...this.#queues.values()].flatMap((queue) => [...queue.taken]));
+    this.#queues.clear();
+    this.#due.clear();
+    for (const held of this.#held.values()) {
+      if (!this.#context.flaws.hintsNotRegrouped) held.hint = placed(held.hint);
+      const [queue, at] = [this.#queueFor(held.hint), taken.get(held)];
+      if (at === undefined) queue.open.add(held);
+      else queue.taken.set(held, at);
+    }
+  }
+
   tick(): void {
     for (const partition of this.#queues.keys()) this.#due.add(partition);
     this.deliver();
@@ -255,12 +268,17 @@ export class Hints {
   #enqueue(hint: Hint, ageMs: number): void {
     this.#serial += 1;
     const held = { hint, serial: this.#serial, sinceMs: this.#context.nowMs - ageMs };
-    const queue = this.#queues.get(hint.partition) ?? new Queue();
-    this.#queues.set(hint.partition, queue);
     this.#held.set(nameText(hint.name), held);
-    queue.open.add(held);
-    queue.bytes += hint.changes.length;
-    this.#due.add(hint.partition);
+    this.#queueFor(hint).open.add(held);
+  }
+
+  /** The queue that a hint is about to enter, with its bytes counted. */
+  #queueFor({ changes, partition }: Hint): Queue {
+    const queue = this.#queues.get(partition) ?? new Queue();
+    this.#queues.set(partition, queue);
+    queue.bytes += changes.length;
+    this.#due.add(partition);
+    return queue;
   }
 
   #merge(from: number, hint: Hint): void {

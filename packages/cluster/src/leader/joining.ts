@@ -13,6 +13,7 @@
  *    does not is equal if its range was.
  * 6. A copy that has diverged is gathered first, as an old one is, where the leader may be the replica at fault.
  * 7. Reading records for a follower is paced while the partition has a majority without it. Otherwise writes wait for it.
+ * 8. A copy that may have nothing is sent tables first, where the host can (`transferring.ts`).
  */
 import { type Changes, rangeOf } from './changes.ts';
 import { isCommitted } from './commits.ts';
@@ -22,6 +23,7 @@ import type { OldCopies } from './old-copies.ts';
 import { commitOf, type CopyState } from './marks.ts';
 import type { Outgoing, Stage } from './outgoing.ts';
 import type { Position } from './position.ts';
+import { Transferring } from './transferring.ts';
 
 const NOTHING = new Uint8Array(0);
 
@@ -80,6 +82,10 @@ export class Joining {
       const role = this.#context.replicas.get(partition)?.role;
       const stage = stream.stageOf(partition);
       if (role?.state !== 'leads' || stage === undefined) continue;
+      if (stage.at === 'tables') {
+        this.#tables(stream, role.led, stage);
+        continue;
+      }
       const isPiece = stage.at === 'copied' && !stage.isLast;
       if (isPiece && stage.comparison !== undefined && stage.comparison.differing === undefined) {
         // The comparison has a deadline, and ends with its connection.
@@ -162,11 +168,37 @@ export class Joining {
   #begin(stream: Outgoing, { partition, replica, term }: Led, inPlace: boolean, state: CopyState): void {
     stream.diverged.delete(partition);
     stream.addPiece({ partition, term, changes: NOTHING, isFirst: true, inPlace });
-    const tail = this.#context.copies.eachKey(replica.tail());
     const number = this.#next();
     const isOld = state === 'old';
-    const comparison = isOld || state === 'empty' ? ALL_DIFFERS : undefined;
+    const isEmpty = state === 'empty';
+    if ((isEmpty || state === 'behind') && !stream.byRecords.delete(partition) && this.#context.tables.suit(stream.to))
+      return stream.enter(partition, { at: 'tables', number, inPlace, transferring: undefined });
+    const tail = this.#context.copies.eachKey(replica.tail());
+    const comparison = isOld || isEmpty ? ALL_DIFFERS : undefined;
     stream.enter(partition, { at: 'copied', tail, comparison, from: undefined, isLast: false, inPlace, isOld, number });
+  }
+
+  #tables(stream: Outgoing, led: Led, stage: Extract<Stage, { at: 'tables' }>): void {
+    const { partition, term } = led;
+    const { inPlace, number } = stage;
+    // The transfer has a deadline, and ends with its connection.
+    led.progressMs = this.#context.nowMs;
+    if (stream.acked < number) return;
+    if (stage.transferring === undefined) {
+      const isWanted = (): boolean => !stream.isOver && stream.stageOf(partition) === begun;
+      const transfer = this.#context.tables.send({ partition, follower: stream.to, term, frame: number, isWanted });
+      const begun: Stage = { ...stage, transferring: new Transferring(this.#context, led, transfer) };
+      return stream.enter(partition, begun);
+    }
+    const remainder = stage.transferring.look();
+    if (remainder === undefined) return;
+    if (remainder === 'failed') {
+      // From the question on: the follower may still be about to put the tables in place, and then takes no piece.
+      stream.byRecords.add(partition);
+      return stream.enter(partition, { at: 'unknown', fromMs: 0 });
+    }
+    const pieces = { from: undefined, isLast: false, inPlace, isOld: false, number };
+    stream.enter(partition, { at: 'copied', ...remainder, ...pieces });
   }
 
   #copied(stream: Outgoing, led: Led, stage: Extract<Stage, { at: 'copied' }>): void {
@@ -189,9 +221,10 @@ export class Joining {
         const changes = copies.valuesOf(partition, [key]);
         if (changes === undefined || (stream.sizeBytes > 0 && stream.sizeBytes + changes.length > options.messageBytes))
           break;
+        tail.pop();
+        if (changes.length === 0) continue;
         stream.addEntry(partition, rangeOf(changes));
         stream.enter(partition, { ...stage, number: this.#next() });
-        tail.pop();
       }
       return;
     }

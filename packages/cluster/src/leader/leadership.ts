@@ -20,6 +20,7 @@ import { Backlog, type BacklogEntry } from './backlog.ts';
 import { type Earlier, NO_REPLY } from './command-names.ts';
 import { Elections } from './elections.ts';
 import { Following } from './following.ts';
+import { Halving } from './halving.ts';
 import { Hints } from './hints.ts';
 import { Leading } from './leading.ts';
 import type { Led } from './led.ts';
@@ -53,6 +54,7 @@ const TRIM_MS = 1000;
 
 export class Leadership {
   readonly care: ReplicaCare;
+  readonly halving: Halving;
   readonly hints: Hints;
   readonly #context: Context;
   readonly #leading: Leading;
@@ -70,6 +72,7 @@ export class Leadership {
     );
     this.#elections = new Elections(context, this.#leading, this.#following);
     this.care = new ReplicaCare(context, this.#leading, this.#following);
+    this.halving = new Halving(context, this.#leading, this.care);
     this.hints = new Hints(context, this.#leading, hints);
   }
 
@@ -83,9 +86,10 @@ export class Leadership {
     const known = replicas.get(partition);
     if ((placements.get(partition)?.number ?? -1) >= placement.number) return;
     placements.set(partition, placement);
-    const ledBefore = known?.role.state === 'leads';
+    const state = known?.role.state;
+    const goesOn = known !== undefined && (this.halving.takeResigned(known) || state === 'leads' || state === 'claims');
     if (known !== undefined) {
-      this.#leading.stepDown(known);
+      this.#leading.stepDown(known, this.#heirUnder(partition, placement));
       this.#context.stopFollowing(known, this.#context.options.leaseMs);
     }
     if (!placement.replicas.some((replica) => replica.node === node)) {
@@ -97,8 +101,9 @@ export class Leadership {
     replica.placement = placement;
     replicas.set(partition, replica);
     if (known === undefined) this.#begin(replica, found);
-    // The node that led goes on at once: those who gave it a lease may vote for it.
-    if (ledBefore) this.#elections.claim(replica, undefined);
+    // The node that led goes on at once, since those who gave it a lease may vote for it. So does its successor.
+    if (goesOn) this.#elections.claim(replica, undefined);
+    this.#elections.placed(replica);
   }
 
   connected(node: number): void {
@@ -325,6 +330,13 @@ export class Leadership {
       case 'hints':
         return this.hints.take(from, message);
     }
+  }
+
+  /** Where a placement leaves this node without a vote: the first level follower that has one. */
+  #heirUnder(partition: number, { replicas }: Placement): number | undefined {
+    const counted = replicas.filter(({ counts }) => counts).map(({ node }) => node);
+    if (counted.includes(this.#context.node)) return undefined;
+    return counted.find((node) => this.#leading.streamTo(node)?.isLevel(partition));
   }
 
   #begin(replica: Replica, found: Found | 'new' | undefined): void {

@@ -86,6 +86,7 @@ export class Leading {
   disconnected(node: number): void {
     const stream = this.streamTo(node);
     if (stream === undefined) return;
+    stream.isOver = true;
     this.#streams = this.#streams.filter((other) => other !== stream);
     for (const partition of stream.partitions) this.#regroup(partition);
   }
@@ -355,7 +356,7 @@ export class Leading {
     led.replica.heard(term);
     if (compareTerms(term, led.term) > 0) return this.stepDown(led.replica);
     // It may have spoken before this join reached it.
-    if ((stage.at === 'joined' || stage.at === 'copied') && stage.number > acked) return;
+    if ((stage.at === 'joined' || stage.at === 'copied' || stage.at === 'tables') && stage.number > acked) return;
     if (stage.at === 'known' || stage.at === 'unknown') return;
     // Not at once: while the two disagree about the replicas this would go back and forth as fast as messages travel.
     stream.enter(partition, { at: 'unknown', fromMs: this.#context.nowMs + this.#context.options.leaseMs / 10 });

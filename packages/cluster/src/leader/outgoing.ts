@@ -2,7 +2,8 @@
  * The stream of frames to one other node, as the leader sees it.
  *
  * A partition on it goes through these stages: `unknown` (what does the follower have?), `asked`, `known`, then either `joined` or, where too much
- * differs, `copied` piece by piece and then `joined`. It counts for majorities once the number of its join is acknowledged.
+ * differs, `copied` piece by piece and then `joined`. A copy that may have nothing gets `tables` before the pieces.
+ * It counts for majorities once the number of its join is acknowledged.
  */
 import { PartitionMap } from '../ring/partition-map.ts';
 import type { ChangeRange, Comparison, Keys } from './changes.ts';
@@ -11,6 +12,7 @@ import type { StreamName } from './marks.ts';
 import type { Frame, FrameCommand, Inquiry, Inventory, Join, Piece, Question } from './messages.ts';
 import { ITEM_BYTES, sizeOf } from './portions.ts';
 import type { Term } from './term.ts';
+import type { Transferring } from './transferring.ts';
 
 export type Stage =
   | { readonly at: 'unknown'; readonly fromMs: number }
@@ -33,6 +35,14 @@ export type Stage =
       readonly isGathered?: boolean;
       /** It has to be copied: the last frame here when that was found, and until when a majority without the follower may still get it. */
       readonly copy?: { readonly touched: number; readonly untilMs: number };
+    }
+  | {
+      readonly at: 'tables';
+      /** Of the first piece. */
+      readonly number: number;
+      readonly inPlace: boolean;
+      /** Undefined until that piece is acknowledged. */
+      readonly transferring: Transferring | undefined;
     }
   | {
       readonly at: 'copied';
@@ -68,6 +78,10 @@ export class Outgoing {
   isWanted = false;
   /** Partitions in which the follower was level, and had other records all the same. */
   readonly diverged: Map<number, Repair> = new Map();
+  /** Partitions whose tables did not arrive: the next copy is by records. */
+  readonly byRecords: Set<number> = new Set();
+  /** A newer stream has taken its place, or its connection is gone. */
+  isOver = false;
   readonly #stages = new Map<number, Stage>();
   /** Partitions that are not joined yet. */
   readonly #unfinished = new Set<number>();
@@ -130,6 +144,7 @@ export class Outgoing {
     this.#joining.delete(partition);
     this.#carried.set(partition, false);
     this.diverged.delete(partition);
+    this.byRecords.delete(partition);
     const isOf = (item: { readonly partition: number }): boolean => item.partition !== partition;
     this.#entries.remove(partition);
     this.#commands = this.#commands.filter(isOf);

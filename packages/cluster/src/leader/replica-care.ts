@@ -105,6 +105,13 @@ export class ReplicaCare {
     return role.copying === undefined ? 'joined' : 'copying';
   }
 
+  /** Whether the leader of this term replaces the copy here since this frame, and nothing rests on its records. */
+  takesTables(partition: number, term: Term, frame: number): boolean {
+    const replica = this.#context.replicas.get(partition);
+    if (replica?.role.state !== 'follows' || compareTerms(replica.role.term, term) !== 0) return false;
+    return replica.role.copying?.firstFrame === frame && ['empty', 'behind'].includes(replica.copy.state);
+  }
+
   /** A level follower has other records than its leader here. */
   repair(partition: number, follower: number, how: Repair): void {
     this.#leading.diverged(partition, follower, how);

@@ -42,6 +42,8 @@ export type Role =
 
 /** A leader replaces the whole copy, piece by piece. */
 export interface Copying {
+  /** The frame with the first piece. */
+  readonly firstFrame: number;
   /** All that came so far, where the old copy may still be needed; otherwise it is in place. */
   readonly staged: Changes[] | undefined;
   /** What the leader changed since the first piece, and what it did not know to be committed then. */

@@ -12,7 +12,8 @@ import type { Gathered } from './gathered.ts';
 export interface NearbyParts {
   readonly node: NodeParts;
   hinted(): HintRecords;
-  hasCopy(partition: number): boolean;
+  /** Whether the copy of the key's partition is whole. */
+  hasCopy(key: EngineKey): boolean;
 }
 
 export class Nearby {
@@ -23,9 +24,9 @@ export class Nearby {
   }
 
   /** Adds the records to `into`, and calls `onRead` in the same turn: with whether a whole copy was among them. */
-  read(partition: number, keys: readonly EngineKey[], into: Gathered, onRead: (hasCopy: boolean) => void): void {
+  read(keys: readonly EngineKey[], into: Gathered, onRead: (hasCopy: boolean) => void): void {
     const { engine, ports } = this.#parts.node;
-    const now = (): boolean | undefined => this.#now(partition, keys, into);
+    const now = (): boolean | undefined => this.#now(keys, into);
     const hasCopy = now();
     if (hasCopy !== undefined) return onRead(hasCopy);
     const loaded = engine.load(keys, new RecordView()).catch(requireReadFailure);
@@ -36,10 +37,10 @@ export class Nearby {
   }
 
   /** Undefined: a key has to be loaded. */
-  #now(partition: number, keys: readonly EngineKey[], into: Gathered): boolean | undefined {
+  #now(keys: readonly EngineKey[], into: Gathered): boolean | undefined {
     const hinted = this.#parts.hinted();
     for (const key of keys) into.add(key, hinted.recordOf(key));
-    if (!this.#parts.hasCopy(partition)) return false;
+    if (!keys.every((key) => this.#parts.hasCopy(key))) return false;
     try {
       for (const key of keys) {
         const record = this.#parts.node.recordStore.record(key);

@@ -47,13 +47,15 @@ export interface WeakHost {
   nextName(): CommandName;
   standInsOf(partition: number): readonly number[];
   /** Asks a replica for records, or a stand-in for hints; its answer comes to `fetched`. */
-  fetch(node: number, count: number, partition: number, keys: Uint8Array, isStandIn: boolean): void;
+  fetch(node: number, count: number, arc: number, keys: Uint8Array, isStandIn: boolean): void;
   /** `goOn` is to be called at the end of this turn. */
   wake(): void;
 }
 
 export interface WeakAsk {
   readonly command: LedCommand;
+  /** Of the command, as of now. */
+  partition(): number;
   readonly name: CommandName;
   readonly keys: readonly EngineKey[];
   readonly demand: WeakDemand;
@@ -93,7 +95,7 @@ export class WeakCommand {
       this.#await('gathers', this.#reachable());
       const list = listOf(keys);
       for (const node of this.#awaited) {
-        this.#host.fetch(node, name.count, command.partition, list, !demand.nodes.includes(node));
+        this.#host.fetch(node, name.count, command.arc, list, !demand.nodes.includes(node));
       }
     });
   }
@@ -134,11 +136,12 @@ export class WeakCommand {
 
   /** The replicas that can be reached, and as many stand-ins as the level lacks then; without this node. */
   #reachable(): number[] {
-    const { command, demand } = this.#ask;
+    const { demand } = this.#ask;
     const isReachable = (node: number): boolean => this.#host.isReachable(node);
     const replicas = demand.nodes.filter(isReachable);
     const lacking = demand.isSloppy ? demand.count - replicas.length : 0;
-    const standIns = lacking > 0 ? this.#host.standInsOf(command.partition).filter(isReachable).slice(0, lacking) : [];
+    const standIns =
+      lacking > 0 ? this.#host.standInsOf(this.#ask.partition()).filter(isReachable).slice(0, lacking) : [];
     return [...replicas, ...standIns].filter((node) => node !== this.#self);
   }
 
@@ -150,9 +153,9 @@ export class WeakCommand {
   }
 
   #readHere(onRead: (hasCopy: boolean) => void): void {
-    const { command, keys } = this.#ask;
+    const { keys } = this.#ask;
     this.#step = 'reads';
-    this.#host.nearby.read(command.partition, keys, this.#gathered, (hasCopy) => {
+    this.#host.nearby.read(keys, this.#gathered, (hasCopy) => {
       if (this.#step !== 'over') onRead(hasCopy);
     });
   }
@@ -184,7 +187,7 @@ export class WeakCommand {
     assert(!(result instanceof Promise), 'gathered records are in memory');
     const hints = this.#host.hints();
     const { hintAgeMs } = this.#host.policy;
-    if (overlay.written.length > 0 && (hints?.waitedMs(command.partition) ?? 0) >= hintAgeMs) {
+    if (overlay.written.length > 0 && (hints?.waitedMs(this.#ask.partition()) ?? 0) >= hintAgeMs) {
       return this.#refuse(sentStamp > 0 ? TOO_OLD : `${TOO_OLD}; nothing was written`);
     }
     if (overlay.written.length > 0 && hints !== undefined) return this.#keep(hints, overlay.written, result);
@@ -194,7 +197,7 @@ export class WeakCommand {
   }
 
   #keep(hints: Hints, written: readonly Uint8Array[], result: CommandResult): void {
-    const { command, name } = this.#ask;
+    const { name } = this.#ask;
     const names = written.map((_, at) => (at === 0 ? name : this.#host.nextName()));
     const counts = new Map<number, number>();
     const onKept = (node: number): void => {
@@ -207,7 +210,7 @@ export class WeakCommand {
     this.#done = [];
     this.#await('keeps', this.#isEnough([this.#self]) ? [] : this.#reachable());
     for (const [at, changes] of written.entries()) {
-      const hint = { name: names[at] as CommandName, partition: command.partition, stamp: this.#stamp, changes };
+      const hint = { name: names[at] as CommandName, partition: this.#ask.partition(), stamp: this.#stamp, changes };
       hints.keep(hint, this.#awaited, onKept);
     }
   }

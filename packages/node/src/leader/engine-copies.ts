@@ -57,10 +57,7 @@ export class EngineCopies implements Copies {
       isGone: (partition) => this.#marks.forget(partition),
     });
     [this.#marks, this.#hints] = this.#read();
-    for (const name of this.#marks.dropped) {
-      const partition = partitions().numberOf(name);
-      if (partition !== undefined) this.#dropped.add(partition, partitions().rangesOf(partition));
-    }
+    this.#dropAll();
     if (!ports.probe.planted('leader-log-not-kept')) engine.keptLog.keepFrom(() => this.#marks.neededBatch());
   }
 
@@ -110,6 +107,14 @@ export class EngineCopies implements Copies {
     this.#tail = undefined;
   }
 
+  /** Partitions have doubled: the marks of each become those of its halves, in the open batch. */
+  doubled(): void {
+    this.#marks.split();
+    this.#tail = undefined;
+    this.#dropped.clear();
+    this.#dropAll();
+  }
+
   /** Makes the open batch durable in this turn. False: the disk refused it. */
   commit(): boolean {
     const { engine } = this.#parts;
@@ -143,7 +148,9 @@ export class EngineCopies implements Copies {
   }
 
   valuesOf(partition: number, keys: readonly Keys[]): Changes | undefined {
-    return this.#records.valuesOf(partition, keys);
+    const partitions = this.#partitions();
+    const own = keysIn(keys).filter((key) => partitions.ofKey(key, 0) === partition);
+    return this.#records.valuesOf(partition, own);
   }
 
   page(partition: number, from: Uint8Array | undefined, within?: readonly Range[]): Page | undefined {
@@ -191,6 +198,14 @@ export class EngineCopies implements Copies {
     const merged = this.#records.merge(changes, this.#parts.recordStore, horizon);
     if (typeof merged !== 'string') this.onMerged(number);
     return merged;
+  }
+
+  #dropAll(): void {
+    const partitions = this.#partitions();
+    for (const name of this.#marks.dropped) {
+      const partition = partitions.numberOf(name);
+      if (partition !== undefined) this.#dropped.add(partition, partitions.rangesOf(partition));
+    }
   }
 
   #read(): [Marks, HintRecords] {

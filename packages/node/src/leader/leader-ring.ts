@@ -20,7 +20,7 @@ import type { Message } from '@torc/cluster/leader/messages';
 import { NO_OVERVIEW, type Overview } from '@torc/cluster/leader/overview';
 import type { Term } from '@torc/cluster/leader/term';
 import type { Level } from '@torc/base/level';
-import { AntiEntropy } from '../anti-entropy/anti-entropy.ts';
+import { AntiEntropy, type AntiEntropyParts } from '../anti-entropy/anti-entropy.ts';
 import type { NodeParts } from '../node.ts';
 import type { Deadlines } from '../time/deadlines.ts';
 import { rejected, type Rejected } from '../outcome.ts';
@@ -31,12 +31,15 @@ import type { RingView } from '../membership/ring-view.ts';
 import type { PlacementRequests } from '../membership/placement-requests.ts';
 import type { RecoveryStatus } from '../replica/recovery-status.ts';
 import { Router, type RouterParts } from '../routing/router.ts';
+import { placedHint } from './copies/hint-records.ts';
 import { EngineCopies } from './engine-copies.ts';
 import { FrameBatches } from './frame-batches.ts';
 import type { CommandRunner, LeaderApi, LedCommand, LedOutcome, WithoutMajority } from './led-command.ts';
+import type { Partitions } from './partitions.ts';
 import { Placing } from './placing.ts';
 import { Recovery } from './recovery/recovery.ts';
 import { WaitingStreams } from './recovery/waiting-streams.ts';
+import { Transfers, type TransfersParts } from './transfer/transfers.ts';
 
 /** How often it is looked whose leases and patience have run out. */
 const TICK_MS = 10;
@@ -83,6 +86,7 @@ export class LeaderRing implements LeaderApi {
   readonly joins: Map<string, number> = new Map();
   readonly recovery: Recovery;
   readonly antiEntropy: AntiEntropy;
+  readonly transfers: Transfers;
   readonly #streams: WaitingStreams;
   /** What was told last. */
   #agreedBatch = 0;
@@ -104,7 +108,12 @@ export class LeaderRing implements LeaderApi {
     const { engine } = node;
     this.#parts = parts;
     this.#node = node;
-    this.#placing = new Placing({ ...parts, engine });
+    this.#placing = new Placing({
+      ...parts,
+      engine,
+      double: (doublings, renumber) => this.#double(doublings, renumber),
+    });
+    parts.ring.onChange(() => this.#turnSoon());
     this.#streams = new WaitingStreams(parts);
     parts.recoveryStatus.onDoubt(() => this.#beginAgain());
     this.#copies = new EngineCopies(node, () => this.#placing.partitions);
@@ -117,7 +126,8 @@ export class LeaderRing implements LeaderApi {
       leadership: () => this.#leadership,
       isBehindDisk: () => this.#isBehindDisk,
     });
-    this.antiEntropy = this.#makeAntiEntropy();
+    this.antiEntropy = new AntiEntropy(this.#replicaParts());
+    this.transfers = new Transfers(this.#replicaParts());
     this.#leadership = this.#makeLeadership();
     this.#copies.onMerged = (number) => this.#frames.wrote(engine.openBatch, number);
     this.router = new Router({
@@ -177,6 +187,15 @@ export class LeaderRing implements LeaderApi {
 
   partitionAt(db: number, position: number): number | undefined {
     return this.#placing.partitions.at(db, position);
+  }
+
+  arcAt(db: number, position: number): number | undefined {
+    return this.#placing.partitions.arcAt(db, position);
+  }
+
+  /** The partitions as they are numbered here. For a moment the topology may have twice as many. */
+  get partitions(): Partitions {
+    return this.#placing.partitions;
   }
 
   leaderOf(partition: number): number | undefined {
@@ -278,17 +297,18 @@ export class LeaderRing implements LeaderApi {
     this.#isClosed = true;
     this.#timer?.cancel();
     this.antiEntropy.close();
+    this.transfers.close();
   }
 
-  #makeAntiEntropy(): AntiEntropy {
-    return new AntiEntropy({
+  #replicaParts(): AntiEntropyParts & TransfersParts {
+    return {
       ...this.#parts,
       node: this.#node,
       partitions: () => this.#placing.partitions,
       leadership: () => (this.#isBehindDisk || this.#isClosed ? undefined : this.#leadership),
       isUnsteady: (partition) => this.recovery.damage.has(partition) || this.#copies.isDropping(partition),
       wake: () => this.#turnSoon(),
-    });
+    };
   }
 
   #makeLeadership(): Leadership {
@@ -302,6 +322,7 @@ export class LeaderRing implements LeaderApi {
       compare: (partition: number, follower: number): Comparison => this.antiEntropy.compare(partition, follower),
       pace: (kind: PacedWork, work: () => void): boolean => this.#node.pacer.attempt(kind, work),
       holdsCommands: (): boolean => this.router.holdsCommands,
+      tables: this.transfers,
       copies: this.#copies,
       options: LEADER_OPTIONS,
       probe,
@@ -332,6 +353,19 @@ export class LeaderRing implements LeaderApi {
     this.#turnSoon();
   }
 
+  /** Everything that is kept by partition changes over in one step. */
+  #double(doublings: number, renumber: () => void): void {
+    const split = (): void => {
+      renumber();
+      this.#copies.doubled();
+    };
+    this.#leadership.halving.double(doublings, split, this.#parts.clock.monotonicMs());
+    this.#leadership.hints.regroup((hint) => placedHint(hint, this.partitions));
+    this.recovery.damage.doubled();
+    this.router.doubled();
+    this.#parts.probe.reached('doubling: replicas split');
+  }
+
   #tick(): void {
     const { clock } = this.#parts;
     const nowMs = clock.monotonicMs();
@@ -357,6 +391,11 @@ export class LeaderRing implements LeaderApi {
     if (this.#isClosed) return;
     if (!this.#isBehindDisk) this.#leadership.hints.deliver();
     this.#sendFrames();
+    // The commit that a new placement waits for may have come just now, and commands are held meanwhile.
+    if (!this.#isBehindDisk && this.#placing.isWaiting) {
+      this.#placing.place(this.#leadership, this.#copies);
+      this.#sendFrames();
+    }
     const nowMs = this.#parts.clock.monotonicMs();
     for (const notice of this.#leadership.takeNotices()) {
       if (notice.type === 'serves') this.terms += 1;

@@ -15,8 +15,8 @@ export const WITHOUT_MAJORITY = ['serve', 'refuse'] as const;
 export type WithoutMajority = (typeof WITHOUT_MAJORITY)[number];
 
 export interface LedCommand {
-  /** Where all of its keys are. */
-  readonly partition: number;
+  /** Where all of its keys are: from `LeaderApi.arcAt`. */
+  readonly arc: number;
   /** For the server at the leader, which alone reads it. An empty read only asks whether the leader leads. */
   readonly body: Uint8Array;
   readonly writes: boolean;
@@ -67,6 +67,8 @@ export interface LeaderApi {
   readonly recovery?: Pick<Recovery, 'reports' | 'recover'>;
   /** Undefined: there is no such bucket. */
   partitionAt(db: number, position: number): number | undefined;
+  /** As `partitionAt`, of the part of the ring that a command names: keys of one arc stay together when partitions double. */
+  arcAt(db: number, position: number): number | undefined;
   /** Brings a command to the leader. `ended` is called once, unless the node is going down. */
   run(command: LedCommand, deadlineMs: number, ended: (outcome: LedOutcome) => void): void;
   /** The node that leads more than its share for now, because nearly all clients ask there. */

@@ -2,11 +2,14 @@
  * The partitions of a ring as the protocol of leaders numbers them: one row for all placement classes, since each class has leaders of its own.
  */
 import { assert } from '@torc/base/assert';
+import { readU32BigEndian } from '@torc/base/bytes';
+import { partitionOf } from '@torc/base/position';
+import { arcOf, partitionOfArc, wantedBits } from '@torc/cluster/ring/doubling';
 import { CLASS_SHIFT } from '@torc/cluster/ring/partition-map';
 import { standInsOf } from '@torc/cluster/topology/stand-ins';
 import { PartitionNumbers } from '@torc/cluster/topology/partition-numbers';
 import type { Placement, Topology } from '@torc/cluster/topology/topology';
-import type { KeyRange } from '@torc/storage/key';
+import { bucketAt, type KeyRange } from '@torc/storage/key';
 import { positionRange } from '../replica/ranges.ts';
 
 /** More than a class ever has. */
@@ -21,12 +24,33 @@ export interface PartitionName {
 }
 
 export class Partitions extends PartitionNumbers {
+  /** There are 2^this in each class. */
+  readonly bits: number;
+  readonly #arcBits: number;
   readonly #topology: Topology;
   readonly #standIns = new Map<number, readonly number[]>();
 
   constructor(topology: Topology) {
     super(topology);
+    this.bits = topology.partitionBits;
+    this.#arcBits = wantedBits(topology);
     this.#topology = topology;
+  }
+
+  /** The arc of a key (`@torc/cluster/ring/doubling`). Undefined: there is no such bucket. */
+  arcAt(db: number, position: number): number | undefined {
+    const first = this.at(db, 0);
+    return first === undefined ? undefined : arcOf(first + partitionOf(position, this.#arcBits), this.#arcBits);
+  }
+
+  /** Undefined: the arc is from before a doubling that its maker did not know to be due. */
+  ofArc(arc: number): number | undefined {
+    return partitionOfArc(arc, this.bits);
+  }
+
+  /** Of an engine's key as it stands in bytes. */
+  ofKey(bytes: Uint8Array, start: number): number | undefined {
+    return this.at(bucketAt(bytes, start), readU32BigEndian(bytes, start + 2));
   }
 
   get buckets(): Iterable<number> {

@@ -23,6 +23,8 @@ export interface PlacingParts {
   readonly ring: RingView;
   readonly recoveryStatus: RecoveryStatus;
   readonly engine: Engine;
+  /** Partitions double so many times. `renumber` puts the new numbers in force here, and is to be called once. */
+  double(doublings: number, renumber: () => void): void;
 }
 
 const UNMARKED: Found = { mark: { promised: NO_TERM, copy: OLD_COPY }, backlog: [] };
@@ -38,6 +40,8 @@ export class Placing {
   #placed: Topology | undefined;
   #old: { readonly topology: Topology; readonly records: OldRecords | undefined } | undefined;
   #isReading = false;
+  /** A doubling waits until then, at most, for commands that are under way. */
+  #doublesAtMs: number | undefined;
   /** The newest number of each partition that the protocol has, or that waits in `#draining`. */
   readonly #numbers = new Map<number, number>();
   readonly #draining = new Map<number, { readonly placement: Placement; readonly untilMs: number }>();
@@ -46,6 +50,11 @@ export class Placing {
     this.#parts = parts;
     this.#looked = parts.ring.topology;
     this.partitions = new Partitions(this.#looked);
+  }
+
+  /** Whether a new placement waits for something that any turn may bring. */
+  get isWaiting(): boolean {
+    return this.#placed !== undefined && (this.#draining.size > 0 || this.#placed !== this.#parts.ring.topology);
   }
 
   /** The next `place` gives all partitions to a protocol that knows none. */
@@ -97,14 +106,32 @@ export class Placing {
 
   #look(): void {
     const { topology } = this.#parts.ring;
-    if (this.#looked !== topology) this.partitions = new Partitions(topology);
-    this.#looked = topology;
+    if (this.#looked === topology) return;
+    const doublings = topology.partitionBits - this.partitions.bits;
+    const renumber = (): void => {
+      this.#looked = topology;
+      this.partitions = new Partitions(topology);
+    };
+    if (doublings === 0) return renumber();
+    this.#doublesAtMs = undefined;
+    this.#numbers.clear();
+    this.#draining.clear();
+    this.#parts.double(doublings, renumber);
+  }
+
+  #waitsToDouble(leadership: Leadership): boolean {
+    const { clock, ring } = this.#parts;
+    if (ring.topology.partitionBits === this.partitions.bits) return false;
+    const nowMs = clock.monotonicMs();
+    this.#doublesAtMs ??= nowMs + DRAIN_MS;
+    return !leadership.halving.resign(nowMs) && nowMs < this.#doublesAtMs;
   }
 
   #placeNewest(leadership: Leadership, copies: EngineCopies): void {
     const { clock, ring, recoveryStatus } = this.#parts;
     const { actor, topology } = ring;
     if (this.#placed === topology || recoveryStatus.state !== 'sound' || this.lacksMarks(copies)) return;
+    if (this.#waitsToDouble(leadership)) return;
     this.#look();
     const isFirst = this.#placed === undefined;
     if (isFirst && !this.#hasRead(copies)) return;

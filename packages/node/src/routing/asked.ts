@@ -5,10 +5,12 @@ import type { WeakCommand } from '../hints/weak-command.ts';
 import type { LedCommand, LedOutcome } from '../leader/led-command.ts';
 import { Deadline } from '../time/deadlines.ts';
 
-type Head = Pick<Asked, 'command' | 'name' | 'demand' | 'askedMs' | 'deadlineMs' | 'afterHint' | 'onEnd'>;
+type Head = Pick<Asked, 'command' | 'partition' | 'name' | 'demand' | 'askedMs' | 'deadlineMs' | 'afterHint' | 'onEnd'>;
 
 export class Asked extends Deadline {
   readonly command: LedCommand;
+  /** That its arc lies in. It changes when partitions double. */
+  partition: number;
   readonly name: CommandName;
   readonly demand: Demand;
   /** By `Silence.awakeMs`. */
@@ -39,6 +41,7 @@ export class Asked extends Deadline {
   constructor(head: Head, onExpired: (asked: Asked) => void) {
     super();
     this.command = head.command;
+    this.partition = head.partition;
     this.name = head.name;
     this.demand = head.demand;
     this.askedMs = head.askedMs;

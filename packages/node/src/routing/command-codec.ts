@@ -23,6 +23,8 @@ export interface SentCommand {
   /** Counts how often it was sent: only the end of the last attempt is its end. */
   readonly attempt: number;
   readonly partition: number;
+  /** Travels in the place of the partition, to nodes that know arcs: they may count partitions otherwise. */
+  readonly arc?: number;
   /** The stamp of the node that was asked, when it first sent the command to a leader that may have run it. */
   readonly firstSent: number;
   /** It is begun within so many ms after it was sent, or never. */
@@ -74,7 +76,7 @@ export interface ResultsMessage {
   readonly results: readonly SentEnd[];
 }
 
-export function encodeCommands({ commands, life, sentMs }: CommandsMessage): Uint8Array {
+export function encodeCommands({ commands, life, sentMs }: CommandsMessage, knowsArcs = false): Uint8Array {
   let room = HEAD_BYTES;
   for (const { body } of commands) room += HEAD_BYTES + body.length;
   const writer = new ByteWriter(room);
@@ -83,12 +85,13 @@ export function encodeCommands({ commands, life, sentMs }: CommandsMessage): Uin
   writer.varint(life);
   writer.varint(sentMs);
   writer.varint(commands.length);
-  for (const { count, attempt, partition, firstSent, withinMs, level, writes, isAgain, isFetch, body } of commands) {
+  for (const command of commands) {
+    const { count, attempt, partition, arc, firstSent, withinMs, level, writes, isAgain, isFetch, body } = command;
     writer.u8((writes ? WRITES : 0) | (isAgain ? IS_AGAIN : 0) | (isFetch ? IS_FETCH : 0));
     writer.u8(levelNumber(level));
     writer.varint(count);
     writer.varint(attempt);
-    writer.varint(partition);
+    writer.varint(knowsArcs ? (arc ?? partition) : partition);
     writer.varint(firstSent);
     writer.varint(withinMs);
     writer.varint(body.length);
@@ -116,7 +119,11 @@ export function encodeResults({ nowMs, results }: ResultsMessage): Uint8Array {
   return writer.written;
 }
 
-export function decodeCommandMessage(bytes: Uint8Array): CommandsMessage | ResultsMessage {
+/** `partitionOf`: from the number that a command names, which may be an arc. */
+export function decodeCommandMessage(
+  bytes: Uint8Array,
+  partitionOf: (named: number) => number = (named) => named,
+): CommandsMessage | ResultsMessage {
   const reader: ByteReader = new ByteReader('a message about commands', bytes);
   const version = reader.u8();
   if (version !== VERSION) throw reader.error(`version ${version}; version ${VERSION} is known here`);
@@ -124,7 +131,12 @@ export function decodeCommandMessage(bytes: Uint8Array): CommandsMessage | Resul
   reader.require(type <= RESULTS, 'a type that is not known');
   const message: CommandsMessage | ResultsMessage =
     type === COMMANDS
-      ? { type: 'commands', life: reader.varint(), sentMs: reader.varint(), commands: readList(reader, readCommand) }
+      ? {
+          type: 'commands',
+          life: reader.varint(),
+          sentMs: reader.varint(),
+          commands: readList(reader, () => readCommand(reader, partitionOf)),
+        }
       : { type: 'results', nowMs: reader.varint(), results: readList(reader, readEnd) };
   reader.require(reader.isDone, 'bytes are left over');
   return message;
@@ -139,7 +151,7 @@ function readList<T>(reader: ByteReader, read: (reader: ByteReader) => T): T[] {
   return items;
 }
 
-function readCommand(reader: ByteReader): SentCommand {
+function readCommand(reader: ByteReader, partitionOf: (named: number) => number): SentCommand {
   const flags = reader.u8();
   reader.require(flags < 2 * IS_FETCH, 'a flag that is not known');
   const level = levelOfNumber(reader.u8());
@@ -147,7 +159,7 @@ function readCommand(reader: ByteReader): SentCommand {
   return {
     count: reader.varint(),
     attempt: reader.varint(),
-    partition: reader.varint(),
+    partition: partitionOf(reader.varint()),
     firstSent: reader.varint(),
     withinMs: reader.varint(),
     level,

@@ -31,6 +31,7 @@ const TOO_LARGE: LedOutcome = rejected(
   `on a ring one command has at most ${LEADER_LIMITS.changesBytes} bytes; nothing was written`,
 );
 const NO_MAJORITY = "no majority of the key's replicas can be reached";
+export const DOUBLED = 'partitions have doubled while the command waited';
 const NO_LEADER = 'no leader of the key could be reached before the deadline';
 
 export interface CommandsParts {
@@ -87,17 +88,20 @@ export class Commands {
     return { node: this.#parts.node, boot: this.#parts.life, count: this.#count };
   }
 
-  run(command: LedCommand, deadlineMs: number, onEnd: (outcome: LedOutcome) => void): void {
+  run(command: LedCommand, partition: number, deadlineMs: number, onEnd: (outcome: LedOutcome) => void): void {
     const { deadlines, routes } = this.#parts;
     if (command.body.length > LEADER_LIMITS.changesBytes) return onEnd(this.#counted(command, TOO_LARGE));
-    const demand = routes.demandOf(command.partition, command.level);
+    const demand = routes.demandOf(partition, command.level);
     if ('impossible' in demand) return onEnd(this.#counted(command, rejected('level-impossible', demand.impossible)));
     const [name, askedMs, afterHint] = [this.nextName(), this.#silence.awakeMs, this.#parts.hints().serial];
-    const asked = new Asked({ command, name, demand, askedMs, deadlineMs, afterHint, onEnd }, this.#onExpired);
+    const asked = new Asked(
+      { command, partition, name, demand, askedMs, deadlineMs, afterHint, onEnd },
+      this.#onExpired,
+    );
     this.#open.add(name.count, asked);
     deadlines.set(asked, deadlineMs);
     if (demand.weak?.isFallback === false && this.#weaken(asked)) return;
-    if (!this.holds(command.partition) && this.#go(asked)) return;
+    if (!this.holds(partition) && this.#go(asked)) return;
     if (!this.#doWithout(asked)) this.#hold(asked);
   }
 
@@ -124,7 +128,7 @@ export class Commands {
     const asked = this.#open.get(count);
     if (what === 'fetched') return asked?.weak?.fetched(node, reply.length === 0 ? undefined : reply);
     if (asked?.at !== node || asked.attempt !== attempt) return;
-    const { command, demand } = asked;
+    const { demand, partition } = asked;
     switch (what) {
       case 'answered':
         this.#silence.answered(asked.sentMs);
@@ -139,9 +143,9 @@ export class Commands {
       case 'short':
         return this.#short(asked);
       case 'elsewhere':
-        this.#parts.routes.heard(command.partition, leader, node);
+        this.#parts.routes.heard(partition, leader, node);
         this.#hold(asked);
-        if (leader !== 0 && attempt <= MOST_HOPS) this.goOn(command.partition);
+        if (leader !== 0 && attempt <= MOST_HOPS) this.goOn(partition);
     }
   }
 
@@ -167,19 +171,32 @@ export class Commands {
     this.#sift(partition, (asked, isFirst) => isFirst && this.#go(asked));
   }
 
+  /** Partitions have other numbers from now on. */
+  doubled(partitionOf: (arc: number) => number | undefined): void {
+    const held = [...this.held.values()].flat();
+    this.held.clear();
+    this.#behindHints.clear();
+    this.#open.forEach((asked) => {
+      const partition = partitionOf(asked.command.arc);
+      if (partition !== undefined) asked.partition = partition;
+      else this.#end(asked, asked.mayHaveWritten ? unknownOutcome(DOUBLED) : unavailable(asked, DOUBLED));
+    });
+    for (const asked of held) if (!asked.isOver) this.#hold(asked);
+  }
+
   tick(nowMs: number): void {
     const { node, routes } = this.#parts;
     this.#silence.tick(nowMs);
     if (this.#open.size === 0 && this.held.size === 0) return;
     const silent = new Set<number>();
     this.#open.forEach((asked) => {
-      const { at, command, sentMs, weak } = asked;
+      const { at, partition, sentMs, weak } = asked;
       if (weak !== undefined) return;
       const isSilent = this.#silence.isSilent(at, sentMs);
-      if (isSilent) silent.add(command.partition);
-      if (at === node && !routes.hasMajority(command.partition)) this.#takeBack(asked);
+      if (isSilent) silent.add(partition);
+      if (at === node && !routes.hasMajority(partition)) this.#takeBack(asked);
       if (at === undefined || at === node) return;
-      const isReplaced = isSilent && (routes.leaderOf(command.partition) ?? at) !== at;
+      const isReplaced = isSilent && (routes.leaderOf(partition) ?? at) !== at;
       if (isReplaced || !routes.isReachable(at)) this.#takeBack(asked);
     });
     // Those that cannot go on are held again meanwhile.
@@ -209,7 +226,8 @@ export class Commands {
   /** Sends it to the leader. False: none is known, or can be reached. */
   #go(asked: Asked): boolean {
     const { clock, counts, node, routes } = this.#parts;
-    const { body, level, partition, writes } = asked.command;
+    const { arc, body, level, writes } = asked.command;
+    const { partition } = asked;
     // A local level waits until this node can serve it: a leader's majority may have no replica in this data centre.
     if (asked.mayBeWeak && asked.demand.weak?.isSloppy === false) return false;
     const to = routes.to(partition);
@@ -230,7 +248,7 @@ export class Commands {
     asked.beginByMs = nowMs + withinMs;
     const { attempt, firstSent, isAgain } = asked;
     const { count } = asked.name;
-    const sent = { count, attempt, partition, firstSent, withinMs, level, writes, isAgain, isFetch: false, body };
+    const sent = { count, attempt, partition, arc, firstSent, withinMs, level, writes, isAgain, isFetch: false, body };
     this.#parts.send(to, sent, nowMs);
     return true;
   }
@@ -238,7 +256,7 @@ export class Commands {
   /** Serves or refuses a command for which no leader is to be had. False: it waits on. */
   #doWithout(asked: Asked): boolean {
     const { clock, routes } = this.#parts;
-    const { partition } = asked.command;
+    const { partition } = asked;
     const isCutOff = !routes.hasMajority(partition, LEADER_PATIENCE_MS) && routes.to(partition) === undefined;
     const hasWaited = this.#silence.awakeMs - asked.askedMs >= LEADER_PATIENCE_MS;
     if (!isCutOff && !hasWaited && asked.demand.weak?.isFallback !== false) return false;
@@ -271,7 +289,7 @@ export class Commands {
   }
 
   #hold(asked: Asked): void {
-    const { partition } = asked.command;
+    const { partition } = asked;
     const held = this.held.get(partition) ?? [];
     this.held.set(partition, held);
     asked.at = undefined;

@@ -141,6 +141,13 @@ export class Execution {
     this.#waiting.forEach((_, token) => this.left(token));
   }
 
+  /** Partitions have other numbers from now on: commands that have not begun go back to their senders. */
+  doubled(): void {
+    const loading = [...this.#loading.values()];
+    this.#loading.clear();
+    for (const errand of loading) errand.onEnd(errand.command, endWithout('elsewhere'));
+  }
+
   #run(leadership: Leadership, errand: Errand): void {
     const { copies, frames, node } = this.#parts;
     const { body, firstSent, level, partition } = errand.command;

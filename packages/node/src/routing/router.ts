@@ -6,6 +6,8 @@ import { Gathering, type LeaderPlacement } from '@torc/cluster/leader/gathering'
 import type { Leadership } from '@torc/cluster/leader/leadership';
 import { LEADER_LIMITS } from '@torc/cluster/leader/limits';
 import type { Notice } from '@torc/cluster/leader/outbox';
+import { isArc } from '@torc/cluster/ring/doubling';
+import type { EngineKey } from '@torc/storage/key';
 import { Gathered, listOf } from '../hints/gathered.ts';
 import { HintMaker } from '../hints/hint-maker.ts';
 import type { HintPolicy } from '../hints/hint-policy.ts';
@@ -16,6 +18,7 @@ import type { FrameBatches } from '../leader/frame-batches.ts';
 import type { CommandRunner, LedCommand, LedOutcome, WithoutMajority } from '../leader/led-command.ts';
 import type { Partitions } from '../leader/partitions.ts';
 import type { NodeParts } from '../node.ts';
+import { rejected } from '../outcome.ts';
 import type { Deadlines } from '../time/deadlines.ts';
 import { SKEW_MS } from '../peers/receive-message.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -25,7 +28,7 @@ import type { RecoveryStatus } from '../replica/recovery-status.ts';
 import type { Asked } from './asked.ts';
 import { Execution, endWithout, type Errand } from './execution.ts';
 import { type CommandsMessage, decodeCommandMessage, type SentCommand } from './command-codec.ts';
-import { Commands } from './commands.ts';
+import { Commands, DOUBLED } from './commands.ts';
 import { Forwarding } from './forwarding.ts';
 import { LocalCommands, type LocalParts } from './local-commands.ts';
 import { Routes } from './routes.ts';
@@ -57,6 +60,9 @@ interface Caller {
   readonly onEnd: Errand['onEnd'];
 }
 
+/** Of a command whose arc spans several partitions: no node leads it, so it goes back to its sender. */
+const NO_PARTITION = -1;
+
 const FETCH = {
   attempt: 0,
   firstSent: 0,
@@ -84,6 +90,8 @@ export class Router {
   readonly #forwarding: Forwarding;
   readonly #weakHost: WeakHost;
   readonly #callers = new Map<number, Caller>();
+  readonly #partitionOf = (named: number): number =>
+    isArc(named) ? (this.#parts.partitions().ofArc(named) ?? NO_PARTITION) : named;
 
   constructor(parts: RouterParts) {
     const { identity, ports, stamps } = parts.node;
@@ -151,9 +159,11 @@ export class Router {
   }
 
   run(command: LedCommand, deadlineMs: number, onEnd: (outcome: LedOutcome) => void): void {
-    const refusal = this.routes.refusal(command.partition);
+    const partition = this.#parts.partitions().ofArc(command.arc);
+    if (partition === undefined) return onEnd(rejected('unavailable', DOUBLED));
+    const refusal = this.routes.refusal(partition);
     if (refusal !== undefined) return onEnd(refusal);
-    this.#commands.run(command, deadlineMs, onEnd);
+    this.#commands.run(command, partition, deadlineMs, onEnd);
     this.#parts.wake();
   }
 
@@ -164,7 +174,7 @@ export class Router {
 
   /** Commands of another node, or the ends of this node's. Throws a `CodecError`. */
   receive(from: number, body: Uint8Array, nowMs: number): void {
-    const message = decodeCommandMessage(body);
+    const message = decodeCommandMessage(body, this.#partitionOf);
     this.#commands.heard(from);
     if (message.type === 'commands') return this.#serve(from, message, nowMs);
     this.#forwarding.clocks.heard(from, message.nowMs, nowMs);
@@ -187,6 +197,12 @@ export class Router {
   /** The protocol begins anew, and gives no notice of the commands that waited for it. */
   leaveAll(): void {
     this.#execution.leaveAll();
+  }
+
+  /** Partitions have other numbers from now on. */
+  doubled(): void {
+    this.#commands.doubled((arc) => this.#parts.partitions().ofArc(arc));
+    this.#execution.doubled();
   }
 
   notice(notice: Notice, nowMs: number): void {
@@ -255,10 +271,10 @@ export class Router {
   }
 
   #fetch(command: SentCommand, onEnd: Errand['onEnd']): void {
-    const { body, partition } = command;
+    const { body } = command;
     const gathered = new Gathered();
     const keys = gathered.addList(body);
-    this.#weakHost.nearby.read(partition, keys, gathered, (hasCopy) => {
+    this.#weakHost.nearby.read(keys, gathered, (hasCopy) => {
       const showsHints = command.level === STAND_IN_FETCH.level && this.#weakHost.hints() !== undefined;
       const reply = listOf(hasCopy || showsHints ? keys : [], (key) => gathered.get(key));
       const fits = reply.length <= LEADER_LIMITS.changesBytes;
@@ -277,7 +293,15 @@ export class Router {
     if (keys === undefined || (sentStamp > 0 && keys.some((key) => this.#weakHost.maker.keepsSiblings(key))))
       return 'never';
     if (demand.isFallback) this.sloppyCommands += 1;
-    return new WeakCommand(this.#weakHost, { command, name, keys, demand, sentStamp, onEnd });
+    return new WeakCommand(this.#weakHost, {
+      command,
+      partition: () => asked.partition,
+      name,
+      keys,
+      demand,
+      sentStamp,
+      onEnd,
+    });
   }
 
   #makeWeakHost(): WeakHost {
@@ -285,7 +309,8 @@ export class Router {
     const { copies, node, recoveryStatus } = parts;
     // A disk that may be an old one shows nothing, and gives no dots.
     const trusted = (): Leadership | undefined => (recoveryStatus.state === 'sound' ? parts.leadership() : undefined);
-    const hasCopy = (partition: number): boolean => trusted()?.hasCopy(partition) === true;
+    const hasCopy = ({ bucket, position }: EngineKey): boolean =>
+      trusted()?.hasCopy(parts.partitions().at(bucket, position) ?? NO_PARTITION) === true;
     return {
       ...parts,
       nearby: new Nearby({ node, hasCopy, hinted: () => copies.hinted }),
@@ -294,8 +319,9 @@ export class Router {
       isReachable: (peer) => this.routes.isReachable(peer),
       nextName: () => this.#commands.nextName(),
       standInsOf: (partition) => parts.partitions().standInsOf(partition),
-      fetch: (to, count, partition, body, isStandIn) => {
-        const command = { ...(isStandIn ? STAND_IN_FETCH : FETCH), count, partition, body };
+      fetch: (to, count, arc, body, isStandIn) => {
+        const partition = this.#partitionOf(arc);
+        const command = { ...(isStandIn ? STAND_IN_FETCH : FETCH), count, partition, arc, body };
         this.#forwarding.send(to, command, node.ports.clock.monotonicMs());
       },
     };

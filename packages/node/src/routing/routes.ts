@@ -121,7 +121,9 @@ export class Routes {
   #forgetDropped(): void {
     const partitions = this.#parts.partitions();
     if (this.#heardOf === partitions) return;
+    if (this.#heardOf?.bits !== partitions.bits) this.#heard.clear();
     this.#heardOf = partitions;
+    for (const node of this.#away.keys()) if (this.#parts.ring.member(node) === undefined) this.#away.delete(node);
     for (const [partition, leader] of this.#heard) {
       if (!partitions.countedOf(partition).includes(leader)) this.#heard.delete(partition);
     }

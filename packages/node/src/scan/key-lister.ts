@@ -6,6 +6,7 @@
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
+import { arcOf } from '@torc/cluster/ring/doubling';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { LeaderRing } from '../leader/leader-ring.ts';
 import type { TorcNode } from '../node.ts';
@@ -62,7 +63,12 @@ export async function listKeys(parts: ScanParts, ask: KeysAsk, deadlineMs: numbe
 
 /** Sends an empty strict read. Like any command it finds the leader, and has a silent one replaced. */
 export function confirmLeader(leaders: LeaderRing, partition: number, deadlineMs: number): Promise<boolean> {
-  const read = { partition, body: new Uint8Array(0), writes: false, level: 'strict' } as const;
+  const read = {
+    arc: arcOf(partition, leaders.partitions.bits),
+    body: new Uint8Array(0),
+    writes: false,
+    level: 'strict',
+  } as const;
   return new Promise((resolve) => leaders.run(read, deadlineMs, ({ outcome }) => resolve(outcome === 'answered')));
 }
 
@@ -71,10 +77,10 @@ export async function confirmLeaders(parts: ScanParts, ask: KeysAsk, deadlineMs:
   return (await Promise.all(confirmed)).every(Boolean);
 }
 
-function partitionsOf({ leaders, ring }: ScanParts, { bucket, ranges }: KeysAsk): number[] {
+function partitionsOf({ leaders }: ScanParts, { bucket, ranges }: KeysAsk): number[] {
   const partitions: number[] = [];
   for (const { from, to } of ranges) {
-    for (let at = from; at <= to; at = lastPositionOf(at, ring.topology.partitionBits) + 1) {
+    for (let at = from; at <= to; at = lastPositionOf(at, leaders.partitions.bits) + 1) {
       const partition = leaders.partitionAt(bucket, at);
       if (partition !== undefined) partitions.push(partition);
     }

@@ -65,8 +65,8 @@ function world(): World {
       suspect: () => {},
     }),
     ask: (text: string, writes = true): void => {
-      const command = { partition: 7, body: new TextEncoder().encode(text), writes, level: 'quorum' } as const;
-      self.commands.run(command, clock.monotonicMs() + 1000, ({ outcome, ...rest }: LedOutcome) =>
+      const command = { arc: 7, body: new TextEncoder().encode(text), writes, level: 'quorum' } as const;
+      self.commands.run(command, 7, clock.monotonicMs() + 1000, ({ outcome, ...rest }: LedOutcome) =>
         ends.push(`${text} ${'code' in rest ? rest.code : outcome}`),
       );
     },
@@ -122,8 +122,8 @@ test('a command larger than what may travel is refused, and none goes anywhere',
   const ring = world();
   ring.leader = 2;
   const body = new Uint8Array(LEADER_LIMITS.changesBytes + 1);
-  const command = { partition: 7, body, writes: true, level: 'quorum' } as const;
-  ring.commands.run(command, 1000, ({ outcome, ...rest }) => ring.ends.push('code' in rest ? rest.code : outcome));
+  const command = { arc: 7, body, writes: true, level: 'quorum' } as const;
+  ring.commands.run(command, 7, 1000, ({ outcome, ...rest }) => ring.ends.push('code' in rest ? rest.code : outcome));
   assert.deepEqual([ring.ends, ring.sent, ring.commands.open], [['batch-too-large'], [], 0]);
 });
 

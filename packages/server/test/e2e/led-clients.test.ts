@@ -4,6 +4,7 @@ import { after, before, describe, test } from 'node:test';
 import { Cluster, Redis } from 'ioredis';
 import { createCluster } from 'redis';
 import { torcOnly } from '../support/launch.ts';
+import { partitionOfArc } from '@torc/cluster/ring/doubling';
 import { LedRing } from '../support/led-ring.ts';
 
 const KEYS = Array.from({ length: 60 }, (_, i) => `c${i}`);
@@ -15,8 +16,8 @@ describe('cluster clients where partitions have leaders', { skip: torcOnly }, ()
   before(async () => {
     ring = await LedRing.start();
     for (const { leaders } of ring.nodes) {
-      leaders.meddling = ({ partition }, _ended, carry) => {
-        if (!leaders.leads(partition)) forwarded += 1;
+      leaders.meddling = ({ arc }, _ended, carry) => {
+        if (!leaders.leads(partitionOfArc(arc, 8) ?? 0)) forwarded += 1;
         carry();
       };
     }

@@ -18,6 +18,7 @@ export function meddled(real: LeaderApi, actor: number): MeddledLeaders {
     leads: (partition) => real.leaderOf(partition) === actor,
     run: (command, deadlineMs, ended) => leaders.meddling(command, ended, () => real.run(command, deadlineMs, ended)),
     partitionAt: (db, position) => real.partitionAt(db, position),
+    arcAt: (db, position) => real.arcAt(db, position),
     leaderOf: (partition) => real.leaderOf(partition),
     // Every command goes by way of `run`.
     local: { begin: () => false, end: () => true, cancel: () => {}, readsCopy: false },

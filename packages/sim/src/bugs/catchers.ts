@@ -19,6 +19,8 @@ import { CutRun } from '../runs/cut-run.ts';
 import { FlipRun } from '../runs/flip-run.ts';
 import { NodeRun } from '../runs/node-run.ts';
 import { FLUSHING_WEIGHTS, HARSH_TABLE_WEIGHTS, HARSH_WEIGHTS, type Weights } from '../runs/script.ts';
+import { runDoublingRing } from './doubling-ring.ts';
+import { runFilledReplica } from './filled-replica.ts';
 import { runHinderedMoves } from './hindered-moves.ts';
 import { runLeavingMember } from './leaving-member.ts';
 import { runReturningFollower } from './returning-follower.ts';
@@ -156,6 +158,18 @@ const returningFollower: Catcher = {
   run: runReturningFollower,
 };
 
+const filledReplica: Catcher = {
+  name: 'a replica is filled: records and counts are equal',
+  cost: 10,
+  run: async (seed, planted) => (await runFilledReplica({ seed, planted })).violations,
+};
+
+const doublingRing: Catcher = {
+  name: 'partitions double: no write is lost',
+  cost: 10,
+  run: async (seed, planted) => (await runDoublingRing({ seed, planted, hasFaults: true })).violations,
+};
+
 const hinderedMoves: Catcher = {
   name: 'moves under cuts: one step at a time',
   cost: 10,
@@ -222,6 +236,9 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
     cost: 300,
     run: (_, planted) => Promise.resolve(runUndoneCommand(planted)),
   },
+  'doubling-leaves-hints': doublingRing,
+  'transfer-misses-changes': filledReplica,
+  'imported-values-not-counted': filledReplica,
   'leader-names-outlive-copy': {
     name: 'an undone hint: not lost',
     cost: 300,

@@ -85,6 +85,7 @@ export class ClusterRun {
       settings: plan.shape.isCruel === true ? CRUEL_NETWORK : CALM_NETWORK,
       hintPolicy: { tombstoneGraceMs: plan.shape.tombstoneGraceMs ?? DEFAULT_HINT_POLICY.tombstoneGraceMs },
       spareAfterMs: plan.shape.spareAfterMs,
+      partitionsPerMember: plan.shape.partitionsPerMember,
       print: options.print,
       accuse: (what) => this.#violations.push(what),
     });
@@ -108,7 +109,7 @@ export class ClusterRun {
       violations: this.#violations,
       nodes: shape.members.length,
       dcs: shape.copies.length,
-      partitions: 2 ** shape.partitionBits,
+      partitions: 2 ** this.#world.topology.partitionBits,
       operations: this.log.counts(),
       contended: this.log.contended(),
       registers: this.#registers,

@@ -54,6 +54,8 @@ export interface ClusterWorldOptions {
   readonly settings?: NetworkSettings;
   readonly hintPolicy?: Partial<HintPolicy>;
   readonly spareAfterMs?: number | undefined;
+  /** Without it partitions never double. */
+  readonly partitionsPerMember?: number | undefined;
   /** Timers are late while the ring is idle. */
   readonly hasSlack?: boolean;
   /** So long a node runs on when it has learned of its removal. */
@@ -211,6 +213,7 @@ export class ClusterWorld {
       topology: first,
       hintPolicy: { ...DEFAULT_HINT_POLICY, ...this.#options.hintPolicy },
       spareAfterMs: this.#options.spareAfterMs,
+      partitionsPerMember: this.#options.partitionsPerMember ?? 0,
       adopted: (topology) => {
         this.#epochs.used(place.id, topology);
         this.placements.saw(topology);

@@ -6,15 +6,19 @@
  * 3. A replica is counted only when it has a copy.
  * 4. After healing the replicas are at home, and no member has a record outside its replicas.
  * 5. A change that runs alone copies at most 1.1 times its plan, beside replicas that return from spares.
+ * 6. When partitions double, both halves have the replicas of the whole, under a number above all earlier ones.
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { positionOf } from '@torc/base/position';
 import type { ReplicaReport } from '@torc/cluster/leader/recovery-plan';
 import { leaverOf, openChanges } from '@torc/cluster/moves/open-changes';
+import { partsOf } from '@torc/cluster/ring/doubling';
+import { CLASS_SHIFT } from '@torc/cluster/ring/partition-map';
 import { memberOf, type Placement, type Topology } from '@torc/cluster/topology/topology';
 import { eachRecordNow } from '@torc/node/leader/copies/record-scan';
 import { Partitions } from '@torc/node/leader/partitions';
+import type { Member } from '@torc/node/member';
 import type { BucketKey } from './buckets.ts';
 import type { SimMember } from './sim-member.ts';
 
@@ -29,13 +33,13 @@ export interface PlacementsWorld {
 
 export class Placements {
   readonly #world: PlacementsWorld;
-  readonly #partitions: Partitions;
-  readonly #first: ReadonlyMap<number, Placement>;
+  #partitions: Partitions;
+  #first: ReadonlyMap<number, Placement>;
   /** Of the change that has run alone since its home plan was made. */
   #allowance: { readonly homes: string; readonly id: number; planned: number; copied: number } | undefined;
   #newest: Topology;
   /** By partition: when its replicas last changed. */
-  readonly #movedMs = new Map<number, number>();
+  #movedMs = new Map<number, number>();
 
   constructor(first: Topology, world: PlacementsWorld) {
     this.#world = world;
@@ -47,10 +51,12 @@ export class Placements {
   /** A member has adopted a topology, and has not acted on it yet. */
   saw(topology: Topology): void {
     if (topology.epoch <= this.#newest.epoch) return;
-    const before = placementsOf(this.#newest);
+    const doublings = topology.partitionBits - this.#newest.partitionBits;
+    const before = halved(placementsOf(this.#newest), doublings);
     const isNext = topology.epoch === this.#newest.epoch + 1;
     const previous = this.#newest;
     this.#newest = topology;
+    if (doublings > 0) this.#doubled(before, doublings, isNext);
     this.#allow(previous, topology);
     for (const [partition, now] of placementsOf(topology)) {
       const last = before.get(partition) as Placement;
@@ -77,9 +83,9 @@ export class Placements {
     const { placementClass, index } = this.#partitions.nameOf(partition);
     const at = ({ classes }: Topology): string =>
       textOf(classes.find(({ name }) => name === placementClass)?.placements[index] as Placement);
-    const isKnown = this.#world
-      .members()
-      .every(({ member }) => !member || at(member.ring.topology) === at(this.#newest));
+    const knows = ({ leaders, ring }: Member): boolean =>
+      leaders.partitions.bits === this.#partitions.bits && at(ring.topology) === at(this.#newest);
+    const isKnown = this.#world.members().every(({ member }) => !member || knows(member));
     return isKnown && this.#world.nowMs() - movedMs >= SETTLED_MS ? movedMs : undefined;
   }
 
@@ -95,6 +101,19 @@ export class Placements {
         )
         .map(({ id }) => `${id} has keys of partition ${partition}, and no replica of it`);
     });
+  }
+
+  /** Rule 6. All terms end with a doubling, as with a move. */
+  #doubled(before: ReadonlyMap<number, Placement>, doublings: number, isNext: boolean): void {
+    this.#partitions = new Partitions(this.#newest);
+    this.#first = halved(this.#first, doublings);
+    this.#movedMs = new Map([...before.keys()].map((partition) => [partition, this.#world.nowMs()]));
+    for (const [partition, now] of isNext ? placementsOf(this.#newest) : []) {
+      const ofClass = [...before].filter(([other]) => other >>> CLASS_SHIFT === partition >>> CLASS_SHIFT);
+      const isAbove = ofClass.every(([, { number }]) => number < now.number);
+      if (!isAbove || textOf(now) !== textOf(before.get(partition) as Placement))
+        this.#world.accuse(`partition ${partition} is at ${textOf(now)}, number ${now.number}, after a doubling`);
+    }
   }
 
   #hasAny({ running }: SimMember, partition: number): boolean {
@@ -151,7 +170,8 @@ export class Placements {
   #reportOf(actor: number, partition: number): ReplicaReport | undefined {
     const sim = this.#world.members().find((member) => member.actor === actor);
     if (sim === undefined || sim.lostAtMs >= (this.#movedMs.get(partition) ?? 0)) return undefined;
-    return sim.member?.leaders.trusted?.care.reportOf(partition);
+    const leaders = sim.member?.leaders;
+    return leaders?.partitions.bits === this.#partitions.bits ? leaders.trusted?.care.reportOf(partition) : undefined;
   }
 }
 
@@ -171,6 +191,14 @@ function dropped(last: Placement, now: Placement): number[] {
 
 function isGivenUp(topology: Topology, actor: number): boolean {
   return openChanges(topology).some((change) => change.isDead && leaverOf(topology, change)?.actor === actor);
+}
+
+function halved(placements: ReadonlyMap<number, Placement>, doublings: number): Map<number, Placement> {
+  return new Map(
+    [...placements].flatMap(([whole, placement]) =>
+      partsOf(whole, doublings).map((part) => [part, placement] as const),
+    ),
+  );
 }
 
 function placementsOf(topology: Topology): Map<number, Placement> {

@@ -6,7 +6,7 @@
  */
 import type { Level } from '@torc/base/level';
 import { SimRandom } from '../random.ts';
-import { drawChanges, drawFaults, type Fault } from './fault-plan.ts';
+import { drawChanges, drawFaults, type Fault, isChange } from './fault-plan.ts';
 import type { ClientPlan, ClusterPlan, MemberPlan, PacePlan, ShapePlan, WorkloadPlan } from './plan.ts';
 
 export const PACES = ['dense', 'bursts', 'trickle'] as const;
@@ -76,7 +76,10 @@ export function drawPlan(options: DrawOptions): ClusterPlan {
   // Mostly so short that ordinary faults make replicas move.
   const spareAfterMs = random.fork('spares').pick([1, 1, 1000, 5000, MINUTE_MS]);
   faults.sort((a, b) => a.atMs - b.atMs);
-  return { format: 1, seed, shape: { ...shape, tombstoneGraceMs, spareAfterMs }, workload, faults };
+  // Half of the rings whose members change begin with too few partitions.
+  const doubles = faults.some(({ kind }) => isChange(kind)) && random.fork('doubling').chance(0.5);
+  const few = doubles ? { partitionBits: shape.partitionBits - 2, partitionsPerMember: 4 } : {};
+  return { format: 1, seed, shape: { ...shape, ...few, tombstoneGraceMs, spareAfterMs }, workload, faults };
 }
 
 /** One data centre of three to five nodes; in a part of the seeds two or three of them. */

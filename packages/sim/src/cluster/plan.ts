@@ -35,6 +35,8 @@ export interface ShapePlan {
   readonly tombstoneGraceMs?: number;
   /** In the place of the usual minute: so long a member is down before spares take its replicas. */
   readonly spareAfterMs?: number;
+  /** From the first change of members on, partitions double while there are fewer for each. Without it they never do. */
+  readonly partitionsPerMember?: number;
 }
 
 export interface MemberPlan {

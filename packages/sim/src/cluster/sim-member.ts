@@ -47,6 +47,7 @@ export interface SimMemberOptions {
   readonly topology: Topology;
   readonly hintPolicy: Membership['hintPolicy'];
   readonly spareAfterMs: Membership['spareAfterMs'];
+  readonly partitionsPerMember: number;
   adopted(topology: Topology): void;
   accuse(what: string): void;
   note(text: () => string): void;
@@ -140,7 +141,8 @@ export class SimMember {
     this.#isStarting = true;
     this.#isHeld = false;
     this.#lives += 1;
-    const { host, network, random, probe, options, topology, hintPolicy, spareAfterMs } = this.#options;
+    const { host, network, random, probe, options, topology, hintPolicy, spareAfterMs, partitionsPerMember } =
+      this.#options;
     const life = this.#lives;
     const disk = this.#disk;
     const clock = this.#clock;
@@ -164,7 +166,15 @@ export class SimMember {
           clock.onTurnEnd(() => disk.crash('its log stopped'));
         },
       };
-      const membership = { actor: this.actor, topology, hintPolicy, spareAfterMs, drainMs: DRAIN_MS, transport };
+      const membership = {
+        actor: this.actor,
+        topology,
+        hintPolicy,
+        spareAfterMs,
+        partitionsPerMember,
+        drainMs: DRAIN_MS,
+        transport,
+      };
       const composed = compose(ports, events, options, membership);
       const { member } = await disk.alive(composed);
       assert(member !== undefined, 'a node with a membership is a member');

@@ -45,7 +45,7 @@ export class SimServer {
   ask(request: SimRequest, deadlineMs: number): Promise<Answer> {
     const { db, key, twin, kind, isPlain, value, expected, context, expiresAtMs, level } = request;
     const command: LedCommand = {
-      partition: this.partitionOf(request),
+      arc: this.#leaders.arcAt(db, positionOf(asciiBytes(key), 0, key.length)) as number,
       body: asciiBytes(JSON.stringify({ db, key, twin, kind, isPlain, value, expected, context, expiresAtMs })),
       writes: kind !== 'read',
       level,

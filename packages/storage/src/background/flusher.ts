@@ -73,6 +73,12 @@ export class Flusher {
     }
   }
 
+  /** The rank of a new run above all others, for tables that no flush wrote. */
+  takeRank(): number {
+    this.#nextRank += 1;
+    return this.#nextRank - 1;
+  }
+
   /** No retry begins any more. */
   stop(): void {
     this.#retry?.cancel();

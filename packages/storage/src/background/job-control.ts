@@ -72,10 +72,15 @@ export class JobControl {
   async run<R>(kind: string, job: unknown, buffers: readonly SharedArrayBuffer[] = [], urgent = false): Promise<R> {
     if (urgent) this.#setUrgent(1);
     try {
-      return decodeJob<R>(await this.#counted(this.#executor.run(kind, encodeJob(job), [this.#shared, ...buffers])));
+      return await this.runEncoded<R>(kind, encodeJob(job), buffers);
     } finally {
       if (urgent) this.#setUrgent(-1);
     }
+  }
+
+  /** As `run`, of a job that has bytes of its own. */
+  async runEncoded<R>(kind: string, input: Uint8Array, buffers: readonly SharedArrayBuffer[]): Promise<R> {
+    return decodeJob<R>(await this.#counted(this.#executor.run(kind, input, [this.#shared, ...buffers])));
   }
 
   /** Removes files that nothing names any more, at leisure. A failure leaves them to the next start. */

@@ -18,6 +18,16 @@ export class Dropping {
     return this.#keys.size > 0 || this.#range !== undefined;
   }
 
+  /** The range that is being dropped or imported. */
+  get range(): KeyRange | undefined {
+    return this.#range;
+  }
+
+  /** Settles when what is under way has ended. */
+  get ended(): Promise<void> {
+    return this.#ended;
+  }
+
   /** Steps of compactions and drops take turns: what began before has ended. */
   begin(keys: readonly Uint8Array[], range?: KeyRange): void {
     for (const key of keys) this.#keys.add(textOf(key));

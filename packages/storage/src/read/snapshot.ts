@@ -75,11 +75,18 @@ export class Snapshot {
   /** A cursor over the range, in the order of engine's keys. `Engine.provide` brings what it wants. */
   cursor(range: KeyRange = EVERYTHING, blocks: BlockSource = this.#parts.blocks): Cursor {
     assert(!this.#isClosed, 'a snapshot is read while it is open');
-    const sources = this.#memtables.map(
-      ({ memtable, order }) => new MemtableCursor(memtable, order, memtable === this.active.memtable ? this.batch : -1),
-    );
     const runs = this.#version.runs.map((run) => runCursor(run, this.#parts, blocks, this.#skipsMoved));
-    return new BoundedCursor(new MergeCursor([...sources, ...runs]), range, []);
+    return new BoundedCursor(new MergeCursor([...this.#inMemory(), ...runs]), range, []);
+  }
+
+  /** As `cursor`, over what is newer than all of `runs`. It never needs the disk. */
+  memoryCursor(range: KeyRange): Cursor {
+    return new BoundedCursor(new MergeCursor(this.#inMemory()), range, []);
+  }
+
+  /** Newest first. */
+  get runs(): readonly Run[] {
+    return this.#version.runs;
   }
 
   close(): void {
@@ -88,6 +95,12 @@ export class Snapshot {
     for (const held of this.#memtables) held.unpin();
     this.#version.unpin();
     this.#closed();
+  }
+
+  #inMemory(): Cursor[] {
+    return this.#memtables.map(
+      ({ memtable, order }) => new MemtableCursor(memtable, order, memtable === this.active.memtable ? this.batch : -1),
+    );
   }
 }
 

@@ -58,6 +58,21 @@ export function* tableBlocks(table: Table, compressor: Compressor): Generator<Ta
   yield { ...footer.properties, type: BLOCK_PROPERTIES, partition: -1, range };
 }
 
+/** The blocks of data that may hold keys of a range. Reads their indexes, and throws where one cannot be read. */
+export function* dataBlocksWithin(table: Table, { from, to }: KeyRange, compressor: Compressor): Generator<TableBlock> {
+  const isBeyond = ({ range }: Partition | TableBlock): boolean => to !== undefined && compare(range.from, to) >= 0;
+  for (let i = table.partitionOf(from, 0, from.length); i < table.partitions; i += 1) {
+    const partition = partitionAt(table, i);
+    if (isBeyond(partition)) return;
+    const blocks = dataBlocks(partition, table, compressor);
+    if (!Array.isArray(blocks)) throw blocks;
+    for (const block of blocks) {
+      if (isBeyond(block)) return;
+      if (compare(block.range.to as Uint8Array, from) > 0) yield block;
+    }
+  }
+}
+
 /**
  * The keys that the block at `offset` may hold; `undefined` when no block begins there. Header, footer, top index and
  * properties stand for all of the table.

@@ -65,6 +65,8 @@ export interface TableFileName extends TableFileId {
 const NO_HANDLE: BlockHandle = { offset: 0, storedBytes: 0 };
 
 export class TableWriter {
+  /** Blocks of data are stored as they are from now on: the caller knows that they would not shrink. */
+  skipsCodec = false;
   readonly #ports: TableWriterPorts;
   readonly #name: TableFileName;
   readonly #settings: TableSettings;
@@ -251,7 +253,8 @@ export class TableWriter {
 
   #append(type: number, payload: Uint8Array): BlockHandle {
     assert(payload.length <= MAX_RAW_BLOCK_BYTES, 'a block of a table has at most 64 MiB');
-    return this.#file.appendBlock(type, payload, this.#settings.codec, this.#ports.compressor);
+    const codec = this.skipsCodec && type === BLOCK_DATA ? 0 : this.#settings.codec;
+    return this.#file.appendBlock(type, payload, codec, this.#ports.compressor);
   }
 
   #meta(): TableMeta {

@@ -35,6 +35,19 @@ export function firstOutside(ranges: readonly KeyRange[], key: Uint8Array): Uint
   return at;
 }
 
+/** The parts of a range that lie in none of the ranges. */
+export function outsideOf(ranges: readonly KeyRange[], within: KeyRange): KeyRange[] {
+  const parts: KeyRange[] = [];
+  const isWithin = (key: Uint8Array): boolean => within.to === undefined || compareKeys(key, within.to) < 0;
+  for (let from = firstOutside(ranges, within.from); from !== undefined && isWithin(from); ) {
+    const start = from;
+    const next = ranges.find((range) => compareKeys(range.from, start) > 0 && isWithin(range.from));
+    parts.push(rangeOf(from, next?.from ?? within.to));
+    from = next && firstOutside(ranges, next.from);
+  }
+  return parts;
+}
+
 /** Whether the ranges leave nothing between two keys, both inclusive. */
 export function coversAll(ranges: readonly KeyRange[], first: Uint8Array, last: Uint8Array): boolean {
   const outside = firstOutside(ranges, first);

@@ -144,7 +144,9 @@ export class TableShelf {
   letGo(version: Version): void {
     for (const run of version.runs) {
       for (const { placed } of run.tables) {
-        const open = this.#open.get(placed.meta.number) as OpenTable;
+        const open = this.#open.get(placed.meta.number);
+        // A reader may end after the shelf was closed.
+        if (open === undefined) continue;
         open.versions -= 1;
         if (open.versions === 0) this.#closeTable(placed.meta.number, open);
       }

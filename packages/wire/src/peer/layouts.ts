@@ -130,6 +130,8 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   'tree-nodes': [52, struct({ ...reply, nodes: treeNodes })],
   'digest-keys': [53, struct({ ...request, ...subject, leaves: nodeNumbers })],
   'key-digests': [54, struct({ ...reply, digests, isCut: flag })],
+  'put-slice': [55, struct({ ...request, partition: u32, term, frame: u53, bucket: u16, index: u32, slice: payload })],
+  'slice-taken': [56, struct({ ...reply })],
   'ask-voter': [60, struct({ ...request, body: payload })],
   voted: [61, struct({ ...reply, body: payload })],
   'ask-load': [90, struct(request)],

@@ -10,6 +10,7 @@
  */
 import type { LoadMessage } from './load-messages.ts';
 import type { Stock, Survey, Surveyed, TakeStock } from './move-messages.ts';
+import type { PutSlice, SliceTaken } from './transfer-messages.ts';
 import type { TreeMessage } from './tree-messages.ts';
 
 export interface Sent {
@@ -238,6 +239,8 @@ export type PeerMessage =
   | MergeUsers
   | UsersMerged
   | TreeMessage
+  | PutSlice
+  | SliceTaken
   | Survey
   | Surveyed
   | LoadMessage

@@ -12,7 +12,8 @@ import { RangeScan } from './record-scan.ts';
 const RETRY_MS = 5000;
 
 interface Dropped {
-  readonly partition: number;
+  /** Undefined: partitions have doubled since, and its halves stand behind it. */
+  partition: number | undefined;
   readonly ranges: readonly KeyRange[];
 }
 
@@ -42,6 +43,12 @@ export class DroppedPartitions {
     if (!this.#isRunning) void runAside(this.#clock, this.#run());
   }
 
+  /** Partitions have other numbers from now on. A drop that is under way goes to its end. */
+  clear(): void {
+    this.#dropped.splice(1);
+    for (const dropped of this.#dropped) dropped.partition = undefined;
+  }
+
   has(partition: number): boolean {
     return this.#dropped.some((dropped) => dropped.partition === partition);
   }
@@ -52,10 +59,10 @@ export class DroppedPartitions {
     await Promise.resolve();
     try {
       for (let next = this.#dropped[0]; next !== undefined; next = this.#dropped[0]) {
-        for (const range of next.ranges) await this.#drop(next.partition, range);
+        for (const range of next.ranges) await this.#drop(next, range);
         // It may have come back and gone once more.
         const isLast = this.#dropped.findLast(({ partition }) => partition === next?.partition) === next;
-        if (isLast) this.#hooks.isGone(next.partition);
+        if (isLast && next.partition !== undefined) this.#hooks.isGone(next.partition);
         this.#dropped.shift();
       }
     } catch (error) {
@@ -72,9 +79,12 @@ export class DroppedPartitions {
     }
   }
 
-  async #drop(partition: number, range: KeyRange): Promise<void> {
+  async #drop(dropped: Dropped, range: KeyRange): Promise<void> {
+    // Tables that came for the copy may be on their way into the manifest.
+    await this.#engine.parts.dropping.ended;
     // Most buckets have nothing there, and each drop costs a flush.
     const isEmpty = !new RangeScan(this.#engine, [range], true).begin(range);
-    if (!isEmpty) await this.#engine.dropRange(range, () => this.#hooks.isDropped(partition));
+    const isDue = (): boolean => dropped.partition !== undefined && this.#hooks.isDropped(dropped.partition);
+    if (!isEmpty) await this.#engine.dropRange(range, isDue);
   }
 }

@@ -4,6 +4,7 @@ import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
 import { nameText } from '@torc/cluster/leader/command-names';
 import type { CommandName, Hint } from '@torc/cluster/leader/messages';
+import { ENTRY_HEADER_BYTES } from '@torc/storage/commit-log/entry';
 import { EngineKey } from '@torc/storage/key';
 import type { Partitions } from '../partitions.ts';
 import { ChangeReader, keyText } from './change-list.ts';
@@ -83,6 +84,12 @@ export class HintRecords {
     this.#memoryBytes += OVERHEAD_BYTES + changes.length;
     return kept;
   }
+}
+
+/** The hint with the partition that its key has here: its sender may count partitions otherwise. */
+export function placedHint(hint: Hint, partitions: Partitions): Hint {
+  const partition = partitions.ofKey(hint.changes, ENTRY_HEADER_BYTES) ?? hint.partition;
+  return partition === hint.partition ? hint : { ...hint, partition };
 }
 
 /** For maps by key. */

@@ -4,10 +4,12 @@
  * 1. A mark goes into the batch that is open: that of the data which it speaks of.
  * 2. What came after a partition's last known commit stands in the log from its `tail` on. A stream tells that for all partitions that follow it and
  *    whose join is committed; the others have one of their own.
+ * 3. When partitions double, the topology is durable first. A start that finds the mark of a whole partition splits it then.
  */
 import type { PartitionMark, StreamMark } from '@torc/cluster/leader/marks';
 import { commitOf, compareStreams, positionOf, stopped } from '@torc/cluster/leader/marks';
 import { comparePositions, type Position } from '@torc/cluster/leader/position';
+import { partsOf } from '@torc/cluster/ring/doubling';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import type { PartitionName, Partitions } from '../partitions.ts';
@@ -18,6 +20,7 @@ import type { FoundRecord, MarkRecords } from './mark-records.ts';
 const NO_TAIL: number = Number.POSITIVE_INFINITY;
 
 interface Held {
+  readonly name: PartitionName;
   readonly key: EngineKey;
   mark: PartitionMark;
   stream: Stream | undefined;
@@ -49,8 +52,7 @@ export class Marks {
   readonly #partitions: () => Partitions;
   readonly #held = new Map<string, Held>();
   readonly #streams = new Map<string, Stream>();
-  /** Partitions that were dropped, and whose records may still be there. */
-  readonly dropped: PartitionName[] = [];
+  readonly #dropped = new Map<string, PartitionName>();
   /** By node: the newest stream. */
   readonly #newest = new Map<number, Stream>();
   readonly #node: number;
@@ -69,7 +71,38 @@ export class Marks {
     this.#node = node;
     for (const { kind, key, value } of found) if (kind === 'stream') this.#restoreStream(key, value);
     for (const { kind, key, value } of found) if (typeof kind === 'object') this.#restorePartition(kind, key, value);
+    this.split();
     for (const stream of this.#streams.values()) this.#letGo(stream);
+  }
+
+  /** Partitions that were dropped, and whose records may still be there. */
+  get dropped(): Iterable<PartitionName> {
+    return this.#dropped.values();
+  }
+
+  /**
+   * Replaces the marks of partitions that have doubled by those of their halves. Marks of smaller partitions than the
+   * topology has are removed: a salvage has given up that topology, and the node trusts none of its copies.
+   */
+  split(): void {
+    const { bits } = this.#partitions();
+    for (const held of [...this.#held.values()].filter(({ name }) => name.bits !== bits)) {
+      const { mark, sinceBatch, stream } = held;
+      for (const name of this.#unmarkedParts(held.name, bits)) {
+        const key = this.#records.partitionKey(name);
+        this.#held.set(nameText(name), { ...held, name, key });
+        if (stream !== undefined) stream.followers += 1;
+        this.#records.put(key, (writer) => writePartition(writer, { mark, stream: mark.copy.stream, sinceBatch }));
+      }
+      this.#held.delete(nameText(held.name));
+      if (stream !== undefined) stream.followers -= 1;
+      this.#records.remove(held.key);
+    }
+    for (const whole of [...this.dropped].filter((name) => name.bits !== bits)) {
+      for (const name of this.#unmarkedParts(whole, bits)) this.#markDropped(name);
+      this.#dropped.delete(nameText(whole));
+      this.#records.remove(this.#records.partitionKey(whole));
+    }
   }
 
   /** The copy as it stands: it follows nobody now. */
@@ -122,7 +155,8 @@ export class Marks {
     const sinceBatch = tail === NO_TAIL ? this.#openSince('others') : tail;
     const follows = stream === undefined ? undefined : this.#streamOf(stream);
     if (follows !== undefined) follows.followers += 1;
-    this.#held.set(text, { key, mark, stream: follows, sinceBatch });
+    this.#dropped.delete(text);
+    this.#held.set(text, { name: this.#partitions().nameOf(partition), key, mark, stream: follows, sinceBatch });
     if (before?.stream !== undefined) {
       before.stream.followers -= 1;
       this.#letGo(before.stream);
@@ -156,7 +190,7 @@ export class Marks {
       held.stream.followers -= 1;
       this.#letGo(held.stream);
     }
-    this.#records.put(this.#keyOf(partition), () => {});
+    this.#markDropped(this.#partitions().nameOf(partition));
   }
 
   /** Whether the disk says so, durably. Memory may say more: the log can refuse the batch with that mark. */
@@ -167,7 +201,9 @@ export class Marks {
 
   /** No record of it is left, unless it came back. */
   forget(partition: number): void {
-    if (this.isDropped(partition)) this.#records.remove(this.#keyOf(partition));
+    if (!this.isDropped(partition)) return;
+    this.#dropped.delete(this.#textOf(partition));
+    this.#records.remove(this.#keyOf(partition));
   }
 
   /** The first batch of the log that somebody needs; durable marks say so. */
@@ -181,6 +217,18 @@ export class Marks {
     this.#needed = this.#openBatch() - 1;
     for (const held of this.#held.values()) this.#needed = Math.min(this.#needed, tailOf(held));
     return this.#needed;
+  }
+
+  #markDropped(name: PartitionName): void {
+    this.#dropped.set(nameText(name), name);
+    this.#records.put(this.#records.partitionKey(name), () => {});
+  }
+
+  /** A part with a mark of its own keeps it: the older mark of the whole may show again where a block was given up. */
+  #unmarkedParts(whole: PartitionName, bits: number): PartitionName[] {
+    const indexes = bits > whole.bits ? partsOf(whole.index, bits - whole.bits) : [];
+    const parts = indexes.map((index) => ({ ...whole, bits, index }));
+    return parts.filter((name) => !this.#held.has(nameText(name)) && !this.#dropped.has(nameText(name)));
   }
 
   /** By the numbers in the log's segments: those are the ones that a start finds. */
@@ -246,14 +294,14 @@ export class Marks {
 
   #restorePartition(name: PartitionName, key: EngineKey, value: Uint8Array): void {
     if (value.length === 0) {
-      this.dropped.push(name);
+      this.#dropped.set(nameText(name), name);
       return;
     }
     const { mark, stream: id, sinceBatch } = readPartition(value);
     const stream = id === undefined ? undefined : this.#streams.get(streamText(id));
     if (stream !== undefined) stream.followers += 1;
     const copy = { ...mark.copy, stream: stream?.live };
-    this.#held.set(nameText(name), { key, mark: { ...mark, copy }, stream, sinceBatch });
+    this.#held.set(nameText(name), { name, key, mark: { ...mark, copy }, stream, sinceBatch });
   }
 
   #keyOf(partition: number): EngineKey {

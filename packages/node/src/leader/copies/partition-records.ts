@@ -88,8 +88,7 @@ export class PartitionRecords {
     for (const key of surplus) this.#putter.putAbsent(this.#key.aimAt(key, 0, key.length));
   }
 
-  valuesOf(partition: number, lists: readonly Keys[]): Changes | undefined {
-    const keys = keysIn(lists);
+  valuesOf(partition: number, keys: readonly Uint8Array[]): Changes | undefined {
     if (keys.length === 0) return keyList(keys);
     return this.#loads.answer(
       `values of ${partition}`,

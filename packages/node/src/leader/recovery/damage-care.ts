@@ -33,7 +33,7 @@ export class DamageCare {
   /** By block: damage that a read has met, and that the manifest does not have yet. */
   readonly #unmarked = new Map<string, KeyRange>();
   /** Of the whole ring. */
-  readonly #partitionsOf = new WeakMap<KeyRange, readonly number[]>();
+  #partitionsOf = new WeakMap<KeyRange, readonly number[]>();
   #damaged = new Set<number>();
   #dueMs = 0;
   #isGivingUp = false;
@@ -46,6 +46,12 @@ export class DamageCare {
 
   has(partition: number): boolean {
     return this.#damaged.has(partition);
+  }
+
+  /** Partitions have other numbers from now on. */
+  doubled(): void {
+    this.#partitionsOf = new WeakMap();
+    this.#look();
   }
 
   tick(nowMs: number): void {

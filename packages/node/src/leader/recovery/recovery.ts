@@ -1,11 +1,12 @@
 /** Looks after this node's replicas when its disk is lost, damaged or full, and hands them over before it stops. */
 import { Refusal } from '@torc/base/errors';
-import { DISK_FULL, type Message, STOPPING } from '@torc/cluster/leader/messages';
+import { DISK_FULL, type Hint, type HintMessage, type Message, STOPPING } from '@torc/cluster/leader/messages';
 import type { Leadership } from '@torc/cluster/leader/leadership';
 import type { RecoveryStep, ReplicaReport } from '@torc/cluster/leader/recovery-plan';
 import type { NodeParts } from '../../node.ts';
 import { SKEW_MS } from '../../peers/receive-message.ts';
 import type { RecoveryStatus } from '../../replica/recovery-status.ts';
+import { placedHint } from '../copies/hint-records.ts';
 import type { EngineCopies } from '../engine-copies.ts';
 import type { Placing } from '../placing.ts';
 import { DamageCare } from './damage-care.ts';
@@ -71,8 +72,7 @@ export class Recovery {
     if (message.type === 'ballot') placing.place(leadership, copies);
     if (message.type === 'frame' && message.entries.index.length + message.joins.length > 0)
       node.stamps.cover(message.stamp - 1, SKEW_MS);
-    const refusesHints = message.type === 'hints' && !this.#parts.ring.keepsHints;
-    leadership.receive(from, refusesHints ? { ...message, keep: [] } : message, clock.monotonicMs());
+    leadership.receive(from, message.type === 'hints' ? this.#placed(message) : message, clock.monotonicMs());
     if (message.type === 'ack') leadership.care.setCondition(from, message.condition);
     for (let spoiled = copies.spoiled.pop(); spoiled !== undefined; spoiled = copies.spoiled.pop()) {
       leadership.care.discard(spoiled);
@@ -133,5 +133,11 @@ export class Recovery {
       return partition !== undefined && this.#parts.leadership().care.recover(partition, step);
     });
     return copies.commit() ? taken.length : 0;
+  }
+
+  #placed(message: HintMessage): HintMessage {
+    const place = (hint: Hint): Hint => placedHint(hint, this.#parts.placing.partitions);
+    const keep = this.#parts.ring.keepsHints ? message.keep.map(place) : [];
+    return { ...message, keep, give: message.give.map(place) };
   }
 }

@@ -72,7 +72,7 @@ export function askLeader(session: Session, host: RingHost, command: Command, se
     }
     const [only] = parts;
     if (parts.length > 1 || only === undefined) return askSeveral(session, host, asker, parts, settle);
-    bring(session, host, { partition: only.partition, body: asker.body }, command, (outcome) => {
+    bring(session, host, { arc: only.arc, body: asker.body }, command, (outcome) => {
       const outcomes = [outcome];
       settle(asker.render(ledReply(command, asker, outcome), outcomes), tookUs(outcomes), asker);
     });
@@ -90,8 +90,8 @@ function askSeveral(session: Session, host: RingHost, asker: Asker, parts: reado
     return;
   }
   const { args, db, reply } = session;
-  const errands = parts.map(({ partition, picks }) => ({
-    partition,
+  const errands = parts.map(({ arc, picks }) => ({
+    arc,
     body: commandBody(args, db, reply.protocol, picks),
   }));
   bringAll(session, host, errands, command, (outcomes) => {

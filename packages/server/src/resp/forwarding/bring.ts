@@ -6,7 +6,7 @@ import type { Session } from '../session.ts';
 import { commandLevel } from './command-level.ts';
 
 export interface Errand {
-  readonly partition: number;
+  readonly arc: number;
   readonly body: Uint8Array;
 }
 
@@ -15,13 +15,13 @@ type Asked = Pick<Command, 'name' | 'writes'>;
 export function bring(
   session: Session,
   { leaders, ring }: RingHost,
-  { partition, body }: Errand,
+  { arc, body }: Errand,
   { name, writes }: Asked,
   ended: (outcome: LedOutcome) => void,
 ): void {
   const level = commandLevel(session, { name, writes });
   const deadlineMs = session.deadlineMs ?? ring.monotonicMs() + ring.options.deadlineMs;
-  leaders.run({ partition, body, writes, level }, deadlineMs, ended);
+  leaders.run({ arc, body, writes, level }, deadlineMs, ended);
 }
 
 /** As `bring`, of several at once. `ended` gets their outcomes in the same order. */

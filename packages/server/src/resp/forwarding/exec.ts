@@ -73,16 +73,16 @@ class Exec {
     const place = new CommonPlace(leaders);
     for (const { key } of watched) place.take(key.bucket, key.position);
     for (const step of steps) this.#within(step, () => place.takeKeys(this.#session, step.command));
-    const { partition, problem } = place;
+    const { arc, problem } = place;
     if (problem !== undefined) return this.#askEach(leaders, steps, problem);
     // Nothing in it has keys.
-    if (partition === undefined) return this.#answerLater(new Map());
-    for (const step of steps) step.parts = [{ partition, picks: undefined }];
-    const group = groupsOf(steps).get(partition) ?? [];
-    this.#bring(new Map([[partition, group]]), ([outcome]) => {
+    if (arc === undefined) return this.#answerLater(new Map());
+    for (const step of steps) step.parts = [{ arc, picks: undefined }];
+    const group = groupsOf(steps).get(arc) ?? [];
+    this.#bring(new Map([[arc, group]]), ([outcome]) => {
       const reply = wholeReply(steps, outcome as LedOutcome);
       if (isArray(reply) && steps.length < queue.length) {
-        return this.#answerLater(new Map([[partition, elementsOf(reply)]]));
+        return this.#answerLater(new Map([[arc, elementsOf(reply)]]));
       }
       const render = holding(reply.length, (into) => into.raw(reply));
       render.hasFailed = isError(reply);
@@ -102,8 +102,8 @@ class Exec {
     }
     const groups = groupsOf(steps);
     this.#bring(groups, (outcomes) => {
-      const replies = [...groups].map(([partition, { length }], i): [number, Uint8Array[]] => [
-        partition,
+      const replies = [...groups].map(([arc, { length }], i): [number, Uint8Array[]] => [
+        arc,
         eachReply(outcomes[i] as LedOutcome, length),
       ]);
       this.#answerLater(new Map(replies));
@@ -113,8 +113,8 @@ class Exec {
   #bring(groups: ReadonlyMap<number, PlacedArgs[]>, ended: (outcomes: readonly LedOutcome[]) => void): void {
     const { watched } = this.#transaction;
     const { protocol } = this.#session.reply;
-    const errands = [...groups].map(([partition, group]) => ({
-      partition,
+    const errands = [...groups].map(([arc, group]) => ({
+      arc,
       body: transactionBody(watched, group, protocol),
     }));
     const writes = [...this.#steps.values()].some(({ command }) => command.writes);
@@ -139,7 +139,7 @@ class Exec {
         continue;
       }
       const { args, command, parts, places } = step;
-      const own = parts.map(({ partition }, i) => replies.get(partition)?.[places[i] as number] as Uint8Array);
+      const own = parts.map(({ arc }, i) => replies.get(arc)?.[places[i] as number] as Uint8Array);
       const reply = joined(command, args, parts, own);
       bytes += reply.length;
       renders.push((into) => into.raw(reply));
@@ -173,13 +173,13 @@ class Exec {
   }
 }
 
-/** What each partition gets, in the order of the queue. */
+/** What each arc gets, in the order of the queue. */
 function groupsOf(steps: readonly Step[]): Map<number, PlacedArgs[]> {
   const groups = new Map<number, PlacedArgs[]>();
   for (const { args, db, parts, places } of steps) {
-    for (const { partition, picks } of parts) {
-      const group = groups.get(partition) ?? [];
-      groups.set(partition, group);
+    for (const { arc, picks } of parts) {
+      const group = groups.get(arc) ?? [];
+      groups.set(arc, group);
       places.push(group.length);
       group.push({ args, db, picks });
     }

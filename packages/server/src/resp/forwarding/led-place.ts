@@ -22,7 +22,7 @@ export function isLed({ host, transaction }: Session, { keys, name }: Command): 
 
 /** The one place that keys have in common. A slot keeps its keys together whatever becomes of the ring, so nothing less will do. */
 export class CommonPlace {
-  partition: number | undefined;
+  arc: number | undefined;
   /** Why there is none. */
   problem: string | undefined;
   readonly #leaders: LeaderApi;
@@ -33,15 +33,15 @@ export class CommonPlace {
   }
 
   take(bucket: number, position: number): void {
-    const partition = this.#leaders.partitionAt(bucket, position);
-    if (partition === undefined) {
+    const arc = this.#leaders.arcAt(bucket, position);
+    if (arc === undefined) {
       this.problem ??= `ERR there is no bucket ${bucket}`;
-    } else if (this.partition === undefined) {
-      this.partition = partition;
+    } else if (this.arc === undefined) {
+      this.arc = arc;
       this.#slot = slotOf(position);
     } else if (this.#slot !== slotOf(position)) {
       this.problem ??= CROSS_SLOT;
-    } else if (this.partition !== partition) {
+    } else if (this.arc !== arc) {
       this.problem ??= OTHER_PLACES;
     }
   }

@@ -26,9 +26,9 @@ export function lookThere(session: Session, host: RingHost, command: Command, se
   const keys = keyArguments(command, args.count);
   const errands = keys.map((arg): Errand => {
     const key = session.copy(arg);
-    const partition = host.leaders.partitionAt(db, positionOf(key, 0, key.length));
-    assert(partition !== undefined, 'the bucket is there');
-    return { partition, body: commandBody(argsFrom([GET, key]), db, 2) };
+    const arc = host.leaders.arcAt(db, positionOf(key, 0, key.length));
+    assert(arc !== undefined, 'the bucket is there');
+    return { arc, body: commandBody(argsFrom([GET, key]), db, 2) };
   });
   bringAll(session, host, errands, { name: 'get', writes: false }, (outcomes) => {
     const replies = outcomes.map(plainReply);

@@ -32,19 +32,19 @@ export async function readMany(
   const { db, readLevel: level } = session;
   const [args, { protocol }] = [copyArgs(session.args), session.reply];
   const deadlineMs = host.ring.monotonicMs() + host.ring.options.deadlineMs;
-  const left = parts.flatMap(({ partition, picks = [] }) => picks.slice(1).map((arg) => ({ partition, arg })));
+  const left = parts.flatMap(({ arc, picks = [] }) => picks.slice(1).map((arg) => ({ arc, arg })));
   const values: Uint8Array[] = [];
-  const read = ([partition, keys]: readonly [number, number[]]): Promise<LedOutcome> =>
+  const read = ([arc, keys]: readonly [number, number[]]): Promise<LedOutcome> =>
     new Promise((resolve) => {
       const body = commandBody(args, db, protocol, [0, ...keys]);
-      host.leaders.run({ partition, body, writes: false, level }, deadlineMs, resolve);
+      host.leaders.run({ arc, body, writes: false, level }, deadlineMs, resolve);
     });
   const all = held.get(host) ?? { bytes: 0 };
   held.set(host, all);
   let [bytes, largest] = [0, 1];
   try {
     for (let size = FIRST_KEYS; ; size = Math.min(MOST_KEYS, Math.ceil(WAVE_BYTES / largest))) {
-      const wave = byPartition(left.splice(-size));
+      const wave = byArc(left.splice(-size));
       const outcomes = await Promise.all([...wave].map(read));
       const replies = outcomes.map(plainReply);
       const failed = replies.find(isError);
@@ -65,8 +65,8 @@ export async function readMany(
   }
 }
 
-function byPartition(keys: readonly { readonly partition: number; readonly arg: number }[]): Map<number, number[]> {
+function byArc(keys: readonly { readonly arc: number; readonly arg: number }[]): Map<number, number[]> {
   const groups = new Map<number, number[]>();
-  for (const { partition, arg } of keys) groups.set(partition, [...(groups.get(partition) ?? []), arg]);
+  for (const { arc, arg } of keys) groups.set(arc, [...(groups.get(arc) ?? []), arg]);
   return groups;
 }

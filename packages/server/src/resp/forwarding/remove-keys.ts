@@ -21,14 +21,14 @@ export async function removeLed(
 ): Promise<string | undefined> {
   const groups = new Map<number, Uint8Array[]>();
   for (const key of keys) {
-    const partition = host.leaders.partitionAt(db, positionOf(key, 0, key.length));
-    if (partition === undefined) return `ERR there is no bucket ${db}`;
-    const group = groups.get(partition);
-    if (group === undefined) groups.set(partition, [key]);
+    const arc = host.leaders.arcAt(db, positionOf(key, 0, key.length));
+    if (arc === undefined) return `ERR there is no bucket ${db}`;
+    const group = groups.get(arc);
+    if (group === undefined) groups.set(arc, [key]);
     else group.push(key);
   }
-  let left = [...groups].map(([partition, group]) => ({
-    partition,
+  let left = [...groups].map(([arc, group]) => ({
+    arc,
     body: commandBody(argsFrom([UNLINK, ...group]), db, 2),
   }));
   let problem: string | undefined;

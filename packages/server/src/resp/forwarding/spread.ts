@@ -17,7 +17,7 @@ import { elementsOf, isError, lineOf } from './reply-parts.ts';
 
 /** What one leader gets of a command. */
 export interface Part {
-  readonly partition: number;
+  readonly arc: number;
   /** Those of the command's arguments that it gets; without it, all of them. */
   readonly picks: number[] | undefined;
 }
@@ -40,23 +40,23 @@ export function partsOf(session: Session, command: Command, leaders: LeaderApi):
   const { args, db } = session;
   const place = new CommonPlace(leaders);
   place.takeKeys(session, command);
-  const { partition, problem } = place;
-  if (partition === undefined) return problem ?? CROSS_SLOT;
-  if (problem === undefined) return [{ partition, picks: undefined }];
+  const { arc, problem } = place;
+  if (arc === undefined) return problem ?? CROSS_SLOT;
+  if (problem === undefined) return [{ arc, picks: undefined }];
   const step = command.keys[2];
   if (problem !== CROSS_SLOT || !JOINING.has(command.name)) return problem;
   // What is wrong with the arguments, whoever is asked says.
-  if ((args.count - 1) % step !== 0) return [{ partition, picks: undefined }];
+  if ((args.count - 1) % step !== 0) return [{ arc, picks: undefined }];
   if (command.name === 'mset') requirePairSizes(session);
   const picks = new Map<number, number[]>();
   for (const arg of keyArguments(command, args.count)) {
-    const at = leaders.partitionAt(db, positionOf(args.bytes, args.starts[arg] as number, args.ends[arg] as number));
+    const at = leaders.arcAt(db, positionOf(args.bytes, args.starts[arg] as number, args.ends[arg] as number));
     assert(at !== undefined, 'the bucket is there');
     let picked = picks.get(at);
     if (picked === undefined) picks.set(at, (picked = [0]));
     for (let i = 0; i < step; i += 1) picked.push(arg + i);
   }
-  return [...picks].map(([at, picked]) => ({ partition: at, picks: picked }));
+  return [...picks].map(([at, picked]) => ({ arc: at, picks: picked }));
 }
 
 /** The reply to a command, of those to its parts. */

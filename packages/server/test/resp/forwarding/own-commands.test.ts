@@ -37,9 +37,9 @@ describe('Torc’s own commands at leaders', () => {
     const keys = Array.from({ length: 2000 }, (_, i) => `k${i} v`);
     await talk.ask(`MSET ${keys.join(' ')}`, 'SELECT 1', 'SET kept 1', 'SELECT 0');
     const late = new Set<number>();
-    talk.node.leaders.meddling = ({ partition }, ended, carry) => {
-      if (late.has(partition)) return carry();
-      late.add(partition);
+    talk.node.leaders.meddling = ({ arc }, ended, carry) => {
+      if (late.has(arc)) return carry();
+      late.add(arc);
       ended({ outcome: 'rejected', code: 'timed-out', text: 'too late' });
     };
     assert.deepEqual(await talk.ask('FLUSHDB', 'DBSIZE', 'SELECT 1', 'DBSIZE', 'SELECT 0'), [

@@ -16,8 +16,8 @@ describe('several keys over several partitions', () => {
 
   test('values come in the order of the keys, and counts are added up', async () => {
     const partitions = new Set<number>();
-    talk.node.leaders.meddling = ({ partition }, _ended, carry) => {
-      partitions.add(partition);
+    talk.node.leaders.meddling = ({ arc }, _ended, carry) => {
+      partitions.add(arc);
       carry();
     };
     const all = KEYS.join(' ');
@@ -35,9 +35,9 @@ describe('several keys over several partitions', () => {
   });
 
   test('an error names the keys that are not written, and a read has one answer or none', async () => {
-    const bad = talk.node.leaders.partitionAt(0, positionOf(Buffer.from('k0'), 0, 2));
-    talk.node.leaders.meddling = ({ partition }, ended, carry) => {
-      if (partition === bad) ended({ outcome: 'unknown', text: 'no leader answered' });
+    const bad = talk.node.leaders.arcAt(0, positionOf(Buffer.from('k0'), 0, 2));
+    talk.node.leaders.meddling = ({ arc }, ended, carry) => {
+      if (arc === bad) ended({ outcome: 'unknown', text: 'no leader answered' });
       else carry();
     };
     const all = KEYS.join(' ');

@@ -1,0 +1,121 @@
+/**
+ * The follower's end of a transfer of tables (`docs/concepts/filling.md`).
+ *
+ * 1. A range is taken only while this copy is being replaced by the sender, since the frame that it names, and only
+ *    where nothing of the range is here. Both are checked again when the tables are put in place.
+ * 2. A refusal costs nothing but time: the leader then compares the copy and sends records.
+ */
+import { DamageError, DiskError, ExecutorError, Refusal } from '@torc/base/errors';
+import type { Timer } from '@torc/base/ports/clock';
+import { bucketAt } from '@torc/storage/key';
+import { runAside } from '@torc/storage/run-aside';
+import { isEmptyRange, RangeImport } from '@torc/storage/transfer/range-import';
+import type { PutSlice } from '@torc/wire/peer/transfer-messages';
+import type { ReplicaParts } from '../../anti-entropy/replica-parts.ts';
+import type { NodeParts } from '../../node.ts';
+import { type Answer, refused } from '../../peers/peer-request.ts';
+
+/** Ranges that arrive at a time, from all leaders together: each takes about 2 MiB. */
+const MOST_OPEN = 128;
+
+/** A range whose next slice has not come for so long is given up. */
+const IDLE_MS = 30_000;
+
+const TAKEN: Answer = { kind: 'slice-taken' };
+const NOT_WAITING = refused('not-replica', 'this replica does not wait for these tables');
+
+export interface TableReceiverParts extends ReplicaParts {
+  readonly node: NodeParts;
+}
+
+interface Receiving {
+  readonly name: string;
+  readonly range: RangeImport;
+  /** Of the next slice. */
+  index: number;
+  /** Slices are taken one after the other. False: the range is over. */
+  turn: Promise<boolean>;
+  idle: Timer | undefined;
+}
+
+export class TableReceiver {
+  /** Of the slices that were taken since the start. */
+  receivedBytes = 0;
+  readonly #parts: TableReceiverParts;
+  readonly #open = new Map<string, Receiving>();
+  #isClosed = false;
+
+  constructor(parts: TableReceiverParts) {
+    this.#parts = parts;
+  }
+
+  async serve(from: number, request: PutSlice): Promise<Answer> {
+    const { bucket, frame, index, partition, term } = request;
+    const name = [partition, term.placement, term.count, term.node, frame, bucket].join();
+    const receiving = this.#open.get(name) ?? (index === 0 ? this.#begin(name, request) : undefined);
+    if (receiving?.index !== index || term.node !== from) return NOT_WAITING;
+    receiving.index += 1;
+    receiving.turn = receiving.turn.then((goesOn) => goesOn && this.#take(receiving, request));
+    return (await receiving.turn) ? TAKEN : NOT_WAITING;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const receiving of this.#open.values()) this.#end(receiving);
+  }
+
+  #begin(name: string, request: PutSlice): Receiving | undefined {
+    const { engine } = this.#parts.node;
+    if (!this.#waitsFor(request) || this.#open.size >= MOST_OPEN) return undefined;
+    const ranges = this.#parts.partitions().rangesOf(request.partition);
+    const range = ranges.find(({ from }) => bucketAt(from, 0) === request.bucket);
+    try {
+      if (range === undefined || !isEmptyRange(engine, range)) return undefined;
+    } catch (error) {
+      if (!isFailure(error)) throw error;
+      return undefined;
+    }
+    const turn = Promise.resolve(true);
+    const receiving = { name, range: new RangeImport(engine, range), index: 0, turn, idle: undefined };
+    this.#open.set(name, receiving);
+    return receiving;
+  }
+
+  async #take(receiving: Receiving, request: PutSlice): Promise<boolean> {
+    const { range } = receiving;
+    let [isTaken, isLast] = [false, true];
+    receiving.idle?.cancel();
+    try {
+      if (!this.#waitsFor(request)) return false;
+      isLast = await range.take(request.slice);
+      isTaken = !isLast || (this.#waitsFor(request) && (await range.install(() => this.#waitsFor(request))));
+      if (isTaken) this.receivedBytes += request.slice.length;
+      return isTaken;
+    } catch (error) {
+      if (!isFailure(error)) throw error;
+      this.#parts.node.ports.probe.reached('transfer: a slice failed');
+      return false;
+    } finally {
+      if (isLast || this.#isClosed) this.#end(receiving);
+      else receiving.idle = this.#parts.node.ports.clock.setTimer(IDLE_MS, () => this.#end(receiving));
+    }
+  }
+
+  /** Whatever is not in place is removed, after the slice that is being taken. */
+  #end(receiving: Receiving): void {
+    receiving.idle?.cancel();
+    if (!this.#open.delete(receiving.name)) return;
+    const abandoned = receiving.turn.then(() => receiving.range.abandon());
+    receiving.turn = receiving.turn.then(() => false);
+    void runAside(this.#parts.node.ports.clock, abandoned);
+  }
+
+  #waitsFor({ frame, partition, term }: PutSlice): boolean {
+    const care = this.#parts.leadership()?.care;
+    return care?.takesTables(partition, term, frame) === true && !this.#parts.isUnsteady(partition);
+  }
+}
+
+function isFailure(error: unknown): boolean {
+  return [DamageError, DiskError, ExecutorError, Refusal].some((kind) => error instanceof kind);
+}

@@ -1,0 +1,158 @@
+/**
+ * The leader's end of a transfer of tables (`docs/concepts/filling.md`). Partitions wait in line for each follower. Each
+ * is read from one snapshot, bucket by bucket, and its slices are paced as `catch-up`.
+ */
+import { DamageError, DiskError, Refusal } from '@torc/base/errors';
+import { TABLES } from '@torc/base/ports/transport';
+import type { Transfer, TransferOrder } from '@torc/cluster/leader/changes';
+import { bucketAt, type KeyRange } from '@torc/storage/key';
+import type { Snapshot } from '@torc/storage/read/snapshot';
+import { runAside } from '@torc/storage/run-aside';
+import { hasTableBytes, RangeExport } from '@torc/storage/transfer/range-export';
+import type { NodeParts } from '../../node.ts';
+import type { Peers } from '../../peers/peers.ts';
+import type { Partitions } from '../partitions.ts';
+
+/** For one follower: while one partition's tables are synced and named, the next one keeps the follower busy. */
+const MOST_AT_ONCE = 2;
+
+/** A slice fits the buffer that messages are written in. Frames wait behind the slices that are under way. */
+const SIZES = { sliceBytes: 480 * 1024, windowBytes: 2 * 480 * 1024, leastBytes: 256 * 1024 };
+/** In some simulations, whose tables are tiny. */
+const CRUEL_SIZES = { sliceBytes: 256, windowBytes: 1024, leastBytes: 1 };
+
+/** The last slice may wait for a compaction. A follower that falls silent loses its connection much sooner. */
+const TAKE_MS = 3_600_000;
+
+export interface TableSenderParts {
+  readonly node: NodeParts;
+  readonly peers: Peers;
+  partitions(): Partitions;
+  /** The protocol has something to do. */
+  wake(): void;
+}
+
+interface Sending extends Transfer {
+  readonly order: TransferOrder;
+  readonly ranges: readonly KeyRange[];
+  hasBegun: boolean;
+  left: Transfer['left'];
+}
+
+interface Line {
+  /** By partition, the oldest first. */
+  readonly waiting: Map<number, Sending>;
+  running: number;
+}
+
+export class TableSender {
+  /** Of the slices that followers have taken since the start. */
+  sentBytes = 0;
+  readonly #parts: TableSenderParts;
+  readonly #sizes: typeof SIZES;
+  readonly #lines = new Map<number, Line>();
+  #isClosed = false;
+
+  constructor(parts: TableSenderParts) {
+    this.#parts = parts;
+    this.#sizes = parts.node.ports.probe.cruel('small-ranges-go-as-tables') ? CRUEL_SIZES : SIZES;
+  }
+
+  suit(follower: number): boolean {
+    const { node, peers } = this.#parts;
+    return peers.hasFeature(follower, TABLES) && node.engine.parts.shelf.liveBytes >= this.#sizes.leastBytes;
+  }
+
+  /** Called from within the protocol's turn, so nothing is read or committed before this returns. */
+  send(order: TransferOrder): Transfer {
+    const { ports } = this.#parts.node;
+    const { follower, partition } = order;
+    const line = this.#lines.get(follower) ?? { waiting: new Map<number, Sending>(), running: 0 };
+    this.#lines.set(follower, line);
+    const ranges = this.#parts.partitions().rangesOf(partition);
+    const sending: Sending = { order, ranges, hasBegun: false, left: undefined };
+    line.waiting.set(partition, sending);
+    if (line.running < MOST_AT_ONCE) void runAside(ports.clock, this.#work(line));
+    return sending;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  async #work(line: Line): Promise<void> {
+    line.running += 1;
+    try {
+      await Promise.resolve();
+      for (const [partition, sending] of line.waiting) {
+        line.waiting.delete(partition);
+        sending.left = await this.#sendAll(sending);
+        this.#parts.wake();
+      }
+    } finally {
+      line.running -= 1;
+    }
+  }
+
+  async #sendAll(sending: Sending): Promise<Transfer['left']> {
+    const { engine } = this.#parts.node;
+    if (!this.#isWanted(sending)) return 'failed';
+    sending.hasBegun = true;
+    const snapshot = engine.snapshots.take();
+    try {
+      const left: KeyRange[] = [];
+      for (const range of sending.ranges) {
+        // A table for a few records would cost more than it saves.
+        if (!hasTableBytes(snapshot, range, engine.parts.compressor, this.#sizes.leastBytes)) left.push(range);
+        else if (!(await this.#sendRange(sending, snapshot, range))) return 'failed';
+      }
+      return left;
+    } catch (error) {
+      // The records that follow meet the same trouble, and it is dealt with there.
+      if (error instanceof DamageError || error instanceof DiskError || error instanceof Refusal) return 'failed';
+      throw error;
+    } finally {
+      snapshot.close();
+    }
+  }
+
+  /** Whether the follower has all of it in place. */
+  async #sendRange(sending: Sending, snapshot: Snapshot, range: KeyRange): Promise<boolean> {
+    const { engine, pacer, ports } = this.#parts.node;
+    const { sliceBytes, windowBytes } = this.#sizes;
+    const slices = new RangeExport(snapshot, range, engine.parts.compressor, sliceBytes);
+    const underWay: { readonly bytes: number; readonly isTaken: Promise<boolean> }[] = [];
+    const paced = <T>(work: () => T): T => {
+      const beganMs = ports.clock.monotonicMs();
+      const result = work();
+      pacer.worked('catch-up', beganMs);
+      return result;
+    };
+    for (let index = 0; !slices.isDone; index += 1) {
+      await pacer.slice('catch-up');
+      if (!this.#isWanted(sending)) return false;
+      const slice = await paced(() => slices.next());
+      while (underWay.length > 0 && underWay.reduce((sum, { bytes }) => sum + bytes, slice.length) > windowBytes) {
+        if ((await underWay.shift()?.isTaken) !== true) return false;
+      }
+      if (!this.#isWanted(sending)) return false;
+      underWay.push({ bytes: slice.length, isTaken: paced(() => this.#put(sending.order, range, index, slice)) });
+    }
+    const taken = await Promise.all(underWay.map(({ isTaken }) => isTaken));
+    return taken.every(Boolean) && this.#isWanted(sending);
+  }
+
+  async #put(order: TransferOrder, { from }: KeyRange, index: number, slice: Uint8Array): Promise<boolean> {
+    const { node, peers } = this.#parts;
+    const { follower, frame, partition, term } = order;
+    const ask = { kind: 'put-slice', partition, term, frame, bucket: bucketAt(from, 0), index, slice } as const;
+    const reply = await peers.ask(follower, ask, node.ports.clock.monotonicMs() + TAKE_MS);
+    if (typeof reply === 'string' || reply.kind !== 'slice-taken') return false;
+    this.sentBytes += slice.length;
+    return true;
+  }
+
+  #isWanted({ order }: Sending): boolean {
+    return !this.#isClosed && order.isWanted();
+  }
+}

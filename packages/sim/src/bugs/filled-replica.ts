@@ -1,0 +1,90 @@
+/**
+ * A member loses its disk and is filled with tables, while clients write and delete and either side may crash at any
+ * moment. Then it must have its leaders' records, their count of values, and no file that nothing names.
+ */
+import type { PlantedBug } from '@torc/base/ports/probe';
+import { ClusterWorld, topologyOf } from '../cluster/cluster-world.ts';
+import { unhealed } from '../cluster/healed.ts';
+import type { SimMember } from '../cluster/sim-member.ts';
+import { LOSS_MODES } from '../disk/loss.ts';
+import { SimProbe } from '../probe.ts';
+import { SimRandom } from '../random.ts';
+
+const KEYS = Array.from({ length: 240 }, (_, n) => ({ db: n % 8 === 0 ? 1 : 0, key: `key-${n}` }));
+const HEALED_WITHIN_MS = 60_000;
+
+export interface FillOptions {
+  readonly seed: number;
+  readonly planted?: readonly PlantedBug[];
+  /** How often a member crashes while tables are under way. */
+  readonly crashes?: number;
+  /** Features that the filled member lacks, like an earlier release. */
+  readonly lacks?: readonly string[];
+}
+
+export interface FillResult {
+  readonly violations: readonly string[];
+  readonly reached: ReadonlyMap<string, number>;
+}
+
+export async function runFilledReplica({
+  crashes = 0,
+  lacks = [],
+  planted = [],
+  seed,
+}: FillOptions): Promise<FillResult> {
+  const random = new SimRandom(seed).fork('filled replica');
+  const violations: string[] = [];
+  const always = ['small-ranges-go-as-tables'];
+  const probe = new SimProbe({ random: random.fork('probe'), cruelty: 0.1, always, planted });
+  const topology = topologyOf({
+    members: ['a1', 'a2', 'a3'].map((id) => ({ id, host: id, rack: id, dc: 'a', weight: 100 })),
+    partitionBits: 2,
+    classes: [{ name: 'main', copies: 3, copiesByDc: [] }],
+    buckets: [0, 1].map((db) => ({ name: `db${db}`, db, conflict: 'latest', placementClass: 'main' })),
+  });
+  const world = new ClusterWorld({ random, probe, topology, roomyShare: 0.5, accuse: (what) => violations.push(what) });
+  const [first, second, filled] = world.members as [SimMember, SimMember, SimMember];
+  const change = (key: (typeof KEYS)[number]): Promise<unknown> => {
+    const value = random.chance(0.2) ? undefined : `v${random.uint32()}`;
+    return first.ask({ kind: 'write', ...key, value, level: 'strict', isPlain: true });
+  };
+  await world.start();
+  for (const [at, key] of KEYS.entries()) {
+    await world.settle(change(key));
+    if (at % 100 === 99) for (const { running } of [first, second]) await world.settle(running.node.engine.flush());
+  }
+  filled.lacks = lacks;
+  filled.loseDisk();
+  const load = { isOver: false };
+  const clients = Array.from({ length: 3 }, async () => {
+    while (!load.isOver) await change(random.pick(KEYS)).then(() => world.sleep(random.below(20)));
+  });
+  await world.settle(filled.start());
+  for (let crash = 0; crash < crashes; crash += 1) await crashInTransfer(world, random);
+  for (let ms = 0; ms < HEALED_WITHIN_MS && unhealed(world, []).length > 0; ms += 100) await world.pass(100);
+  load.isOver = true;
+  await world.settle(Promise.all(clients));
+  await world.pass(1000);
+  violations.push(...unhealed(world, KEYS), ...unequalCounts(world));
+  // A range whose sender went away is given up after half a minute.
+  if (crashes > 0) await world.pass(31_000);
+  const left = filled.disk.list('').filter((name) => name.startsWith('table-') && name.endsWith('.tmp'));
+  return { violations: [...violations, ...left.map((name) => `${name} is left over`)], reached: probe.counts };
+}
+
+async function crashInTransfer(world: ClusterWorld, random: SimRandom): Promise<void> {
+  const received = (): number => world.members.at(-1)?.member?.leaders.transfers.receiver.receivedBytes ?? 0;
+  const before = received();
+  for (let ms = 0; ms < 3000 && received() === before; ms += 2) await world.pass(2);
+  await world.pass(random.below(60));
+  const victim = random.pick(world.members);
+  victim.crash(random.pick(LOSS_MODES));
+  await world.pass(random.below(500));
+  await world.settle(victim.start());
+}
+
+function unequalCounts({ members }: ClusterWorld): string[] {
+  const counts = members.map(({ running }) => [0, 1].map((db) => running.node.engine.valueCount(db)).join(' and '));
+  return new Set(counts).size > 1 ? [`the members count ${counts.join('; ')} values`] : [];
+}

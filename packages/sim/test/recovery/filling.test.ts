@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { TABLES } from '@torc/base/ports/transport';
+import { runFilledReplica } from '../../src/bugs/filled-replica.ts';
+
+test('an empty replica is filled with tables while clients write, and needs no comparison', async () => {
+  const { reached, violations } = await runFilledReplica({ seed: 1 });
+  assert.deepEqual(violations, []);
+  assert.equal(reached.get('range-imported'), 8, 'two buckets of four partitions');
+  assert.equal(reached.get('trees: a copy has only what differs'), undefined);
+});
+
+test('a fill goes on after crashes of either side', async () => {
+  for (const seed of [1, 2, 3]) {
+    const { reached, violations } = await runFilledReplica({ seed, crashes: 3 });
+    assert.deepEqual(violations, [], `seed ${seed}`);
+    assert.ok(reached.has('range-imported'), `seed ${seed}`);
+  }
+});
+
+test('a release that takes no tables is filled with records', async () => {
+  const { reached, violations } = await runFilledReplica({ seed: 1, lacks: [TABLES] });
+  assert.deepEqual(violations, []);
+  assert.equal(reached.get('range-imported'), undefined);
+});

@@ -1,0 +1,151 @@
+/**
+ * A slice of a range from another engine, in the worker: its sources are merged, and the result goes straight into
+ * tables. Log, memtable, flush and compaction never see these records.
+ *
+ * The merge and its open table stay in the worker from one slice to the next. A worker that has lost them fails the job.
+ */
+import { readU32, writeU32 } from '@torc/base/bytes';
+import { DamageError, DiskError, ExecutorError } from '@torc/base/errors';
+import { TableMerge } from '../compaction/merge-tables.ts';
+import type { KeyRange } from '../key.ts';
+import { MergeCursor } from '../read/merge-cursor.ts';
+import { removeIfPossible } from '../remove-files.ts';
+import type { TableMeta, TableSettings } from '../sstable/table-meta.ts';
+import { TableWriter } from '../sstable/table-writer.ts';
+import { RECEIVED, ReceivedRun } from './received-run.ts';
+import { areAllStored, decodeSlice, type Slice } from './slice.ts';
+import { isInRanges } from '../version/version.ts';
+import { decodeJob, encodeJob, type OutputFile } from './job-codec.ts';
+import { publishTables, temporaryTable } from './publish-table.ts';
+import type { TableParts } from './table-parts.ts';
+
+/** A few of the largest blocks. A sender that keeps to the order of keys stays far below. */
+const MOST_HELD_BYTES = 256 * 1024 * 1024;
+
+/** Nothing lies below a range that was empty, and nothing is forgotten on the way. */
+const AS_IT_COMES = { atBottom: true, horizon: 0, wallMs: 0 };
+
+export interface ReceiveJob {
+  /** The number of the range's first table. */
+  readonly id: number;
+  readonly step: 'first' | 'next' | 'abandon';
+  readonly range: KeyRange;
+  /** For the next table, should one begin. */
+  readonly output: OutputFile;
+  readonly targetBytes: number;
+  /** The job gives up when less than this is left on the disk. */
+  readonly keepFreeBytes: number;
+  readonly settings: TableSettings;
+}
+
+export interface ReceiveResult {
+  readonly isOutputUsed: boolean;
+  /** After the last slice: the tables, whole and under their names. */
+  readonly metas?: readonly TableMeta[];
+}
+
+export function encodeReceiveJob(job: ReceiveJob, slice: Uint8Array): Uint8Array {
+  const head = encodeJob(job);
+  const input = new Uint8Array(4 + head.length + slice.length);
+  writeU32(input, 0, head.length);
+  input.set(head, 4);
+  input.set(slice, 4 + head.length);
+  return input;
+}
+
+export class Receptions {
+  readonly #open = new Map<number, Reception>();
+
+  run(parts: TableParts, input: Uint8Array): Uint8Array {
+    const sliceAt = 4 + readU32(input, 0);
+    const job = decodeJob<ReceiveJob>(input.subarray(4, sliceAt));
+    let reception = this.#open.get(job.id);
+    this.#open.delete(job.id);
+    if (job.step === 'abandon') {
+      reception?.abandon();
+      return encodeJob({ isOutputUsed: false });
+    }
+    try {
+      const slice = decodeSlice(input.subarray(sliceAt));
+      if (job.step === 'first') reception = new Reception(parts, job, slice.sources);
+      if (reception === undefined) throw new ExecutorError('the worker has not seen the beginning of this range');
+      const result = reception.take(job, slice);
+      if (result.metas === undefined) this.#open.set(job.id, reception);
+      return encodeJob(result);
+    } catch (error) {
+      reception?.abandon();
+      throw error;
+    }
+  }
+}
+
+class Reception {
+  readonly #parts: TableParts;
+  readonly #sources: readonly ReceivedRun[];
+  readonly #merge: TableMerge;
+  readonly #used: number[] = [];
+  readonly #metas: TableMeta[] = [];
+  #job: ReceiveJob;
+  #table: TableWriter | undefined;
+  #skipsCodec = false;
+
+  constructor(parts: TableParts, job: ReceiveJob, sources: number) {
+    this.#parts = parts;
+    this.#job = job;
+    this.#sources = Array.from({ length: sources }, () => new ReceivedRun(parts.compressor));
+    this.#merge = new TableMerge(new MergeCursor(this.#sources), this, AS_IT_COMES);
+  }
+
+  take(job: ReceiveJob, { extents }: Slice): ReceiveResult {
+    const { disk, probe } = this.#parts;
+    this.#job = job;
+    if (disk.freeBytes() < job.keepFreeBytes) throw new DiskError('full', '', 'the room that is left is for the log');
+    for (const extent of extents) this.#sources[extent.source]?.add(extent);
+    this.#skipsCodec = areAllStored(extents);
+    // Between slices only, so that a slice begins one table at most.
+    if ((this.#table?.writtenBytes ?? 0) >= job.targetBytes) this.#finishTable();
+    const isDone = this.#merge.step(Number.POSITIVE_INFINITY) === 'done';
+    const isOutputUsed = this.#used.at(-1) === job.output.number;
+    if (this.#sources.reduce((sum, { heldBytes }) => sum + heldBytes, 0) > MOST_HELD_BYTES) {
+      throw new DamageError(RECEIVED, 0, 'its sources do not come in the order of their keys');
+    }
+    if (!isDone) return { isOutputUsed };
+    this.#finishTable();
+    publishTables(disk, probe, this.#used);
+    return { isOutputUsed, metas: this.#metas };
+  }
+
+  add(
+    kind: number,
+    keyBytes: Uint8Array,
+    keyStart: number,
+    keyEnd: number,
+    recordBytes: Uint8Array,
+    recordStart: number,
+    recordEnd: number,
+  ): void {
+    this.#table ??= this.#beginTable();
+    this.#table.skipsCodec = this.#skipsCodec;
+    this.#table.add(kind, keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd);
+  }
+
+  abandon(): void {
+    this.#table?.abandon();
+    removeIfPossible(this.#parts.disk, this.#used.map(temporaryTable));
+  }
+
+  #beginTable(): TableWriter {
+    const { output, settings } = this.#job;
+    this.#used.push(output.number);
+    return new TableWriter(this.#parts, { ...output, path: temporaryTable(output.number) }, settings);
+  }
+
+  #finishTable(): void {
+    const meta = this.#table?.finish();
+    this.#table = undefined;
+    if (meta === undefined) return;
+    const isInside = [meta.firstKey, meta.lastKey].every((key) => isInRanges([this.#job.range], key, 0, key.length));
+    if (!isInside) throw new DamageError(RECEIVED, 0, 'it has keys outside the range');
+    this.#metas.push(meta);
+  }
+}

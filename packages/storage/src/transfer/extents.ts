@@ -1,0 +1,85 @@
+/** The extents that make up a range in one source, in the order of their keys. No block of a table is read here. */
+import { copyBytes, wordsOf } from '@torc/base/bytes';
+import type { Compressor } from '@torc/base/ports/compressor';
+import { AT_ENTRY, type Cursor } from '../cursor.ts';
+import type { KeyRange } from '../key.ts';
+import { DataBlockBuilder } from '../sstable/data-block.ts';
+import { MAX_KEY_BYTES } from '../sstable/limits.ts';
+import { dataBlocksWithin } from '../sstable/table-blocks.ts';
+import { BLOCK_DATA, BLOCK_TRAILER_BYTES, placedSeed, sealBlock } from '../sstable/table-format.ts';
+import type { Table } from '../sstable/table.ts';
+import { meets, outsideOf } from '../version/key-ranges.ts';
+import type { Run } from '../version/version.ts';
+import type { Extent } from '../jobs/slice.ts';
+
+export interface SourceExtent extends Extent {
+  /** No key of it is lower. */
+  readonly lowest: Uint8Array;
+  /** The table in which the blocks stand, or the blocks themselves. */
+  readonly from: Table | Uint8Array;
+}
+
+/** An extent ends with the block that makes it `mostBytes` long. Throws where an index cannot be read. */
+export function* extentsOfRun(
+  run: Run,
+  within: KeyRange,
+  compressor: Compressor,
+  mostBytes: number,
+): Generator<SourceExtent, void> {
+  for (const { placed, table } of run.tables) {
+    const { firstKey, lastKey } = placed.meta;
+    if (!meets(within, firstKey, lastKey)) continue;
+    for (const range of outsideOf(placed.holes, within)) {
+      if (meets(range, firstKey, lastKey)) yield* extentsOfTable(table, range, compressor, mostBytes);
+    }
+  }
+}
+
+function* extentsOfTable(
+  table: Table,
+  range: KeyRange,
+  compressor: Compressor,
+  mostBytes: number,
+): Generator<SourceExtent, void> {
+  let open: (SourceExtent & { readonly sizes: number[] }) | undefined;
+  let end = 0;
+  for (const { offset, storedBytes, range: keys } of dataBlocksWithin(table, range, compressor)) {
+    // A filter and an index stand between the blocks now and then.
+    if (open !== undefined && (offset !== end || end - open.offset >= mostBytes)) {
+      yield open;
+      open = undefined;
+    }
+    open ??= { seed: table.seed, offset, range, sizes: [], lowest: keys.from, from: table };
+    open.sizes.push(storedBytes);
+    end = offset + storedBytes;
+  }
+  if (open !== undefined) yield open;
+}
+
+/** `cursor` walks memtables, within the range. Each extent is one block, made here. */
+export function* extentsOfMemory(cursor: Cursor, range: KeyRange, mostBytes: number): Generator<SourceExtent, void> {
+  let code = cursor.seek(range.from, 0, range.from.length);
+  if (code !== AT_ENTRY) return;
+  const builder = new DataBlockBuilder();
+  const key = new Uint8Array(MAX_KEY_BYTES);
+  const keyWords = wordsOf(key);
+  while (code === AT_ENTRY) {
+    const lowest = cursor.keyBytes.slice(cursor.keyStart, cursor.keyEnd);
+    for (; code === AT_ENTRY && (builder.entries === 0 || builder.rawBytes < mostBytes); code = cursor.next()) {
+      const { keyBytes, keyStart, keyEnd, kind, recordBytes, recordStart, recordEnd } = cursor;
+      copyBytes(keyBytes, keyStart, keyEnd, key, 0);
+      builder.key(keyWords, keyEnd - keyStart, 0, kind, recordEnd - recordStart);
+      builder.record(wordsOf(recordBytes), recordStart, recordEnd);
+    }
+    const block = sealed(builder.finish());
+    builder.clear();
+    yield { seed: 0, offset: 0, range, sizes: [block.length], lowest, from: block };
+  }
+}
+
+function sealed(payload: Uint8Array): Uint8Array {
+  const block = new Uint8Array(payload.length + BLOCK_TRAILER_BYTES);
+  block.set(payload);
+  sealBlock(block, 0, payload.length, { codec: 0, type: BLOCK_DATA, rawBytes: payload.length }, placedSeed(0, 0));
+  return block;
+}

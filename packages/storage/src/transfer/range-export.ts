@@ -1,0 +1,117 @@
+/**
+ * Reads a range of a snapshot as slices. Blocks go from the file into the slice as they are: nothing is decompressed,
+ * merged or cached, so the sender spends next to nothing on each record.
+ *
+ * The source whose next extent has the lowest key goes first. So the receiver, which merges them, never holds much more
+ * than one extent of each.
+ */
+import { ByteWriter } from '@torc/base/byte-writer';
+import { DamageError } from '@torc/base/errors';
+import type { Compressor } from '@torc/base/ports/compressor';
+import { compareKeys, type KeyRange } from '../key.ts';
+import type { Snapshot } from '../read/snapshot.ts';
+import type { Table } from '../sstable/table.ts';
+import { extentsOfMemory, extentsOfRun, type SourceExtent } from './extents.ts';
+import { beginSlice, END_OF_SOURCE, extentBytes, writeExtent } from '../jobs/slice.ts';
+
+const EXTENTS_PER_SLICE = 4;
+
+/** For the keys and sizes in front of the blocks. */
+const HEADS_BYTES = 16 * 1024;
+
+interface Source {
+  readonly number: number;
+  readonly extents: Generator<SourceExtent, void>;
+  next: SourceExtent | undefined;
+}
+
+interface Read {
+  readonly table: Table;
+  readonly extent: SourceExtent;
+  readonly at: number;
+}
+
+/** Whether the tables of a snapshot have at least so much in a range. */
+export function hasTableBytes(snapshot: Snapshot, range: KeyRange, compressor: Compressor, least: number): boolean {
+  let bytes = 0;
+  for (const run of snapshot.runs) {
+    for (const extent of extentsOfRun(run, range, compressor, least)) {
+      bytes += extentBytes(extent);
+      if (bytes >= least) return true;
+    }
+  }
+  return false;
+}
+
+/** Its calls throw a `DamageError` or a `DiskError` where a table cannot be read. */
+export class RangeExport {
+  readonly #sliceBytes: number;
+  readonly #writer: ByteWriter;
+  readonly #count: number;
+  /** Those whose end is not sent yet. */
+  #sources: Source[];
+
+  /** A slice has at most `sliceBytes` of blocks, or one extent. The snapshot stays open until the last one is read. */
+  constructor(snapshot: Snapshot, range: KeyRange, compressor: Compressor, sliceBytes: number) {
+    const mostBytes = sliceBytes / (EXTENTS_PER_SLICE + 0.25);
+    const sources = [
+      extentsOfMemory(snapshot.memoryCursor(range), range, mostBytes),
+      ...snapshot.runs.map((run) => extentsOfRun(run, range, compressor, mostBytes)),
+    ];
+    this.#sliceBytes = sliceBytes;
+    this.#writer = new ByteWriter(sliceBytes + HEADS_BYTES);
+    this.#count = sources.length;
+    this.#sources = sources.map((extents, number) => ({ number, extents, next: nextOf(extents) }));
+  }
+
+  get isDone(): boolean {
+    return this.#sources.length === 0;
+  }
+
+  /** The next slice, valid until the next call. */
+  async next(): Promise<Uint8Array> {
+    const reads = this.#layOut().map((read) => this.#read(read));
+    // All of them end before the snapshot may be closed.
+    await Promise.allSettled(reads);
+    await Promise.all(reads);
+    return this.#writer.written;
+  }
+
+  #layOut(): Read[] {
+    const writer = this.#writer;
+    const reads: Read[] = [];
+    beginSlice(writer, this.#count);
+    for (let [source, bytes] = [this.#lowest(), 0]; source?.next !== undefined; source = this.#lowest()) {
+      const extent = source.next;
+      if (bytes > 0 && bytes + extentBytes(extent) > this.#sliceBytes) break;
+      bytes += extentBytes(extent);
+      const at = writeExtent(writer, source.number, extent);
+      if (extent.from instanceof Uint8Array) writer.bytes.set(extent.from, at);
+      else reads.push({ table: extent.from, extent, at });
+      source.next = nextOf(source.extents);
+    }
+    for (const { number, next } of this.#sources) if (next === undefined) writeExtent(writer, number, END_OF_SOURCE);
+    this.#sources = this.#sources.filter(({ next }) => next !== undefined);
+    return reads;
+  }
+
+  #lowest(): Source | undefined {
+    let lowest: Source | undefined;
+    for (const source of this.#sources) {
+      if (source.next === undefined) continue;
+      if (lowest?.next === undefined || compareKeys(source.next.lowest, lowest.next.lowest) < 0) lowest = source;
+    }
+    return lowest;
+  }
+
+  async #read({ table, extent, at }: Read): Promise<void> {
+    const length = extentBytes(extent);
+    const read = await table.file.readLater(this.#writer.bytes, at, length, extent.offset);
+    if (read < length) throw new DamageError(table.path, extent.offset, 'the file ends inside a block');
+  }
+}
+
+function nextOf(extents: Generator<SourceExtent, void>): SourceExtent | undefined {
+  const { done, value } = extents.next();
+  return done === true ? undefined : value;
+}

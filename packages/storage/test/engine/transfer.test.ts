@@ -1,0 +1,170 @@
+/** A range goes from one engine to another in slices: the same records, counted, whole or not at all. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { DamageError, DiskError } from '@torc/base/errors';
+import { SimCompressor } from '@torc/sim/compressor';
+import { SimRandom } from '@torc/sim/random';
+import type { Engine } from '../../src/engine.ts';
+import type { EngineKey, KeyRange } from '../../src/key.ts';
+import { tableNumbers } from '../../src/sstable/names.ts';
+import { hasTableBytes, RangeExport } from '../../src/transfer/range-export.ts';
+import { isEmptyRange, RangeImport } from '../../src/transfer/range-import.ts';
+import { decodeSlice } from '../../src/jobs/slice.ts';
+import { keyOf, put, recordOf, recordUnder, valueUnder, World } from '../support/world.ts';
+
+const TINY = { memtableBytes: 8 * 1024, tableBytes: 2048, blockBytes: 256, tierRuns: 3 };
+const KEYS = [0, 1, 2].flatMap((bucket) => Array.from({ length: 200 }, (_, n) => keyOf(`key ${n}`, bucket)));
+const [FROM, TO] = [0x20, 0xe0];
+const RANGE = rangeOf(FROM, TO);
+const INSIDE = KEYS.filter(({ bucket, position }) => bucket === 1 && position >>> 24 >= FROM && position >>> 24 < TO);
+
+/** A key keeps the hash of the engine that it was last used with. */
+function fresh({ bucket, bytes }: EngineKey): EngineKey {
+  return keyOf(bytes, bucket);
+}
+
+/** Of bucket 1, by the first byte of positions. */
+function rangeOf(from: number, to: number): KeyRange {
+  return { from: Uint8Array.of(0, 1, from, 0, 0, 0), to: Uint8Array.of(0, 1, to, 0, 0, 0) };
+}
+
+/** Several runs, a hole in the middle of the range, parts, tombstones, and a memtable. */
+async function sender(seed: number): Promise<{ world: World; engine: Engine }> {
+  const [world, random] = [new World({ seed }), new SimRandom(seed)];
+  const engine = await world.open(TINY);
+  for (let stamp = 1; stamp <= 1500; stamp += 1) {
+    const value = random.chance(0.15) ? undefined : `${stamp} ${'y'.repeat(random.below(80))}`;
+    put(engine, fresh(random.pick(KEYS)), recordOf(stamp, value), { part: random.chance(0.2) });
+    if (stamp % 15 === 0) await world.turn();
+    if (stamp === 1400) await world.scheduler.settle(engine.dropRange(rangeOf(0x70, 0x74)));
+  }
+  return { world, engine };
+}
+
+async function slicesOf({ engine, world }: { world: World; engine: Engine }, range = RANGE): Promise<Uint8Array[]> {
+  const snapshot = engine.snapshots.take();
+  const reader = new RangeExport(snapshot, range, new SimCompressor(), 1024);
+  const slices: Uint8Array[] = [];
+  while (!reader.isDone) slices.push((await world.scheduler.settle(reader.next())).slice());
+  snapshot.close();
+  return slices;
+}
+
+async function taken(engine: Engine, slices: readonly Uint8Array[], range = RANGE): Promise<RangeImport> {
+  const intake = new RangeImport(engine, range);
+  for (const [at, slice] of slices.entries()) assert.equal(await intake.take(slice), at === slices.length - 1);
+  return intake;
+}
+
+async function imported(engine: Engine, slices: readonly Uint8Array[], range = RANGE): Promise<boolean> {
+  return (await taken(engine, slices, range)).install(() => true);
+}
+
+function assertEqual(to: Engine, from: Engine, when: string): void {
+  for (const key of KEYS) {
+    assert.deepEqual(
+      recordUnder(to, fresh(key)),
+      INSIDE.includes(key) ? recordUnder(from, fresh(key)) : undefined,
+      when,
+    );
+  }
+  assert.equal(to.valueCount(1), INSIDE.filter((key) => valueUnder(from, fresh(key)) !== undefined).length, when);
+}
+
+function tableFiles(world: World): string[] {
+  return world.names().filter((name) => name.startsWith('table-'));
+}
+
+test('a range arrives as the sender reads it, at the bottom, and stays over a restart', async () => {
+  for (let seed = 1; seed <= 4; seed += 1) {
+    const from = await sender(seed);
+    const world = new World({ seed: -seed });
+    const engine = await world.open(TINY);
+    assert.equal(await world.scheduler.settle(imported(engine, await slicesOf(from))), true);
+    assertEqual(engine, from.engine, `seed ${seed}`);
+    const ranks = engine.parts.shelf.current.runs.map(({ rank }) => rank);
+    assert.deepEqual(ranks, [0]);
+    const key = INSIDE.find((one) => valueUnder(engine, fresh(one)) !== undefined) ?? keyOf('');
+    for (const one of [engine, from.engine]) put(one, fresh(key), recordOf(2000, 'replaced'));
+    await world.turn();
+    world.restart('dropped');
+    assertEqual(await world.open(TINY), from.engine, `seed ${seed}, after a restart`);
+  }
+});
+
+test('a range between the keys of a table of the bottom gets a run of its own', async () => {
+  const from = await sender(1);
+  const world = new World();
+  const engine = await world.open({ ...TINY, tableBytes: 1 << 20 });
+  const slices = await slicesOf(from);
+  await world.scheduler.settle(imported(engine, slices));
+  const middle = rangeOf(0x60, 0x90);
+  await world.scheduler.settle(engine.dropRange(middle));
+  assert.equal(await world.scheduler.settle(imported(engine, await slicesOf(from, middle), middle)), true);
+  assert.equal(engine.parts.shelf.current.runs.length, 2);
+  assertEqual(engine, from.engine, 'both runs');
+});
+
+test('after a crash at any operation the range is whole or empty, and no file is left over', async () => {
+  const from = await sender(2);
+  const slices = await slicesOf(from);
+  for (let [operation, isOver] = [1, false]; !isOver; operation += 1) {
+    const world = new World({ seed: operation });
+    const first = await world.open(TINY);
+    world.disk.armCrash({ operation: world.disk.operations + operation, moment: 'during' });
+    try {
+      isOver = await world.scheduler.settle(imported(first, slices));
+    } catch (error) {
+      if (world.disk.crashed === undefined) throw error;
+    }
+    world.restart('random');
+    const engine = await world.open(TINY);
+    if (isOver || !isEmptyRange(engine, RANGE)) assertEqual(engine, from.engine, `operation ${operation}`);
+    else assert.equal(engine.valueCount(1), 0);
+    assert.deepEqual(tableNumbers(world.names()), [...engine.parts.manifest.contents.tables.keys()]);
+  }
+});
+
+test('a range that was written to meanwhile, or is not due any more, is not installed and leaves no file', async () => {
+  const slices = await slicesOf(await sender(3));
+  for (const isDue of [true, false]) {
+    const world = new World();
+    const engine = await world.open(TINY);
+    const intake = await world.scheduler.settle(taken(engine, slices));
+    if (isDue) put(engine, fresh(INSIDE[0] as EngineKey), recordOf(1));
+    assert.equal(await world.scheduler.settle(intake.install(() => isDue)), false);
+    await intake.abandon();
+    await world.scheduler.runFor(10);
+    assert.deepEqual([tableFiles(world), engine.valueCount(1)], [[], 0]);
+  }
+});
+
+test('a wrong bit, keys of another range and a full disk fail the import, and leave no file', async () => {
+  const slices = await slicesOf(await sender(4));
+  const flipped = slices.map((slice) => slice.slice());
+  const block = decodeSlice(flipped.at(-2) as Uint8Array).extents[0]?.bytes as Uint8Array;
+  block[0] = (block[0] as number) ^ 1;
+  const cases = [
+    [flipped, RANGE, Infinity, DamageError],
+    [slices, rangeOf(FROM, 0x80), Infinity, DamageError],
+    [slices, RANGE, 100_000, DiskError],
+  ] as const;
+  for (const [sent, range, capacityBytes, failure] of cases) {
+    const world = new World();
+    const engine = await world.open(TINY);
+    world.disk.capacityBytes = capacityBytes;
+    await assert.rejects(world.scheduler.settle(imported(engine, sent, range)), failure);
+    assert.deepEqual(tableFiles(world), []);
+  }
+});
+
+test('a range is measured by the blocks that it has in tables', async () => {
+  const snapshot = (await sender(5)).engine.snapshots.take();
+  const has = (range: KeyRange): boolean => hasTableBytes(snapshot, range, new SimCompressor(), 3000);
+  assert.deepEqual([has(RANGE), has(rangeOf(0x70, 0x71))], [true, false]);
+});
+
+test('the example of the protocol is a source that has ended', () => {
+  const { extents, sources } = decodeSlice(Uint8Array.of(1, 0, 0, 0, 0, 0, 0));
+  assert.deepEqual([sources, extents.map(({ sizes }) => sizes)], [1, [[]]]);
+});

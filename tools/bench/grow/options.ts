@@ -1,0 +1,57 @@
+/** The options of `npm run bench -- grow`, and their help. */
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { root } from '../../root.ts';
+import { chosen, number, whole } from '../arguments.ts';
+import { text } from '../run-options.ts';
+
+const FILLS = ['add', 'lost-disk'] as const;
+const LOADS = ['idle', 'loaded'] as const;
+
+export interface GrowOptions {
+  readonly gigabytes: number;
+  readonly valueBytes: number;
+  readonly rate: number;
+  readonly fills: readonly (typeof FILLS)[number][];
+  readonly loads: readonly (typeof LOADS)[number][];
+  readonly profileFolder: string | undefined;
+  readonly jsonFile: string;
+  readonly dataFolder: string;
+}
+
+export const growHelp = `npm run bench -- grow [options]
+
+Three nodes are filled with random values, and stopped. For each row their directories are copied by cp, which is timed,
+a ring is started on the copies, and a node is filled. How fast is that beside cp, and what do clients notice? In the end
+torc verify compares all replicas. The disk needs three times the size of the data.
+
+  --gigabytes N    of tables, on the three disks together (10)
+  --value-bytes N  of each value (1000)
+  --rate N         requests a second under load, half of them SETs (5000)
+  --fill LIST      add: torc add brings a fourth node; lost-disk: the third starts on an empty directory (add)
+  --load LIST      idle, loaded (both)
+  --profile FOLDER each node leaves a .cpuprofile there for each thread
+  --json FILE      where the numbers go (build/bench/grow.json)
+  --dir FOLDER     where the nodes keep their data, on a real disk (build/bench)
+  --help           this
+`;
+
+/** Undefined when help was asked for. Throws an error that a user can read. */
+export function parseGrowOptions(args: readonly string[]): GrowOptions | undefined {
+  const sizes = { gigabytes: text, 'value-bytes': text, rate: text, fill: text, load: text };
+  const { values } = parseArgs({
+    args: [...args],
+    options: { ...sizes, profile: text, json: text, dir: text, help: { type: 'boolean', default: false } },
+  });
+  if (values.help) return undefined;
+  return {
+    gigabytes: number('--gigabytes', values.gigabytes ?? '10', 0.01, 1000),
+    valueBytes: whole('--value-bytes', values['value-bytes'] ?? '1000', 16, 100_000),
+    rate: whole('--rate', values.rate ?? '5000', 100, 1_000_000),
+    fills: chosen('--fill', values.fill ?? 'add', FILLS),
+    loads: chosen('--load', values.load, LOADS),
+    profileFolder: values.profile === undefined ? undefined : resolve(values.profile),
+    jsonFile: resolve(values.json ?? join(root, 'build', 'bench', 'grow.json')),
+    dataFolder: resolve(values.dir ?? join(root, 'build', 'bench')),
+  };
+}
