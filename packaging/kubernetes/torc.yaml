@@ -38,7 +38,7 @@ metadata:
   name: torc
 spec:
   serviceName: torc-peers
-  # The members of TORC_PEERS, which are fixed.
+  # The founders, as TORC_PEERS names them.
   replicas: 3
   # No node is ready alone, so none may wait for another.
   podManagementPolicy: Parallel

@@ -12,7 +12,7 @@ export const EXIT_CODES: readonly ExitRow[] = [
   {
     commands: ['start', 'dev'],
     means: [
-      'stopped cleanly',
+      'stopped cleanly, or removed from its ring',
       'a node could not start, or ended by itself',
       'the command was not understood, or would leave a node unprotected',
     ],
@@ -59,6 +59,15 @@ export const EXIT_CODES: readonly ExitRow[] = [
       'the command was not understood, no node was reached, or the node is alone, on no ring',
     ],
   },
+  {
+    commands: ['add', 'remove', 'replace', 'weight', 'rebalance'],
+    means: [
+      'done; or begun with --no-wait, or planned with --dry-run',
+      'refused, not confirmed, or cancelled',
+      NOT_ASKED,
+    ],
+  },
+  { commands: ['moves'], means: ['shown, or steered', 'there is no such change, or it has ended', NOT_ASKED] },
   {
     commands: ['ring'],
     means: ['shown', '–', 'the command was not understood, no node was reached, or the node is alone, on no ring'],

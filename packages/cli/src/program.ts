@@ -15,6 +15,7 @@ interface Entry {
 }
 
 const NODES = 'Nodes:';
+const MEMBERS = 'Members:';
 const KEYS = 'Keys:';
 const DIRECTORIES = 'Directories of stopped nodes:';
 const TOOLS = 'Tools:';
@@ -32,6 +33,12 @@ const ENTRIES: readonly Entry[] = [
   { name: 'topology', group: NODES, load: async () => (await import('./commands/topology.ts')).topologyCommand() },
   { name: 'ring', group: NODES, load: async () => (await import('./commands/ring.ts')).ringCommand() },
   { name: 'info', group: NODES, load: async () => (await import('./commands/info.ts')).infoCommand() },
+  { name: 'add', group: MEMBERS, load: async () => (await import('./commands/change.ts')).addCommand() },
+  { name: 'remove', group: MEMBERS, load: async () => (await import('./commands/change.ts')).removeCommand() },
+  { name: 'replace', group: MEMBERS, load: async () => (await import('./commands/change.ts')).replaceCommand() },
+  { name: 'weight', group: MEMBERS, load: async () => (await import('./commands/change.ts')).weightCommand() },
+  { name: 'rebalance', group: MEMBERS, load: async () => (await import('./commands/change.ts')).rebalanceCommand() },
+  { name: 'moves', group: MEMBERS, load: async () => (await import('./commands/moves.ts')).movesCommand() },
   { name: 'get', group: KEYS, load: async () => (await import('./commands/get.ts')).getCommand() },
   { name: 'put', group: KEYS, load: async () => (await import('./commands/put.ts')).putCommand() },
   { name: 'del', group: KEYS, load: async () => (await import('./commands/del.ts')).delCommand() },

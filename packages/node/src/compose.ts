@@ -3,7 +3,8 @@
  * simulator.
  *
  * Every node has the same records and runs the same commands on them. A membership adds replication. Without one the
- * node is the only replica of every partition and always leads: a durable batch is committed.
+ * node is the only replica of every partition and always leads: a durable batch is committed. Such a node can be given
+ * a membership later, while it serves.
  */
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from './options.ts';
 import { assert } from '@torc/base/assert';
@@ -25,7 +26,7 @@ import { Pacer } from './pacing/pacer.ts';
 import { ExpiryClock } from './time/expiry-clock.ts';
 import { RecordStore } from './replica/record-store.ts';
 import { StampSource, type CeilingStore } from './time/stamp-source.ts';
-import { openClusterFiles } from './membership/cluster-files.ts';
+import { type ClusterFiles, openClusterFiles } from './membership/cluster-files.ts';
 import { joinRing, type Member, type Membership } from './member.ts';
 
 export type NodePorts = EnginePorts;
@@ -43,23 +44,37 @@ export async function compose(
   options: NodeOptions = DEFAULT_NODE_OPTIONS,
   membership?: Membership,
 ): Promise<TorcNode> {
-  const { actor = FIRST_ACTOR, boot = 1, topology } = membership ?? {};
-  const isAlone = membership === undefined;
-  const files = topology && (await openClusterFiles(ports.disk, topology, { actor, salvage: options.engine.salvage }));
+  const { actor = FIRST_ACTOR, boot = 1 } = membership ?? {};
+  const { disk, random } = ports;
+  const openFiles = ({ topology }: Membership, salvage: boolean): Promise<ClusterFiles> =>
+    openClusterFiles(disk, topology, { actor, salvage });
+  const files = membership && (await openFiles(membership, options.engine.salvage));
+  const role = { actor, isAlone: membership === undefined, boot };
   let member: Member | undefined;
-  const events = isAlone ? listener : throughLeaders(listener, () => member?.leaders);
+  const events = throughLeaders(listener, role, () => member?.leaders);
   // The buckets of a ring were settled when it was founded.
-  const buckets = topology?.buckets ?? options.buckets;
-  const parts = await composeParts(ports, events, { ...options, buckets }, { actor, isAlone, boot });
-  const node = new TorcNode(parts, () => member);
-  if (membership !== undefined && files !== undefined) {
-    assert(node.identity.actor === actor, 'this disk belongs to another member');
+  const buckets = membership?.topology.buckets ?? options.buckets;
+  const parts = await composeParts(ports, events, { ...options, buckets }, role);
+  const prepare = async (joining: Membership, opened?: ClusterFiles): Promise<() => Member> => {
+    assert(member === undefined && node.identity.actor === joining.actor, 'this disk belongs to another member');
+    const own = opened ?? (await openFiles(joining, false));
     // Until the marks of leaders and followers are read, it is unknown how much of the log they need.
     parts.engine.keptLog.keepFrom(() => 0);
-    const start = { boot: node.identity.boot, life: ports.random.fork('life').uint32() };
-    await files.starts.add(start);
-    member = joinRing({ node, parts, files, start, listener, random: ports.random, disk: ports.disk }, membership);
-  }
+    const start = { boot: node.identity.boot, life: random.fork('life').uint32() };
+    await own.starts.add(start);
+    return () => {
+      // Writes that were made alone are in no frame, so they are answered while durable still means committed.
+      const wasAlone = role.isAlone;
+      if (wasAlone) parts.engine.settleNow();
+      role.isAlone = false;
+      member = joinRing({ node, parts, files: own, start, listener, random, disk }, joining);
+      // There is nobody to meet, and clients wait.
+      if (wasAlone) member.recoveryStatus.look();
+      return member;
+    };
+  };
+  const node: TorcNode = new TorcNode(parts, () => member, prepare);
+  if (membership !== undefined) (await prepare(membership, files))();
   return node;
 }
 
@@ -67,13 +82,17 @@ export async function compose(
  * With followers a durable batch is not yet committed. Its frame leaves before this node's disk has it, so a refused
  * batch may be on other disks, and no client may be told that nothing was written.
  */
-function throughLeaders(listener: NodeListener, leaders: () => Member['leaders'] | undefined): NodeListener {
+function throughLeaders(
+  listener: NodeListener,
+  role: Role,
+  leaders: () => Member['leaders'] | undefined,
+): NodeListener {
   return {
     stopped: (error) => listener.stopped(error),
-    durable: (batch) => leaders()?.durable(batch),
+    durable: (batch) => (role.isAlone ? listener.durable(batch) : leaders()?.durable(batch)),
     refused: (batch) => {
       leaders()?.refused();
-      listener.abandoned?.(batch - 1);
+      if (!role.isAlone) listener.abandoned?.(batch - 1);
       listener.refused(batch);
     },
   };
@@ -82,7 +101,7 @@ function throughLeaders(listener: NodeListener, leaders: () => Member['leaders']
 interface Role {
   /** Given to it when it first starts on this disk; later it is what it was. */
   readonly actor: number;
-  /** No other node holds any of its data. */
+  /** No other node holds any of its data. It ends when a lone node becomes a member. */
   readonly isAlone: boolean;
   /** The number of this start is at least this: where it is also kept elsewhere. */
   readonly boot?: number;

@@ -44,6 +44,8 @@ export class NodeRuntime {
   server: NodeListener | undefined;
   /** Looks when something is known to have happened, once the node serves. */
   watch: NodeWatch | undefined;
+  /** How many other members there are: their connections take open files. */
+  peers = 0;
   /** `false` once another process has the directory: nothing may be said of the data any more. */
   readonly holdsDirectory: () => boolean;
   readonly log: NodeLog;
@@ -120,8 +122,8 @@ export class NodeRuntime {
   }
 
   /** How many clients there is room for beside what the node has open itself. Throws a `FileLimitError` when there is none. */
-  roomForClients(wanted: number, peers: number): () => number {
-    const room = new FileRoom({ engineFiles: () => this.#disk.openFiles, peers });
+  roomForClients(wanted: number): () => number {
+    const room = new FileRoom({ engineFiles: () => this.#disk.openFiles, peers: () => this.peers });
     room.requireSome();
     const allowed = room.clients();
     if (allowed < wanted) this.log.emit('fewer-clients', { allowed, wanted, openFiles: room.limit });

@@ -1,13 +1,13 @@
 /** The server that `torc start` runs: real ports, a node, RESP for clients, metrics, and the watch for the log. */
-import { REPLICATED } from '@torc/storage/commit-log/sync-pace';
 import { randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
-import { hintPolicyOf } from '@torc/node/hints/hint-policy';
+import { DiskError } from '@torc/base/errors';
+import type { Refused } from '@torc/node/api/growth-types';
+import type { RingApi } from '@torc/node/api/ring-api';
 import { compose } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { Logger } from 'pino';
-import { RingApi } from '@torc/node/api/ring-api';
 import { sleep } from '@torc/node/time/sleep';
 import { requireUnused } from './directory/directory-lock.ts';
 import { requireFreePort } from './net/listen.ts';
@@ -16,20 +16,22 @@ import { Seldom } from './log/seldom.ts';
 import { isLoopback } from './net/loopback.ts';
 import { NodeCredentials } from './node-credentials.ts';
 import { openAccess } from './open-users.ts';
+import { codeOf } from './process/error-code.ts';
 import { LoopUse } from './process/loop-use.ts';
 import { type ProtectionOptions, requireProtection } from './protection.ts';
 import { NodeRuntime, type NodeRuntimeOptions } from './runtime.ts';
 import { RespServer, type RespServerOptions } from './resp/resp-server.ts';
 import { savedCopies } from './directory/saved-copies.ts';
 import { requireLone } from './join/directory-check.ts';
-import { PeerClocks } from './join/peer-clocks.ts';
-import type { AddressOptions, OwnAddress } from './join/own-address.ts';
-import type { MemberAddress } from './join/peer-list.ts';
+import { LoneChanges } from './join/lone-changes.ts';
+import type { MemberChanges } from './join/member-changes.ts';
+import { writeMembers } from './join/members-file.ts';
+import type { AddressOptions } from './join/own-address.ts';
 import { ownPlace, type Peering, PeerSide } from './join/peering.ts';
-import type { RollCall } from './join/roll-call.ts';
 import { NodeWatch } from './log/node-watch.ts';
 import type { MetricsServer } from './metrics/metrics-server.ts';
-import type { RingHost, RingManners } from './resp/ring/ring-host.ts';
+import type { RingManners } from './resp/ring/ring-host.ts';
+import { lonePeering, membershipOf, RingSide } from './ring-side.ts';
 import type { Certificates } from './tls/certificates.ts';
 import { clientTls } from './tls/node-tls.ts';
 
@@ -58,11 +60,12 @@ export interface ServeOptions extends NodeRuntimeOptions, RingManners, AddressOp
 const JOIN_POLL_MS = 20;
 
 interface ServerParts {
+  readonly options: ServeOptions;
   readonly runtime: NodeRuntime;
   readonly resp: RespServer;
   readonly metrics: MetricsServer | undefined;
   readonly credentials: NodeCredentials;
-  readonly roll: RollCall | undefined;
+  readonly ring: RingSide | undefined;
 }
 
 export class TorcServer {
@@ -76,18 +79,23 @@ export class TorcServer {
   readonly failed: Promise<Error>;
   /** Resolves when a client asked for the end with SHUTDOWN: `close` is to be called then. */
   readonly asked: Promise<void>;
+  /** Resolves with the node's name when it is no member any more: `close` is to be called then. */
+  readonly removed: Promise<string>;
+  readonly #options: ServeOptions;
   readonly #runtime: NodeRuntime;
   readonly #resp: RespServer;
   readonly #metrics: MetricsServer | undefined;
-  readonly #clocks: PeerClocks;
   readonly #credentials: NodeCredentials;
-  readonly #roll: RollCall | undefined;
+  #ring: RingSide | undefined;
+  #onRemoved: (node: string) => void = () => {};
+  /** A lone node is becoming a ring, or has tried to. */
+  #becoming: Promise<unknown> | undefined;
   #closing: Promise<void> | undefined;
 
-  private constructor({ runtime, resp, metrics, credentials, roll }: ServerParts) {
+  private constructor({ options, runtime, resp, metrics, credentials, ring }: ServerParts) {
     const { host, port, tlsPort } = resp.info;
+    this.#options = options;
     this.#credentials = credentials;
-    this.#roll = roll;
     this.tlsPort = tlsPort;
     this.host = host;
     this.port = port;
@@ -96,28 +104,21 @@ export class TorcServer {
     this.recovery = resp.node.recovery;
     this.failed = runtime.failed;
     this.asked = runtime.asked;
+    this.removed = new Promise((resolve) => {
+      this.#onRemoved = resolve;
+    });
     this.#runtime = runtime;
     this.#resp = resp;
     this.#metrics = metrics;
-    this.#clocks = peerClocks(resp, roll);
-    runtime.watch = new NodeWatch(runtime.ports.clock, runtime.log, resp.node, resp.ringHost?.ring, this.#clocks.ahead);
     runtime.log.emit('ready', { host, port, metricsPort: metrics?.port, tookMs: runtime.ageMs });
-    runtime.watch.begin();
-    this.#clocks.begin();
-    resp.node.member?.heat.begin({
-      meter: resp.info.stats.sampler.meter,
-      loop: new LoopUse(resp.clock),
-      canAutoscale: false,
-    });
+    this.#serveAs(ring);
     // From now on writes come: the first memtable that is full must not wait for a thread to start.
     runtime.ports.executor.warm();
   }
 
   /** Recovers the directory and serves. Everything taken is let go of again when it rejects. */
   static async start(options: ServeOptions): Promise<TorcServer> {
-    const { logger, peering, version: release, withoutMajority } = options;
-    // Clients that add up the keys of all masters need each master to be the leader.
-    const leaderPlacement = options.keyScope === 'node' ? 'spread' : options.leaderPlacement;
+    const { logger, peering } = options;
     const own = peering && ownPlace(peering, options);
     const { bind = options.bind ?? [options.host], port = options.port } = own ?? {};
     requireProtection(options, { bind, port, isMember: own !== undefined });
@@ -132,35 +133,32 @@ export class TorcServer {
       await peers?.port.bound;
       for (const one of [port, options.tlsPort ?? 0]) await requireFreePort(bind, one);
       const runtime = await NodeRuntime.take(options, log);
-      taken.push(runtime);
+      taken.push(runtime, { close: () => peers?.closeCalls() });
       runtime.starting(options.version);
       if (options.insecure === true) log.emit('insecure', { bind: bind.join() });
       credentials.watch(log);
       const { ports } = runtime;
-      const { membership: enrolled, roll } = (await peers?.enrol(ports)) ?? {};
-      taken.push(roll);
+      const enrolled = await peers?.enrol(ports);
       if (enrolled === undefined) requireLone(ports.disk);
+      else runtime.peers = enrolled.topology.members.length - 1;
       const access = await openAccess(options, runtime);
       // Before there is a node: with room for no client there is to be none.
       const placed = { ...options, host: bind[0] as string, bind, port };
       const serving = respOptions(placed, runtime, credentials.certificates);
-      const { spareAfterMs } = options;
-      const manners = { withoutMajority, leaderPlacement, spareAfterMs, hintPolicy: hintPolicyOf(options) };
-      const membership = enrolled && { ...enrolled, ...manners, release, users: access.users };
+      const membership = enrolled && membershipOf(enrolled, options, access.users);
       const node = await compose(ports, runtime.listener, runtime.options, membership);
       taken.push(node);
-      if (membership !== undefined) node.engine.log.pace.limits = REPLICATED;
       runtime.report(node.recovery);
-      const ringHost = ringHostOf(node, runtime, options, roll);
-      const resp = new RespServer(node, ports.clock, { ...serving, access, ...(ringHost && { ringHost }) });
+      const ring = node.member && peers && new RingSide(node.member, peers, runtime, options);
+      const resp = new RespServer(node, ports.clock, { ...serving, access, ...(ring && { ringHost: ring.host }) });
       access.onAuthenticated = (address) => resp.ports.authenticated(address);
       runtime.server = resp;
       node.member?.leaders.begin(resp.runner);
       await access.users.join(node.member?.users);
       await resp.listen();
       taken.push(resp);
-      if (own !== undefined && resp.info.tlsPort !== undefined) roll?.announce(withTlsPort(own, resp.info.tlsPort));
-      return new TorcServer({ runtime, resp, metrics: await openMetrics(runtime, resp, options), credentials, roll });
+      const metrics = await openMetrics(runtime, resp, options);
+      return new TorcServer({ options, runtime, resp, metrics, credentials, ring });
     } catch (error) {
       // The first failure is the one to report, and a second must not keep the directory locked.
       for (const one of taken.reverse()) await Promise.allSettled([one?.close()]);
@@ -179,16 +177,77 @@ export class TorcServer {
     return this.#closing;
   }
 
+  /** Begins what differs between a lone node and a member, once the server listens. */
+  #serveAs(side: RingSide | undefined): void {
+    const { ports, log, watch } = this.#runtime;
+    const { node, info } = this.#resp;
+    this.#ring = side;
+    info.changes = side?.changes ?? this.#loneChanges();
+    watch?.close();
+    this.#runtime.watch = new NodeWatch(ports.clock, log, node, side?.host.ring, side?.clocks.ahead);
+    this.#runtime.watch.begin();
+    side?.begin(info.tlsPort);
+    node.member?.heat.begin({ meter: info.stats.sampler.meter, loop: new LoopUse(ports.clock), canAutoscale: false });
+    side?.onRemoved((name) => {
+      log.emit('removed', {});
+      this.#onRemoved(name);
+    });
+  }
+
+  #loneChanges(): LoneChanges {
+    return new LoneChanges({
+      node: this.#resp.node,
+      credentials: this.#credentials.peers,
+      freeBytes: () => this.#runtime.ports.disk.freeBytes(),
+      name: () => {
+        const peering = lonePeering(this.#options, this.port, this.#credentials);
+        return 'refused' in peering ? peering : peering.node;
+      },
+      becomeRing: () => (this.#becoming = this.#becomeRing()),
+    });
+  }
+
+  /** Once the list of members is durable, a start after a crash finishes this. */
+  async #becomeRing(): Promise<MemberChanges | Refused> {
+    const [options, runtime, resp] = [this.#options, this.#runtime, this.#resp];
+    if (this.#closing !== undefined) return { refused: 'unavailable', message: 'the node is stopping' };
+    const peering = lonePeering(options, this.port, this.#credentials);
+    if ('refused' in peering) return peering;
+    const { users } = resp.info.access;
+    const peers = new PeerSide(peering, peering.address, this.#credentials.peers, runtime.log);
+    try {
+      await peers.port.bound;
+      await writeMembers(runtime.ports.disk, peering);
+      const begin = await resp.node.prepareRing(membershipOf(await peers.enrol(runtime.ports), options, users));
+      // A FLUSHALL that is under way writes without frames.
+      while (resp.info.clients().some(({ session }) => session.begun?.writes === true))
+        await sleep(resp.clock, JOIN_POLL_MS);
+      const member = begin();
+      const side = new RingSide(member, peers, runtime, options);
+      resp.enterRing(side.host);
+      member.leaders.begin(resp.runner);
+      runtime.log.emit('ring-founded', { name: peering.node, peerPort: peering.address.peerPort });
+      this.#serveAs(side);
+      await users.join(member.users);
+      return side.changes;
+    } catch (error) {
+      if (this.#ring !== undefined || !(error instanceof DiskError || codeOf(error) !== '')) throw error;
+      peers.port.close();
+      await peers.closeCalls();
+      return { refused: 'invalid', message: `this node cannot become a ring: ${(error as Error).message}` };
+    }
+  }
+
   async #close(): Promise<void> {
     const resp = this.#resp;
     this.#runtime.stopping(resp.info.connections());
-    this.#runtime.watch?.close();
-    this.#clocks.close();
-    this.#credentials.close();
-    await this.#roll?.close();
-    await this.#metrics?.close();
     resp.finish();
     resp.node.endWalks();
+    await this.#becoming;
+    this.#runtime.watch?.close();
+    this.#credentials.close();
+    await this.#ring?.close();
+    await this.#metrics?.close();
     await resp.idle();
     await resp.node.close();
     await resp.close();
@@ -197,51 +256,25 @@ export class TorcServer {
   }
 }
 
-function ringHostOf(
-  node: TorcNode,
-  { ports }: NodeRuntime,
-  options: ServeOptions,
-  roll: RollCall | undefined,
-): RingHost | undefined {
-  const { member } = node;
-  if (member === undefined || roll === undefined) return undefined;
-  const { keyScope = 'ring', multiOverSlots = 'each' } = options;
-  roll.wallMs = () => node.wallMs();
-  return {
-    ring: new RingApi(member, ports.clock),
-    placeOf: (name) => roll.addresses.of(name),
-    answerJoin: (asker) => roll.answerJoin(asker),
-    listed: options.peering?.members ?? [],
-    leaders: member.leaders,
-    keyScope,
-    multiOverSlots,
-  };
-}
-
-/** Where TLS has the place of the plain port, it has that port's mapping, too. */
-function withTlsPort({ port, advertised }: OwnAddress, tlsPort: number): MemberAddress {
-  return { ...advertised, tlsPort: tlsPort === port ? advertised.respPort : tlsPort };
-}
-
-function peerClocks({ clock, node, ringHost }: RespServer, roll: RollCall | undefined): PeerClocks {
-  const own = node.member?.ring.self?.id;
-  return new PeerClocks({
-    clock,
-    wallMs: () => node.wallMs(),
-    peers: (ringHost?.listed ?? []).map((member) => member.node).filter((name) => name !== own),
-    ask: async (peer) => (await roll?.call(peer))?.timeMs,
-  });
-}
-
 async function openMetrics(
   { jobs, ports }: NodeRuntime,
-  { info, node, ringHost }: RespServer,
+  resp: RespServer,
   { metricsHost, metricsPort: port }: ServeOptions,
 ): Promise<MetricsServer | undefined> {
   if (port === undefined) return undefined;
   // Loaded only where it is wanted: its dependencies take some 20 MB.
   const metrics = await import('./metrics/metrics-server.ts');
-  const observed = { node, info, lags: ports.clock.lags, jobs: jobs.stats, ...(ringHost && { ring: ringHost.ring }) };
+  const { info, node } = resp;
+  const observed = {
+    node,
+    info,
+    lags: ports.clock.lags,
+    jobs: jobs.stats,
+    // A lone node may become a ring.
+    get ring(): RingApi | undefined {
+      return resp.ringHost?.ring;
+    },
+  };
   return metrics.MetricsServer.open(metricsHost ?? info.bind.find(isLoopback) ?? '127.0.0.1', port, observed);
 }
 
@@ -253,7 +286,7 @@ export function respOptions(
   const { bind, advertise, connectionRate, tlsConnectionRate } = options;
   const { host, port, maxConnections, version, dataDirectory, engine, debugCommand } = options;
   const seldom = new Seldom(() => runtime.ports.clock.monotonicMs());
-  const roomForClients = runtime.roomForClients(maxConnections, (options.peering?.members.length ?? 1) - 1);
+  const roomForClients = runtime.roomForClients(maxConnections);
   return {
     host,
     bind,

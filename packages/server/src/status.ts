@@ -1,8 +1,11 @@
 /** The JSON of TORC.STATUS, which `torc status`, `torc ring` and starting members read. Its names are published. */
+import type { ChangeStatus, Refused } from '@torc/node/api/growth-types';
 import type { RingStatus } from '@torc/node/api/ring-status';
 import type { MemberAddress } from './join/peer-list.ts';
 import type { CertificateDays } from './tls/expiry.ts';
 
+export type { ChangeStatus, Refused };
+export type { TimedPlan } from './join/member-changes.ts';
 export type { TopologyHistory, VotersReport } from '@torc/node/api/topology-api';
 
 export interface EngineStatus {
@@ -37,6 +40,8 @@ export interface Status {
   readonly tls?: CertificateDays;
   /** Where the members are, by their names; on a ring. */
   readonly places?: Readonly<Record<string, MemberAddress>>;
+  /** The changes of members that are under way, if there are any. */
+  readonly changes?: readonly ChangeStatus[];
   /** Not there on a node that is alone. */
   readonly ring?: RingStatus;
 }

@@ -30,12 +30,12 @@ for (const code of ['EMFILE', 'ENFILE'] as const) {
 
 test('clients have what the node does not need, and less as tables become more', () => {
   let tables = 0;
-  const room = new FileRoom({ engineFiles: () => tables, peers: 0, limit: 1000 });
+  const room = new FileRoom({ engineFiles: () => tables, peers: () => 0, limit: 1000 });
   const atFirst = room.clients();
   assert.ok(atFirst > 500 && atFirst < 1000 - 48);
   tables = 100;
   assert.equal(room.clients(), atFirst - 100);
-  assert.ok(new FileRoom({ engineFiles: () => 0, peers: 63, limit: 1000 }).clients() < atFirst - 100);
+  assert.ok(new FileRoom({ engineFiles: () => 0, peers: () => 63, limit: 1000 }).clients() < atFirst - 100);
   tables = 2000;
   assert.equal(room.clients(), 0);
   assert.throws(

@@ -68,13 +68,17 @@ async function run(
     return;
   }
   if (server === undefined) return letGoOfParent();
-  const error = await Promise.race([stopped, server.asked.then(() => undefined), server.failed]);
-  if (error !== undefined) {
-    const what = error instanceof LostDirectoryError ? 'another process has its data' : 'the disk failed';
-    process.stderr.write(`torc: stopped, ${what}: ${error.message}\n`);
+  const end = await Promise.race([stopped, server.asked.then(() => undefined), server.removed, server.failed]);
+  if (end instanceof Error) {
+    const what = end instanceof LostDirectoryError ? 'another process has its data' : 'the disk failed';
+    process.stderr.write(`torc: stopped, ${what}: ${end.message}\n`);
     process.exit(1);
   }
   await server.close();
+  if (end !== undefined) {
+    process.stdout.write(`torc removed node=${end}\n`);
+    process.stderr.write(`torc: ${end} was removed from its ring, and has stopped: delete ${directory}\n`);
+  }
   letGoOfParent();
 }
 

@@ -35,10 +35,12 @@ async function status({ host, port, credentials, json }: NodeFlags): Promise<num
   const view = await viewFrom(asked, credentials);
   const problems = view === undefined ? aloneProblems(asked) : problemsOf(view);
   if (json) {
-    const { ring, places } = asked;
+    const { ring, places, changes = [] } = asked;
     const nodes = view === undefined ? undefined : [...view.answers].map(([node, answer]) => nodeJson(node, answer));
     printJson(
-      view === undefined ? { ...asked, problems } : { ring, places, nodes, pending: pendingOf(view), problems },
+      view === undefined
+        ? { ...asked, problems }
+        : { ring, places, nodes, changes, pending: pendingOf(view), problems },
     );
   } else process.stdout.write(view === undefined ? aloneText(asked) : statusText(view));
   return problems.length === 0 ? WELL : NOT_WELL;
@@ -47,6 +49,6 @@ async function status({ host, port, credentials, json }: NodeFlags): Promise<num
 /** A member's own status, without the parts that all members share. */
 function nodeJson(node: string, answer: Awaited<ReturnType<typeof askStatus>> | AskError): object {
   if (answer instanceof AskError) return { node, error: answer.message };
-  const { ring, places: _, ...own } = answer;
+  const { ring, places: _, changes: __, ...own } = answer;
   return { node, standing: ring?.standing, epoch: ring?.epoch, exchanges: ring?.exchanges, ...own };
 }

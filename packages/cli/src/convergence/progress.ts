@@ -19,5 +19,10 @@ export function progressLine(): StatusLine {
 }
 
 export function barText(done: number, all: number): string {
-  return `[${'#'.repeat(Math.floor((BAR_WIDTH * done) / all)).padEnd(BAR_WIDTH, '.')}] ${done} of ${all} partitions`;
+  return `${barOf(done, all)} ${done} of ${all} partitions`;
+}
+
+export function barOf(done: number, all: number): string {
+  const width = all === 0 ? 0 : Math.floor((BAR_WIDTH * Math.max(0, done)) / all);
+  return `[${'#'.repeat(width).padEnd(BAR_WIDTH, '.')}]`;
 }

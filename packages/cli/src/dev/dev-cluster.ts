@@ -12,8 +12,10 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { liveHolder } from '@torc/server/directory/lock-holder';
 import { PEER_PORT_OFFSET } from '@torc/server/join/peer-list';
+import { MembershipError, requireNotRemoved } from '@torc/server/join/peering';
 import { DEFAULT_PORT } from '@torc/server/serve-defaults';
 import { setExitCode } from '../exit.ts';
+import { ReadOnlyDisk } from '../read-only-disk.ts';
 
 export interface DevFlags {
   readonly nodes: number;
@@ -68,7 +70,11 @@ export class DevCluster {
     const hostOf = (i: number): string => (shards === 1 ? '' : `/host=h${Math.floor(i / shards) + 1}`);
     const peers = names.map((name, i) => `${name}=127.0.0.1:${port + i + PEER_PORT_OFFSET}${hostOf(i)}`).join(',');
     for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, () => this.#stop());
-    for (const [i, name] of names.entries()) if (!running.has(name)) this.#start(name, port + i, peers);
+    for (const [i, name] of names.entries()) {
+      if (wasRemoved(join(data, name)))
+        process.stderr.write(`torc: ${name} was removed from the ring, and is not started\n`);
+      else if (!running.has(name)) this.#start(name, port + i, peers);
+    }
     const late = setTimeout(() => this.#show(), MEET_MS);
     await Promise.all(this.#nodes.map(({ ended }) => ended));
     clearTimeout(late);
@@ -133,7 +139,7 @@ export class DevCluster {
   }
 
   #ended(name: string, code: number | null, signal: NodeJS.Signals | null): void {
-    if (this.#isStopping && code === 0) return;
+    if (code === 0 && (this.#isStopping || wasRemoved(join(this.#flags.data, name)))) return;
     process.stderr.write(`torc: ${name} ended with ${signal ?? `exit code ${code}`}\n`);
     setExitCode(1);
     // A node that could not even start: a ring without it is not what was asked for.
@@ -147,6 +153,16 @@ export class DevCluster {
     setTimeout(() => {
       for (const { child } of this.#nodes) child.kill('SIGKILL');
     }, STOP_MS).unref();
+  }
+}
+
+/** Any other trouble with the directory is reported by its node. */
+function wasRemoved(directory: string): boolean {
+  try {
+    requireNotRemoved(new ReadOnlyDisk(directory));
+    return false;
+  } catch (error) {
+    return error instanceof MembershipError;
   }
 }
 

@@ -1,6 +1,6 @@
 /** The problems that gossip shows. */
 import type { Status } from '@torc/server/status';
-import { durationText } from './duration-text.ts';
+import { durationText } from '../duration-text.ts';
 
 type MemberStatus = NonNullable<Status['ring']>['members'][number];
 

@@ -2,7 +2,7 @@
 import { AskError } from '@torc/server/net/ask-server';
 import { countText, figure, renderTable, sizeCell } from '../table.ts';
 import type { ClusterView, Ring } from './cluster-view.ts';
-import { durationText } from './duration-text.ts';
+import { durationText } from '../duration-text.ts';
 
 type Waiting = NonNullable<Ring['hints']>[number];
 

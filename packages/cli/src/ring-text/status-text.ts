@@ -2,11 +2,12 @@
 import { AskError } from '@torc/server/net/ask-server';
 import { endpointText } from '@torc/server/net/endpoint';
 import type { Status } from '@torc/server/status';
+import { stateText } from '../changes/change-text.ts';
 import { countText, figure, renderTable, sizeCell, sizeText } from '../table.ts';
 import { paint } from '../terminal.ts';
 import { certificateCell, certificateProblems } from './certificate-text.ts';
 import { setBackProblem } from './clock-text.ts';
-import { durationText } from './duration-text.ts';
+import { durationText } from '../duration-text.ts';
 import { moveNotes } from './moves-text.ts';
 import { countOf, pendingOf, pendingText } from './pending.ts';
 import { problemsOf, type ClusterView } from './cluster-view.ts';
@@ -41,7 +42,7 @@ export function statusText(view: ClusterView): string {
   });
   const problems = problemsOf(view);
   const head = `cluster ${ring.clusterId}, topology ${ring.epoch}, ${ring.partitions} partitions, as ${ring.node} sees it\n\n`;
-  return `${head}${renderTable(rows)}\n${moveNotes(ring)}${pendingLine(view)}${verdict(problems)}`;
+  return `${head}${renderTable(rows)}\n${changeNotes(view)}${moveNotes(ring)}${pendingLine(view)}${verdict(problems)}`;
 }
 
 /** A node that is alone. */
@@ -74,6 +75,12 @@ function lackText(node: string, { answers }: ClusterView): string | undefined {
     writes += leaders?.missed?.[node] ?? 0;
   }
   return replicas === 0 ? undefined : `${countText(writes, 'write')} in ${countText(replicas, 'replica')}`;
+}
+
+function changeNotes(view: ClusterView): string {
+  const asked = view.answers.get(view.ring.node);
+  const changes = asked instanceof AskError ? [] : (asked?.changes ?? []);
+  return changes.map((change) => `${paint('yellow', 'note:')} ${stateText(change)}\n`).join('');
 }
 
 function pendingLine(view: ClusterView): string {

@@ -13,7 +13,7 @@ import { checkDirectory } from '@torc/server/join/directory-check';
 import { damagedMemberFiles } from '@torc/server/join/member-files';
 import { PeerListError } from '@torc/server/join/peer-list';
 import { SystemRandom } from '@torc/server/ports/random-system';
-import { MembershipError } from '@torc/server/join/peering';
+import { MembershipError, requireNotRemoved } from '@torc/server/join/peering';
 import { requireOpens } from '@torc/storage/inspect/would-open';
 import { DEFAULT_ENGINE_OPTIONS } from '@torc/storage/options';
 import { startProblem } from './start-problem.ts';
@@ -31,6 +31,7 @@ export async function checkedStart({ start }: StartPlan): Promise<string> {
   try {
     const disk = isNew ? new MemoryDisk() : new ReadOnlyDisk(dataDirectory);
     if (start.forming === undefined) await checkDirectory(disk, peering);
+    else requireNotRemoved(disk);
     readUsersFile(disk);
     const [damaged] = (peering ?? start.forming) === undefined || salvage ? [] : damagedMemberFiles(disk);
     if (damaged !== undefined) throw damaged;
@@ -45,7 +46,8 @@ export async function checkedStart({ start }: StartPlan): Promise<string> {
   }
   if (start.forming !== undefined) {
     const { how } = start.forming;
-    const does = 'join' in how ? `joins the ring behind ${how.join}` : `founds a ring of ${how.expect}`;
+    const founds = 'expect' in how ? `founds a ring of ${how.expect}` : 'waits to be added to a ring';
+    const does = 'join' in how ? `joins the ring behind ${how.join}` : founds;
     return `it would start: a node that ${does}, or comes back to it, on ${dataDirectory}`;
   }
   const where = `${isNew ? 'a new directory' : 'the directory'} ${dataDirectory}`;

@@ -6,6 +6,7 @@ import { SettingsError } from './settings-error.ts';
 export interface FormingSettings {
   readonly expect?: number;
   readonly join?: string;
+  readonly standby?: boolean;
   readonly dc?: string;
   readonly rack?: string;
   readonly hostLabel?: string;
@@ -23,17 +24,22 @@ export type Forming = Pick<FormOptions, 'how' | 'own'>;
 
 /** `undefined`: the node neither founds nor joins. Throws a `SettingsError` when they do not go together. */
 export function formingOf(settings: Beside): Forming | undefined {
-  const { node, members, mayFound = false, expect, join, dc, rack, hostLabel, weight } = settings;
+  const { node, members, mayFound = false, expect, join, standby = false, dc, rack, hostLabel, weight } = settings;
   const given = Object.entries({ node, dc, rack, hostLabel, weight }).filter(([, value]) => value !== undefined);
-  if (expect === undefined && join === undefined) {
+  if (expect === undefined && join === undefined && !standby) {
     if ([dc, rack, hostLabel, weight].every((value) => value === undefined)) return undefined;
     return refuse(
-      '--dc, --rack, --host-label and --weight go with --expect or --join; with --peers they belong in the list',
+      '--dc, --rack, --host-label and --weight go with --expect or --join, or with --standby; with --peers they belong in the list',
     );
   }
   if (settings.buckets !== undefined) return refuse('--bucket goes with --peers, and must be the same on every node');
-  if (members !== undefined) return refuse('--peers names all members: leave out --expect and --join');
+  if (members !== undefined) return refuse('--peers names all members: leave out --expect and --join, and --standby');
   const own = Object.fromEntries(given);
+  if (standby) {
+    if (mayFound || expect !== undefined || join !== undefined)
+      return refuse('--standby waits for torc add: leave out --bootstrap, --expect and --join');
+    return { how: { standby }, own };
+  }
   if (join !== undefined) {
     if (mayFound || expect !== undefined)
       return refuse('a node founds a ring, with --bootstrap and --expect, or it joins one');

@@ -1,4 +1,5 @@
 /** Checks that the settings of `torc start` fit together, and turns them into a server's options. */
+import { loneFounderIn } from '@torc/server/join/members-file';
 import { nodeLogger } from '@torc/server/log/logger';
 import type { ServeOptions } from '@torc/server/server';
 import { sizeText } from '../flags/flag-values.ts';
@@ -48,7 +49,10 @@ function planOf(settled: readonly Settled[], options: StartOptions, version: str
   const { node, members, buckets, mayFound = false } = options;
   if (node === undefined && members === undefined && !mayFound) {
     if (buckets !== undefined) throw new SettingsError(['--bucket goes with --peers: it is for rings']);
-    return { settled, start: { options: common } };
+    // It was alone, and has grown into a ring since.
+    const founder = loneFounderIn(common.dataDirectory);
+    const grown = founder === undefined ? {} : { forming: { how: { expect: 1 }, own: { node: founder } } };
+    return { settled, start: { options: common, ...grown } };
   }
   if (node === undefined || members === undefined) {
     throw new SettingsError(['a member of a ring needs --node and --peers; or --bootstrap and --expect, or --join']);

@@ -4,15 +4,14 @@
  */
 import { existsSync } from 'node:fs';
 import { LOG_FORMATS, LOG_LEVELS } from '@torc/server/log/logger';
-import { parseBucketList } from '@torc/server/join/bucket-list';
-import { MOST_MEMBERS, parsePeerList, PeerListError } from '@torc/server/join/peer-list';
-import { parseAddress, parseAdvertised } from '@torc/server/join/node-address';
+import { parseAdvertised } from '@torc/server/join/node-address';
 import {
   DEFAULT_HINT_POLICY,
   DEFAULT_SPARE_AFTER_MS,
   KEY_SCOPES,
   LEADER_PLACEMENTS,
   MULTI_OVER_SLOTS,
+  REDIRECTS,
   WITHOUT_MAJORITY,
 } from '@torc/server/resp/ring/ring-host';
 import {
@@ -26,12 +25,12 @@ import { DEFAULT_ENGINE_OPTIONS as USUAL } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
 import { sizeText } from '../flags/flag-values.ts';
 import { parseHosts } from '../flags/host-list.ts';
+import { asArgument, MEMBER_SETTINGS } from './member-settings.ts';
 import {
   choice,
   duration,
   durationOrOff,
   engine,
-  list,
   onOff,
   option,
   plain,
@@ -169,69 +168,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
   {
     title: 'Ring',
     settings: [
-      text(
-        'node',
-        'name',
-        'which member of a ring this is; with --peers, --expect or --join',
-        undefined,
-        option('node'),
-      ),
-      list(
-        'peers',
-        'all members of the ring: name=host:peer-port, by commas; behind slashes resp=, dc=, rack=, host=, weight=',
-        (peers) => ({ members: asArgument(() => parsePeerList(peers)) }),
-      ),
-      onOff(
-        'bootstrap',
-        'found the ring of the list where the directory is new; otherwise it changes nothing',
-        option('mayFound'),
-      ),
-      list(
-        'bucket',
-        'of a ring that is founded with --peers, alike on all nodes: db1:siblings keeps concurrent values of that database side by side',
-        (buckets) => ({ buckets: asArgument(() => parseBucketList(buckets)) }),
-      ),
-      whole(
-        'expect',
-        'with --bootstrap: found a ring of this many nodes, and wait for the others',
-        undefined,
-        [1, MOST_MEMBERS],
-        option('expect'),
-      ),
-      text(
-        'join',
-        'host:port',
-        'join the ring of the node that has this RESP port; add @ and its peer port, if that was chosen',
-        undefined,
-        (endpoint) => {
-          asArgument(() => parseAddress(endpoint));
-          return { join: endpoint };
-        },
-      ),
-      whole(
-        'peer-port',
-        'port for the other members; 10,000 above --port without it',
-        undefined,
-        [1, 65_535],
-        option('peerPort'),
-      ),
-      text(
-        'peer-secret-file',
-        'file',
-        'secrets with which members prove themselves, one on each line',
-        undefined,
-        option('peerSecretFile'),
-      ),
-      {
-        ...choice(
-          'peer-auth',
-          'optional also lets peers in that have no secret or certificate, while a ring gets its first',
-          'required',
-          ['required', 'optional'],
-          option('peerAuth'),
-        ),
-        takes: 'need',
-      },
+      ...MEMBER_SETTINGS,
       choice(
         'without-majority',
         'plain reads and writes at level quorum while no majority of replicas can be reached: served by copies and hints, or refused',
@@ -280,13 +217,26 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         option('multiOverSlots'),
       ),
       choice(
+        'redirect',
+        'a command at a node without a replica of its slot: forwarded, or answered MOVED, which only clients of Redis Cluster follow',
+        'off',
+        REDIRECTS,
+        option('redirect'),
+      ),
+      choice(
         'key-scope',
         'the keys that DBSIZE, KEYS, SCAN and RANDOMKEY cover: the ring, or the partitions that the node leads, for clients that ask every master',
         'ring',
         KEY_SCOPES,
         option('keyScope'),
       ),
-      text('dc', 'name', 'data centre of this node; with --expect or --join, as those below', undefined, option('dc')),
+      text(
+        'dc',
+        'name',
+        'data centre of this node; with --expect, --join or --standby, as those below',
+        undefined,
+        option('dc'),
+      ),
       text('rack', 'name', 'its rack', undefined, option('rack')),
       text(
         'host-label',
@@ -384,13 +334,4 @@ function usualMemtable({ engine }: StartOptions): string {
 function codecNumber(name: (typeof CODECS)[number]): 0 | 1 | 2 {
   if (name === 'none') return 0;
   return name === 'lz4' ? 1 : 2;
-}
-
-function asArgument<T>(parse: () => T): T {
-  try {
-    return parse();
-  } catch (error) {
-    if (!(error instanceof PeerListError)) throw error;
-    throw new InvalidArgumentError(error.message);
-  }
 }

@@ -24,6 +24,8 @@ const MAY_FAIL = /^torc del code backup|^eval /;
 describe('the examples of', { timeout: 480_000 }, async () => {
   const place = new Place();
   let port = 0;
+  /** For the nodes on 7382 and 7383 that the examples add. */
+  let standbyPort = 0;
   const program = await torcProgram('');
   const examples = program.commands.map((command) => {
     let help = '';
@@ -34,6 +36,11 @@ describe('the examples of', { timeout: 480_000 }, async () => {
   before(async () => {
     port = await place.ring();
     // What the examples speak of.
+    standbyPort = await freeRow(2);
+    for (const at of [0, 1]) {
+      const flags = `--standby --node n${4 + at} --port ${standbyPort + at} --data n${4 + at}`;
+      await place.start(/^torc forming/m, 'start', ...flags.split(' '));
+    }
     mkdirSync(join(place.folder, 'notes'));
     await place.start(/^torc ready/m, 'start', '--port', '0', '--data', 'data/node-1').then((node) => node.stop());
     const made = await place.sh(
@@ -52,11 +59,15 @@ describe('the examples of', { timeout: 480_000 }, async () => {
         else {
           // On a busy machine a node may be held down for a moment, or a partition be between two leaders.
           const patient = line.startsWith('torc status') ? `until ${line}; do sleep 0.5; done` : line;
-          const { code, text, err } = await place.sh(patient, port);
+          const { code, text, err } = await place.sh(withStandbys(patient), port);
           assert.ok(code === 0 || (code === 1 && MAY_FAIL.test(line)), `${line}\nended with ${code}\n${text}${err}`);
         }
       }
     });
+  }
+
+  function withStandbys(line: string): string {
+    return line.replace(/:(738[23])\b/, (_, named) => `:${standbyPort + Number(named) - 7382}`);
   }
 
   /** On ports and in a folder that are free. */

@@ -32,7 +32,7 @@ const NOT_RUN: readonly (readonly [command: RegExp, why: string])[] = [
 ];
 
 /** They take minutes. With --help they say whether they know their options. */
-const TAKES_MINUTES = /^npm run (crash|bugs|sim|sim:soak|bench|nemesis)\b/;
+const TAKES_MINUTES = /^npm run (crash|bugs|sim|sim:soak|bench|nemesis|growth)\b/;
 
 /** They serve until they are stopped. */
 const SERVES = /^(npm start|npm run torc -- dev|torc (start|dev)(?!.*--(print-config|config-check)))/;

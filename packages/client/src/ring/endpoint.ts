@@ -84,6 +84,19 @@ export class Endpoint {
     return reply;
   }
 
+  /** Its node has left the table: the connection ends when all that was sent on it has been answered. */
+  retire(): void {
+    const pipeline = this.#pipeline;
+    if (pipeline === undefined || pipeline.hasEnded) return;
+    this.#pipeline = undefined;
+    this.#retired.add(pipeline);
+    pipeline.retire();
+  }
+
+  get hasConnection(): boolean {
+    return this.#retired.size > 0 || this.#pipeline?.hasEnded === false;
+  }
+
   /** For good: what waits is lost, and nobody connects again. */
   close(): void {
     this.#isClosed = true;

@@ -93,6 +93,12 @@ export class Endpoints {
     return paused.length === 0 ? endpoints : [...endpoints.filter((endpoint) => !paused.includes(endpoint)), ...paused];
   }
 
+  /** The node that a `MOVED` names; the table is read anew meanwhile. */
+  redirected(address: string): Endpoint {
+    this.doubt();
+    return this.#endpoint(address);
+  }
+
   /** Something was lost: the table may be behind. */
   doubt(): void {
     if (!this.#isClosed && !this.#isUnmapped) void this.#learn();
@@ -175,6 +181,8 @@ export class Endpoints {
   #forgetAllBut(addresses: readonly string[]): void {
     for (const [address, endpoint] of this.#endpoints) {
       if (addresses.includes(address)) continue;
+      endpoint.retire();
+      if (endpoint.hasConnection) continue;
       this.#endpoints.delete(address);
       endpoint.close();
     }

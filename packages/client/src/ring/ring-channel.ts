@@ -6,11 +6,12 @@
  *    something that came between. A blind write that may have arrived is `unknown`; `retryBlindWrites` has it repeated.
  * 2. Second attempts are paid for out of one budget. Without it the first failure is what the caller is told.
  */
-import type { Reply } from '@torc/wire/resp/reply';
+import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import type { Call } from '../api/call.ts';
 import { TorcError } from '../api/errors.ts';
 import { ConnectionLost, PipelineFull } from '../connection/pipeline.ts';
 import type { Machine } from '../connection/machine.ts';
+import { addressOf } from '../connection/redis-url.ts';
 import { isDenial } from '../connection/setup.ts';
 import { errorOf, unknownOf } from '../driver/answers.ts';
 import type { Channel, Request } from '../driver/channel.ts';
@@ -23,6 +24,10 @@ const FIRST_BACKOFF_MS = 10;
 const MOST_BACKOFF_MS = 500;
 /** Attempts after the first. */
 const MOST_ATTEMPTS = 5;
+/** Within one attempt, from nodes with `--redirect moved`. Nothing was done, so they cost no retry. */
+const MOST_REDIRECTS = 16;
+
+const MOVED = /^MOVED \d+ (\S+):(\d+)$/;
 
 export class RingChannel implements Channel {
   readonly #machine: Machine;
@@ -89,13 +94,23 @@ export class RingChannel implements Channel {
     return endpoint;
   }
 
-  async #attempt(endpoint: Endpoint, request: Request, call: Call): Promise<Attempt> {
+  async #attempt(endpoint: Endpoint, request: Request, call: Call, redirects = 0): Promise<Attempt> {
     const { args, mayRepeat } = request;
     // A command that names no level must not inherit the one that an earlier call left on the connection.
     const connectionLevel = request.connectionLevel ?? (args.includes('LEVEL') ? undefined : 'quorum');
     const asksMet = request.wantsMet === true && this.#knowsMet;
     try {
       const reply = await endpoint.ask(asksMet ? [...args, 'MET'] : args, call, connectionLevel);
+      const [, host, port] = reply instanceof ErrorReply ? (MOVED.exec(reply.text) ?? []) : [];
+      if (host !== undefined && redirects < MOST_REDIRECTS) {
+        call.check();
+        return await this.#attempt(
+          this.#endpoints.redirected(addressOf(host, Number(port))),
+          request,
+          call,
+          redirects + 1,
+        );
+      }
       const error = errorOf(reply, call);
       if (error === undefined) return { reply };
       if (asksMet && error.message === 'ERR syntax error') {

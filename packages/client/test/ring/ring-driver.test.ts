@@ -283,3 +283,31 @@ describe('the end of a call', () => {
     }
   });
 });
+
+describe('when members change', () => {
+  it('MOVED is followed, to a node that no table has named, and not for ever', async () => {
+    const { machine, store } = await begin(([, key], address) =>
+      address === 'd:4' && key === 'foo' ? APPLIED : '-MOVED 12182 d:4\r\n',
+    );
+    await machine.drive(store.put('foo', 'v'));
+    assert.deepEqual(
+      commands(machine).map((line) => line.slice(0, 12)),
+      ['b:2 TORC.PUT', 'd:4 TORC.PUT'],
+    );
+    assert.match((await failureOf(machine, store.get('bar'))).message, /MOVED/);
+  });
+
+  it('a write to a node that has left the table is still waited for', async () => {
+    let table = TABLE;
+    const machine = new FakeMachine(([name], address) =>
+      name === 'CLUSTER' ? table : address === B ? 'SILENCE' : ABSENT,
+    );
+    const store = await machine.drive(connectWith(machine, { nodes: [A] }));
+    table = slotsReply([[0, 16_383, [A, C]]]);
+    // The table is due, so this call has it read anew while the write is under way.
+    machine.nowMs += 6000;
+    const sentMs = machine.nowMs;
+    await failureOf(machine, store.put('foo', 'v'));
+    assert.ok(machine.nowMs - sentMs >= 1000, 'it ended with its deadline, and not with its connection');
+  });
+});

@@ -3,12 +3,13 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { levelText, LevelError, parseLevel, type Level } from '@torc/base/level';
-import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
+import type { Member as TopologyMember, PlacedReplica, Topology } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
 import type { GossipFigures } from '../membership/gossip-host.ts';
 import type { Rejected } from '../outcome.ts';
 import type { LinkFigures } from '../peers/peer-link.ts';
 import { GrowthApi } from './growth-api.ts';
+import type { ChangeStatus } from './growth-types.ts';
 import { type WaitingHints, waitingHints } from './hint-status.ts';
 import { type MoveStatus, moveStatus } from './move-status.ts';
 import { canServe, hasMet, isBalanced } from './readiness.ts';
@@ -31,7 +32,7 @@ import { slotRanges, type SlotRange } from './slot-ranges.ts';
 import { TopologyApi } from './topology-api.ts';
 
 export { firstCursor, levelText, LevelError, parseLevel };
-export type { Level, Rejected, SlotRange };
+export type { Level, Rejected, SlotRange, Topology };
 
 /** The longest that a new member waits for leaders to move to the preferred replicas before it counts as joined. */
 const BALANCE_MS = 15_000;
@@ -62,6 +63,7 @@ export interface RingFigures {
   readonly leaders: LeaderStatus;
   readonly comparisons: ComparisonFigures;
   readonly moves: MoveStatus;
+  readonly changes: readonly ChangeStatus[];
 }
 
 export class RingApi {
@@ -155,10 +157,10 @@ export class RingApi {
     return this.#member.recoveryStatus.state;
   }
 
-  /** Whether clients may be sent here. An election does not end that: commands wait for it. */
+  /** Whether clients may be sent here. An election does not end that, since commands wait for it; a near removal does. */
   get isReady(): boolean {
     this.#hasServed ||= canServe(this.#member);
-    return this.#hasServed && this.recoveryStatus === 'sound';
+    return this.#hasServed && this.recoveryStatus === 'sound' && !this.growth.isDraining;
   }
 
   /** Whether this member serves, together with every other one. */
@@ -197,12 +199,18 @@ export class RingApi {
       leaders: leaderStatus(this.#member, leaders),
       comparisons: leaders.antiEntropy.figures,
       moves: moveStatus(this.#member),
+      changes: this.growth.list(),
     };
   }
 
   /** The nodes of the Redis Cluster slots of a bucket: replicas that are not held down first. */
   slots(bucket: number): readonly SlotRange[] {
     return slotRanges(this.#member.ring.topology, bucket, (actor) => this.isDown(actor));
+  }
+
+  /** The replicas of the keys at a position, in their order. */
+  replicasAt(bucket: number, position: number): readonly PlacedReplica[] {
+    return this.#member.ring.locateAt(bucket, position)?.placement.replicas ?? [];
   }
 
   #deadlineMs(): number {

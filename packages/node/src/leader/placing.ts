@@ -168,6 +168,8 @@ export class Placing {
     if (this.#old?.topology === this.#looked) return true;
     const { ring } = this.#parts;
     for (const { partition, placement } of this.partitions.all()) {
+      // A single replica is compared with no other, and a lone node that becomes a ring must not stand still to read.
+      if (placement.replicas.length === 1) continue;
       if (!placement.replicas.some(({ actor }) => actor === ring.actor) || !copies.isOld(partition)) continue;
       if (!this.#isReading) void runAside(this.#parts.clock, this.#read());
       return false;

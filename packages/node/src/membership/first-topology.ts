@@ -18,6 +18,7 @@ import { DEFAULT_BUCKETS, type Bucket } from '../bucket.ts';
 
 /** 256 partitions. */
 const PARTITION_BITS = 8;
+export const FIRST_PARTITIONS: number = 2 ** PARTITION_BITS;
 /** Every release founds with the same bytes. The first voter raises it when all members can vote. */
 const FORMAT_NUMBER = 1;
 const COPIES = 3;

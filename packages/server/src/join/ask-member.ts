@@ -3,11 +3,19 @@
  * unless this node demands proof of its peers.
  */
 import { askServer, AskError } from '../net/ask-server.ts';
+import { type Endpoint, endpointText } from '../net/endpoint.ts';
 import { DialError, type PeerDialer } from '../peer-auth/peer-dialer.ts';
-import { JoinRefusal } from './join-answer.ts';
+import { JoinRefusal, peerPortIn } from './join-answer.ts';
 import { isPort } from './node-address.ts';
 import { type ListedMember, type MemberAddress, memberText } from './peer-list.ts';
-import { parsePresence, type Presence, presenceInStatus, type Question } from './questions.ts';
+import {
+  type Candidate,
+  parseCandidate,
+  parsePresence,
+  type Presence,
+  presenceInStatus,
+  type Question,
+} from './questions.ts';
 
 /** Published in `docs/operating/limits.md`. */
 const WAIT_MS = 3000;
@@ -42,32 +50,64 @@ export async function callMember(
   }
 }
 
-/** The reply to `TORC.JOIN`, by either port. Rejects with an `AskError` or a `JoinRefusal`. */
+/**
+ * The reply to `TORC.JOIN`, by either port. With `freeBytes` the node is added if it is no member. Rejects with an
+ * `AskError` or a `JoinRefusal`.
+ */
 export async function askToJoin(
   dialer: PeerDialer,
-  { host, respPort, peerPort }: MemberAddress,
-  own: ListedMember,
+  { host, respPort, peerPort: usualPort }: MemberAddress,
+  own: { readonly member: ListedMember; readonly freeBytes?: number },
   signal: AbortSignal,
 ): Promise<string> {
-  const member = memberText(own);
-  if (dialer.credentials.methods.includes('none')) {
-    try {
-      const reply = await askServer({ host, port: respPort }, ['TORC.JOIN', member], { waitMs: WAIT_MS });
-      if (!/^-(NOAUTH|NOPERM) /.test(reply)) return reply;
-    } catch (error) {
-      // A port that speaks TLS ends the connection.
-      if (!(error instanceof AskError && error.wasReached)) throw error;
-    }
-  }
-  if (!isPort(peerPort))
+  const member = memberText(own.member);
+  const reply = dialer.credentials.methods.includes('none') ? await askAsClient({ host, port: respPort }, member) : '';
+  const toldPort = peerPortIn(reply);
+  if (reply !== '' && toldPort === undefined) return reply;
+  const port = toldPort ?? usualPort;
+  if (!isPort(port))
     throw new AskError(`${host} has no peer port 10,000 above ${respPort}: name it, as in host:port@peer-port`);
   try {
-    const question = JSON.stringify({ kind: 'join', member } satisfies Question);
-    return (await within(signal, (limit) => dialer.ask({ host, port: peerPort }, question, limit))).answer;
+    const question = JSON.stringify({ ...own, kind: 'join', member } satisfies Question);
+    return (await within(signal, (limit) => dialer.ask({ host, port }, question, limit))).answer;
   } catch (error) {
     if (!(error instanceof DialError)) throw error;
     if (error.failure !== 'not-a-member') throw new AskError(error.message);
-    throw new JoinRefusal('refused', `the cluster is complete, its members are fixed, and ${own.node} is none of them`);
+    throw new JoinRefusal(
+      'refused',
+      `${host}:${respPort} runs a release that cannot add members: upgrade the ring first`,
+    );
+  }
+}
+
+/** Empty: the port wants a password, or TLS. */
+async function askAsClient(endpoint: Endpoint, member: string): Promise<string> {
+  try {
+    const reply = await askServer(endpoint, ['TORC.JOIN', member], { waitMs: WAIT_MS });
+    return /^-(NOAUTH|NOPERM) /.test(reply) ? '' : reply;
+  } catch (error) {
+    // A port that speaks TLS ends the connection.
+    if (!(error instanceof AskError && error.wasReached)) throw error;
+    return '';
+  }
+}
+
+/** The node that waits at this address to be added. Rejects with an `AskError` that says how to start one. */
+export async function askCandidate(dialer: PeerDialer, { host, peerPort }: MemberAddress): Promise<Candidate> {
+  const next = 'start the new node with --standby, an empty directory and the peer credentials of the ring';
+  const endpoint = { host, port: peerPort };
+  if (!isPort(peerPort)) throw new AskError('name the peer port of the new node, as in host:port@peer-port');
+  try {
+    const question = JSON.stringify({ kind: 'describe' } satisfies Question);
+    const { node, answer } = await within(new AbortController().signal, (limit) =>
+      dialer.ask(endpoint, question, limit),
+    );
+    const candidate = parseCandidate(answer);
+    if (candidate?.member.node === node) return candidate;
+    throw new AskError(`${node} at ${endpointText(endpoint)} belongs to a ring already, or founds one`, next);
+  } catch (error) {
+    if (!(error instanceof DialError)) throw error;
+    throw new AskError(error.message, next);
   }
 }
 

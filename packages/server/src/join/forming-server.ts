@@ -8,8 +8,8 @@ import { BROKEN, COMMAND, RespDecoder } from '@torc/wire/resp/decoder';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { type ClientPortOptions, ClientPorts } from '../net/client-ports.ts';
 import { SystemClock } from '../ports/clock-system.ts';
-import { joinReply, JoinRefusal, type JoinAnswer } from './join-answer.ts';
-import type { ListedMember } from './peer-list.ts';
+import { encodeAnswer, JoinRefusal, type JoinAnswer, refusalReply } from './join-answer.ts';
+import { type ListedMember, parseMember } from './peer-list.ts';
 
 /** Connections at once; one more is let go of. */
 const MOST_CONNECTIONS = 256;
@@ -103,9 +103,11 @@ export class FormingServer {
 
 /** The answer to who asks with `TORC.JOIN text`, here and at a member. */
 export function answerAsker({ answer }: Pick<FormingNode, 'answer'>, text: string, reply: ReplyBuffer): void {
-  const answered = joinReply(answer, text);
-  if (answered.startsWith('-')) reply.error(answered.slice(1));
-  else reply.text(answered);
+  try {
+    reply.text(encodeAnswer(answer(parseMember(text))));
+  } catch (error) {
+    reply.error(refusalReply(error).slice(1));
+  }
 }
 
 function refuseUnproved(): never {

@@ -8,7 +8,7 @@
  */
 import { JoinRefusal, type JoinAnswer } from './join-answer.ts';
 import { addressText } from './node-address.ts';
-import { checkedList, memberText, type ListedMember } from './peer-list.ts';
+import { checkedList, memberText, type ListedMember, type MemberAddress } from './peer-list.ts';
 
 /** How long after its last question a node counts as here: some ten of its pauses. */
 export const HERE_MS = 3000;
@@ -87,6 +87,6 @@ export class Founding {
   }
 }
 
-function sharesPort(a: ListedMember, b: ListedMember): boolean {
+export function sharesPort(a: MemberAddress, b: MemberAddress): boolean {
   return a.host === b.host && [a.respPort, a.peerPort].some((port) => port === b.respPort || port === b.peerPort);
 }

@@ -1,5 +1,6 @@
 /**
- * The messages of TORC.JOIN: a joining node names itself, and gets further addresses or the list of members.
+ * The messages of TORC.JOIN: a joining node names itself, and gets further addresses, the list of founders, or
+ * the topology in which it stands.
  * `docs/protocols/join.md`.
  */
 import { AskError } from '../net/ask-server.ts';
@@ -9,7 +10,8 @@ import { checkedList, MOST_MEMBERS, memberText, parseMember, PeerListError, type
 
 /** Raised when an answer changes its meaning. */
 const JOIN_VERSION = 1;
-const REFUSAL = /^-(TAKEN|REFUSED) (.*)$/;
+const REFUSAL = /^-(TAKEN|REFUSED|TRYAGAIN) (.*)$/;
+const BASE64 = /^[\d+/A-Za-z]+={0,2}$/;
 
 export type JoinAnswer =
   | {
@@ -20,32 +22,56 @@ export type JoinAnswer =
       /** Other servers to ask, as `host:port`, the best first. */
       readonly ask: readonly string[];
     }
-  | { readonly state: 'formed'; readonly members: readonly ListedMember[] };
+  | { readonly state: 'formed'; readonly members: readonly ListedMember[] }
+  /** From a ring whose members have changed. `topology`: its bytes in base64. */
+  | { readonly state: 'admitted'; readonly topology: string };
+
+type RefusalCode = 'taken' | 'tryagain' | 'refused';
 
 /**
  * Why a node may not belong to this cluster. `taken`: another has its name, and may be a process that has died; asking again is worth
- * while. `refused`: it stays so.
+ * while. `tryagain`: the ring cannot change its members just now. `refused`: it stays so.
  */
 export class JoinRefusal extends Error {
   override readonly name = 'JoinRefusal';
-  readonly code: 'taken' | 'refused';
+  readonly code: RefusalCode;
 
-  constructor(code: 'taken' | 'refused', message: string) {
+  constructor(code: RefusalCode, message: string) {
     super(message);
     this.code = code;
   }
 }
 
 /** The text of the reply; of an error with its `-`. `from`: the name under which the asker has proved itself. */
-export function joinReply(answer: (asker: ListedMember) => JoinAnswer, text: string, from?: string): string {
+export async function joinReply(
+  answer: (asker: ListedMember) => JoinAnswer | Promise<JoinAnswer>,
+  text: string,
+  from?: string,
+): Promise<string> {
   try {
     const asker = parseMember(text);
     if (asker.node !== (from ?? asker.node)) throw new JoinRefusal('refused', `${from} cannot ask for ${asker.node}`);
-    return encodeAnswer(answer(asker));
+    return encodeAnswer(await answer(asker));
   } catch (error) {
-    if (!(error instanceof JoinRefusal || error instanceof PeerListError)) throw error;
-    return `-${error instanceof JoinRefusal ? error.code.toUpperCase() : 'REFUSED'} ${error.message}`;
+    return refusalReply(error);
   }
+}
+
+/** Rethrows anything but a refusal of the asker. */
+export function refusalReply(error: unknown): string {
+  if (!(error instanceof JoinRefusal || error instanceof PeerListError)) throw error;
+  return `-${error instanceof JoinRefusal ? error.code.toUpperCase() : 'REFUSED'} ${error.message}`;
+}
+
+/** Any client may use the RESP port, so nobody is added there. Earlier releases end at this refusal, as they should. */
+export function askAtPeerPort(node: string, peerPort: number): JoinRefusal {
+  return new JoinRefusal('refused', `${node} is no member; new members ask at the peer port ${peerPort}`);
+}
+
+/** The port that `askAtPeerPort` has named in this reply. */
+export function peerPortIn(reply: string): number | undefined {
+  const port = /^-REFUSED .* ask at the peer port (\d{1,5})$/.exec(reply)?.[1];
+  return port === undefined ? undefined : Number(port);
 }
 
 /**
@@ -61,10 +87,7 @@ export function answerOfMember(
   const wanted = memberText(asker);
   if (listed === undefined) {
     const names = members.map(({ node }) => node).join(', ');
-    throw new JoinRefusal(
-      'refused',
-      `the cluster is complete with ${names}, and its members are fixed, so ${asker.node} cannot join. Found a new cluster with one more in --expect, on new directories, and copy the data through a client`,
-    );
+    throw new JoinRefusal('refused', `${asker.node} is none of the members ${names}`);
   }
   const { host, respPort, peerPort } = isFromThere === true ? asker : listed;
   if (isFromThere === false || memberText({ ...listed, host, respPort, peerPort }) !== wanted) {
@@ -84,7 +107,7 @@ export function encodeAnswer(answer: JoinAnswer): string {
 /** The reply of a server. Throws the `JoinRefusal` that it is, and an `AskError` for what is no answer. */
 export function decodeAnswer(text: string): JoinAnswer {
   const [, code, why = ''] = REFUSAL.exec(text) ?? [];
-  if (code !== undefined) throw new JoinRefusal(code === 'TAKEN' ? 'taken' : 'refused', why);
+  if (code !== undefined) throw new JoinRefusal(code.toLowerCase() as RefusalCode, why);
   const answer = text.startsWith('{') ? answerIn(text) : undefined;
   if (answer === undefined) throw new AskError(`no answer to a node that joins: ${JSON.stringify(text.slice(0, 200))}`);
   return answer;
@@ -92,9 +115,12 @@ export function decodeAnswer(text: string): JoinAnswer {
 
 function answerIn(text: string): JoinAnswer | undefined {
   try {
-    const { joinVersion, state, here, expected, ask, members } = JSON.parse(text) as Readonly<Record<string, unknown>>;
+    const { joinVersion, state, here, expected, ask, members, topology } = JSON.parse(text) as Readonly<
+      Record<string, unknown>
+    >;
     if (joinVersion !== JOIN_VERSION) return undefined;
     if (state === 'formed' && isTexts(members)) return { state, members: checkedList(members.map(parseMember)) };
+    if (state === 'admitted' && typeof topology === 'string' && BASE64.test(topology)) return { state, topology };
     if (state !== 'waiting' || typeof here !== 'number' || typeof expected !== 'number') return undefined;
     return isTexts(ask) ? { state, here, expected, ask: ask.map((one) => addressText(parseAddress(one))) } : undefined;
   } catch (error) {

@@ -44,6 +44,8 @@ export class Joining {
    */
   heard(answer: JoinAnswer): readonly ListedMember[] | undefined {
     this.#takenSinceMs = undefined;
+    // The caller checks a topology.
+    if (answer.state === 'admitted') return undefined;
     if (answer.state === 'formed') {
       // The member that answers has judged the address.
       answerOfMember(answer.members, this.#own, true);
@@ -64,6 +66,7 @@ export class Joining {
 
   /** The server refused this node. Throws the refusal when it is not worth while to ask again. */
   refused(refusal: JoinRefusal, nowMs: number): void {
+    if (refusal.code === 'tryagain') return;
     this.#takenSinceMs ??= nowMs;
     if (refusal.code === 'refused' || nowMs - this.#takenSinceMs > TAKEN_MS) throw refusal;
   }

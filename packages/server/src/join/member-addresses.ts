@@ -1,5 +1,5 @@
 /**
- * Where the members are now. The list says where they were when the ring was founded; a member that has moved says so
+ * Where the members are now. The list says where they were when they became members; a member that has moved says so
  * itself. No I/O.
  *
  * 1. An address is believed only from the member whose address it is. Hearsay is a place to call, and no more, so no
@@ -33,10 +33,19 @@ export class MemberAddresses {
 
   constructor(own: string, members: readonly ListedMember[], moves: readonly Move[], nowMs: number) {
     this.#own = own;
+    this.follow(members, nowMs);
+    for (const { node, listed, now } of moves) {
+      const entry = this.#entries.get(node);
+      if (entry !== undefined && isSame(entry.listed, listed)) entry.now = now;
+    }
+  }
+
+  /** These are the members now. One that stays remains where it was last heard. */
+  follow(members: readonly ListedMember[], nowMs: number): void {
+    for (const name of this.#entries.keys()) if (members.every(({ node }) => node !== name)) this.#entries.delete(name);
     for (const { node, host, respPort, peerPort } of members) {
       const listed = { host, respPort, peerPort };
-      const move = moves.find((one) => one.node === node && isSame(one.listed, listed));
-      this.#entries.set(node, { listed, now: move?.now ?? listed, hints: [], heardMs: nowMs });
+      this.#entries.set(node, { now: listed, hints: [], heardMs: nowMs, ...this.#entries.get(node), listed });
     }
   }
 

@@ -1,12 +1,15 @@
 /**
- * The file `cluster/members` of a data directory: which member of which list this directory is. Written before the node acts by the
+ * The file `cluster/members` of a data directory: which founder of which list this directory is. Written before the node acts by the
  * list, and never changed: so it starts again without asking anybody. `docs/formats/members.md`.
  */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { MembershipError } from '@torc/node/membership/enrol';
 import { readSmallText, replaceSmallFile, withChecksum } from '@torc/node/membership/small-file';
+import { orElse } from '../process/error-code.ts';
 import { checkedList, memberText, MOST_MEMBERS, parseMember, PeerListError, type ListedMember } from './peer-list.ts';
 
 export const MEMBERS_FILE = 'cluster/members';
@@ -47,6 +50,15 @@ export function requireNoList(disk: Disk): void {
   throw new MembershipError(
     `the directory is that of ${stored.node}, one of ${stored.members.length} members: start it as it was started first, with --join, or with --bootstrap and --expect`,
   );
+}
+
+/**
+ * The name of the directory's node, if it founded its ring alone: a lone node that has grown goes on starting with the
+ * command line that it had. Takes no lock; a directory that cannot be read is reported by the start itself.
+ */
+export function loneFounderIn(directory: string): string | undefined {
+  const [, node, lines] = FORM.exec(orElse('', () => readFileSync(join(directory, MEMBERS_FILE), 'latin1'))) ?? [];
+  return listOf(lines ?? '').length === 1 ? node : undefined;
 }
 
 /** Settles when it is durable. */

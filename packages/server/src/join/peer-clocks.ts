@@ -15,7 +15,7 @@ export interface PeerClocksParts {
   /** The time that this node judges expiry by. */
   readonly wallMs: () => number;
   /** Names of the other members. */
-  readonly peers: readonly string[];
+  readonly peers: () => readonly string[];
   /** Its time; `undefined`: it did not answer. */
   readonly ask: (peer: string) => Promise<number | undefined>;
 }
@@ -37,7 +37,9 @@ export class PeerClocks {
   begin(delayMs: number = FIRST_MS): void {
     this.#timer = this.#parts.clock.setTimer(delayMs, () => {
       this.begin(ASK_MS);
-      for (const peer of this.#parts.peers) void this.#read(peer);
+      const peers = this.#parts.peers();
+      for (const peer of this.#ahead.keys()) if (!peers.includes(peer)) this.#ahead.delete(peer);
+      for (const peer of peers) void this.#read(peer);
     });
   }
 

@@ -1,26 +1,34 @@
 /** The place of a server in a ring: its port for peers, its credentials, and the addresses of the other members. */
+import { randomBytes } from 'node:crypto';
+import { assert } from '@torc/base/assert';
 import type { Bucket } from '@torc/node/bucket';
-import { enrol, MembershipError } from '@torc/node/membership/enrol';
-import type { Membership } from '@torc/node/member';
+import { enrol, MembershipError, requireNotRemoved } from '@torc/node/membership/enrol';
+import type { RingApi, Topology } from '@torc/node/api/ring-api';
+import type { Member, Membership } from '@torc/node/member';
 import type { NodePorts } from '@torc/node/compose';
 import type { NodeLog } from '../log/node-log.ts';
 import { logRefusals } from '../log/peer-refusals.ts';
 import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
 import { PeerDialer, type PeerPlace } from '../peer-auth/peer-dialer.ts';
 import { PeerPort, tcpTransport } from '../ports/transport-tcp.ts';
+import { joinReply } from './join-answer.ts';
 import { type AddressOptions, ownAddress, type OwnAddress } from './own-address.ts';
 import { expectedMembers, type ListedMember, type MemberAddress, PeerListError } from './peer-list.ts';
+import { parseQuestion } from './questions.ts';
+import { RingChanges } from './ring-changes.ts';
 import { RollCall } from './roll-call.ts';
 import { requireNoTwin } from './twin.ts';
 
-export { MembershipError };
+export { MembershipError, requireNotRemoved };
 
 export interface Peering {
   readonly node: string;
-  /** All members: `parsePeerList`. */
+  /** The members that it was founded with (`parsePeerList`); the topology knows of later ones. */
   readonly members: readonly ListedMember[];
   /** A directory that belongs to nobody may become a member of a new cluster. */
   readonly mayFound: boolean;
+  /** It is the only founder, and may bring the data of a lone node. */
+  readonly foundsAlone?: boolean;
   /** Of a ring that is founded; the default ones without. */
   readonly buckets?: readonly Bucket[];
   /** Of a node that founded or joined, whose settings say where it is. Without it the list does. */
@@ -38,43 +46,83 @@ export function ownPlace({ members, node, address }: Peering, options: AddressOp
 /** A member's side towards its peers, from the binding of its port to its end. */
 export class PeerSide {
   readonly port: PeerPort;
+  readonly node: string;
+  readonly own: OwnAddress;
   readonly #peering: Peering;
-  readonly #own: OwnAddress;
   readonly #dialer: PeerDialer;
   readonly #log: NodeLog;
   readonly #refused: ReturnType<typeof logRefusals>;
+  #roll: RollCall | undefined;
+  /** There once the node is. */
+  #serving: { readonly member: Member; readonly changes: RingChanges } | undefined;
 
   constructor(peering: Peering, own: OwnAddress, credentials: PeerCredentials, log: NodeLog) {
-    const { node, members } = peering;
+    const { node } = peering;
     this.#peering = peering;
-    this.#own = own;
+    this.node = node;
+    this.own = own;
     this.#dialer = new PeerDialer(node, credentials);
     this.#log = log;
     this.#refused = logRefusals(log, () => performance.now());
-    const isMember = (name: string): boolean => members.some((member) => member.node === name);
-    const keeper = { node, credentials, isMember, refused: this.#unproved };
-    this.port = new PeerPort({ host: own.bind, port: own.peerPort }, keeper);
+    this.port = new PeerPort({ host: own.bind, port: own.peerPort }, { node, credentials, refused: this.#unproved });
   }
 
   /** Enrols the directory. Rejects when it is another node's, or when a process of this name runs elsewhere. */
-  async enrol({ clock, disk }: NodePorts): Promise<{ readonly membership: Membership; readonly roll: RollCall }> {
-    const { members, node, mayFound, buckets, seed } = this.#peering;
-    const { identity, topology } = await enrol(disk, expectedMembers(members, node, mayFound, buckets));
-    const [port, dialer, log] = [this.port, this.#dialer, this.#log];
-    const roll = new RollCall({ node, clusterId: identity.clusterId, members, seed, dialer, clock, disk, log });
-    await requireNoTwin(roll, node, this.#own.advertised).catch(async (error: unknown) => {
-      await roll.close();
-      throw error;
+  async enrol({ clock, disk }: NodePorts): Promise<Membership> {
+    const { members: founders, node, mayFound, foundsAlone, buckets, seed } = this.#peering;
+    // No other node has to arrive at the same id, and the next lone node at this address must not.
+    const alone = foundsAlone === true && { keepsData: true, clusterId: `torc-${randomBytes(8).toString('hex')}` };
+    const { identity, topology } = await enrol(disk, {
+      ...expectedMembers(founders, node, mayFound, buckets),
+      ...alone,
     });
-    roll.announce(this.#own.advertised);
-    port.gate.answerer = (from, question) => roll.answer(from, question);
+    const [port, dialer, log] = [this.port, this.#dialer, this.#log];
+    const newest = (): Topology => this.#serving?.member.ring.topology ?? topology;
+    const roll = new RollCall({ node, topology: newest, founders, seed, dialer, clock, disk, log });
+    this.#roll = roll;
+    await requireNoTwin(roll, node, this.own.advertised);
+    roll.announce(this.own.advertised);
+    port.gate.answerer = (from, line) => this.#answer(from, line);
     const book = (name: string): PeerPlace | undefined => {
       const address = roll.addresses.of(name);
       return address && { host: address.host, port: address.peerPort, node: name };
     };
     const parts = { clock, address: node, port, book, dialer, refused: this.#refused, unproved: this.#unproved };
-    const transport: Membership['transport'] = (own) => tcpTransport({ ...parts, identity: own });
-    return { membership: { ...identity, topology, transport }, roll };
+    return { ...identity, topology, transport: (own) => tcpTransport({ ...parts, identity: own }) };
+  }
+
+  /** From now on it follows the node's topology, and answers nodes that join. */
+  serve(member: Member, ring: RingApi): { readonly roll: RollCall; readonly changes: RingChanges } {
+    const roll = this.#roll;
+    assert(roll !== undefined, 'a member is enrolled before it serves');
+    const changes = new RingChanges({
+      ring,
+      view: member.ring,
+      roll,
+      dialer: this.#dialer,
+      founders: this.#peering.members,
+    });
+    this.#serving = { member, changes };
+    roll.wallMs = () => member.node.wallMs();
+    member.ring.onChange(() => roll.follow());
+    return { roll, changes };
+  }
+
+  announce(address: MemberAddress): void {
+    this.#roll?.announce(address);
+  }
+
+  /** Settles when it writes to the directory no more. The port stays open for the node's transport, which closes it. */
+  async closeCalls(): Promise<void> {
+    await this.#roll?.close();
+  }
+
+  #answer(from: string, line: string): string | undefined | Promise<string> {
+    const question = parseQuestion(line);
+    if (question?.kind === 'roll-call') return this.#roll?.answer(from, question);
+    const changes = this.#serving?.changes;
+    if (question?.kind !== 'join' || changes === undefined) return undefined;
+    return joinReply((asker) => changes.admit(asker, question.freeBytes), question.member, from);
   }
 
   readonly #unproved = (node: string, why: string): void => this.#refused({ node }, why);

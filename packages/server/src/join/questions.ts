@@ -1,13 +1,23 @@
 /**
- * The questions that nodes ask each other outside the transport, as lines of JSON on the peer port: to join, and to
- * tell and learn addresses and clocks. `docs/protocols/peer-auth.md`.
+ * The questions that nodes ask each other outside the transport, as lines of JSON on the peer port: to join, to
+ * learn about a node that waits, and to tell and learn addresses and clocks. `docs/protocols/peer-auth.md`.
  */
 import { hostOf, isWildcard } from '../net/endpoint.ts';
 import { isPort } from './node-address.ts';
-import { type MemberAddress, MOST_MEMBERS } from './peer-list.ts';
+import {
+  type ListedMember,
+  type MemberAddress,
+  memberText,
+  MOST_MEMBERS,
+  parseMember,
+  PeerListError,
+} from './peer-list.ts';
 
 export type Question =
-  | { readonly kind: 'join'; readonly member: string }
+  /** `freeBytes`: the room on the disk of a node that wants to be added if it is no member. */
+  | { readonly kind: 'join'; readonly member: string; readonly freeBytes?: number }
+  /** To a node that belongs to no ring yet: it answers with a `Candidate`. */
+  | { readonly kind: 'describe' }
   /** `address`: the asker's own. A node that only looks whether its name is free leaves it out. */
   | { readonly kind: 'roll-call'; readonly clusterId: string; readonly address?: MemberAddress };
 
@@ -21,15 +31,37 @@ export interface Presence {
   readonly places: ReadonlyMap<string, MemberAddress>;
 }
 
+/** A node that waits to be added. */
+export interface Candidate {
+  readonly member: ListedMember;
+  readonly freeBytes: number;
+}
+
 type Fields = Readonly<Record<string, unknown>>;
 
 /** `undefined` for anything else. Unknown fields are passed over, so that later releases can add some. */
 export function parseQuestion(line: string): Question | undefined {
-  const { kind, member, clusterId, address: told } = fieldsOf(jsonOf(line));
-  if (kind === 'join' && typeof member === 'string') return { kind, member };
+  const { kind, member, freeBytes, clusterId, address: told } = fieldsOf(jsonOf(line));
+  if (kind === 'describe') return { kind };
+  if (kind === 'join' && typeof member === 'string') return { kind, member, ...(isSize(freeBytes) && { freeBytes }) };
   if (kind !== 'roll-call' || typeof clusterId !== 'string') return undefined;
   const address = addressOf(told);
   return { kind, clusterId, ...(address && { address }) };
+}
+
+export function candidateLine({ member, freeBytes }: Candidate): string {
+  return JSON.stringify({ member: memberText(member), freeBytes });
+}
+
+export function parseCandidate(line: string): Candidate | undefined {
+  const { member, freeBytes } = fieldsOf(jsonOf(line));
+  if (typeof member !== 'string' || !isSize(freeBytes)) return undefined;
+  try {
+    return { member: parseMember(member), freeBytes };
+  } catch (error) {
+    if (!(error instanceof PeerListError)) throw error;
+    return undefined;
+  }
 }
 
 export function presenceLine({ places, ...rest }: Presence): string {
@@ -63,6 +95,10 @@ function addressOf(value: unknown): MemberAddress | undefined {
   if (typeof host !== 'string' || hostOf(host) !== host || isWildcard(host)) return undefined;
   if (!isPort(respPort) || !isPort(peerPort)) return undefined;
   return { host, respPort, peerPort, ...(isPort(tlsPort) && { tlsPort }) };
+}
+
+function isSize(value: unknown): value is number {
+  return typeof value === 'number' && value >= 0;
 }
 
 function fieldsOf(value: unknown): Fields {

@@ -7,23 +7,26 @@ import { pid } from 'node:process';
 import { DiskError } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
+import type { Topology } from '@torc/node/api/ring-api';
 import type { NodeLog } from '../log/node-log.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { readMoves, writeMoves } from './addresses-file.ts';
 import { callMember } from './ask-member.ts';
-import { answerOfMember, joinReply, type JoinAnswer } from './join-answer.ts';
 import { MemberAddresses } from './member-addresses.ts';
 import { addressText } from './node-address.ts';
 import type { ListedMember, MemberAddress } from './peer-list.ts';
-import { parseQuestion, type Presence, presenceLine } from './questions.ts';
+import { type Presence, presenceLine, type Question } from './questions.ts';
+import { rosterOf } from './roster.ts';
 
 /** Published in `docs/operating/limits.md`. `PeerClocks` calls the members that do answer. */
 const RECALL_MS = 1000;
 
 export interface RollCallParts {
   readonly node: string;
-  readonly clusterId: string;
-  readonly members: readonly ListedMember[];
+  /** The newest one; asked at every use, because a new member is dialled as soon as it is known. */
+  readonly topology: () => Topology;
+  /** The list that the node was started with. */
+  readonly founders: readonly ListedMember[];
   /** The address of `--join`: it is called while a member is missing, whoever is there. */
   readonly seed: MemberAddress | undefined;
   readonly dialer: PeerDialer;
@@ -33,13 +36,15 @@ export interface RollCallParts {
 }
 
 export class RollCall {
-  readonly addresses: MemberAddresses;
   /** The time that the node judges expiry by, once there is a node. */
   wallMs: (() => number) | undefined;
   readonly #parts: RollCallParts;
+  readonly #addresses: MemberAddresses;
+  #topology: Topology;
+  #members: readonly ListedMember[];
   readonly #end = new AbortController();
   /** Members that did not answer their last call. */
-  readonly #missing: Set<string>;
+  readonly #missing = new Set<string>();
   /** Members whose recall is under way; the empty name stands for the seed. */
   readonly #recalling = new Set<string>();
   #isAnnouncing = false;
@@ -47,22 +52,60 @@ export class RollCall {
   #saved: Promise<void> = Promise.resolve();
 
   constructor(parts: RollCallParts) {
-    const { node, members, disk, log, clock } = parts;
+    const { node, founders, disk, log, clock } = parts;
     const moves = readMoves(disk);
     if (moves === undefined) log.emit('addresses-not-kept', { error: 'the file is damaged' });
     this.#parts = parts;
-    this.addresses = new MemberAddresses(node, members, moves ?? [], clock.monotonicMs());
-    this.#missing = new Set(members.map((member) => member.node).filter((name) => name !== node));
+    this.#topology = parts.topology();
+    this.#members = rosterOf(this.#topology, founders);
+    this.#addresses = new MemberAddresses(node, this.#members, moves ?? [], clock.monotonicMs());
+    // An edited list helps to find members whose addresses the topology has.
+    for (const listed of founders) this.#addresses.hinted(listed.node, listed);
+    for (const name of this.others) this.#missing.add(name);
     setMaxListeners(0, this.#end.signal);
+  }
+
+  get addresses(): MemberAddresses {
+    this.follow();
+    return this.#addresses;
+  }
+
+  /** With the addresses at which they became members. */
+  get members(): readonly ListedMember[] {
+    this.follow();
+    return this.#members;
+  }
+
+  get others(): readonly string[] {
+    return this.members.map(({ node }) => node).filter((name) => name !== this.#parts.node);
+  }
+
+  /** Takes the members of the newest topology. New ones are called at once: a node on standby waits for that. */
+  follow(): void {
+    const { node: own, founders, clock } = this.#parts;
+    const [before, topology] = [this.#topology, this.#parts.topology()];
+    if (topology === before) return;
+    this.#topology = topology;
+    const stayed = topology.members.filter(({ actor }) => before.members.some((one) => one.actor === actor));
+    const stays = (name: string): boolean => stayed.some(({ id }) => id === name);
+    // In two steps, so that a name that has gone to another node keeps nothing of the one before.
+    this.#addresses.follow(
+      this.#members.filter(({ node }) => stays(node)),
+      clock.monotonicMs(),
+    );
+    this.#members = rosterOf(topology, founders);
+    this.#addresses.follow(this.#members, clock.monotonicMs());
+    for (const name of this.#missing) if (!stays(name)) this.#missing.delete(name);
+    for (const { node } of this.#members) if (!stays(node) && node !== own) void this.call(node);
   }
 
   /** Tells the others this address: at once, and then each second those that have not answered. */
   announce(address: MemberAddress): void {
-    const { node, members, clock } = this.#parts;
+    const { node, clock } = this.#parts;
     this.addresses.told(node, address, clock.monotonicMs());
     this.#isAnnouncing = true;
     this.#timer?.cancel();
-    for (const member of members) if (member.node !== node) void this.call(member.node);
+    for (const other of this.others) void this.call(other);
     this.#recallLater();
   }
 
@@ -72,13 +115,14 @@ export class RollCall {
       const presence = await this.callAt(address, node);
       if (presence !== undefined) return presence;
     }
-    this.#missing.add(node);
+    if (this.others.includes(node)) this.#missing.add(node);
     return undefined;
   }
 
   /** `undefined`: no member of this ring is there, or not the one that is meant. */
   async callAt(address: MemberAddress, meant?: string): Promise<Presence | undefined> {
-    const { node: own, clusterId, dialer } = this.#parts;
+    const { node: own, dialer } = this.#parts;
+    const { clusterId } = this.#topology;
     const { signal } = this.#end;
     const told = this.#isAnnouncing ? this.addresses.of(own) : undefined;
     const question = { kind: 'roll-call', clusterId, ...(told && { address: told }) } as const;
@@ -98,21 +142,12 @@ export class RollCall {
     return presence;
   }
 
-  /** `from` has passed the gate under that name. `undefined`: the line is no question for this ring. */
-  answer(from: string, line: string): string | undefined {
-    const { clusterId } = this.#parts;
-    const question = parseQuestion(line);
-    if (question?.kind === 'join') return joinReply((asker) => this.answerJoin(asker), question.member, from);
-    if (question?.clusterId !== clusterId) return undefined;
-    if (question.address !== undefined) this.#heard(from, question.address);
+  /** `from` has passed the gate under that name. `undefined`: the call is for another ring. */
+  answer(from: string, { clusterId, address }: Extract<Question, { kind: 'roll-call' }>): string | undefined {
+    if (clusterId !== this.#topology.clusterId) return undefined;
+    if (address !== undefined) this.#heard(from, address);
     const places = new Map(Object.entries(this.addresses.all));
     return presenceLine({ clusterId, processId: pid, places, ...(this.wallMs && { timeMs: this.wallMs() }) });
-  }
-
-  /** Throws a `JoinRefusal`. */
-  answerJoin(asker: ListedMember): JoinAnswer {
-    const { members, clock } = this.#parts;
-    return answerOfMember(members, asker, this.addresses.mayReturn(asker.node, asker, clock.monotonicMs()));
   }
 
   /** Settles when it writes to the directory no more. */

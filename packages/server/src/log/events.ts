@@ -114,9 +114,38 @@ export const EVENTS = {
   },
   'waits-to-join': {
     level: 'info',
-    text: 'the node waits until the ring is founded',
+    text: 'the node waits until the ring is founded, or has added it',
     fields: { told: 'by the node that it asks, or why nobody answers' },
   },
+  'ring-founded': {
+    level: 'info',
+    text: 'the lone node has become a ring of one, because a second node is added',
+    fields: { name: 'its name as a member', peerPort: 'which it has opened' },
+  },
+  'change-began': {
+    level: 'info',
+    text: 'a change of members has begun; every member logs it',
+    fields: {
+      id: 'for torc moves',
+      kind: 'add, remove, replace, weight or rebalance',
+      member: 'that it is about',
+      replicas: 'that move',
+      bytes: 'that move, by the plan',
+    },
+  },
+  'change-steered': {
+    level: 'info',
+    text: 'a change of members was paused, resumed or cancelled',
+    fields: { id: '', state: 'paused, running or cancelling' },
+  },
+  'change-ended': {
+    level: 'info',
+    text: 'a change of members has ended',
+    fields: { id: '', state: 'done or cancelled', tookMs: '' },
+  },
+  'member-added': { level: 'info', text: 'the ring has a new member', fields: { member: 'its name' } },
+  'member-removed': { level: 'info', text: 'a member has left the ring', fields: { member: 'its name' } },
+  removed: { level: 'warn', text: 'this node was removed from its ring, and stops', fields: {} },
   joined: {
     level: 'info',
     text: 'the node is connected to every other member',

@@ -7,6 +7,7 @@ import { CLOCKS_DIFFER_MS } from '@torc/base/clock-reading';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { RingApi, RingFigures } from '@torc/node/api/ring-api';
 import type { NodeFigures } from '@torc/node/node';
+import { ChangeWatch } from './change-watch.ts';
 import { GossipWatch } from './gossip-watch.ts';
 import { MoveWatch } from './move-watch.ts';
 import type { NodeLog } from './node-log.ts';
@@ -53,6 +54,7 @@ export class NodeWatch {
   readonly #met = new Map<number, Spell>();
   readonly #gossip: GossipWatch;
   readonly #moves: MoveWatch;
+  readonly #changes: ChangeWatch;
   readonly #full = new Spell(ROOM_MS);
   readonly #slowed = new Spell(FREE_MS);
   readonly #sloppy = new Spell(SLOPPY_MS);
@@ -77,6 +79,7 @@ export class NodeWatch {
     this.#log = log;
     this.#gossip = new GossipWatch(log);
     this.#moves = new MoveWatch(log);
+    this.#changes = new ChangeWatch(log);
     this.#node = node;
     this.#ring = ring;
     this.#beganMs = clock.monotonicMs();
@@ -126,12 +129,13 @@ export class NodeWatch {
   }
 
   #lookAtRing(ring: WatchedRing): void {
-    const { comparisons, gossip, leaders, members, links, moves, recoveryStatus } = ring.figures();
+    const { changes, comparisons, gossip, leaders, members, links, moves, recoveryStatus } = ring.figures();
     const open = new Set(links.filter(({ isOpen }) => isOpen).map(({ actor }) => actor));
     for (const actor of open) if (!this.#met.has(actor)) this.#met.set(actor, new Spell());
     for (const { actor, node, isUp } of members) if (actor !== ring.actor) this.#lookAtPeer(actor, node, isUp);
     this.#gossip.look({ gossip, members }, this.#clock.monotonicMs());
     this.#moves.look({ members, moves }, this.#clock.monotonicMs());
+    this.#changes.look(changes, members);
     if (this.#recoveryStatus !== undefined && recoveryStatus !== this.#recoveryStatus) {
       this.#log.emit('standing-changed', { from: this.#recoveryStatus, to: recoveryStatus });
     }

@@ -90,7 +90,10 @@ async function answerOf(url: string, { ring }: Observed, page: () => Promise<str
     case '/ready':
       return isReady(ring)
         ? { status: 200, text: 'ready\n' }
-        : { status: 503, text: `not ready: ${whyNotReady(ring?.recoveryStatus)}\n` };
+        : {
+            status: 503,
+            text: `not ready: ${ring?.growth.isDraining === true ? 'it leaves the ring' : whyNotReady(ring?.recoveryStatus)}\n`,
+          };
     default:
       return { status: 404, text: 'there are /metrics, /health and /ready\n' };
   }

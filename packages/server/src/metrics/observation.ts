@@ -14,7 +14,7 @@ export interface Observed {
   /** Background jobs, by kind. */
   readonly jobs: ReadonlyMap<string, JobCounts>;
   /** Of a member of a ring. */
-  readonly ring?: RingApi;
+  readonly ring?: RingApi | undefined;
 }
 
 export interface Observation extends Pick<Observed, 'info' | 'lags' | 'jobs'>, NodeFigures {

@@ -10,6 +10,7 @@ type Ring = NonNullable<Observation['ring']>;
 const KINDS: readonly RequestKind[] = ['read', 'write'];
 const RECOVERY_STATES: readonly Ring['recoveryStatus'][] = ['new', 'sound', 'suspect'];
 const HEALTHS: readonly string[] = ['alive', 'suspect', 'down'];
+const OPEN_STATES: readonly string[] = ['running', 'paused', 'cancelling'];
 const VERDICTS = ['equal', 'differs', 'unknown'] as const;
 const EXCHANGE_ENDS: readonly string[] = ['equal', 'complete', 'aborted'];
 
@@ -68,6 +69,19 @@ export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
   torc_ring_moves: {
     help: 'Replicas that are on their way to a spare, or back, in the whole ring.',
     read: ({ moves }) => moves.underWay,
+  },
+  torc_ring_changes: {
+    help: 'Changes of members that have not ended, by their state. torc moves says what each waits for.',
+    labels: ['state'],
+    read: ({ changes }) => OPEN_STATES.map((state) => [{ state }, changes.filter((one) => one.state === state).length]),
+  },
+  torc_ring_change_left_replicas: {
+    help: 'Replicas that the open changes of members still have to move. It falls steadily while they run.',
+    read: ({ changes }) => changes.reduce((sum, { replicasLeft }) => sum + replicasLeft, 0),
+  },
+  torc_ring_change_left_bytes: {
+    help: 'The bytes of those replicas, as the plans have estimated them.',
+    read: ({ changes }) => changes.reduce((sum, { bytesLeft }) => sum + bytesLeft, 0),
   },
   torc_leader_partitions: {
     help: 'Partitions of which this node has a copy, by its role: it leads, it follows, or it knows of no leader (none). Commands on keys of the last wait.',

@@ -6,6 +6,7 @@
  * 2. The dialer proves first, so a stranger that connects gets nothing from which a secret could be guessed.
  * 3. A proof names its role, so it cannot be sent back as the other side's.
  * 4. One common secret is enough, so secrets are replaced node by node.
+ * 5. Any name passes that is proved: a new member is none yet. The node behind the gate knows its members.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 
@@ -32,7 +33,7 @@ const REFUSALS = {
   'no-credentials': 'the two nodes have no way of proof in common: compare peer-secret-file, tls-cluster and peer-auth',
   'wrong-secret': 'the two nodes have no secret in common: compare their peer-secret-file',
   'wrong-certificate': 'a certificate is not that of the node that shows it',
-  'not-a-member': 'the node that dials is no member of the ring',
+  'not-a-member': 'the node that dials is no member, and the other runs a release whose members cannot change',
   'another-node': 'another node is at the address that was dialed',
 } as const;
 
@@ -102,7 +103,6 @@ export interface AcceptorSide extends Side {
   readonly node: string;
   readonly methods: readonly Method[];
   readonly nonce: string;
-  readonly isMember: (node: string) => boolean;
 }
 
 export class AcceptorHandshake {
@@ -148,9 +148,9 @@ export class AcceptorHandshake {
   }
 
   #welcome({ from, to }: Opening, proof: string): Step {
-    const { node, isMember } = this.#side;
+    const { node } = this.#side;
     if (to !== ANY_NODE && to !== node) return refused('another-node');
-    return isMember(from) ? { say: `WELCOME ${node}${proof}`, end: { peer: from } } : refused('not-a-member');
+    return { say: `WELCOME ${node}${proof}`, end: { peer: from } };
   }
 }
 

@@ -33,19 +33,18 @@ export interface AdmittedPeer {
 export interface GateKeeper {
   readonly node: string;
   readonly credentials: PeerCredentials;
-  readonly isMember: (node: string) => boolean;
   /** `peer`: the name that it claims, or else its address. */
   readonly refused: (peer: string, why: string) => void;
 }
 
 /** Takes bare frames, as a node without credentials does. */
-const NO_KEEPER: GateKeeper = { node: '-', credentials: NO_CREDENTIALS, isMember: () => false, refused: () => {} };
+const NO_KEEPER: GateKeeper = { node: '-', credentials: NO_CREDENTIALS, refused: () => {} };
 
 export class PeerGate {
   /** Connections are let go of while there is nobody to take them. */
   taker: ((peer: AdmittedPeer) => void) | undefined;
   /** One line for one line; `undefined`: the question has no answer. */
-  answerer: ((from: string, question: string) => string | undefined) | undefined;
+  answerer: ((from: string, question: string) => string | undefined | Promise<string | undefined>) | undefined;
   readonly #keeper: GateKeeper;
   readonly #tls: TlsAcceptor | undefined;
   /** With their addresses, the oldest first. */
@@ -126,9 +125,9 @@ export class PeerGate {
     head: Buffer | undefined,
     certified?: Side['certified'],
   ): Promise<AdmittedPeer | undefined> {
-    const { node, credentials, isMember, refused } = this.#keeper;
+    const { node, credentials, refused } = this.#keeper;
     const nonce = randomBytes(NONCE_BYTES).toString('hex');
-    const side = { node, methods: credentials.methods, secrets: credentials.secrets?.value ?? [], nonce, isMember };
+    const side = { node, methods: credentials.methods, secrets: credentials.secrets?.value ?? [], nonce };
     const handshake = new AcceptorHandshake({ ...side, ...(certified && { certified }) });
     for (let first = head; ; first = undefined) {
       const line = await readLine(socket, HANDSHAKE_LINE_BYTES, first);
@@ -149,7 +148,7 @@ export class PeerGate {
 
   async #answer(socket: Socket, from: string): Promise<void> {
     const question = await readLine(socket, QUESTION_BYTES);
-    const answer = question === undefined ? undefined : this.answerer?.(from, question);
+    const answer = question === undefined ? undefined : await this.answerer?.(from, question);
     if (answer !== undefined) await sayLast(socket, answer);
   }
 }

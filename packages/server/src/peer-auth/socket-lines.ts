@@ -4,7 +4,8 @@ import type { Socket } from 'node:net';
 /** Published in `docs/operating/limits.md`. */
 export const HANDSHAKE_LINE_BYTES = 512;
 export const QUESTION_BYTES: number = 2 * 1024;
-export const ANSWER_BYTES: number = 64 * 1024;
+/** The longest is a topology in base64. */
+export const ANSWER_BYTES: number = 12 * 1024 * 1024;
 
 const LINE_FEED = 10;
 

@@ -18,7 +18,8 @@ export class FileLimitError extends Error {
 export interface FileRoomParts {
   /** Files of the data directory that are open now. */
   readonly engineFiles: () => number;
-  readonly peers: number;
+  /** The other members of a ring, now. */
+  readonly peers: () => number;
   /** The limit; what the system says without. */
   readonly limit?: number;
 }
@@ -27,25 +28,31 @@ export class FileRoom {
   /** Infinity where the system does not say. */
   readonly limit: number;
   readonly #engineFiles: () => number;
+  readonly #peers: () => number;
   readonly #others: number;
 
   /** To be made before clients come: what is open then is no client's. */
   constructor({ engineFiles, peers, limit = openFileLimit() }: FileRoomParts) {
     this.limit = limit;
     this.#engineFiles = engineFiles;
-    this.#others = openFiles() - engineFiles() + KEPT_BACK + peers * FILES_PER_PEER;
+    this.#others = openFiles() - engineFiles() + KEPT_BACK;
+    this.#peers = peers;
   }
 
-  /** Clients that may be connected now. It falls while tables become more. */
-  readonly clients = (): number => Math.max(0, this.limit - this.#others - this.#engineFiles());
+  /** Clients that may be connected now. It falls while tables, or members, become more. */
+  readonly clients = (): number => Math.max(0, this.limit - this.#ownFiles());
 
   /** Throws a `FileLimitError` when there is room for no client at all. */
   requireSome(): void {
     if (this.clients() > 0) return;
-    const least = this.#others + this.#engineFiles() + 1;
+    const least = this.#ownFiles() + 1;
     throw new FileLimitError(
       `this process may have ${this.limit} files open, and needs ${least} to serve one client: raise the limit (ulimit -n, LimitNOFILE= of systemd, --ulimit nofile= of a container)`,
     );
+  }
+
+  #ownFiles(): number {
+    return this.#others + this.#engineFiles() + this.#peers() * FILES_PER_PEER;
   }
 }
 

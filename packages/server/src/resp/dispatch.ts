@@ -32,7 +32,7 @@ type Bring = (work: Promise<unknown>, isAll: boolean) => void;
 export class Dispatcher {
   readonly #session: Session;
   readonly #host: ConnectionHost;
-  readonly #local: LeaderApi['local'] | undefined;
+  #local: LeaderApi['local'] | undefined;
   readonly #decoder: RespDecoder;
   readonly #ring: RingLine;
   readonly #wait: CommandWait;
@@ -46,6 +46,12 @@ export class Dispatcher {
     this.#ring = ring;
     this.#wait = wait;
     this.#bring = bring;
+  }
+
+  /** The lone node has become a ring: further commands go through its leaders. */
+  enterRing(): void {
+    this.#session.host = this.#host.ringHost;
+    this.#local = this.#host.ringHost?.leaders.local;
   }
 
   /** The row of the command that was decoded last; `undefined` when it has been answered. */
@@ -66,6 +72,7 @@ export class Dispatcher {
 
   /** The command came again and did not run here: the next one must not count as loaded. */
   #forgetLoad(): void {
+    this.#session.begun = undefined;
     this.#wait.isLoaded = false;
     this.#wait.takeFailure();
   }

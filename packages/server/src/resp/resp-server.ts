@@ -87,7 +87,7 @@ const FLUSH_BYTES = 64 * 1024;
 
 export class RespServer implements NodeListener, ConnectionHost {
   readonly node: TorcNode;
-  readonly ringHost: RingHost | undefined;
+  ringHost: RingHost | undefined;
   readonly table: CommandTable = COMMANDS;
   readonly limits: RespLimits;
   readonly unfinished: HeldMemory<Connection>;
@@ -192,6 +192,12 @@ export class RespServer implements NodeListener, ConnectionHost {
   get runner(): CommandRunner {
     this.#runner ??= new LedRunner(this);
     return this.#runner;
+  }
+
+  /** A lone node has become a ring. Its connections stay, with their transactions and watched keys. */
+  enterRing(ringHost: RingHost): void {
+    this.ringHost = ringHost;
+    for (const connection of this.#connections.values()) connection.enterRing();
   }
 
   /** Listens; resolves with the port. Rejects with the system's error, `EADDRINUSE` when the port is taken. */

@@ -4,6 +4,7 @@ import type { ClientPause } from './clients/client-pause.ts';
 import type { ClientFacts } from './clients/clients.ts';
 import type { CommandStats } from './info/command-stats.ts';
 import type { Saves } from '../directory/saves.ts';
+import type { MemberChanges } from '../join/member-changes.ts';
 import type { Advertised } from '../join/node-address.ts';
 import type { Arrival } from '../net/socket-addresses.ts';
 import type { CertificateDays } from '../tls/expiry.ts';
@@ -52,6 +53,8 @@ export interface ServerInfo {
   readonly pauses: ClientPause;
   readonly saves: Saves;
   readonly scanCursors: ScanCursors;
+  /** Adds and removes members. An embedded node has none. */
+  changes?: MemberChanges;
   /** A number from 0 up to, not including, 1. */
   random(): number;
   /** Asks for the end of the process, as a signal does. */

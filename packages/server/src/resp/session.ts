@@ -66,8 +66,8 @@ export class Session {
   replyBegin = 0;
   /** Set to end the connection once what is written so far has left. */
   closing = false;
-  /** On a node of a ring. */
-  readonly host: RingHost | undefined;
+  /** On a node of a ring; a lone node gets one when it becomes a ring. */
+  host: RingHost | undefined;
   readLevel: Level = 'quorum';
   writeLevel: Level = 'quorum';
   /** READONLY: followers answer reads, too. */

@@ -42,7 +42,7 @@ describe('a ring whose nodes find each other', { skip: torcOnly || redisCliMissi
     return node;
   }
 
-  test('forms once all are there, whoever dies meanwhile, and is fixed then', async () => {
+  test('forms once all are there, whoever dies meanwhile', async () => {
     const [one = 0, two = 0, three = 0, late = 0] = await freePorts(4);
     // In no order: the one that is asked is not there yet.
     const third = await begin(...joins(three, two, '--node', 'n3', '--rack', 'r3'));
@@ -72,10 +72,6 @@ describe('a ring whose nodes find each other', { skip: torcOnly || redisCliMissi
 
     const folder = await mkdtemp(join(tmpdir(), 'torc-late-'));
     const [fifth = 0] = await freePorts(1);
-    assert.match(
-      await refusedStart(folder, ...joins(fifth, two, '--node', 'n5')),
-      /complete with n1, n2, n3, n4, .*--expect/,
-    );
     assert.match(
       await refusedStart(folder, ...joins(fifth, two, '--node', 'n3')),
       /n3 is a member as n3=.*choose another/,

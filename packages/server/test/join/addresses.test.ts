@@ -89,6 +89,16 @@ test('a move outlives a restart, unless the list was edited meanwhile', async ()
   assert.equal(readMoves(disk), undefined);
 });
 
+test('members that come and go leave the others where they were heard, and a name comes back without its past', () => {
+  const book = new MemberAddresses('n1', MEMBERS, [], 0);
+  book.told('n2', MOVED, 1);
+  book.follow(parsePeerList('n1=db1:17379,n2=db2:17379,n4=db4:17379'), 2);
+  assert.deepEqual([book.of('n2'), book.of('n3'), book.of('n4')?.host], [MOVED, undefined, 'db4']);
+  book.follow(MEMBERS.slice(0, 1), 3);
+  book.follow(MEMBERS, 4);
+  assert.deepEqual([book.of('n2'), book.moves], [LISTED, []]);
+});
+
 test('a new machine takes the place of a member only once that has been silent', () => {
   const book = new MemberAddresses('n1', MEMBERS, [], 0);
   const asks = (text: string, nowMs: number): string => {

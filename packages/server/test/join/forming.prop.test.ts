@@ -147,7 +147,7 @@ describe('a cluster that is founded and joined', () => {
         for (const { refusal, plan: own } of others) {
           // A node gets no answer if its only contact was refused and has ended.
           const isToldNothing = refusal === undefined && world.nodes[own.join ?? 0]?.refusal !== undefined;
-          if (!isToldNothing) assert.match(refusal?.message ?? '', /complete with n1, .*--expect/);
+          if (!isToldNothing) assert.match(refusal?.message ?? '', /none of the members n1, /);
         }
       }),
       { numRuns: 300, examples: [[ENDS_WITHOUT_THE_THIRD]] },

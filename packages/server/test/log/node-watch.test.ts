@@ -200,6 +200,7 @@ class FakeRing implements WatchedRing {
       links: [{ actor: 2, isOpen: this.isOpen, queuedBytes: 0, waiting: 0 }],
       gossip: { denials: 0 },
       moves: { displaced: {} },
+      changes: [],
       recoveryStatus: this.recoveryStatus,
       leaders: this.leaders,
     } as unknown as RingFigures;

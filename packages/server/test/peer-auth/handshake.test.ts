@@ -21,13 +21,11 @@ interface Parties {
 }
 
 function acceptorOf(more: Partial<AcceptorSide> = {}): AcceptorHandshake {
-  const isMember = (node: string): boolean => /^n\d$/.test(node);
   return new AcceptorHandshake({
     node: 'n2',
     methods: ['secret'],
     secrets: [OLD],
     nonce: '2'.repeat(32),
-    isMember,
     ...more,
   });
 }
@@ -121,8 +119,8 @@ test('neither side can be talked out of its proof', () => {
   }
 });
 
-test('a stranger with the secret, and a node that is not the one that was meant, are refused', () => {
-  assert.deepEqual(run({ opening: { from: 'guest' } }).verdicts, ['not-a-member', 'not-a-member']);
+test('a new node with the secret passes, and a node that is not the one that was meant is refused', () => {
+  assert.match(run({ opening: { from: 'guest' } }).verdicts.join(), /^takes n2,takes guest$/);
   assert.deepEqual(run({ opening: { to: 'n3' } }).verdicts, ['another-node', 'another-node']);
 });
 

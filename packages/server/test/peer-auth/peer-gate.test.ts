@@ -37,7 +37,7 @@ const NONE = peerCredentials({}, undefined);
 const secret = withSecrets(SECRET);
 const [tls1, tls2] = [withTls(await authority.node('n1')), withTls(await authority.node('n2'))];
 
-/** A member of n1 to n3 that answers each message with itself. `helloName`: the name in its hello, if it lies. */
+/** A member that answers each message with itself. `helloName`: the name in its hello, if it lies. */
 class Member implements AsyncDisposable {
   readonly refusals: string[] = [];
   readonly port: PeerPort;
@@ -49,8 +49,7 @@ class Member implements AsyncDisposable {
 
   constructor(node: string, credentials: PeerCredentials, helloName: string = node) {
     const refused = (peer: string, why: string): void => void this.refusals.push(`${peer} ${why}`);
-    const isMember = (name: string): boolean => /^n[123]$/.test(name);
-    this.port = new PeerPort({ host: '127.0.0.1', port: 0 }, { node, credentials, isMember, refused });
+    this.port = new PeerPort({ host: '127.0.0.1', port: 0 }, { node, credentials, refused });
     this.port.gate.answerer = (from, question) => `${from} asks ${question}`;
     this.dialer = new PeerDialer(node, credentials);
     this.#transport = tcpTransport({
@@ -138,12 +137,10 @@ test('a node with a wrong certificate gets no further than the handshake, on eit
   }
 });
 
-test('a good certificate helps neither a stranger nor a member that greets under another name', async () => {
+test('a good certificate does not help a node that greets under another name', async () => {
   await using n2 = new Member('n2', tls2);
-  await using guest = new Member('guest', withTls(await authority.node('guest')));
   await using liar = new Member('n1', tls1, 'n3');
-  assert.deepEqual([await guest.reach(n2), await liar.reach(n2), n2.taken], ['refused', 'wrong-peer', 0]);
-  assert.match(n2.refusals.join(), /^guest not-a-member/);
+  assert.deepEqual([await liar.reach(n2), n2.taken], ['wrong-peer', 0]);
 });
 
 test('a handshake that was recorded on the wire is refused when it is replayed', async () => {

@@ -42,6 +42,7 @@ import { mget } from './strings/mget.ts';
 import { MSET_ROWS } from './strings/mset.ts';
 import { RANGE_ROWS } from './strings/range.ts';
 import { SET_ROWS } from './strings/set.ts';
+import { torcChange, torcMoves } from './torc/change.ts';
 import { torcRepair, torcVerify } from './torc/compare.ts';
 import { torcExplain } from './torc/explain.ts';
 import { torcGet } from './torc/get.ts';
@@ -93,11 +94,13 @@ export const COMMANDS: CommandTable = new CommandTable([
   ]),
   ...family('cluster', [cluster, ...READONLY_ROWS]),
   ...family('server', [
+    torcChange,
     torcExplain,
     torcGet,
     torcHot,
     torcJoin,
     torcLevel,
+    torcMoves,
     torcPut,
     torcRecover,
     torcRepair,

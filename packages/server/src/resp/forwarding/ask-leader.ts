@@ -14,6 +14,7 @@ import { ledReply } from './led-reply.ts';
 import { COMPARING, lookThere } from './look-there.ts';
 import { askExec } from './exec.ts';
 import { readMany } from './read-many.ts';
+import { movedReply } from './redirect.ts';
 import { tookUsOf } from './runner.ts';
 import { isError } from './reply-parts.ts';
 import { joined, partsOf, type Part } from './spread.ts';
@@ -72,6 +73,8 @@ export function askLeader(session: Session, host: RingHost, command: Command, se
     }
     const [only] = parts;
     if (parts.length > 1 || only === undefined) return askSeveral(session, host, asker, parts, settle);
+    const moved = host.redirect === 'moved' ? movedReply(session, host, command.keys[0]) : undefined;
+    if (moved !== undefined) return settle(answerError(moved), 0, asker);
     bring(session, host, { arc: only.arc, body: asker.body }, command, (outcome) => {
       const outcomes = [outcome];
       settle(asker.render(ledReply(command, asker, outcome), outcomes), tookUs(outcomes), asker);

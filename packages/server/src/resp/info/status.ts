@@ -47,5 +47,6 @@ export function statusOf(node: TorcNode, info: ServerInfo, host: RingHost | unde
       places[name] = { host: place.host, respPort: place.respPort, peerPort: place.peerPort };
     }
   }
-  return { ...status, places, ring };
+  const changes = host.ring.growth.list().filter(({ endedMs }) => endedMs === null);
+  return { ...status, places, ring, ...(changes.length > 0 && { changes }) };
 }

@@ -19,11 +19,15 @@ export const MULTI_OVER_SLOTS = ['each', 'refuse'] as const;
 /** Whose keys a command about all keys is for. `node`: those that the asked node leads, so that what all masters answer adds up. */
 export const KEY_SCOPES = ['ring', 'node'] as const;
 
+/** What becomes of a command at a node that has no replica of its slot: it is forwarded, or answered `MOVED`. */
+export const REDIRECTS = ['off', 'moved'] as const;
+
 export { DEFAULT_HINT_POLICY, DEFAULT_SPARE_AFTER_MS, LEADER_PLACEMENTS, WITHOUT_MAJORITY };
 
 /** How an operator wants a ring to answer. */
 export interface RingManners extends Partial<HintPolicy> {
   readonly multiOverSlots?: (typeof MULTI_OVER_SLOTS)[number];
+  readonly redirect?: (typeof REDIRECTS)[number];
   readonly withoutMajority?: WithoutMajority;
   readonly leaderPlacement?: LeaderPlacement;
   /** Infinite: no spare takes replicas. */
@@ -35,7 +39,7 @@ export interface RingHost extends RingManners {
   readonly ring: RingApi;
   /** By the node's name; `undefined`: nobody told where that member is. */
   placeOf(node: string): MemberAddress | undefined;
-  /** All members, as they were listed. */
+  /** The members at the start. */
   readonly listed: readonly ListedMember[];
   /** Of a server whose members may move. Throws a `JoinRefusal`. */
   readonly answerJoin?: (asker: ListedMember) => JoinAnswer;

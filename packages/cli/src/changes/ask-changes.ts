@@ -1,0 +1,63 @@
+/** Asks a ring about changes of members. Any member will do: the one that was named may be the one that leaves. */
+import { addressOf } from '@torc/client/connection/redis-url';
+import { AskError, replyText } from '@torc/server/net/ask-server';
+import type { ChangeStatus, Refused, Status } from '@torc/server/status';
+import { ask, type Asked, askStatus } from '../ask-node.ts';
+
+/** Longer than a node tries to have a change agreed. */
+const WAIT_MS = 30_000;
+
+const REFUSAL = /^-REFUSED (\w+): (.*)$/s;
+
+/** The JSON of a reply to `TORC.CHANGE`. Rejects with an `AskError`. */
+export async function askChange<Answer>(asked: Asked, ...words: readonly string[]): Promise<Answer | Refused> {
+  const reply = replyText(await ask(asked, ['TORC.CHANGE', ...words], WAIT_MS));
+  const [, code, message = ''] = REFUSAL.exec(reply) ?? [];
+  return code === undefined ? jsonOf<Answer>(asked, reply) : { refused: code as Refused['refused'], message };
+}
+
+export class ChangeList {
+  readonly #first: Asked;
+  /** The next member to ask comes first. */
+  #members: readonly Asked[];
+  #places: Status['places'];
+
+  constructor(asked: Asked) {
+    this.#first = asked;
+    this.#members = [asked];
+  }
+
+  /** Learns where the members are, so that the list outlasts the end of one. */
+  async meet(): Promise<void> {
+    const { places = {} } = await this.#any(askStatus);
+    this.#places = { ...this.#places, ...places };
+    const others = Object.values(this.#places).map(({ host, respPort }) => ({ ...this.#first, host, port: respPort }));
+    this.#members = [...this.#members.slice(0, 1), ...others];
+  }
+
+  /** Oldest first. Rejects with an `AskError` when no member answers. */
+  read(): Promise<readonly ChangeStatus[]> {
+    return this.#any(async (asked) => jsonOf<ChangeStatus[]>(asked, replyText(await ask(asked, ['TORC.MOVES']))));
+  }
+
+  async #any<Answer>(work: (asked: Asked) => Promise<Answer>): Promise<Answer> {
+    let failure: unknown;
+    for (const [at, asked] of this.#members.entries()) {
+      try {
+        const answer = await work(asked);
+        this.#members = [...this.#members.slice(at), ...this.#members.slice(0, at)];
+        return answer;
+      } catch (error) {
+        if (!(error instanceof AskError)) throw error;
+        failure ??= error;
+      }
+    }
+    throw failure;
+  }
+}
+
+function jsonOf<Answer>({ host, port }: Asked, reply: string): Answer {
+  if (!reply.startsWith('-')) return JSON.parse(reply) as Answer;
+  const next = reply.startsWith('-ERR unknown command') ? 'upgrade every member to this release first' : '';
+  throw new AskError(`${addressOf(host, port)} refused: ${reply.slice(1)}`, next);
+}

@@ -1,0 +1,66 @@
+/** Changes of members for people: a line of progress, the table of `torc moves`, and the log of one change. */
+import type { ChangeStatus } from '@torc/server/status';
+import { barOf } from '../convergence/progress.ts';
+import { durationText } from '../duration-text.ts';
+import { countText, figure, renderTable, sizeText } from '../table.ts';
+
+export function isOpen({ state }: ChangeStatus): boolean {
+  return state !== 'done' && state !== 'cancelled';
+}
+
+/** As it would be typed. */
+export function orderText({ kind, node, replacement, weight }: ChangeStatus): string {
+  return [kind, node, replacement, weight].filter((word) => word !== null).join(' ');
+}
+
+export function progressText(change: ChangeStatus): string {
+  const { replicas, replicasLeft } = change;
+  return `${barOf(replicas - replicasLeft, replicas)} ${stateText(change)}`;
+}
+
+/** One line about an open change. */
+export function stateText(change: ChangeStatus): string {
+  const { id, state, bytesLeft, waitsFor } = change;
+  const left = `${movedText(change)} replicas, ${sizeText(bytesLeft)} to go`;
+  return `change ${id} (${orderText(change)}) is ${state}: ${left}${waitsFor === null ? '' : `; ${waitsFor}`}`;
+}
+
+export function endText(change: ChangeStatus): string {
+  const { id, state, replicas, bytes } = change;
+  const head = `Change ${id} (${orderText(change)})`;
+  if (state === 'cancelled') return `${head} was cancelled.`;
+  return `${head} is done: ${countText(replicas, 'replica')}, ${sizeText(bytes)}, in ${tookText(change)}.`;
+}
+
+export function changesText(changes: readonly ChangeStatus[]): string {
+  if (changes.length === 0) return 'No member has been added, removed or weighted yet.\n';
+  const rows = changes.map((change) => ({
+    ID: change.id,
+    CHANGE: orderText(change),
+    STATE: change.state,
+    REPLICAS: figure(movedText(change)),
+    SIZE: figure(sizeText(change.bytes)),
+    'BEGAN (UTC)': timeText(change.beganMs),
+    TOOK: change.endedMs === null ? undefined : figure(tookText(change)),
+    BY: change.by,
+  }));
+  const waits = changes.flatMap(({ id, waitsFor }) => (waitsFor === null ? [] : [`change ${id}: ${waitsFor}\n`]));
+  return `${renderTable(rows)}${waits.join('')}`;
+}
+
+export function logText(change: ChangeStatus): string {
+  const lines = change.log.map(({ timeMs, text }) => `${timeText(timeMs)}  ${text}\n`);
+  return `${lines.join('')}${isOpen(change) ? stateText(change) : endText(change)}\n`;
+}
+
+function movedText({ replicas, replicasLeft }: ChangeStatus): string {
+  return `${Math.max(0, replicas - replicasLeft)} of ${replicas}`;
+}
+
+function tookText({ beganMs, endedMs }: ChangeStatus): string {
+  return durationText(Math.max(0, Math.round(((endedMs ?? beganMs) - beganMs) / 1000)));
+}
+
+export function timeText(wallMs: number): string {
+  return new Date(wallMs).toISOString().slice(0, 19).replace('T', ' ');
+}

@@ -1,0 +1,50 @@
+/** Waits for changes of members and shows their progress. The ring goes on without this process. */
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { AskError } from '@torc/server/net/ask-server';
+import type { ChangeStatus } from '@torc/server/status';
+import { progressLine } from '../convergence/progress.ts';
+import type { ChangeList } from './ask-changes.ts';
+import { isOpen, progressText } from './change-text.ts';
+
+/** Published in `docs/operating/limits.md`. */
+const LOOK_MS = 200;
+const SILENCE_MS = 30_000;
+
+/** The code of a shell for a command that Ctrl-C has ended. */
+const LEFT = 130;
+
+/** The same changes once none of them is open. Rejects with an `AskError` when the whole ring stays silent. */
+export async function followChanges(
+  list: ChangeList,
+  changes: readonly ChangeStatus[],
+): Promise<readonly ChangeStatus[]> {
+  const line = progressLine();
+  const leave = (): void => {
+    line.end();
+    process.stderr.write(
+      'The ring goes on by itself: torc moves shows how far it is, torc moves cancel ID undoes it.\n',
+    );
+    process.exit(LEFT);
+  };
+  process.once('SIGINT', leave);
+  try {
+    let [latest, heardMs] = [changes, performance.now()];
+    while (latest.some(isOpen)) {
+      line.show(() => progressText(latest.find(isOpen) as ChangeStatus));
+      await sleep(LOOK_MS);
+      try {
+        const listed = await list.read();
+        // A member that has not heard of a change yet does not list it.
+        latest = latest.map((change) => listed.find(({ id }) => id === change.id) ?? change);
+        heardMs = performance.now();
+      } catch (error) {
+        if (!(error instanceof AskError) || performance.now() - heardMs > SILENCE_MS) throw error;
+      }
+    }
+    return latest;
+  } finally {
+    process.off('SIGINT', leave);
+    line.end();
+  }
+}

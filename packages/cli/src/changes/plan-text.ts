@@ -1,0 +1,36 @@
+/** The plan of a change for people: the moves by pair, each member before and after, the end, and what to know first. */
+import type { TimedPlan } from '@torc/server/status';
+import { durationText } from '../duration-text.ts';
+import { countText, figure, renderTable, sizeCell, sizeText } from '../table.ts';
+import { paint } from '../terminal.ts';
+import { timeText } from './change-text.ts';
+
+export function planText(plan: TimedPlan, nowMs: number): string {
+  const { replicas, bytes, estimatedMs, violations, warnings } = plan;
+  const transfers = plan.transfers.map((one) => ({
+    FROM: one.from,
+    TO: one.to,
+    REPLICAS: one.replicas,
+    SIZE: sizeCell(one.bytes),
+  }));
+  const members = plan.members.map(({ node, replicasBefore, replicasAfter, bytesBefore, bytesAfter, freeBytes }) => ({
+    NODE: node,
+    REPLICAS: figure(`${replicasBefore} -> ${replicasAfter}`),
+    DATA: figure(`${sizeText(bytesBefore)} -> ${sizeText(bytesAfter)}`),
+    'FREE AFTERWARDS': sizeCell(freeBytes === null ? undefined : Math.max(0, freeBytes + bytesBefore - bytesAfter)),
+  }));
+  const end = `about ${durationText(Math.ceil(estimatedMs / 1000))}, until ${timeText(nowMs + estimatedMs)} UTC`;
+  const lines = [
+    replicas === 0 ? 'No replica moves.' : `To move: ${countText(replicas, 'replica')}, ${sizeText(bytes)}; ${end}.`,
+    `The fullest member is ${percent(plan.imbalanceBefore)} over its share now, and ${percent(plan.imbalanceAfter)} afterwards.`,
+    ...violations.map((text) => `${paint('red', 'violated:')} ${text}`),
+    ...warnings.map((text) => `${paint('yellow', 'note:')} ${text}`),
+  ];
+  return [renderTable(transfers), renderTable(members), `${lines.join('\n')}\n`]
+    .filter((part) => part !== '')
+    .join('\n');
+}
+
+function percent(ratio: number): string {
+  return `${(Math.max(0, ratio) * 100).toFixed(1)} %`;
+}

@@ -1,0 +1,60 @@
+/** The course that all changes of members take: the plan, consent, the order, and the wait for its end. */
+import process from 'node:process';
+import { createInterface } from 'node:readline/promises';
+import type { ChangeStatus, Refused, TimedPlan } from '@torc/server/status';
+import type { NodeFlags } from '../flags/node-flags.ts';
+import { printJson } from '../print-json.ts';
+import { askChange, ChangeList } from './ask-changes.ts';
+import { endText, isOpen } from './change-text.ts';
+import { followChanges } from './follow-changes.ts';
+import { planText } from './plan-text.ts';
+
+export interface ChangeFlags extends NodeFlags {
+  readonly yes: boolean;
+  readonly dryRun: boolean;
+  readonly wait: boolean;
+}
+
+/** `order`: the words behind `TORC.CHANGE PLAN`. Gives the exit code. */
+export async function runChange(order: readonly string[], flags: ChangeFlags): Promise<number> {
+  const { json, dryRun, yes, wait } = flags;
+  const say = (text: string): void => void (json || process.stdout.write(text));
+  const plan = await askChange<TimedPlan>(flags, 'PLAN', ...order);
+  if ('refused' in plan) return reportRefusal(plan, json);
+  say(planText(plan, Date.now()));
+  if (dryRun || !(yes || (!json && (await isConfirmed())))) {
+    if (json) printJson({ plan, change: null });
+    const hint = dryRun || (process.stdin.isTTY && !json) ? '' : ' To begin without a question, add --yes.';
+    if (!dryRun) process.stderr.write(`Nothing was changed.${hint}\n`);
+    return dryRun ? 0 : 1;
+  }
+  const list = new ChangeList(flags);
+  if (wait) await list.meet();
+  const begun = await askChange<ChangeStatus>(flags, 'APPLY', ...order);
+  if ('refused' in begun) return reportRefusal(begun, json);
+  if (isOpen(begun)) say(`Change ${begun.id} has begun, and goes on if you leave: torc moves ${begun.id}\n`);
+  // The new member may be the only one that is left to ask.
+  if (wait) await list.meet().catch(() => undefined);
+  const [change = begun] = wait ? await followChanges(list, [begun]) : [];
+  if (json) printJson({ plan, change });
+  else if (!isOpen(change)) say(`${endText(change)}\n`);
+  return change.state === 'cancelled' ? 1 : 0;
+}
+
+export function reportRefusal(refusal: Refused, json: boolean): number {
+  if (json) printJson(refusal);
+  const cure = refusal.refused === 'copies' ? ' (--fewer-copies accepts fewer)' : '';
+  process.stderr.write(`torc: refused: ${refusal.message}${cure}\n`);
+  return 1;
+}
+
+/** False without a terminal. */
+async function isConfirmed(): Promise<boolean> {
+  if (!process.stdin.isTTY) return false;
+  const terminal = createInterface({ input: process.stdin, output: process.stderr });
+  const closed = new Promise<string>((resolve) => void terminal.once('close', () => resolve('')));
+  // Ctrl-C and Ctrl-D close it, and some releases of the runtime reject the question then.
+  const answer = await Promise.race([terminal.question('Go ahead? [y/N] ').catch(() => ''), closed]);
+  terminal.close();
+  return /^y(es)?$/i.test(answer.trim());
+}

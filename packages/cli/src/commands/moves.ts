@@ -1,0 +1,78 @@
+/** `torc moves`: lists the changes of members, shows the log of one, and pauses, resumes or cancels it. */
+import process from 'node:process';
+import { Command } from 'commander';
+import type { ChangeStatus } from '@torc/server/status';
+import { askChange, ChangeList } from '../changes/ask-changes.ts';
+import { changesText, endText, isOpen, logText, stateText } from '../changes/change-text.ts';
+import { followChanges } from '../changes/follow-changes.ts';
+import { reportRefusal } from '../changes/run-change.ts';
+import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { reportErrors } from '../keys/with-store.ts';
+import { printJson } from '../print-json.ts';
+import { teach } from '../teach.ts';
+
+interface MovesFlags extends NodeFlags {
+  readonly wait: boolean;
+}
+
+const WORDS = /^(?:(?:(pause|resume|cancel) )?(\d{1,15}))?$/i;
+
+export function movesCommand(): Command {
+  const command = new Command('moves')
+    .summary('list, pause or cancel changes of members')
+    .description(
+      'Lists the open and the last changes of members. With an id it shows the log of one; pause, resume or cancel before the id steers it. A cancelled change moves its replicas back.',
+    )
+    .usage('[options] [[pause|resume|cancel] id]')
+    .argument('[words...]')
+    .option('--wait', 'wait until the changes that are shown have ended', false)
+    .option('--json', 'print it as JSON', false);
+  addNodeOptions(command);
+  teach(command, {
+    examples: [
+      ['torc moves', ''],
+      ['torc moves --wait', 'until no change is open'],
+      ['torc moves 1', 'the log of change 1'],
+      ["torc moves --json | jq '.changes[].state'", ''],
+    ],
+  });
+  return command.action((words: readonly string[], flags: MovesFlags) => {
+    const [isRead, action, id] = WORDS.exec(words.join(' ')) ?? [];
+    if (isRead === undefined) command.error('error: give nothing, an id, or pause, resume or cancel and an id');
+    return reportErrors(() => (action === undefined ? show(id, flags) : steer(action, id as string, flags)));
+  });
+}
+
+async function show(id: string | undefined, flags: MovesFlags): Promise<number> {
+  const list = new ChangeList(flags);
+  const listed = (await list.read()).filter((change) => id === undefined || change.id === Number(id));
+  if (id !== undefined && listed.length === 0) {
+    return reportRefusal(
+      { refused: 'unknown', message: `there is no change ${id}: torc moves lists them` },
+      flags.json,
+    );
+  }
+  const changes = await awaited(list, listed, flags);
+  if (flags.json) printJson({ changes });
+  else process.stdout.write(id === undefined ? changesText(changes) : changes.map(logText).join(''));
+  return 0;
+}
+
+async function steer(action: string, id: string, flags: MovesFlags): Promise<number> {
+  const steered = await askChange<ChangeStatus>(flags, action, id);
+  if ('refused' in steered) return reportRefusal(steered, flags.json);
+  const [change = steered] = await awaited(new ChangeList(flags), [steered], flags);
+  if (flags.json) printJson({ changes: [change] });
+  else process.stdout.write(`${isOpen(change) ? stateText(change) : endText(change)}\n`);
+  return 0;
+}
+
+async function awaited(
+  list: ChangeList,
+  changes: readonly ChangeStatus[],
+  { wait }: MovesFlags,
+): Promise<readonly ChangeStatus[]> {
+  if (!wait) return changes;
+  await list.meet();
+  return followChanges(list, changes);
+}

@@ -1,0 +1,85 @@
+/** A ring of processes under load gets a member, loses one, and has a dead one replaced: by the commands of an operator. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Cluster } from 'ioredis';
+import type { ChangeStatus, TimedPlan } from '@torc/server/status';
+import { RawClient } from '../../../server/test/support/raw-client.ts';
+import { refusedStart } from '../../../server/test/support/refused-start.ts';
+import { textOf } from '../../../server/test/support/reply-reader.ts';
+import { joined } from '../../../server/test/support/torc-ring.ts';
+import { ChangingRing, says } from './changing-ring.ts';
+import { CheckedLoad } from './checked-load.ts';
+
+const KEYS = Array.from({ length: 64 }, (_, at) => `cluster:${at}`);
+
+function mastersOf(cluster: Cluster): readonly number[] {
+  return [...new Set(cluster.slots.map(([master = '']) => Number(master.split(':')[1])))].toSorted((a, b) => a - b);
+}
+
+test('add, remove and replace lose nothing, and fail no request twice', { timeout: 480_000 }, async (t) => {
+  await using ring = new ChangingRing();
+  await ring.found(3);
+  const load = new CheckedLoad({ ports: () => ring.ports, clients: 4, thinkMs: 10, valueBytes: 100 });
+  t.after(() => load.stop());
+  const [n1, n2, n3] = [ring.node('n1'), ring.node('n2'), ring.node('n3')];
+
+  assert.match((await ring.run('torc remove n3 --yes', 1)).err, /refused: .*--fewer-copies/);
+  const n4 = await ring.standby('n4');
+  const planned = await ring.run(`torc add 127.0.0.1:${n4.port}`, 1);
+  assert.match(planned.text, /^n4 +0 -> 192 /m);
+  assert.match(planned.err, /Nothing was changed.*--yes/);
+  assert.match((await ring.run('torc moves')).text, /^No member has been added/);
+
+  const added = await ring.run(`torc add 127.0.0.1:${n4.port} --yes --json`);
+  const { plan, change } = JSON.parse(added.text) as { plan: TimedPlan; change: ChangeStatus };
+  assert.deepEqual([plan.replicas, change.state, change.replicasLeft], [192, 'done', 0]);
+  await n4.process.ready();
+  await says(n2, /"change-ended".*"state":"done"/);
+
+  // The command asks the node that leaves.
+  assert.match((await ring.run('torc remove n1 --yes')).text, /\(remove n1\) is done: 192 replicas/);
+  await ring.left(n1);
+  assert.equal(n1.process.ending, 0);
+  const list = [n1, n2, n3].map(({ name, port }) => `${name}=127.0.0.1:${port + 10_000}`).join();
+  const again = ['--bootstrap', '--node', 'n1', '--peers', list, '--port', String(n1.port)];
+  assert.match(await refusedStart(n1.process.folder, ...again), /n1 was removed from cluster/);
+
+  await n3.process.kill();
+  const n5 = await ring.standby('n5');
+  await ring.run(`torc replace n3 127.0.0.1:${n5.port} --yes`);
+  await n5.process.ready();
+  await n3.process.beginAgain();
+  ring.forget(n3);
+  await ring.left(n3);
+
+  // Its list names n1 and n3, and neither of the members that it has to find.
+  await n2.process.stop();
+  await n2.process.restart();
+  await joined(n2.process);
+  await load.check();
+  assert.deepEqual(load.violations, []);
+  await ring.holds(load.keys);
+  assert.match((await ring.run('torc moves')).text, /add n4 +done[^]*remove n1 +done[^]*replace n3 n5 +done/);
+});
+
+test('with --redirect moved a client of Redis Cluster finds a node that joined', { timeout: 480_000 }, async (t) => {
+  await using ring = new ChangingRing('--redirect', 'moved');
+  await ring.found(3);
+  const cluster = new Cluster([{ host: '127.0.0.1', port: ring.node('n1').port }]);
+  t.after(() => cluster.disconnect());
+  const writeAll = (value: string): Promise<unknown> => Promise.all(KEYS.map((key) => cluster.set(key, value)));
+  await writeAll('before');
+  assert.deepEqual(mastersOf(cluster), ring.ports);
+
+  const n4 = await ring.join('n4');
+  await ring.run('torc moves --wait');
+  assert.deepEqual(new Set(await Promise.all(KEYS.map((key) => cluster.get(key)))), new Set(['before']));
+  while (!mastersOf(cluster).includes(n4.port)) await writeAll('after');
+
+  using plain = await RawClient.connect(n4.port);
+  const replies = await Promise.all(KEYS.map(async (key) => textOf(await plain.command('EXISTS', key))));
+  const moved = replies.filter((reply) => /MOVED \d+ 127\.0\.0\.1:\d+$/.test(reply));
+  assert.ok(moved.length > 0 && moved.length < KEYS.length / 2, replies.join());
+  // Torc's own client is told the slots, and may be behind them.
+  await ring.run(`for key in ${KEYS.slice(0, 3).join(' ')}; do torc get $key || exit; done`);
+});

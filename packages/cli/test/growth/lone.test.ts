@@ -1,0 +1,50 @@
+/** A lone node becomes a ring while it serves. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { RawClient } from '../../../server/test/support/raw-client.ts';
+import { textOf } from '../../../server/test/support/reply-reader.ts';
+import { joined, statusOf } from '../../../server/test/support/torc-ring.ts';
+import { ChangingRing } from './changing-ring.ts';
+import { CheckedLoad } from './checked-load.ts';
+
+test('it keeps its data, its connections and its command line', { timeout: 480_000 }, async (t) => {
+  await using ring = new ChangingRing();
+  const lone = await ring.lone();
+  using watcher = await RawClient.connect(lone.port);
+  using loser = await RawClient.connect(lone.port);
+  await watcher.command('MSET', 'kept', '1', 'changed', '1', 'deleted', '1');
+  await watcher.command('DEL', 'deleted');
+  await watcher.command('WATCH', 'kept');
+  await loser.command('WATCH', 'changed');
+  const load = new CheckedLoad({ ports: () => ring.ports, clients: 4, thinkMs: 5, valueBytes: 100 });
+  t.after(() => load.stop());
+
+  const n2 = await ring.standby('n2');
+  assert.match((await ring.run(`torc add 127.0.0.1:${n2.port} --dry-run`)).text, /256 replicas[^]*CROSSSLOT/);
+  assert.match((await ring.run('torc remove n2 --yes', 1)).err, /this node is alone/);
+  assert.match((await ring.run(`torc add 127.0.0.1:${lone.port} --yes`, 1)).err, /nobody listens.*--standby/);
+  assert.equal((await statusOf(lone.process)).ring, undefined);
+
+  await ring.run(`torc add 127.0.0.1:${n2.port} --yes`);
+  await n2.process.ready();
+  const n3 = await ring.join('n3');
+  await ring.run('torc moves --wait');
+  assert.deepEqual([...load.retried], []);
+
+  await watcher.command('SET', 'changed', '2');
+  const increment = async (client: RawClient, key: string): Promise<unknown> => {
+    await client.command('MULTI');
+    await client.command('INCR', key);
+    return client.command('EXEC');
+  };
+  assert.deepEqual([await increment(watcher, 'kept'), await increment(loser, 'changed')], [[2], null]);
+
+  await lone.process.kill();
+  using client = await RawClient.connect(n3.port);
+  assert.deepEqual([textOf(await client.command('GET', 'kept')), await client.command('GET', 'deleted')], ['2', null]);
+  await lone.process.restart();
+  await joined(lone.process);
+  await load.check();
+  assert.deepEqual(load.violations, []);
+  await ring.holds(load.keys + 2);
+});

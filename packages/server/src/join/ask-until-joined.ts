@@ -1,0 +1,88 @@
+/** The loop of a node that joins, or stands by until a ring adds it: questions and pauses around `Joining`. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { NodeLog } from '../log/node-log.ts';
+import { AskError } from '../net/ask-server.ts';
+import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
+import { askToJoin } from './ask-member.ts';
+import type { FormingNode } from './forming-server.ts';
+import { decodeAnswer, type JoinAnswer, JoinRefusal } from './join-answer.ts';
+import { Joining } from './joining.ts';
+import { addressText, parseAddress } from './node-address.ts';
+import type { ListedMember, MemberAddress } from './peer-list.ts';
+
+const ASK_PAUSE_MS = 250;
+
+/** The answers that end the wait. */
+export type Joined = Exclude<JoinAnswer, { readonly state: 'waiting' }>;
+
+export interface JoinerParts {
+  readonly own: ListedMember;
+  /** The server of `--join`. Without one the node stands by, and never asks to be added. */
+  readonly asked: string | undefined;
+  readonly freeBytes: () => number;
+  readonly log: NodeLog;
+  readonly dialer: PeerDialer;
+  readonly signal: AbortSignal;
+}
+
+export class Joiner implements FormingNode {
+  readonly #parts: JoinerParts;
+  #joining: Joining | undefined;
+  #progress = 'it has not asked yet';
+  /** Each is logged once: a founder that is away is asked again and again, and others between. */
+  readonly #said = new Set<string>();
+
+  constructor(parts: JoinerParts) {
+    this.#parts = parts;
+    this.#joining = parts.asked === undefined ? undefined : new Joining(parts.own, parts.asked);
+  }
+
+  get waitsFor(): string {
+    const { asked } = this.#parts;
+    return asked === undefined ? 'it stands by for torc add' : `it waits to join that of ${asked}: ${this.#progress}`;
+  }
+
+  readonly answer = (): JoinAnswer => ({ state: 'waiting', here: 0, expected: 0, ask: this.#joining?.endpoints ?? [] });
+
+  /** A member has called this node by its name, so its ring has added it. */
+  called(from: MemberAddress): void {
+    if (this.#parts.asked === undefined) this.#joining = new Joining(this.#parts.own, addressText(from));
+  }
+
+  /** `undefined`: the signal has ended it. Rejects with a `JoinRefusal`. */
+  async run(): Promise<Joined | undefined> {
+    const { log, signal } = this.#parts;
+    while (!signal.aborted) {
+      const outcome = this.#joining && (await this.#askOnce(this.#joining));
+      if (typeof outcome === 'object') return outcome;
+      if (outcome !== undefined && !signal.aborted) {
+        this.#progress = outcome;
+        if (!this.#said.has(outcome)) log.emit('waits-to-join', { told: outcome });
+        this.#said.add(outcome);
+      }
+      await sleep(ASK_PAUSE_MS, undefined, { signal }).catch(() => undefined);
+    }
+    return undefined;
+  }
+
+  /** The last answer, or how things stand, for people. */
+  async #askOnce(joining: Joining): Promise<Joined | string> {
+    const { own: member, asked, freeBytes, dialer, signal } = this.#parts;
+    const { endpoint } = joining;
+    try {
+      const own = { member, ...(asked !== undefined && { freeBytes: freeBytes() }) };
+      const answer = decodeAnswer(await askToJoin(dialer, parseAddress(endpoint), own, signal));
+      joining.heard(answer);
+      if (answer.state !== 'waiting') return answer;
+      if (answer.expected === 0) return `${endpoint} waits itself, and founds nothing`;
+      return `${answer.here} of ${answer.expected} nodes are there`;
+    } catch (error) {
+      if (error instanceof AskError) joining.silent();
+      else if (!(error instanceof JoinRefusal)) throw error;
+      else if (asked !== undefined) joining.refused(error, performance.now());
+      // Its addition was cancelled, or the caller meant another node.
+      else this.#joining = undefined;
+      return error.message;
+    }
+  }
+}

@@ -1,0 +1,22 @@
+/** A node's own entry in a list of members, from its settings. */
+import { hostname } from 'node:os';
+import { endpointText } from '../net/endpoint.ts';
+import type { OwnAddress } from './own-address.ts';
+import { type ListedMember, memberText, parseMember, PEER_PORT_OFFSET, PeerListError } from './peer-list.ts';
+
+export type OwnAttributes = Partial<Pick<ListedMember, 'node' | 'dc' | 'rack' | 'hostLabel' | 'weight'>>;
+
+/** Throws a `PeerListError` for names and weights that are none. */
+export function ownEntry(own: OwnAttributes, { advertised: { host, respPort, peerPort } }: OwnAddress): ListedMember {
+  const node = own.node ?? `${hostname().replaceAll(/[^\w.-]/g, '-')}-${respPort}`;
+  const usual = parseMember(`${node}=${endpointText({ host, port: peerPort })}/resp=${respPort}`);
+  return parseMember(memberText({ ...usual, ...own }));
+}
+
+/** Throws a `PeerListError`. */
+export function usualPeerPort(port: number): number {
+  if (port + PEER_PORT_OFFSET <= 65_535) return port + PEER_PORT_OFFSET;
+  throw new PeerListError(
+    `port ${port} leaves no peer port, which is ${PEER_PORT_OFFSET} above it: use a lower --port, or --peer-port`,
+  );
+}

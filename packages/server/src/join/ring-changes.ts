@@ -1,0 +1,109 @@
+/**
+ * A member's side of changes of members: the orders of operators, and nodes that ask to join.
+ *
+ * 1. Only a node that has proved itself on the peer port is added.
+ * 2. Every change writes the addresses of all members into the topology, so a node that is admitted needs no list.
+ */
+import type { ChangeOptions, ChangeRequest, ChangeStatus, Refused } from '@torc/node/api/growth-types';
+import type { RingApi } from '@torc/node/api/ring-api';
+import type { RingView } from '@torc/node/membership/ring-view';
+import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
+import { sharesPort } from './founding.ts';
+import { answerOfMember, askAtPeerPort, type JoinAnswer, JoinRefusal } from './join-answer.ts';
+import { candidateAt, type MemberChanges, type Order, timed, type TimedPlan } from './member-changes.ts';
+import { addressText } from './node-address.ts';
+import { type ListedMember, type MemberAddress, MOST_MEMBERS } from './peer-list.ts';
+import type { RollCall } from './roll-call.ts';
+import { hasAddresses, joiningNode } from './roster.ts';
+
+export interface RingChangesParts {
+  readonly ring: RingApi;
+  readonly view: RingView;
+  readonly roll: RollCall;
+  readonly dialer: PeerDialer;
+  /** The list that the node was started with. */
+  readonly founders: readonly ListedMember[];
+}
+
+interface Asked {
+  readonly request: ChangeRequest;
+  readonly options: ChangeOptions;
+}
+
+export class RingChanges implements MemberChanges {
+  readonly #parts: RingChangesParts;
+
+  constructor(parts: RingChangesParts) {
+    this.#parts = parts;
+  }
+
+  async plan(order: Order): Promise<TimedPlan | Refused> {
+    const { growth } = this.#parts.ring;
+    const asked = await this.#asked(order);
+    const plan = 'refused' in asked ? asked : await growth.plan(asked.request, asked.options);
+    return 'refused' in plan ? plan : timed(plan, growth.list());
+  }
+
+  async apply(order: Order): Promise<ChangeStatus | Refused> {
+    const asked = await this.#asked(order);
+    return 'refused' in asked ? asked : this.#parts.ring.growth.apply(asked.request, asked.options);
+  }
+
+  /** The answer to a member on an empty directory. Throws a `JoinRefusal`, also for a node that is no member. */
+  answerJoin(asker: ListedMember): JoinAnswer {
+    const { ring, view, roll, founders } = this.#parts;
+    const { addresses, members } = roll;
+    if (!this.#isMember(asker.node))
+      throw askAtPeerPort(asker.node, addresses.of(ring.nameOf(ring.actor))?.peerPort ?? 0);
+    const mayReturn = addresses.mayReturn(asker.node, asker, ring.monotonicMs());
+    if (!hasAddresses(view.topology)) return answerOfMember(founders, asker, mayReturn);
+    answerOfMember(members, asker, mayReturn);
+    return admitted(view.bytes);
+  }
+
+  /** As `answerJoin`, and adds a node that is no member. Without `freeBytes` the node has not asked for that. */
+  async admit(asker: ListedMember, freeBytes: number | undefined): Promise<JoinAnswer> {
+    if (this.#isMember(asker.node)) return this.answerJoin(asker);
+    if (freeBytes === undefined) throw new JoinRefusal('refused', `${asker.node} is no member, and has not been added`);
+    const options = { addresses: this.#addresses(), freeBytes };
+    const outcome = this.#clash(asker) ?? (await this.#parts.ring.growth.admit(joiningNode(asker), options));
+    if (!('refused' in outcome)) return admitted(outcome.topology);
+    throw new JoinRefusal(outcome.refused === 'unavailable' ? 'tryagain' : 'refused', outcome.message);
+  }
+
+  async #asked(order: Order): Promise<Asked | Refused> {
+    if (!('at' in order)) return { request: order, options: { addresses: this.#addresses() } };
+    const candidate = this.#clash(order.at) ?? (await candidateAt(this.#parts.dialer, order.at));
+    if ('refused' in candidate) return candidate;
+    const { member, freeBytes } = candidate;
+    const node = joiningNode(member);
+    const request: ChangeRequest =
+      order.kind === 'add' ? { kind: 'add', node } : { kind: 'replace', node: order.node, by: node };
+    return this.#clash(member) ?? { request, options: { addresses: this.#addresses(), freeBytes } };
+  }
+
+  /** Why no new member can be at this address. */
+  #clash(address: MemberAddress): Refused | undefined {
+    const places = Object.entries(this.#parts.roll.addresses.all);
+    const [name, place] = places.find(([, other]) => sharesPort(other, address)) ?? [];
+    if (place !== undefined) {
+      const cure = `If it has lost its disk, start it with --node ${name} and --join: it is rebuilt. torc moves shows changes under way`;
+      return { refused: 'invalid', message: `${addressText(place)} is the address of the member ${name}. ${cure}` };
+    }
+    if (places.length < MOST_MEMBERS) return undefined;
+    return { refused: 'invalid', message: `a ring has at most ${MOST_MEMBERS} members: remove one first` };
+  }
+
+  #isMember(name: string): boolean {
+    return this.#parts.ring.members.some(({ id }) => id === name);
+  }
+
+  #addresses(): Record<string, string> {
+    const places = Object.entries(this.#parts.roll.addresses.all);
+    return Object.fromEntries(places.map(([name, place]) => [name, addressText(place)]));
+  }
+}
+
+function admitted(topology: Uint8Array): JoinAnswer {
+  return { state: 'admitted', topology: Buffer.from(topology).toString('base64') };
+}

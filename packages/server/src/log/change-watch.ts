@@ -1,0 +1,33 @@
+/** Logs changes of members and the members that come and go, from the figures that `NodeWatch` polls. */
+import type { ChangeStatus } from '@torc/node/api/growth-types';
+import type { NodeLog } from './node-log.ts';
+
+export class ChangeWatch {
+  readonly #log: Pick<NodeLog, 'emit'>;
+  /** By id. `undefined` before the first look, which reports nothing: that is all older than this start. */
+  #states: ReadonlyMap<number, ChangeStatus['state']> | undefined;
+  /** Names by actor. */
+  #members: ReadonlyMap<number, string> | undefined;
+
+  constructor(log: Pick<NodeLog, 'emit'>) {
+    this.#log = log;
+  }
+
+  look(changes: readonly ChangeStatus[], members: readonly { readonly actor: number; readonly node: string }[]): void {
+    const names = new Map(members.map(({ actor, node }) => [actor, node]));
+    const before = this.#members ?? names;
+    for (const [actor, member] of names) if (!before.has(actor)) this.#log.emit('member-added', { member });
+    for (const change of changes) this.#lookAtChange(change);
+    for (const [actor, member] of before) if (!names.has(actor)) this.#log.emit('member-removed', { member });
+    this.#members = names;
+    this.#states = new Map(changes.map(({ id, state }) => [id, state]));
+  }
+
+  #lookAtChange({ id, kind, node, state, replicas, bytes, beganMs, endedMs }: ChangeStatus): void {
+    const before = this.#states === undefined ? state : this.#states.get(id);
+    if (before === undefined) this.#log.emit('change-began', { id, kind, member: node ?? undefined, replicas, bytes });
+    if (state === (before ?? 'running')) return;
+    if (endedMs === null) this.#log.emit('change-steered', { id, state });
+    else this.#log.emit('change-ended', { id, state, tookMs: endedMs - beganMs });
+  }
+}

@@ -1,0 +1,112 @@
+/** What a server has as a member of a ring, from its start or since it was a lone node: peers, addresses and clocks. */
+import type { Refused } from '@torc/node/api/growth-types';
+import { RingApi } from '@torc/node/api/ring-api';
+import { hintPolicyOf } from '@torc/node/hints/hint-policy';
+import type { Member, Membership } from '@torc/node/member';
+import type { UsersReplica } from '@torc/node/membership/users-exchange';
+import { REPLICATED } from '@torc/storage/commit-log/sync-pace';
+import type { MemberChanges } from './join/member-changes.ts';
+import { formingHost, ownAddress, type OwnAddress } from './join/own-address.ts';
+import { ownEntry, usualPeerPort } from './join/own-entry.ts';
+import { PeerClocks } from './join/peer-clocks.ts';
+import { type MemberAddress, PeerListError } from './join/peer-list.ts';
+import type { Peering, PeerSide } from './join/peering.ts';
+import type { NodeCredentials } from './node-credentials.ts';
+import { requireProtection, UnsafeBindError } from './protection.ts';
+import type { RingHost } from './resp/ring/ring-host.ts';
+import type { NodeRuntime } from './runtime.ts';
+import type { ServeOptions } from './server.ts';
+import { nodeNameOf } from './tls/certificates.ts';
+
+export class RingSide {
+  readonly host: RingHost;
+  readonly changes: MemberChanges;
+  readonly clocks: PeerClocks;
+  readonly #peers: PeerSide;
+
+  constructor(member: Member, peers: PeerSide, runtime: NodeRuntime, options: ServeOptions) {
+    const { clock } = runtime.ports;
+    const { node, leaders } = member;
+    const { keyScope = 'ring', multiOverSlots = 'each', redirect = 'off' } = options;
+    const ring = new RingApi(member, clock);
+    const { roll, changes } = peers.serve(member, ring);
+    node.engine.log.pace.limits = REPLICATED;
+    member.ring.onChange(({ members }) => {
+      runtime.peers = members.length - 1;
+    });
+    this.#peers = peers;
+    this.changes = changes;
+    this.host = {
+      ring,
+      placeOf: (name) => roll.addresses.of(name),
+      answerJoin: (asker) => changes.answerJoin(asker),
+      listed: roll.members,
+      leaders,
+      keyScope,
+      multiOverSlots,
+      redirect,
+    };
+    const ask = async (peer: string): Promise<number | undefined> => (await roll.call(peer))?.timeMs;
+    this.clocks = new PeerClocks({ clock, wallMs: () => node.wallMs(), peers: () => roll.others, ask });
+  }
+
+  /** The server listens: its port for TLS is known. */
+  begin(tlsPort: number | undefined): void {
+    if (tlsPort !== undefined) this.#peers.announce(withTlsPort(this.#peers.own, tlsPort));
+    this.clocks.begin();
+  }
+
+  /** Tells the listener the node's name, once, when it is no member any more. */
+  onRemoved(listener: (node: string) => void): void {
+    const { growth } = this.host.ring;
+    let isTold = false;
+    const look = (): void => {
+      if (isTold || !growth.isRemoved) return;
+      isTold = true;
+      listener(this.#peers.node);
+    };
+    growth.onChange(look);
+    look();
+  }
+
+  close(): Promise<void> {
+    this.clocks.close();
+    return this.#peers.closeCalls();
+  }
+}
+
+/** The enrolled directory with the settings of the server. */
+export function membershipOf(enrolled: Membership, options: ServeOptions, users: UsersReplica): Membership {
+  const { withoutMajority, spareAfterMs, version: release } = options;
+  // Clients that add up the keys of all masters need each master to be the leader.
+  const leaderPlacement = options.keyScope === 'node' ? 'spread' : options.leaderPlacement;
+  const manners = { withoutMajority, leaderPlacement, spareAfterMs, hintPolicy: hintPolicyOf(options) };
+  return { ...enrolled, ...manners, release, users };
+}
+
+/** The place of a lone node, which listens on `port`, in the ring of one that it would found. */
+export function lonePeering(
+  options: ServeOptions,
+  port: number,
+  { peers: { certificates } }: NodeCredentials,
+): (Peering & { readonly address: OwnAddress }) | Refused {
+  try {
+    const peerPort = options.peerPort ?? usualPeerPort(port);
+    const address = ownAddress(options, { host: formingHost(options), respPort: port, peerPort });
+    requireProtection(options, { bind: address.bind, port, isMember: true });
+    const node = certificates && nodeNameOf(certificates.value.own);
+    if (certificates !== undefined && node === undefined) {
+      throw new PeerListError("--tls-cluster needs a node's certificate, as torc cert node makes it");
+    }
+    const own = ownEntry(node === undefined ? {} : { node }, address);
+    return { node: own.node, members: [own], mayFound: true, foundsAlone: true, address };
+  } catch (error) {
+    if (!(error instanceof PeerListError || error instanceof UnsafeBindError)) throw error;
+    return { refused: 'invalid', message: `this node has to be started with other settings first: ${error.message}` };
+  }
+}
+
+/** Where TLS has the place of the plain port, it has that port's mapping, too. */
+function withTlsPort({ port, advertised }: OwnAddress, tlsPort: number): MemberAddress {
+  return { ...advertised, tlsPort: tlsPort === port ? advertised.respPort : tlsPort };
+}

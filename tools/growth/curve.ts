@@ -1,0 +1,46 @@
+/** A lone node grows to three and nine members and shrinks to three, with a steady while between the changes. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ChangingRing } from '../../packages/cli/test/growth/changing-ring.ts';
+import type { CheckedLoad } from '../../packages/cli/test/growth/checked-load.ts';
+
+const STEADY_MS = 10_000;
+
+export interface Phase {
+  readonly name: string;
+  readonly isSteady: boolean;
+  /** Seconds since the load began. */
+  readonly from: number;
+  readonly to: number;
+}
+
+/** `told` is called with each phase when it has ended. */
+export async function growAndShrink(
+  ring: ChangingRing,
+  load: CheckedLoad,
+  told: (phase: Phase) => void,
+): Promise<void> {
+  const now = (): number => Math.round((performance.now() - load.beganMs) / 1000);
+  const phase = async (name: string, work?: () => Promise<unknown>): Promise<void> => {
+    const from = now();
+    await (work?.() ?? sleep(STEADY_MS));
+    told({ name, isSteady: work === undefined, from, to: now() });
+  };
+  const growTo = async (count: number): Promise<void> => {
+    const names = Array.from({ length: count - ring.nodes.length }, (_, at) => `n${ring.nodes.length + at + 1}`);
+    await Promise.all(names.map((name) => ring.join(name)));
+    await ring.run('torc moves --wait');
+  };
+  const shrinkTo = async (count: number): Promise<void> => {
+    const leaving = ring.nodes.slice(count);
+    for (const { name } of leaving) await ring.run(`torc remove ${name} --yes --no-wait`);
+    await ring.run('torc moves --wait');
+    for (const node of leaving) await ring.left(node);
+  };
+  await phase('1');
+  await phase('1 to 3', () => growTo(3));
+  await phase('3');
+  await phase('3 to 9', () => growTo(9));
+  await phase('9');
+  await phase('9 to 3', () => shrinkTo(3));
+  await phase('3');
+}

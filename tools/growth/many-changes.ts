@@ -1,0 +1,93 @@
+/** Changes of members one after the other; every third with a `kill -9` of the node that it is about, or of another. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Random } from '@torc/base/ports/random';
+import type { ChangeStatus } from '@torc/server/status';
+import type { ChangingRing, RingNode } from '../../packages/cli/test/growth/changing-ring.ts';
+
+const LEAST_MEMBERS = 3;
+const MOST_MEMBERS = 6;
+const KILL_EVERY = 3;
+const MOST_DOWN_MS = 1500;
+
+interface Step {
+  /** The command, as it is typed. */
+  readonly line: string;
+  /** The node that receives, or gives up, replicas. */
+  readonly subject: RingNode;
+  readonly arrives?: RingNode;
+  readonly leaves?: RingNode;
+}
+
+export class ManyChanges {
+  readonly #ring: ChangingRing;
+  readonly #random: Random;
+  readonly #weights = new Map<RingNode, number>();
+
+  constructor(ring: ChangingRing, random: Random) {
+    this.#ring = ring;
+    this.#random = random;
+  }
+
+  /** Makes change number `number`, from 1, and waits for its end. Gives a line about it. */
+  async make(number: number): Promise<string> {
+    const ring = this.#ring;
+    const isKilled = number % KILL_EVERY === 0;
+    const { line, subject, arrives, leaves } = await this.#step(isKilled);
+    const { change } = JSON.parse((await ring.run(`${line} --yes --no-wait --json`)).text) as { change: ChangeStatus };
+    await arrives?.process.ready();
+    const others = ring.nodes.filter((node) => node !== subject);
+    const victim = number % (2 * KILL_EVERY) === 0 ? subject : this.#pick(others);
+    const killed = isKilled ? await this.#killInTheMiddle(victim, change) : '';
+    const { text } = await ring.run(`torc moves ${change.id} --wait`);
+    if (leaves?.process.ending === 'SIGKILL') ring.forget(leaves);
+    else if (leaves !== undefined) await ring.left(leaves);
+    return `${text.trim().split('\n').at(-1)}${killed}`;
+  }
+
+  async #step(isKilled: boolean): Promise<Step> {
+    const { nodes } = this.#ring;
+    const kinds = [
+      ...(nodes.length < MOST_MEMBERS ? ['add', 'add'] : []),
+      ...(nodes.length > LEAST_MEMBERS ? ['remove', 'remove', 'weight'] : []),
+      'replace',
+    ];
+    const [kind, old] = [this.#pick(kinds), this.#pick(nodes)];
+    if (kind === 'remove') return { line: `torc remove ${old.name}`, subject: old, leaves: old };
+    if (kind === 'weight') {
+      this.#weights.set(old, this.#weights.get(old) === 2 ? 1 : 2);
+      return { line: `torc weight ${old.name} ${this.#weights.get(old)}`, subject: old };
+    }
+    const arrives = await this.#ring.standby(this.#freeName());
+    const at = `127.0.0.1:${arrives.port}`;
+    if (kind === 'add') return { line: `torc add ${at}`, subject: arrives, arrives };
+    // With a second dead node some partitions would rightly have no majority.
+    if (!isKilled) await old.process.kill();
+    return { line: `torc replace ${old.name} ${at}`, subject: arrives, arrives, leaves: old };
+  }
+
+  /** Kills it when a random share of the replicas has moved, and starts it again. */
+  async #killInTheMiddle(victim: RingNode, { id, replicas }: ChangeStatus): Promise<string> {
+    const wanted = replicas * (0.3 + 0.6 * this.#random.fraction());
+    let left = replicas;
+    while (left > wanted) left = (await this.#ring.change(id))?.replicasLeft ?? left;
+    await victim.process.kill();
+    await sleep(this.#random.below(MOST_DOWN_MS));
+    await victim.process.beginAgain();
+    // A node that leaves may have been removed meanwhile, and `left` looks at that.
+    await victim.process.ready().catch((error: unknown) => {
+      if (!victim.process.output.includes('was removed from')) throw error;
+    });
+    return ` kill -9 of ${victim.name} with ${left} to go.`;
+  }
+
+  /** Names are used again, as those of a StatefulSet are. */
+  #freeName(): string {
+    for (let number = 1; ; number += 1) {
+      if (this.#ring.nodes.every(({ name }) => name !== `n${number}`)) return `n${number}`;
+    }
+  }
+
+  #pick<T>(choices: readonly T[]): T {
+    return choices[this.#random.below(choices.length)] as T;
+  }
+}
