@@ -1,6 +1,6 @@
 /**
  * Dropping a range from tables: those that lie in it go, the others get a hole. One edit of the manifest, so it is done
- * whole or not at all.
+ * whole or not at all. The memtable is flushed first, once for several ranges.
  */
 import { Refusal } from '@torc/base/errors';
 import { winnerIsTombstone } from '@torc/base/record/single';
@@ -15,12 +15,26 @@ import { coversAll, meets, withRange } from '../version/key-ranges.ts';
 /** So many keys are looked at before others have their turn. */
 const PAUSE_EVERY = 1000;
 
-/** `freeze` has the active memtable frozen in this turn, and answers it; `undefined`: there was no room for that. */
+/** After so many values no further range begins, since compaction waits meanwhile. */
+const MOST_VALUES = 200_000;
+
+export interface RangeDrop {
+  readonly range: KeyRange;
+  /** Asked before the flush, and again when it is this range's turn. */
+  isDue(): boolean;
+}
+
+/**
+ * Answers how many of the drops are done with, one at least. `freeze` has the active memtable frozen in this turn, and
+ * answers it; `undefined`: there was no room for that.
+ */
 export async function dropWritten(
   engine: Engine,
-  range: KeyRange,
+  drops: readonly RangeDrop[],
   freeze: () => HeldMemtable | undefined,
-): Promise<void> {
+): Promise<number> {
+  const due = drops.filter((drop) => drop.isDue());
+  if (due.length === 0) return drops.length;
   const snapshot = engine.snapshots.take();
   try {
     const held = freeze();
@@ -28,14 +42,19 @@ export async function dropWritten(
     if (held === undefined || held.rank < 0) {
       throw new Refusal('disk-full', 'the disk has no room to drop a range: nothing was dropped');
     }
-    await dropFromTables(engine, snapshot.cursor(range), range, held.rank);
+    let values = 0;
+    for (const drop of due) {
+      if (values >= MOST_VALUES) return drops.indexOf(drop);
+      if (drop.isDue()) values += await dropFromTables(engine, snapshot.cursor(drop.range), drop.range, held.rank);
+    }
+    return drops.length;
   } finally {
     snapshot.close();
   }
 }
 
-/** `cursor` walks what is dropped, as it was when the drop began; `rank`: tables above it are newer than that. */
-async function dropFromTables(engine: Engine, cursor: Cursor, range: KeyRange, rank: number): Promise<void> {
+/** Answers the number of values. `cursor` walks the range as it was when the drop began; tables above `rank` are newer. */
+async function dropFromTables(engine: Engine, cursor: Cursor, range: KeyRange, rank: number): Promise<number> {
   const { manifest, shelf, memtables, records, dropping } = engine.parts;
   const keys = await valuesOf(engine, cursor, range);
   let countChanges: ReadonlyMap<number, number> = new Map();
@@ -61,6 +80,7 @@ async function dropFromTables(engine: Engine, cursor: Cursor, range: KeyRange, r
   dropping.end();
   memtables.letKeptGo();
   records.clear();
+  return keys.length;
 }
 
 function changesOf(keys: readonly Uint8Array[], engine: Engine, rank: number): ReadonlyMap<number, number> {

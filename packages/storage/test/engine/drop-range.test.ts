@@ -68,7 +68,7 @@ for (let seed = 1; seed <= 12; seed += 1) {
     for (let round = 0; round < 3; round += 1) {
       await run.write(engine, 200 + run.random.below(200));
       if (run.random.chance(0.5)) await world.scheduler.settle(engine.flush());
-      const dropped = engine.dropRange(BUCKET_1);
+      const dropped = engine.dropRanges([{ range: BUCKET_1, isDue: () => true }]);
       await world.scheduler.settle(dropped);
       run.drop(1);
       run.check(engine, `round ${round}, dropped`);
@@ -88,7 +88,7 @@ test('a write that comes while a range is dropped is not dropped', async () => {
   const engine = await world.open(TINY);
   await run.write(engine, 400);
   let isDone = false;
-  const dropped = engine.dropRange(BUCKET_1).then(() => {
+  const dropped = engine.dropRanges([{ range: BUCKET_1, isDue: () => true }]).then(() => {
     isDone = true;
   });
   // The drop takes its moment when its turn comes; from the next one on, what is written counts.
@@ -116,7 +116,7 @@ test('a dropped range that a snapshot sees is seen by it until it is closed', as
   await run.write(engine, 300);
   const before = [...run.model.keys()].filter((name) => name.startsWith('1 ')).length;
   const snapshot = engine.snapshots.take();
-  await world.scheduler.settle(engine.dropRange(BUCKET_1));
+  await world.scheduler.settle(engine.dropRanges([{ range: BUCKET_1, isDue: () => true }]));
   const cursor = snapshot.cursor(BUCKET_1);
   let seen = 0;
   for (let code = cursor.seek(BUCKET_1.from, 0, 2); code !== 0; ) {
@@ -130,4 +130,21 @@ test('a dropped range that a snapshot sees is seen by it until it is closed', as
   }
   assert.ok(seen >= before, `${seen} records of ${before} values`);
   snapshot.close();
+});
+
+test('several ranges go with one flush, but for one that is no longer due when its turn comes', async () => {
+  const run = new Run(5);
+  const engine = await run.world.open(TINY);
+  await run.write(engine, 400);
+  await run.world.scheduler.settle(engine.compact());
+  const drops = [0, 1, 2].map((bucket) => ({
+    range: { from: Uint8Array.of(0, bucket), to: Uint8Array.of(0, bucket + 1) },
+    isDue: (): boolean => bucket !== 1 || engine.valueCount(0) > 0,
+  }));
+  const { number } = engine.log.end;
+  assert.equal(await run.world.scheduler.settle(engine.dropRanges(drops)), 3);
+  assert.equal(engine.log.end.number, number + 1, 'each flush ends a segment of the log');
+  run.drop(0);
+  run.drop(2);
+  run.check(engine, 'after the drop');
 });

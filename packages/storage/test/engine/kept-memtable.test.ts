@@ -61,7 +61,7 @@ test('a part that was flushed does not stand for the whole', async () => {
 
 test('a range that is dropped is dropped from what is kept', async () => {
   const { world, engine } = await flushed();
-  await world.scheduler.settle(engine.dropRange({ from: new Uint8Array(0) }));
+  await world.scheduler.settle(engine.dropRanges([{ range: { from: new Uint8Array(0) }, isDue: () => true }]));
   assert.equal(
     engine.withLoaded(() => valueUnder(engine, 'lives')),
     undefined,

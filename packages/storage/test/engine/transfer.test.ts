@@ -36,7 +36,7 @@ async function sender(seed: number): Promise<{ world: World; engine: Engine }> {
     const value = random.chance(0.15) ? undefined : `${stamp} ${'y'.repeat(random.below(80))}`;
     put(engine, fresh(random.pick(KEYS)), recordOf(stamp, value), { part: random.chance(0.2) });
     if (stamp % 15 === 0) await world.turn();
-    if (stamp === 1400) await world.scheduler.settle(engine.dropRange(rangeOf(0x70, 0x74)));
+    if (stamp === 1400) await world.scheduler.settle(engine.dropRanges([{ range: rangeOf(0x70, 0x74), isDue: () => true }]));
   }
   return { world, engine };
 }
@@ -99,7 +99,7 @@ test('a range between the keys of a table of the bottom gets a run of its own', 
   const slices = await slicesOf(from);
   await world.scheduler.settle(imported(engine, slices));
   const middle = rangeOf(0x60, 0x90);
-  await world.scheduler.settle(engine.dropRange(middle));
+  await world.scheduler.settle(engine.dropRanges([{ range: middle, isDue: () => true }]));
   assert.equal(await world.scheduler.settle(imported(engine, await slicesOf(from, middle), middle)), true);
   assert.equal(engine.parts.shelf.current.runs.length, 2);
   assertEqual(engine, from.engine, 'both runs');

@@ -1,6 +1,6 @@
 /**
- * Partitions that this node has no replica of any more: their records leave the tables, one range after the other. A partition that comes back before its turn keeps what
- * is there, and its leader replaces it.
+ * Partitions that this node has no replica of any more: their records leave the tables. A partition that comes back
+ * before its turn keeps what is there, and its leader replaces it.
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
@@ -10,6 +10,8 @@ import type { Engine } from '@torc/storage/engine';
 import { RangeScan } from './record-scan.ts';
 
 const RETRY_MS = 5000;
+/** So many partitions share one flush, which takes up to a second under load. */
+const MOST_AT_ONCE = 16;
 
 interface Dropped {
   /** Undefined: partitions have doubled since, and its halves stand behind it. */
@@ -29,6 +31,8 @@ export class DroppedPartitions {
   readonly #clock: Clock;
   readonly #hooks: DroppedHooks;
   readonly #dropped: Dropped[] = [];
+  /** So many of the first are being dropped. */
+  #begun = 0;
   #isRunning = false;
 
   constructor(engine: Engine, clock: Clock, hooks: DroppedHooks) {
@@ -38,14 +42,14 @@ export class DroppedPartitions {
   }
 
   add(partition: number, ranges: readonly KeyRange[]): void {
-    if (this.#dropped.findLastIndex((dropped) => dropped.partition === partition) > 0) return;
+    if (this.#dropped.findLastIndex((dropped) => dropped.partition === partition) >= this.#begun) return;
     this.#dropped.push({ partition, ranges });
     if (!this.#isRunning) void runAside(this.#clock, this.#run());
   }
 
   /** Partitions have other numbers from now on. A drop that is under way goes to its end. */
   clear(): void {
-    this.#dropped.splice(1);
+    this.#dropped.splice(this.#begun);
     for (const dropped of this.#dropped) dropped.partition = undefined;
   }
 
@@ -58,13 +62,7 @@ export class DroppedPartitions {
     // Not from within this call: a drop commits what is open.
     await Promise.resolve();
     try {
-      for (let next = this.#dropped[0]; next !== undefined; next = this.#dropped[0]) {
-        for (const range of next.ranges) await this.#drop(next, range);
-        // It may have come back and gone once more.
-        const isLast = this.#dropped.findLast(({ partition }) => partition === next?.partition) === next;
-        if (isLast && next.partition !== undefined) this.#hooks.isGone(next.partition);
-        this.#dropped.shift();
-      }
+      while (this.#dropped.length > 0) await this.#dropSome();
     } catch (error) {
       const mayGoLater =
         error instanceof DiskError ||
@@ -79,12 +77,28 @@ export class DroppedPartitions {
     }
   }
 
-  async #drop(dropped: Dropped, range: KeyRange): Promise<void> {
-    // Tables that came for the copy may be on their way into the manifest.
+  async #dropSome(): Promise<void> {
+    // Tables that came for a copy may be on their way into the manifest.
     await this.#engine.parts.dropping.ended;
-    // Most buckets have nothing there, and each drop costs a flush.
-    const isEmpty = !new RangeScan(this.#engine, [range], true).begin(range);
-    const isDue = (): boolean => dropped.partition !== undefined && this.#hooks.isDropped(dropped.partition);
-    if (!isEmpty) await this.#engine.dropRange(range, isDue);
+    this.#begun = Math.min(this.#dropped.length, MOST_AT_ONCE);
+    const drops = this.#dropped.slice(0, this.#begun).flatMap((dropped, at) =>
+      dropped.ranges
+        // Most buckets have nothing there.
+        .filter((range) => new RangeScan(this.#engine, [range], true).begin(range))
+        .map((range) => ({ at, range, isDue: () => this.#isDue(dropped) })),
+    );
+    const done = drops.length === 0 ? 0 : await this.#engine.dropRanges(drops);
+    for (let left = drops[done]?.at ?? this.#begun; left > 0; left -= 1) {
+      const { partition } = this.#dropped[0] as Dropped;
+      // It may have come back and gone once more.
+      const isLast = this.#dropped.findLastIndex((dropped) => dropped.partition === partition) === 0;
+      if (isLast && partition !== undefined) this.#hooks.isGone(partition);
+      this.#dropped.shift();
+    }
+    this.#begun = 0;
+  }
+
+  #isDue({ partition }: Dropped): boolean {
+    return partition !== undefined && this.#hooks.isDropped(partition);
   }
 }
