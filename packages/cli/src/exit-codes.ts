@@ -67,6 +67,11 @@ export const EXIT_CODES: readonly ExitRow[] = [
       NOT_ASKED,
     ],
   },
+  {
+    commands: ['quiesce'],
+    means: ['the member can be stopped, or --end was done', 'refused, or it is still needed', NOT_ASKED],
+  },
+  { commands: ['dc'], means: ['shown, planned, begun or done', 'refused, not confirmed, or cancelled', NOT_ASKED] },
   { commands: ['moves'], means: ['shown, or steered', 'there is no such change, or it has ended', NOT_ASKED] },
   {
     commands: ['ring'],

@@ -6,6 +6,8 @@ import type { CertificateDays } from './tls/expiry.ts';
 
 export type { ChangeStatus, Refused };
 export type { TimedPlan } from './join/member-changes.ts';
+export type { DcAction, DcPlan, DcStatus } from '@torc/node/api/dc-api';
+export type { QuiesceStatus } from '@torc/node/api/quiesce-api';
 export type { TopologyHistory, VotersReport } from '@torc/node/api/topology-api';
 
 export interface EngineStatus {

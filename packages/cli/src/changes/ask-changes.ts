@@ -9,9 +9,9 @@ const WAIT_MS = 30_000;
 
 const REFUSAL = /^-REFUSED (\w+): (.*)$/s;
 
-/** The JSON of a reply to `TORC.CHANGE`. Rejects with an `AskError`. */
-export async function askChange<Answer>(asked: Asked, ...words: readonly string[]): Promise<Answer | Refused> {
-  const reply = replyText(await ask(asked, ['TORC.CHANGE', ...words], WAIT_MS));
+/** The JSON of the reply to a command that may be refused. Rejects with an `AskError`. */
+export async function askRing<Answer>(asked: Asked, ...words: readonly string[]): Promise<Answer | Refused> {
+  const reply = replyText(await ask(asked, words, WAIT_MS));
   const [, code, message = ''] = REFUSAL.exec(reply) ?? [];
   return code === undefined ? jsonOf<Answer>(asked, reply) : { refused: code as Refused['refused'], message };
 }

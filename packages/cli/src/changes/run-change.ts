@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline/promises';
 import type { ChangeStatus, Refused, TimedPlan } from '@torc/server/status';
 import type { NodeFlags } from '../flags/node-flags.ts';
 import { printJson } from '../print-json.ts';
-import { askChange, ChangeList } from './ask-changes.ts';
+import { askRing, ChangeList } from './ask-changes.ts';
 import { endText, isOpen } from './change-text.ts';
 import { followChanges } from './follow-changes.ts';
 import { planText } from './plan-text.ts';
@@ -15,13 +15,26 @@ export interface ChangeFlags extends NodeFlags {
   readonly wait: boolean;
 }
 
-/** `order`: the words behind `TORC.CHANGE PLAN`. Gives the exit code. */
-export async function runChange(order: readonly string[], flags: ChangeFlags): Promise<number> {
+/** A command with the subcommands `PLAN` and `APPLY`. */
+interface ChangeKind<Plan> {
+  readonly command: string;
+  /** Lines below the moves. */
+  moreText(plan: Plan): string;
+}
+
+const OF_MEMBERS: ChangeKind<TimedPlan> = { command: 'TORC.CHANGE', moreText: () => '' };
+
+/** `order`: the words behind `PLAN`. Gives the exit code. */
+export async function runChange<Plan extends TimedPlan>(
+  order: readonly string[],
+  flags: ChangeFlags,
+  kind: ChangeKind<Plan> = OF_MEMBERS,
+): Promise<number> {
   const { json, dryRun, yes, wait } = flags;
   const say = (text: string): void => void (json || process.stdout.write(text));
-  const plan = await askChange<TimedPlan>(flags, 'PLAN', ...order);
+  const plan = await askRing<Plan>(flags, kind.command, 'PLAN', ...order);
   if ('refused' in plan) return reportRefusal(plan, json);
-  say(planText(plan, Date.now()));
+  say(planText(plan, Date.now()) + kind.moreText(plan));
   if (dryRun || !(yes || (!json && (await isConfirmed())))) {
     if (json) printJson({ plan, change: null });
     const hint = dryRun || (process.stdin.isTTY && !json) ? '' : ' To begin without a question, add --yes.';
@@ -30,7 +43,7 @@ export async function runChange(order: readonly string[], flags: ChangeFlags): P
   }
   const list = new ChangeList(flags);
   if (wait) await list.meet();
-  const begun = await askChange<ChangeStatus>(flags, 'APPLY', ...order);
+  const begun = await askRing<ChangeStatus>(flags, kind.command, 'APPLY', ...order);
   if ('refused' in begun) return reportRefusal(begun, json);
   if (isOpen(begun)) say(`Change ${begun.id} has begun, and goes on if you leave: torc moves ${begun.id}\n`);
   // The new member may be the only one that is left to ask.

@@ -87,13 +87,17 @@ export function rebalanceCommand(): Command {
   return changing(command, { examples }, () => ['REBALANCE']);
 }
 
-function changing(command: Command, lesson: Lesson, order: (args: readonly unknown[]) => readonly string[]): Command {
+export function addChangeOptions(command: Command): void {
   command
     .option('-y, --yes', 'begin without a question', false)
     .option('--dry-run', 'show the plan, and change nothing', false)
     .option('--no-wait', 'end when the change has begun')
     .option('--json', 'print the plan and the change as JSON; asks no question', false);
   addNodeOptions(command);
+}
+
+function changing(command: Command, lesson: Lesson, order: (args: readonly unknown[]) => readonly string[]): Command {
+  addChangeOptions(command);
   teach(command, lesson);
   return command.action(() => reportErrors(() => runChange(order(command.processedArgs), command.opts<ChangeFlags>())));
 }

@@ -2,7 +2,7 @@
 import process from 'node:process';
 import { Command } from 'commander';
 import type { ChangeStatus } from '@torc/server/status';
-import { askChange, ChangeList } from '../changes/ask-changes.ts';
+import { askRing, ChangeList } from '../changes/ask-changes.ts';
 import { changesText, endText, isOpen, logText, stateText } from '../changes/change-text.ts';
 import { followChanges } from '../changes/follow-changes.ts';
 import { reportRefusal } from '../changes/run-change.ts';
@@ -59,7 +59,7 @@ async function show(id: string | undefined, flags: MovesFlags): Promise<number> 
 }
 
 async function steer(action: string, id: string, flags: MovesFlags): Promise<number> {
-  const steered = await askChange<ChangeStatus>(flags, action, id);
+  const steered = await askRing<ChangeStatus>(flags, 'TORC.CHANGE', action, id);
   if ('refused' in steered) return reportRefusal(steered, flags.json);
   const [change = steered] = await awaited(new ChangeList(flags), [steered], flags);
   if (flags.json) printJson({ changes: [change] });

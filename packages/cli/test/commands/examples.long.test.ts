@@ -19,7 +19,7 @@ function examplesOf(help: string): string[] {
 }
 
 /** Examples that end with 1, because of what they ask about. */
-const MAY_FAIL = /^torc del code backup|^eval /;
+const MAY_FAIL = /^torc del code backup|^eval |^torc dc \w+ east /;
 
 describe('the examples of', { timeout: 480_000 }, async () => {
   const place = new Place();

@@ -97,6 +97,8 @@ export class Context {
   readonly holdsCommands: () => boolean;
   /** By node, this one too: its `Ack.condition`, unless that is 0. */
   readonly conditions: Map<number, number> = new Map();
+  /** Nodes that lead only where no other can: quiesced ones, and those of a data centre that is out. */
+  avoided: ReadonlySet<number> = new Set();
   readonly flaws: Flaws;
   readonly replicas: Map<number, Replica> = new Map();
   /** Of all partitions, also of those without a replica here. */

@@ -59,9 +59,10 @@ export class Elections {
       const { leaseMs } = this.#context.options;
       const dueMs = this.#context.nowMs + leaseMs * (2 + replica.rank(this.#context.node));
       replica.role = { state: 'alone', dueMs };
-      // A full or damaged replica leads only if no other does.
-      const { conditions, isDamaged, node } = this.#context;
-      const isUnfit = replica.majority > 1 && (conditions.has(node) || isDamaged(replica.partition));
+      // A full, quiesced or damaged replica leads only if no other does.
+      const { avoided, conditions, isDamaged, node } = this.#context;
+      const isUnwanted = conditions.has(node) || avoided.has(node) || isDamaged(replica.partition);
+      const isUnfit = replica.majority > 1 && isUnwanted;
       replica.hasYielded = isUnfit && !replica.hasYielded;
       if (!replica.hasYielded) this.ask(replica);
     }
@@ -78,7 +79,7 @@ export class Elections {
       if (replica.role.state === 'alone') replica.role.dueMs = nowMs + waitMs + turnMs;
       return;
     }
-    if (replica.majority === 1) return this.claim(replica, undefined);
+    if (replica.electorate === 1) return this.claim(replica, undefined);
     const term = this.#nextTerm(replica);
     replica.poll = { term, votes: new Set([node]) };
     this.#send(replica, term, true, undefined);
@@ -159,10 +160,11 @@ export class Elections {
     const { state } = replica.copy;
     const isPair = replica.placement.replicas.filter(({ counts }) => counts).length === 2;
     if (!replica.counts(node) || (state === 'empty' && !isPair && !flaws.lostDiskVotes)) return 'cannot';
+    if (replica.placement.isUnanimous === true && state === 'empty') return 'cannot';
     if (compareTerms(claim.term, replica.promised) <= 0) return 'term';
     const isReleased = claim.released !== undefined && compareTerms(claim.released, replica.promised) === 0;
     if (!isReleased && this.#leaseLeftMs(replica, from) > 0) return 'lease';
-    if (isPair && state === 'damaged') return undefined;
+    if (isPair && state === 'damaged' && replica.placement.isUnanimous !== true) return undefined;
     if (comparePositions(claim.position, positionOf(replica.copy)) < 0 && !flaws.worseCopyLeads) return 'ahead';
     return undefined;
   }
@@ -178,12 +180,12 @@ export class Elections {
     if (asked) {
       if (poll === undefined || compareTerms(poll.term, term) !== 0) return;
       poll.votes.add(from);
-      if (poll.votes.size >= replica.majority) this.claim(replica, undefined);
+      if (poll.votes.size >= replica.electorate) this.claim(replica, undefined);
       return;
     }
     if (inventory === undefined || role.state !== 'claims' || compareTerms(role.term, term) !== 0) return;
     role.votes.set(from, inventory);
-    if (role.votes.size >= replica.majority && role.votes.has(this.#context.node)) {
+    if (role.votes.size >= replica.electorate && role.votes.has(this.#context.node)) {
       this.#leading.begin(replica, term, role.votes);
     }
   }

@@ -5,7 +5,8 @@
  * 2. It has room on its disk exactly if a majority has. Otherwise a full replica leads, which refuses writes before they
  *    run and answers reads.
  * 3. A preferred replica gets its partitions back when it has been level for a while, a few at a time. A node that
- *    takes nearly all commands comes before it (`gathering.ts`).
+ *    takes nearly all commands comes before it (`gathering.ts`), and so does the data centre that writes
+ *    (`writing-dc.ts`). A node that an operator has taken out of service comes last.
  * 4. A successor first acknowledges a fresh frame, since an idle leader cannot tell a silent follower from a level one.
  */
 import type { Context } from './context.ts';
@@ -23,6 +24,10 @@ const MOST_RETURNED = 64;
 const ANSWER_MS = 400;
 const AGAIN_MS = 1000;
 
+/** Steps in the order of successors, each beyond all that are smaller. */
+const FAR = 2 ** 8;
+const AVOIDED = 2 ** 16;
+
 interface Attempt {
   /** The frame that a successor has to acknowledge. */
   readonly number: number;
@@ -34,6 +39,8 @@ export class HandOvers {
   favourite: number | undefined;
   /** By partition: the node that is to lead it for its heat, while there is no favourite. The host sets it. */
   steering: ReadonlyMap<number, number> = new Map();
+  /** The nodes of the data centre that writes, if there is one; the host sets them. */
+  near: ReadonlySet<number> | undefined;
   readonly #context: Context;
   readonly #leading: Leading;
   readonly #attempts = new Map<Led, Attempt>();
@@ -112,7 +119,8 @@ export class HandOvers {
     const triedMs = this.#triedMs.get(led);
     if (this.#mustGo(led)) return triedMs === undefined || nowMs - triedMs >= AGAIN_MS || this.#has(node, STOPPING);
     const favourite = this.#favouriteOf(led);
-    if (stream.to === favourite) return triedMs === undefined || nowMs - triedMs >= AGAIN_MS;
+    const isBetter = this.#distance(stream.to) < this.#distance(node);
+    if (isBetter || stream.to === favourite) return triedMs === undefined || nowMs - triedMs >= AGAIN_MS;
     // The nodes of a new ring start one after the other, so its first leaders are a matter of chance.
     const isFirstLeader = led.replica.copy.commit.term.count === 0;
     if (isFirstLeader && triedMs === undefined && led.replica.rank(stream.to) === 0) return true;
@@ -136,13 +144,20 @@ export class HandOvers {
     const { isDamaged, node } = this.#context;
     const { group, partition, replica } = led;
     const favourite = this.#favouriteOf(led);
-    const rank = (other: number): number => (other === favourite && other !== node ? -1 : replica.rank(other));
+    const rank = (other: number): number =>
+      this.#distance(other) + (other === favourite && other !== node ? -1 : replica.rank(other));
     if (!this.#mustGo(led) && rank(node) === 0 && (favourite ?? node) === node) return [];
     const staying = (group?.followers ?? []).filter(({ to }) => !this.#has(to, STOPPING));
     staying.sort((a, b) => rank(a.to) - rank(b.to));
     const suited = staying.filter(({ to }) => this.#suits(led, to));
     if (!this.#mustGo(led)) return suited.filter(({ to }) => rank(to) < rank(node)).slice(0, 1);
     return suited.length === 0 && (this.#has(node, STOPPING) || isDamaged(partition)) ? staying : suited;
+  }
+
+  /** 0 for a node that is as welcome as any. */
+  #distance(node: number): number {
+    const isFar = this.near?.has(node) === false && node !== this.favourite;
+    return (this.#context.avoided.has(node) ? AVOIDED : 0) + (isFar ? FAR : 0);
   }
 
   /** Rule 2. */

@@ -62,6 +62,8 @@ class Queue {
 }
 
 export class Hints {
+  /** By the node that gave them: hints that were merged here since the host cleared this. */
+  readonly merged: Map<number, number> = new Map();
   readonly #context: Context;
   readonly #leading: Leading;
   readonly #held = new Map<string, Held>();
@@ -292,6 +294,7 @@ export class Hints {
     const isIn = hint.stamp < horizon || led.replica.commands.find(name, 0).was === 'done';
     const changes = isIn ? 'had' : copies.merge(partition, hint.changes, this.#leading.nextNumber(), horizon);
     if (changes === 'loading') return;
+    if (!isIn) this.merged.set(from, (this.merged.get(from) ?? 0) + 1);
     // The write that replaced it may not be committed yet.
     const number = changes === 'had' ? led.touched : this.#leading.wrote(led, rangeOf(changes), name);
     const say = (): void => {

@@ -42,6 +42,11 @@ export class ReplicaCare {
     if (node === this.#context.node) this.#following.acknowledgeAgain();
   }
 
+  /** These nodes are to lead only where no other can. */
+  avoid(nodes: ReadonlySet<number>): void {
+    this.#context.avoided = nodes;
+  }
+
   /**
    * Prepares for a new placement number, which ends the term. True: no command would be cut off now. A leader holds new
    * commands from this call on, and a follower waits for its leader to leave.

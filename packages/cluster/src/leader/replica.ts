@@ -27,6 +27,8 @@ import type { Led } from './led.ts';
 export interface Placement {
   readonly number: number;
   readonly replicas: readonly { readonly node: number; readonly counts: boolean }[];
+  /** It follows on a fence, which took several replicas away at once. Only all together have every commit. */
+  readonly isUnanimous?: boolean;
 }
 
 export type Role =
@@ -136,6 +138,12 @@ export class Replica {
     let counted = 0;
     for (const { counts } of this.placement.replicas) if (counts) counted += 1;
     return (counted >> 1) + 1;
+  }
+
+  /** How many votes elect a leader. */
+  get electorate(): number {
+    const { isUnanimous, replicas } = this.placement;
+    return isUnanimous === true ? replicas.filter(({ counts }) => counts).length : this.majority;
   }
 
   /** Lets go of what followers that were away for long would need. */

@@ -6,6 +6,7 @@
 import { type Domains, domainsOf } from '../placement/domains.ts';
 import { replicasAt } from '../placement/moves.ts';
 import { planReplicas } from '../placement/plan.ts';
+import { membersInService } from '../topology/out-of-service.ts';
 import { canGrow, GROWTH_FORMAT, type Member, type PlacedClass, type Topology } from '../topology/topology.ts';
 
 /** With fewer copies, one that is down leaves no leader to fill a spare. */
@@ -28,7 +29,7 @@ export type HomePlan = ReadonlyMap<string, ClassHome>;
 export function homePlanOf(topology: Topology): HomePlan {
   return new Map(
     withHomePlan(topology).classes.map((placed) => {
-      const domains = domainsOf(topology.members, placed);
+      const domains = domainsOf(membersInService(topology), placed);
       const nodeOf = new Map(domains.nodes.map(({ actor }, node) => [actor, node]));
       return [placed.name, { replicas: placed.homes ?? [], domains, nodeOf }];
     }),
@@ -52,6 +53,13 @@ export function plannedClasses(topology: Topology): PlacedClass[] {
   const plan = planReplicas(topology);
   return topology.classes.map((placed, at) => {
     const planned = plan.classes[at] as (typeof plan.classes)[0];
+    // Its only data centre is out.
+    if (
+      planned.width === 0 &&
+      placed.homes !== undefined &&
+      membersInService(topology).length < topology.members.length
+    )
+      return placed;
     return { ...placed, homes: placed.placements.map((_, partition) => replicasAt(planned, partition)) };
   });
 }

@@ -13,10 +13,11 @@
  * 4. Each step decides anew which replica is one too many. A move whose reason or receiver is gone is thereby undone.
  * 5. A dead one of two replicas is dropped without a leader, if the other has reached the present placement: that one
  *    is part of every majority.
+ * 6. After a fence the only step is to note that a leader has served (`fence.ts`).
  */
 import { assert } from '@torc/base/assert';
 import type { ReplicaEdit } from '../topology/replica-edits.ts';
-import type { Member, Placement, Topology } from '../topology/topology.ts';
+import { isUnanimous, type Member, type Placement, type Topology } from '../topology/topology.ts';
 import { type ClassHome, crowding, type HomePlan, LEAST_COPIES } from './home.ts';
 import { deadLeavers, openChanges, subjectsOf } from './open-changes.ts';
 import type { Presence } from './presence.ts';
@@ -100,7 +101,9 @@ export function nextSteps(situation: Situation, reports: Reports): ReplicaEdit[]
   for (const one of unsettledOf(outlook)) {
     const served = reports.served(one.at.placementClass, one.at.partition);
     const dead = deadOfPair(one, outlook, reports);
-    if (dead !== undefined) edits.push({ ...one.at, kind: 'drop', from: dead });
+    if (isUnanimous(one.placement)) {
+      if (served?.placement === one.placement.number) edits.push({ ...one.at, kind: 'elected' });
+    } else if (dead !== undefined) edits.push({ ...one.at, kind: 'drop', from: dead });
     else if (served?.placement === one.placement.number || situation.flaws?.stepsUnserved === true)
       reported.push({ ...one, level: served?.level ?? [] });
   }
@@ -171,7 +174,7 @@ function isAtRest({ replicas }: Placement, home: readonly number[], { away }: Ou
 function mayStep(one: Unsettled, outlook: Outlook): boolean {
   const { actors, home } = one;
   if (actors.some((actor) => outlook.dead.includes(actor)) || wantsSpare(one, outlook)) return true;
-  if (one.added !== undefined || isMisordered(one)) return true;
+  if (one.added !== undefined || isMisordered(one) || isUnanimous(one.placement)) return true;
   const going = actors.filter((actor) => !home.includes(actor));
   if (one.hasSurplus) return actors.length > home.length + 1 || !isShrinkPaused(one, outlook);
   const comes = (actor: number): boolean =>

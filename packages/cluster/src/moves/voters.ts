@@ -3,14 +3,18 @@
  * voters alone decide the document that names the new ones.
  */
 import { votersAmong } from '../topology/edits.ts';
+import { membersInService } from '../topology/out-of-service.ts';
 import type { Member, Topology } from '../topology/topology.ts';
 
 /**
  * Members that stay, spread over data centres and racks. Only one that is `up` gets a vote, and one that is down keeps
  * its vote only for want of another. The present voters stay if the new ones would have no majority that is up.
  */
-export function votersFor({ members, voters }: Topology, up: ReadonlySet<number>): readonly number[] {
-  const left = members.filter(({ actor, state }) => state === 'active' && (up.has(actor) || voters.includes(actor)));
+export function votersFor(topology: Topology, up: ReadonlySet<number>): readonly number[] {
+  const { voters } = topology;
+  const left = membersInService(topology).filter(
+    ({ actor, state }) => state === 'active' && (up.has(actor) || voters.includes(actor)),
+  );
   const count = votersAmong(left.map(({ actor }) => actor)).length;
   const chosen: Member[] = [];
   const inDc = ({ dc }: Member): number => chosen.filter((one) => one.dc === dc).length;

@@ -11,6 +11,7 @@
  */
 import { mix32 } from '@torc/base/hash';
 import { seedOf } from '../ring/vnodes.ts';
+import { membersInService } from '../topology/out-of-service.ts';
 import type { PlacedClass, Topology } from '../topology/topology.ts';
 import { balanceReplicas } from './balance.ts';
 import { domainsOf, type Domains } from './domains.ts';
@@ -38,7 +39,7 @@ export interface Plan {
 export function planReplicas(topology: Topology): Plan {
   const violations: Violation[] = [];
   const classes = topology.classes.map((placed) => {
-    const domains = domainsOf(topology.members, placed);
+    const domains = domainsOf(membersInService(topology), placed);
     const { grid, shares } = planClass(domains, placed);
     violations.push(...violationsOf(placed, grid, shares));
     return {

@@ -37,6 +37,7 @@ const REPLICA_FULL = 0;
 const REPLICA_REBUILDING = 1;
 /** Rebuilding, and not counted yet. */
 const REPLICA_ADDED = 2;
+const REPLICA_SURVIVOR = 3;
 const RULES: readonly Bucket['conflict'][] = ['latest', 'siblings'];
 
 /** `topology` has to be sound (`checked`). */
@@ -163,7 +164,8 @@ function readClass(reader: ByteReader, partitionBits: number, members: readonly 
   return { name, copies, copiesByDc, placements };
 }
 
-function stateOf({ rebuilding, counted }: PlacedReplica): number {
+function stateOf({ rebuilding, counted, survivor }: PlacedReplica): number {
+  if (survivor === true) return REPLICA_SURVIVOR;
   if (!counted) return REPLICA_ADDED;
   return rebuilding ? REPLICA_REBUILDING : REPLICA_FULL;
 }
@@ -177,7 +179,7 @@ function readPlacement(reader: ByteReader, members: readonly Member[]): Placemen
     const member = members[word >>> 2];
     if (member === undefined) throw reader.error(`a replica of member ${word >>> 2}, of ${members.length}`);
     const state = word & 3;
-    if (state > REPLICA_ADDED) throw reader.error(`a replica in state ${state}`);
+    if (state === REPLICA_SURVIVOR) return { actor: member.actor, rebuilding: false, counted: true, survivor: true };
     return { actor: member.actor, rebuilding: state !== REPLICA_FULL, counted: state !== REPLICA_ADDED };
   });
   return { number, replicas };

@@ -5,9 +5,11 @@ import { isOpen } from './member-change.ts';
 import {
   canGrow,
   isAgreed,
+  isUnanimous,
   TopologyError,
   type Member,
   type PlacedClass,
+  type PlacedReplica,
   type Placement,
   type Topology,
 } from './topology.ts';
@@ -34,7 +36,7 @@ export function faultsOf(topology: Topology): readonly string[] {
   else
     fault(
       hasGrowth(topology),
-      () => `format ${topology.formatNumber} has no addresses, the home plan, changes or labels`,
+      () => `format ${topology.formatNumber} has no addresses, the home plan, changes, labels or survivors`,
     );
   return faults;
 }
@@ -99,7 +101,7 @@ function checkHistory(topology: Topology, fault: Fault): void {
 
 function hasGrowth({ changes, classes, labels, members }: Topology): boolean {
   const parts = [changes, labels, ...classes.map(({ homes }) => homes), ...members.map(({ address }) => address)];
-  return parts.some((part) => part !== undefined);
+  return parts.some((part) => part !== undefined) || classes.some(({ placements }) => placements.some(isUnanimous));
 }
 
 function checkGrowth(topology: Topology, byActor: ReadonlyMap<number, Member>, fault: Fault): void {
@@ -174,6 +176,8 @@ function faultOfPlacement(
   mostShared: number,
 ): string | undefined {
   let shared = 0;
+  const isSound = ({ survivor, rebuilding }: PlacedReplica): boolean => survivor !== true || !rebuilding;
+  if (!replicas.every(isSound)) return 'a survivor that is not whole';
   if (!isWhole(number, 0, LIMITS.placementNumber)) return `${number} is no placement number`;
   if (number === 0 && replicas.length > 0) return 'replicas, but never placed';
   if (replicas.length > LIMITS.replicas) return `${replicas.length} replicas, more than ${LIMITS.replicas}`;

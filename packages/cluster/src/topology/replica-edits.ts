@@ -30,6 +30,8 @@ export type ReplicaEdit = AtPartition &
     | { readonly kind: 'filled'; readonly actor: number }
     /** Shows whether a replica is being rebuilt. The number stays, since no promise was lost and the same replicas count. */
     | { readonly kind: 'flag'; readonly actor: number; readonly rebuilding: boolean }
+    /** A leader has served since a fence, so a majority elects again. */
+    | { readonly kind: 'elected' }
     /** Another preference order of the same replicas. */
     | { readonly kind: 'order'; readonly actors: readonly number[] }
   );
@@ -64,7 +66,8 @@ function replicasAfter(
 ): readonly PlacedReplica[] {
   const changed = (actor: number, change: Partial<PlacedReplica>): readonly PlacedReplica[] => {
     const at = indexOf(replicas, actor, edit);
-    return replicas.with(at, { ...(replicas[at] as PlacedReplica), ...change });
+    const replica = { ...(replicas[at] as PlacedReplica), ...change };
+    return replicas.with(at, replica.rebuilding ? ordinary(replica) : replica);
   };
   switch (edit.kind) {
     case 'switch':
@@ -82,12 +85,19 @@ function replicasAfter(
       return changed(edit.actor, { rebuilding: false, counted: true });
     case 'flag':
       return changed(edit.actor, { rebuilding: edit.rebuilding });
+    case 'elected':
+      return replicas.map(ordinary);
     case 'order': {
       const ordered = edit.actors.map((actor) => replicas[indexOf(replicas, actor, edit)] as PlacedReplica);
       if (new Set(ordered).size !== replicas.length) throw refused(edit, 'the order does not name each replica once');
       return ordered;
     }
   }
+}
+
+/** The same replica, and no survivor. */
+function ordinary({ actor, rebuilding, counted }: PlacedReplica): PlacedReplica {
+  return { actor, rebuilding, counted };
 }
 
 function indexOf(replicas: readonly PlacedReplica[], actor: number, edit: ReplicaEdit): number {

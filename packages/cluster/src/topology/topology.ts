@@ -43,6 +43,8 @@ export interface PlacedReplica {
    * fills again has counted all the time, since acknowledgements may rest on it.
    */
   readonly counted: boolean;
+  /** It is whole, a fence has left it, and no leader is known to have served since. */
+  readonly survivor?: true;
 }
 
 export interface Placement {
@@ -50,6 +52,11 @@ export interface Placement {
   readonly number: number;
   /** In preference order: the first that is level leads. */
   readonly replicas: readonly PlacedReplica[];
+}
+
+/** Whether the next leader needs the vote of every replica that counts. */
+export function isUnanimous({ replicas }: Placement): boolean {
+  return replicas.some(({ survivor }) => survivor === true);
 }
 
 export interface DcCopies {

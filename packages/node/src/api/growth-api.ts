@@ -10,7 +10,7 @@ import { type Asker, cancelChange, ChangeRefusal, named, pauseChange, startChang
 import { changeMember, edited } from '@torc/cluster/topology/edits';
 import { labelOf, withLabel } from '@torc/cluster/topology/labels';
 import type { MemberChange } from '@torc/cluster/topology/member-change';
-import { canGrow, memberNamed, type Topology, TopologyError } from '@torc/cluster/topology/topology';
+import { canGrow, memberNamed, type Topology } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
 import type { TopologyChange } from '../membership/topology-changes.ts';
 import { requireGrowth } from '../moves/growth-gate.ts';
@@ -25,6 +25,7 @@ import type {
   JoiningNode,
   Refused,
 } from './growth-types.ts';
+import { refusing } from './refusing.ts';
 
 /** A request is tried for so long, with this pause: the node that moves replicas competes for the voters. */
 const WITHIN_MS = 5000;
@@ -173,9 +174,9 @@ export class GrowthApi {
   }
 
   /** Has any edit agreed, of a document in that format. `change` runs again after a try that may have succeeded. */
-  edit(change: TopologyChange): Promise<Refused | undefined> {
+  edit(change: TopologyChange, excused: readonly string[] = []): Promise<Refused | undefined> {
     return refusing(async () => {
-      await this.#pass(() => this.#excused(undefined));
+      await this.#pass(() => [...excused, ...this.#excused(undefined)]);
       await this.#agree((now) => change(withHomePlan(now)));
       return undefined;
     });
@@ -276,13 +277,4 @@ function withAddresses(topology: Topology, { addresses = {} }: ChangeOptions): T
     return address === undefined ? member : { ...member, address };
   });
   return { ...withHomePlan(topology), members };
-}
-
-async function refusing<T>(work: () => Promise<T>): Promise<T | Refused> {
-  try {
-    return await work();
-  } catch (error) {
-    if (!(error instanceof TopologyError)) throw error;
-    return { refused: error instanceof ChangeRefusal ? error.code : 'invalid', message: error.message };
-  }
 }

@@ -8,10 +8,12 @@ import type { Member } from '../member.ts';
 import type { GossipFigures } from '../membership/gossip-host.ts';
 import type { Rejected } from '../outcome.ts';
 import type { LinkFigures } from '../peers/peer-link.ts';
+import { DcApi } from './dc-api.ts';
 import { GrowthApi } from './growth-api.ts';
 import type { ChangeStatus } from './growth-types.ts';
 import { type WaitingHints, waitingHints } from './hint-status.ts';
 import { type MoveStatus, moveStatus } from './move-status.ts';
+import { QuiesceApi } from './quiesce-api.ts';
 import { canServe, hasMet, isBalanced } from './readiness.ts';
 import type { RequestCounts } from '../routing/request-counts.ts';
 import { firstCursor } from '../scan/cursor.ts';
@@ -70,6 +72,8 @@ export class RingApi {
   readonly options: RingApiOptions;
   readonly topology: TopologyApi;
   readonly growth: GrowthApi;
+  readonly dcs: DcApi;
+  readonly quiesce: QuiesceApi;
   readonly #member: Member;
   readonly #clock: Clock;
   #hasServed = false;
@@ -81,6 +85,8 @@ export class RingApi {
     this.options = options;
     this.topology = new TopologyApi(member);
     this.growth = new GrowthApi(member, clock);
+    this.dcs = new DcApi(member, this.growth, clock);
+    this.quiesce = new QuiesceApi(member, this.growth, clock);
   }
 
   /** A page of the bucket's keys, from a cursor on: `docs/concepts/scan.md`. `isWanted`: only keys at such positions. */

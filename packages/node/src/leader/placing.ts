@@ -9,7 +9,7 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { Found, Leadership } from '@torc/cluster/leader/leadership';
 import { EMPTY_COPY, OLD_COPY, type Placement } from '@torc/cluster/leader/replica';
 import { NO_TERM } from '@torc/cluster/leader/term';
-import type { Topology } from '@torc/cluster/topology/topology';
+import { isUnanimous, type Topology } from '@torc/cluster/topology/topology';
 import { runAside } from '@torc/storage/run-aside';
 import type { Engine } from '@torc/storage/engine';
 import type { RingView } from '../membership/ring-view.ts';
@@ -140,7 +140,8 @@ export class Placing {
       const { number, replicas } = placement;
       if (this.#numbers.get(partition) === number) continue;
       this.#numbers.set(partition, number);
-      const next = { number, replicas: replicas.map((replica) => ({ node: replica.actor, counts: replica.counted })) };
+      const nodes = replicas.map((replica) => ({ node: replica.actor, counts: replica.counted }));
+      const next = { number, replicas: nodes, isUnanimous: isUnanimous(placement) };
       if (!isFirst) {
         const untilMs = this.#draining.get(partition)?.untilMs ?? clock.monotonicMs() + DRAIN_MS;
         this.#draining.set(partition, { placement: next, untilMs });

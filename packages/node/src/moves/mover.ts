@@ -14,6 +14,7 @@ import { type MoveFlaws, nextSteps, type Reports, type Situation, unsettled } fr
 import { deadLeavers, openChanges } from '@torc/cluster/moves/open-changes';
 import { type Presence, PresenceWatch } from '@torc/cluster/moves/presence';
 import { edited } from '@torc/cluster/topology/edits';
+import { quiescedOf } from '@torc/cluster/topology/out-of-service';
 import { changeReplicas, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
 import { isAgreed, type Topology } from '@torc/cluster/topology/topology';
 import { runAside } from '@torc/storage/run-aside';
@@ -100,7 +101,9 @@ export class Mover {
   #look(): void {
     const { changes, clock, ring } = this.#parts;
     const members = ring.topology.members.map(({ actor }) => actor);
-    const presence = this.#watch.look(members, (actor) => this.isDown(actor), clock.monotonicMs());
+    const seen = this.#watch.look(members, (actor) => this.isDown(actor), clock.monotonicMs());
+    const quiesced = quiescedOf(ring.topology, clock.wallMs());
+    const presence = { ...seen, away: new Set([...seen.away].filter((actor) => !quiesced.has(actor))) };
     if (this.#isBusy || !changes.isLeading) return;
     this.#isBusy = true;
     const round =

@@ -2,7 +2,7 @@
  * Where commands run: on a client's own connection where this node leads their keys, at another leader, or beside the
  * leader. Both ends of forwarding meet here.
  */
-import { Gathering, type LeaderPlacement } from '@torc/cluster/leader/gathering';
+import type { Gathering, LeaderPlacement } from '@torc/cluster/leader/gathering';
 import type { Leadership } from '@torc/cluster/leader/leadership';
 import { LEADER_LIMITS } from '@torc/cluster/leader/limits';
 import type { Notice } from '@torc/cluster/leader/outbox';
@@ -30,6 +30,7 @@ import { Execution, endWithout, type Errand } from './execution.ts';
 import { type CommandsMessage, decodeCommandMessage, type SentCommand } from './command-codec.ts';
 import { Commands, DOUBLED } from './commands.ts';
 import { Forwarding } from './forwarding.ts';
+import { LeaderSteering } from './leader-steering.ts';
 import { LocalCommands, type LocalParts } from './local-commands.ts';
 import { Routes } from './routes.ts';
 
@@ -85,6 +86,7 @@ export class Router {
   /** Commands that wanted a leader, and were served without. */
   sloppyCommands = 0;
   readonly #parts: RouterParts;
+  readonly #steering: LeaderSteering;
   readonly #commands: Commands;
   readonly #execution: Execution;
   readonly #forwarding: Forwarding;
@@ -100,7 +102,8 @@ export class Router {
     const onEnd: Errand['onEnd'] = (command, end) => this.#commands.took(node, command, end);
     this.#parts = parts;
     this.routes = routes;
-    this.gathering = new Gathering(node);
+    this.#steering = new LeaderSteering({ ...parts, clock, counts: this.counts });
+    this.gathering = this.#steering.gathering;
     this.#execution = new Execution({ ...parts, routes });
     this.#forwarding = new Forwarding({ ...parts, clock, stamps });
     this.#weakHost = this.#makeWeakHost();
@@ -219,11 +222,7 @@ export class Router {
     this.routes.look(nowMs);
     this.#commands.tick(nowMs);
     const leadership = this.#parts.leadership();
-    if (leadership === undefined || this.#parts.leaderPlacement === 'spread' || !this.gathering.isDue(nowMs)) return;
-    const { read, write } = this.counts.routes;
-    const forwarded = read.forwarded + write.forwarded;
-    this.gathering.review(nowMs, { own: read.here + write.here + forwarded, forwarded }, this.#execution.servesAny);
-    leadership.care.handOvers.favourite = this.gathering.favourite;
+    if (leadership !== undefined) this.#steering.tick(leadership, this.#execution.servesAny, nowMs);
   }
 
   endTurn(nowMs: number): void {
@@ -234,7 +233,8 @@ export class Router {
 
   #serve(from: number, { commands, life, sentMs }: CommandsMessage, nowMs: number): void {
     const { onEnd, sinceMs } = this.#callerOf(from, nowMs);
-    this.gathering.served(from, commands.length);
+    const writes = commands.reduce((count, command) => count + Number(command.writes), 0);
+    this.#steering.served(from, commands.length, writes);
     for (const command of commands) {
       const { count, partition } = command;
       if (command.isFetch) {

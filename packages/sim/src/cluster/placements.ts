@@ -15,7 +15,7 @@ import type { ReplicaReport } from '@torc/cluster/leader/recovery-plan';
 import { leaverOf, openChanges } from '@torc/cluster/moves/open-changes';
 import { partsOf } from '@torc/cluster/ring/doubling';
 import { CLASS_SHIFT } from '@torc/cluster/ring/partition-map';
-import { memberOf, type Placement, type Topology } from '@torc/cluster/topology/topology';
+import { isUnanimous, memberOf, type Placement, type Topology } from '@torc/cluster/topology/topology';
 import { eachRecordNow } from '@torc/node/leader/copies/record-scan';
 import { Partitions } from '@torc/node/leader/partitions';
 import type { Member } from '@torc/node/member';
@@ -64,7 +64,7 @@ export class Placements {
       const home = this.#homeOf(partition);
       const isForced = countedOf(last).length === 2 && dropped(last, now).some((actor) => isGivenUp(previous, actor));
       const fault =
-        isNext && !isForced
+        isNext && !isForced && !isUnanimous(now)
           ? (faultOfSize(topology, last, now, home) ??
             this.#faultOfStep(partition, last, now) ??
             this.#faultOfCopying(last, now, home))

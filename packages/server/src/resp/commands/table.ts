@@ -43,6 +43,7 @@ import { MSET_ROWS } from './strings/mset.ts';
 import { RANGE_ROWS } from './strings/range.ts';
 import { SET_ROWS } from './strings/set.ts';
 import { torcChange, torcMoves } from './torc/change.ts';
+import { torcDc, torcQuiesce } from './torc/dc.ts';
 import { torcRepair, torcVerify } from './torc/compare.ts';
 import { torcExplain } from './torc/explain.ts';
 import { torcGet } from './torc/get.ts';
@@ -95,6 +96,8 @@ export const COMMANDS: CommandTable = new CommandTable([
   ...family('cluster', [cluster, ...READONLY_ROWS]),
   ...family('server', [
     torcChange,
+    torcDc,
+    torcQuiesce,
     torcExplain,
     torcGet,
     torcHot,

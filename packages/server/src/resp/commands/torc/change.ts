@@ -69,7 +69,7 @@ function steering(verb: 'pause' | 'resume' | 'cancel', summary: string): Subcomm
   };
 }
 
-function answerOf(outcome: object): Render {
+export function answerOf(outcome: object): Render {
   if (!('refused' in outcome)) return (reply) => reply.verbatim(JSON.stringify(outcome));
   const { refused, message } = outcome as Refused;
   return answerError(`REFUSED ${refused}: ${message}`);

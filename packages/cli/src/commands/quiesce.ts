@@ -1,0 +1,89 @@
+/** `torc quiesce`: a member hands its partitions over and keeps its data, so that it can be rebooted. */
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import type { QuiesceStatus } from '@torc/server/status';
+import { askRing } from '../changes/ask-changes.ts';
+import { timeText } from '../changes/change-text.ts';
+import { reportRefusal } from '../changes/run-change.ts';
+import { progressLine } from '../convergence/progress.ts';
+import { parseDuration } from '../flags/flag-values.ts';
+import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { reportErrors } from '../keys/with-store.ts';
+import { printJson } from '../print-json.ts';
+import { countText } from '../table.ts';
+import { teach } from '../teach.ts';
+
+const LOOK_MS = 200;
+const MINUTE_MS = 60_000;
+const DAY_MS = 24 * 60 * MINUTE_MS;
+
+interface QuiesceFlags extends NodeFlags {
+  readonly for: number;
+  readonly timeout: number;
+  readonly end: boolean;
+}
+
+export function quiesceCommand(): Command {
+  const command = new Command('quiesce')
+    .summary('prepare a member for a reboot')
+    .description(
+      'Moves the leadership away from a member, and waits until the ring can do without it. The member keeps its data, and no spare replaces it meanwhile.',
+    )
+    .argument('<node>', 'its name, as torc status shows it', (text) => text.trim())
+    .addOption(new Option('--for <time>', 'so long, with the reboot').argParser(time).default(10 * MINUTE_MS, '10m'))
+    .addOption(new Option('--timeout <time>', 'wait at most so long').argParser(time).default(MINUTE_MS / 2, '30s'))
+    .addOption(new Option('--end', 'let it lead again now').default(false).conflicts(['for', 'timeout']))
+    .option('--json', 'print it as JSON', false);
+  addNodeOptions(command);
+  teach(command, {
+    examples: [
+      ['torc quiesce n2 --for 15m', 'exit code 0: n2 can be stopped'],
+      ['torc quiesce n2 --end', 'when it is back'],
+    ],
+    notes: ['The member still answers its own clients, by forwarding. Their connections end when it stops.'],
+  });
+  return command.action((node: string, flags: QuiesceFlags) => reportErrors(() => quiesce(node, flags)));
+}
+
+function time(text: string): number {
+  const ms = parseDuration(text);
+  if (ms > DAY_MS) throw new InvalidArgumentError('it is a day at most: for longer, remove the node.');
+  return ms;
+}
+
+async function quiesce(node: string, flags: QuiesceFlags): Promise<number> {
+  const untilMs = performance.now() + flags.timeout;
+  const line = progressLine();
+  let status = await askRing<QuiesceStatus>(flags, 'TORC.QUIESCE', node, String(flags.end ? 0 : flags.for));
+  try {
+    while (!flags.end && !('refused' in status) && !canStop(status) && performance.now() < untilMs) {
+      const text = waitText(status);
+      line.show(() => text);
+      await sleep(LOOK_MS);
+      status = await askRing<QuiesceStatus>(flags, 'TORC.QUIESCE', node);
+    }
+  } finally {
+    line.end();
+  }
+  if ('refused' in status) return reportRefusal(status, flags.json);
+  if (flags.json) printJson({ ...status, canStop: canStop(status) });
+  else process.stdout.write(`${flags.end ? `${node} may lead again.` : endText(status)}\n`);
+  return flags.end || canStop(status) ? 0 : 1;
+}
+
+function canStop({ untilMs, leads, needed }: QuiesceStatus): boolean {
+  return untilMs !== null && leads === 0 && needed === 0;
+}
+
+function waitText({ node, leads, needed }: QuiesceStatus): string {
+  return `${node} leads ${countText(leads, 'partition')}, and is needed for the majority of ${needed}`;
+}
+
+function endText(status: QuiesceStatus): string {
+  const { node, untilMs } = status;
+  if (untilMs === null) return `${node} is not quiesced any more: give it more time with --for.`;
+  if (canStop(status))
+    return `${node} leads nothing and can be stopped. It is quiesced until ${timeText(untilMs)} UTC.`;
+  return `Do not stop it: ${waitText(status)}.\nSee torc status for members that are down, behind or quiesced. To give up: torc quiesce ${node} --end`;
+}

@@ -1,0 +1,91 @@
+/**
+ * An operator's requests about a data centre, as edits of the topology. Each marks the data centre, names voters outside
+ * those that are out, and begins a rebalance, whose steps are those of any move.
+ */
+import type { MemberChange } from '../topology/member-change.ts';
+import { dcsOutOf, membersInService, withDcOut } from '../topology/out-of-service.ts';
+import type { Topology } from '../topology/topology.ts';
+import { type Fence, fenceOf } from './fence.ts';
+import { plannedClasses, withHomePlan } from './home.ts';
+import { changesWith, logged } from './open-changes.ts';
+import { type Asker, ChangeRefusal, startChange } from './requests.ts';
+import { votersFor } from './voters.ts';
+
+export const DC_ACTIONS = ['evacuate', 'fence', 'failback'] as const;
+export type DcAction = (typeof DC_ACTIONS)[number];
+
+const NOUNS: Readonly<Record<DcAction, string>> = { evacuate: 'evacuation', fence: 'fence', failback: 'failback' };
+
+export interface DcRequest {
+  readonly action: DcAction;
+  readonly dc: string;
+}
+
+export interface DcChange extends Omit<Fence, 'classes'> {
+  /** The document after the request and before its rebalance, at the same epoch. */
+  readonly topology: Topology;
+}
+
+/** `sound`: the members that answer and trust their disks. Throws a `ChangeRefusal`. */
+export function dcChangeOf(last: Topology, request: DcRequest, sound: ReadonlySet<number>): DcChange {
+  const { action, dc } = request;
+  const stored = withHomePlan(last);
+  requireSense(stored, request, sound);
+  const marked = withDcOut(stored, dc, action === 'failback' ? undefined : action === 'fence' ? 'fenced' : 'evacuated');
+  if (!membersInService(marked).some(({ state, weight }) => state === 'active' && weight > 0)) {
+    throw new ChangeRefusal(
+      'copies',
+      `no member outside ${dc} could hold the data: add one, or fail another data centre back`,
+    );
+  }
+  const untouched: Fence = { classes: marked.classes, changed: 0, atRisk: 0, stranded: 0 };
+  const { classes, ...counts } = action === 'fence' ? fenceOf(marked, dc, sound) : untouched;
+  const topology = { ...marked, classes: plannedClasses({ ...marked, classes }), voters: votersFor(marked, sound) };
+  if (action === 'evacuate') requireOtherPlace(topology, dc);
+  return { topology, ...counts };
+}
+
+/** The next document. */
+export function startDcChange(
+  change: DcChange,
+  { action, dc }: DcRequest,
+  asker: Asker,
+  replicaBytes: number,
+): Topology {
+  const next = startChange(change.topology, { kind: 'rebalance' }, asker, replicaBytes);
+  const risk = change.atRisk > 0 ? `: ${change.atRisk} partitions may have lost writes` : '';
+  const begun = logged(next.changes?.at(-1) as MemberChange, asker.wallMs, `for the ${NOUNS[action]} of ${dc}${risk}`);
+  return { ...next, changes: changesWith(next, [begun]) };
+}
+
+function requireSense(topology: Topology, { action, dc }: DcRequest, sound: ReadonlySet<number>): void {
+  const members = topology.members.filter((member) => member.dc === dc);
+  const state = dcsOutOf(topology).get(dc);
+  if (members.length === 0 && (action !== 'failback' || state === undefined)) {
+    const known = [...new Set(topology.members.map((member) => member.dc))].sort().join(', ');
+    throw new ChangeRefusal('unknown', `no member is in a data centre ${dc}; there are ${known}`);
+  }
+  const namesOf = (answers: boolean): string =>
+    members.flatMap(({ actor, id }) => (sound.has(actor) === answers ? [id] : [])).join(', ');
+  if (action === 'fence' && namesOf(true) !== '') {
+    throw new ChangeRefusal(
+      'invalid',
+      `${dc} is not lost: ${namesOf(true)} answered. Evacuate it, or stop those nodes`,
+    );
+  }
+  if (action === 'evacuate' && state !== undefined) throw new ChangeRefusal('invalid', `${dc} is ${state} already`);
+  if (action !== 'failback') return;
+  if (state === undefined) throw new ChangeRefusal('invalid', `${dc} is neither evacuated nor fenced`);
+  if (namesOf(false) !== '') {
+    throw new ChangeRefusal(
+      'invalid',
+      `${namesOf(false)} did not answer: start every node of ${dc}, or remove the lost ones`,
+    );
+  }
+}
+
+function requireOtherPlace({ classes, members }: Topology, dc: string): void {
+  const inDc = new Set(members.filter((member) => member.dc === dc).map(({ actor }) => actor));
+  const bound = classes.find(({ homes = [] }) => homes.some((home) => home.some((actor) => inDc.has(actor))));
+  if (bound !== undefined) throw new ChangeRefusal('copies', `class ${bound.name} may keep copies only in ${dc}`);
+}

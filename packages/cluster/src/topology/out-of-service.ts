@@ -1,0 +1,59 @@
+/** Members and data centres that an operator has taken out of service. Both lists are labels of the topology. */
+import { labelOf, withLabel } from './labels.ts';
+import { type Member, memberOf, type Topology } from './topology.ts';
+
+const QUIESCED = 'quiesced';
+const DCS_OUT = 'dcs-out';
+
+/** `evacuated`: its replicas move away step by step. `fenced`: they were taken from it at once. */
+export type DcOut = 'evacuated' | 'fenced';
+
+/** By actor: until when, by the wall clock. Only hand-overs and spares rest on it, so clocks may be off. */
+export function quiescedOf(topology: Topology, wallMs: number): Map<number, number> {
+  const all = pairsOf(topology, QUIESCED).map(([actor, untilMs]) => [Number(actor), Number(untilMs)] as const);
+  return new Map(all.filter(([actor, untilMs]) => untilMs > wallMs && memberOf(topology, actor) !== undefined));
+}
+
+/** The next document, without the entries that have run out. Undefined: it would say the same. */
+export function withQuiesced(topology: Topology, actor: number, untilMs: number, wallMs: number): Topology | undefined {
+  const quiesced = quiescedOf(topology, wallMs);
+  if (untilMs > wallMs) quiesced.set(actor, Math.floor(untilMs));
+  else quiesced.delete(actor);
+  const value = textOf(quiesced);
+  return value === labelOf(topology, QUIESCED) ? undefined : withLabel(topology, QUIESCED, value);
+}
+
+export function dcsOutOf(topology: Topology): Map<string, DcOut> {
+  return new Map(pairsOf(topology, DCS_OUT).map(([dc, state]) => [dc, state === 'fenced' ? state : 'evacuated']));
+}
+
+/** The same document, at the same epoch. `undefined` brings the data centre back. */
+export function withDcOut(topology: Topology, dc: string, state: DcOut | undefined): Topology {
+  const dcs = dcsOutOf(topology);
+  if (state === undefined) dcs.delete(dc);
+  else dcs.set(dc, state);
+  return { ...withLabel(topology, DCS_OUT, textOf(dcs)), epoch: topology.epoch };
+}
+
+/** The members that may hold replicas and vote, as far as their data centres go. */
+export function membersInService(topology: Topology): readonly Member[] {
+  const out = dcsOutOf(topology);
+  return topology.members.filter(({ dc }) => !out.has(dc));
+}
+
+/** The members that lead only where no other can. */
+export function avoidedOf(topology: Topology, wallMs: number): Set<number> {
+  const out = dcsOutOf(topology);
+  const inOutDcs = topology.members.filter(({ dc }) => out.has(dc)).map(({ actor }) => actor);
+  return new Set([...quiescedOf(topology, wallMs).keys(), ...inOutDcs]);
+}
+
+function pairsOf(topology: Topology, key: string): (readonly [name: string, value: string])[] {
+  const pairs = labelOf(topology, key)?.split(' ') ?? [];
+  return pairs.map((pair) => [pair.slice(0, pair.lastIndexOf('=')), pair.slice(pair.lastIndexOf('=') + 1)]);
+}
+
+function textOf(pairs: ReadonlyMap<string | number, string | number>): string | undefined {
+  const sorted = [...pairs].map(([name, value]) => `${name}=${value}`).sort();
+  return sorted.length === 0 ? undefined : sorted.join(' ');
+}

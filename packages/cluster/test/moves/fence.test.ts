@@ -1,0 +1,72 @@
+/** A fence says that writes may be lost exactly where a majority could have acknowledged them without a survivor. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { dcChangeOf } from '../../src/moves/dc-requests.ts';
+import { editsOf } from '../../src/placement/moves.ts';
+import { planReplicas } from '../../src/placement/plan.ts';
+import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
+import { addMember, bootstrap, changeMember, type NewMember } from '../../src/topology/edits.ts';
+import { changeReplicas } from '../../src/topology/replica-edits.ts';
+import { AGREED_FORMAT, isUnanimous, type Placement, type Topology } from '../../src/topology/topology.ts';
+
+const FENCE = { action: 'fence', dc: 'lost' } as const;
+const AT = { placementClass: 'main', partition: 0 };
+
+/** One partition, with a replica on every member. The lost members have the first actor numbers. */
+function ringOf(lost: number, left: number): Topology {
+  const memberAt = (n: number): NewMember => {
+    return { id: `n${n}`, host: `h${n}`, rack: 'r', dc: n <= lost ? 'lost' : 'left', weight: 1 };
+  };
+  let topology = bootstrap({
+    clusterId: 'fence',
+    formatNumber: AGREED_FORMAT,
+    partitionBits: 0,
+    member: memberAt(1),
+    classes: [{ name: 'main', copies: lost + left, copiesByDc: [] }],
+    buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'main' }],
+  });
+  for (let n = 2; n <= lost + left; n += 1) {
+    topology = changeMember(addMember(topology, memberAt(n)), n, { state: 'active' });
+  }
+  return changeReplicas(topology, editsOf(topology, planReplicas(topology)));
+}
+
+function placementOf({ classes }: Topology): Placement {
+  return classes[0]?.placements[0] as Placement;
+}
+
+test('for every size and every number of members that answer', () => {
+  for (const lost of [1, 2, 3, 4]) {
+    for (const left of [1, 2, 3, 4]) {
+      for (let answering = 0; answering <= left; answering += 1) {
+        const sound = Array.from({ length: answering }, (_, n) => lost + 1 + n);
+        const { topology, atRisk, stranded } = dcChangeOf(ringOf(lost, left), FENCE, new Set(sound));
+        const hasSilentMajority = 2 * (lost + left - answering) > lost + left;
+        assert.deepEqual([atRisk, stranded], answering === 0 ? [0, 1] : [Number(hasSilentMajority), 0]);
+        if (answering === 0) continue;
+        const { replicas } = placementOf(decodeTopology(encodeTopology(topology)));
+        assert.deepEqual(new Set(replicas.map(({ actor, survivor }) => survivor && actor)), new Set(sound));
+      }
+    }
+  }
+});
+
+test('a replica that is being rebuilt is no survivor', () => {
+  const ring = changeReplicas(ringOf(2, 2), [{ ...AT, kind: 'rebuilding', actor: 4 }]);
+  const { topology, atRisk } = dcChangeOf(ring, FENCE, new Set([3, 4]));
+  assert.deepEqual([atRisk, placementOf(topology).replicas.length], [1, 1]);
+});
+
+test('half of the replicas are not enough during a move', () => {
+  const ring = changeReplicas(ringOf(2, 3), [{ ...AT, kind: 'drop', from: 5 }]);
+  assert.equal(dcChangeOf(ring, FENCE, new Set([3, 4, 5])).atRisk, 1);
+});
+
+test('a survivor that fails before the election is given up by a second fence, at a risk', () => {
+  const { topology } = dcChangeOf(ringOf(3, 3), FENCE, new Set([4, 5, 6]));
+  assert.equal(dcChangeOf(topology, FENCE, new Set([4, 5, 6])).changed, 0);
+  assert.equal(dcChangeOf(topology, FENCE, new Set([4, 5])).atRisk, 1);
+  const elected = changeReplicas(topology, [{ ...AT, kind: 'elected' }]);
+  assert.equal(isUnanimous(placementOf(elected)), false);
+  assert.equal(dcChangeOf(elected, FENCE, new Set([4, 5])).changed, 0);
+});

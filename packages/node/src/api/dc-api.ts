@@ -1,0 +1,144 @@
+/** Data centres for `torc dc`: `docs/operating/data-centres.md`. The names of the fields are published, in its JSON. */
+import type { Clock } from '@torc/base/ports/clock';
+import { MEMBERS } from '@torc/base/ports/transport';
+import { planChange, replicaBytesOf, type Stock } from '@torc/cluster/moves/change-plan';
+import { type DcChange, dcChangeOf, type DcRequest, startDcChange } from '@torc/cluster/moves/dc-requests';
+import { ChangeRefusal } from '@torc/cluster/moves/requests';
+import { type DcOut, dcsOutOf } from '@torc/cluster/topology/out-of-service';
+import type { Topology } from '@torc/cluster/topology/topology';
+import type { Member } from '../member.ts';
+import type { GrowthApi } from './growth-api.ts';
+import type { ChangePlan, ChangeStatus, Refused } from './growth-types.ts';
+import { refusing } from './refusing.ts';
+
+export { DC_ACTIONS, type DcAction } from '@torc/cluster/moves/dc-requests';
+
+export interface DcStatus {
+  readonly dc: string;
+  readonly state: 'in service' | DcOut;
+  readonly members: readonly string[];
+  readonly down: readonly string[];
+  readonly voters: number;
+  readonly replicas: number;
+}
+
+export interface DcPlan extends ChangePlan {
+  /** By placement class: the copies of a key now, and afterwards. */
+  readonly copies: readonly { readonly placementClass: string; readonly before: number; readonly after: number }[];
+  /** Of a fence: the partitions that lose replicas at once, those that may lose writes, and those with no replica left. */
+  readonly fenced: number;
+  readonly atRisk: number;
+  readonly stranded: number;
+  /** Most voters are silent, so the fence first names new ones, as `torc topology recover` does. */
+  readonly replacesVoters: boolean;
+}
+
+/** The members' answers. */
+interface Look {
+  readonly stocks: ReadonlyMap<string, Stock>;
+  readonly sound: ReadonlySet<number>;
+  /** The silent members, if the voters have to be replaced. */
+  readonly gone: readonly number[] | undefined;
+}
+
+export class DcApi {
+  readonly #member: Member;
+  readonly #growth: GrowthApi;
+  readonly #clock: Clock;
+
+  constructor(member: Member, growth: GrowthApi, clock: Clock) {
+    this.#member = member;
+    this.#growth = growth;
+    this.#clock = clock;
+  }
+
+  list(): DcStatus[] {
+    const { mover, ring } = this.#member;
+    const { classes, members, voters } = ring.topology;
+    const out = dcsOutOf(ring.topology);
+    const holders = classes.flatMap(({ placements }) => placements.flatMap(({ replicas }) => replicas));
+    return [...new Set([...members.map(({ dc }) => dc), ...out.keys()])].sort().map((dc) => {
+      const inDc = members.filter((member) => member.dc === dc);
+      const actors = new Set(inDc.map(({ actor }) => actor));
+      return {
+        dc,
+        state: out.get(dc) ?? 'in service',
+        members: inDc.map(({ id }) => id),
+        down: inDc.filter(({ actor }) => mover.isDown(actor)).map(({ id }) => id),
+        voters: voters.filter((actor) => actors.has(actor)).length,
+        replicas: holders.filter(({ actor }) => actors.has(actor)).length,
+      };
+    });
+  }
+
+  /** Changes nothing. */
+  plan(request: DcRequest): Promise<DcPlan | Refused> {
+    return refusing(async () => this.#planOf(request, await this.#look(request)));
+  }
+
+  /** Settles when the voters have agreed. Without `acceptsLoss` a fence that may lose writes is refused. */
+  apply(request: DcRequest, acceptsLoss = false): Promise<ChangeStatus | Refused> {
+    return refusing(async () => {
+      const { changes, ring } = this.#member;
+      const look = await this.#look(request);
+      const allowed = (topology: Topology): DcChange =>
+        consented(dcChangeOf(topology, request, look.sound), acceptsLoss);
+      this.#planOf(request, look);
+      allowed(ring.topology);
+      if (look.gone !== undefined && !(await changes.recover(look.gone))) {
+        throw new ChangeRefusal('unavailable', 'no new voters were named, or other members answer now: try again');
+      }
+      const silent = ring.topology.members.map(({ id }) => id).filter((id) => !look.stocks.has(id));
+      const asker = { by: ring.self?.id ?? '', wallMs: Math.max(Math.floor(this.#clock.wallMs()), 0), silent };
+      const replicaBytes = replicaBytesOf(ring.topology, look.stocks);
+      // A proposal that seemed to fail may be agreed after all, and must not be made twice.
+      const lastId = ring.topology.changes?.at(-1)?.id ?? 0;
+      const own = (topology: Topology): number | undefined =>
+        topology.changes?.find(({ id, by, log }) => id > lastId && by === asker.by && log[0]?.wallMs === asker.wallMs)
+          ?.id;
+      const refusal = await this.#growth.edit(
+        (now) => (own(now) === undefined ? startDcChange(allowed(now), request, asker, replicaBytes) : undefined),
+        request.action === 'fence' ? silent : [],
+      );
+      return refusal ?? (this.#growth.list().find(({ id }) => id === own(ring.topology)) as ChangeStatus);
+    });
+  }
+
+  #planOf(request: DcRequest, { gone, sound, stocks }: Look): DcPlan {
+    const last = this.#member.ring.topology;
+    const { topology, changed, atRisk, stranded } = dcChangeOf(last, request, sound);
+    const plan = planChange(topology, { kind: 'rebalance' }, stocks);
+    const out = dcsOutOf(topology);
+    const expected = topology.members.filter(({ dc }) => out.get(dc) === 'fenced');
+    const copies = topology.classes.map(({ name, homes }, at) => ({
+      placementClass: name,
+      before: (last.classes[at]?.homes?.[0] ?? last.classes[at]?.placements[0]?.replicas)?.length ?? 0,
+      after: homes?.[0]?.length ?? 0,
+    }));
+    const warnings = plan.warnings.filter((text) => !expected.some(({ id }) => text.startsWith(`${id} `)));
+    return { ...plan, warnings, copies, fenced: changed, atRisk, stranded, replacesVoters: gone !== undefined };
+  }
+
+  async #look({ action }: DcRequest): Promise<Look> {
+    const { changes, mover, peers, ring } = this.#member;
+    const lacksFeature = (actor: number): boolean => actor !== ring.actor && !peers.hasFeature(actor, MEMBERS);
+    const [voters, stocks] = await Promise.all([changes.plan(), mover.inquiries.takeStock([])]);
+    if (voters === undefined) throw new ChangeRefusal('unavailable', 'the topology keeps changing: try again');
+    const old = ring.topology.members.find(({ actor }) => !voters.silent.includes(actor) && lacksFeature(actor));
+    if (old !== undefined) throw new ChangeRefusal('outdated', `${old.id} runs an earlier release: upgrade it first`);
+    const unsound = [...voters.silent, ...voters.doubtful];
+    return {
+      stocks: new Map([...stocks].map(([actor, stock]) => [ring.member(actor)?.id ?? '', stock])),
+      sound: new Set(voters.base.members.map(({ actor }) => actor).filter((actor) => !unsound.includes(actor))),
+      gone: action === 'fence' && voters.verdict === 'possible' ? voters.silent : undefined,
+    };
+  }
+}
+
+function consented(change: DcChange, acceptsLoss: boolean): DcChange {
+  if (change.atRisk === 0 || acceptsLoss) return change;
+  throw new ChangeRefusal(
+    'invalid',
+    `in ${change.atRisk} partitions a majority does not answer, so their last acknowledged writes may be lost: start more of their replicas, or accept the loss`,
+  );
+}

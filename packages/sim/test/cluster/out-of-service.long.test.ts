@@ -1,0 +1,197 @@
+/** The runbook of `docs/operating/data-centres.md`, and a member that is quiesced for a reboot. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Replica } from '@torc/cluster/leader/replica';
+import { DcApi } from '@torc/node/api/dc-api';
+import { GrowthApi } from '@torc/node/api/growth-api';
+import { QuiesceApi } from '@torc/node/api/quiesce-api';
+import { assertRead, isLevel, KEYS, leadsOf, start, startRing, underLoad, writeAll } from '../recovery/ring.ts';
+import { nodesOf, type Story, valuesOf } from './story.ts';
+
+function apisAt(story: Story, id: string): { dcs: DcApi; quiesce: QuiesceApi; growth: GrowthApi } {
+  const [member, { clock }] = [story.node(id), story.sim(id)];
+  const growth = new GrowthApi(member, clock);
+  return { growth, dcs: new DcApi(member, growth, clock), quiesce: new QuiesceApi(member, growth, clock) };
+}
+
+async function granted<T extends object>(story: Story, work: Promise<T>): Promise<Exclude<T, { refused: string }>> {
+  const answer = await story.world.settle(work);
+  assert.ok(!('refused' in answer), JSON.stringify(answer));
+  return answer as Exclude<T, { refused: string }>;
+}
+
+async function refusalOf(story: Story, work: Promise<object>): Promise<string> {
+  return JSON.stringify(await story.world.settle(work));
+}
+
+function startDcs(seed: string, copies: Readonly<Record<string, number>>): Promise<Story> {
+  const copiesByDc = Object.entries(copies).map(([dc, count]) => ({ dc, copies: count }));
+  const members = copiesByDc.flatMap(({ dc, copies: count }) => nodesOf(dc, count));
+  return startRing(seed, { members, copies: members.length, copiesByDc });
+}
+
+async function done(story: Story, at: string): Promise<void> {
+  const { growth } = apisAt(story, at);
+  const { epoch } = story.world.topology;
+  await story.until(() => story.node(at).ring.epoch >= epoch);
+  await story.until(() => growth.list().every(({ state }) => state === 'done'), 180_000);
+}
+
+async function lose(story: Story, ...ids: readonly string[]): Promise<void> {
+  for (const id of ids) story.sim(id).crash('process');
+  await story.world.pass(5000);
+}
+
+async function failBack(story: Story, at: string, dc: string, ...ids: readonly string[]): Promise<void> {
+  await start(story, ...ids);
+  await story.world.pass(5000);
+  await granted(story, apisAt(story, at).dcs.apply({ action: 'failback', dc }));
+  await done(story, at);
+  await story.until(() => isLevel(story));
+}
+
+test('a quiesced member leads nothing, reboots without a wait or a spare, and leads again afterwards', async () => {
+  const story = await startRing('quiesce', { nodes: 4, partitionBits: 3, spareAfterMs: 2000 });
+  const { quiesce } = apisAt(story, 'a1');
+  const [spread, replicas] = [leadsOf(story).join(), KEYS.map((key) => story.replicas(key))];
+  const reboot = async (): Promise<void> => {
+    assert.ok((await granted(story, quiesce.set('a2', 30_000))).leads > 0);
+    await story.world.pass(1000);
+    const { leads, needed } = await granted(story, quiesce.status('a2'));
+    assert.deepEqual([leads, needed], [0, 0]);
+    assert.ok((await granted(story, quiesce.status('a3'))).needed > 0, 'a second member cannot stop meanwhile');
+    await lose(story, 'a2');
+    assert.deepEqual(
+      KEYS.map((key) => story.replicas(key)),
+      replicas,
+    );
+    await start(story, 'a2');
+  };
+  assert.ok((await underLoad(story, ['a1', 'a4'], reboot, 2)) < 100, 'no command waits as long as for an election');
+  await story.world.pass(15_000);
+  assert.equal(leadsOf(story)[1], 0);
+  await story.until(() => leadsOf(story).join() === spread, 25_000);
+});
+
+test('leaders and copies leave an evacuated data centre under load, and return', async () => {
+  const story = await startDcs('evacuate', { a: 3, b: 3 });
+  await underLoad(
+    story,
+    ['b2'],
+    async () => {
+      await granted(story, apisAt(story, 'a1').dcs.apply({ action: 'evacuate', dc: 'a' }));
+      await done(story, 'b1');
+    },
+    2,
+  );
+  const [left] = apisAt(story, 'b1').dcs.list();
+  assert.deepEqual([left?.state, left?.replicas, left?.voters], ['evacuated', 0, 0]);
+  await lose(story, 'a1', 'a2', 'a3');
+  await writeAll(story, 'b1', 'b');
+  await failBack(story, 'b1', 'a', 'a1', 'a2', 'a3');
+  for (const key of KEYS) assert.deepEqual([story.replicas(key).length, story.held('a3', key)], [6, ['b']]);
+});
+
+/** The last writes are on all of `a` and on b3, whose link to the others is slow when they elect. */
+async function fenceHalf(): Promise<Story> {
+  const story = await startDcs('fence half', { a: 3, b: 3 });
+  const behind = story.cutOff('b1', 'b2');
+  await story.world.pass(3000);
+  await writeAll(story, 'a1', 'b', KEYS.slice(0, 8));
+  await lose(story, 'a1', 'a2', 'a3');
+  behind.heal();
+  await story.world.pass(10_000);
+  const { dcs } = apisAt(story, 'b1');
+  assert.equal((await story.write('b1', 'other', 'v', 'strict')).code, 'unavailable');
+  assert.equal((await story.write('b1', 'local', 'v', 'local_quorum')).outcome, 'applied');
+  const plan = await granted(story, dcs.plan({ action: 'fence', dc: 'a' }));
+  assert.deepEqual([plan.fenced, plan.atRisk, plan.replacesVoters], [4, 0, true]);
+  let slow: { heal(): void } | undefined;
+  story.node('b1').ring.onChange(({ labels = [] }) => {
+    if (labels.length > 0) slow ??= story.cutOff('b3');
+  });
+  await granted(story, dcs.apply({ action: 'fence', dc: 'a' }));
+  await story.world.pass(3000);
+  slow?.heal();
+  await done(story, 'b1');
+  await story.world.pass(5000);
+  return story;
+}
+
+test('a fence of half the replicas loses no write, though only one survivor has the last ones', async () => {
+  const story = await fenceHalf();
+  const values = KEYS.map((_, n) => [n < 8 ? 'b' : 'a']);
+  for (const [n, key] of KEYS.entries()) assert.deepEqual(valuesOf(await story.read('b1', key, 'strict')), values[n]);
+  await lose(story, 'b3');
+  await writeAll(story, 'b1', undefined, KEYS.slice(0, 1));
+  await failBack(story, 'b1', 'a', 'a1', 'a2', 'a3', 'b3');
+  assert.deepEqual(
+    KEYS.map((key) => story.held('a2', key)),
+    values.with(0, []),
+  );
+  assert.deepEqual(story.held('a2', 'local'), ['v']);
+});
+
+test('planted: after a fence a majority of the survivors elects, and writes are lost', async (t) => {
+  t.mock.getter(Replica.prototype, 'electorate', function (this: Replica) {
+    return this.majority;
+  });
+  const story = await fenceHalf();
+  assert.deepEqual(valuesOf(await story.read('b1', KEYS[0] as string, 'strict')), ['a']);
+});
+
+test('a fence is refused while the data centre answers, and of a majority until the loss is accepted', async () => {
+  const story = await startDcs('fence most', { a: 2, b: 1 });
+  const { dcs } = apisAt(story, 'b1');
+  const fence = { action: 'fence', dc: 'a' } as const;
+  assert.match(await refusalOf(story, dcs.apply(fence, true)), /a is not lost: a1, a2 answered/);
+  assert.match(await refusalOf(story, dcs.apply({ action: 'fence', dc: 'c' })), /there are a, b/);
+  assert.match(await refusalOf(story, dcs.apply({ action: 'failback', dc: 'a' })), /neither evacuated nor fenced/);
+  await lose(story, 'a1', 'a2');
+  const { epoch } = story.world.topology;
+  assert.match(await refusalOf(story, dcs.apply(fence)), /in 4 partitions a majority does not answer/);
+  assert.equal(story.world.topology.epoch, epoch);
+  await granted(story, dcs.apply(fence, true));
+  await done(story, 'b1');
+  await assertRead(story, 'b1', 'a');
+  await writeAll(story, 'b1', 'b');
+  assert.match(await refusalOf(story, dcs.apply({ action: 'failback', dc: 'a' })), /a1, a2 did not answer/);
+  await failBack(story, 'b1', 'a', 'a1', 'a2');
+  await assertRead(story, 'a1', 'b');
+});
+
+test('after the fence of one data centre of three, each_quorum means the two that are left', async () => {
+  const story = await startDcs('fence third', { a: 2, b: 2, c: 2 });
+  await lose(story, 'c1', 'c2');
+  assert.equal((await story.write('a1', 'k', 'v', 'each_quorum')).code, 'unavailable');
+  await granted(story, apisAt(story, 'a1').dcs.apply({ action: 'fence', dc: 'c' }));
+  await story.world.pass(5000);
+  assert.equal((await story.write('a1', 'k', 'v', 'each_quorum')).outcome, 'applied');
+  await assertRead(story, 'b1', 'a');
+});
+
+test('leaders move to the data centre that writes, stay there, and follow when another one writes', async () => {
+  const story = await startDcs('writers', { a: 2, b: 2 });
+  const leadsIn = (from: number): number =>
+    leadsOf(story)
+      .slice(from, from + 2)
+      .reduce((sum, leads) => sum + leads);
+  assert.ok(leadsIn(0) > 0 && leadsIn(2) > 0);
+  for (const [ids, from] of [
+    [['b1', 'b2'], 2],
+    [['a1', 'a2'], 0],
+  ] as const) {
+    await underLoad(
+      story,
+      ids,
+      async () => {
+        await story.until(() => leadsIn(from) === 4, 15_000);
+        for (let second = 0; second < 13; second += 1) {
+          await story.world.pass(1000);
+          assert.equal(leadsIn(2 - from), 0);
+        }
+      },
+      16,
+    );
+  }
+});
