@@ -246,8 +246,9 @@ export class LeaderRing implements LeaderApi {
 
   /** The disk had no room for a batch. The log took it back, and with it what the protocol had written down. */
   refused(): void {
-    if (this.#isBehindDisk || this.#isClosed) return;
+    if (this.#isBehindDisk) return;
     this.#isBehindDisk = true;
+    if (this.#isClosed) return;
     this.#node.recordStore.running.isHalted = true;
     this.local.use(undefined);
     this.#parts.clock.setTimer(AGAIN_MS, () => this.#beginAgain());
@@ -267,7 +268,8 @@ export class LeaderRing implements LeaderApi {
   left(node: number): void {
     const nowMs = this.#parts.clock.monotonicMs();
     this.#hurryUntilMs = nowMs + FAILOVER.forMs;
-    this.#leadership.leaderGone(node, nowMs);
+    // It would mark its copies with positions that the disk has taken back.
+    if (!this.#isBehindDisk) this.#leadership.leaderGone(node, nowMs);
     this.router.left(node);
     this.#turnSoon();
   }

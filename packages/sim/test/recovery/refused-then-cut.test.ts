@@ -1,0 +1,24 @@
+/** Between a refused batch and the new beginning of the protocol, memory says more than the disk has. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { nodesOf, Story } from '../cluster/story.ts';
+
+test('a follower whose connection ends just after its disk refused a frame is given that write again', async () => {
+  const story = await Story.start({ seed: 'refused', members: nodesOf('a', 3), copies: 3 });
+  const { world } = story;
+  await world.pass(1000);
+  const leader = story.leader('k') as string;
+  const follower = story.sim(story.replicas('k').find((id) => id !== leader) as string);
+  await story.write(leader, 'k', 'old', 'all');
+  follower.disk.capacityBytes = 0;
+  // It reads the frames, and the news of their commit, in one turn.
+  follower.clock.block(60);
+  const value = 'new'.repeat(2000);
+  await story.write(leader, 'k', value, 'quorum');
+  await story.write(leader, 'other', 'value', 'quorum');
+  assert.ok(await world.scheduler.runUntil(() => follower.running.leaders.trusted === undefined, 1000));
+  follower.disk.capacityBytes = Number.POSITIVE_INFINITY;
+  world.network.reset([follower.host]);
+  await world.pass(3000);
+  assert.deepEqual(story.held(follower.id, 'k'), [value]);
+});
