@@ -153,7 +153,7 @@ function unsettledOf(outlook: Outlook): Unsettled[] {
     return placements.flatMap((placement, partition) => {
       const home = classHome.replicas[partition] ?? [];
       // Nearly all are, and this runs twice a second.
-      if (isAtRest(placement, home, outlook)) return [];
+      if (isAtRest(placement, home, outlook) && !isUnanimous(placement)) return [];
       const actors = placement.replicas.map(({ actor }) => actor);
       const added = placement.replicas.find(({ counted }) => !counted)?.actor;
       const hosts = new Set(actors.map((actor) => members.get(actor)?.host));
