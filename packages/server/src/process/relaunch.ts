@@ -2,15 +2,15 @@
  * Starts the runtime anew in this process, with a young generation of 1 MiB. A full collection copies most of that
  * generation, which otherwise grows to 8 MiB while the program loads, and its limit can only be given at the start.
  *
- * Marking keeps one helper thread, since on a busy machine a collection waits for each that has lost its processor.
- * With none, the buffers of large commands pile up to hundreds of MiB (`half-sent.long.test.ts`).
+ * The helper threads for marking stay, though a busy machine makes the node wait for them. With fewer, the buffers of
+ * large commands pile up to hundreds of MiB before they are collected (`half-sent.long.test.ts`).
  *
  * The process keeps its id and its standard streams. It stays as it is where the runtime cannot do this (before Node
  * 22.15, on Windows), where it has other descriptors that would be closed, and under a profiler or debugger.
  */
 import process from 'node:process';
 
-export const COLLECTOR_FLAGS: readonly string[] = ['--max-semi-space-size=1', '--concurrent-marking-max-worker-num=1'];
+export const COLLECTOR_FLAGS: readonly string[] = ['--max-semi-space-size=1'];
 
 type Execve = (file: string, args: readonly string[], env: NodeJS.ProcessEnv) => never;
 
