@@ -25,7 +25,7 @@ Whole clusters on simulated disks, networks and clocks, under faults, judged whe
   --jobs J         so many at a time, in processes of their own (1)
   --operations N   client operations of a run (2200)
   --faults N       faults of a run (14, and one for each minute, or each round of a trickle)
-  --changes N      changes of members in a run (0)
+  --changes N      changes of members in a run (drawn: none, or up to 0.4 for each fault)
   --pace P         dense, bursts or trickle; drawn by default. hours: two to four of them
   --dcs N          1, 2 or 3 data centres; drawn by default
   --plan FILE      a stored plan instead of seeds

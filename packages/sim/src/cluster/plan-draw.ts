@@ -26,7 +26,7 @@ export interface DrawOptions {
   readonly dcs?: 1 | 2 | 3;
   /** Whether disks lose something; drawn where it is not given. */
   readonly takesDisks?: boolean;
-  /** How many changes of members. */
+  /** How many changes of members; drawn where it is not given. */
   readonly changes?: number;
 }
 
@@ -71,7 +71,8 @@ export function drawPlan(options: DrawOptions): ClusterPlan {
   const faults = drawn.map((fault) =>
     fitted(fault, random, shape, { pace, burstMs, lastsMs, isLong: pace.everyMs > 5000 }),
   );
-  faults.push(...drawChanges(random.fork('changes'), faults, options.changes ?? 0, takesDisks));
+  const share = name === 'hours' ? 0.2 : random.fork('members').pick([0, 0.1, 0.2, 0.4]);
+  faults.push(...drawChanges(random.fork('changes'), faults, options.changes ?? Math.ceil(share * count), takesDisks));
   const tombstoneGraceMs = random.fork('grace').pick([takesDisks ? 0 : -60 * MINUTE_MS, 0, 10_000, 60 * MINUTE_MS]);
   // Mostly so short that ordinary faults make replicas move.
   const spareAfterMs = random.fork('spares').pick([1, 1, 1000, 5000, MINUTE_MS]);

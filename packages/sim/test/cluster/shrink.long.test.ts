@@ -43,7 +43,7 @@ test('violations that differ in names and numbers are of one kind; others are no
 
 /** Dense and small, so that the test is quick: what is proven is the shrinker. */
 const drawn = (seed: number): ClusterPlan =>
-  drawPlan({ seed, operations: 400, faults: 12, pace: 'dense', dcs: 1, takesDisks: false });
+  drawPlan({ seed, operations: 400, faults: 12, pace: 'dense', dcs: 1, takesDisks: false, changes: 0 });
 
 /** Which seed fails changes with what is drawn: the first one that does. */
 async function failingPlan(): Promise<ClusterPlan> {
