@@ -33,6 +33,8 @@ export async function growAndShrink(
   const shrinkTo = async (count: number): Promise<void> => {
     const leaving = ring.nodes.slice(count);
     for (const { name } of leaving) await ring.run(`torc remove ${name} --yes --no-wait`);
+    // As a balancer would: six nodes stop together, and a retry must not go from one of them to the next.
+    for (const node of leaving) ring.forget(node);
     await ring.run('torc moves --wait');
     for (const node of leaving) await ring.left(node);
   };
