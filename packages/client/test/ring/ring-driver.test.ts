@@ -294,7 +294,10 @@ describe('when members change', () => {
       commands(machine).map((line) => line.slice(0, 12)),
       ['b:2 TORC.PUT', 'd:4 TORC.PUT'],
     );
-    assert.match((await failureOf(machine, store.get('bar'))).message, /MOVED/);
+    machine.seen.length = 0;
+    // Time stands still here, so only the limit can end it.
+    await assert.rejects(store.get('bar'), /MOVED/);
+    assert.equal(commands(machine).length, 17);
   });
 
   it('a write to a node that has left the table is still waited for', async () => {

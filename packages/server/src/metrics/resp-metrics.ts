@@ -15,6 +15,7 @@ export const ERROR_CODES: readonly string[] = [
   'NOPERM',
   'UNKNOWN',
   'LOADING',
+  'MOVED',
   'TAKEN',
   'REFUSED',
   'NOPROTO',
