@@ -14,6 +14,12 @@ export interface Allowed {
 export const allowed: readonly Allowed[] = [
   {
     rule: 'file-length',
+    path: 'packages/server/src/log/events.ts',
+    subject: 'file',
+    reason: 'It is one table, and the types of all fields are inferred from that literal.',
+  },
+  {
+    rule: 'file-length',
     path: 'packages/server/src/resp/connection.ts',
     subject: 'file',
     reason:

@@ -22,6 +22,14 @@ export const EXIT_CODES: readonly ExitRow[] = [
   { commands: ['del'], means: ['all are deleted', 'some were absent, or it failed', NOT_ASKED] },
   { commands: ['scan'], means: ['there are such keys', 'there are none, or it failed', NOT_ASKED] },
   { commands: ['info'], means: ['shown', 'there is no such section', NOT_ASKED] },
+  {
+    commands: ['autoscale'],
+    means: [
+      'shown; the demonstration has lost nothing',
+      'the demonstration has failed, or was stopped',
+      'the command or the policy was not understood, or no member of a ring was reached',
+    ],
+  },
   { commands: ['hot'], means: ['shown', 'the clients of some member are missing', NOT_ASKED] },
   { commands: ['explain'], means: ['told', 'the node refused, and the message says why', NOT_ASKED] },
   { commands: ['bench'], means: ['every request was answered, and rightly', 'some were not', NOT_ASKED] },

@@ -29,6 +29,11 @@ const ENTRIES: readonly Entry[] = [
   { name: 'repair', group: NODES, load: async () => (await import('./commands/compare.ts')).repairCommand() },
   { name: 'hints', group: NODES, load: async () => (await import('./commands/hints.ts')).hintsCommand() },
   { name: 'hot', group: NODES, load: async () => (await import('./commands/hot.ts')).hotCommand() },
+  {
+    name: 'autoscale',
+    group: NODES,
+    load: async (_, main) => (await import('./commands/autoscale.ts')).autoscaleCommand(main),
+  },
   { name: 'recover', group: NODES, load: async () => (await import('./commands/recover.ts')).recoverCommand() },
   { name: 'topology', group: NODES, load: async () => (await import('./commands/topology.ts')).topologyCommand() },
   { name: 'ring', group: NODES, load: async () => (await import('./commands/ring.ts')).ringCommand() },

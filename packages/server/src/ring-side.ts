@@ -1,11 +1,14 @@
 /** What a server has as a member of a ring, from its start or since it was a lone node: peers, addresses and clocks. */
 import type { Refused } from '@torc/node/api/growth-types';
 import { RingApi } from '@torc/node/api/ring-api';
+import type { Autoscaler } from '@torc/node/autoscale/autoscaler';
 import { hintPolicyOf } from '@torc/node/hints/hint-policy';
 import type { Member, Membership } from '@torc/node/member';
 import type { UsersReplica } from '@torc/node/membership/users-exchange';
 import { REPLICATED } from '@torc/storage/commit-log/sync-pace';
+import { nodeAutoscaler } from './autoscale/node-autoscaler.ts';
 import type { MemberChanges } from './join/member-changes.ts';
+import { addressText } from './join/node-address.ts';
 import { formingHost, ownAddress, type OwnAddress } from './join/own-address.ts';
 import { ownEntry, usualPeerPort } from './join/own-entry.ts';
 import { PeerClocks } from './join/peer-clocks.ts';
@@ -23,8 +26,10 @@ export class RingSide {
   readonly changes: MemberChanges;
   readonly clocks: PeerClocks;
   readonly #peers: PeerSide;
+  readonly #autoscaler: Autoscaler | undefined;
 
   constructor(member: Member, peers: PeerSide, runtime: NodeRuntime, options: ServeOptions) {
+    const { log } = runtime;
     const { clock } = runtime.ports;
     const { node, leaders } = member;
     const { keyScope = 'ring', multiOverSlots = 'each', redirect = 'off' } = options;
@@ -36,8 +41,11 @@ export class RingSide {
     });
     this.#peers = peers;
     this.changes = changes;
+    const seed = addressText(peers.own.advertised);
+    this.#autoscaler = options.autoscale && nodeAutoscaler(options.autoscale, { clock, log, ring: ring.scaled, seed });
     this.host = {
       ring,
+      autoscaler: this.#autoscaler,
       placeOf: (name) => roll.addresses.of(name),
       answerJoin: (asker) => changes.answerJoin(asker),
       listed: roll.members,
@@ -54,6 +62,7 @@ export class RingSide {
   begin(tlsPort: number | undefined): void {
     if (tlsPort !== undefined) this.#peers.announce(withTlsPort(this.#peers.own, tlsPort));
     this.clocks.begin();
+    this.#autoscaler?.begin();
   }
 
   /** Tells the listener the node's name, once, when it is no member any more. */
@@ -71,6 +80,7 @@ export class RingSide {
 
   close(): Promise<void> {
     this.clocks.close();
+    this.#autoscaler?.close();
     return this.#peers.closeCalls();
   }
 }

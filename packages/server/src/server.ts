@@ -9,6 +9,7 @@ import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { Logger } from 'pino';
 import { sleep } from '@torc/node/time/sleep';
+import type { AutoscaleSettings } from './autoscale/autoscale-settings.ts';
 import { requireUnused } from './directory/directory-lock.ts';
 import { requireFreePort } from './net/listen.ts';
 import { NodeLog } from './log/node-log.ts';
@@ -49,6 +50,8 @@ export interface ServeOptions extends NodeRuntimeOptions, RingManners, AddressOp
   readonly version: string;
   /** Whether DEBUG may be used. */
   readonly debugCommand?: boolean;
+  /** Lets a member run the autoscaler. */
+  readonly autoscale?: AutoscaleSettings;
   readonly logger?: Logger;
   /** Where metrics are served; 0 picks a free port, and without it there are none. */
   readonly metricsPort?: number;
@@ -187,7 +190,8 @@ export class TorcServer {
     this.#runtime.watch = new NodeWatch(ports.clock, log, node, side?.host.ring, side?.clocks.ahead);
     this.#runtime.watch.begin();
     side?.begin(info.tlsPort);
-    node.member?.heat.begin({ meter: info.stats.sampler.meter, loop: new LoopUse(ports.clock), canAutoscale: false });
+    const canAutoscale = this.#options.autoscale !== undefined;
+    node.member?.heat.begin({ meter: info.stats.sampler.meter, loop: new LoopUse(ports.clock), canAutoscale });
     side?.onRemoved((name) => {
       log.emit('removed', {});
       this.#onRemoved(name);

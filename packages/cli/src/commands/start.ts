@@ -6,6 +6,7 @@ import process from 'node:process';
 import { Command, Option } from 'commander';
 import { checkedStart } from '../settings/config-check.ts';
 import { readConfigFile } from '../settings/config-file.ts';
+import { readPolicyFile } from '../settings/policy/policy-file.ts';
 import { printedConfig } from '../settings/printed-config.ts';
 import { plain, type Setting } from '../settings/setting.ts';
 import { settle } from '../settings/settled.ts';
@@ -68,7 +69,8 @@ function planOf(command: Command, { config }: ConfigFlags): StartPlan {
   const file = path === '' ? new Map<string, never>() : readConfigFile(path, ALL_SETTINGS);
   const flags = new Map(ALL_SETTINGS.flatMap((setting) => flagGiven(command, setting)));
   const { settled, options } = settle(ALL_SETTINGS, { flags, environment: process.env, file });
-  return planStart(settled, options, packageVersion());
+  const scaled = options.policyFile === undefined ? {} : { autoscale: readPolicyFile(options.policyFile) };
+  return planStart(settled, { ...options, ...scaled }, packageVersion());
 }
 
 /** The default is there for the help: what holds is found out in `settle`. */

@@ -19,6 +19,7 @@ export type StartOptions = Partial<
   readonly engine?: Partial<EngineOptions>;
   readonly logLevel?: (typeof LOG_LEVELS)[number];
   readonly logFormat?: LogFormat;
+  readonly policyFile?: string;
 } & FormingSettings;
 
 /** The default: a text as the flag takes it, none, or one derived from other settings. */

@@ -202,6 +202,13 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         Number.POSITIVE_INFINITY,
         option('spareAfterMs'),
       ),
+      text(
+        'autoscale',
+        'file',
+        'policy of the autoscaler, which this member may then run',
+        undefined,
+        option('policyFile'),
+      ),
       choice(
         'leader-placement',
         'where partitions are led: at the node that takes nearly all commands, while there is one, or always spread over the ring',

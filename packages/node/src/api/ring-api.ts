@@ -4,6 +4,7 @@
 import type { Clock } from '@torc/base/ports/clock';
 import { levelText, LevelError, parseLevel, type Level } from '@torc/base/level';
 import type { Member as TopologyMember, PlacedReplica, Topology } from '@torc/cluster/topology/topology';
+import type { ScaledRing } from '../autoscale/scaled-ring.ts';
 import type { Member } from '../member.ts';
 import type { GossipFigures } from '../membership/gossip-host.ts';
 import type { Rejected } from '../outcome.ts';
@@ -30,6 +31,7 @@ import {
   type MemberStatus,
   type RingStatus,
 } from './ring-status.ts';
+import { ScaledMember } from './scaled-member.ts';
 import { slotRanges, type SlotRange } from './slot-ranges.ts';
 import { TopologyApi } from './topology-api.ts';
 
@@ -74,6 +76,7 @@ export class RingApi {
   readonly growth: GrowthApi;
   readonly dcs: DcApi;
   readonly quiesce: QuiesceApi;
+  readonly scaled: ScaledRing;
   readonly #member: Member;
   readonly #clock: Clock;
   #hasServed = false;
@@ -87,6 +90,7 @@ export class RingApi {
     this.growth = new GrowthApi(member, clock);
     this.dcs = new DcApi(member, this.growth, clock);
     this.quiesce = new QuiesceApi(member, this.growth, clock);
+    this.scaled = new ScaledMember(member.ring, member.heat.survey, this.growth);
   }
 
   /** A page of the bucket's keys, from a cursor on: `docs/concepts/scan.md`. `isWanted`: only keys at such positions. */

@@ -9,9 +9,10 @@ export class NodeLog {
     this.#logger = logger;
   }
 
-  emit<E extends EventName>(event: E, fields: EventFields<E>): void {
+  /** A repeat is told at level `debug`. */
+  emit<E extends EventName>(event: E, fields: EventFields<E>, isRepeat = false): void {
     const { level, text }: Event = EVENTS[event];
     const shown: Readonly<Record<string, string | number | undefined>> = { event, ...fields };
-    this.#logger[level](shown, text);
+    this.#logger[isRepeat ? 'debug' : level](shown, text);
   }
 }

@@ -162,6 +162,7 @@ export const ONLY_TORC: ReadonlyMap<string, string> = new Map([
   ['torc.repair', 'a command of Torc'],
   ['torc.verify', 'a command of Torc'],
   ['torc.status', 'a command of Torc'],
+  ['torc.autoscale', 'a command of Torc'],
   ['torc.hot', 'a command of Torc'],
   ['hotkeys', 'Redis has it since 8.6'],
   ['torc.topology', 'a command of Torc'],

@@ -45,6 +45,7 @@ import { SET_ROWS } from './strings/set.ts';
 import { torcChange, torcMoves } from './torc/change.ts';
 import { torcDc, torcQuiesce } from './torc/dc.ts';
 import { torcRepair, torcVerify } from './torc/compare.ts';
+import { torcAutoscale } from './torc/autoscale.ts';
 import { torcExplain } from './torc/explain.ts';
 import { torcGet } from './torc/get.ts';
 import { torcHot } from './torc/hot.ts';
@@ -98,6 +99,7 @@ export const COMMANDS: CommandTable = new CommandTable([
     torcChange,
     torcDc,
     torcQuiesce,
+    torcAutoscale,
     torcExplain,
     torcGet,
     torcHot,

@@ -2,6 +2,7 @@
 import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/node/hints/hint-policy';
 import { createHash } from 'node:crypto';
 import type { RingApi } from '@torc/node/api/ring-api';
+import type { Autoscaler } from '@torc/node/autoscale/autoscaler';
 import {
   LEADER_PLACEMENTS,
   type LeaderApi,
@@ -43,6 +44,8 @@ export interface RingHost extends RingManners {
   readonly listed: readonly ListedMember[];
   /** Of a server whose members may move. Throws a `JoinRefusal`. */
   readonly answerJoin?: (asker: ListedMember) => JoinAnswer;
+  /** Of a member that was started with a policy. */
+  readonly autoscaler?: Pick<Autoscaler, 'status'> | undefined;
   /** Leaders run every command that has keys. */
   readonly leaders: LeaderApi;
 }

@@ -1,0 +1,36 @@
+/** Asks members about the autoscaler. Every failure is an `AskError`. */
+import { addressOf } from '@torc/client/connection/redis-url';
+import type { AutoscaleStatus, Observation } from '@torc/server/autoscale/autoscale-settings';
+import { AskError, replyText } from '@torc/server/net/ask-server';
+import { ask, type Asked, askStatus } from '../ask-node.ts';
+
+/** Longer than a member waits for the others. */
+const WAIT_MS = 10_000;
+
+/** That of the member that runs the autoscaler; of the asked one if none does. */
+export async function askRunner(asked: Asked): Promise<AutoscaleStatus> {
+  const status = await askMember<AutoscaleStatus>(asked);
+  if (status.runner === null || status.runner === status.node) return status;
+  const place = (await askStatus(asked)).places?.[status.runner];
+  try {
+    if (place === undefined) throw new AskError('its address is not known');
+    return await askMember<AutoscaleStatus>({ ...asked, host: place.host, port: place.respPort });
+  } catch (error) {
+    if (!(error instanceof AskError)) throw error;
+    throw new AskError(
+      `${status.runner} runs the autoscaler, but ${error.message}`,
+      'a member with a policy takes over soon',
+    );
+  }
+}
+
+export function askLoad(asked: Asked): Promise<Observation> {
+  return askMember(asked, 'LOOK');
+}
+
+async function askMember<T>(asked: Asked, ...words: readonly string[]): Promise<T> {
+  const answer = replyText(await ask(asked, ['TORC.AUTOSCALE', ...words], WAIT_MS));
+  if (!answer.startsWith('-')) return JSON.parse(answer) as T;
+  const next = answer.startsWith('-ERR unknown command') ? 'ask a member that runs this release' : '';
+  throw new AskError(`${addressOf(asked.host, asked.port)} refused: ${answer.slice(1)}`, next);
+}

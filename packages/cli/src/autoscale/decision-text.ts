@@ -1,0 +1,51 @@
+/** Decisions of the autoscaler, and its policy, for people. */
+import {
+  type DecisionRecord,
+  type Direction,
+  type Policy,
+  SIGNALS,
+  signalText,
+} from '@torc/server/autoscale/autoscale-settings';
+import { figure, renderTable } from '../table.ts';
+
+export function decisionLine(record: DecisionRecord): string {
+  const { inputs, timeMs } = record;
+  const signals = SIGNALS.map((signal) => signalText(signal, inputs[signal])).join(', ');
+  return `${timeText(timeMs)}  ${inputs.nodes} nodes, ${signals}  ${verdictText(record)}\n`;
+}
+
+export function decisionsTable(records: readonly DecisionRecord[]): string {
+  const percent = (share: number): ReturnType<typeof figure> => figure(`${Math.round(100 * share)} %`);
+  const rows = records.map((record) => ({
+    'TIME (UTC)': timeText(record.timeMs),
+    NODES: record.inputs.nodes,
+    DISK: percent(record.inputs.disk),
+    LOOP: percent(record.inputs.eventLoop),
+    'P99 MS': figure(record.inputs.p99Ms.toFixed(1)),
+    'COMMANDS/S': record.inputs.commands,
+    DECISION: verdictText(record),
+  }));
+  return renderTable(rows);
+}
+
+export function verdictText({ action, node, outcome, problem, text }: DecisionRecord): string {
+  const deed = node === undefined ? action : `${action} ${node}`;
+  if (outcome === 'refused') return `cannot ${deed}: ${problem}`;
+  return outcome === 'advised' ? `would ${action} a node: ${text}` : `${deed}: ${text}`;
+}
+
+export function policyText({ grow, maxNodes, minNodes, shrink }: Policy): string {
+  const rule = ({ forMs, thresholds }: Direction, side: string, word: string): string => {
+    const signals = SIGNALS.flatMap((signal) => {
+      const value = thresholds[signal];
+      return value === undefined ? [] : [signalText(signal, value)];
+    });
+    const time = forMs % 60_000 === 0 ? `${forMs / 60_000} min` : `${forMs / 1000} s`;
+    return signals.length === 0 ? 'never' : `${side} ${signals.join(word)} for ${time}`;
+  };
+  return `${minNodes} to ${maxNodes} nodes. Grows ${rule(grow, 'above', ' or ')}. Shrinks ${rule(shrink, 'below', ' and ')}.\n`;
+}
+
+function timeText(timeMs: number): string {
+  return new Date(timeMs).toISOString().slice(0, 19).replace('T', ' ');
+}

@@ -1,0 +1,132 @@
+/** The processes of the demonstration: three founders with a policy, and the nodes that their autoscaler starts. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { childEnvironment } from '@torc/server/autoscale/child-environment';
+import { stopNode } from '@torc/server/autoscale/process-provider';
+import { liveHolder } from '@torc/server/directory/lock-holder';
+import { PEER_PORT_OFFSET } from '@torc/server/join/peer-list';
+import { AskError } from '@torc/server/net/ask-server';
+import { COLLECTOR_FLAGS } from '@torc/server/process/relaunch';
+
+export const DEMO_NODES = { least: 3, most: 5 } as const;
+
+const NODE_FLAGS = ['--memory', '64mb'];
+const START_MS = 60_000;
+/** A node that was started just now has not taken its directory yet. */
+const LATE_START_MS = 10_000;
+const LOOK_MS = 100;
+
+/**
+ * It scales by commands, since nodes on one machine share its processors: more of them would not lower the use of their
+ * event loops. Its times are seconds where a real policy has minutes.
+ */
+function policyFile(firstPort: number): string {
+  return `min-nodes = ${DEMO_NODES.least}
+max-nodes = ${DEMO_NODES.most}
+every = "1s"
+
+[grow]
+commands = 100
+disk = "off"
+event-loop = "off"
+for = "3s"
+pause = "5s"
+
+[shrink]
+commands = 25
+disk = "off"
+event-loop = "off"
+for = "3s"
+pause = "5s"
+
+[provider]
+kind = "process"
+directory = "."
+first-port = ${firstPort}
+flags = ${JSON.stringify(NODE_FLAGS)}
+`;
+}
+
+export class DemoRing {
+  readonly folder: string = mkdtempSync(join(tmpdir(), 'torc-autoscale-'));
+  readonly #founders = new Map<string, ChildProcess>();
+
+  /** Settles when the founders serve together. Rejects with an `AskError` if one does not start. */
+  async start(main: string, port: number, stop: AbortSignal): Promise<void> {
+    const policy = join(this.folder, 'policy.toml');
+    writeFileSync(policy, policyFile(port + DEMO_NODES.least));
+    const names = Array.from({ length: DEMO_NODES.least }, (_, at) => `n${at + 1}`);
+    const peers = names.map((name, at) => `${name}=127.0.0.1:${port + at + PEER_PORT_OFFSET}`).join();
+    for (const name of names) {
+      const own = ['--bootstrap', '--node', name, '--peers', peers, '--data', join(this.folder, name)];
+      const args = [
+        ...COLLECTOR_FLAGS,
+        ...process.execArgv,
+        main,
+        'start',
+        ...own,
+        '--autoscale',
+        policy,
+        ...NODE_FLAGS,
+      ];
+      const log = openSync(this.#logOf(name), 'w');
+      // A node stops by itself when this channel ends. In a group of its own it does not get the terminal's Ctrl-C.
+      const stdio = ['ignore', log, log, 'ipc'] as const;
+      this.#founders.set(
+        name,
+        spawn(process.execPath, args, { env: childEnvironment(), stdio: [...stdio], detached: true }),
+      );
+      closeSync(log);
+    }
+    const untilMs = performance.now() + START_MS;
+    while (!stop.aborted && !names.every((name) => this.#said(name).includes('torc joined'))) {
+      const [ended] = [...this.#founders].find(([, child]) => !isRunning(child)) ?? [];
+      const why =
+        ended &&
+        this.#said(ended)
+          .trim()
+          .split('\n')
+          .at(-1)
+          ?.replace(/^(torc|error): /, '');
+      if (ended !== undefined) throw new AskError(`${ended} did not start: ${why}`);
+      if (performance.now() > untilMs) throw new AskError(`the nodes have not met within ${START_MS / 1000} s`);
+      await sleep(LOOK_MS);
+    }
+  }
+
+  /** The founders first, so that no autoscaler starts another node. */
+  async stop(keepsLogs: boolean): Promise<void> {
+    const running = [...this.#founders.values()].filter(isRunning);
+    for (const child of running) child.kill('SIGKILL');
+    await Promise.all(running.map((child) => once(child, 'exit')));
+    const added = Array.from({ length: DEMO_NODES.most - DEMO_NODES.least }, (_, at) => `auto-${at + 1}`);
+    await Promise.all([...this.#founders.keys(), ...added].map((name) => this.#stopNode(name)));
+    if (!keepsLogs) rmSync(this.folder, { recursive: true, force: true });
+  }
+
+  async #stopNode(name: string): Promise<void> {
+    const data = join(this.folder, name);
+    const isStarting = (): boolean =>
+      !this.#founders.has(name) && existsSync(this.#logOf(name)) && !/^torc( removed|:)/m.test(this.#said(name));
+    const untilMs = performance.now() + LATE_START_MS;
+    while (isStarting() && liveHolder(data) === undefined && performance.now() < untilMs) await sleep(LOOK_MS);
+    await stopNode(data);
+  }
+
+  #logOf(name: string): string {
+    return join(this.folder, `${name}.log`);
+  }
+
+  #said(name: string): string {
+    return readFileSync(this.#logOf(name), 'utf8');
+  }
+}
+
+function isRunning({ exitCode, signalCode }: ChildProcess): boolean {
+  return exitCode === null && signalCode === null;
+}

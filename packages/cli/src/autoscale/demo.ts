@@ -1,0 +1,129 @@
+/** `torc autoscale demo`: the load on a ring rises and falls, and its autoscaler follows. This process only sends and watches. */
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { DecisionRecord } from '@torc/server/autoscale/autoscale-settings';
+import type { Asked } from '../ask-node.ts';
+import { connectTo, FAILED } from '../keys/with-store.ts';
+import { printJson } from '../print-json.ts';
+import { askRunner } from './ask-autoscaler.ts';
+import { CheckedLoad } from './checked-load.ts';
+import { verdictText } from './decision-text.ts';
+import { DEMO_NODES, DemoRing } from './demo-ring.ts';
+
+const PHASES = [
+  { says: 'The load rises', rate: 600, nodes: DEMO_NODES.most },
+  { says: 'The load falls', rate: 50, nodes: DEMO_NODES.least },
+] as const;
+
+const PHASE_MS = 300_000;
+const LOOK_MS = 250;
+
+export interface DemoOptions {
+  readonly main: string;
+  readonly port: number;
+  readonly json: boolean;
+}
+
+/** The names of the fields are published. */
+export interface DemoResult {
+  /** The ring has had the size that each load calls for. */
+  readonly hasFollowed: boolean;
+  readonly requests: number;
+  readonly failed: number;
+  readonly firstFailure: string | null;
+  readonly slowestMs: number;
+  readonly keys: number;
+  readonly lost: number;
+  /** All that were seen, repeated ones too. */
+  readonly decisions: readonly DecisionRecord[];
+}
+
+type Say = (line: string) => void;
+
+/** Gives the exit code. */
+export async function runDemo({ main, port, json }: DemoOptions): Promise<number> {
+  const stop = new AbortController();
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => stop.abort());
+  // A reader that has gone must not end this process before it has stopped the nodes.
+  process.stdout.removeAllListeners('error').on('error', () => stop.abort());
+  const beganMs = performance.now();
+  const say: Say = (line) => {
+    if (!json) process.stdout.write(`${((performance.now() - beganMs) / 1000).toFixed(0).padStart(4)} s  ${line}\n`);
+  };
+  const ring = new DemoRing();
+  let keepsLogs = false;
+  try {
+    say(`Three nodes start on the ports from ${port}. Their policy and logs are in ${ring.folder}.`);
+    await ring.start(main, port, stop.signal);
+    const result = stop.signal.aborted ? undefined : await play(port, stop.signal, say);
+    if (result === undefined) return FAILED;
+    if (json) printJson(result);
+    for (const line of summaryOf(result)) say(line);
+    keepsLogs = !result.hasFollowed || result.failed + result.lost > 0;
+    if (keepsLogs) process.stderr.write(`torc: the demonstration has failed; the logs stay in ${ring.folder}\n`);
+    return keepsLogs ? FAILED : 0;
+  } finally {
+    await ring.stop(keepsLogs);
+  }
+}
+
+/** Undefined: it was stopped. */
+async function play(port: number, stop: AbortSignal, say: Say): Promise<DemoResult | undefined> {
+  const asked = { host: '127.0.0.1', port, credentials: {} };
+  const store = await connectTo(asked);
+  const load = new CheckedLoad(store);
+  const over = new AbortController();
+  const running = load.run(over.signal);
+  const decisions: DecisionRecord[] = [];
+  let hasFollowed = true;
+  try {
+    for (const { says, rate, nodes } of PHASES) {
+      if (!hasFollowed) break;
+      say(`${says} to ${rate} requests a second.`);
+      load.rate = rate;
+      hasFollowed = await watch(asked, nodes, decisions, stop, say);
+    }
+    over.abort();
+    await running;
+    if (stop.aborted) return undefined;
+    const [requests, slowestMs] = [load.answered + load.failed, Math.round(load.slowestMs)];
+    await load.checkAll();
+    const { failed, firstFailure = null, lost, written } = load;
+    return { hasFollowed, requests, failed, firstFailure, slowestMs, keys: written.length, lost: lost.size, decisions };
+  } finally {
+    over.abort();
+    await running;
+    await store.close();
+  }
+}
+
+/** Shows decisions until the ring is at rest with so many nodes. False: it has not come to that. */
+async function watch(
+  asked: Asked,
+  nodes: number,
+  seen: DecisionRecord[],
+  stop: AbortSignal,
+  say: Say,
+): Promise<boolean> {
+  const untilMs = performance.now() + PHASE_MS;
+  for (; !stop.aborted && performance.now() < untilMs; await sleep(LOOK_MS)) {
+    const told = (await askRunner(asked)).own?.decisions ?? [];
+    for (const record of told.filter(({ timeMs }) => timeMs > (seen.at(-1)?.timeMs ?? 0))) {
+      const { inputs, reason } = record;
+      const isNews = reason !== seen.at(-1)?.reason && reason !== 'paused';
+      if (isNews) say(`  ${inputs.nodes} nodes, ${String(inputs.commands).padStart(3)}/s each  ${verdictText(record)}`);
+      seen.push(record);
+    }
+    const last = seen.at(-1)?.inputs;
+    if (last?.nodes === nodes && !last.isChanging && last.isReplicated) return true;
+  }
+  return false;
+}
+
+function summaryOf({ failed, firstFailure, hasFollowed, keys, lost, requests, slowestMs }: DemoResult): string[] {
+  return [
+    ...(hasFollowed ? [] : [`The ring has not followed the load within ${PHASE_MS / 1000} s.`]),
+    `${requests} requests, ${failed} failed${firstFailure === null ? '' : ` (${firstFailure})`}. The slowest took ${slowestMs} ms.`,
+    `${keys} keys were written and read back, ${lost} lost.`,
+  ];
+}

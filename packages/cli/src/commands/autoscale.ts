@@ -1,0 +1,104 @@
+/** `torc autoscale`: what the ring's autoscaler has decided, what a policy would decide, and a demonstration. */
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Argument, Command } from 'commander';
+import { decide, DEFAULT_POLICY, firstMemory, type Policy } from '@torc/server/autoscale/autoscale-settings';
+import { AskError } from '@torc/server/net/ask-server';
+import { askLoad, askRunner } from '../autoscale/ask-autoscaler.ts';
+import { decisionLine, decisionsTable, policyText } from '../autoscale/decision-text.ts';
+import { runDemo } from '../autoscale/demo.ts';
+import { readPolicyFile } from '../settings/policy/policy-file.ts';
+import { wholeIn } from '../flags/flag-values.ts';
+import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { reportErrors } from '../keys/with-store.ts';
+import { printJson } from '../print-json.ts';
+import { SettingsError } from '../settings/settings-error.ts';
+import { teach } from '../teach.ts';
+
+/** Apart from the ports of `torc dev`, which may run beside it. */
+const DEMO_PORT = 7479;
+
+interface AutoscaleFlags extends NodeFlags {
+  readonly advise: boolean;
+  readonly policy?: string;
+  readonly count?: number;
+}
+
+/** `main` is the file that was started: the nodes of the demonstration are started from it, too. */
+export function autoscaleCommand(main: string): Command {
+  const command = new Command('autoscale')
+    .summary("show the autoscaler's decisions, or try a policy")
+    .description(
+      'Shows which member runs the autoscaler, and its last decisions with their inputs. Members that are started with --autoscale FILE run it. With --advise this command decides by itself, and changes nothing. "demo" runs a ring on this machine that grows and shrinks with its load.',
+    )
+    .addArgument(new Argument('[action]').choices(['status', 'demo']).default('status'))
+    .option('--advise', 'watch the ring, and print each decision that the policy would make', false)
+    .option('--policy <file>', 'with --advise: the policy; the defaults without it')
+    .option('--count <number>', 'with --advise: end after so many decisions', wholeIn(1, 1e9));
+  addNodeOptions(command);
+  command.option('--json', 'print it as JSON; with --advise a line for each decision', false);
+  teach(command, {
+    examples: [
+      ['torc autoscale', 'of the ring on port 7379'],
+      ['torc autoscale --advise --count 1', 'the load now, and what follows from it'],
+    ],
+    notes: [
+      `torc autoscale demo takes two or three minutes, five ports from ${DEMO_PORT} or --port on, and a temporary directory. It keeps the logs if it fails, and nothing otherwise.`,
+    ],
+  });
+  return command.action((action: 'status' | 'demo', flags: AutoscaleFlags) => {
+    if (!flags.advise && (flags.policy ?? flags.count) !== undefined) {
+      command.error('error: --policy and --count go with --advise; a ring gets its policy by torc start --autoscale');
+    }
+    if (action === 'demo' && flags.advise) command.error('error: --advise watches a ring of yours: leave demo out');
+    if (action === 'demo') {
+      const port = command.getOptionValueSource('port') === 'cli' ? flags.port : DEMO_PORT;
+      return reportErrors(() => runDemo({ main, port, json: flags.json }));
+    }
+    return reportErrors(() => (flags.advise ? advise(policyOf(command, flags), flags) : status(flags)));
+  });
+}
+
+function policyOf(command: Command, { policy }: AutoscaleFlags): Policy {
+  try {
+    return policy === undefined ? DEFAULT_POLICY : readPolicyFile(policy, true).policy;
+  } catch (error) {
+    if (!(error instanceof SettingsError)) throw error;
+    return command.error(error.problems.map((problem) => `error: ${problem}`).join('\n'));
+  }
+}
+
+async function status({ host, port, credentials, json }: NodeFlags): Promise<number> {
+  const { runner, own } = await askRunner({ host, port, credentials });
+  if (json) printJson({ runner, ...(runner !== null && own) });
+  else if (runner === null || own === null) {
+    process.stdout.write('No member runs the autoscaler. Start some with --autoscale FILE, or try --advise.\n');
+  } else {
+    const head = `${runner} runs the autoscaler${own.advises ? ', and only advises' : ''}.\n${policyText(own.policy)}`;
+    process.stdout.write(`${head}\n${decisionsTable(own.decisions) || 'It has decided nothing yet.\n'}`);
+  }
+  return 0;
+}
+
+async function advise(policy: Policy, { host, port, credentials, count, json }: AutoscaleFlags): Promise<number> {
+  // No change of its own lies behind it, so it has no pause to keep.
+  let memory = { ...firstMemory(performance.now()), changedMs: Number.NEGATIVE_INFINITY };
+  for (let made = 0; made < (count ?? Infinity); ) {
+    if (made > 0) await sleep(policy.everyMs);
+    try {
+      const inputs = await askLoad({ host, port, credentials });
+      const { decision, memory: next } = decide(policy, memory, inputs, performance.now());
+      const outcome = decision.action === 'hold' ? {} : ({ outcome: 'advised' } as const);
+      const record = { timeMs: Date.now(), ...decision, ...outcome, inputs };
+      if (made === 0 && !json) process.stdout.write(policyText(policy));
+      process.stdout.write(json ? `${JSON.stringify(record)}\n` : decisionLine(record));
+      memory = next;
+      made += 1;
+    } catch (error) {
+      // A watch of hours outlasts a restart of the node that it asks.
+      if (!(error instanceof AskError) || made === 0 || count !== undefined) throw error;
+      process.stderr.write(`torc: ${error.message}\n`);
+    }
+  }
+  return 0;
+}

@@ -1,0 +1,111 @@
+/** The policy file of the autoscaler: `docs/operating/autoscaling.md`. Nothing in it is passed over in silence. */
+import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
+import {
+  type AutoscaleSettings,
+  DEFAULT_POLICY,
+  type Direction,
+  type Policy,
+  type Signal,
+  SIGNALS,
+} from '@torc/server/autoscale/autoscale-settings';
+import { MOST_MEMBERS } from '@torc/server/join/peer-list';
+import { InvalidArgumentError } from 'commander';
+import { parse, TomlError } from 'smol-toml';
+import { parseDuration, wholeIn } from '../../flags/flag-values.ts';
+import { configText } from '../config-text.ts';
+import { SettingsError } from '../settings-error.ts';
+import { PolicyTable } from './policy-table.ts';
+import { providerOf } from './provider-table.ts';
+
+const JOIN_TIMEOUT_MS = 600_000;
+const EVERY_MS = { least: 100, most: 3_600_000 };
+
+const THRESHOLDS: Readonly<Record<Signal, readonly [name: string, parse: (text: string) => number]>> = {
+  disk: ['disk', parsePercent],
+  eventLoop: ['event-loop', parsePercent],
+  p99Ms: ['p99', parseTime],
+  commands: ['commands', wholeIn(1, 1e9)],
+};
+
+/** Throws a `SettingsError` that names all that is wrong. `advises`: the provider is not looked at. */
+export function readPolicyFile(path: string, advises = false): AutoscaleSettings {
+  if (!existsSync(path)) throw new SettingsError([`${path}: there is no such file`]);
+  const problems: string[] = [];
+  const top = new PolicyTable(parsed(path), '', problems);
+  const policy = policyOf(top);
+  const joinTimeoutMs = top.value('join-timeout', parseTime) ?? JOIN_TIMEOUT_MS;
+  const provider =
+    top.has('provider') && !advises
+      ? top.table('provider', (table) => providerOf(table, dirname(path), policy.maxNodes))
+      : undefined;
+  top.end();
+  // A wrong value was replaced by its default, and would be blamed twice.
+  if (problems.length === 0) requireConsistent(policy, top);
+  if (problems.length > 0) throw new SettingsError(problems.map((problem) => `${path}: ${problem}`));
+  return { policy, provider, joinTimeoutMs };
+}
+
+function parsed(path: string): Readonly<Record<string, unknown>> {
+  try {
+    return parse(configText(path));
+  } catch (error) {
+    if (!(error instanceof TomlError)) throw error;
+    const why = error.message.split('\n')[0]?.replace(/^Invalid TOML document: /, '');
+    throw new SettingsError([`${path}, line ${error.line}: no TOML: ${why}; a value with a unit needs quotes: "70%"`]);
+  }
+}
+
+function policyOf(top: PolicyTable): Policy {
+  const usual = DEFAULT_POLICY;
+  const minNodes = top.value('min-nodes', wholeIn(1, MOST_MEMBERS)) ?? usual.minNodes;
+  return {
+    minNodes,
+    maxNodes: top.value('max-nodes', wholeIn(1, MOST_MEMBERS)) ?? Math.max(minNodes, usual.maxNodes),
+    everyMs: top.value('every', parseTime) ?? usual.everyMs,
+    hotPartition: top.value('hot-partition', orOff(parsePercent)) ?? usual.hotPartition,
+    grow: top.table('grow', (table) => directionOf(table, usual.grow)),
+    shrink: top.table('shrink', (table) => directionOf(table, usual.shrink)),
+  };
+}
+
+function directionOf(table: PolicyTable, usual: Direction): Direction {
+  const thresholds = SIGNALS.flatMap((signal) => {
+    const [name, read] = THRESHOLDS[signal];
+    const value = table.value(name, orOff(read)) ?? usual.thresholds[signal] ?? Infinity;
+    return value === Infinity ? [] : [[signal, value] as const];
+  });
+  return {
+    thresholds: Object.fromEntries(thresholds),
+    forMs: table.value('for', parseTime) ?? usual.forMs,
+    pauseMs: table.value('pause', parseTime) ?? usual.pauseMs,
+  };
+}
+
+function requireConsistent({ everyMs, grow, maxNodes, minNodes, shrink }: Policy, top: PolicyTable): void {
+  if (maxNodes < minNodes) top.problem('max-nodes', `it is less than min-nodes, which is ${minNodes}.`);
+  if (everyMs < EVERY_MS.least || everyMs > EVERY_MS.most) top.problem('every', 'it is a time from 100ms to 1h.');
+  for (const signal of SIGNALS) {
+    const [name] = THRESHOLDS[signal];
+    if ((shrink.thresholds[signal] ?? 0) < (grow.thresholds[signal] ?? Infinity)) continue;
+    top.problem(`shrink.${name}`, `it has to be below grow.${name}, or the ring would grow and shrink in turns.`);
+  }
+}
+
+/** `off` is a threshold that is never reached. */
+function orOff(read: (text: string) => number): (text: string) => number {
+  return (text) => (/^(off|false)$/i.test(text) ? Infinity : read(text));
+}
+
+/** A bare number is refused: 0.7 and 70 would both be meant as 70 %. */
+function parsePercent(text: string): number {
+  const percent = Number(/^(\d{1,3}(?:\.\d{1,3})?)\s*%$/.exec(text)?.[1]);
+  if (percent > 0 && percent <= 100) return percent / 100;
+  throw new InvalidArgumentError('it is a share up to "100%", with the sign, or "off".');
+}
+
+/** A bare number is refused: a p99 of 20 would be read as seconds. */
+function parseTime(text: string): number {
+  if (/\d$/.test(text)) throw new InvalidArgumentError('it is a time with a unit, such as "20ms", "30s" or "10m".');
+  return parseDuration(text.toLowerCase().replace(' ', ''));
+}

@@ -1,0 +1,86 @@
+/** The table `[provider]` of a policy file. No provider has a default for where it acts. */
+import { accessSync, constants, statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { ProviderSettings } from '@torc/server/autoscale/autoscale-settings';
+import { PEER_PORT_OFFSET } from '@torc/server/join/peer-list';
+import { isLoopback } from '@torc/server/net/loopback';
+import { InvalidArgumentError } from 'commander';
+import { parseDuration, wholeIn } from '../../flags/flag-values.ts';
+import type { PolicyTable } from './policy-table.ts';
+
+const KINDS = ['process', 'kubernetes', 'command'] as const;
+
+const DEFAULT_PREFIX = 'auto-';
+const TIMEOUT_MS = { command: 300_000, kubernetes: 10_000 };
+const MOST_WAIT_MS = 86_400_000;
+
+/** `folder`: that of the file, where relative paths begin. The answer is of no use if the table has had a problem. */
+export function providerOf(table: PolicyTable, folder: string, maxNodes: number): ProviderSettings | undefined {
+  const kind = table.needed('kind', kindOf);
+  const path = (text: string): string => resolve(folder, matching(/^\P{Cc}+$/u, 'a path')(text));
+  if (kind === undefined) return undefined;
+  if (kind === 'kubernetes') {
+    const name = matching(/^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/, 'a name of Kubernetes: small letters, digits and -');
+    const file = (text: string): string => usable(path(text), constants.R_OK, 'read');
+    return {
+      kind,
+      server: table.needed('server', serverOf) ?? '',
+      namespace: table.needed('namespace', name) ?? '',
+      statefulSet: table.needed('statefulset', name) ?? '',
+      tokenFile: table.value('token-file', file),
+      caFile: table.value('ca-file', file),
+      timeoutMs: table.value('timeout', parseWait) ?? TIMEOUT_MS.kubernetes,
+    };
+  }
+  const prefixOf = matching(
+    /^[a-z\d][\w-]{0,30}[a-z_-]$/i,
+    'the start of a name: letters, digits and -, no digit last',
+  );
+  const prefix = table.value('prefix', prefixOf) ?? DEFAULT_PREFIX;
+  if (kind === 'process') {
+    const firstPort = table.needed('first-port', wholeIn(1, 65_535 - PEER_PORT_OFFSET - maxNodes)) ?? 0;
+    return { kind, prefix, directory: table.needed('directory', path) ?? '', firstPort, flags: table.words('flags') };
+  }
+  const program = (text: string): string => usable(path(text), constants.X_OK, 'run');
+  const [start = '', stop = ''] = [table.needed('start', program), table.needed('stop', program)];
+  return { kind, prefix, start, stop, timeoutMs: table.value('timeout', parseWait) ?? TIMEOUT_MS.command };
+}
+
+function parseWait(text: string): number {
+  const ms = parseDuration(text);
+  if (ms <= MOST_WAIT_MS) return ms;
+  throw new InvalidArgumentError('it is a day at most.');
+}
+
+function kindOf(text: string): (typeof KINDS)[number] {
+  const kind = KINDS.find((one) => one === text.toLowerCase());
+  if (kind === undefined) throw new InvalidArgumentError(`it is one of ${KINDS.join(', ')}.`);
+  return kind;
+}
+
+function matching(pattern: RegExp, what: string): (text: string) => string {
+  return (text) => {
+    if (pattern.test(text)) return text;
+    throw new InvalidArgumentError(`it is ${what}.`);
+  };
+}
+
+function serverOf(text: string): string {
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (url === undefined || !/^https?:$/.test(url.protocol) || url.href !== url.origin + url.pathname) {
+    throw new InvalidArgumentError('it is a URL without a user or a query, such as https://kubernetes.default.svc.');
+  }
+  if (url.protocol === 'https:' || isLoopback(url.hostname.replaceAll(/[[\]]/g, ''))) return url.href;
+  throw new InvalidArgumentError('beyond loopback it needs https, or the token would travel in the clear.');
+}
+
+function usable(path: string, mode: number, verb: string): string {
+  try {
+    accessSync(path, mode);
+    if (statSync(path).isFile()) return path;
+  } catch (error) {
+    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
+    throw new InvalidArgumentError(isMissing ? `there is no file ${path}.` : `this user may not ${verb} ${path}.`);
+  }
+  throw new InvalidArgumentError(`${path} is not a file.`);
+}

@@ -1,0 +1,43 @@
+/** The demonstration, on free ports. Requests may time out while replicas move on a busy machine, and it ends with 1 then. */
+import assert from 'node:assert/strict';
+import { existsSync, rmSync } from 'node:fs';
+import { finished } from 'node:stream/promises';
+import { after, test } from 'node:test';
+import { freeRow } from '../../../server/test/support/free-ports.ts';
+import { RawClient } from '../../../server/test/support/raw-client.ts';
+import { Place, type RunningTorc } from '../running-torc.ts';
+
+const place = new Place();
+after(() => place.remove());
+
+function folderOf({ output }: RunningTorc): string {
+  return /logs are in (.*)\.$/m.exec(output)?.[1] ?? assert.fail(output);
+}
+
+async function assertNoNodeRuns(port: number): Promise<void> {
+  for (let at = 0; at < 5; at += 1) await assert.rejects(RawClient.connect(port + at), /ECONNREFUSED/);
+}
+
+test('load rises and nodes join, it falls and they leave, and nothing is lost', async (t) => {
+  const port = await freeRow(5);
+  const demo = await place.start(/Three nodes start/, 'autoscale', 'demo', '--port', String(port));
+  t.after(() => rmSync(folderOf(demo), { recursive: true, force: true }));
+  await Promise.all([demo.ended, finished(demo.child.stdout ?? assert.fail())]);
+  assert.equal(await demo.ended, demo.output.includes(' 0 failed') ? 0 : 1, demo.output);
+  const story = demo.output.match(/load (rises|falls)|(add|remove) auto-\d|\d+ lost/g);
+  const [rise, fall] = [
+    ['load rises', 'add auto-1', 'add auto-2'],
+    ['load falls', 'remove auto-2', 'remove auto-1'],
+  ];
+  assert.deepEqual(story, [...rise, ...fall, '0 lost'], demo.output);
+  assert.ok(Number(/(\d+) keys were written/.exec(demo.output)?.[1]) > 1000, demo.output);
+  await assertNoNodeRuns(port);
+});
+
+test('a signal while a node is starting leaves nothing behind', async () => {
+  const port = await freeRow(5);
+  const demo = await place.start(/add auto-1/, 'autoscale', 'demo', '--port', String(port));
+  assert.equal(await demo.stop(), 1, demo.output);
+  assert.ok(!existsSync(folderOf(demo)));
+  await assertNoNodeRuns(port);
+});

@@ -1,0 +1,62 @@
+/** Policy files as people write them. Reading one starts nothing and dials nothing. */
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { type AutoscaleSettings, DEFAULT_POLICY } from '@torc/server/autoscale/autoscale-settings';
+import { readPolicyFile } from '../../../src/settings/policy/policy-file.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'torc-policy-'));
+after(() => rmSync(folder, { recursive: true, force: true }));
+writeFileSync(join(folder, 'run.sh'), '', { mode: 0o755 });
+writeFileSync(join(folder, 'plain.txt'), '');
+
+function read(content: string | Buffer, advises = false): AutoscaleSettings {
+  writeFileSync(join(folder, 'policy.toml'), content);
+  return readPolicyFile(join(folder, 'policy.toml'), advises);
+}
+
+test('an empty file is the default policy, and so is the one that the manual shows', () => {
+  const page = readFileSync(new URL('../../../../../docs/operating/autoscaling.md', import.meta.url), 'utf8');
+  assert.deepEqual(read(''), { policy: DEFAULT_POLICY, provider: undefined, joinTimeoutMs: 600_000 });
+  assert.deepEqual(read(/```toml\n(.*?)```/s.exec(page)?.[1] ?? 'none'), read(''));
+});
+
+test('encodings, line ends, spaces and the case of values make no difference', () => {
+  const clean =
+    '[grow]\np99 = "20ms"\ndisk = "off"\n[provider]\nkind = "command"\nstart = "run.sh"\nstop = "./run.sh"\n';
+  const wanted = read(clean);
+  assert.deepEqual(wanted.policy.grow.thresholds, { eventLoop: 0.6, p99Ms: 20 });
+  assert.equal(wanted.provider?.kind === 'command' && wanted.provider.start, join(folder, 'run.sh'));
+  const typed = `\uFEFF${clean.replace('20ms', '20 MS').replace('off', 'OFF').replace('command', 'Command ')}`;
+  const windows = typed.replaceAll('\n', '\r\n\r\n');
+  for (const content of [windows, Buffer.from(windows, 'utf16le')]) assert.deepEqual(read(content), wanted);
+});
+
+test('every mistake is named with its remedy', () => {
+  const kubernetes = '[provider]\nkind = "kubernetes"\nnamespace = "shop"\nstatefulset = "torc"\n';
+  const mistakes: readonly (readonly [string, RegExp])[] = [
+    ['max_nodes = 5', /max_nodes: there is no such setting; did you mean max-nodes\?/],
+    ['min-nodes = 5\nmax-nodes = 4', /max-nodes: it is less than min-nodes/],
+    ['every = "1ms"', /every: it is a time from 100ms to 1h/],
+    ['grow = 3', /grow: it is a table/],
+    ['[grow]\ndisk = 70%', /line 2: no TOML: .*needs quotes/],
+    ['[grow]\ndisk = 0.7\np99 = 20', /grow.disk: it is a share .*\n.*grow.p99: it is a time with a unit/],
+    ['[grow]\nevent-loop = "25%"', /shrink.event-loop: it has to be below grow.event-loop/],
+    ['[provider]', /provider.kind: it is missing/],
+    ['[provider]\nkind = "cloud"', /one of process, kubernetes, command/],
+    ['[provider]\nkind = "process"\nprefix = "../x"', /prefix: .*\n.*first-port: it is missing.\n.*directory: it is/],
+    ['[provider]\nkind = "command"\nstart = "gone.sh"\nstop = "plain.txt"', /there is no file .*\n.*may not run/],
+    [kubernetes, /provider.server: it is missing/],
+    [`${kubernetes}server = "http://api.invalid"`, /needs https/],
+    [`${kubernetes}server = "https://me:pw@api.invalid"`, /without a user/],
+    [`${kubernetes.replace('shop', '../x')}server = "https://api.invalid"`, /namespace: it is a name of Kubernetes/],
+  ];
+  for (const [content, message] of mistakes) assert.throws(() => read(content), { name: 'SettingsError', message });
+  assert.throws(() => readPolicyFile(join(folder, 'none.toml')), /there is no such file$/);
+});
+
+test("advice needs none of the provider's files", () => {
+  assert.equal(read('[provider]\nkind = "command"\nstart = "gone.sh"', true).provider, undefined);
+});

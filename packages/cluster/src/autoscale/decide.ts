@@ -1,0 +1,167 @@
+/**
+ * The autoscaler's decision: a pure function of the policy, of what the ring looks like now, and of a small memory.
+ *
+ * 1. One node at a time, and none while members change. The load of a move itself counts for nothing.
+ * 2. A node is removed only from a ring in which every member answers and every partition has its copies.
+ * 3. A node is not removed if its load would bring the others close to growing again.
+ * 4. Only time that was watched counts: after a gap in the observations every wait begins anew.
+ */
+import { type Policy, type Signal, SIGNALS } from './policy.ts';
+
+/** The inputs of a decision. The names of the fields are published. */
+export interface Observation extends Readonly<Record<Signal, number>> {
+  readonly nodes: number;
+  /** Members that did not tell their load. The signals are those of the others. */
+  readonly silent: number;
+  /** The hottest partition's share of all heat. */
+  readonly hotPartition: number;
+  /** A member is being added, removed or replaced, or replicas move for another change. */
+  readonly isChanging: boolean;
+  readonly isReplicated: boolean;
+}
+
+export interface Memory {
+  readonly lookedMs: number;
+  readonly nodes: number | undefined;
+  /** When a change was last seen under way, or the members last differed. */
+  readonly changedMs: number;
+  readonly highSinceMs: Readonly<Partial<Record<Signal, number>>>;
+  readonly lowSinceMs: number | undefined;
+}
+
+export type Reason =
+  | 'changing'
+  | 'no-majority'
+  | 'below-min'
+  | 'above-max'
+  | 'steady'
+  | 'rising'
+  | 'falling'
+  | 'paused'
+  | 'hot-partition'
+  | 'at-max'
+  | 'at-min'
+  | 'degraded'
+  | 'no-headroom'
+  | 'high'
+  | 'low';
+
+export interface Decision {
+  readonly action: 'add' | 'remove' | 'hold';
+  readonly reason: Reason;
+  /** For people. */
+  readonly text: string;
+}
+
+/** After a removal every signal has to stay below this share of its threshold for growth. */
+const HEADROOM = 0.85;
+
+/** Observations that are further apart than so many intervals, and the time that one may take, have a gap. */
+const GAP = { intervals: 3, ms: 5000 };
+
+/** A change may have ended just before an autoscaler begins, so it pauses first. */
+export function firstMemory(nowMs: number): Memory {
+  return { lookedMs: nowMs, nodes: undefined, changedMs: nowMs, highSinceMs: {}, lowSinceMs: undefined };
+}
+
+export function decide(
+  policy: Policy,
+  before: Memory,
+  seen: Observation,
+  nowMs: number,
+): { readonly decision: Decision; readonly memory: Memory } {
+  const memory = remembered(policy, before, seen, nowMs);
+  return { decision: decisionOf(policy, memory, seen), memory };
+}
+
+/** A signal as the policy file has it: `event-loop 63 %`. */
+export function signalText(signal: Signal, value: number): string {
+  return `${SIGNAL_NAMES[signal]} ${valueText(signal, value)}`;
+}
+
+const SIGNAL_NAMES = { disk: 'disk', eventLoop: 'event-loop', p99Ms: 'p99', commands: 'commands' } as const;
+
+function valueText(signal: Signal, value: number): string {
+  if (signal === 'commands') return `${Math.round(value)}/s`;
+  return signal === 'p99Ms' ? `${value.toFixed(1)} ms` : `${Math.round(100 * value)} %`;
+}
+
+function remembered({ everyMs, grow, shrink }: Policy, before: Memory, seen: Observation, nowMs: number): Memory {
+  const hasChanged = seen.isChanging || seen.nodes !== (before.nodes ?? seen.nodes);
+  const hasGap = nowMs - before.lookedMs > GAP.intervals * everyMs + GAP.ms;
+  const kept = hasChanged || hasGap ? firstMemory(nowMs) : before;
+  const counts = !seen.isChanging && hasMajority(seen);
+  const high = SIGNALS.filter((signal) => counts && seen[signal] > (grow.thresholds[signal] ?? Infinity));
+  const watched = SIGNALS.filter((signal) => shrink.thresholds[signal] !== undefined);
+  const isLow = watched.length > 0 && watched.every((signal) => seen[signal] < (shrink.thresholds[signal] ?? 0));
+  return {
+    lookedMs: nowMs,
+    nodes: seen.nodes,
+    changedMs: hasChanged ? nowMs : before.changedMs,
+    highSinceMs: Object.fromEntries(high.map((signal) => [signal, kept.highSinceMs[signal] ?? nowMs])),
+    lowSinceMs: counts && isLow && high.length === 0 ? (kept.lowSinceMs ?? nowMs) : undefined,
+  };
+}
+
+function decisionOf(policy: Policy, memory: Memory, seen: Observation): Decision {
+  const { maxNodes, minNodes } = policy;
+  const { nodes, silent } = seen;
+  if (seen.isChanging) return hold('changing', 'a change of members is under way');
+  if (!hasMajority(seen)) return hold('no-majority', `${silent} of ${nodes} members do not tell their load`);
+  if (nodes < minNodes) return { action: 'add', reason: 'below-min', text: `min-nodes is ${minNodes}` };
+  if (nodes > maxNodes)
+    return degraded(seen) ?? { action: 'remove', reason: 'above-max', text: `max-nodes is ${maxNodes}` };
+  if (Object.keys(memory.highSinceMs).length > 0) return growth(policy, memory, seen);
+  if (memory.lowSinceMs !== undefined) return shrinking(policy, memory, seen, memory.lookedMs - memory.lowSinceMs);
+  return hold('steady', 'the load is between the thresholds');
+}
+
+function growth({ grow, hotPartition, maxNodes }: Policy, memory: Memory, seen: Observation): Decision {
+  const high = SIGNALS.filter((signal) => memory.highSinceMs[signal] !== undefined);
+  const due = high.filter((signal) => memory.lookedMs - (memory.highSinceMs[signal] ?? Infinity) >= grow.forMs);
+  const text = (due.length > 0 ? due : high)
+    .map((signal) => `${signalText(signal, seen[signal])} is above ${valueText(signal, grow.thresholds[signal] ?? 0)}`)
+    .join(', ');
+  if (seen.nodes >= maxNodes) return hold('at-max', `${text}, but max-nodes is ${maxNodes}`);
+  if (due.length === 0) return hold('rising', `${text}, not yet for ${timeText(grow.forMs)}`);
+  if (seen.hotPartition >= hotPartition && !due.includes('disk')) {
+    const share = Math.round(100 * seen.hotPartition);
+    return hold('hot-partition', `${text}, but one partition has ${share} % of the heat: torc hot names its keys`);
+  }
+  return paused(memory, grow.pauseMs, text) ?? { action: 'add', reason: 'high', text };
+}
+
+function shrinking({ grow, minNodes, shrink }: Policy, memory: Memory, seen: Observation, lowMs: number): Decision {
+  const text = 'the load is below all thresholds';
+  if (seen.nodes <= minNodes) return hold('at-min', `${text}, and min-nodes is ${minNodes}`);
+  if (lowMs < shrink.forMs) return hold('falling', `${text}, not yet for ${timeText(shrink.forMs)}`);
+  const after = (signal: Signal): number => (seen[signal] * seen.nodes) / (seen.nodes - 1);
+  const tight = SIGNALS.find((signal) => after(signal) > HEADROOM * (grow.thresholds[signal] ?? Infinity));
+  if (tight !== undefined) return hold('no-headroom', `one node less would mean ${signalText(tight, after(tight))}`);
+  return degraded(seen) ?? paused(memory, shrink.pauseMs, text) ?? { action: 'remove', reason: 'low', text };
+}
+
+function degraded({ isReplicated, silent }: Observation): Decision | undefined {
+  if (silent === 0 && isReplicated) return undefined;
+  return hold(
+    'degraded',
+    `a node could go, but ${silent > 0 ? 'a member does not answer' : 'a partition lacks a copy'}`,
+  );
+}
+
+function paused({ changedMs, lookedMs }: Memory, pauseMs: number, text: string): Decision | undefined {
+  const leftMs = changedMs + pauseMs - lookedMs;
+  return leftMs > 0 ? hold('paused', `${text}, but the pause lasts another ${timeText(leftMs)}`) : undefined;
+}
+
+function hasMajority({ nodes, silent }: Observation): boolean {
+  return 2 * silent < nodes;
+}
+
+function hold(reason: Reason, text: string): Decision {
+  return { action: 'hold', reason, text };
+}
+
+function timeText(ms: number): string {
+  return ms < 120_000 ? `${Math.ceil(ms / 1000)} s` : `${Math.ceil(ms / 60_000)} min`;
+}

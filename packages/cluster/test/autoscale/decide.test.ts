@@ -1,0 +1,146 @@
+/**
+ * The decisions over curves of load, as golden texts. `TORC_WRITE_PAGES=1` writes them anew: review the difference.
+ *
+ * A curve of this file is a function of time, played against a model of a ring that obeys. A file `NAME.jsonl` was
+ * recorded on a real ring: its first line is the policy, and each other one a line of `torc autoscale --advise --json`.
+ */
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { randomFrom } from '@torc/base/draws/random';
+import { decide, type Decision, firstMemory, type Observation } from '../../src/autoscale/decide.ts';
+import { DEFAULT_POLICY, type Policy } from '../../src/autoscale/policy.ts';
+
+const FOLDER = new URL('curves/', import.meta.url);
+const HOUR_MS = 3_600_000;
+const CHANGE_MS = 300_000;
+
+const CALM: Observation = {
+  nodes: 3,
+  silent: 0,
+  disk: 0.1,
+  eventLoop: 0.1,
+  p99Ms: 2,
+  commands: 0,
+  hotPartition: 0.01,
+  isChanging: false,
+  isReplicated: true,
+};
+
+interface Curve {
+  readonly hours: number;
+  readonly nodes: number;
+  readonly policy?: Partial<Policy>;
+  /** Undefined: the autoscaler does not run at this time. */
+  at(hour: number, nodes: number, random: () => number): Partial<Observation> | undefined;
+}
+
+const CURVES: Readonly<Record<string, Curve>> = {
+  'a-day': {
+    hours: 30,
+    nodes: 3,
+    at: (hour, nodes) => ({ eventLoop: (2 - 1.6 * Math.cos((Math.PI * hour) / 12)) / nodes }),
+  },
+  spikes: { hours: 2, nodes: 3, at: (hour) => ({ eventLoop: hour % 0.5 < 0.15 ? 0.95 : 0.4 }) },
+  'a-disk-fills': {
+    hours: 12,
+    nodes: 3,
+    policy: { maxNodes: 5 },
+    at: (hour, nodes) => ({ disk: (1.5 + 0.2 * hour) / nodes, hotPartition: 0.9 }),
+  },
+  'one-hot-partition': {
+    hours: 2,
+    nodes: 3,
+    at: (hour) => ({ eventLoop: 0.65, hotPartition: hour < 1.8 ? 0.8 : 0.1 }),
+  },
+  'slow-answers': {
+    hours: 2,
+    nodes: 3,
+    policy: { grow: { ...DEFAULT_POLICY.grow, thresholds: { p99Ms: 20 } } },
+    at: (_, nodes) => ({ p99Ms: 100 / nodes, eventLoop: 0.4 }),
+  },
+  'an-outage-at-night': {
+    hours: 8,
+    nodes: 4,
+    at: (hour) => ({ silent: hour < 3 ? 1 : 2 * Number(hour < 4), isReplicated: hour >= 6 }),
+  },
+  'no-headroom': {
+    hours: 3,
+    nodes: 4,
+    policy: { shrink: { ...DEFAULT_POLICY.shrink, thresholds: { eventLoop: 0.3 } } },
+    at: (_, nodes) => ({ disk: 2 / nodes }),
+  },
+  'a-gap': { hours: 1.2, nodes: 3, at: (hour) => (hour > 0.1 && hour < 0.9 ? undefined : { eventLoop: 0.9 }) },
+  'below-the-bounds': { hours: 1, nodes: 1, at: () => ({}) },
+  'above-the-bounds': { hours: 1, nodes: 11, at: (hour) => ({ eventLoop: 0.5, isReplicated: hour > 0.5 }) },
+};
+
+interface Step {
+  readonly timeMs: number;
+  readonly inputs: Observation;
+  readonly decision: Decision;
+}
+
+function played(curve: Curve): Step[] {
+  const policy = { ...DEFAULT_POLICY, ...curve.policy };
+  const [random, steps] = [randomFrom(1), [] as Step[]];
+  let [memory, nodes, changingUntilMs] = [firstMemory(0), curve.nodes, 0];
+  for (let timeMs = 0; timeMs < curve.hours * HOUR_MS; timeMs += policy.everyMs) {
+    const load = curve.at(timeMs / HOUR_MS, nodes, random);
+    if (load === undefined) continue;
+    const isChanging = timeMs < changingUntilMs;
+    // A move is load, too.
+    const inputs = { ...CALM, ...load, nodes, ...(isChanging && { isChanging, eventLoop: 0.9 }) };
+    const { decision, memory: next } = decide(policy, memory, inputs, timeMs);
+    memory = next;
+    steps.push({ timeMs, inputs, decision });
+    if (decision.action === 'hold') continue;
+    nodes += decision.action === 'add' ? 1 : -1;
+    changingUntilMs = timeMs + CHANGE_MS;
+  }
+  return steps;
+}
+
+function replayed(text: string): Step[] {
+  const [policy, ...records] = text
+    .trim()
+    .split('\n')
+    .map((line): unknown => JSON.parse(line)) as [Policy, ...Step[]];
+  const beganMs = records[0]?.timeMs ?? 0;
+  let memory = firstMemory(0);
+  return records.map(({ inputs, timeMs }) => {
+    const { decision, memory: next } = decide(policy, memory, inputs, timeMs - beganMs);
+    memory = next;
+    return { timeMs: timeMs - beganMs, inputs, decision };
+  });
+}
+
+/** A line for each decision that has another reason than the one before. */
+function assertGolden(name: string, steps: readonly Step[]): void {
+  const news = steps.filter(({ decision }, at) => decision.reason !== steps[at - 1]?.decision.reason);
+  const lines = news.map(({ timeMs, inputs, decision }) => {
+    const time = new Date(timeMs).toISOString().slice(8, 19).replace('T', ' ');
+    return `day ${time}  ${String(inputs.nodes).padStart(2)} nodes  ${decision.action.padEnd(6)}  ${decision.text}\n`;
+  });
+  const file = new URL(`${name}.golden.txt`, FOLDER);
+  if (process.env['TORC_WRITE_PAGES'] === '1') writeFileSync(file, lines.join(''));
+  assert.equal(lines.join(''), readFileSync(file, 'utf8'));
+}
+
+for (const [name, curve] of Object.entries(CURVES)) test(name, () => assertGolden(name, played(curve)));
+
+for (const file of readdirSync(FOLDER).filter((name) => name.endsWith('.jsonl'))) {
+  test(file, () => assertGolden(file.replace('.jsonl', ''), replayed(readFileSync(new URL(file, FOLDER), 'utf8'))));
+}
+
+test('a steady load with noise never makes the ring turn round, whatever the thresholds', () => {
+  const shrink = { ...DEFAULT_POLICY.shrink, thresholds: { eventLoop: 0.58 } };
+  for (let load = 0.5; load < 6; load += 0.25) {
+    for (const nodes of [3, 9]) {
+      const at: Curve['at'] = (_, now, random) => ({ eventLoop: (load * (0.97 + 0.06 * random())) / now });
+      const steps = played({ hours: 24, nodes, policy: { shrink, everyMs: 120_000 }, at });
+      const actions = new Set(steps.map(({ decision }) => decision.action));
+      assert.ok(!(actions.has('add') && actions.has('remove')), `a load of ${load} on ${nodes} nodes`);
+    }
+  }
+});

@@ -1,0 +1,34 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { lostSpread } from '../../src/autoscale/lost-spread.ts';
+import { addMember, bootstrap, changeMember, type NewMember } from '../../src/topology/edits.ts';
+import type { Topology } from '../../src/topology/topology.ts';
+
+/** A member for each letter, in the rack of that name. */
+function ringOf(racks: string): Topology {
+  const memberAt = (at: number): NewMember => ({
+    id: `n${at}`,
+    dc: 'd',
+    rack: racks[at] ?? '',
+    host: `h${at}`,
+    weight: 100,
+  });
+  const classes = [{ name: 'main', copies: 3, copiesByDc: [] }];
+  let ring = bootstrap({
+    clusterId: 'c',
+    formatNumber: 1,
+    partitionBits: 4,
+    member: memberAt(0),
+    classes,
+    buckets: [],
+  });
+  for (let at = 1; at < racks.length; at += 1) {
+    ring = changeMember(addMember(ring, memberAt(at)), ring.nextActor, { state: 'active' });
+  }
+  return ring;
+}
+
+test('the last member of a rack stays, unless copies share racks anyway', () => {
+  assert.equal(lostSpread(ringOf('aabc'), 'n3'), 'class main: 3 replicas in 2 racks');
+  for (const racks of ['abcc', 'aaaa', 'aabb']) assert.equal(lostSpread(ringOf(racks), 'n3'), undefined, racks);
+});

@@ -1,0 +1,260 @@
+/**
+ * Carries out the decisions of `@torc/cluster/autoscale`. Every member with a policy has one, and the one that the
+ * topology names acts.
+ *
+ * 1. Another takes over when the named member has not answered for a while, or has no policy any more.
+ * 2. A node is stopped only after it has ceased to be a member, and while all members agree on that.
+ * 3. Nothing is kept beyond the topology. An autoscaler that takes over pauses, and stops the one node that its
+ *    predecessor may have left outside the ring.
+ */
+import type { Clock, Timer } from '@torc/base/ports/clock';
+import { decide, type Decision, firstMemory, type Memory, type Observation } from '@torc/cluster/autoscale/decide';
+import type { Policy } from '@torc/cluster/autoscale/policy';
+import { runAside } from '@torc/storage/run-aside';
+import { nextNode, providedAmong, type ProvidedNode, type Provider, ProviderError } from './provider.ts';
+import type { ScaledRing, Sight } from './scaled-ring.ts';
+
+export { signalText } from '@torc/cluster/autoscale/decide';
+export { DEFAULT_POLICY, type Direction, type Signal, SIGNALS } from '@torc/cluster/autoscale/policy';
+export { decide, firstMemory, type Observation, type Policy };
+
+/** Published in `docs/operating/limits.md`. */
+const TAKE_OVER = { looks: 3, leastMs: 5000 };
+const STOP_ATTEMPTS = 5;
+const KEPT_DECISIONS = 64;
+/** After a provider or the ring has refused, nothing is tried for so many intervals. */
+const AGAIN_LOOKS = 6;
+
+/** A decision with its inputs, and what became of it. The names of the fields are published. */
+export interface DecisionRecord extends Decision {
+  readonly timeMs: number;
+  readonly inputs: Observation;
+  /** Of `add` and `remove`. `advised`: the policy has no provider. */
+  readonly outcome?: 'begun' | 'advised' | 'refused';
+  readonly node?: string;
+  /** Why it was refused. */
+  readonly problem?: string;
+}
+
+interface OwnStatus {
+  readonly policy: Policy;
+  readonly advises: boolean;
+  /** The last ones that said something new, and the latest. */
+  readonly decisions: readonly DecisionRecord[];
+}
+
+/** The answer to TORC.AUTOSCALE. */
+export interface AutoscaleStatus {
+  readonly node: string;
+  /** The member that the topology names. */
+  readonly runner: string | null;
+  /** Null: this member has no policy. */
+  readonly own: OwnStatus | null;
+}
+
+export interface AutoscalerListener {
+  tookOver(from: string | undefined): void;
+  /** `isNews`: it says more than the one before. */
+  decided(record: DecisionRecord, isNews: boolean): void;
+  failed(problem: string): void;
+}
+
+export interface AutoscalerParts {
+  readonly clock: Clock;
+  readonly ring: ScaledRing;
+  readonly policy: Policy;
+  /** Undefined: it only advises. */
+  readonly provider: Provider | undefined;
+  /** A node that is no member so long after its start is stopped. */
+  readonly joinTimeoutMs: number;
+  readonly listener: AutoscalerListener;
+}
+
+/** A node that may run outside the ring. */
+interface Outsider {
+  readonly node: ProvidedNode;
+  /** `joins`: this autoscaler has started it. `left`: it was a member. `unknown`: the one before may have done either. */
+  readonly state: 'joins' | 'left' | 'unknown';
+  readonly stopAtMs: number;
+  attempts: number;
+}
+
+type Outcome = Pick<DecisionRecord, 'outcome' | 'node' | 'problem'>;
+
+export class Autoscaler {
+  readonly #parts: AutoscalerParts;
+  /** Without those that only repeat the one before. */
+  readonly #decisions: DecisionRecord[] = [];
+  #latest: DecisionRecord | undefined;
+  /** Undefined: another member is named, or none. */
+  #memory: Memory | undefined;
+  #members: readonly string[] = [];
+  readonly #outsiders = new Map<string, Outsider>();
+  #silent: { readonly named: string | undefined; readonly sinceMs: number } | undefined;
+  #refused: { readonly action: Decision['action']; readonly outcome: Outcome; readonly untilMs: number } | undefined;
+  #lastProblem: string | undefined;
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(parts: AutoscalerParts) {
+    this.#parts = parts;
+  }
+
+  get status(): OwnStatus {
+    const { policy, provider } = this.#parts;
+    const decisions = [...new Set([...this.#decisions, ...(this.#latest === undefined ? [] : [this.#latest])])];
+    return { policy, advises: provider === undefined, decisions };
+  }
+
+  begin(): void {
+    const { clock, policy } = this.#parts;
+    if (this.#isClosed) return;
+    this.#timer = clock.setTimer(policy.everyMs, () => {
+      void runAside(
+        clock,
+        (this.#isNamed ? this.#scale() : this.#standBy()).finally(() => this.begin()),
+      );
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  /** To be asked again after every wait. */
+  get #isNamed(): boolean {
+    return !this.#isClosed && this.#parts.ring.named === this.#parts.ring.self;
+  }
+
+  async #standBy(): Promise<void> {
+    const { clock, listener, policy, ring } = this.#parts;
+    const { named } = ring;
+    this.#memory = undefined;
+    const isMember = named !== undefined && ring.members.includes(named);
+    if (isMember && (await ring.canRun(named))) {
+      this.#silent = undefined;
+      return;
+    }
+    const nowMs = clock.monotonicMs();
+    if (this.#silent === undefined || this.#silent.named !== named) this.#silent = { named, sinceMs: nowMs };
+    const patienceMs = isMember ? Math.max(TAKE_OVER.leastMs, TAKE_OVER.looks * policy.everyMs) : 0;
+    if (this.#isClosed || nowMs - this.#silent.sinceMs < patienceMs) return;
+    const problem = await ring.claim(named);
+    if (problem === undefined) listener.tookOver(named);
+    // Another member that was faster is no failure.
+    else if (ring.named === named) this.#fail(`this member cannot become the autoscaler: ${problem}`);
+  }
+
+  async #scale(): Promise<void> {
+    const { clock, policy, ring } = this.#parts;
+    const before = this.#memory ?? this.#beginTerm();
+    const sight = await ring.look();
+    if (!this.#isNamed) return;
+    await this.#tendOutsiders(sight);
+    if (!this.#isNamed) return;
+    const isBusy = [...this.#outsiders.values()].some(({ state }) => state !== 'unknown');
+    const isOutdated = ring.members.length !== sight.observation.nodes;
+    const inputs = isBusy || isOutdated ? { ...sight.observation, isChanging: true } : sight.observation;
+    const { decision, memory } = decide(policy, before, inputs, clock.monotonicMs());
+    this.#memory = memory;
+    const timeMs = clock.wallMs();
+    this.#record({ timeMs, ...decision, ...(await this.#act(decision)), inputs });
+  }
+
+  #beginTerm(): Memory {
+    const { clock, joinTimeoutMs, provider, ring } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    this.#silent = undefined;
+    this.#members = ring.members;
+    this.#outsiders.clear();
+    if (provider !== undefined) this.#watch(nextNode(ring.members, provider), 'unknown', nowMs + joinTimeoutMs);
+    return firstMemory(nowMs);
+  }
+
+  #watch(node: ProvidedNode, state: Outsider['state'], stopAtMs: number): void {
+    this.#outsiders.set(node.name, { node, state, stopAtMs, attempts: 0 });
+  }
+
+  async #tendOutsiders({ isUnanimous }: Sight): Promise<void> {
+    const { clock, joinTimeoutMs, provider, ring } = this.#parts;
+    if (provider === undefined) return;
+    const { members } = ring;
+    const gone = this.#members.filter((name) => !members.includes(name));
+    this.#members = members;
+    for (const node of providedAmong(gone, provider)) this.#watch(node, 'left', 0);
+    for (const name of members) this.#outsiders.delete(name);
+    // One with each look, so that the members have just agreed. The highest first, as a StatefulSet shrinks.
+    const due = [...this.#outsiders.values()].filter(({ stopAtMs }) => stopAtMs <= clock.monotonicMs());
+    const [outsider] = due.sort((a, b) => b.node.number - a.node.number);
+    if (outsider === undefined || !isUnanimous) return;
+    const { node, state } = outsider;
+    if (state === 'joins' && outsider.attempts === 0) {
+      this.#fail(`${node.name} has not joined within ${joinTimeoutMs / 1000} s and is stopped: see its log`);
+    }
+    const problem = await problemOf(provider.stop(node));
+    outsider.attempts += 1;
+    if (problem === undefined || outsider.attempts >= STOP_ATTEMPTS) this.#outsiders.delete(node.name);
+    if (problem !== undefined) this.#fail(`${node.name} is no member, and could not be stopped: ${problem}`);
+  }
+
+  async #act({ action }: Decision): Promise<Outcome> {
+    const { clock, policy, provider } = this.#parts;
+    if (action === 'hold') return {};
+    if (provider === undefined) return { outcome: 'advised' };
+    if (this.#refused?.action === action && clock.monotonicMs() < this.#refused.untilMs) return this.#refused.outcome;
+    const outcome = await (action === 'add' ? this.#add(provider) : this.#remove(provider));
+    const untilMs = clock.monotonicMs() + AGAIN_LOOKS * policy.everyMs;
+    this.#refused = outcome.outcome === 'refused' ? { action, outcome, untilMs } : undefined;
+    return outcome;
+  }
+
+  async #add(provider: Provider): Promise<Outcome> {
+    const { clock, joinTimeoutMs, ring } = this.#parts;
+    const node = nextNode(ring.members, provider);
+    const problem = await problemOf(provider.start(node));
+    // A start that failed may have left half a node.
+    this.#watch(node, problem === undefined ? 'joins' : 'unknown', clock.monotonicMs() + joinTimeoutMs);
+    return outcomeOf(node, problem);
+  }
+
+  async #remove(provider: Provider): Promise<Outcome> {
+    const { ring } = this.#parts;
+    const node = providedAmong(ring.members, provider).at(-1);
+    if (node === undefined) {
+      return { outcome: 'refused', problem: `no member's name begins with ${provider.prefix}: use torc remove` };
+    }
+    const problem = await ring.planRemoval(node.name);
+    if (!this.#isNamed) return outcomeOf(node, 'this member is not the autoscaler any more');
+    return outcomeOf(node, problem ?? (await ring.remove(node.name)));
+  }
+
+  #record(record: DecisionRecord): void {
+    const last = this.#latest;
+    const isSame = last?.reason === record.reason && last.outcome === record.outcome && last.problem === record.problem;
+    const isNews = !isSame || record.outcome === 'begun';
+    this.#latest = record;
+    if (isNews && this.#decisions.push(record) > KEPT_DECISIONS) this.#decisions.shift();
+    if (record.outcome === 'begun') this.#lastProblem = undefined;
+    this.#parts.listener.decided(record, isNews);
+  }
+
+  #fail(problem: string): void {
+    if (problem !== this.#lastProblem) this.#parts.listener.failed(problem);
+    this.#lastProblem = problem;
+  }
+}
+
+function outcomeOf({ name }: ProvidedNode, problem: string | undefined): Outcome {
+  return problem === undefined ? { outcome: 'begun', node: name } : { outcome: 'refused', node: name, problem };
+}
+
+async function problemOf(work: Promise<void>): Promise<string | undefined> {
+  try {
+    await work;
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof ProviderError)) throw error;
+    return error.message;
+  }
+}

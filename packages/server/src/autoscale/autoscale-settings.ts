@@ -1,0 +1,18 @@
+/** The content of a policy file, and what the command line needs to read one and to advise by it. */
+import type { Policy } from '@torc/node/autoscale/autoscaler';
+import type { CommandSettings } from './command-provider.ts';
+import type { KubernetesSettings } from './kubernetes-provider.ts';
+import type { ProcessSettings } from './process-provider.ts';
+
+export type { AutoscaleStatus, DecisionRecord } from '@torc/node/autoscale/autoscaler';
+export { decide, DEFAULT_POLICY, firstMemory, SIGNALS, signalText } from '@torc/node/autoscale/autoscaler';
+export type { Direction, Observation, Policy, Signal } from '@torc/node/autoscale/autoscaler';
+
+export type ProviderSettings = ProcessSettings | KubernetesSettings | CommandSettings;
+
+export interface AutoscaleSettings {
+  readonly policy: Policy;
+  /** Undefined: decisions are only logged. */
+  readonly provider: ProviderSettings | undefined;
+  readonly joinTimeoutMs: number;
+}

@@ -1,0 +1,133 @@
+/**
+ * The provider `kubernetes`: the scale subresource of a StatefulSet, whose pods are named as the nodes are.
+ *
+ * 1. The count changes by one, and only if the pod that comes or goes is the node that is meant. A StatefulSet deletes
+ *    its last pod, which could otherwise be a member.
+ * 2. A change carries the version that was read, so the API server refuses it if the count has changed meanwhile.
+ * 3. The server is the one that the policy names. Neither the environment nor a redirect can name another.
+ */
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import { type IncomingMessage, request as plainRequest } from 'node:http';
+import { request as tlsRequest } from 'node:https';
+import { type ProvidedNode, type Provider, ProviderError } from '@torc/node/autoscale/provider';
+import { decodedText } from '../process/decoded-text.ts';
+
+/** Published in `docs/operating/limits.md`. */
+const MOST_ANSWER_BYTES = 1024 * 1024;
+const CONFLICT_ATTEMPTS = 3;
+const SHOWN_CHARS = 500;
+
+const CONFLICT = 409;
+
+export interface KubernetesSettings {
+  readonly kind: 'kubernetes';
+  /** A URL, which may have a path. */
+  readonly server: string;
+  readonly namespace: string;
+  readonly statefulSet: string;
+  /** Read for each request, since Kubernetes replaces them. */
+  readonly tokenFile: string | undefined;
+  readonly caFile: string | undefined;
+  /** Of one request. */
+  readonly timeoutMs: number;
+}
+
+/** An `autoscaling/v1` Scale, or the Status of a failure. */
+interface ApiObject {
+  readonly kind?: unknown;
+  readonly spec?: { readonly replicas?: unknown };
+  readonly message?: unknown;
+}
+
+export class KubernetesProvider implements Provider {
+  readonly prefix: string;
+  readonly firstNumber = 0;
+  readonly #settings: KubernetesSettings;
+  readonly #url: URL;
+
+  constructor(settings: KubernetesSettings) {
+    const { namespace, server, statefulSet } = settings;
+    this.prefix = `${statefulSet}-`;
+    this.#settings = settings;
+    const path = `/apis/apps/v1/namespaces/${namespace}/statefulsets/${statefulSet}/scale`;
+    this.#url = new URL(server.replace(/\/+$/, '') + path);
+  }
+
+  start({ number }: ProvidedNode): Promise<void> {
+    return this.#scale(number, number + 1, (replicas) => replicas > number);
+  }
+
+  stop({ number }: ProvidedNode): Promise<void> {
+    // The first pod is a member under another name, or this is the wrong StatefulSet.
+    if (number === 0)
+      return Promise.reject(new ProviderError(`no member is named ${this.prefix}0, as the first pod is`));
+    return this.#scale(number + 1, number, (replicas) => replicas <= number);
+  }
+
+  async #scale(from: number, to: number, isDone: (replicas: number) => boolean): Promise<void> {
+    for (let attempt = 1; ; attempt += 1) {
+      const scale = this.#scaleOf(await this.#ask('GET'));
+      // Kubernetes leaves a count of 0 out.
+      const replicas = scale.spec?.replicas ?? 0;
+      if (typeof replicas !== 'number') throw new ProviderError(`${this.#url.href} has no count of replicas`);
+      if (isDone(replicas)) return;
+      if (replicas !== from) {
+        const set = `the StatefulSet ${this.#settings.statefulSet} has ${replicas} replicas`;
+        throw new ProviderError(`${set} where ${from} were expected: scale it to the members of the ring`);
+      }
+      const answer = await this.#ask('PUT', JSON.stringify({ ...scale, spec: { replicas: to } }));
+      if (answer.status === CONFLICT && attempt < CONFLICT_ATTEMPTS) continue;
+      this.#scaleOf(answer);
+      return;
+    }
+  }
+
+  #scaleOf({ status, text }: { readonly status: number; readonly text: string }): ApiObject {
+    const object = objectOf(text);
+    if (status >= 200 && status < 300 && object.kind === 'Scale') return object;
+    const why = typeof object.message === 'string' ? object.message.slice(0, SHOWN_CHARS) : 'that is no Scale';
+    throw new ProviderError(`${this.#url.href} answered ${status}: ${why}`);
+  }
+
+  async #ask(method: 'GET' | 'PUT', body?: string): Promise<{ readonly status: number; readonly text: string }> {
+    const { caFile, timeoutMs, tokenFile } = this.#settings;
+    const signal = AbortSignal.timeout(timeoutMs);
+    try {
+      const [token, ca] = await Promise.all([textIn(tokenFile), textIn(caFile)]);
+      const headers = {
+        accept: 'application/json',
+        ...(body !== undefined && { 'content-type': 'application/json' }),
+        ...(token !== undefined && { authorization: `Bearer ${token}` }),
+      };
+      // No agent: the global one may be set to use a proxy.
+      const options = { method, headers, ca, signal, agent: false };
+      const request = (this.#url.protocol === 'https:' ? tlsRequest : plainRequest)(this.#url, options);
+      // A failure behind the head ends the body, too.
+      request.on('error', () => {});
+      const [response] = (await once(request.end(body), 'response')) as [IncomingMessage];
+      let text = '';
+      for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
+        text += chunk;
+        if (text.length > MOST_ANSWER_BYTES) throw new Error('the answer is too long');
+      }
+      return { status: response.statusCode ?? 0, text };
+    } catch (error) {
+      const why = signal.aborted ? `no answer within ${timeoutMs / 1000} s` : (error as Error).message;
+      throw new ProviderError(`${this.#url.origin} cannot be asked: ${why}`);
+    }
+  }
+}
+
+async function textIn(path: string | undefined): Promise<string | undefined> {
+  return path === undefined ? undefined : decodedText(await readFile(path)).trim();
+}
+
+function objectOf(text: string): ApiObject {
+  try {
+    return (JSON.parse(text) as ApiObject | null) ?? {};
+  } catch (error) {
+    if (error instanceof SyntaxError) return {};
+    throw error;
+  }
+}

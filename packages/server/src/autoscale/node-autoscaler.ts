@@ -1,0 +1,46 @@
+/** The autoscaler of a node that was started with a policy: its provider, and its lines in the log. */
+import type { Clock } from '@torc/base/ports/clock';
+import { Autoscaler, type DecisionRecord } from '@torc/node/autoscale/autoscaler';
+import type { Provider } from '@torc/node/autoscale/provider';
+import type { ScaledRing } from '@torc/node/autoscale/scaled-ring';
+import process from 'node:process';
+import type { NodeLog } from '../log/node-log.ts';
+import type { AutoscaleSettings, ProviderSettings } from './autoscale-settings.ts';
+import { CommandProvider } from './command-provider.ts';
+import { KubernetesProvider } from './kubernetes-provider.ts';
+import { ProcessProvider } from './process-provider.ts';
+
+export interface AutoscalerHost {
+  readonly clock: Clock;
+  readonly log: NodeLog;
+  readonly ring: ScaledRing;
+  /** This member, as `--join` takes it. */
+  readonly seed: string;
+}
+
+export function nodeAutoscaler(settings: AutoscaleSettings, { clock, log, ring, seed }: AutoscalerHost): Autoscaler {
+  const decided = ({ inputs, action, reason, text, outcome, node, problem }: DecisionRecord, isNews: boolean): void => {
+    const { isChanging, isReplicated, ...figures } = inputs;
+    const states = { changing: Number(isChanging), replicated: Number(isReplicated) };
+    const fields = { action, reason, why: text, outcome, member: node, problem, ...figures, ...states };
+    log.emit('autoscale-decided', fields, !isNews);
+  };
+  return new Autoscaler({
+    ...settings,
+    clock,
+    ring,
+    provider: settings.provider && providerOf(settings.provider, seed),
+    listener: {
+      decided,
+      tookOver: (from) => log.emit('autoscale-taken-over', { from }),
+      failed: (problem) => log.emit('autoscale-failed', { problem }),
+    },
+  });
+}
+
+function providerOf(settings: ProviderSettings, seed: string): Provider {
+  if (settings.kind === 'kubernetes') return new KubernetesProvider(settings);
+  if (settings.kind === 'command') return new CommandProvider(settings, seed);
+  // Only `torc start` reads a policy, so the program that runs is the command line.
+  return new ProcessProvider(settings, seed, [...process.execArgv, ...process.argv.slice(1, 2)]);
+}

@@ -1,0 +1,98 @@
+/**
+ * The provider `process`: nodes on this machine, for tests and demonstrations. They outlive the node that started them,
+ * and any autoscaler on the machine finds them again by the locks of their directories.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdir, open, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type ProvidedNode, type Provider, ProviderError } from '@torc/node/autoscale/provider';
+import { liveHolder } from '../directory/lock-holder.ts';
+import { codeOf } from '../process/error-code.ts';
+import { childEnvironment } from './child-environment.ts';
+
+/** Published in `docs/operating/limits.md`. */
+const STOP_MS = 20_000;
+const LOOK_MS = 50;
+
+export interface ProcessSettings {
+  readonly kind: 'process';
+  readonly prefix: string;
+  /** Absolute. Each node has a directory and a log in it, by its name. */
+  readonly directory: string;
+  /** Of the node with number 1. */
+  readonly firstPort: number;
+  /** Further flags of `torc start`. */
+  readonly flags: readonly string[];
+}
+
+export class ProcessProvider implements Provider {
+  readonly prefix: string;
+  readonly firstNumber = 1;
+  readonly #settings: ProcessSettings;
+  readonly #seed: string;
+  readonly #torc: readonly string[];
+
+  /** `seed`: this member, as `--join` takes it. `torc`: the arguments with which the runtime runs the command line. */
+  constructor(settings: ProcessSettings, seed: string, torc: readonly string[]) {
+    this.prefix = settings.prefix;
+    this.#settings = settings;
+    this.#seed = seed;
+    this.#torc = torc;
+  }
+
+  start(node: ProvidedNode): Promise<void> {
+    return asProvider(this.#start(node));
+  }
+
+  stop({ name }: ProvidedNode): Promise<void> {
+    return asProvider(stopNode(join(this.#settings.directory, name)));
+  }
+
+  async #start({ name, number }: ProvidedNode): Promise<void> {
+    const { directory, firstPort, flags } = this.#settings;
+    const data = join(directory, name);
+    if (liveHolder(data) !== undefined) return;
+    await mkdir(directory, { recursive: true });
+    const own = ['--node', name, '--port', String(firstPort + number - 1), '--data', data, '--join', this.#seed];
+    const log = await open(`${data}.log`, 'w');
+    try {
+      const child = spawn(process.execPath, [...this.#torc, 'start', ...flags, ...own], {
+        env: childEnvironment(),
+        stdio: ['ignore', log.fd, log.fd],
+        detached: true,
+      });
+      child.unref();
+      await once(child, 'spawn');
+    } finally {
+      await log.close();
+    }
+  }
+}
+
+/** Ends the process that holds a data directory, and deletes the directory. */
+export async function stopNode(data: string): Promise<void> {
+  for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
+    const pid = liveHolder(data);
+    if (pid === undefined) break;
+    try {
+      process.kill(pid, signal);
+    } catch (error) {
+      if (codeOf(error) !== 'ESRCH') throw error;
+    }
+    const untilMs = performance.now() + STOP_MS;
+    while (liveHolder(data) !== undefined && performance.now() < untilMs) await sleep(LOOK_MS);
+  }
+  await rm(data, { recursive: true, force: true, maxRetries: 3 });
+}
+
+async function asProvider(work: Promise<void>): Promise<void> {
+  try {
+    await work;
+  } catch (error) {
+    if (codeOf(error) === '') throw error;
+    throw new ProviderError((error as Error).message);
+  }
+}

@@ -1,0 +1,81 @@
+/** The provider against our own server on loopback. Every provider here is given that server's address. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, test, type TestContext } from 'node:test';
+import type { ProvidedNode } from '@torc/node/autoscale/provider';
+import { KubernetesProvider, type KubernetesSettings } from '../../src/autoscale/kubernetes-provider.ts';
+import { TestAuthority } from '../support/certificates.ts';
+import { ScaleServer } from './scale-server.ts';
+
+const authority = await TestAuthority.make();
+const { pem } = await authority.node('api');
+const tokenFile = join(authority.folder, 'token');
+after(() => authority[Symbol.dispose]());
+
+function pod(number: number): ProvidedNode {
+  return { name: `torc-${number}`, number };
+}
+
+async function begin(
+  t: TestContext,
+  more: Partial<Omit<KubernetesSettings, 'server'>> = {},
+): Promise<{ api: ScaleServer; provider: KubernetesProvider }> {
+  const api = await ScaleServer.start(pem);
+  t.after(() => api[Symbol.dispose]());
+  writeFileSync(tokenFile, 'token-1\n');
+  const usual = { namespace: 'shop', statefulSet: 'torc', tokenFile, caFile: authority.caFile, timeoutMs: 60_000 };
+  return { api, provider: new KubernetesProvider({ kind: 'kubernetes', ...usual, ...more, server: api.url }) };
+}
+
+test('it scales by one, repeats nothing, and reads a token that was replaced', async (t) => {
+  const { api, provider } = await begin(t);
+  await provider.start(pod(3));
+  await provider.start(pod(3));
+  assert.equal(api.replicas, 4);
+  api.token = 'token-2';
+  writeFileSync(tokenFile, 'token-2');
+  await provider.stop(pod(3));
+  await provider.stop(pod(3));
+  assert.deepEqual([api.replicas, api.methods.join()], [3, 'GET,PUT,GET,GET,PUT,GET']);
+});
+
+test('it deletes no pod but the one that is meant, and never the last', async (t) => {
+  const { api, provider } = await begin(t);
+  await assert.rejects(provider.stop(pod(1)), /has 3 replicas where 2 were expected/);
+  await assert.rejects(provider.start(pod(5)), /has 3 replicas where 5 were expected/);
+  api.scale(1);
+  await assert.rejects(provider.stop(pod(0)), /no member is named torc-0/);
+  assert.ok(!api.methods.includes('PUT'));
+});
+
+test('a count that changes between reading and writing is read again', async (t) => {
+  const { api, provider } = await begin(t);
+  api.scale(4);
+  api.meddle = (method) => method === 'PUT' && (api.scale(6), false);
+  await assert.rejects(provider.stop(pod(3)), /has 6 replicas where 4 were expected/);
+  await assert.rejects(provider.start(pod(6)), /answered 409: it was modified/);
+  assert.deepEqual([api.replicas, api.methods.length], [6, 3 + 6]);
+});
+
+test('failures name their cause, and never the token', async (t) => {
+  const refuses = async (
+    more: Partial<KubernetesSettings>,
+    wanted: RegExp,
+    meddle?: ScaleServer['meddle'],
+  ): Promise<void> => {
+    const { api, provider } = await begin(t, more);
+    if (meddle !== undefined) api.meddle = meddle;
+    await assert.rejects(provider.start(pod(3)), { name: 'ProviderError', message: wanted });
+    await assert.rejects(provider.start(pod(3)), ({ message }: Error) => !message.includes('token-1'));
+    assert.equal(api.replicas, 3);
+  };
+  await refuses({ tokenFile: undefined }, /answered 401: Unauthorized/);
+  await refuses({ tokenFile: `${tokenFile}.gone` }, /ENOENT/);
+  await refuses({ statefulSet: 'other' }, /answered 404: no such StatefulSet/);
+  await refuses({ caFile: undefined }, /certificate/);
+  await refuses({ timeoutMs: 100 }, /no answer within 0.1 s/, () => true);
+  await refuses({}, /answered 200: that is no Scale/, (_, response) => Boolean(response.end('<html>')));
+  await refuses({}, /answered 307/, (_, response) => Boolean(response.writeHead(307, { location: '/else' }).end()));
+  await refuses({}, /too long/, (_, response) => Boolean(response.end(' '.repeat(2 ** 21))));
+});
