@@ -54,7 +54,8 @@ export async function benchGrow(options: GrowOptions): Promise<void> {
   const machine = describeMachine(dataRoot);
   const [folder, filled] = [join(dataRoot, 'ring'), join(dataRoot, 'filled')];
   const keys = Math.ceil((options.gigabytes * 1e9) / NODE_NAMES.length / (options.valueBytes + ENTRY_BYTES));
-  const programs = await ringPrograms(folder, mainFileOf(), profileFlags(options.profileFolder));
+  const usual = await ringPrograms(folder, mainFileOf(), profileFlags(options.profileFolder));
+  const programs = usual.map((one) => ({ ...one, args: [...one.args, '--partitions', String(options.partitions)] }));
   const ring = { options, folder, programs, keys };
   process.stderr.write(`filling the ring with ${keys} keys\n`);
   const servers = await start(ring);

@@ -12,6 +12,7 @@ export interface GrowOptions {
   readonly gigabytes: number;
   readonly valueBytes: number;
   readonly rate: number;
+  readonly partitions: number;
   readonly fills: readonly (typeof FILLS)[number][];
   readonly loads: readonly (typeof LOADS)[number][];
   readonly profileFolder: string | undefined;
@@ -28,6 +29,7 @@ torc verify compares all replicas. The disk needs three times the size of the da
   --gigabytes N    of tables, on the three disks together (10)
   --value-bytes N  of each value (1000)
   --rate N         requests a second under load, half of them SETs (5000)
+  --partitions N   of the ring at first; with fewer than 64 they double during the add (256)
   --fill LIST      add: torc add brings a fourth node; lost-disk: the third starts on an empty directory (add)
   --load LIST      idle, loaded (both)
   --profile FOLDER each node leaves a .cpuprofile there for each thread
@@ -38,7 +40,7 @@ torc verify compares all replicas. The disk needs three times the size of the da
 
 /** Undefined when help was asked for. Throws an error that a user can read. */
 export function parseGrowOptions(args: readonly string[]): GrowOptions | undefined {
-  const sizes = { gigabytes: text, 'value-bytes': text, rate: text, fill: text, load: text };
+  const sizes = { gigabytes: text, 'value-bytes': text, rate: text, partitions: text, fill: text, load: text };
   const { values } = parseArgs({
     args: [...args],
     options: { ...sizes, profile: text, json: text, dir: text, help: { type: 'boolean', default: false } },
@@ -48,6 +50,7 @@ export function parseGrowOptions(args: readonly string[]): GrowOptions | undefin
     gigabytes: number('--gigabytes', values.gigabytes ?? '10', 0.01, 1000),
     valueBytes: whole('--value-bytes', values['value-bytes'] ?? '1000', 16, 100_000),
     rate: whole('--rate', values.rate ?? '5000', 100, 1_000_000),
+    partitions: whole('--partitions', values.partitions ?? '256', 4, 256),
     fills: chosen('--fill', values.fill ?? 'add', FILLS),
     loads: chosen('--load', values.load, LOADS),
     profileFolder: values.profile === undefined ? undefined : resolve(values.profile),

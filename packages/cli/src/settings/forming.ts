@@ -18,6 +18,7 @@ interface Beside extends FormingSettings {
   readonly members?: unknown;
   readonly mayFound?: boolean;
   readonly buckets?: unknown;
+  readonly partitions?: number;
 }
 
 export type Forming = Pick<FormOptions, 'how' | 'own'>;
@@ -33,6 +34,8 @@ export function formingOf(settings: Beside): Forming | undefined {
     );
   }
   if (settings.buckets !== undefined) return refuse('--bucket goes with --peers, and must be the same on every node');
+  if (settings.partitions !== undefined)
+    return refuse('--partitions goes with --peers, and must be the same on every node');
   if (members !== undefined) return refuse('--peers names all members: leave out --expect and --join, and --standby');
   const own = Object.fromEntries(given);
   if (standby) {

@@ -1,7 +1,7 @@
 /** The settings of `torc start` that say which ring a node belongs to, and how it proves that. */
 import { parseBucketList } from '@torc/server/join/bucket-list';
 import { parseAddress } from '@torc/server/join/node-address';
-import { MOST_MEMBERS, parsePeerList, PeerListError } from '@torc/server/join/peer-list';
+import { FIRST_PARTITIONS, MOST_MEMBERS, parsePeerList, PeerListError } from '@torc/server/join/peer-list';
 import { InvalidArgumentError } from 'commander';
 import { choice, list, onOff, option, type Setting, text, whole } from './setting.ts';
 
@@ -28,6 +28,17 @@ export const MEMBER_SETTINGS: readonly Setting[] = [
     'of a ring that is founded with --peers, alike on all nodes: db1:siblings keeps concurrent values of that database side by side',
     (buckets) => ({ buckets: asArgument(() => parseBucketList(buckets)) }),
   ),
+  {
+    ...choice(
+      'partitions',
+      'of a ring that is founded with --peers, alike on all nodes; they double as the ring grows',
+      String(FIRST_PARTITIONS),
+      ['4', '8', '16', '32', '64', '128', '256'],
+      (count) => (Number(count) === FIRST_PARTITIONS ? {} : { partitions: Number(count) }),
+    ),
+    takes: 'n',
+    native: 'number',
+  },
   whole(
     'expect',
     'with --bootstrap: found a ring of this many nodes, and wait for the others',

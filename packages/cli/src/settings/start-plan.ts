@@ -46,9 +46,10 @@ function planOf(settled: readonly Settled[], options: StartOptions, version: str
       ? { ...one, text: advertised, source: 'ring', where: 'as advertise says' }
       : one;
   if (forming !== undefined) return { settled: settled.map(withBind), start: { options: common, forming } };
-  const { node, members, buckets, mayFound = false } = options;
+  const { node, members, buckets, partitions, mayFound = false } = options;
   if (node === undefined && members === undefined && !mayFound) {
     if (buckets !== undefined) throw new SettingsError(['--bucket goes with --peers: it is for rings']);
+    if (partitions !== undefined) throw new SettingsError(['--partitions goes with --peers: it is for rings']);
     // It was alone, and has grown into a ring since.
     const founder = loneFounderIn(common.dataDirectory);
     const grown = founder === undefined ? {} : { forming: { how: { expect: 1 }, own: { node: founder } } };
@@ -69,11 +70,12 @@ function planOf(settled: readonly Settled[], options: StartOptions, version: str
   if (own.peerPort !== (options.peerPort ?? own.peerPort)) {
     throw new SettingsError([`${sourceOf('peer-port')?.where}: the list says ${own.peerPort}; leave the setting out`]);
   }
+  const founded = { ...(buckets && { buckets }), ...(partitions && { partitions }) };
   const listed = new Map([['port', String(own.respPort)]]);
   if (common.bind === undefined) listed.set('bind', own.host);
   return {
     settled: settled.map((one) => fromList(one, listed.get(one.setting.name))).map(withBind),
-    start: { options: { ...common, peering: { node, members, mayFound, ...(buckets && { buckets }) } } },
+    start: { options: { ...common, peering: { node, members, mayFound, ...founded } } },
   };
 }
 

@@ -42,12 +42,12 @@ export class ChangingRing implements AsyncDisposable {
   }
 
   /** Founds a ring of n1 and on, by `--peers`. */
-  async found(count: number): Promise<void> {
+  async found(count: number, ...flags: readonly string[]): Promise<void> {
     const first = await freeRow(count);
     const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
     const list = names.map((name, at) => `${name}=127.0.0.1:${first + at + 10_000}`).join();
     for (const [at, name] of names.entries()) {
-      await this.#begin(name, first + at, '--bootstrap', '--node', name, '--peers', list);
+      await this.#begin(name, first + at, '--bootstrap', '--node', name, '--peers', list, ...flags);
     }
     for (const { process } of this.nodes) await process.ready().then(() => joined(process));
   }

@@ -21,6 +21,7 @@ test('settings that contradict each other say which go together', () => {
     [{ mayFound: true, join: ENDPOINT }, /or it joins one/],
     [{ join: ENDPOINT, expect: 3 }, /or it joins one/],
     [{ join: ENDPOINT, members: [] }, /--peers names all members/],
+    [{ join: ENDPOINT, partitions: 16 }, /--partitions goes with --peers/],
     [{ node: 'n1', members: [], dc: 'd' }, /they belong in the list/],
   ] as const) {
     assert.throws(

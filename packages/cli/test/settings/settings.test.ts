@@ -59,6 +59,8 @@ function other(name: string, usual: string | undefined): string {
     'log-format': 'pretty',
     join: '127.0.0.1:7379',
     bucket: 'db1:siblings',
+    partitions: '16',
+    redirect: 'moved',
     node: 'n1',
     peers: PEERS,
     'multi-over-slots': 'refuse',

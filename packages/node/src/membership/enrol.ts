@@ -39,6 +39,7 @@ export interface Expected {
   readonly keepsData?: boolean;
   /** Of a cluster that is founded; the default ones without. */
   readonly buckets?: readonly Bucket[];
+  readonly partitionBits?: number;
 }
 
 export interface Enrolled {
@@ -105,11 +106,11 @@ export function requireUnused(disk: Disk): void {
 }
 
 async function begin(disk: Disk, expected: Expected): Promise<Enrolled> {
-  const { node, members, clusterId, first, mayFound, buckets, keepsData = false } = expected;
+  const { node, clusterId, first, mayFound, keepsData = false } = expected;
   if (!mayFound) {
     throw new MembershipError('the directory belongs to no cluster: with --bootstrap it becomes a member of a new one');
   }
-  const topology = first ?? founded(clusterId, members, buckets);
+  const topology = first ?? founded(expected);
   if (!keepsData || topology.members.length > 1) requireUnused(disk);
   const member = topology.members.find(({ id }) => id === node);
   if (member === undefined) throw new MembershipError(`the list of members does not name ${node}`);
@@ -119,9 +120,9 @@ async function begin(disk: Disk, expected: Expected): Promise<Enrolled> {
   return { identity, topology };
 }
 
-function founded(clusterId: string, members: readonly NewMember[], buckets?: readonly Bucket[]): Topology {
+function founded(expected: Expected): Topology {
   try {
-    return firstTopology(clusterId, members, buckets === undefined ? {} : { buckets });
+    return firstTopology(expected.clusterId, expected.members, expected);
   } catch (error) {
     if (!(error instanceof TopologyError)) throw error;
     throw new MembershipError(`there can be no such cluster: ${error.message}`);

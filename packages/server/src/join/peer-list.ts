@@ -7,6 +7,8 @@ import { DEFAULT_BUCKETS, type Bucket } from '@torc/node/bucket';
 import type { Expected } from '@torc/node/membership/enrol';
 import { endpointText, hostOf, isWildcard } from '../net/endpoint.ts';
 
+export { FIRST_PARTITIONS } from '@torc/node/membership/first-topology';
+
 /** A peer port is so far above the RESP port, unless the list says where that is. */
 export const PEER_PORT_OFFSET = 10_000;
 
@@ -48,19 +50,21 @@ export function checkedList(list: readonly ListedMember[]): readonly ListedMembe
 }
 
 /**
- * As `enrol` wants it. Everything in the list is part of the cluster's id, and so are buckets that are not the default ones: two lists that
- * differ make no common cluster.
+ * As `enrol` wants it. Everything in the list is part of the cluster's id, and so are buckets and partitions that are not the
+ * default ones: two lists that differ make no common cluster.
  */
 export function expectedMembers(
   list: readonly ListedMember[],
   node: string,
   mayFound: boolean,
   buckets: readonly Bucket[] = DEFAULT_BUCKETS,
+  partitions?: number,
 ): Expected {
-  const others = bucketText(buckets);
-  const text = [...list.map(memberText), ...(others === '' ? [] : [others])].join('\n');
+  const others = [bucketText(buckets), partitions === undefined ? '' : `partitions=${partitions}`];
+  const text = [...list.map(memberText), ...others.filter((other) => other !== '')].join('\n');
   return {
     buckets,
+    ...(partitions !== undefined && { partitionBits: Math.log2(partitions) }),
     node,
     mayFound,
     clusterId: `torc-${createHash('sha256').update(text).digest('hex').slice(0, 16)}`,

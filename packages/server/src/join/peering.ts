@@ -31,6 +31,8 @@ export interface Peering {
   readonly foundsAlone?: boolean;
   /** Of a ring that is founded; the default ones without. */
   readonly buckets?: readonly Bucket[];
+  /** Of a ring that is founded with fewer than the usual ones: a power of two. */
+  readonly partitions?: number;
   /** Of a node that founded or joined, whose settings say where it is. Without it the list does. */
   readonly address?: OwnAddress;
   /** The address of `--join`. */
@@ -69,11 +71,11 @@ export class PeerSide {
 
   /** Enrols the directory. Rejects when it is another node's, or when a process of this name runs elsewhere. */
   async enrol({ clock, disk }: NodePorts): Promise<Membership> {
-    const { members: founders, node, mayFound, foundsAlone, buckets, seed } = this.#peering;
+    const { members: founders, node, mayFound, foundsAlone, buckets, partitions, seed } = this.#peering;
     // No other node has to arrive at the same id, and the next lone node at this address must not.
     const alone = foundsAlone === true && { keepsData: true, clusterId: `torc-${randomBytes(8).toString('hex')}` };
     const { identity, topology } = await enrol(disk, {
-      ...expectedMembers(founders, node, mayFound, buckets),
+      ...expectedMembers(founders, node, mayFound, buckets, partitions),
       ...alone,
     });
     const [port, dialer, log] = [this.port, this.#dialer, this.#log];
