@@ -16,6 +16,8 @@ const CLEAN: ReadonlySet<FaultKind> = new Set(['kill', 'power', 'rack-lost', 'dc
 const FAILOVER_MS = 1000;
 /** After any other change, connections have so long to come back. */
 const RECONNECT_MS = 5000;
+/** A first dial between data centres may be lost, and is repeated after its timeout. */
+const FIRST_DIALS_MS = 2000;
 
 export class FaultRunner {
   readonly struck: Fault[] = [];
@@ -27,7 +29,7 @@ export class FaultRunner {
   /** The hosts on the two sides of a cut. */
   readonly #sides = new WeakMap<Fault, readonly (readonly string[])[]>();
   #founders = 0;
-  #steadyFromMs = 0;
+  #steadyFromMs = FIRST_DIALS_MS;
   #isHealed = false;
   /** The member whose disk has a flipped bit. */
   #rotten: SimMember | undefined;
