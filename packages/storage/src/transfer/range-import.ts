@@ -74,7 +74,8 @@ export class RangeImport {
     const engine = this.#engine;
     const mayGoIn = (): boolean => isDue() && isEmptyRange(engine, this.#range);
     // Before the first flush a start counts every value of the log as new. Dropping nothing makes that flush.
-    if (engine.parts.manifest.contents.logFloor === 0) await engine.dropRanges([{ range: this.#range, isDue: mayGoIn }]);
+    if (engine.parts.manifest.contents.logFloor === 0)
+      await engine.dropRanges([{ range: this.#range, isDue: mayGoIn }]);
     if (!isDue()) return false;
     return engine.parts.compactor.exclusively(async () => {
       const metas = this.#metas;

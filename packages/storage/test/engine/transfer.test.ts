@@ -36,7 +36,8 @@ async function sender(seed: number): Promise<{ world: World; engine: Engine }> {
     const value = random.chance(0.15) ? undefined : `${stamp} ${'y'.repeat(random.below(80))}`;
     put(engine, fresh(random.pick(KEYS)), recordOf(stamp, value), { part: random.chance(0.2) });
     if (stamp % 15 === 0) await world.turn();
-    if (stamp === 1400) await world.scheduler.settle(engine.dropRanges([{ range: rangeOf(0x70, 0x74), isDue: () => true }]));
+    if (stamp === 1400)
+      await world.scheduler.settle(engine.dropRanges([{ range: rangeOf(0x70, 0x74), isDue: () => true }]));
   }
   return { world, engine };
 }
