@@ -1,0 +1,98 @@
+/** Changes that are paused and cancelled, new members with credentials, lost disks after a change, and back to one node. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { TestAuthority } from '../../../server/test/support/certificates.ts';
+import { refusedStart } from '../../../server/test/support/refused-start.ts';
+import { joined, level, statusOf } from '../../../server/test/support/torc-ring.ts';
+import { ChangingRing } from './changing-ring.ts';
+
+const LONG = { timeout: 480_000 };
+
+test('a change is paused, shown, resumed and cancelled, and its name is free again', LONG, async () => {
+  await using ring = new ChangingRing();
+  await ring.found(3);
+  const n4 = await ring.standby('n4');
+  // A stopped process takes no replica, so the change cannot end before it is paused.
+  await ring.run(`torc add 127.0.0.1:${n4.port} --yes --no-wait && kill -STOP ${n4.process.pid}`);
+  assert.match((await ring.run('torc moves pause 1')).text, /change 1 \(add n4\) is paused/);
+  assert.match((await ring.run('torc status', 1)).text, /note: change 1 \(add n4\) is paused/);
+  assert.match((await ring.run('torc moves RESUME 1')).text, /is running/);
+  await ring.run(`torc moves cancel 1 && kill -CONT ${n4.process.pid}`);
+  assert.match((await ring.run('torc moves 1 --wait')).text, /paused[^]*Change 1 \(add n4\) was cancelled/);
+  assert.match((await ring.run('torc moves pause 7', 1)).err, /refused/);
+  assert.match((await ring.run('torc moves stop 1', 2)).err, /pause, resume or cancel/);
+  await n4.process.kill();
+  ring.forget(n4);
+
+  const again = await ring.join('n4');
+  await ring.run('torc moves --wait && torc weight n4 2 --yes');
+  const seats = (await statusOf(again.process)).ring?.members.map((member) => member.seats) ?? [];
+  assert.deepEqual([seats.length, seats.at(-1)], [4, 256]);
+  await again.process.stop();
+  await again.process.restart();
+});
+
+test('a lone node with a secret grows, a member comes back on an empty disk, and all but one leave', LONG, async () => {
+  await using ring = new ChangingRing();
+  const secretOf = (name: string): readonly string[] => {
+    writeFileSync(join(ring.place.folder, name), name.repeat(32));
+    return ['--peer-secret-file', join(ring.place.folder, name)];
+  };
+  const lone = await ring.lone(...secretOf('a'));
+  await ring.run('torc put kept 1');
+  const stranger = await ring.standby('stranger', ...secretOf('b'));
+  assert.match((await ring.run(`torc add 127.0.0.1:${stranger.port} --yes`, 1)).err, /wrong-secret/);
+  ring.forget(stranger);
+  const n2 = await ring.standby('n2', ...secretOf('a'));
+  await ring.run(`torc add 127.0.0.1:${n2.port} --yes`);
+  await n2.process.ready();
+  const n3 = await ring.join('n3', ...secretOf('a'));
+  await ring.run('torc moves --wait');
+
+  await n3.process.kill();
+  await rm(n3.process.folder, { recursive: true });
+  const asAnother = ['--port', String(n3.port), '--join', `127.0.0.1:${n2.port}`, '--node', 'n9', ...secretOf('a')];
+  assert.match(await refusedStart(n3.process.folder, ...asAnother), /address of the member n3.*--node n3/);
+  await n3.process.restart();
+  await joined(n3.process);
+  await level(ring.nodes.map(({ process }) => process));
+
+  const name = (await statusOf(lone.process)).ring?.node;
+  await ring.run(`torc remove ${name} --fewer-copies --yes`);
+  await ring.left(lone);
+  assert.match(await refusedStart(lone.process.folder), /was removed from cluster/);
+  await ring.run('torc remove n2 --fewer-copies --yes');
+  await ring.left(n2);
+  assert.equal((await ring.run('torc get kept --level strict')).text.trim(), '1');
+});
+
+test('a lone node takes the name of its certificate, and new members get the users', LONG, async () => {
+  using authority = await TestAuthority.make();
+  await using ring = new ChangingRing('--tls-cluster');
+  writeFileSync(join(ring.place.folder, 'password'), 'sesame');
+  const login = ['--requirepass-file', join(ring.place.folder, 'password')];
+  await ring.lone(...(await authority.node('first')).flags, ...login);
+  const n2 = await ring.standby('n2', ...(await authority.node('n2')).flags);
+  const torc = 'TORC_PASSWORD=sesame torc';
+  assert.match(
+    (await ring.run(`${torc} put kept 1 && ${torc} add 127.0.0.1:${n2.port} --yes`)).text,
+    /^first +n2 +256/m,
+  );
+  await n2.process.ready();
+  const n3 = await ring.join('n3', ...(await authority.node('n3')).flags);
+  await ring.run(`${torc} moves --wait`);
+  assert.match((await ring.run(`torc get kept --port ${n3.port}`, 2)).err, /NOAUTH/);
+  assert.equal((await ring.run(`${torc} get kept --port ${n3.port} --level all`)).text.trim(), '1');
+});
+
+test('a lone node becomes a ring for nodes that join it at once', LONG, async () => {
+  await using ring = new ChangingRing();
+  await ring.lone();
+  await ring.run('torc put kept 1');
+  await Promise.all([ring.join('n2'), ring.join('n3'), ring.join('n4')]);
+  await ring.run('torc moves --wait');
+  await ring.holds(1);
+});
