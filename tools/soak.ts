@@ -19,6 +19,7 @@ const help = `npm run sim:soak -- [options]
   --seed N         the first seed; without it one that nobody has run
   --jobs J         so many processes (2)
   --pace P         of all seeds, as for npm run sim
+  --changes N      changes of members in each seed, as for npm run sim
   --json FILE      the sums, as data
   --sum FILE ...   only add up such files
   --help           this
@@ -33,6 +34,7 @@ const { values, positionals } = parseArgs({
     seed: text,
     jobs: text,
     pace: text,
+    changes: text,
     json: text,
     sum: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
@@ -72,7 +74,9 @@ function told(run: SeedRun): void {
   totals.add(run);
   for (const violation of run.violations) process.stdout.write(`\nVIOLATION seed ${run.seed}: ${violation}\n`);
   const pace = values.pace === undefined ? '' : ` --pace ${values.pace}`;
-  if (run.violations.length > 0) process.stdout.write(`  npm run sim -- --seed ${run.seed}${pace} --shrink\n`);
+  const changes = values.changes === undefined ? '' : ` --changes ${values.changes}`;
+  if (run.violations.length === 0) return;
+  process.stdout.write(`  npm run sim -- --seed ${run.seed}${pace}${changes} --shrink\n`);
 }
 
 async function soak(): Promise<void> {
@@ -85,6 +89,7 @@ async function soak(): Promise<void> {
     process.exitCode = 2;
     return;
   }
+  const changes = values.changes === undefined ? {} : { changes: wholeNumber('changes', values.changes, 0) };
   let seed = wholeNumber('seed', values.seed, freshSeed());
   process.stdout.write(`first seed ${seed}\n`);
   const pool = new SeedPool({
@@ -92,7 +97,7 @@ async function soak(): Promise<void> {
     planted: [],
     next: () =>
       minutesSoFar() < minutes && totals.hours < hours
-        ? drawPlan({ seed: seed++, ...(pace === undefined ? {} : { pace }) })
+        ? drawPlan({ seed: seed++, ...changes, ...(pace === undefined ? {} : { pace }) })
         : undefined,
     onRun: told,
   });

@@ -12,10 +12,13 @@ export class MoveWatch {
     this.#log = log;
   }
 
-  look({ members, moves }: Pick<RingFigures, 'members' | 'moves'>, nowMs: number): void {
-    for (const { node: member } of members) {
+  look({ changes, members, moves }: Pick<RingFigures, 'changes' | 'members' | 'moves'>, nowMs: number): void {
+    // A change of members takes replicas from home, too, and has events of its own.
+    const isChanging = changes.some(({ endedMs }) => endedMs === null);
+    for (const { node: member, isUp } of members) {
       const spell = this.#displaced.get(member) ?? new Spell();
       this.#displaced.set(member, spell);
+      if (isChanging && isUp && !spell.lasts) continue;
       const displaced = spell.look(Object.hasOwn(moves.displaced, member), nowMs);
       if (displaced === 'began') this.#log.emit('replicas-displaced', { member });
       else if (displaced !== undefined) this.#log.emit('replicas-returned', { member, displacedMs: displaced });
