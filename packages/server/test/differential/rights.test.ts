@@ -15,9 +15,9 @@ import { Pair, type Sent } from './pair.ts';
 import { Seeded } from './random.ts';
 import { RedisProcess, redisServerMissing } from './redis-process.ts';
 import { line } from './reply-tree.ts';
-import { ONLY_TORC } from './rules.ts';
+import { isOnlyTorc } from './rules.ts';
 
-const ROWS = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).filter(({ name }) => !ONLY_TORC.has(name));
+const ROWS = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).filter(({ name }) => !isOnlyTorc(name));
 
 /** Each row once, with as few arguments as it takes. */
 const SHORTEST = ROWS.map(({ name, arity }) => {

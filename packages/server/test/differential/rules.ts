@@ -163,6 +163,10 @@ export const ONLY_TORC: ReadonlyMap<string, string> = new Map([
   ['torc.verify', 'a command of Torc'],
   ['torc.status', 'a command of Torc'],
   ['torc.autoscale', 'a command of Torc'],
+  ['torc.change', 'a command of Torc'],
+  ['torc.moves', 'a command of Torc'],
+  ['torc.dc', 'a command of Torc'],
+  ['torc.quiesce', 'a command of Torc'],
   ['torc.hot', 'a command of Torc'],
   ['hotkeys', 'Redis has it since 8.6'],
   ['torc.topology', 'a command of Torc'],
@@ -170,3 +174,8 @@ export const ONLY_TORC: ReadonlyMap<string, string> = new Map([
   ['client|setinfo', 'Redis has it since 7.2, and clients send it to every server'],
   ['client|no-touch', 'Redis has it since 7.2'],
 ]);
+
+/** Whether a row is among them, or its container is. */
+export function isOnlyTorc(name: string): boolean {
+  return ONLY_TORC.has(name) || ONLY_TORC.has(name.split('|')[0] as string);
+}

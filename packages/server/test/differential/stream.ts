@@ -6,7 +6,7 @@ import type { Coverage } from './coverage.ts';
 import { Pair } from './pair.ts';
 import { Seeded } from './random.ts';
 import { line, type ReplyTree } from './reply-tree.ts';
-import { ONLY_TORC, RULES } from './rules.ts';
+import { isOnlyTorc, RULES } from './rules.ts';
 
 /** What changes the connection or the server in a way that needs a script, or takes long. */
 const SCRIPTED: ReadonlySet<string> = new Set(
@@ -51,7 +51,7 @@ export interface StreamOptions {
 /** All rows that a stream may be made of. */
 export const STREAMED: readonly Command[] = COMMANDS.rows
   .flatMap((row) => row.subcommands ?? [row])
-  .filter(({ name }) => !SCRIPTED.has(name) && !ONLY_TORC.has(name));
+  .filter(({ name }) => !SCRIPTED.has(name) && !isOnlyTorc(name));
 
 /** What differed, in words. */
 export async function runStream(options: StreamOptions): Promise<string[]> {

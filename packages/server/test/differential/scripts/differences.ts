@@ -1,5 +1,6 @@
 /** Intended differences beyond what rules say of one command: shown as they are on both sides, so that none changes unnoticed. */
-import { ONLY_TORC } from '../rules.ts';
+import { Coverage } from '../coverage.ts';
+import { isOnlyTorc } from '../rules.ts';
 import { Judge, type Script } from '../script.ts';
 
 export const DIFFERENCES: Script = {
@@ -37,6 +38,6 @@ export const DIFFERENCES: Script = {
       await judge.differs(words.split(' '), /^[*%]/, /^-"ERR unknown command/);
     }
     await judge.differs(['DEL', 'own'], ':"1"', ':"0"');
-    for (const name of ONLY_TORC.keys()) judge.noted(name);
+    for (const name of Coverage.rows().filter(isOnlyTorc)) judge.noted(name);
   },
 };

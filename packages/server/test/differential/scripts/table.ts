@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { line, type ReplyTree } from '../reply-tree.ts';
 import { Judge, type Script } from '../script.ts';
+import { isOnlyTorc } from '../rules.ts';
 
 export const TABLE: Script = {
   name: 'COMMAND tells of every row what Redis tells',
@@ -38,7 +39,7 @@ export const TABLE: Script = {
     const { torc, redis } = await judge.both('COMMAND');
     const inRedis = byName(redis);
     for (const [name, row] of byName(torc)) {
-      if (name.startsWith('torc.')) continue;
+      if (isOnlyTorc(name)) continue;
       const theirs = inRedis.get(name);
       assert.ok(theirs !== undefined, `Redis has no ${name}`);
       assert.equal(line(withoutSubcommands(row)), line(withoutSubcommands(theirs)));
@@ -60,7 +61,7 @@ async function compareDocs(judge: Judge): Promise<void> {
   const { torc, redis } = await judge.both('COMMAND', 'DOCS');
   const theirs = fieldsOf(redis);
   for (const [name, docs] of fieldsOf(torc)) {
-    if (name.startsWith('torc.')) continue;
+    if (isOnlyTorc(name)) continue;
     const [ours, other] = [fieldsOf(docs), fieldsOf(theirs.get(name) as ReplyTree)];
     for (const field of ['since', 'group'])
       assert.equal(ours.get(field)?.text, other.get(field)?.text, `${name}: ${field}`);
