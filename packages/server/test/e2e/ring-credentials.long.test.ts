@@ -115,8 +115,6 @@ test('nodes found a ring over their peer ports, with passwords and TLS for clien
   assert.match(unproved, /the nodes of this ring prove themselves/);
   await using n2 = await TorcProcess.start(...(await flags('n2', two)), ...joins);
   await Promise.all([joined(n1), joined(n2)]);
-  const late = await refusedStart(join(authority.folder, 'data'), ...(await flags('n3', three)), ...joins);
-  assert.match(late, /n3 is none of them/);
 
   const portsFor = async (client: RawClient): Promise<string> => {
     await client.command('AUTH', 'sesame');
@@ -127,6 +125,11 @@ test('nodes found a ring over their peer ports, with passwords and TLS for clien
   assert.equal(await portsFor(plain), `${one},${two}`);
   const tlsPorts = `${tlsPortOf(n1)},${tlsPortOf(n2)}`;
   await until('TLS ports are named', LIMIT_MS, async () => (await portsFor(secure)) === tlsPorts || undefined);
+
+  // A node with a certificate becomes a member of the formed ring.
+  await using n3 = await TorcProcess.start(...(await flags('n3', three)), ...joins);
+  await joined(n3);
+  await until('it is named', LIMIT_MS, async () => (await portsFor(plain)).includes(`${three}`) || undefined);
 });
 
 test('a password alone does not keep nodes on loopback from joining', { skip: torcOnly }, async () => {
