@@ -134,7 +134,7 @@ export class NodeWatch {
     for (const actor of open) if (!this.#met.has(actor)) this.#met.set(actor, new Spell());
     for (const { actor, node, isUp } of members) if (actor !== ring.actor) this.#lookAtPeer(actor, node, isUp);
     this.#gossip.look({ gossip, members }, this.#clock.monotonicMs());
-    this.#moves.look({ members, moves }, this.#clock.monotonicMs());
+    this.#moves.look({ changes, members, moves }, this.#clock.monotonicMs());
     this.#changes.look(changes, members);
     if (this.#recoveryStatus !== undefined && recoveryStatus !== this.#recoveryStatus) {
       this.#log.emit('standing-changed', { from: this.#recoveryStatus, to: recoveryStatus });

@@ -1,0 +1,21 @@
+/** Spares are logged for a member that is away, and not for the replicas that a change of members moves. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { RingFigures } from '@torc/node/api/ring-api';
+import { MoveWatch } from '../../src/log/move-watch.ts';
+
+function eventsOf(isUp: boolean, changes: readonly { readonly endedMs: number | null }[]): string[] {
+  const events: string[] = [];
+  const watch = new MoveWatch({ emit: (event: string) => void events.push(event) });
+  for (const displaced of [{ n2: 5 }, {}]) {
+    watch.look({ changes, members: [{ node: 'n2', isUp }], moves: { displaced } } as unknown as RingFigures, 0);
+  }
+  return events;
+}
+
+test('a member that is up and waits for the replicas of a change has no spares', () => {
+  const both = ['replicas-displaced', 'replicas-returned'];
+  assert.deepEqual(eventsOf(true, [{ endedMs: null }]), []);
+  assert.deepEqual(eventsOf(false, [{ endedMs: null }]), both);
+  assert.deepEqual(eventsOf(true, [{ endedMs: 1 }]), both);
+});
