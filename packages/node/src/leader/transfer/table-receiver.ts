@@ -106,7 +106,6 @@ export class TableReceiver {
     receiving.idle?.cancel();
     if (!this.#open.delete(receiving.name)) return;
     const abandoned = receiving.turn.then(() => receiving.range.abandon());
-    receiving.turn = receiving.turn.then(() => false);
     void runAside(this.#parts.node.ports.clock, abandoned);
   }
 
