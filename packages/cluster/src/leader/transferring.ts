@@ -16,7 +16,7 @@ import type { Position } from './position.ts';
 /** Making each key of them a list of its own takes one turn. */
 const MOST_KEYS_BYTES = 1024 * 1024;
 
-/** What is still to be sent once the tables are in place. */
+/** The records that are still to be sent once the tables are in place. */
 export interface Remainder {
   readonly tail: Keys[];
   readonly comparison: Comparison | undefined;

@@ -1,6 +1,6 @@
 /**
  * Slabs: buffers that several cached blocks of one size share. A full collection visits every buffer of the process
- * while the event loop stands still, which took 4 ms for each 100 MiB of blocks with buffers of their own.
+ * while the event loop stands still, and a cache of a million keys has some 30,000 blocks.
  *
  * Memory goes back to the runtime only by whole slabs, so the blocks of a slab that is given up have to leave the cache.
  */

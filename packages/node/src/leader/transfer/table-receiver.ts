@@ -101,7 +101,7 @@ export class TableReceiver {
     }
   }
 
-  /** Whatever is not in place is removed, after the slice that is being taken. */
+  /** Tables that are not in place are removed, after the slice that is being taken. */
   #end(receiving: Receiving): void {
     receiving.idle?.cancel();
     if (!this.#open.delete(receiving.name)) return;
