@@ -30,6 +30,10 @@ export class HeavyHitters {
     this.#capacity = capacity;
   }
 
+  get size(): number {
+    return this.#counters.size;
+  }
+
   add(item: string, weight: number): void {
     const counter = this.#counters.get(item);
     if (counter !== undefined) {

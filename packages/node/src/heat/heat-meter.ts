@@ -1,6 +1,9 @@
 /**
  * The commands that clients have sent to one node in the last five to ten seconds, from samples: how many, for which
  * slots and keys, and how long they waited. Heat is kept by slot, which stays right when partitions double.
+ *
+ * A window outlives the young generation, so each object in it brings the next full collection nearer. Slots are
+ * therefore counted in arrays, and a full sketch takes a key only if its slot has had a sample before.
  */
 import { SLOT_COUNT } from '@torc/base/position';
 import { heaviest, HeavyHitters } from '@torc/cluster/heat/heavy-hitters';
@@ -11,12 +14,16 @@ export { heaviest, HeavyHitters };
 const WINDOW_MS = 5000;
 const SKETCH_KEYS = 512;
 const MOST_WAITS = 4096;
+const MOST_DATABASES = 64;
 
 /** A percentile of fewer waits would be the slowest one. */
 const LEAST_WAITS = 100;
 
 /** `copy`: a read that any replica may answer. */
 export type Access = 'write' | 'read' | 'copy';
+
+const COLUMNS: Readonly<Record<Access, number>> = { write: 0, read: 1, copy: 2 };
+const ROW = 3;
 
 export interface SampledKey {
   readonly db: number;
@@ -36,11 +43,25 @@ export interface SlotHeat extends Heat {
 
 class Window {
   commands = 0;
-  readonly slots = new Map<number, Heat>();
+  /** By database: a row of accesses for each slot. */
+  readonly slots = new Map<number, Float32Array>();
   readonly keys = new HeavyHitters(SKETCH_KEYS);
   /** The latest ones. */
-  readonly waitsMs: number[] = [];
+  readonly waitsMs = new Float64Array(MOST_WAITS);
   waits = 0;
+
+  add({ db, slot, name, access }: SampledKey, accesses: number): void {
+    let rows = this.slots.get(db);
+    if (rows === undefined && this.slots.size >= MOST_DATABASES) return;
+    if (rows === undefined) this.slots.set(db, (rows = new Float32Array(ROW * SLOT_COUNT)));
+    if (name !== undefined && (this.keys.size < SKETCH_KEYS || hasHeat(rows, slot))) this.keys.add(name, accesses);
+    const at = ROW * slot + COLUMNS[access];
+    rows[at] = (rows[at] as number) + accesses;
+  }
+}
+
+function hasHeat(rows: Float32Array, slot: number): boolean {
+  return rows[ROW * slot] !== 0 || rows[ROW * slot + 1] !== 0 || rows[ROW * slot + 2] !== 0;
 }
 
 export class HeatMeter {
@@ -55,14 +76,8 @@ export class HeatMeter {
   /** The sample stands for so many commands, and each of its keys for so many accesses. */
   add(keys: readonly SampledKey[], commands: number, accesses: number, nowMs: number): void {
     this.#roll(nowMs);
-    const window = this.#open;
-    window.commands += commands;
-    for (const { db, slot, name, access } of keys) {
-      let heat = window.slots.get(db * SLOT_COUNT + slot);
-      if (heat === undefined) window.slots.set(db * SLOT_COUNT + slot, (heat = { write: 0, read: 0, copy: 0 }));
-      heat[access] += accesses;
-      if (name !== undefined) window.keys.add(name, accesses);
-    }
+    this.#open.commands += commands;
+    for (const key of keys) this.#open.add(key, accesses);
   }
 
   /** The reply of a sampled command was ready after so long. */
@@ -79,17 +94,19 @@ export class HeatMeter {
 
   /** 0: there are too few samples. */
   p99Ms(nowMs: number): number {
-    const waitsMs = Float64Array.from(this.#span(nowMs).windows.flatMap((window) => window.waitsMs)).sort();
+    const kept = this.#span(nowMs).windows.flatMap((window) => Array.from(window.waitsMs.subarray(0, window.waits)));
+    const waitsMs = Float64Array.from(kept).sort();
     return waitsMs.length < LEAST_WAITS ? 0 : (waitsMs[Math.ceil(waitsMs.length * 0.99) - 1] as number);
   }
 
   /** A slot may come twice; its heat is then the sum. */
   *slots(nowMs: number): Generator<SlotHeat> {
     const { windows, seconds } = this.#span(nowMs);
-    for (const window of windows) {
-      for (const [place, { write, read, copy }] of window.slots) {
-        const [db, slot] = [Math.floor(place / SLOT_COUNT), place % SLOT_COUNT];
-        yield { db, slot, write: write / seconds, read: read / seconds, copy: copy / seconds };
+    for (const [db, rows] of windows.flatMap(({ slots }) => [...slots])) {
+      const rate = (slot: number, access: Access): number => (rows[ROW * slot + COLUMNS[access]] as number) / seconds;
+      for (let slot = 0; slot < SLOT_COUNT; slot += 1) {
+        if (hasHeat(rows, slot))
+          yield { db, slot, write: rate(slot, 'write'), read: rate(slot, 'read'), copy: rate(slot, 'copy') };
       }
     }
   }

@@ -20,6 +20,16 @@ test('a steady load has its rate in every phase of a window, and is forgotten wi
   assert.deepEqual([meter.commandsPerSecond(40_000), meter.keys(40_000), [...meter.slots(40_000)]], [0, [], []]);
 });
 
+test('keys that come once stay out of a full sketch, and a hot key that comes late lacks only its first sample', () => {
+  const meter = new HeatMeter(0);
+  for (let slot = 2; slot < 5000; slot += 1) meter.add([{ ...A, slot, name: `cold ${slot}` }], 1, 1, 0);
+  for (let count = 0; count < 10; count += 1) meter.add([A], 1, 1, 0);
+  const [hottest, ...cold] = meter.keys(0);
+  assert.deepEqual(hottest, { name: 'a', perSecond: 9 });
+  assert.ok(cold.every(({ name }) => Number(name.slice('cold '.length)) < 514));
+  assert.equal([...meter.slots(0)].length, 4999);
+});
+
 test('the p99 needs a hundred samples, so one slow command of an idle node is none', () => {
   const meter = new HeatMeter(0);
   meter.waited(900, 0);
