@@ -23,6 +23,9 @@ export interface SeedPoolOptions {
   onRun(run: SeedRun): void;
 }
 
+/** A simulation makes little but short-lived objects. */
+const WORKER_FLAGS = ['--conditions=torc-src', '--min-semi-space-size=32'];
+
 export class SeedPool {
   readonly #options: SeedPoolOptions;
   readonly #workers = new Set<ChildProcess>();
@@ -60,7 +63,7 @@ export class SeedPool {
   }
 
   #startWorker(): ChildProcess {
-    const worker = fork(join(root, 'tools/sim-worker.ts'), [], { execArgv: ['--conditions=torc-src'] });
+    const worker = fork(join(root, 'tools/sim-worker.ts'), [], { execArgv: WORKER_FLAGS });
     this.#workers.add(worker);
     worker.once('exit', () => this.#workers.delete(worker));
     return worker;

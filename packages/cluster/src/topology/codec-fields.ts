@@ -1,7 +1,6 @@
 /** Lists and names in the bytes of a topology. */
 import type { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
-import { asciiBytes } from '@torc/base/bytes';
 import { LIMITS } from './limits.ts';
 
 /** Every item has one byte at least, so a count above the bytes that are left is found before anything is made for it. */
@@ -14,11 +13,21 @@ export function readList<T>(reader: ByteReader, count: number, read: () => T): r
 
 export function writeName(writer: ByteWriter, name: string): void {
   writer.u8(name.length);
-  writer.raw(asciiBytes(name));
+  writeAscii(writer, name);
 }
 
 export function readName(reader: ByteReader): string {
   const length = reader.u8();
   if (length > LIMITS.nameBytes) throw reader.error(`a name of ${length} bytes`);
-  return String.fromCharCode(...reader.raw(length));
+  return readAscii(reader, length);
+}
+
+export function writeAscii(writer: ByteWriter, text: string): void {
+  const start = writer.grow(text.length);
+  for (let at = 0; at < text.length; at += 1) writer.bytes[start + at] = text.charCodeAt(at);
+}
+
+/** A byte for each character. Spread arguments would take several times as long, and a history is mostly text. */
+export function readAscii(reader: ByteReader, length: number): string {
+  return Reflect.apply(String.fromCharCode, undefined, reader.raw(length)) as string;
 }

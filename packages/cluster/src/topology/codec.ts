@@ -9,7 +9,7 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import { asciiBytes, printableText, readU32 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import { CodecError } from '@torc/base/errors';
-import { readList, readName, writeName } from './codec-fields.ts';
+import { readAscii, readList, readName, writeName } from './codec-fields.ts';
 import { faultsOf } from './faults.ts';
 import { readGrowth, writeGrowth } from './growth-codec.ts';
 import { LIMITS } from './limits.ts';
@@ -122,7 +122,7 @@ function writeHistory(writer: ByteWriter, history: readonly PastChange[]): void 
 
 function readChange(reader: ByteReader): PastChange {
   const [epoch, wallMs, by] = [reader.u53(), reader.u53(), readName(reader)];
-  return { epoch, wallMs, by, text: String.fromCharCode(...reader.raw(reader.u8())) };
+  return { epoch, wallMs, by, text: readAscii(reader, reader.u8()) };
 }
 
 function writeMember(writer: ByteWriter, { actor, weight, state, id, host, rack, dc }: Member): void {

@@ -1,8 +1,7 @@
 /** The sections that version 3 adds to a topology: addresses, the home plan, changes of members and labels. */
 import type { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
-import { asciiBytes } from '@torc/base/bytes';
-import { readList, readName, writeName } from './codec-fields.ts';
+import { readAscii, readList, readName, writeAscii, writeName } from './codec-fields.ts';
 import { LIMITS } from './limits.ts';
 import { CHANGE_KINDS, CHANGE_STATES, type MemberChange } from './member-change.ts';
 import type { Topology } from './topology.ts';
@@ -80,11 +79,11 @@ function readChange(reader: ByteReader): MemberChange {
 
 function writeText(writer: ByteWriter, text: string): void {
   writer.u16(text.length);
-  writer.raw(asciiBytes(text));
+  writeAscii(writer, text);
 }
 
 function readText(reader: ByteReader): string {
   const length = reader.u16();
   if (length > LIMITS.labelBytes) throw reader.error(`a text of ${length} bytes`);
-  return String.fromCharCode(...reader.raw(length));
+  return readAscii(reader, length);
 }
