@@ -3,6 +3,7 @@
  * estimates: all replicas are taken to be of one size, since keys are spread by a hash. The names of the fields are published.
  */
 import { planReplicas } from '../placement/plan.ts';
+import { dcsOutOf } from '../topology/out-of-service.ts';
 import { type Member, memberOf, type Topology } from '../topology/topology.ts';
 import { ChangeRefusal, type ChangeRequest, startChange } from './requests.ts';
 
@@ -152,14 +153,20 @@ function imbalanceOf(members: readonly Member[], counts: ReadonlyMap<number, num
   return Math.round(1000 * (Math.max(1, ...loads) - 1)) / 1000;
 }
 
-function warningsOf({ classes }: Topology, silent: readonly string[], dead: string | undefined): string[] {
+function warningsOf(topology: Topology, silent: readonly string[], dead: string | undefined): string[] {
+  const { classes, members } = topology;
+  const out = dcsOutOf(topology);
+  // No replica moves to a fenced member.
+  const fenced = members.filter(({ dc }) => out.get(dc) === 'fenced').map(({ id }) => id);
   const pairs = classes.filter(({ homes, copies }) => homes?.[0]?.length === 2 && copies > 2);
   return [
-    ...silent.map((id) =>
-      id === dead
-        ? `${id} does not answer: writes that only its hints have are lost, unless it is back before it is removed`
-        : `${id} does not answer: replicas that move to it wait for it`,
-    ),
+    ...silent
+      .filter((id) => id === dead || !fenced.includes(id))
+      .map((id) =>
+        id === dead
+          ? `${id} does not answer: writes that only its hints have are lost, unless it is back before it is removed`
+          : `${id} does not answer: replicas that move to it wait for it`,
+      ),
     ...pairs.map(({ name }) => `class ${name} will have two copies: while one is down, its partitions have no leader`),
   ];
 }

@@ -7,6 +7,7 @@ import { ChangeRefusal } from '@torc/cluster/moves/requests';
 import { type DcOut, dcsOutOf } from '@torc/cluster/topology/out-of-service';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
+import { AskedChange, askerOf } from './asked-change.ts';
 import type { GrowthApi } from './growth-api.ts';
 import type { ChangePlan, ChangeStatus, Refused } from './growth-types.ts';
 import { refusing } from './refusing.ts';
@@ -88,19 +89,14 @@ export class DcApi {
       if (look.gone !== undefined && !(await changes.recover(look.gone))) {
         throw new ChangeRefusal('unavailable', 'no new voters were named, or other members answer now: try again');
       }
-      const silent = ring.topology.members.map(({ id }) => id).filter((id) => !look.stocks.has(id));
-      const asker = { by: ring.self?.id ?? '', wallMs: Math.max(Math.floor(this.#clock.wallMs()), 0), silent };
+      const asker = askerOf(ring, this.#clock, look.stocks);
       const replicaBytes = replicaBytesOf(ring.topology, look.stocks);
-      // A proposal that seemed to fail may be agreed after all, and must not be made twice.
-      const lastId = ring.topology.changes?.at(-1)?.id ?? 0;
-      const own = (topology: Topology): number | undefined =>
-        topology.changes?.find(({ id, by, log }) => id > lastId && by === asker.by && log[0]?.wallMs === asker.wallMs)
-          ?.id;
+      const asked = new AskedChange(ring.topology, asker, { kind: 'rebalance', node: '' });
       const refusal = await this.#growth.edit(
-        (now) => (own(now) === undefined ? startDcChange(allowed(now), request, asker, replicaBytes) : undefined),
-        request.action === 'fence' ? silent : [],
+        asked.once((now) => startDcChange(allowed(now), request, asker, replicaBytes)),
+        request.action === 'fence' ? asker.silent : [],
       );
-      return refusal ?? (this.#growth.list().find(({ id }) => id === own(ring.topology)) as ChangeStatus);
+      return refusal ?? (this.#growth.list().find(({ id }) => id === asked.idIn(ring.topology)) as ChangeStatus);
     });
   }
 
@@ -108,15 +104,12 @@ export class DcApi {
     const last = this.#member.ring.topology;
     const { topology, changed, atRisk, stranded } = dcChangeOf(last, request, sound);
     const plan = planChange(topology, { kind: 'rebalance' }, stocks);
-    const out = dcsOutOf(topology);
-    const expected = topology.members.filter(({ dc }) => out.get(dc) === 'fenced');
     const copies = topology.classes.map(({ name, homes }, at) => ({
       placementClass: name,
       before: (last.classes[at]?.homes?.[0] ?? last.classes[at]?.placements[0]?.replicas)?.length ?? 0,
       after: homes?.[0]?.length ?? 0,
     }));
-    const warnings = plan.warnings.filter((text) => !expected.some(({ id }) => text.startsWith(`${id} `)));
-    return { ...plan, warnings, copies, fenced: changed, atRisk, stranded, replacesVoters: gone !== undefined };
+    return { ...plan, copies, fenced: changed, atRisk, stranded, replacesVoters: gone !== undefined };
   }
 
   async #look({ action }: DcRequest): Promise<Look> {

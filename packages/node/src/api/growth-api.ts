@@ -9,12 +9,12 @@ import { openChanges } from '@torc/cluster/moves/open-changes';
 import { type Asker, cancelChange, ChangeRefusal, named, pauseChange, startChange } from '@torc/cluster/moves/requests';
 import { changeMember, edited } from '@torc/cluster/topology/edits';
 import { labelOf, withLabel } from '@torc/cluster/topology/labels';
-import type { MemberChange } from '@torc/cluster/topology/member-change';
 import { canGrow, memberNamed, type Topology } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
 import type { TopologyChange } from '../membership/topology-changes.ts';
 import { requireGrowth } from '../moves/growth-gate.ts';
 import { MOVES_FORMAT } from '../moves/mover.ts';
+import { AskedChange, askerOf } from './asked-change.ts';
 import { changeStatus } from './change-status.ts';
 import type {
   Admission,
@@ -80,25 +80,13 @@ export class GrowthApi {
     return refusing(async () => {
       const { ring } = this.#member;
       const stocks = await this.#prepare(request, options);
-      const asker = this.#asker(stocks);
+      const asker = askerOf(ring, this.#clock, stocks);
       const replicaBytes = replicaBytesOf(ring.topology, stocks);
-      // A proposal that seemed to fail may be agreed after all, and must not be made twice.
-      const lastId = ring.topology.changes?.at(-1)?.id ?? 0;
-      const subject = request.kind === 'add' ? request.node.id : request.kind === 'rebalance' ? '' : request.node;
-      const own = ({ changes = [] }: Topology): MemberChange | undefined =>
-        changes.find(
-          ({ id, by, kind, node, log }) =>
-            id > lastId &&
-            by === asker.by &&
-            kind === request.kind &&
-            node === subject &&
-            log[0]?.wallMs === asker.wallMs,
-        );
+      const node = request.kind === 'add' ? request.node.id : request.kind === 'rebalance' ? '' : request.node;
+      const asked = new AskedChange(ring.topology, asker, { kind: request.kind, node });
       planChange(ring.topology, request, stocks);
-      await this.#agree((now) =>
-        own(now) === undefined ? startChange(withAddresses(now, options), request, asker, replicaBytes) : undefined,
-      );
-      return this.#statusOf(own(ring.topology)?.id ?? 0);
+      await this.#agree(asked.once((now) => startChange(withAddresses(now, options), request, asker, replicaBytes)));
+      return this.#statusOf(asked.idIn(ring.topology) ?? 0);
     });
   }
 
@@ -184,7 +172,8 @@ export class GrowthApi {
 
   #edit(id: number, change: (now: Topology, asker: Asker) => Topology | undefined): Promise<ChangeStatus | Refused> {
     return refusing(async () => {
-      const asker = this.#asker(await this.#stocks());
+      const stocks = await this.#stocks();
+      const asker = askerOf(this.#member.ring, this.#clock, stocks);
       await this.#agree((now) => change(now, asker));
       return this.#statusOf(id);
     });
@@ -262,12 +251,6 @@ export class GrowthApi {
     const { mover, ring } = this.#member;
     const stocks = await mover.inquiries.takeStock([]);
     return new Map([...stocks].map(([actor, stock]) => [ring.member(actor)?.id ?? '', stock]));
-  }
-
-  #asker(stocks: ReadonlyMap<string, Stock>): Asker {
-    const { self, topology } = this.#member.ring;
-    const silent = topology.members.map(({ id }) => id).filter((id) => !stocks.has(id));
-    return { by: self?.id ?? '', wallMs: Math.max(Math.floor(this.#clock.wallMs()), 0), silent };
   }
 }
 

@@ -1,0 +1,39 @@
+/** A change of members that this member proposes. A proposal that seemed to fail may be agreed, and is not made twice. */
+import type { Clock } from '@torc/base/ports/clock';
+import type { Stock } from '@torc/cluster/moves/change-plan';
+import type { Asker } from '@torc/cluster/moves/requests';
+import type { MemberChange } from '@torc/cluster/topology/member-change';
+import type { Topology } from '@torc/cluster/topology/topology';
+import type { RingView } from '../membership/ring-view.ts';
+import type { TopologyChange } from '../membership/topology-changes.ts';
+
+/** `stocks`: by the names of the members that have answered. */
+export function askerOf({ self, topology }: RingView, clock: Clock, stocks: ReadonlyMap<string, Stock>): Asker {
+  const silent = topology.members.map(({ id }) => id).filter((id) => !stocks.has(id));
+  return { by: self?.id ?? '', wallMs: Math.max(Math.floor(clock.wallMs()), 0), silent };
+}
+
+export class AskedChange {
+  readonly #asker: Asker;
+  readonly #subject: Pick<MemberChange, 'kind' | 'node'>;
+  readonly #lastId: number;
+
+  constructor(before: Topology, asker: Asker, subject: Pick<MemberChange, 'kind' | 'node'>) {
+    this.#asker = asker;
+    this.#subject = subject;
+    this.#lastId = before.changes?.at(-1)?.id ?? 0;
+  }
+
+  /** Undefined: this topology does not have the change. */
+  idIn({ changes = [] }: Topology): number | undefined {
+    const [asker, subject] = [this.#asker, this.#subject];
+    const isOwn = ({ by, kind, log, node }: MemberChange): boolean =>
+      by === asker.by && log[0]?.wallMs === asker.wallMs && kind === subject.kind && node === subject.node;
+    return changes.find((change) => change.id > this.#lastId && isOwn(change))?.id;
+  }
+
+  /** `start`, for a topology that does not have the change yet. */
+  once(start: TopologyChange): TopologyChange {
+    return (now) => (this.idIn(now) === undefined ? start(now) : undefined);
+  }
+}
