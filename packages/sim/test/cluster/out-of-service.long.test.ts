@@ -1,6 +1,7 @@
 /** The runbook of `docs/operating/data-centres.md`, and a member that is quiesced for a reboot. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Level } from '@torc/base/level';
 import { Replica } from '@torc/cluster/leader/replica';
 import { DcApi } from '@torc/node/api/dc-api';
 import { GrowthApi } from '@torc/node/api/growth-api';
@@ -139,6 +140,48 @@ test('planted: after a fence a majority of the survivors elects, and writes are 
   const story = await fenceHalf();
   assert.deepEqual(valuesOf(await story.read('b1', KEYS[0] as string, 'strict')), ['a']);
 });
+
+/** Writes a new key after the other until `isOver`, and notes those that were acknowledged with their time. */
+async function writeOn(story: Story, at: string, level: Level, isOver: () => boolean): Promise<Map<string, number>> {
+  const acknowledged = new Map<string, number>();
+  for (let count = 0; !isOver(); count += 1) {
+    const [key, sentMs] = [`${at} ${level} ${count}`, story.world.scheduler.nowMs()];
+    if ((await story.writing(at, key, 'v', level)).outcome === 'applied') acknowledged.set(key, sentMs);
+    await story.world.sleep(300);
+  }
+  return acknowledged;
+}
+
+for (const [name, copies] of [
+  ['half of the replicas and most voters', { a: 3, b: 3 }],
+  ['a minority of the replicas', { a: 2, b: 3 }],
+] as const) {
+  test(`a data centre with ${name} is fenced while it runs behind a cut, and no write is lost`, async () => {
+    const story = await startDcs(`fence behind a cut, ${name}`, copies);
+    const { network, members, scheduler } = story.world;
+    const hostsIn = (dc: string): string[] => members.filter((one) => one.dc === dc).map(({ host }) => host);
+    let isOver = false;
+    const write = (at: string, level: Level): Promise<Map<string, number>> => writeOn(story, at, level, () => isOver);
+    const writers = [write('a1', 'strict'), write('a2', 'local_quorum'), write('a2', 'quorum'), write('b2', 'strict')];
+    await story.world.pass(2000);
+    const [cut, cutMs] = [network.cut(hostsIn('a'), hostsIn('b')), scheduler.nowMs()];
+    await story.world.pass(6000);
+    await granted(story, apisAt(story, 'b1').dcs.apply({ action: 'fence', dc: 'a' }));
+    await done(story, 'b1');
+    await writeAll(story, 'b1', 'b');
+    assert.equal((await story.read('a1', KEYS[0] as string, 'strict')).code, 'unavailable');
+    isOver = true;
+    const [strict, local, ...others] = await story.world.settle(Promise.all(writers));
+    const afterCut = (keys = new Map<string, number>()): number => [...keys.values()].filter((ms) => ms > cutMs).length;
+    assert.equal(afterCut(strict), 0);
+    assert.ok(afterCut(local) > 10, 'the fenced data centre goes on taking hints');
+    cut.heal();
+    await failBack(story, 'b1', 'a');
+    await assertRead(story, 'a1', 'b');
+    for (const key of [strict, local, ...others].flatMap((keys) => Array.from(keys?.keys() ?? [])))
+      assert.deepEqual(valuesOf(await story.read('a1', key, 'strict')), ['v'], key);
+  });
+}
 
 test('a fence is refused while the data centre answers, and of a majority until the loss is accepted', async () => {
   const story = await startDcs('fence most', { a: 2, b: 1 });
