@@ -1,6 +1,6 @@
 /** `npm run bench -- grow`: how fast a new node is filled, beside `cp`, and what that costs clients. */
 import { execFile } from 'node:child_process';
-import { mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -52,17 +52,14 @@ interface Filling {
 export async function benchGrow(options: GrowOptions): Promise<void> {
   const dataRoot = makeDataRoot(options.dataFolder);
   const machine = describeMachine(dataRoot);
-  const [folder, filled] = [join(dataRoot, 'ring'), join(dataRoot, 'filled')];
   const keys = Math.ceil((options.gigabytes * 1e9) / NODE_NAMES.length / (options.valueBytes + ENTRY_BYTES));
+  const folder = join(dataRoot, 'ring');
+  const filledName = `filled-${keys}-${options.valueBytes}-${options.partitions}`;
+  const filled = join(options.keeps ? options.dataFolder : dataRoot, filledName);
   const usual = await ringPrograms(folder, mainFileOf(), profileFlags(options.profileFolder));
   const programs = usual.map((one) => ({ ...one, args: [...one.args, '--partitions', String(options.partitions)] }));
   const ring = { options, folder, programs, keys };
-  process.stderr.write(`filling the ring with ${keys} keys\n`);
-  const servers = await start(ring);
-  await fillRing(portsOf(servers), keys, options.valueBytes);
-  await settle(ring);
-  await Promise.all(servers.map((server) => server.stop()));
-  renameSync(folder, filled);
+  if (!existsSync(filled)) await prepare(ring, filled);
   const tableBytes = NODE_NAMES.reduce((sum, name) => sum + tableBytesIn(join(filled, name)), 0);
   const rows: Row[] = [];
   for (const fill of options.fills) {
@@ -76,6 +73,15 @@ export async function benchGrow(options: GrowOptions): Promise<void> {
   const heading = `${keys} keys with values of ${options.valueBytes} bytes: ${gigabytes(tableBytes)} GB of tables on three disks\n`;
   process.stdout.write([heading, ...report(rows), machineText(machine, machine.runtime)].join('\n'));
   writeResult(options.jsonFile, { bench: 'grow', machine, options, tableBytes, rows });
+}
+
+async function prepare(ring: Ring, filled: string): Promise<void> {
+  process.stderr.write(`filling the ring with ${ring.keys} keys\n`);
+  const servers = await start(ring);
+  await fillRing(portsOf(servers), ring.keys, ring.options.valueBytes);
+  await settle(ring);
+  await Promise.all(servers.map((server) => server.stop()));
+  renameSync(ring.folder, filled);
 }
 
 async function measure(
@@ -104,7 +110,7 @@ async function standBy({ folder, options }: Ring, servers: ServerProcess[]): Pro
   const args = [...runtime, 'start', '--standby', '--node', 'n4', ...place];
   servers.push(await startServer({ file: process.execPath, args, ready: /^torc forming/m, port }));
   const fill = async (): Promise<number> => {
-    const printed = await torc(servers, 'add', `127.0.0.1:${port}`, '--yes', '--json');
+    const printed = await torc(servers, 'add', `127.0.0.1:${port}@${peerPort}`, '--yes', '--json');
     const { change } = JSON.parse(printed) as { change: { beganMs: number; endedMs: number } };
     return change.endedMs - change.beganMs;
   };
@@ -126,7 +132,7 @@ async function loseDisk({ folder, programs }: Ring, servers: ServerProcess[]): P
 
 async function start({ programs }: Ring): Promise<ServerProcess[]> {
   const servers = await Promise.all(programs.map(startServer));
-  await torc(servers, 'converge');
+  await torc(servers, 'converge', '--timeout', '5m');
   return servers;
 }
 

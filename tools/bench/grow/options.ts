@@ -15,6 +15,7 @@ export interface GrowOptions {
   readonly partitions: number;
   readonly fills: readonly (typeof FILLS)[number][];
   readonly loads: readonly (typeof LOADS)[number][];
+  readonly keeps: boolean;
   readonly profileFolder: string | undefined;
   readonly jsonFile: string;
   readonly dataFolder: string;
@@ -32,6 +33,7 @@ torc verify compares all replicas. The disk needs three times the size of the da
   --partitions N   of the ring at first; with fewer than 64 they double during the add (256)
   --fill LIST      add: torc add brings a fourth node; lost-disk: the third starts on an empty directory (add)
   --load LIST      idle, loaded (both)
+  --keep           the filled directories stay in --dir, and a later run of the same size begins with them
   --profile FOLDER each node leaves a .cpuprofile there for each thread
   --json FILE      where the numbers go (build/bench/grow.json)
   --dir FOLDER     where the nodes keep their data, on a real disk (build/bench)
@@ -41,9 +43,10 @@ torc verify compares all replicas. The disk needs three times the size of the da
 /** Undefined when help was asked for. Throws an error that a user can read. */
 export function parseGrowOptions(args: readonly string[]): GrowOptions | undefined {
   const sizes = { gigabytes: text, 'value-bytes': text, rate: text, partitions: text, fill: text, load: text };
+  const flag = { type: 'boolean', default: false } as const;
   const { values } = parseArgs({
     args: [...args],
-    options: { ...sizes, profile: text, json: text, dir: text, help: { type: 'boolean', default: false } },
+    options: { ...sizes, profile: text, json: text, dir: text, keep: flag, help: flag },
   });
   if (values.help) return undefined;
   return {
@@ -53,6 +56,7 @@ export function parseGrowOptions(args: readonly string[]): GrowOptions | undefin
     partitions: whole('--partitions', values.partitions ?? '256', 4, 256),
     fills: chosen('--fill', values.fill ?? 'add', FILLS),
     loads: chosen('--load', values.load, LOADS),
+    keeps: values.keep,
     profileFolder: values.profile === undefined ? undefined : resolve(values.profile),
     jsonFile: resolve(values.json ?? join(root, 'build', 'bench', 'grow.json')),
     dataFolder: resolve(values.dir ?? join(root, 'build', 'bench')),
