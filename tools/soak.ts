@@ -19,6 +19,7 @@ const help = `npm run sim:soak -- [options]
   --seed N         the first seed; without it one that nobody has run
   --jobs J         so many processes (2)
   --pace P         of all seeds, as for npm run sim
+  --faults N       faults of each seed, as for npm run sim
   --changes N      changes of members in each seed, as for npm run sim
   --json FILE      the sums, as data
   --sum FILE ...   only add up such files
@@ -34,6 +35,7 @@ const { values, positionals } = parseArgs({
     seed: text,
     jobs: text,
     pace: text,
+    faults: text,
     changes: text,
     json: text,
     sum: { type: 'boolean', default: false },
@@ -73,10 +75,10 @@ function store(): void {
 function told(run: SeedRun): void {
   totals.add(run);
   for (const violation of run.violations) process.stdout.write(`\nVIOLATION seed ${run.seed}: ${violation}\n`);
-  const pace = values.pace === undefined ? '' : ` --pace ${values.pace}`;
-  const changes = values.changes === undefined ? '' : ` --changes ${values.changes}`;
   if (run.violations.length === 0) return;
-  process.stdout.write(`  npm run sim -- --seed ${run.seed}${pace}${changes} --shrink\n`);
+  const given = (['pace', 'faults', 'changes'] as const).filter((name) => values[name] !== undefined);
+  const flags = given.map((name) => ` --${name} ${values[name]}`).join('');
+  process.stdout.write(`  npm run sim -- --seed ${run.seed}${flags} --shrink\n`);
 }
 
 async function soak(): Promise<void> {
@@ -89,6 +91,7 @@ async function soak(): Promise<void> {
     process.exitCode = 2;
     return;
   }
+  const faults = values.faults === undefined ? {} : { faults: wholeNumber('faults', values.faults, 0) };
   const changes = values.changes === undefined ? {} : { changes: wholeNumber('changes', values.changes, 0) };
   let seed = wholeNumber('seed', values.seed, freshSeed());
   process.stdout.write(`first seed ${seed}\n`);
@@ -97,7 +100,7 @@ async function soak(): Promise<void> {
     planted: [],
     next: () =>
       minutesSoFar() < minutes && totals.hours < hours
-        ? drawPlan({ seed: seed++, ...changes, ...(pace === undefined ? {} : { pace }) })
+        ? drawPlan({ seed: seed++, ...faults, ...changes, ...(pace === undefined ? {} : { pace }) })
         : undefined,
     onRun: told,
   });
