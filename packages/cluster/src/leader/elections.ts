@@ -25,7 +25,7 @@ export class Elections {
   readonly #following: Following;
   /** Leaders that another replica has doubted: the lease that they had then, and until when they may renew it. */
   readonly #doubted = new WeakMap<Incoming, { readonly leaseEndMs: number; readonly untilMs: number }>();
-  /** The last claim of each partition that came before its placement did. */
+  /** The last claim or question of each partition that came before its placement did. */
   readonly #early = new Map<number, { readonly from: number; readonly claim: Claim }>();
 
   constructor(context: Context, leading: Leading, following: Following) {
@@ -127,7 +127,7 @@ export class Elections {
       waitMs: replica === undefined ? 0 : Math.max(loyalMs, this.#leaseLeftMs(replica, from)),
     };
     outbox.refuse(from, refusal);
-    if (!asks && term.placement > refusal.placement) this.#early.set(partition, { from, claim });
+    if (term.placement > refusal.placement) this.#early.set(partition, { from, claim });
     if (replica === undefined || reason !== 'ahead') return;
     probe.reached('leader: a voter was ahead');
     if (replica.role.state === 'alone') replica.role.dueMs = this.#context.nowMs;
@@ -205,8 +205,8 @@ export class Elections {
     // Each in the order of preference waits a little longer, so that two rarely claim at once.
     const turnMs = (options.leaseMs / 4) * (1 + replica.rank(this.#context.node)) + this.#context.patience.extraMs / 2;
     if (reason === 'lease') role.dueMs = Math.min(role.dueMs, nowMs + waitMs + 1);
-    else if (reason === 'term' || (reason === 'placement' && role.state === 'claims'))
-      role.dueMs = Math.min(role.dueMs, nowMs + turnMs);
+    // A voter that lacks the placement answers when it has it. A new claim would make that vote worthless.
+    else if (reason === 'term') role.dueMs = Math.min(role.dueMs, nowMs + turnMs);
   }
 
   /** How long a leader other than this claimant may still count on this node. */

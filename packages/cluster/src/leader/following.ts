@@ -140,8 +140,9 @@ export class Following {
     if (replica !== undefined && this.#follows(replica, incoming)) {
       // A successor may be claiming already, and is not to be disturbed.
       this.#context.stopFollowing(replica, this.#context.options.leaseMs + this.#context.patience.extraMs);
-      replica.lease = undefined;
     }
+    // Also where the replica has stopped following by itself: the stream's other partitions would renew the lease for ever.
+    if (replica?.lease === incoming) replica.lease = undefined;
     incoming.apart.delete(partition);
   }
 

@@ -13,6 +13,7 @@
  *    does not is equal if its range was.
  * 6. A copy that has diverged is gathered first, as an old one is, where the leader may be the replica at fault.
  * 7. Reading records for a follower is paced while the partition has a majority without it. Otherwise writes wait for it.
+ *    A follower that only voted late is not paced either: its clients wait until it has joined.
  * 8. A copy that may have nothing is sent tables first, where the host can (`transferring.ts`).
  */
 import { type Changes, rangeOf } from './changes.ts';
@@ -39,6 +40,9 @@ const TURN_BYTES: number = 64 * 1024;
 
 /** Pages, and joins that no write waits for, that are read from the disk for one follower at a time. Those reads are not paced. */
 const MOST_LOADING = 4;
+
+/** A follower that joins by the backlog so soon after a term began has missed little more than the election. */
+const LATE_VOTER_MS = 500;
 
 /** Whether the next step reads records. */
 function reads(stream: Outgoing, stage: Stage): boolean {
@@ -110,7 +114,11 @@ export class Joining {
 
   /** False: the step has to wait for its share of the node's time. */
   #attempt(stream: Outgoing, led: Led, stage: Stage): boolean {
-    if (reads(stream, stage) && hasMajority(led))
+    const isLateVoter =
+      stage.at === 'known' &&
+      this.#context.nowMs - led.beganMs < LATE_VOTER_MS &&
+      led.backlog.reaches(stage.has.commit);
+    if (reads(stream, stage) && hasMajority(led) && !isLateVoter)
       return this.#context.pace('catch-up', () => this.#step(stream, led, stage));
     this.#step(stream, led, stage);
     return true;

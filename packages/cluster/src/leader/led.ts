@@ -20,6 +20,7 @@ export class Led {
   readonly term: Term;
   /** The frame with which the term began. When that is committed, so is all that earlier terms acknowledged. */
   readonly first: number;
+  readonly beganMs: number;
   /** The last frame with anything that an old copy had: this node serves when it is committed, too. */
   gathered = 0;
   /** The last frame that changed something here. */
@@ -52,6 +53,7 @@ export class Led {
     this.replica = replica;
     this.partition = replica.partition;
     this.backlog = replica.backlog;
+    this.beganMs = sinceMs;
     this.progressMs = sinceMs;
     this.term = term;
     this.first = first;
