@@ -140,6 +140,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
     await leaders.recovery.handOver();
     for (const sender of [heat, leaders, startCheck, users, peers]) sender?.close();
     await transport.close();
+    leaders.noteStop();
   };
   const scans = new RingScan(listening);
   const own = { scans, heat, horizon, users, heard: files.heard, leave };

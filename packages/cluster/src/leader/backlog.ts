@@ -90,6 +90,13 @@ export class Backlog {
     return this.#since;
   }
 
+  /** Nothing has changed after this position. */
+  get lastChange(): Position {
+    const last = this.#chunks.at(-1);
+    const isLater = last !== undefined && comparePositions(last, this.#since) > 0;
+    return isLater ? { term: last.term, number: last.number } : this.#since;
+  }
+
   get sizeBytes(): number {
     return this.#sizeBytes;
   }

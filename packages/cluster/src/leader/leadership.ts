@@ -24,7 +24,7 @@ import { Halving } from './halving.ts';
 import { Hints } from './hints.ts';
 import { Leading } from './leading.ts';
 import type { Led } from './led.ts';
-import { horizonOf, type PartitionMark } from './marks.ts';
+import { horizonOf, type PartitionMark, type QuietSpan } from './marks.ts';
 import type { CommandName, Hint, KeptReply, Message } from './messages.ts';
 import { type Notice, plainAck, type Sent } from './outbox.ts';
 import { type Overview, overviewOf } from './overview.ts';
@@ -39,6 +39,8 @@ export interface Found {
   readonly mark: PartitionMark;
   /** All changes after `mark.copy.commit`, in the order of the log. */
   readonly backlog: readonly BacklogEntry[];
+  /** As the last clean stop has noted it. */
+  readonly quiet?: QuietSpan | undefined;
   /** Of an old copy: its records as a number. */
   readonly base?: number;
 }
@@ -342,7 +344,7 @@ export class Leadership {
   #begin(replica: Replica, found: Found | 'new' | undefined): void {
     const { copies, graceEndMs, node, options } = this.#context;
     if (found === 'new') replica.copy = { state: 'whole', at: NOWHERE, commit: NOWHERE, horizon: 0, stream: undefined };
-    else if (found !== undefined) replica.restore(found.mark, found.backlog);
+    else if (found !== undefined) replica.restore(found.mark, found.backlog, found.quiet);
     replica.base = found === 'new' || found?.base === undefined ? 0 : found.base;
     this.#context.mayLackLeaders = true;
     replica.role = {

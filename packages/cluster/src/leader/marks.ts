@@ -58,6 +58,16 @@ export interface PartitionMark {
   readonly copy: Copy;
 }
 
+/**
+ * No change of a partition was committed after `from`, up to and including `upTo`. That stays true whatever becomes of
+ * the copy that noted it. Frames without changes move positions on, so replicas with equal records rarely have equal
+ * commits; without this a start could not tell that they are equal.
+ */
+export interface QuietSpan {
+  readonly from: Position;
+  readonly upTo: Position;
+}
+
 export function positionOf({ state, at, stream }: Copy): Position {
   if (state === 'behind' || state === 'empty') return NOWHERE;
   return stream === undefined || state === 'damaged'

@@ -5,7 +5,7 @@ import type { Context } from './context.ts';
 import type { Following } from './following.ts';
 import { HandOvers } from './hand-overs.ts';
 import type { Leading } from './leading.ts';
-import { type CopyState, positionOf } from './marks.ts';
+import { type CopyState, positionOf, type QuietSpan } from './marks.ts';
 import type { Repair } from './outgoing.ts';
 import { NOWHERE } from './position.ts';
 import type { RecoveryStep, ReplicaReport } from './recovery-plan.ts';
@@ -96,6 +96,15 @@ export class ReplicaCare {
       .map(({ node }) => node)
       .filter((node) => node === this.#context.node || this.#leading.streamTo(node)?.isLevel(partition) === true);
     return { placement: led.term.placement, level };
+  }
+
+  /** By partition that has other replicas: what a stop notes for the next start. */
+  get quietSpans(): Map<number, QuietSpan> {
+    const spans = new Map<number, QuietSpan>();
+    for (const { partition, placement, quietSpan } of this.#context.replicas.values()) {
+      if (quietSpan !== undefined && placement.replicas.length > 1) spans.set(partition, quietSpan);
+    }
+    return spans;
   }
 
   /** Whether a copy from before there were leaders is left here. */

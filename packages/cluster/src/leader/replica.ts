@@ -16,9 +16,9 @@ import type { Backlog, BacklogEntry } from './backlog.ts';
 import type { Changes, Keys } from './changes.ts';
 import { CommandNames } from './command-names.ts';
 import type { LeaderOptions } from './context.ts';
-import { commitOf, type Copy, type PartitionMark, stopped } from './marks.ts';
+import { commitOf, type Copy, type PartitionMark, type QuietSpan, stopped } from './marks.ts';
 import type { FrameCommand, Inventory } from './messages.ts';
-import { NOWHERE, type Position } from './position.ts';
+import { comparePositions, NOWHERE, type Position } from './position.ts';
 import { compareTerms, NO_TERM, type Term } from './term.ts';
 import type { Incoming } from './incoming.ts';
 import type { Led } from './led.ts';
@@ -103,12 +103,20 @@ export class Replica {
     role.incoming.joined.set(this.partition, this.backlog);
   }
 
-  restore(mark: PartitionMark, backlog: readonly BacklogEntry[]): void {
+  restore(mark: PartitionMark, backlog: readonly BacklogEntry[], quiet?: QuietSpan): void {
+    const { commit, state } = mark.copy;
+    const isQuiet = state === 'whole' && quiet !== undefined && comparePositions(commit, quiet.upTo) <= 0;
     this.promised = mark.promised;
     this.highest = mark.promised;
     this.copy = stopped(mark.copy);
-    this.backlog.begin(mark.copy.commit);
+    this.backlog.begin(isQuiet && comparePositions(quiet.from, commit) < 0 ? quiet.from : commit);
     for (const { at, changes } of backlog) this.backlog.add(at, changes);
+  }
+
+  /** Undefined: the copy is not whole, or its last change is not known to be committed. */
+  get quietSpan(): QuietSpan | undefined {
+    const [from, upTo] = [this.backlog.lastChange, commitOf(this.copy)];
+    return this.copy.state === 'whole' && comparePositions(from, upTo) < 0 ? { from, upTo } : undefined;
   }
 
   get mark(): PartitionMark {

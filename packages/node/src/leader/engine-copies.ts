@@ -6,11 +6,11 @@
  * - has `begin` and `written` around each command that runs here;
  * - calls `refused` when the engine has taken a batch back, and then asks anew for what it finds.
  */
-import { DamageError } from '@torc/base/errors';
+import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { ChangeRange, Changes, Copies, Keys, Page, Range } from '@torc/cluster/leader/changes';
 import { type Entries, unpack } from '@torc/cluster/leader/entries';
 import type { Found } from '@torc/cluster/leader/leadership';
-import type { PartitionMark, StreamMark } from '@torc/cluster/leader/marks';
+import type { PartitionMark, QuietSpan, StreamMark } from '@torc/cluster/leader/marks';
 import type { CommandName, Hint } from '@torc/cluster/leader/messages';
 import type { Position } from '@torc/cluster/leader/position';
 import { EMPTY_COPY } from '@torc/cluster/leader/replica';
@@ -25,6 +25,7 @@ import { LogTail } from './copies/log-tail.ts';
 import { type FoundRecord, MarkRecords } from './copies/mark-records.ts';
 import { Marks } from './copies/marks.ts';
 import { PartitionRecords } from './copies/partition-records.ts';
+import { QuietRecords } from './copies/quiet-records.ts';
 import type { Partitions } from './partitions.ts';
 
 export class EngineCopies implements Copies {
@@ -39,6 +40,7 @@ export class EngineCopies implements Copies {
   readonly #partitions: () => Partitions;
   readonly #putter: RecordPutter;
   readonly #records: PartitionRecords;
+  readonly #quiet: QuietRecords;
   readonly #dropped: DroppedPartitions;
   #marks: Marks;
   #hints: HintRecords;
@@ -51,6 +53,7 @@ export class EngineCopies implements Copies {
     this.#partitions = partitions;
     this.#putter = new RecordPutter(engine);
     this.#records = new PartitionRecords(engine, this.#putter, new Loads(ports.clock));
+    this.#quiet = new QuietRecords(new MarkRecords(engine, this.#putter), partitions);
     parts.recordStore.running.onCut = () => this.#marks.writes();
     this.#dropped = new DroppedPartitions(engine, ports.clock, {
       isDropped: (partition) => this.#marks.isDropped(partition),
@@ -98,7 +101,8 @@ export class EngineCopies implements Copies {
       this.#records.valuesNow(keys),
     );
     const backlog = this.#tail.of(partition, mark.copy.at);
-    return backlog === undefined ? { mark: { ...mark, copy: EMPTY_COPY }, backlog: [] } : { mark, backlog };
+    if (backlog === undefined) return { mark: { ...mark, copy: EMPTY_COPY }, backlog: [] };
+    return { mark, backlog, quiet: this.#quiet.of(partition) };
   }
 
   /** The engine took a batch back, and the marks in it. */
@@ -121,6 +125,17 @@ export class EngineCopies implements Copies {
     const batch = engine.openBytes > 0 ? engine.openBatch : 0;
     engine.settleNow();
     return engine.durableBatch >= batch;
+  }
+
+  /** Writes down what lets the next start join its peers without a comparison. */
+  noteStop(spans: ReadonlyMap<number, QuietSpan>): void {
+    try {
+      this.#marks.writeCommits();
+      this.#quiet.note(spans);
+    } catch (error) {
+      // The node may be stopping because its disk has failed.
+      if (!(error instanceof DiskError || error instanceof Refusal)) throw error;
+    }
   }
 
   rewriteMarks(): void {

@@ -302,6 +302,11 @@ export class LeaderRing implements LeaderApi {
     this.transfers.close();
   }
 
+  /** The last step of a clean stop, when no frame can come any more. */
+  noteStop(): void {
+    if (!this.#isBehindDisk) this.#copies.noteStop(this.#leadership.care.quietSpans);
+  }
+
   #replicaParts(): AntiEntropyParts & TransfersParts {
     return {
       ...this.#parts,

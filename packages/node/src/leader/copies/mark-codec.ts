@@ -5,7 +5,7 @@
  */
 import { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
-import type { CopyState, PartitionMark, StreamMark, StreamName } from '@torc/cluster/leader/marks';
+import type { CopyState, PartitionMark, QuietSpan, StreamMark, StreamName } from '@torc/cluster/leader/marks';
 import type { CommandName, Hint } from '@torc/cluster/leader/messages';
 import type { Position } from '@torc/cluster/leader/position';
 import type { Term } from '@torc/cluster/leader/term';
@@ -67,6 +67,16 @@ export function readStream(bytes: Uint8Array): StoredStream {
   const id = readStreamId(reader);
   const numbers = { number: reader.varint(), committed: reader.varint(), horizon: reader.varint() };
   return ended(reader, { mark: { ...id, ...numbers }, sinceBatch: reader.varint() });
+}
+
+export function writeQuiet(writer: ByteWriter, { from, upTo }: QuietSpan): void {
+  writePosition(writer, from);
+  writePosition(writer, upTo);
+}
+
+export function readQuiet(bytes: Uint8Array): QuietSpan {
+  const reader: ByteReader = new ByteReader('the quiet span of a partition', bytes);
+  return ended(reader, { from: readPosition(reader), upTo: readPosition(reader) });
 }
 
 export function writeHint(writer: ByteWriter, { name, stamp, changes }: StoredHint): void {

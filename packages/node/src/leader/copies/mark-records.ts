@@ -21,6 +21,7 @@ export const LEADER_BUCKET: number = FIRST_SYSTEM_BUCKET;
 
 /** A key begins with one of these. */
 const PARTITION = 0x70;
+const QUIET = 0x71;
 const PLACES = { stream: 0x73, hint: 0x68 } as const;
 
 export type PlaceKind = keyof typeof PLACES;
@@ -60,7 +61,7 @@ export class MarkRecords {
       if (winnerIsTombstone(recordBytes, recordStart)) return;
       const bytes = at.keyBytes.slice(at.keyStart + KEY_PREFIX_BYTES, at.keyEnd);
       const kind = this.#kindOf(bytes);
-      // A later release may keep more here.
+      // Quiet spans are read by their keys, and a later release may keep more here.
       if (kind === undefined) return;
       const value = recordBytes.slice(winnerValueAt(recordBytes, recordStart), recordEnd);
       found.push({ kind, key: keyAt(bytes), value });
@@ -77,13 +78,12 @@ export class MarkRecords {
     return kind;
   }
 
-  partitionKey({ placementClass, bits, index }: PartitionName): EngineKey {
-    const bytes = new Uint8Array(6 + placementClass.length);
-    bytes[0] = PARTITION;
-    writeU32BigEndian(bytes, 1, index);
-    bytes[5] = bits;
-    bytes.set(asciiBytes(placementClass), 6);
-    return keyAt(bytes);
+  partitionKey(name: PartitionName): EngineKey {
+    return namedKey(PARTITION, name);
+  }
+
+  quietKey(name: PartitionName): EngineKey {
+    return namedKey(QUIET, name);
   }
 
   /** The key of a place that nothing is in. */
@@ -106,9 +106,15 @@ export class MarkRecords {
 
   /** Whether the record is there, with a value of no bytes. */
   isEmpty(key: EngineKey): boolean {
+    return this.get(key)?.length === 0;
+  }
+
+  /** In place. Undefined: there is no such record. */
+  get(key: EngineKey): Uint8Array | undefined {
     const view = new RecordView();
-    if (!this.#engine.withLoaded(() => this.#engine.read(key, view))) return false;
-    return !winnerIsTombstone(view.bytes, view.start) && winnerValueAt(view.bytes, view.start) === view.end;
+    if (!this.#engine.withLoaded(() => this.#engine.read(key, view))) return undefined;
+    const { bytes, start, end } = view;
+    return winnerIsTombstone(bytes, start) ? undefined : bytes.subarray(winnerValueAt(bytes, start), end);
   }
 
   remove(key: EngineKey, kind?: PlaceKind): void {
@@ -138,6 +144,15 @@ class Places {
   free(place: number): void {
     if (!this.#found.delete(place)) this.#freed.push(place);
   }
+}
+
+function namedKey(kind: number, { placementClass, bits, index }: PartitionName): EngineKey {
+  const bytes = new Uint8Array(6 + placementClass.length);
+  bytes[0] = kind;
+  writeU32BigEndian(bytes, 1, index);
+  bytes[5] = bits;
+  bytes.set(asciiBytes(placementClass), 6);
+  return keyAt(bytes);
 }
 
 function keyAt(bytes: Uint8Array): EngineKey {

@@ -173,9 +173,14 @@ export class Marks {
     this.#writeStream(stream, number);
   }
 
+  /** A leader that has nothing more to say has not written down what became committed since. */
+  writeCommits(): void {
+    for (const stream of this.#streams.values()) this.#writeStream(stream, stream.written.number);
+  }
+
   /** Writes all marks once more, as they were written last. */
   rewrite(): void {
-    for (const stream of this.#streams.values()) this.#writeStream(stream, stream.written.number);
+    this.writeCommits();
     for (const { key, mark, sinceBatch } of this.#held.values()) {
       this.#records.put(key, (writer) => writePartition(writer, { mark, stream: mark.copy.stream, sinceBatch }));
     }
@@ -208,8 +213,7 @@ export class Marks {
 
   /** The first batch of the log that somebody needs; durable marks say so. */
   neededBatch(): number {
-    // A leader that has nothing more to say has not written down what became committed since.
-    for (const stream of this.#streams.values()) this.#writeStream(stream, stream.written.number);
+    this.writeCommits();
     const batch = this.#engine.openBytes > 0 ? this.#engine.openBatch : this.#engine.durableBatch;
     this.#engine.commitNow();
     // Without room for them the disk has older marks, which need more.

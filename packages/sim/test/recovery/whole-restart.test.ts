@@ -1,0 +1,58 @@
+/** All nodes of a ring stop and start again. Their backlogs are gone then. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Story } from '../cluster/story.ts';
+import { assertHeld, assertRead, isLevel, start, startRing, writeAll } from './ring.ts';
+
+const ALL = ['a1', 'a2', 'a3'];
+
+function copiesIn({ probe }: Story): number {
+  return probe.counts.get('leader: a follower is copied') ?? 0;
+}
+
+async function stop(story: Story, ...ids: readonly string[]): Promise<void> {
+  await story.world.settle(Promise.all(ids.map((id) => story.sim(id).stop())));
+}
+
+async function startAll(story: Story): Promise<void> {
+  await start(story, ...ALL);
+  await story.until(() => isLevel(story));
+  await story.world.pass(100);
+}
+
+for (const seed of [1, 2, 3]) {
+  test(`after clean stops no replica is compared or copied: seed ${seed}`, async () => {
+    const story = await startRing(`whole restart ${seed}`);
+    const before = copiesIn(story);
+    await stop(story, ...ALL);
+    await startAll(story);
+    // One after the other, so that the last two elect without the first.
+    for (const id of ALL) await stop(story, id);
+    await startAll(story);
+    assert.equal(copiesIn(story), before);
+    await assertRead(story, 'a1', 'a');
+  });
+}
+
+test('a node that stopped before the last writes gets them', async () => {
+  const story = await startRing('stopped early');
+  await stop(story, 'a3');
+  await writeAll(story, 'a1', 'b');
+  await story.world.pass(2000);
+  await stop(story, 'a1', 'a2');
+  await startAll(story);
+  assertHeld(story, 'a3', 'b');
+});
+
+test('the note of a clean stop says nothing of later writes', async () => {
+  const story = await startRing('outdated note');
+  await stop(story, ...ALL);
+  await startAll(story);
+  story.sim('a3').crash('process');
+  await story.world.pass(2000);
+  await writeAll(story, 'a1', 'b');
+  await story.world.pass(5000);
+  for (const id of ['a1', 'a2']) story.sim(id).crash('process');
+  await startAll(story);
+  assertHeld(story, 'a3', 'b');
+});
