@@ -24,6 +24,9 @@ import { settingsOf, type TablesContext } from './tables-context.ts';
 
 const RETRY_MS = 1000;
 
+/** Drops that follow each other within this time share one sweep, while the disk has so much of the tables' size free. */
+const DROPS = { withinMs: 10_000, freeShare: 1 / 4 };
+
 /** A step at the bottom takes about so many tables' worth together. */
 const STEP_TABLES = 2;
 
@@ -34,6 +37,7 @@ const BRANCHES = {
   tier: 'compacted-a-tier',
   bottom: 'compacted-into-the-bottom',
   expired: 'compacted-into-the-bottom',
+  hollow: 'table-shrunk',
   covered: 'table-shrunk',
 } as const;
 
@@ -44,6 +48,8 @@ export class Compactor {
   /** Callers of `exclusively` whose work has not begun. */
   #waiting = 0;
   #retry: Timer | undefined;
+  /** Runs while further drops are expected. */
+  #drops: Timer | undefined;
   #wantsRoom = false;
   readonly #room = new StepRoom();
   /** Since the start: after the next one they are tried once more. */
@@ -74,6 +80,20 @@ export class Compactor {
   wantRoom(wanted: boolean): void {
     this.#wantsRoom = wanted;
     if (!wanted) this.#context.aside(this.wake());
+  }
+
+  /**
+   * Ranges are dropped, and others may follow. Each would otherwise begin the sweep anew, and the same tables would be
+   * rewritten for as long as replicas move.
+   */
+  expectDrops(): void {
+    const { clock, isClosed } = this.#context;
+    this.#drops?.cancel();
+    if (isClosed()) return;
+    this.#drops = clock.setTimer(DROPS.withinMs, () => {
+      this.#drops = undefined;
+      this.#context.aside(this.wake());
+    });
   }
 
   /** Runs `work` while no step runs. */
@@ -112,6 +132,7 @@ export class Compactor {
   /** No retry begins any more. */
   stop(): void {
     this.#retry?.cancel();
+    this.#drops?.cancel();
   }
 
   /** Settles when what runs has ended. */
@@ -133,6 +154,7 @@ export class Compactor {
       ...options,
       stepBytes: STEP_TABLES * tableBytes,
       wantsRoom: this.#wantsRoom,
+      expectsDrops: this.#drops !== undefined && !this.#wantsRoom && free > DROPS.freeShare * shelf.liveBytes,
       roomBytes: this.#room.of(free, this.#keptBytes()),
       replacedBytes: this.replaced.bytes,
       liveShare,

@@ -2,21 +2,35 @@
  * Dropping a range from tables: those that lie in it go, the others get a hole. One edit of the manifest, so it is done
  * whole or not at all. The memtable is flushed first, once for several ranges.
  */
+import { ByteWriter } from '@torc/base/byte-writer';
+import { readU32 } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
 import { winnerIsTombstone } from '@torc/base/record/single';
 import type { Engine } from '../engine.ts';
-import type { KeyRange } from '../key.ts';
+import { bucketAt, type KeyRange } from '../key.ts';
 import type { PlacedTable, VersionEdit } from '../manifest/edit.ts';
 import type { HeldMemtable } from '../memtable/memtable-set.ts';
-import { AT_END, NEEDS_DISK, type Cursor } from '../cursor.ts';
+import { AT_END, AT_ENTRY, NEEDS_DISK, type Cursor } from '../cursor.ts';
 import { addCounts, hasNewer } from '../compaction/count-dropped.ts';
+import { MemtableCursor } from '../memtable/memtable-cursor.ts';
+import { BoundedCursor } from '../read/bounded-cursor.ts';
 import { coversAll, meets, withRange } from '../version/key-ranges.ts';
 
-/** So many keys are looked at before others have their turn. */
-const PAUSE_EVERY = 1000;
+/** After so many bytes others have their turn. An entry counts for some more than it has. */
+const TURN_BYTES = 256 * 1024;
+const ENTRY_BYTES = 256;
 
 /** After so many values no further range begins, since compaction waits meanwhile. */
 const MOST_VALUES = 200_000;
+
+/** The keys in a range that count as values. */
+interface Values {
+  count: number;
+  /** By bucket: the change that their drop makes. */
+  readonly changes: Map<number, number>;
+  /** Each behind its length. An array for each would soon fill the old generation. */
+  readonly keys: ByteWriter;
+}
 
 export interface RangeDrop {
   readonly range: KeyRange;
@@ -45,7 +59,9 @@ export async function dropWritten(
     let values = 0;
     for (const drop of due) {
       if (values >= MOST_VALUES) return drops.indexOf(drop);
-      if (drop.isDue()) values += await dropFromTables(engine, snapshot.cursor(drop.range), drop.range, held.rank);
+      if (!drop.isDue()) continue;
+      const cursor = snapshot.cursor(drop.range, engine.parts.blocks.passing);
+      values += await dropFromTables(engine, cursor, drop.range, held.rank);
     }
     return drops.length;
   } finally {
@@ -56,14 +72,14 @@ export async function dropWritten(
 /** Answers the number of values. `cursor` walks the range as it was when the drop began; tables above `rank` are newer. */
 async function dropFromTables(engine: Engine, cursor: Cursor, range: KeyRange, rank: number): Promise<number> {
   const { manifest, shelf, memtables, records, dropping } = engine.parts;
-  const keys = await valuesOf(engine, cursor, range);
+  const values = await valuesOf(engine, cursor, range);
   let countChanges: ReadonlyMap<number, number> = new Map();
   try {
     await manifest.append(() => {
       // From here until the edit is there nobody writes in the range: such a write would count what it replaces.
       engine.settleNow();
       dropping.begin([], range);
-      countChanges = changesOf(keys, engine, rank);
+      countChanges = mayHaveNewer(engine, range, rank) ? withoutNewer(values, engine, rank) : values.changes;
       addCounts(countChanges, 1, engine.parts);
       return { ...editFor(manifest.contents.tables.values(), range, rank), countChanges };
     });
@@ -80,17 +96,31 @@ async function dropFromTables(engine: Engine, cursor: Cursor, range: KeyRange, r
   dropping.end();
   memtables.letKeptGo();
   records.clear();
-  return keys.length;
+  return values.count;
 }
 
-function changesOf(keys: readonly Uint8Array[], engine: Engine, rank: number): ReadonlyMap<number, number> {
+/** Mostly nothing was written in the range since its drop began, and no key has to be looked up. */
+function mayHaveNewer({ parts: { memtables, shelf } }: Engine, range: KeyRange, rank: number): boolean {
+  if (shelf.current.runs.some((run) => run.rank > rank)) return true;
+  return [memtables.active, ...memtables.frozen].some(({ memtable, order }) => {
+    const cursor = new BoundedCursor(new MemtableCursor(memtable, order), range, []);
+    return cursor.seek(range.from, 0, range.from.length) === AT_ENTRY;
+  });
+}
+
+/** A key that was written again stays, and has been counted with that write. */
+function withoutNewer({ keys }: Values, engine: Engine, rank: number): ReadonlyMap<number, number> {
   const changes = new Map<number, number>();
-  for (const key of keys) {
-    if (hasNewer(key, engine.parts, rank)) continue;
-    const bucket = ((key[0] as number) << 8) | (key[1] as number);
-    changes.set(bucket, (changes.get(bucket) ?? 0) - 1);
+  for (let at = 0; at < keys.end; ) {
+    const key = keys.bytes.subarray(at + 4, at + 4 + readU32(keys.bytes, at));
+    if (!hasNewer(key, engine.parts, rank)) countDown(changes, bucketAt(key, 0));
+    at += 4 + key.length;
   }
   return changes;
+}
+
+function countDown(changes: Map<number, number>, bucket: number): void {
+  changes.set(bucket, (changes.get(bucket) ?? 0) - 1);
 }
 
 function editFor(tables: Iterable<PlacedTable>, range: KeyRange, rank: number): VersionEdit {
@@ -106,22 +136,29 @@ function editFor(tables: Iterable<PlacedTable>, range: KeyRange, rank: number): 
   return { put, removed };
 }
 
-/** Keys in the range that count as values. */
-async function valuesOf(engine: Engine, cursor: Cursor, { from }: KeyRange): Promise<Uint8Array[]> {
-  const keys: Uint8Array[] = [];
-  let seen = 0;
+async function valuesOf(engine: Engine, cursor: Cursor, { from }: KeyRange): Promise<Values> {
+  const values: Values = { count: 0, changes: new Map(), keys: new ByteWriter() };
+  let [hasBegun, turnBytes] = [false, 0];
   for (let code = cursor.seek(from, 0, from.length); code !== AT_END; ) {
     if (code === NEEDS_DISK) {
       await engine.provide(cursor);
-      code = seen === 0 ? cursor.seek(from, 0, from.length) : cursor.next();
+      code = hasBegun ? cursor.next() : cursor.seek(from, 0, from.length);
       continue;
     }
-    seen += 1;
-    if (!winnerIsTombstone(cursor.recordBytes, cursor.recordStart)) {
-      keys.push(cursor.keyBytes.slice(cursor.keyStart, cursor.keyEnd));
+    hasBegun = true;
+    const { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd } = cursor;
+    if (!winnerIsTombstone(recordBytes, recordStart)) {
+      values.count += 1;
+      countDown(values.changes, bucketAt(keyBytes, keyStart));
+      values.keys.u32(keyEnd - keyStart);
+      values.keys.raw(keyBytes.subarray(keyStart, keyEnd));
     }
-    if (seen % PAUSE_EVERY === 0) await engine.pause();
+    turnBytes += ENTRY_BYTES + recordEnd - recordStart;
+    if (turnBytes >= TURN_BYTES) {
+      turnBytes = 0;
+      await engine.pause();
+    }
     code = cursor.next();
   }
-  return keys;
+  return values;
 }

@@ -6,6 +6,8 @@
  * space, one step each, so that a step is short and needs little room: what a step moved down is a hole in the tables that
  * it came from, and the holes say where the next step goes on. So a sweep survives a restart without being noted anywhere.
  *
+ * A dropped range is a hole, too. Above the bottom it begins a sweep, and at the bottom its table is rewritten alone.
+ *
  * Where a sweep has no room to come to its end, single tables shrink first (`covered.ts`).
  *
  * Invariant: the inputs of a step are neighbours in age. Newer runs stay above the output, older ones below.
@@ -17,7 +19,7 @@ import { sumOf, type Run } from '../version/version.ts';
 import { rawBytes } from './replaced.ts';
 import { planCovered } from './covered.ts';
 import { nextSlice } from './slice.ts';
-import { bytesWithin } from './spread.ts';
+import { bytesOutsideHoles, bytesWithin } from './spread.ts';
 
 export interface PlanOptions {
   readonly tierRuns: number;
@@ -28,6 +30,8 @@ export interface PlanOptions {
   readonly stepBytes: number;
   /** Bring down whatever can make room, at once. */
   readonly wantsRoom: boolean;
+  /** More ranges are about to be dropped, so no table is rewritten for its holes now. */
+  readonly expectsDrops: boolean;
   /** The bytes that a step may write: it is chosen so that it fits. */
   readonly roomBytes: number;
   /** Of keys and records in tables, about, that newer ones replace. */
@@ -44,7 +48,7 @@ export interface PlanOptions {
 }
 
 export interface CompactionPlan {
-  readonly why: 'tier' | 'bottom' | 'expired' | 'covered';
+  readonly why: 'tier' | 'bottom' | 'expired' | 'hollow' | 'covered';
   /** Newest first. */
   readonly inputs: readonly Run[];
   /** Newest first: what these have a whole record of is left out. They stay as they are. */
@@ -76,6 +80,9 @@ const MOSTLY_LIVE = 0.95;
 /** So much of the room on a full disk may be lent to what makes none. */
 const SPARE_SHARE = 1 / 8;
 
+/** A table of the bottom is rewritten when so much of it lies in holes: a fourth node takes a quarter from each of three. */
+const HOLLOW_SHARE = 1 / 6;
+
 export function planCompaction(runs: readonly Run[], options: PlanOptions): CompactionPlan | undefined {
   const bottom = runs.find(({ rank }) => rank === 0);
   const upper = runs.filter(({ rank }) => rank !== 0);
@@ -91,11 +98,11 @@ export function planCompaction(runs: readonly Run[], options: PlanOptions): Comp
     // Where no sweep has room the runs become fewer all the same.
     sweep = [];
   }
-  if (sweep.length === 0 && mayWait(runs, upper, options)) return planExpired(bottom, options);
+  if (sweep.length === 0 && mayWait(runs, upper, options)) return planAlone(bottom, options);
   const others = upper.filter((run) => !sweep.includes(run));
   // On a full disk each second may bring a run with a few deletes: those become one in next to no room.
   const roomBytes = options.wantsRoom ? options.roomBytes * SPARE_SHARE : options.roomBytes;
-  return planTier(others, { ...options, roomBytes }, isSound) ?? planExpired(bottom, options);
+  return planTier(others, { ...options, roomBytes }, isSound) ?? planAlone(bottom, options);
 }
 
 /** The runs that are, or should now be, merged into the bottom; none, if it is not time. */
@@ -106,7 +113,7 @@ function sweepSet(upper: readonly Run[], bottom: Run | undefined, options: PlanO
   if (options.wantsRoom) return tombstones > 0 || options.liveShare < MOSTLY_LIVE ? upper : [];
   // A run with holes of a sweep that began belongs to it, with everything older.
   const begun = upper.findIndex((run) => run.tables.some(({ placed }) => placed.holes.length > 0));
-  if (begun >= 0) return upper.slice(begun);
+  if (begun >= 0 && !options.expectsDrops) return upper.slice(begun);
   if (bottom === undefined) return upper.length >= options.tierRuns && !mayWait(upper, upper, options) ? upper : [];
   const entries = sum([bottom], (meta) => meta.entries);
   if (
@@ -171,6 +178,22 @@ function planTier(
     if (inputs.length < options.tierRuns || bytes > options.roomBytes) continue;
     const outputRank = (inputs[0] as Run).rank;
     return { why: 'tier', inputs, range: { from: NO_KEY }, atBottom: false, outputRank, bytes };
+  }
+  return undefined;
+}
+
+function planAlone(bottom: Run | undefined, options: PlanOptions): CompactionPlan | undefined {
+  return planExpired(bottom, options) ?? (options.expectsDrops ? undefined : planHollow(bottom, options));
+}
+
+function planHollow(bottom: Run | undefined, { roomBytes }: PlanOptions): CompactionPlan | undefined {
+  for (const live of bottom?.tables ?? []) {
+    const { meta, damaged, holes } = live.placed;
+    if (holes.length === 0 || damaged.length > 0) continue;
+    const bytes = bytesOutsideHoles(live);
+    if (bytes > meta.fileBytes * (1 - HOLLOW_SHARE) || bytes > roomBytes) continue;
+    const run: Run = { rank: 0, tables: [live], bytes: meta.fileBytes };
+    return { why: 'hollow', inputs: [run], range: { from: NO_KEY }, atBottom: true, outputRank: 0, bytes };
   }
   return undefined;
 }

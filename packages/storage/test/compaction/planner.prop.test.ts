@@ -54,6 +54,7 @@ class Paper {
       memtableBytes: 80,
       stepBytes: (1 + this.random.below(3)) * TABLE_KEYS * KEY_BYTES,
       wantsRoom: false,
+      expectsDrops: false,
       roomBytes: Number.POSITIVE_INFINITY,
       replacedBytes: this.random.pick([0, Number.POSITIVE_INFINITY]),
       liveShare: 1,
@@ -208,7 +209,9 @@ test('steps take neighbours, lose no key, change no answer, are bounded, and com
       for (let round = 0; round < 12; round += 1) {
         paper.flush();
         for (let steps = 0; ; steps += 1) {
-          const plan = planCompaction(paper.runs, paper.options);
+          // A sweep that has begun may have to wait, and other steps go on meanwhile.
+          const waiting = { ...paper.options, expectsDrops: seed % 2 === 0 };
+          const plan = planCompaction(paper.runs, waiting) ?? planCompaction(paper.runs, paper.options);
           if (plan === undefined) break;
           assert.ok(steps < 1000, 'it comes to an end');
           const before = paper.shown();

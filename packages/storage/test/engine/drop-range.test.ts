@@ -148,3 +148,42 @@ test('several ranges go with one flush, but for one that is no longer due when i
   run.drop(2);
   run.check(engine, 'after the drop');
 });
+
+/** A 32nd of the positions of bucket 0. */
+function partOf(number: number): KeyRange {
+  return { from: Uint8Array.of(0, 0, 8 * number), to: Uint8Array.of(0, 0, 8 * number + 8) };
+}
+
+for (const writesMeanwhile of [false, true]) {
+  test(`the room of ranges that are dropped one by one is freed once, afterwards; with writes: ${writesMeanwhile}`, async () => {
+    const world = new World({ seed: 7 });
+    const engine = await world.open({ ...TINY, tableBytes: 64 * 1024, tierRuns: 4, codec: 0, bottomCodec: 0 });
+    const { compactor, shelf } = engine.parts;
+    let stamp = 0;
+    const write = async (count: number): Promise<void> => {
+      for (const end = stamp + count; stamp < end; stamp += 1) {
+        put(engine, keyOf(`key ${stamp}`, 0), recordOf(stamp + 1, 'v'.repeat(100)));
+        if (stamp % 15 === 0) await world.turn();
+      }
+      await world.turn();
+    };
+    const drop = async (number: number): Promise<void> => {
+      await world.scheduler.settle(engine.dropRanges([{ range: partOf(number), isDue: () => true }]));
+      await world.scheduler.settle(engine.compact());
+    };
+    await write(2000);
+    await drop(0);
+    assert.ok((shelf.current.runs.at(-1)?.bytes ?? 0) > 0.85 * shelf.liveBytes, 'a drop by itself begins a sweep');
+    const [heldBytes, writtenBytes] = [shelf.liveBytes, compactor.bytesOut];
+    for (let number = 2; number < 30; number += 2) {
+      if (writesMeanwhile) await write(20);
+      compactor.expectDrops();
+      await drop(number);
+      await world.scheduler.runFor(3000);
+    }
+    assert.ok(compactor.bytesOut - writtenBytes < heldBytes / 2, 'the bottom is not rewritten meanwhile');
+    await world.scheduler.runFor(10_000);
+    assert.ok(shelf.liveBytes < 0.75 * heldBytes, `${shelf.liveBytes} of ${heldBytes} bytes are left`);
+    assert.ok(compactor.bytesOut - writtenBytes < 1.2 * heldBytes);
+  });
+}

@@ -87,6 +87,7 @@ export class DroppedPartitions {
         .filter((range) => new RangeScan(this.#engine, [range], true).begin(range))
         .map((range) => ({ at, range, isDue: () => this.#isDue(dropped) })),
     );
+    if (drops.length > 0) this.#engine.parts.compactor.expectDrops();
     const done = drops.length === 0 ? 0 : await this.#engine.dropRanges(drops);
     for (let left = drops[done]?.at ?? this.#begun; left > 0; left -= 1) {
       const { partition } = this.#dropped[0] as Dropped;
