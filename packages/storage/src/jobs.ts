@@ -35,7 +35,7 @@ export function storageJobs(
   return {
     flush: (input, shared = []) => flushJob(parts, input, shared),
     compact: (input, shared = []) => compactJob(parts, input, shared),
-    receive: (input, shared = []) => receptions.run(withKnown(parts, shared[1]), input),
+    receive: (input, shared = []) => receptions.run(withKnown(parts, shared[1]), input, shared[2]),
     remove: (input) => removeJob(ports, input),
     scrub: (input, shared = []) => scrubJob(ports, input, shared),
   };

@@ -32,8 +32,8 @@ export const DEFAULT_SPARE_AFTER_MS = 60_000;
  */
 export const MOVES_FORMAT = 3;
 
-/** Between two looks: at rest, and for a while after a step. */
-const LOOK_MS = { resting: 500, moving: 100, movingFor: 2000 };
+/** Between two looks: at rest, and for a while after a step. Each epoch costs every member several syncs, so steps gather. */
+const LOOK_MS = { resting: 500, moving: 200, movingFor: 2000 };
 const PROPOSE_MS = 5000;
 
 export interface MoverParts extends InquiriesParts {

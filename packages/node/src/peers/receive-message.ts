@@ -9,8 +9,8 @@ import type { StampSource } from '../time/stamp-source.ts';
 export const SKEW_MS = 60_000;
 
 /**
- * Decodes a copy, because requests outlive the call. A message about leaders stays in place: its own codec copies the
- * parts that are kept. Bytes that are no message end the connection: `undefined`.
+ * Decodes a copy, because requests outlive the call. A message about leaders stays in place, since its own codec copies
+ * the parts that are kept, and so does a slice of tables, which its receiver copies. Bytes that are no message end the connection: `undefined`.
  */
 export function receiveMessage(
   bytes: Uint8Array,
@@ -20,7 +20,8 @@ export function receiveMessage(
 ): PeerMessage | undefined {
   try {
     let message = decodeMessage(bytes, start, end);
-    if (message.kind !== 'lead') message = decodeMessage(cutCopy(bytes, start, end), 0, end - start);
+    if (message.kind !== 'lead' && message.kind !== 'put-slice')
+      message = decodeMessage(cutCopy(bytes, start, end), 0, end - start);
     stamps.adopt(message.stamp, SKEW_MS);
     return message;
   } catch (error) {

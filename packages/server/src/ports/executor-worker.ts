@@ -124,7 +124,8 @@ class JobThread {
     return new Promise((resolve, reject) => {
       const id = this.#nextId++;
       // A view would be sent with its whole buffer.
-      const request: JobRequest = { id, kind, input: new Uint8Array(input), shared };
+      const isWhole = input.buffer instanceof ArrayBuffer && input.length === input.buffer.byteLength;
+      const request: JobRequest = { id, kind, input: isWhole ? input : new Uint8Array(input), shared };
       this.#worker.postMessage(request);
       if (this.#waiting.size === 0) this.#worker.ref();
       this.#waiting.set(id, { resolve, reject });

@@ -7,6 +7,8 @@ import type { ByteLink } from './link.ts';
 
 /** A frame that is longer gets a chunk of its own. */
 const CHUNK_BYTES = 128 * 1024;
+/** For frames up to this, such as slices of tables, one chunk is kept. */
+const LONG_CHUNK_BYTES = 512 * 1024;
 /** What goes out with one write at most, or one frame. */
 const WRITE_BYTES = 256 * 1024;
 /** Chunks kept for the next turn. */
@@ -25,6 +27,7 @@ export class OutQueue {
   #waiting: Chunk[] = [];
   #flying: Chunk[] = [];
   readonly #spare: Chunk[] = [];
+  #longSpare: Chunk | undefined;
   #countedBytes = 0;
   /** The handshake was frame 0. */
   #number = 1;
@@ -82,28 +85,34 @@ export class OutQueue {
 
   #release(chunk: Chunk): void {
     this.#countedBytes -= chunk.countedBytes;
-    if (chunk.bytes.length !== CHUNK_BYTES || this.#spare.length === SPARE_CHUNKS) return;
     chunk.start = 0;
     chunk.end = 0;
     chunk.countedBytes = 0;
-    this.#spare.push(chunk);
+    if (chunk.bytes.length === LONG_CHUNK_BYTES) this.#longSpare = chunk;
+    else if (chunk.bytes.length === CHUNK_BYTES && this.#spare.length < SPARE_CHUNKS) this.#spare.push(chunk);
   }
 
   clear(): void {
     this.#waiting = [];
     this.#flying = [];
     this.#spare.length = 0;
+    this.#longSpare = undefined;
     this.#countedBytes = 0;
   }
 
   #chunkFor(frameBytes: number): Chunk {
     const last = this.#waiting.at(-1);
     if (last !== undefined && last.end + frameBytes <= last.bytes.length) return last;
-    const isLong = frameBytes > CHUNK_BYTES;
-    const spare = isLong ? undefined : this.#spare.pop();
-    const bytes = isLong ? frameBytes : CHUNK_BYTES;
-    const chunk = spare ?? { bytes: new Uint8Array(bytes), start: 0, end: 0, countedBytes: 0 };
+    const bytes = frameBytes <= CHUNK_BYTES ? CHUNK_BYTES : Math.max(frameBytes, LONG_CHUNK_BYTES);
+    const chunk = this.#takeSpare(bytes) ?? { bytes: new Uint8Array(bytes), start: 0, end: 0, countedBytes: 0 };
     this.#waiting.push(chunk);
     return chunk;
+  }
+
+  #takeSpare(bytes: number): Chunk | undefined {
+    if (bytes === CHUNK_BYTES) return this.#spare.pop();
+    const spare = bytes === LONG_CHUNK_BYTES ? this.#longSpare : undefined;
+    if (spare !== undefined) this.#longSpare = undefined;
+    return spare;
   }
 }

@@ -29,6 +29,8 @@ export interface ReceiveJob {
   /** The number of the range's first table. */
   readonly id: number;
   readonly step: 'first' | 'next' | 'abandon';
+  /** Of a slice that stands in shared memory, and not behind the job. */
+  readonly sharedBytes: number;
   readonly range: KeyRange;
   /** For the next table, should one begin. */
   readonly output: OutputFile;
@@ -56,7 +58,7 @@ export function encodeReceiveJob(job: ReceiveJob, slice: Uint8Array): Uint8Array
 export class Receptions {
   readonly #open = new Map<number, Reception>();
 
-  run(parts: TableParts, input: Uint8Array): Uint8Array {
+  run(parts: TableParts, input: Uint8Array, room: SharedArrayBuffer | undefined): Uint8Array {
     const sliceAt = 4 + readU32(input, 0);
     const job = decodeJob<ReceiveJob>(input.subarray(4, sliceAt));
     let reception = this.#open.get(job.id);
@@ -66,7 +68,9 @@ export class Receptions {
       return encodeJob({ isOutputUsed: false });
     }
     try {
-      const slice = decodeSlice(input.subarray(sliceAt));
+      const slice = decodeSlice(
+        room === undefined ? input.subarray(sliceAt) : new Uint8Array(room, 0, job.sharedBytes),
+      );
       if (job.step === 'first') reception = new Reception(parts, job, slice.sources);
       if (reception === undefined) throw new ExecutorError('the worker has not seen the beginning of this range');
       const result = reception.take(job, slice);
@@ -109,6 +113,7 @@ class Reception {
     if (this.#sources.reduce((sum, { heldBytes }) => sum + heldBytes, 0) > MOST_HELD_BYTES) {
       throw new DamageError(RECEIVED, 0, 'its sources do not come in the order of their keys');
     }
+    for (const source of this.#sources) source.leaveSlice();
     if (!isDone) return { isOutputUsed };
     this.#finishTable();
     publishTables(disk, probe, this.#used);

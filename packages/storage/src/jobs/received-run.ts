@@ -8,6 +8,7 @@ import { AT_END, AT_ENTRY, type BlockWant, type Cursor, type CursorCode, NEEDS_D
 import { BlockCursor } from '../sstable/block-cursor.ts';
 import { checkBlock } from '../sstable/block-io.ts';
 import { BLOCK_DATA } from '../sstable/table-format.ts';
+import { rangeOf } from '../version/key-ranges.ts';
 import type { CarriedExtent } from './slice.ts';
 
 /** Stands for the file in errors: it is on another node. */
@@ -45,9 +46,19 @@ export class ReceivedRun implements Cursor {
     this.#compressor = compressor;
   }
 
+  /** Its blocks stay in the slice until `leaveSlice`. */
   add(extent: CarriedExtent): void {
-    this.#extents.push(extent);
+    const { from, to } = extent.range;
+    this.#extents.push({ ...extent, range: rangeOf(from.slice(), to?.slice()) });
     this.heldBytes += extent.bytes.length;
+  }
+
+  /** Copies the extents that still wait, if the memory of their slice is to be used again. */
+  leaveSlice(): void {
+    for (const [at, extent] of this.#extents.entries()) {
+      if (extent.bytes.buffer instanceof SharedArrayBuffer)
+        this.#extents[at] = { ...extent, bytes: extent.bytes.slice() };
+    }
   }
 
   /** To the first entry, whatever the key: the sender has left out what is below. */

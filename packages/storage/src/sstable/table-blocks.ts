@@ -64,9 +64,7 @@ export function* dataBlocksWithin(table: Table, { from, to }: KeyRange, compress
   for (let i = table.partitionOf(from, 0, from.length); i < table.partitions; i += 1) {
     const partition = partitionAt(table, i);
     if (isBeyond(partition)) return;
-    const blocks = dataBlocks(partition, table, compressor);
-    if (!Array.isArray(blocks)) throw blocks;
-    for (const block of blocks) {
+    for (const block of listedBlocks(partition, table, compressor)) {
       if (isBeyond(block)) return;
       if (compare(block.range.to as Uint8Array, from) > 0) yield block;
     }
@@ -134,30 +132,34 @@ function dataBlocks(
   table: Table,
   compressor: Compressor,
 ): TableBlock[] | DamageError | DiskError {
-  const { index, range, separator, number } = partition;
   try {
-    table.requireInside(index);
-    const bytes = readBlockNow(table.file, table, index, compressor);
-    const blocks: TableBlock[] = [];
-    if (!indexIsSound(bytes, INDEX_ENTRY_BYTES)) throw damaged(table, index, 'an index does not parse');
-    const count = indexCount(bytes);
-    let { from } = range;
-    for (let i = 0; i < count; i += 1) {
-      const to = behind(separatorAt(bytes, count, i, INDEX_ENTRY_BYTES));
-      const handle = handleAt(bytes, indexEntryAt(bytes, count, i), BLOCK_DATA);
-      requireListed(table, index, handle);
-      if (compare(from, to) >= 0) throw damaged(table, index, 'an index goes below its partition');
-      blocks.push({ ...handle, type: BLOCK_DATA, partition: number, range: { from, to } });
-      from = to;
-    }
-    const last = separatorAt(bytes, count, count - 1, INDEX_ENTRY_BYTES);
-    if (!equalBytes(last, 0, last.length, separator, 0, separator.length)) {
-      throw damaged(table, index, 'an index does not end where the top index says');
-    }
-    return blocks;
+    return [...listedBlocks(partition, table, compressor)];
   } catch (error) {
     if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
     return error;
+  }
+}
+
+/** One by one, so that a walk which pauses holds the bytes of the index and no object for each block. */
+function* listedBlocks(partition: Partition, table: Table, compressor: Compressor): Generator<TableBlock> {
+  const { index, range, separator, number } = partition;
+  table.requireInside(index);
+  const bytes = readBlockNow(table.file, table, index, compressor);
+  if (!indexIsSound(bytes, INDEX_ENTRY_BYTES)) throw damaged(table, index, 'an index does not parse');
+  const count = indexCount(bytes);
+  const last = separatorAt(bytes, count, count - 1, INDEX_ENTRY_BYTES);
+  if (!equalBytes(last, 0, last.length, separator, 0, separator.length)) {
+    throw damaged(table, index, 'an index does not end where the top index says');
+  }
+  let { from } = range;
+  for (let i = 0; i < count; i += 1) {
+    const to = behind(separatorAt(bytes, count, i, INDEX_ENTRY_BYTES));
+    const handle = handleAt(bytes, indexEntryAt(bytes, count, i), BLOCK_DATA);
+    requireListed(table, index, handle);
+    if (compare(from, to) >= 0) throw damaged(table, index, 'an index goes below its partition');
+    const { offset, storedBytes } = handle;
+    yield { offset, storedBytes, type: BLOCK_DATA, partition: number, range: { from, to } };
+    from = to;
   }
 }
 

@@ -57,7 +57,7 @@ export class RangeImport {
     this.#id = this.#output.number;
   }
 
-  /** True: that was the last slice. */
+  /** True: that was the last slice. One from `SliceRooms` is read in place, and may be released afterwards. */
   async take(slice: Uint8Array): Promise<boolean> {
     const { isOutputUsed, metas } = await this.#run(this.#step, slice);
     this.#step = 'next';
@@ -140,16 +140,19 @@ export class RangeImport {
   #run(step: ReceiveJob['step'], slice: Uint8Array): Promise<ReceiveResult> {
     const { control, memtables, tables } = this.#engine.parts;
     const { segmentBytes, tableBytes } = tables.options;
+    const room = slice.buffer instanceof SharedArrayBuffer ? slice.buffer : undefined;
     const job: ReceiveJob = {
       id: this.#id,
       step,
+      sharedBytes: room === undefined ? 0 : slice.length,
       range: this.#range,
       output: this.#output,
       targetBytes: tableBytes,
       keepFreeBytes: memtables.usedBytes + segmentBytes,
       settings: settingsOf(tables, true),
     };
-    return control.runEncoded('receive', encodeReceiveJob(job, slice), [this.#known.buffer]);
+    if (room === undefined) return control.runEncoded('receive', encodeReceiveJob(job, slice), [this.#known.buffer]);
+    return control.runEncoded('receive', encodeReceiveJob(job, NO_SLICE), [this.#known.buffer, room]);
   }
 
   #nextOutput(): OutputFile {

@@ -10,6 +10,7 @@ import { tableNumbers } from '../../src/sstable/names.ts';
 import { hasTableBytes, RangeExport } from '../../src/transfer/range-export.ts';
 import { isEmptyRange, RangeImport } from '../../src/transfer/range-import.ts';
 import { decodeSlice } from '../../src/jobs/slice.ts';
+import { SliceRooms } from '../../src/transfer/slice-rooms.ts';
 import { keyOf, put, recordOf, recordUnder, valueUnder, World } from '../support/world.ts';
 
 const TINY = { memtableBytes: 8 * 1024, tableBytes: 2048, blockBytes: 256, tierRuns: 3 };
@@ -53,7 +54,12 @@ async function slicesOf({ engine, world }: { world: World; engine: Engine }, ran
 
 async function taken(engine: Engine, slices: readonly Uint8Array[], range = RANGE): Promise<RangeImport> {
   const intake = new RangeImport(engine, range);
-  for (const [at, slice] of slices.entries()) assert.equal(await intake.take(slice), at === slices.length - 1);
+  const rooms = new SliceRooms();
+  for (const [at, slice] of slices.entries()) {
+    const held = at % 3 === 2 ? slice : rooms.hold(slice);
+    assert.equal(await intake.take(held), at === slices.length - 1);
+    if (held !== slice) rooms.release(held.fill(0xdb));
+  }
   return intake;
 }
 

@@ -30,8 +30,8 @@ export type FrameProgress = typeof MORE | typeof FRAME | typeof BROKEN;
 
 const NO_BYTES = new Uint8Array(0);
 const FIRST_KEEP_BYTES = 1024;
-/** More room than this is let go as soon as the frame that needed it has been read. */
-const ROOMY_BYTES = 256 * 1024;
+/** More room than this is let go as soon as the frame that needed it has been read. A slice of tables needs no more. */
+const ROOMY_BYTES = 512 * 1024;
 
 export class FrameReader {
   kind: FrameKind = HELLO;

@@ -10,6 +10,7 @@ import type { Timer } from '@torc/base/ports/clock';
 import { bucketAt } from '@torc/storage/key';
 import { runAside } from '@torc/storage/run-aside';
 import { isEmptyRange, RangeImport } from '@torc/storage/transfer/range-import';
+import { SliceRooms } from '@torc/storage/transfer/slice-rooms';
 import type { PutSlice } from '@torc/wire/peer/transfer-messages';
 import type { ReplicaParts } from '../../anti-entropy/replica-parts.ts';
 import type { NodeParts } from '../../node.ts';
@@ -43,20 +44,27 @@ export class TableReceiver {
   receivedBytes = 0;
   readonly #parts: TableReceiverParts;
   readonly #open = new Map<string, Receiving>();
+  readonly #rooms = new SliceRooms();
   #isClosed = false;
 
   constructor(parts: TableReceiverParts) {
     this.#parts = parts;
   }
 
+  /** The bytes of the slice are valid only until this call returns. */
   async serve(from: number, request: PutSlice): Promise<Answer> {
     const { bucket, frame, index, partition, term } = request;
     const name = [partition, term.placement, term.count, term.node, frame, bucket].join();
     const receiving = this.#open.get(name) ?? (index === 0 ? this.#begin(name, request) : undefined);
     if (receiving?.index !== index || term.node !== from) return NOT_WAITING;
     receiving.index += 1;
-    receiving.turn = receiving.turn.then((goesOn) => goesOn && this.#take(receiving, request));
-    return (await receiving.turn) ? TAKEN : NOT_WAITING;
+    const slice = this.#rooms.hold(request.slice);
+    receiving.turn = receiving.turn.then((goesOn) => goesOn && this.#take(receiving, { ...request, slice }));
+    try {
+      return (await receiving.turn) ? TAKEN : NOT_WAITING;
+    } finally {
+      this.#rooms.release(slice);
+    }
   }
 
   close(): void {
