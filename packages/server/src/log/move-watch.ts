@@ -14,11 +14,13 @@ export class MoveWatch {
 
   look({ changes, members, moves }: Pick<RingFigures, 'changes' | 'members' | 'moves'>, nowMs: number): void {
     // A change of members takes replicas from home, too, and has events of its own.
-    const isChanging = changes.some(({ endedMs }) => endedMs === null);
+    const open = changes.filter(({ endedMs }) => endedMs === null);
+    // A new member has not been reached at first.
+    const arriving = open.map(({ kind, node, replacement }) => (kind === 'add' ? node : replacement));
     for (const { node: member, isUp } of members) {
       const spell = this.#displaced.get(member) ?? new Spell();
       this.#displaced.set(member, spell);
-      if (isChanging && isUp && !spell.lasts) continue;
+      if (open.length > 0 && (isUp || arriving.includes(member)) && !spell.lasts) continue;
       const displaced = spell.look(Object.hasOwn(moves.displaced, member), nowMs);
       if (displaced === 'began') this.#log.emit('replicas-displaced', { member });
       else if (displaced !== undefined) this.#log.emit('replicas-returned', { member, displacedMs: displaced });

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { RingFigures } from '@torc/node/api/ring-api';
 import { MoveWatch } from '../../src/log/move-watch.ts';
 
-function eventsOf(isUp: boolean, changes: readonly { readonly endedMs: number | null }[]): string[] {
+function eventsOf(isUp: boolean, changes: readonly Partial<RingFigures['changes'][number]>[]): string[] {
   const events: string[] = [];
   const watch = new MoveWatch({ emit: (event: string) => void events.push(event) });
   for (const displaced of [{ n2: 5 }, {}]) {
@@ -18,4 +18,9 @@ test('a member that is up and waits for the replicas of a change has no spares',
   assert.deepEqual(eventsOf(true, [{ endedMs: null }]), []);
   assert.deepEqual(eventsOf(false, [{ endedMs: null }]), both);
   assert.deepEqual(eventsOf(true, [{ endedMs: 1 }]), both);
+});
+
+test('neither has a new member that was not reached yet', () => {
+  assert.deepEqual(eventsOf(false, [{ endedMs: null, kind: 'add', node: 'n2' }]), []);
+  assert.deepEqual(eventsOf(false, [{ endedMs: null, kind: 'replace', node: 'n1', replacement: 'n2' }]), []);
 });
