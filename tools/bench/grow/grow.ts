@@ -15,6 +15,7 @@ import type { GrowOptions } from './options.ts';
 
 /** What a table takes for an entry beside its value, about. */
 const ENTRY_BYTES = 60;
+const READY_MS = 3_600_000;
 const WARM_MS = 5000;
 const CALM_MS = 5000;
 /** No compaction runs when the tables of a node have been the same for so long. */
@@ -57,7 +58,11 @@ export async function benchGrow(options: GrowOptions): Promise<void> {
   const filledName = `filled-${keys}-${options.valueBytes}-${options.partitions}`;
   const filled = join(options.keeps ? options.dataFolder : dataRoot, filledName);
   const usual = await ringPrograms(folder, mainFileOf(), profileFlags(options.profileFolder));
-  const programs = usual.map((one) => ({ ...one, args: [...one.args, '--partitions', String(options.partitions)] }));
+  const programs = usual.map((one) => ({
+    ...one,
+    args: [...one.args, '--partitions', String(options.partitions)],
+    readyLimitMs: READY_MS,
+  }));
   const ring = { options, folder, programs, keys };
   if (!existsSync(filled)) await prepare(ring, filled);
   const tableBytes = NODE_NAMES.reduce((sum, name) => sum + tableBytesIn(join(filled, name)), 0);
@@ -79,6 +84,7 @@ async function prepare(ring: Ring, filled: string): Promise<void> {
   process.stderr.write(`filling the ring with ${ring.keys} keys\n`);
   const servers = await start(ring);
   await fillRing(portsOf(servers), ring.keys, ring.options.valueBytes);
+  await torc(servers, 'converge', '--timeout', '1h');
   await settle(ring);
   await Promise.all(servers.map((server) => server.stop()));
   renameSync(ring.folder, filled);

@@ -1,4 +1,4 @@
-/** The demonstration, on free ports. Requests may time out while replicas move on a busy machine, and it ends with 1 then. */
+/** The demonstration of the README, on free ports. */
 import assert from 'node:assert/strict';
 import { existsSync, rmSync } from 'node:fs';
 import { finished } from 'node:stream/promises';
@@ -18,12 +18,12 @@ async function assertNoNodeRuns(port: number): Promise<void> {
   for (let at = 0; at < 5; at += 1) await assert.rejects(RawClient.connect(port + at), /ECONNREFUSED/);
 }
 
-test('load rises and nodes join, it falls and they leave, and nothing is lost', async (t) => {
+test('load rises and nodes join, it falls and they leave: no request fails, and nothing is lost', async (t) => {
   const port = await freeRow(5);
   const demo = await place.start(/Three nodes start/, 'autoscale', 'demo', '--port', String(port));
   t.after(() => rmSync(folderOf(demo), { recursive: true, force: true }));
   await Promise.all([demo.ended, finished(demo.child.stdout ?? assert.fail())]);
-  assert.equal(await demo.ended, demo.output.includes(' 0 failed') ? 0 : 1, demo.output);
+  assert.equal(await demo.ended, 0, demo.output);
   const story = demo.output.match(/load (rises|falls)|(add|remove) auto-\d|\d+ lost/g);
   const [rise, fall] = [
     ['load rises', 'add auto-1', 'add auto-2'],
