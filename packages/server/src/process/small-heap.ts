@@ -20,7 +20,7 @@ export function keepHeapSmall(): void {
   setFlagsFromString('--semi-space-growth-factor=1');
   setFlagsFromString(`--heap-growing-percent=${OLD_GROWTH_PERCENT}`);
   // The runtime would put all objects of a kind into the old generation because some lived long: every decoded topology,
-  // for one. A node that moves replicas then makes a full collection every second.
+  // for one.
   setFlagsFromString('--no-allocation-site-pretenuring');
   keepCollectionsShort();
 }

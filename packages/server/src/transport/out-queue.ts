@@ -5,7 +5,7 @@
 import { HEADER_BYTES, writeFrame, type FrameKind } from '@torc/wire/frame/frame';
 import type { ByteLink } from './link.ts';
 
-/** A frame that is longer gets a chunk of its own. */
+/** A frame that is longer begins a long chunk, or one of its own size. */
 const CHUNK_BYTES = 128 * 1024;
 /** For frames up to this, such as slices of tables, one chunk is kept. */
 const LONG_CHUNK_BYTES = 512 * 1024;
