@@ -12,6 +12,7 @@ import { sleep } from '@torc/node/time/sleep';
 import type { AutoscaleSettings } from './autoscale/autoscale-settings.ts';
 import { requireUnused } from './directory/directory-lock.ts';
 import { requireFreePort } from './net/listen.ts';
+import type { LogOutput } from './log/log-output.ts';
 import { NodeLog } from './log/node-log.ts';
 import { Seldom } from './log/seldom.ts';
 import { isLoopback } from './net/loopback.ts';
@@ -53,6 +54,8 @@ export interface ServeOptions extends NodeRuntimeOptions, RingManners, AddressOp
   /** Lets a member run the autoscaler. */
   readonly autoscale?: AutoscaleSettings;
   readonly logger?: Logger;
+  /** The destination of `logger`, for its metric. */
+  readonly logOutput?: LogOutput;
   /** Where metrics are served; 0 picks a free port, and without it there are none. */
   readonly metricsPort?: number;
   /** Makes it a member of a ring. The list of members then gives its host and port. */
@@ -263,7 +266,7 @@ export class TorcServer {
 async function openMetrics(
   { jobs, ports }: NodeRuntime,
   resp: RespServer,
-  { metricsHost, metricsPort: port }: ServeOptions,
+  { metricsHost, metricsPort: port, logOutput }: ServeOptions,
 ): Promise<MetricsServer | undefined> {
   if (port === undefined) return undefined;
   // Loaded only where it is wanted: its dependencies take some 20 MB.
@@ -274,6 +277,7 @@ async function openMetrics(
     info,
     lags: ports.clock.lags,
     jobs: jobs.stats,
+    logOutput,
     // A lone node may become a ring.
     get ring(): RingApi | undefined {
       return resp.ringHost?.ring;

@@ -14,7 +14,10 @@ import type { FormingSettings } from './forming.ts';
 
 /** A setting's part of the server's options. Those of the engine are put together one by one. */
 export type StartOptions = Partial<
-  Omit<ServeOptions & Peering, 'engine' | 'version' | 'logger' | 'peering' | 'address' | 'seed' | 'foundsAlone'>
+  Omit<
+    ServeOptions & Peering,
+    'engine' | 'version' | 'logger' | 'logOutput' | 'peering' | 'address' | 'seed' | 'foundsAlone'
+  >
 > & {
   readonly engine?: Partial<EngineOptions>;
   readonly logLevel?: (typeof LOG_LEVELS)[number];

@@ -1,5 +1,6 @@
 /** Checks that the settings of `torc start` fit together, and turns them into a server's options. */
 import { loneFounderIn } from '@torc/server/join/members-file';
+import { LogOutput } from '@torc/server/log/log-output';
 import { nodeLogger } from '@torc/server/log/logger';
 import type { ServeOptions } from '@torc/server/server';
 import { sizeText } from '../flags/flag-values.ts';
@@ -38,7 +39,9 @@ function planOf(settled: readonly Settled[], options: StartOptions, version: str
   const bound = sourceOf('bind')?.source === 'default' ? {} : { bind };
   // As in Redis, port 0 beside a port for TLS means that there is no plain one.
   const port = given.port === 0 ? (given.tlsPort ?? 0) : given.port;
-  const common = { ...given, ...bound, port, version, logger: nodeLogger(logLevel, logFormat) } as ServeOptions;
+  const logOutput = new LogOutput();
+  const logger = nodeLogger(logLevel, logFormat, logOutput);
+  const common = { ...given, ...bound, port, version, logger, logOutput } as ServeOptions;
   const forming = formingOf(options);
   const advertised = common.bind === undefined ? common.advertise?.host : undefined;
   const withBind = (one: Settled): Settled =>

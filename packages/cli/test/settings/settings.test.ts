@@ -250,7 +250,10 @@ test('what is printed can be given back, and starts the same', () => {
     const after = plan({ file: printedConfig(START_SETTINGS, before.settled) });
     const shown = ({ start }: StartPlan): object => {
       const { host, advertise, bind = [advertise?.host ?? host] } = start.options;
-      return { ...start, options: { ...start.options, logger: undefined, port: 0, host: '', bind } };
+      return {
+        ...start,
+        options: { ...start.options, logger: undefined, logOutput: undefined, port: 0, host: '', bind },
+      };
     };
     assert.deepEqual(shown(after), shown(before));
   }

@@ -395,6 +395,11 @@ export const EVENTS = {
     text: 'the autoscaler could not take over, or a node did not join or stop',
     fields: { problem: '' },
   },
+  'log-lines-dropped': {
+    level: 'warn',
+    text: 'standard error could not be written for a while, and log lines were dropped',
+    fields: { lines: 'how many' },
+  },
   'shutdown-asked': { level: 'info', text: 'a client sent SHUTDOWN', fields: {} },
   stopping: { level: 'info', text: 'the node stops: it answers open commands', fields: { connections: '' } },
   stopped: { level: 'info', text: 'the node has stopped: everything is durable', fields: { tookMs: '' } },

@@ -3,6 +3,7 @@ import type { DurationHistogram } from '@torc/base/duration-histogram';
 import type { RingApi, RingFigures } from '@torc/node/api/ring-api';
 import type { NodeFigures, TorcNode } from '@torc/node/node';
 import type { JobCounts } from '../log/job-watch.ts';
+import type { LogOutput } from '../log/log-output.ts';
 import type { ServerInfo } from '../resp/server-info.ts';
 
 /** Where the figures stand. */
@@ -13,21 +14,22 @@ export interface Observed {
   readonly lags: DurationHistogram;
   /** Background jobs, by kind. */
   readonly jobs: ReadonlyMap<string, JobCounts>;
+  readonly logOutput?: LogOutput | undefined;
   /** Of a member of a ring. */
   readonly ring?: RingApi | undefined;
 }
 
-export interface Observation extends Pick<Observed, 'info' | 'lags' | 'jobs'>, NodeFigures {
+export interface Observation extends Pick<Observed, 'info' | 'lags' | 'jobs' | 'logOutput'>, NodeFigures {
   readonly isReady: boolean;
   readonly ring:
     | (RingFigures & { readonly clusterId: string; readonly node: string; readonly nameOf: (actor: number) => string })
     | undefined;
 }
 
-export function observe({ node, info, lags, jobs, ring }: Observed): Observation {
+export function observe({ node, info, lags, jobs, logOutput, ring }: Observed): Observation {
   const nameOf = (actor: number): string => ring?.nameOf(actor) ?? '';
   const member = ring && { ...ring.figures(), clusterId: ring.clusterId, node: nameOf(ring.actor), nameOf };
-  return { ...node.figures(), info, lags, jobs, isReady: isReady(ring), ring: member };
+  return { ...node.figures(), info, lags, jobs, logOutput, isReady: isReady(ring), ring: member };
 }
 
 /**

@@ -38,6 +38,10 @@ export const PROCESS_METRICS: readonly Metric[] = metricsOf({
     help: 'How late the event loop was, at twenty looks a second. Every client waits that long.',
     durations: ({ lags }) => [[{}, lags]],
   },
+  torc_log_lines_dropped_total: {
+    help: 'Log lines that could not be written to standard error: its disk was full, or its reader had stalled or gone.',
+    read: ({ logOutput }) => logOutput?.droppedLines ?? 0,
+  },
   torc_jobs_total: {
     help: 'Jobs in the worker thread that ended: flush, compact, scrub, remove. One that failed for want of room or of a worker is tried again.',
     labels: ['kind', 'outcome'],

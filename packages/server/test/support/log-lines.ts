@@ -1,4 +1,5 @@
 /** A log that is kept, for tests of what a node tells. */
+import { LogOutput } from '../../src/log/log-output.ts';
 import { NodeLog } from '../../src/log/node-log.ts';
 import { nodeLogger } from '../../src/log/logger.ts';
 
@@ -6,9 +7,11 @@ export type LogLine = Readonly<Record<string, string | number>>;
 
 export class LogLines {
   readonly #lines: LogLine[] = [];
-  readonly log: NodeLog = new NodeLog(
-    nodeLogger('debug', 'json', { write: (line) => void this.#lines.push(JSON.parse(line) as LogLine) }),
-  );
+  readonly #output = new LogOutput((line) => {
+    this.#lines.push(JSON.parse(Buffer.from(line).toString()) as LogLine);
+    return line.length;
+  });
+  readonly log: NodeLog = new NodeLog(nodeLogger('debug', 'json', this.#output));
 
   /** Lines since the last call, without what every line has: `event`, and its fields. */
   take(): LogLine[] {

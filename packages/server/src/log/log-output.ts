@@ -1,0 +1,89 @@
+/**
+ * The destination of log lines. A node outlives its log: a full disk, a closed pipe or a reader that has stalled neither
+ * ends it nor blocks it.
+ *
+ * 1. A line is written before `write` returns, if the descriptor takes it.
+ * 2. While a pipe is full, lines wait in a bounded queue. Any other line that cannot be written is dropped and counted.
+ * 3. A line that was written in part is completed before the next one begins.
+ */
+import { writeSync } from 'node:fs';
+import { codeOf } from '../process/error-code.ts';
+
+/** Published in `docs/operating/limits.md`. */
+const MAX_QUEUED_BYTES = 1024 * 1024;
+const RETRY_MS = 100;
+
+const STANDARD_ERROR = 2;
+
+export class LogOutput {
+  /** Called when the log can be written again, with the number of lines that were dropped since the last call. */
+  onRecovered: (droppedLines: number) => void = () => {};
+  readonly #writeBytes: (bytes: Uint8Array) => number;
+  readonly #queue: Uint8Array[] = [];
+  #queuedBytes = 0;
+  /** How much of the first line in the queue has been written. */
+  #writtenBytes = 0;
+  #droppedLines = 0;
+  #reportedLines = 0;
+  #retry: NodeJS.Timeout | undefined;
+
+  /** `writeBytes` behaves as `fs.writeSync`: it may write a part, and throws errors of the system. */
+  constructor(writeBytes: (bytes: Uint8Array) => number = (bytes) => writeSync(STANDARD_ERROR, bytes)) {
+    this.#writeBytes = writeBytes;
+  }
+
+  get droppedLines(): number {
+    return this.#droppedLines;
+  }
+
+  write(line: string): void {
+    if (this.#queuedBytes < MAX_QUEUED_BYTES) {
+      const bytes = Buffer.from(line);
+      this.#queue.push(bytes);
+      this.#queuedBytes += bytes.length;
+    } else {
+      this.#droppedLines += 1;
+    }
+    this.#flush();
+  }
+
+  #flush(): void {
+    try {
+      this.#writeQueue();
+    } catch (error) {
+      if (codeOf(error) === '') throw error;
+      if (codeOf(error) === 'EAGAIN') this.#retryLater();
+      else this.#dropQueue();
+      return;
+    }
+    const unreported = this.#droppedLines - this.#reportedLines;
+    if (unreported === 0) return;
+    this.#reportedLines = this.#droppedLines;
+    this.onRecovered(unreported);
+  }
+
+  #writeQueue(): void {
+    for (let line = this.#queue[0]; line !== undefined; line = this.#queue[0]) {
+      this.#writtenBytes += this.#writeBytes(line.subarray(this.#writtenBytes));
+      if (this.#writtenBytes < line.length) continue;
+      this.#queue.shift();
+      this.#queuedBytes -= line.length;
+      this.#writtenBytes = 0;
+    }
+  }
+
+  #dropQueue(): void {
+    for (const line of this.#queue.splice(this.#writtenBytes > 0 ? 1 : 0)) {
+      this.#queuedBytes -= line.length;
+      this.#droppedLines += 1;
+    }
+  }
+
+  #retryLater(): void {
+    if (this.#retry !== undefined) return;
+    this.#retry = setTimeout(() => {
+      this.#retry = undefined;
+      this.#flush();
+    }, RETRY_MS).unref();
+  }
+}

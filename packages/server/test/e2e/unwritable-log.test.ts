@@ -1,0 +1,37 @@
+/** A node serves and stops cleanly while its standard error cannot be written. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, existsSync, openSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { launchIn, torcOnly } from '../support/launch.ts';
+import { valueOf } from '../support/metrics.ts';
+import { RawClient } from '../support/raw-client.ts';
+import { until } from '../support/until.ts';
+import { SecretFiles } from '../support/user-talk.ts';
+
+const skip = torcOnly || (!existsSync('/dev/full') && 'there is no /dev/full');
+
+test('log lines that find the disk full are dropped and counted', { skip }, async (t) => {
+  using files = new SecretFiles();
+  const { file, args, cwd, ready } = await launchIn(join(files.folder, 'data'), ['--metrics-port', '0']);
+  const full = openSync('/dev/full', 'w');
+  const child = spawn(file, args, { cwd, stdio: ['ignore', 'pipe', full] });
+  closeSync(full);
+  t.after(() => child.kill('SIGKILL'));
+  const exited = once(child, 'exit');
+  let output = '';
+  child.stdout?.on('data', (chunk: Buffer) => void (output += chunk.toString()));
+  const port = await until('the ready line', 120_000, () => {
+    assert.equal(child.exitCode, null, 'the node has ended');
+    return ready.exec(output)?.[1];
+  });
+
+  using client = await RawClient.connect(Number(port));
+  assert.equal(await client.command('SET', 'k', 'v'), 'OK');
+  const page = await (await fetch(/^torc metrics (\S+)$/m.exec(output)?.[1] ?? '')).text();
+  assert.ok((valueOf(page, 'torc_log_lines_dropped_total') ?? 0) >= 3, 'starting, created and ready');
+  child.kill('SIGTERM');
+  assert.deepEqual(await exited, [0, null]);
+});
