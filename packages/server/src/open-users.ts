@@ -10,6 +10,7 @@ import { Users, type UsersParts } from './acl/users.ts';
 import type { NodeLog } from './log/node-log.ts';
 import { Seldom } from './log/seldom.ts';
 import { orElse } from './process/error-code.ts';
+import { closeToOthers } from './process/file-access.ts';
 import { ClientAccess, namesText, type Audit } from './resp/access/client-access.ts';
 import { catalogOf } from './resp/access/command-catalog.ts';
 import { COMMANDS } from './resp/commands/table.ts';
@@ -22,9 +23,13 @@ export interface UserSettings {
   readonly aclFile?: string;
 }
 
+type StartSettings = UserSettings & { readonly dataDirectory: string };
+
 /** Makes the settings' users durable. Rejects with a `UsersError`, a `DamageError` or a `DiskError`. */
-export async function openAccess(settings: UserSettings, { log, ports }: NodeRuntime): Promise<ClientAccess> {
+export async function openAccess(settings: StartSettings, { log, ports }: NodeRuntime): Promise<ClientAccess> {
   const { clock, disk } = ports;
+  // Earlier releases wrote it readable by all, and a copy may have lost its mode.
+  closeToOthers(join(settings.dataDirectory, USERS_FILE));
   const users = new Users({
     ...partsOf(settings),
     wallMs: () => clock.wallMs(),
@@ -50,7 +55,7 @@ export async function openAccess(settings: UserSettings, { log, ports }: NodeRun
 }
 
 /** The users that a start with these settings would have. Writes nothing, and does not need the directory's lock. */
-export function usersAtStart(settings: UserSettings & { readonly dataDirectory: string }): Users {
+export function usersAtStart(settings: StartSettings): Users {
   // A directory that cannot be read is reported by the start itself.
   const bytes = orElse(undefined, () => readFileSync(join(settings.dataDirectory, USERS_FILE)));
   return new Users({ ...partsOf(settings), wallMs: () => Date.now(), stored: bytes && decodeUsersFile(bytes) });

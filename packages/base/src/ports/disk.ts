@@ -24,7 +24,7 @@ export interface Disk {
   /** Opens an existing file for reading and writing. Missing: `DiskError` `missing`. */
   open(path: string): DiskFile;
   /** Creates a file for reading and writing. Already there: `DiskError` `exists`. */
-  create(path: string): DiskFile;
+  create(path: string, options?: CreateOptions): DiskFile;
   /** Room that is left, in bytes, as far as the disk can tell: a write may find less. */
   freeBytes(): number;
   /** Names of the entries directly below `directory`, files and directories alike, sorted by code unit. */
@@ -44,6 +44,14 @@ export interface Disk {
   syncDirectory(path: string): void;
   /** As `syncDirectory`, off the turn: for what was done before it began. */
   syncDirectoryLater(path: string): Promise<void>;
+}
+
+/** Who has access to a new file. A disk without owners and modes ignores it. */
+export interface CreateOptions {
+  /** Only its owner may read it. */
+  readonly isSecret?: boolean;
+  /** The path that it will be renamed to. If a file is there, the new one gets its mode and owner instead. */
+  readonly replaces?: string;
 }
 
 /**

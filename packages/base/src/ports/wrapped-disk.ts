@@ -1,5 +1,5 @@
 /** A disk around another one, through whose `now` or `later` every call passes, those of its files too. */
-import type { Disk, DiskFile } from './disk.ts';
+import type { CreateOptions, Disk, DiskFile } from './disk.ts';
 
 export abstract class WrappedDisk implements Disk {
   readonly #disk: Disk;
@@ -18,8 +18,8 @@ export abstract class WrappedDisk implements Disk {
     return this.#file(path, () => this.#disk.open(path));
   }
 
-  create(path: string): DiskFile {
-    return this.#file(path, () => this.#disk.create(path));
+  create(path: string, options?: CreateOptions): DiskFile {
+    return this.#file(path, () => this.#disk.create(path, options));
   }
 
   freeBytes(): number {

@@ -1,11 +1,13 @@
 /** `torc cert`: an authority, and certificates for nodes and clients, as files in one folder. */
-import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { Argument, Command } from 'commander';
 import { NAME } from '@torc/server/join/peer-list';
 import { CredentialError, credentialText } from '@torc/server/process/credential-files';
 import { codeOf } from '@torc/server/process/error-code';
+import { PRIVATE_MODE } from '@torc/server/process/file-access';
+import { replaceFile } from '@torc/server/process/replace-file';
 import type { KeyPair } from '@torc/server/tls/authority';
 import { certificatesIn, privateKeyIn } from '@torc/server/tls/certificates';
 import { hostOf } from '@torc/server/net/endpoint';
@@ -99,8 +101,8 @@ async function make(kind: Kind, name: string, { dir, host = [], days, force, jso
   const role = kind === 'node' ? 'node' : 'client';
   const { cert, key } = await (authority ? issue(authority, { role, name, hosts, endsMs }) : makeAuthority(endsMs));
   mkdirSync(dir, { recursive: true });
-  replaceFile(keyFile, key, 0o600);
-  replaceFile(certFile, cert, 0o644);
+  await replaceFile(keyFile, key, PRIVATE_MODE);
+  await replaceFile(certFile, cert, 0o644);
   const validUntil = new Date(endsMs).toISOString().slice(0, 10);
   if (json) return printJson({ certFile, keyFile, validUntil, hosts });
   const forHosts = hosts.length === 0 ? '' : `, for ${hosts.join(', ')}`;
@@ -126,12 +128,4 @@ function authorityIn(dir: string): KeyPair & { readonly endsMs: number } {
     throw new CredentialError(`the authority in ${certFile} has expired: make a new one, with torc cert init --dir`);
   }
   return { cert: cert.toString(), key: key.export({ type: 'pkcs8', format: 'pem' }).toString(), endsMs };
-}
-
-/** A running node never reads half a file, and a key is never readable by others, not for a moment. */
-function replaceFile(path: string, text: string, mode: number): void {
-  const begun = `${path}.tmp`;
-  rmSync(begun, { force: true });
-  writeFileSync(begun, text, { mode, flag: 'wx', flush: true });
-  renameSync(begun, path);
 }

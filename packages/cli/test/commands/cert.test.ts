@@ -1,6 +1,6 @@
 /** `torc cert`: its files are what TLS takes, and none is replaced by mistake. */
 import assert from 'node:assert/strict';
-import { readFileSync, statSync } from 'node:fs';
+import { chmodSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { loadCertificates } from '@torc/server/tls/certificates';
@@ -38,6 +38,8 @@ test('files that are there stay, unless they are renewed', async () => {
     assert.match(ran.err, why);
   }
   assert.equal(readFileSync(path('app.key'), 'utf8'), before);
+  chmodSync(path('app.key'), 0o640);
   assert.equal((await place.sh('torc cert client app --force')).code, 0);
+  assert.equal(statSync(path('app.key')).mode & 0o777, 0o640, 'the group of the service can still read the key');
   assert.notEqual(readFileSync(path('app.key'), 'utf8'), before);
 });

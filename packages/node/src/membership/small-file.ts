@@ -2,7 +2,7 @@
 import { asciiBytes, printableText } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import { DiskError } from '@torc/base/errors';
-import type { Disk, DiskFile } from '@torc/base/ports/disk';
+import type { CreateOptions, Disk, DiskFile } from '@torc/base/ports/disk';
 import { parentOf } from '@torc/base/ports/disk-path';
 import { TEMPORARY_SUFFIX } from '@torc/storage/commit-log/names';
 
@@ -23,13 +23,21 @@ export function readSmallFile(disk: Disk, name: string, mostBytes: number): Uint
   }
 }
 
-/** Settles when the bytes are durable. A crash leaves the old content or the new. A missing directory is made. */
-export async function replaceSmallFile(disk: Disk, name: string, bytes: Uint8Array): Promise<void> {
+/**
+ * Settles when the bytes are durable. A crash leaves the old content or the new. The file keeps its mode and owner. A
+ * missing directory is made.
+ */
+export async function replaceSmallFile(
+  disk: Disk,
+  name: string,
+  bytes: Uint8Array,
+  options: Pick<CreateOptions, 'isSecret'> = {},
+): Promise<void> {
   const temporary = name + TEMPORARY_SUFFIX;
   const directory = parentOf(name);
   if (directory !== '') disk.makeDirectory(directory);
   removeIfThere(disk, temporary);
-  const file = disk.create(temporary);
+  const file = disk.create(temporary, { ...options, replaces: name });
   try {
     for (let at = 0; at < bytes.length; ) {
       const written = await file.writeLater(bytes, at, bytes.length - at, at);

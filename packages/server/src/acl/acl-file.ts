@@ -1,11 +1,10 @@
 /** The ACL file, in Redis's syntax: a line `user NAME RULE…` for each user. No message shows a word that may be a password. */
 import { statSync } from 'node:fs';
-import { open, realpath, rename, rm, stat } from 'node:fs/promises';
-import { dirname } from 'node:path';
-import { pid } from 'node:process';
 import { printableText } from '@torc/base/bytes';
 import { decodedText } from '../process/decoded-text.ts';
 import { codeOf, orElse } from '../process/error-code.ts';
+import { PRIVATE_MODE } from '../process/file-access.ts';
+import { replaceFile } from '../process/replace-file.ts';
 import { readTextFile, TextFileError } from '../process/text-file.ts';
 import type { Catalog } from './catalog.ts';
 import { applyRules, isUserName, lowerCase, RuleError } from './rules.ts';
@@ -70,28 +69,12 @@ export function shown(text: string): string {
   return printableText(Buffer.from(text, 'latin1'));
 }
 
-/** Replaces the file whole and durably, behind a link too. It keeps its mode; a new one is for its owner alone. */
+/** Replaces the file whole and durably. A new one is private. */
 export async function writeAclFile(path: string, lines: readonly string[]): Promise<void> {
-  const target = await realpath(path).catch(() => path);
-  const temporary = `${target}.${pid}.tmp`;
   try {
-    const mode = ((await stat(target).catch(() => undefined))?.mode ?? 0o600) & 0o777;
-    await synced(temporary, 'w', Buffer.from(lines.map((line) => `${line}\n`).join(''), 'latin1'), mode);
-    await rename(temporary, target);
-    await synced(dirname(target), 'r');
+    await replaceFile(path, Buffer.from(lines.map((line) => `${line}\n`).join(''), 'latin1'), PRIVATE_MODE);
   } catch (error) {
     if (!(error instanceof Error) || codeOf(error) === '') throw error;
-    await rm(temporary, { force: true }).catch(() => undefined);
     throw new UsersError(`${path} cannot be written: ${error.message}. The users are durable without it`);
-  }
-}
-
-async function synced(path: string, flags: string, bytes?: Buffer, mode?: number): Promise<void> {
-  const file = await open(path, flags, mode);
-  try {
-    if (bytes !== undefined) await file.writeFile(bytes);
-    await file.sync();
-  } finally {
-    await file.close();
   }
 }

@@ -63,6 +63,11 @@ export class Rights {
     return furthest;
   }
 
+  /** Whether a command without keys is allowed, whatever its arguments. */
+  allows(command: string): boolean {
+    return this.#selectors.some((selector) => selector.allows(command));
+  }
+
   /** The keys of a database that the user may read, by any selector; `undefined`: all. */
   readable(database: number): KeyFilter | undefined {
     const selectors = this.#selectors.filter((selector) => selector.hasDatabase(database));
@@ -100,6 +105,10 @@ class SelectorRights {
     if (needs.everyKey !== 0 && !this.hasEveryKey(needs.everyKey)) return { reason: 'key', key: undefined };
     for (const key of needs.keys) if (!this.hasKey(needs.bytes, key)) return { reason: 'key', key };
     return undefined;
+  }
+
+  allows(command: string): boolean {
+    return this.#verdictOn(command) === true;
   }
 
   hasDatabase(database: number): boolean {

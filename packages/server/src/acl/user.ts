@@ -73,6 +73,10 @@ export function acceptsPassword({ isOn, isNopass, hashes }: User, password: Uint
   return isOn && (isNopass || matches.length > 0);
 }
 
+export function canLogIn({ isOn, isNopass, hashes }: User): boolean {
+  return isOn && (isNopass || hashes.length > 0);
+}
+
 export function withOnlyPassword(user: User, hash: string): User {
   return { ...user, isNopass: false, hashes: [hash] };
 }

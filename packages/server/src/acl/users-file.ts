@@ -40,7 +40,7 @@ export function decodeUsersFile(bytes: Uint8Array): StoredUsers {
 
 /** Settles when it is durable. */
 export function writeUsersFile(disk: Disk, stored: StoredUsers): Promise<void> {
-  return replaceSmallFile(disk, USERS_FILE, bytesOf(stored));
+  return replaceSmallFile(disk, USERS_FILE, bytesOf(stored), { isSecret: true });
 }
 
 function parse(text: string): StoredUsers {

@@ -5,6 +5,7 @@
  * 2. Changes run one at a time. One that is made here is durable before it is in force, and before a peer hears of it.
  * 3. A peer's change is in force at once, also when the disk is full: a revoked password must not wait for room.
  * 4. An `Account` stays the same object while its user exists, so connections see every change.
+ * 5. An ACL file that would lock everybody out is refused: one that is empty by accident must not close the ring.
  */
 import type { UsersExchange } from '@torc/node/membership/users-exchange';
 import { readAclFile, UsersError, writeAclFile } from './acl-file.ts';
@@ -12,13 +13,25 @@ import type { Catalog } from './catalog.ts';
 import { Rights } from './rights.ts';
 import { applyRules, RuleError } from './rules.ts';
 import { importedOf, importSettings, NO_USERS, type SettingsUsers } from './settings-import.ts';
-import { acceptsPassword, DEFAULT_USER, NEW_USER, OPEN_USER, userRules, withOnlyPassword, type User } from './user.ts';
+import {
+  acceptsPassword,
+  canLogIn,
+  DEFAULT_USER,
+  NEW_USER,
+  OPEN_USER,
+  userRules,
+  withOnlyPassword,
+  type User,
+} from './user.ts';
 import { documentText, merge, nextStamp, parseDocument, withChanges, type UsersDocument } from './users-document.ts';
 import type { Imported, StoredUsers } from './users-file.ts';
 
 /** Of the document, tombstones included. Published in `docs/operating/limits.md`. */
 const MOST_DOCUMENT_BYTES = 4 * 1024 * 1024;
 const MOST_USER_BYTES = 64 * 1024;
+
+/** A user with one of these commands can repair the users of a running node. */
+const ADMINISTRATOR_COMMANDS: readonly string[] = ['acl|setuser', 'acl|load'];
 
 export interface Account {
   readonly name: string;
@@ -63,7 +76,13 @@ export class Users {
     this.#durable = parts.stored ?? NO_USERS;
     this.#adopt(this.#durable);
     const now = { defaultUser: this.default.user, wallMs: parts.wallMs() };
+    const hadLogin = this.#durable.document.size > 0 && this.#hasLogin;
     this.#adopt(importSettings(this.#stored, this.#settings(), now));
+    if (hadLogin && !this.#hasLogin && parts.aclFile !== undefined) {
+      throw new UsersError(
+        `${parts.aclFile} would leave no user who can log in: add one, or start without --aclfile to keep the stored users`,
+      );
+    }
   }
 
   get catalog(): Catalog {
@@ -153,13 +172,19 @@ export class Users {
   /** Makes the users those of the ACL file. `default` stays as it is unless the file has a line for it. */
   load(): Promise<readonly string[]> {
     return this.#change(() => {
-      this.#requireFile();
+      const path = this.#requireFile();
       const settings = this.#settings();
       const edits = new Map<string, User | undefined>(this.accounts.map(({ name }) => [name, undefined]));
       edits.delete(DEFAULT_USER);
       for (const [name, user] of settings.file ?? []) {
         const hash = name === DEFAULT_USER ? settings.requirepass : undefined;
         edits.set(name, hash === undefined ? user : withOnlyPassword(user, hash));
+      }
+      const users = new Map([[DEFAULT_USER, this.default.user], ...edits]);
+      if (![...users.values()].some((user) => user !== undefined && this.#isAdministrator(user))) {
+        throw new UsersError(
+          `${path} would leave no administrator: it needs a user who can log in and run ACL LOAD or ACL SETUSER. The users are unchanged`,
+        );
       }
       return { edits, imported: importedOf(settings, this.#stored.imported) };
     });
@@ -188,6 +213,15 @@ export class Users {
   /** Settles when no write is under way. */
   async idle(): Promise<void> {
     await this.#last;
+  }
+
+  get #hasLogin(): boolean {
+    return this.accounts.some(({ user }) => canLogIn(user));
+  }
+
+  #isAdministrator(user: User): boolean {
+    const rights = new Rights(user, this.#parts.catalog);
+    return canLogIn(user) && ADMINISTRATOR_COMMANDS.some((command) => rights.allows(command));
   }
 
   async #change(plan: () => { readonly edits: Edits; readonly imported?: Imported }): Promise<readonly string[]> {

@@ -14,24 +14,26 @@ import {
   closeSync,
   constants,
   existsSync,
-  fsync,
-  fsyncSync,
   linkSync,
   mkdirSync,
   openSync,
   readdirSync,
   renameSync,
   statfsSync,
+  type Stats,
+  statSync,
   unlinkSync,
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { assert } from '@torc/base/assert';
-import type { Disk, DiskFile } from '@torc/base/ports/disk';
-import { codeOf } from '../process/error-code.ts';
+import type { CreateOptions, Disk, DiskFile } from '@torc/base/ports/disk';
+import { copyAccess, PRIVATE_MODE } from '../process/file-access.ts';
 import { asDiskError, asLinkError, FsFile } from './disk-fs-file.ts';
 import { keepSpareFiles, withSpareFiles } from '../process/spare-files.ts';
+import { syncDirectory, syncDirectoryOnPool } from '../process/sync-directory.ts';
 
 const MODE = 0o644;
+const CREATE = constants.O_RDWR | constants.O_CREAT | constants.O_EXCL;
 
 export class FsDisk implements Disk {
   readonly #root: string;
@@ -50,12 +52,17 @@ export class FsDisk implements Disk {
   }
 
   open(path: string): DiskFile {
-    return this.#file(path, constants.O_RDWR);
+    return this.#file(path, (absolute) => openUntimed(absolute, constants.O_RDWR));
   }
 
-  create(path: string): DiskFile {
+  create(path: string, { isSecret = false, replaces }: CreateOptions = {}): DiskFile {
     this.#mayChange();
-    return this.#file(path, constants.O_RDWR | constants.O_CREAT | constants.O_EXCL);
+    return this.#file(path, (absolute) => {
+      const replaced =
+        replaces === undefined ? undefined : statSync(this.#absolute(replaces), { throwIfNoEntry: false });
+      if (replaced !== undefined) return createLike(absolute, replaced);
+      return openUntimed(absolute, CREATE, isSecret ? PRIVATE_MODE : MODE);
+    });
   }
 
   /** How many are open. */
@@ -145,10 +152,10 @@ export class FsDisk implements Disk {
     });
   }
 
-  #file(path: string, flags: number): DiskFile {
+  #file(path: string, open: (absolute: string) => number): DiskFile {
     const absolute = this.#absolute(path);
     try {
-      const descriptor = withSpareFiles(() => openUntimed(absolute, flags));
+      const descriptor = withSpareFiles(() => open(absolute));
       const file = new FsFile(path, descriptor, () => this.#open.delete(file), this.#mayChange);
       this.#open.add(file);
       return file;
@@ -190,47 +197,29 @@ function makeOne(absolute: string): void {
   }
 }
 
+/** The file is private until it has the owner and the mode of `replaced`. */
+function createLike(absolute: string, replaced: Stats): number {
+  const descriptor = openUntimed(absolute, CREATE, PRIVATE_MODE);
+  try {
+    copyAccess(replaced, descriptor);
+    return descriptor;
+  } catch (error: unknown) {
+    closeSync(descriptor);
+    throw error;
+  }
+}
+
 /**
  * The first read of a file that was just written notes when that was, and the note needs the file system's journal: a read in the
  * turn was seen to wait 120 ms behind another thread's sync. So it is not kept. Only a file's owner may ask for that.
  */
-function openUntimed(absolute: string, flags: number): number {
+function openUntimed(absolute: string, flags: number, mode?: number): number {
   const { O_NOATIME } = constants as { readonly O_NOATIME?: number };
-  if (O_NOATIME === undefined) return openSync(absolute, flags, MODE);
+  if (O_NOATIME === undefined) return openSync(absolute, flags, mode);
   try {
-    return openSync(absolute, flags | O_NOATIME, MODE);
+    return openSync(absolute, flags | O_NOATIME, mode);
   } catch (error: unknown) {
     if (!(error instanceof Error && 'code' in error && error.code === 'EPERM')) throw error;
-    return openSync(absolute, flags, MODE);
-  }
-}
-
-function syncDirectory(absolute: string): void {
-  const descriptor = withSpareFiles(() => openSync(absolute, constants.O_RDONLY | constants.O_DIRECTORY));
-  try {
-    fsyncSync(descriptor);
-  } catch (error: unknown) {
-    if (!hasNoDirectorySync(error)) throw error;
-  } finally {
-    closeSync(descriptor);
-    keepSpareFiles();
-  }
-}
-
-/** Folders that a virtual machine shares with its host, and their like: their names are the host's affair, and there is nothing to sync. */
-function hasNoDirectorySync(error: unknown): boolean {
-  return codeOf(error) === 'EINVAL' || codeOf(error) === 'ENOTSUP';
-}
-
-/** Only the sync goes to the pool: opening a directory waits for nothing. */
-async function syncDirectoryOnPool(absolute: string): Promise<void> {
-  const descriptor = withSpareFiles(() => openSync(absolute, constants.O_RDONLY | constants.O_DIRECTORY));
-  try {
-    await new Promise<void>((resolve, reject) => {
-      fsync(descriptor, (error) => (error === null || hasNoDirectorySync(error) ? resolve() : reject(error)));
-    });
-  } finally {
-    closeSync(descriptor);
-    keepSpareFiles();
+    return openSync(absolute, flags, mode);
   }
 }

@@ -85,13 +85,47 @@ test('a start takes in the lines that changed, and leaves the other users alone'
   assert.ok(accepts(second, 'a', 'a'));
 });
 
+const ADMIN_FILE = 'user default off\nuser admin on >secret ~* +@all\n';
+
+test('ACL LOAD of a file without an administrator is refused, and the users stay', async () => {
+  using files = new SecretFiles();
+  const directory = new Directory();
+  const users = await directory.start({ aclFile: files.write('acl', ADMIN_FILE) });
+  for (const text of [
+    '',
+    '# nothing but a comment\n',
+    'user admin off >secret ~* +@all\n',
+    'user admin on ~* +@all\n',
+    'user admin on >secret ~* +@all -@admin\n',
+  ]) {
+    files.write('acl', text);
+    await assert.rejects(users.load(), /would leave no administrator/, text);
+    assert.ok(accepts(users, 'admin', 'secret'));
+  }
+  assert.ok(accepts(await directory.start(), 'admin', 'secret'));
+  files.write('acl', 'user operator on >other (+acl|load)\n');
+  await users.load();
+  assert.equal(namesOf(users), 'default operator');
+});
+
+test('a start with an ACL file that locks every user out is refused, and the users stay', async () => {
+  using files = new SecretFiles();
+  const directory = new Directory();
+  await directory.start({ aclFile: files.write('acl', ADMIN_FILE) });
+  await assert.rejects(directory.start({ aclFile: files.write('acl', '') }), /no user who can log in/);
+  assert.ok(accepts(await directory.start(), 'admin', 'secret'));
+  // Users may be managed by file and restart alone, and a new member gets its users from its peers.
+  assert.equal(namesOf(await directory.start({ aclFile: files.write('acl', 'user a on >a\n') })), 'a default');
+  await new Directory().start({ aclFile: files.write('acl', 'user default off\n') });
+});
+
 test('requirepass replaces the passwords of the default user of the file', async () => {
   using files = new SecretFiles();
-  const aclFile = files.write('acl', 'user default on nopass ~* +@read\n');
+  const aclFile = files.write('acl', 'user default on nopass ~* +@read +acl|load\n');
   const users = await new Directory().start({ aclFile, password: 'p' });
   assert.ok(users.needsPassword);
   await users.load();
-  assert.match(users.lines.join(), /^user default on #\w{64} ~\* resetchannels -@all \+@read$/);
+  assert.match(users.lines.join(), /^user default on #\w{64} ~\* resetchannels -@all \+@read \+acl\|load$/);
 });
 
 test('a saved file is private, and is no change at the next start', async () => {

@@ -1,0 +1,29 @@
+/** Replaces a file of the operator's, outside the data directory. A reader sees the old content or the new, never a part. */
+import { statSync } from 'node:fs';
+import { open, realpath, rename, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { pid } from 'node:process';
+import { copyAccess, PRIVATE_MODE } from './file-access.ts';
+import { syncDirectoryOnPool } from './sync-directory.ts';
+
+/**
+ * Settles when the content is durable. Follows a symbolic link. An existing file keeps its mode and owner; a new one gets
+ * `newMode`. Rejects with an error of the system.
+ */
+export async function replaceFile(path: string, content: string | Uint8Array, newMode: number): Promise<void> {
+  const target = await realpath(path).catch(() => path);
+  const temporary = `${target}.${pid}.tmp`;
+  const replaced = statSync(target, { throwIfNoEntry: false });
+  await rm(temporary, { force: true });
+  const file = await open(temporary, 'wx', replaced === undefined ? newMode : PRIVATE_MODE);
+  try {
+    if (replaced !== undefined) copyAccess(replaced, file.fd);
+    await file.writeFile(content);
+    await file.sync();
+    await rename(temporary, target);
+  } finally {
+    await file.close();
+    await rm(temporary, { force: true });
+  }
+  await syncDirectoryOnPool(dirname(target));
+}

@@ -1,0 +1,49 @@
+/** Files with secrets are private, and a file that Torc rewrites keeps the mode and the owner that it was given. */
+import assert from 'node:assert/strict';
+import { chmodSync, chownSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { test } from 'node:test';
+import { replaceSmallFile } from '@torc/node/membership/small-file';
+import { writeAclFile } from '../src/acl/acl-file.ts';
+import { NO_USERS } from '../src/acl/settings-import.ts';
+import { writeUsersFile } from '../src/acl/users-file.ts';
+import { FsDisk } from '../src/ports/disk-fs.ts';
+import { torcOnly } from './support/launch.ts';
+import { TorcProcess } from './support/torc-process.ts';
+import { SecretFiles } from './support/user-talk.ts';
+
+const OTHER = { uid: 12_345, gid: 23_456 };
+const modeOf = (path: string): string => (statSync(path).mode & 0o777).toString(8);
+
+const WRITERS: Readonly<Record<string, (folder: string) => Promise<void>>> = {
+  users: (folder) => writeUsersFile(new FsDisk(folder), NO_USERS),
+  members: (folder) => replaceSmallFile(new FsDisk(folder), 'members', Buffer.from('text')),
+  'users.acl': (folder) => writeAclFile(join(folder, 'users.acl'), ['user default off']),
+};
+
+for (const [name, write] of Object.entries(WRITERS)) {
+  test(`${name} keeps its mode and owner when it is rewritten`, async () => {
+    using files = new SecretFiles();
+    const path = files.write(name, '');
+    // The usual umask would take the group's right to write.
+    chmodSync(path, 0o660);
+    if (process.getuid?.() === 0) chownSync(path, OTHER.uid, OTHER.gid);
+    const before = statSync(path);
+    await write(files.folder);
+    const after = statSync(path);
+    assert.notEqual(after.ino, before.ino);
+    assert.deepEqual([modeOf(path), after.uid, after.gid], ['660', before.uid, before.gid]);
+  });
+}
+
+test('the file of users is private, also one that an earlier release left readable', { skip: torcOnly }, async () => {
+  using files = new SecretFiles();
+  await using node = await TorcProcess.start('--requirepass-file', files.write('password', 'secret'));
+  const path = join(node.folder, 'users');
+  assert.equal(modeOf(path), '600');
+  await node.stop();
+  chmodSync(path, 0o644);
+  await node.restart();
+  assert.equal(modeOf(path), '600');
+});
