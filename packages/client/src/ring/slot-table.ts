@@ -1,5 +1,5 @@
 /**
- * The nodes of each slot, as `CLUSTER SLOTS` says: replicas in their order, those that are held down behind the others.
+ * The nodes of each slot, as `CLUSTER SLOTS` says: the master, then the other replicas.
  */
 import { CodecError } from '@torc/base/errors';
 import { positionOf, slotOf, SLOT_COUNT } from '@torc/base/position';
@@ -16,7 +16,7 @@ export class SlotTable {
   readonly #replicas: readonly (readonly string[])[];
   /** All addresses that it names, once. */
   readonly addresses: readonly string[];
-  /** Those that stand first for some slot. The table does not say which nodes are down, but these are not. */
+  /** Those that stand first for some slot. Earlier releases also list replicas that are down, but never first. */
   readonly leaders: ReadonlySet<string | undefined>;
 
   private constructor(slots: Int32Array, replicas: readonly (readonly string[])[]) {

@@ -3,6 +3,7 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { levelText, LevelError, parseLevel, type Level } from '@torc/base/level';
+import { quiescedOf } from '@torc/cluster/topology/out-of-service';
 import type { Member as TopologyMember, PlacedReplica, Topology } from '@torc/cluster/topology/topology';
 import type { ScaledRing } from '../autoscale/scaled-ring.ts';
 import type { Member } from '../member.ts';
@@ -81,6 +82,8 @@ export class RingApi {
   readonly #clock: Clock;
   #hasServed = false;
   #metMs: number | undefined;
+  /** Parsed once for each topology, since reads ask. */
+  #quiesced: { readonly topology: Topology; readonly untilMs: ReadonlyMap<number, number> } | undefined;
 
   constructor(member: Member, clock: Clock, options: RingApiOptions = DEFAULT_RING_API) {
     this.#member = member;
@@ -160,6 +163,13 @@ export class RingApi {
 
   isDown(actor: number): boolean {
     return actor !== this.actor && this.#member.peers.isDown(actor);
+  }
+
+  isQuiesced(actor: number): boolean {
+    const { topology } = this.#member.ring;
+    if (this.#quiesced?.topology !== topology) this.#quiesced = { topology, untilMs: quiescedOf(topology, 0) };
+    const untilMs = this.#quiesced.untilMs.get(actor);
+    return untilMs !== undefined && untilMs > this.#clock.wallMs();
   }
 
   /** What this member thinks of itself. */

@@ -1,6 +1,6 @@
 /**
  * Three or four whole nodes with their RESP servers in the simulator, and a transcript of everything that they send. The ring
- * has one partition, and its network has no jitter, so that the transcript stays short and regular.
+ * has one partition by default, and its network has no jitter, so that the transcript stays short and regular.
  */
 import assert from 'node:assert/strict';
 import type { Topology } from '@torc/cluster/topology/topology';
@@ -18,7 +18,9 @@ import { enginePorts } from '@torc/sim/runs/engine-setting';
 import { Scheduler } from '@torc/sim/scheduler';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import { RespServer } from '../../src/resp/resp-server.ts';
+import type { RingHost, RingManners } from '../../src/resp/ring/ring-host.ts';
 import { FakeSocket } from '../resp-server/fake-socket.ts';
+import { ErrorReply, type Reply, ReplyReader } from '../support/reply-reader.ts';
 import { messageLines, replyText } from './message-text.ts';
 import { tapped } from './tapped-transport.ts';
 
@@ -31,7 +33,7 @@ const OPTIONS = {
   engine: { ...DEFAULT_NODE_OPTIONS.engine, segmentBytes: 256 * 1024, reserveBytes: 64 * 1024 },
 };
 
-type Name = (typeof NAMES)[number];
+export type Name = (typeof NAMES)[number];
 
 interface Process {
   readonly clock: SimClock;
@@ -44,6 +46,16 @@ type LinesOf = (bytes: Uint8Array, from: string, to: string) => readonly string[
 /** Sends an inline command on one connection, and lets time pass until its reply is there. */
 type Client = (command: string) => Promise<string>;
 
+/** A reply with its strings decoded. An error is its text behind a minus sign. */
+export type PlainReply = string | number | null | PlainReply[];
+
+/** As `Client`, for commands that are sent in one write. */
+export type Pipeline = (...commands: readonly string[]) => Promise<PlainReply[]>;
+
+interface SimRingOptions extends Pick<RingManners, 'keyScope'> {
+  readonly partitionBits?: number;
+}
+
 export class SimRing {
   readonly #scheduler = new Scheduler();
   readonly #random = new SimRandom('transcripts');
@@ -52,6 +64,7 @@ export class SimRing {
     { distances: { host: LATENCY, rack: LATENCY, dc: LATENCY, world: LATENCY } },
   );
   readonly #topology: Topology;
+  readonly #options: SimRingOptions;
   readonly #processes = new Map<Name, Process>();
   readonly #lines: string[] = [];
   #beganMs: number | undefined;
@@ -59,18 +72,23 @@ export class SimRing {
   #linesOf: LinesOf = messageLines;
   #starts = 0;
 
-  private constructor(names: readonly Name[]) {
-    this.#topology = ringOf(names);
+  private constructor(names: readonly Name[], options: SimRingOptions) {
+    this.#topology = ringOf(names, options.partitionBits ?? 0);
+    this.#options = options;
   }
 
   /** Resolves when the first election is long over. */
-  static async start(nodes: number): Promise<SimRing> {
+  static async start(nodes: number, options: SimRingOptions = {}): Promise<SimRing> {
     const names = NAMES.slice(0, nodes);
-    const ring = new SimRing(names);
+    const ring = new SimRing(names, options);
     for (const name of names) ring.network.addHost({ name });
     for (const name of names) await ring.startNode(name);
     await ring.pass(3000);
     return ring;
+  }
+
+  get nowMs(): number {
+    return this.#scheduler.nowMs();
   }
 
   get transcript(): string {
@@ -117,6 +135,27 @@ export class SimRing {
     };
   }
 
+  pipeline(name: Name): Pipeline {
+    const reader = new ReplyReader();
+    let onReply = (_: PlainReply): void => {};
+    const onSent = (bytes: Buffer): void => {
+      reader.push(bytes);
+      for (let reply = reader.next(); reply !== undefined; reply = reader.next()) onReply(plain(reply));
+    };
+    const socket = new FakeSocket({ highWaterMark: 65_536, onSent });
+    this.#processes.get(name)?.server?.accept(socket.asSocket());
+    return (...commands) => {
+      const replies: PlainReply[] = [];
+      const replied = new Promise<PlainReply[]>((resolve) => {
+        onReply = (reply) => {
+          if (replies.push(reply) === commands.length) resolve(replies);
+        };
+      });
+      socket.push(Buffer.from(commands.map((command) => `${command}\r\n`).join('')));
+      return this.#scheduler.settle(replied);
+    };
+  }
+
   killAfter(ms: number, name: Name): void {
     this.#scheduler.at(this.#scheduler.nowMs() + ms, () => {
       const { clock, disk } = this.#processes.get(name) as Process;
@@ -153,7 +192,7 @@ export class SimRing {
       topology: this.#topology,
       transport: (identity) => tapped(this.network.open({ host: name, clock, identity }), onSend),
     });
-    process.server = serve(await this.#scheduler.settle(composed), ports);
+    process.server = serve(await this.#scheduler.settle(composed), ports, this.#options);
   }
 
   #note(from: string, to: string | undefined, text: string): void {
@@ -165,14 +204,23 @@ export class SimRing {
   }
 }
 
-/** The replicas are on `n1`, the preferred leader, `n2` and `n3`. */
-function ringOf(names: readonly Name[]): Topology {
+function plain(reply: Reply): PlainReply {
+  if (reply instanceof ErrorReply) return `-${reply.message}`;
+  if (Array.isArray(reply)) return reply.map(plain);
+  if (Buffer.isBuffer(reply)) return reply.toString();
+  assert(reply === null || typeof reply === 'number' || typeof reply === 'string', 'the reply is not RESP2');
+  return reply;
+}
+
+/** The replicas of a single partition are on `n1`, the preferred leader, `n2` and `n3`. */
+function ringOf(names: readonly Name[], partitionBits: number): Topology {
   const planned = topologyOf({
     members: names.map((id) => ({ id, host: id, rack: 'rack', dc: 'dc', weight: 100 })),
-    partitionBits: 0,
+    partitionBits,
     classes: [{ name: 'main', copies: 3, copiesByDc: [] }],
     buckets: BUCKETS,
   });
+  if (partitionBits > 0) return planned;
   const classes = planned.classes.map((placed) => ({
     ...placed,
     placements: placed.placements.map((one) => ({
@@ -183,9 +231,16 @@ function ringOf(names: readonly Name[]): Topology {
   return { ...planned, classes };
 }
 
-function serve(node: TorcNode, { clock }: NodePorts): RespServer {
+function serve(node: TorcNode, { clock }: NodePorts, { keyScope = 'ring' }: SimRingOptions): RespServer {
   const { member } = node;
   assert(member !== undefined);
+  const ringHost: RingHost = {
+    ring: new RingApi(member, clock),
+    placeOf: (host) => ({ host, respPort: 7379, peerPort: 17379, tlsPort: 7380 }),
+    listed: [],
+    leaders: member.leaders,
+    keyScope,
+  };
   const server = new RespServer(node, clock, {
     host: 'nowhere',
     port: 0,
@@ -200,7 +255,7 @@ function serve(node: TorcNode, { clock }: NodePorts): RespServer {
     random: () => 0.5,
     shutdown: () => {},
     memoryBytes: OPTIONS.engine.memoryBytes,
-    ringHost: { ring: new RingApi(member, clock), placeOf: () => undefined, listed: [], leaders: member.leaders },
+    ringHost,
   });
   member.leaders.begin(server.runner);
   return server;

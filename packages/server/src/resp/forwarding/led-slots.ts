@@ -1,55 +1,69 @@
-/** Which node leads which slots: clients take the first replica of a slot for its master, and send it what they ask. */
+/**
+ * The master of each slot, as clients of Redis Cluster are told. It is the leader, if that is known and in service,
+ * and otherwise the first replica that is in service. Any replica will do, since it forwards.
+ */
 import type { SlotRange } from '@torc/node/api/ring-api';
 import type { RingHost } from '../ring/ring-host.ts';
 
 export const POSITIONS_PER_SLOT: number = 2 ** 18;
 
-/** The slots of a bucket, neighbours with the same replicas taken together. Where nobody is known to lead, the first replica that is up is asked. */
-export function slotsOf({ leaders, ring }: RingHost, db: number): readonly SlotRange[] {
-  const ranges = ring.slots(db);
+type SlotHost = Pick<RingHost, 'leaders' | 'ring'>;
+
+/** The slots of a bucket with their replicas, the master first. Adjacent slots with the same replicas form one range. */
+export function slotsOf(host: SlotHost, db: number): readonly SlotRange[] {
   const found: SlotRange[] = [];
-  for (const { from, to, replicas } of ranges) {
-    let last: number | undefined;
-    for (let slot = from; slot <= to; slot += 1) {
-      const partition = leaders.partitionAt(db, slot * POSITIONS_PER_SLOT);
-      const isNew = slot === from || partition !== last;
-      last = partition;
-      if (!isNew || partition === undefined) continue;
-      const leader = leaders.leaderOf(partition);
-      // Clients that all went to gathered leaders would keep them gathered. They spread, and the leaders follow.
-      take(found, slot, to, led(replicas, leader === leaders.gatheredAt ? undefined : leader));
-    }
+  for (const { from, to, replicas, partition } of partitionsOf(host, db)) {
+    const master = masterOf(host, partition, replicas);
+    const ordered = master === undefined ? [] : [master, ...replicas.filter((actor) => actor !== master)];
+    const last = found.at(-1);
+    if (last?.replicas.join() === ordered.join()) found[found.length - 1] = { ...last, to };
+    else found.push({ from, to, replicas: ordered });
   }
   return found;
 }
 
-/** How many slots are served. A node that has a copy knows whether there is a leader; of others, it takes a replica that is up for one. */
-export function servedSlots({ leaders, ring }: RingHost, db: number): number {
+/** Whether `slotsOf` names this node as the master of the keys at a position. */
+export function isMasterAt(host: SlotHost, db: number, position: number): boolean {
+  const { leaders, ring } = host;
+  const partition = leaders.partitionAt(db, position);
+  if (partition === undefined) return false;
+  const replicas = ring.replicasAt(db, position).filter(({ counted }) => counted);
+  const actors = replicas.map(({ actor }) => actor);
+  return masterOf(host, partition, actors) === ring.actor;
+}
+
+/** The number of slots that have a leader. Without a replica, a node infers that from a majority being up. */
+export function servedSlots(host: SlotHost, db: number): number {
+  const { leaders, ring } = host;
   let served = 0;
-  for (const { from, to, replicas } of ring.slots(db)) {
-    const isUp = replicas.some((actor) => !ring.isDown(actor));
-    if (!replicas.includes(ring.actor)) {
-      served += isUp ? to - from + 1 : 0;
-      continue;
-    }
-    for (let slot = from; slot <= to; slot += 1) {
-      const partition = leaders.partitionAt(db, slot * POSITIONS_PER_SLOT);
-      const leader = partition === undefined ? undefined : leaders.leaderOf(partition);
-      if (leader !== undefined && !ring.isDown(leader)) served += 1;
-    }
+  for (const { from, to, replicas, partition } of partitionsOf(host, db)) {
+    const up = replicas.filter((actor) => !ring.isDown(actor));
+    const leader = leaders.leaderOf(partition);
+    const isLed = !replicas.includes(ring.actor) || (leader !== undefined && !ring.isDown(leader));
+    if (isLed && 2 * up.length > replicas.length) served += to - from + 1;
   }
   return served;
 }
 
-/** From `from` on slots have these replicas, at least until another range begins. */
-function take(found: SlotRange[], from: number, to: number, replicas: readonly number[]): void {
-  const last = found.at(-1);
-  const isSame = last?.replicas.join() === replicas.join();
-  if (last !== undefined) found[found.length - 1] = { ...last, to: isSame ? to : from - 1 };
-  if (!isSame) found.push({ from, to, replicas });
+function masterOf({ leaders, ring }: SlotHost, partition: number, replicas: readonly number[]): number | undefined {
+  const isUp = (actor: number): boolean => !ring.isDown(actor);
+  const isInService = (actor: number): boolean => isUp(actor) && !ring.isQuiesced(actor);
+  const leader = leaders.leaderOf(partition);
+  // Clients that all went to gathered leaders would keep them gathered. They spread, and the leaders follow.
+  const isNamed = leader !== undefined && leader !== leaders.gatheredAt && replicas.includes(leader);
+  if (isNamed && isInService(leader)) return leader;
+  return replicas.find(isInService) ?? replicas.find(isUp) ?? replicas[0];
 }
 
-/** The leader, then the others in their order. */
-function led(replicas: readonly number[], leader: number | undefined): readonly number[] {
-  return leader === undefined ? replicas : [leader, ...replicas.filter((actor) => actor !== leader)];
+/** The ranges of `RingApi.slots`, split at the boundaries of partitions. */
+function* partitionsOf({ leaders, ring }: SlotHost, db: number): Iterable<SlotRange & { readonly partition: number }> {
+  for (const { from, to, replicas } of ring.slots(db)) {
+    for (let first = from; first <= to; ) {
+      const partition = leaders.partitionAt(db, first * POSITIONS_PER_SLOT);
+      let next = first + 1;
+      while (next <= to && leaders.partitionAt(db, next * POSITIONS_PER_SLOT) === partition) next += 1;
+      if (partition !== undefined) yield { from: first, to: next - 1, replicas, partition };
+      first = next;
+    }
+  }
 }

@@ -28,3 +28,8 @@ export function loneAddressFor({ id, info }: Client): Endpoint {
   const { host: told = host, respPort = info.port } = info.advertised ?? {};
   return { host: told, port: port === info.port ? respPort : port };
 }
+
+/** The TLS port of a lone node. Where TLS has replaced the plain port, that port's advertised mapping applies. */
+export function loneTlsPort({ advertised, port, tlsPort }: ServerInfo): number | undefined {
+  return tlsPort === port ? (advertised?.respPort ?? port) : tlsPort;
+}

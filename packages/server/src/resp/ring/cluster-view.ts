@@ -1,7 +1,8 @@
 /**
- * Where keys live, in the words of Redis Cluster: what CLUSTER SLOTS, SHARDS, NODES and INFO answer on a ring. The leader of a slot
- * is its master; while there is none, the first replica that is up is.
+ * Where keys live, in the words of Redis Cluster: what CLUSTER SLOTS, SHARDS, NODES and INFO answer on a ring.
+ * `led-slots.ts` chooses the masters.
  */
+import { isIP } from 'node:net';
 import type { SlotRange } from '@torc/node/api/ring-api';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { servedSlots, slotsOf } from '../forwarding/led-slots.ts';
@@ -11,11 +12,16 @@ import { redisNodeId, type RingHost } from './ring-host.ts';
 const SLOTS = 16384;
 
 /**
- * The nodes and their slots. node-redis gets the masters alone: each node here is the master of some slots and a replica of others, and from
+ * The nodes and their slots. The reply cannot say that a node is down, so such replicas are omitted, as in Redis.
+ *
+ * node-redis gets the masters alone: each node here is the master of some slots and a replica of others, and from
  * version 6 on node-redis with `useReplicas` opens a node's connection anew for each change of role, and never connects.
  */
 export function slotsReply(host: RingHost, db: number, library: string): Render {
-  const ranges = slotsOf(host, db);
+  const ranges = slotsOf(host, db).map((range) => ({
+    ...range,
+    replicas: range.replicas.filter((actor, at) => at === 0 || !host.ring.isDown(actor)),
+  }));
   const mostNodes = /^node-redis\b/.test(library) ? 1 : Infinity;
   return (reply) => {
     reply.array(ranges.length);
@@ -39,7 +45,8 @@ export function shardsReply(host: RingHost, db: number): Render {
         shardNode(
           addressOf(host, actor),
           at === 0 ? 'master' : 'replica',
-          host.ring.isDown(actor) ? 'failed' : 'online',
+          host.ring.isDown(actor) ? 'fail' : 'online',
+          host.placeOf(host.ring.nameOf(actor))?.tlsPort,
         ),
       );
       reply.value({ slots: shard.flatMap(({ from, to }) => [from, to]), nodes });
@@ -55,8 +62,11 @@ function addressOf(host: RingHost, actor: number): Address {
   return [place?.host ?? '', place?.respPort ?? 0, redisNodeId(host.ring, node)];
 }
 
-export function shardNode([ip, port, id]: Address, role: string, health: string): ReplyValue {
-  return { id, port, ip, endpoint: ip, role, 'replication-offset': 0, health };
+/** As in Redis, `tls-port` and `hostname` are present only for a node that has them. */
+export function shardNode([ip, port, id]: Address, role: string, health: string, tlsPort?: number): ReplyValue {
+  const tls = tlsPort === undefined ? {} : { 'tls-port': tlsPort };
+  const name = ip === '' || isIP(ip) !== 0 ? {} : { hostname: ip };
+  return { id, port, ...tls, ip, endpoint: ip, ...name, role, 'replication-offset': 0, health };
 }
 
 /** Every node is a master of the slots whose first replica it is. One that is first nowhere is a replica of the one whose slots it has most copies of. */
@@ -67,7 +77,7 @@ export function nodesText(host: RingHost, db: number): string {
     const place = host.placeOf(id);
     const master = masterOf(ranges, actor);
     const role = master === undefined ? 'master' : 'slave';
-    const flags = [...(actor === ring.actor ? ['myself'] : []), role, ...(ring.isDown(actor) ? ['fail?'] : [])];
+    const flags = [...(actor === ring.actor ? ['myself'] : []), role, ...(ring.isDown(actor) ? ['fail'] : [])];
     const masterId = master === undefined ? '-' : redisNodeId(ring, ring.nameOf(master));
     const mine = ranges.filter(({ replicas }) => replicas[0] === actor);
     const slotTexts = mine.map(({ from, to }) => (from === to ? `${from}` : `${from}-${to}`));

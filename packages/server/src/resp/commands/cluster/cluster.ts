@@ -1,6 +1,6 @@
 /** CLUSTER: where keys live, in the words of Redis Cluster. A lone node has all slots. */
 import { positionOf, slotOf } from '@torc/base/position';
-import { loneAddressFor, ringFor } from '../../ring/client-view.ts';
+import { loneAddressFor, loneTlsPort, ringFor } from '../../ring/client-view.ts';
 import { infoText, nodesText, shardsReply, slotsReply, shardNode } from '../../ring/cluster-view.ts';
 import { redisNodeId } from '../../ring/ring-host.ts';
 import type { Container } from '../../table/row.ts';
@@ -68,7 +68,7 @@ export const cluster: Container = {
       complexity: 'O(N)',
       run(session): void {
         const { host, port } = loneAddressFor(session);
-        const node = shardNode([host, port, session.info.runId], 'master', 'online');
+        const node = shardNode([host, port, session.info.runId], 'master', 'online', loneTlsPort(session.info));
         session.reply.value([{ slots: [0, 16383], nodes: [node] }]);
       },
       onRing(session, _ring, host) {

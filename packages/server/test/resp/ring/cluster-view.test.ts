@@ -1,0 +1,89 @@
+/** CLUSTER SLOTS, SHARDS, NODES and INFO describe what the ring serves, on every member and in every state. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Name, type PlainReply, SimRing } from '../../transcripts/sim-ring.ts';
+
+const SHARDED = { partitionBits: 4 };
+
+/** Longer than the failure detector needs. */
+const DETECTION_MS = 15_000;
+
+async function cluster(ring: SimRing, at: Name, subcommand: string): Promise<PlainReply> {
+  const [reply = null] = await ring.pipeline(at)(`CLUSTER ${subcommand}`);
+  return reply;
+}
+
+/** The hosts of each range, the master first. */
+async function hostsByRange(ring: SimRing, at: Name): Promise<string[][]> {
+  const ranges = (await cluster(ring, at, 'SLOTS')) as [number, number, ...[string][]][];
+  const slots = ranges.reduce((sum, [from, to]) => sum + to - from + 1, 0);
+  assert.equal(slots, 16384);
+  return ranges.map(([, , ...nodes]) => nodes.map(([host]) => host));
+}
+
+async function shardNodes(ring: SimRing, at: Name): Promise<Record<string, PlainReply>[]> {
+  const shards = (await cluster(ring, at, 'SHARDS')) as [string, number[], string, PlainReply[][]][];
+  const fieldsOf = (node: PlainReply[]): [string, PlainReply][] =>
+    node.flatMap((name, i) => (i % 2 === 0 ? [[name as string, node[i + 1] ?? null]] : []));
+  return shards.flatMap(([, , , nodes]) => nodes.map((node) => Object.fromEntries(fieldsOf(node))));
+}
+
+function distinct(values: readonly unknown[]): string {
+  return [...new Set(values.map(String))].sort().join();
+}
+
+for (const fault of ['killed', 'cut off'] as const) {
+  test(`SLOTS omits a node that is ${fault}, and SHARDS and NODES say fail`, async () => {
+    const ring = await SimRing.start(4, SHARDED);
+    if (fault === 'killed') ring.killAfter(0, 'n3');
+    else ring.network.isolate(['n3']);
+    await ring.pass(DETECTION_MS);
+    for (const at of ['n1', 'n2', 'n4'] as const) {
+      assert.equal(distinct((await hostsByRange(ring, at)).flat()), 'n1,n2,n4');
+      const dead = (await shardNodes(ring, at)).filter(({ ip }) => ip === 'n3');
+      assert.equal(distinct(dead.map(({ health }) => health)), 'fail');
+      assert.equal(distinct(dead.map(({ role }) => role)), 'replica');
+      assert.match((await cluster(ring, at, 'NODES')) as string, / n3:7379@17379 slave,fail /);
+    }
+  });
+}
+
+test('SLOTS lists a node again when it is back', async () => {
+  const ring = await SimRing.start(3, SHARDED);
+  ring.killAfter(0, 'n3');
+  await ring.pass(DETECTION_MS);
+  await ring.startNode('n3');
+  await ring.pass(DETECTION_MS);
+  for (const hosts of await hostsByRange(ring, 'n1')) assert.equal(distinct(hosts), 'n1,n2,n3');
+});
+
+test('no member names a quiesced member as a master, even where it has no replica itself', async () => {
+  const ring = await SimRing.start(4, SHARDED);
+  await ring.pipeline('n1')('TORC.QUIESCE n2 60000');
+  await ring.pass(3000);
+  for (const at of ['n1', 'n2', 'n3', 'n4'] as const) {
+    assert.equal(distinct((await hostsByRange(ring, at)).map(([master]) => master)), 'n1,n3,n4', `at ${at}`);
+  }
+});
+
+test('INFO counts only slots with a majority as ok, and all members agree', async () => {
+  const ring = await SimRing.start(4, SHARDED);
+  const ranges = (await cluster(ring, 'n1', 'SLOTS')) as [number, number, ...[string][]][];
+  const served = ranges
+    .filter(([, , ...nodes]) => nodes.filter(([host]) => host === 'n1' || host === 'n2').length === 2)
+    .reduce((sum, [from, to]) => sum + to - from + 1, 0);
+  ring.killAfter(0, 'n3');
+  ring.killAfter(0, 'n4');
+  await ring.pass(DETECTION_MS);
+  for (const at of ['n1', 'n2'] as const) {
+    const info = (await cluster(ring, at, 'INFO')) as string;
+    assert.match(info, new RegExp(`cluster_state:fail\r\n.*cluster_slots_ok:${served}\r\n`, 's'));
+    assert.equal(distinct((await hostsByRange(ring, at)).flat()), 'n1,n2');
+  }
+});
+
+test('SHARDS has the TLS port and the host name', async () => {
+  const ring = await SimRing.start(3);
+  const [master] = await shardNodes(ring, 'n2');
+  assert.deepEqual([master?.['port'], master?.['tls-port'], master?.['hostname']], [7379, 7380, 'n1']);
+});
