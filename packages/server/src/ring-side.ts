@@ -16,6 +16,7 @@ import { type MemberAddress, PeerListError } from './join/peer-list.ts';
 import type { Peering, PeerSide } from './join/peering.ts';
 import type { NodeCredentials } from './node-credentials.ts';
 import { requireProtection, UnsafeBindError } from './protection.ts';
+import { ScanScope } from './resp/forwarding/scan-scope.ts';
 import type { RingHost } from './resp/ring/ring-host.ts';
 import type { NodeRuntime } from './runtime.ts';
 import type { ServeOptions } from './server.ts';
@@ -27,6 +28,7 @@ export class RingSide {
   readonly clocks: PeerClocks;
   readonly #peers: PeerSide;
   readonly #autoscaler: Autoscaler | undefined;
+  readonly #scanScope: ScanScope | undefined;
 
   constructor(member: Member, peers: PeerSide, runtime: NodeRuntime, options: ServeOptions) {
     const { log } = runtime;
@@ -43,6 +45,7 @@ export class RingSide {
     this.changes = changes;
     const seed = addressText(peers.own.advertised);
     this.#autoscaler = options.autoscale && nodeAutoscaler(options.autoscale, { clock, log, ring: ring.scaled, seed });
+    this.#scanScope = keyScope === 'node' ? new ScanScope({ leaders, ring }, clock) : undefined;
     this.host = {
       ring,
       autoscaler: this.#autoscaler,
@@ -51,6 +54,7 @@ export class RingSide {
       listed: roll.members,
       leaders,
       keyScope,
+      scanScope: this.#scanScope,
       multiOverSlots,
       redirect,
     };
@@ -63,6 +67,7 @@ export class RingSide {
     if (tlsPort !== undefined) this.#peers.announce(withTlsPort(this.#peers.own, tlsPort));
     this.clocks.begin();
     this.#autoscaler?.begin();
+    this.#scanScope?.begin();
   }
 
   /** Tells the listener the node's name, once, when it is no member any more. */
@@ -81,6 +86,7 @@ export class RingSide {
   close(): Promise<void> {
     this.clocks.close();
     this.#autoscaler?.close();
+    this.#scanScope?.close();
     return this.#peers.closeCalls();
   }
 }

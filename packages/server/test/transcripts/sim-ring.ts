@@ -17,6 +17,7 @@ import { SimRandom } from '@torc/sim/random';
 import { enginePorts } from '@torc/sim/runs/engine-setting';
 import { Scheduler } from '@torc/sim/scheduler';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
+import { ScanScope } from '../../src/resp/forwarding/scan-scope.ts';
 import { RespServer } from '../../src/resp/resp-server.ts';
 import type { RingHost, RingManners } from '../../src/resp/ring/ring-host.ts';
 import { FakeSocket } from '../resp-server/fake-socket.ts';
@@ -234,12 +235,15 @@ function ringOf(names: readonly Name[], partitionBits: number): Topology {
 function serve(node: TorcNode, { clock }: NodePorts, { keyScope = 'ring' }: SimRingOptions): RespServer {
   const { member } = node;
   assert(member !== undefined);
+  const ring = new RingApi(member, clock);
+  const scanScope = keyScope === 'node' ? new ScanScope({ leaders: member.leaders, ring }, clock) : undefined;
   const ringHost: RingHost = {
-    ring: new RingApi(member, clock),
+    ring,
     placeOf: (host) => ({ host, respPort: 7379, peerPort: 17379, tlsPort: 7380 }),
     listed: [],
     leaders: member.leaders,
     keyScope,
+    scanScope,
   };
   const server = new RespServer(node, clock, {
     host: 'nowhere',
@@ -258,5 +262,6 @@ function serve(node: TorcNode, { clock }: NodePorts, { keyScope = 'ring' }: SimR
     ringHost,
   });
   member.leaders.begin(server.runner);
+  scanScope?.begin();
   return server;
 }

@@ -18,10 +18,11 @@ const SLOTS = 16384;
  * version 6 on node-redis with `useReplicas` opens a node's connection anew for each change of role, and never connects.
  */
 export function slotsReply(host: RingHost, db: number, library: string): Render {
-  const ranges = slotsOf(host, db).map((range) => ({
+  const live = slotsOf(host, db).map((range) => ({
     ...range,
     replicas: range.replicas.filter((actor, at) => at === 0 || !host.ring.isDown(actor)),
   }));
+  const ranges = host.keyScope === 'node' ? withMastersFirst(live) : live;
   const mostNodes = /^node-redis\b/.test(library) ? 1 : Infinity;
   return (reply) => {
     reply.array(ranges.length);
@@ -29,6 +30,18 @@ export function slotsReply(host: RingHost, db: number, library: string): Render 
       reply.value([from, to, ...replicas.slice(0, mostNodes).map((actor) => [...addressOf(host, actor), []])]);
     }
   };
+}
+
+/**
+ * Omits a master as a replica until a range has named it as master. redis-py takes a node's role from the first range
+ * that names it, and scans only its masters. With `--key-scope ring` that is welcome: one master returns all keys.
+ */
+function withMastersFirst(ranges: readonly SlotRange[]): readonly SlotRange[] {
+  const unnamed = new Set(ranges.map(({ replicas }) => replicas[0]));
+  return ranges.map((range) => {
+    unnamed.delete(range.replicas[0]);
+    return { ...range, replicas: range.replicas.filter((actor) => !unnamed.has(actor)) };
+  });
 }
 
 /** A shard is all slots with the same replicas in the same order. */

@@ -13,6 +13,7 @@ import {
 import { DEFAULT_SPARE_AFTER_MS } from '@torc/node/moves/mover';
 import type { JoinAnswer } from '../../join/join-answer.ts';
 import type { ListedMember, MemberAddress } from '../../join/peer-list.ts';
+import type { ScanScope } from '../forwarding/scan-scope.ts';
 
 /** What becomes of a MULTI whose keys are in several slots, where every command may be done by itself. */
 export const MULTI_OVER_SLOTS = ['each', 'refuse'] as const;
@@ -46,6 +47,8 @@ export interface RingHost extends RingManners {
   readonly answerJoin?: (asker: ListedMember) => JoinAnswer;
   /** Of a member that was started with a policy. */
   readonly autoscaler?: Pick<Autoscaler, 'status'> | undefined;
+  /** Present with `--key-scope node`. */
+  readonly scanScope?: Pick<ScanScope, 'of'> | undefined;
   /** Leaders run every command that has keys. */
   readonly leaders: LeaderApi;
 }

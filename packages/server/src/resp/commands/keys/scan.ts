@@ -4,7 +4,6 @@ import { SYNTAX_ERROR, NOT_AN_INTEGER } from '../../command.ts';
 import type { Render } from '../../ring/parked-replies.ts';
 import { Glob } from '@torc/base/glob';
 import { clampToSafe } from '../../values/int64.ts';
-import { keyScope } from '../../forwarding/key-scope.ts';
 import { answerError, failure } from '../../ring/outcomes.ts';
 import type { Session } from '../../session.ts';
 import type { Row } from '../../table/row.ts';
@@ -40,7 +39,7 @@ export const scan: Row = {
     if (!Number.isSafeInteger(asked.cursor)) return page(0, []);
     const { db, host, readLevel } = session;
     if (host === undefined) return localPage(session, asked);
-    const scanned = await host.ring.scan(db, asked.cursor, asked.count, readLevel, keyScope(host, db));
+    const scanned = await host.ring.scan(db, asked.cursor, asked.count, readLevel, host.scanScope?.of(db));
     if (scanned.outcome === 'rejected') return failure(scanned);
     const keys = scanned.keys.filter((key) => isWanted(asked, key, 0, key.length));
     return page(scanned.cursor, keys);

@@ -1,0 +1,74 @@
+/** With `--key-scope node`, a client that scans every master finds every key. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Name, SimRing } from '../../transcripts/sim-ring.ts';
+
+const KEYS = Array.from({ length: 300 }, (_, n) => `key:${n}`).sort();
+
+async function filledRing(): Promise<SimRing> {
+  const ring = await SimRing.start(3, { partitionBits: 4, keyScope: 'node' });
+  await ring.pass(15_000);
+  await ring.pipeline('n1')(...KEYS.map((key) => `SET ${key} v`));
+  return ring;
+}
+
+async function scan(ring: SimRing, ...names: readonly Name[]): Promise<string[]> {
+  const keys: string[] = [];
+  for (const name of names) {
+    const ask = ring.pipeline(name);
+    let cursor = '0';
+    do {
+      const [page] = (await ask(`SCAN ${cursor} COUNT 50`)) as [[string, string[]]];
+      cursor = page[0];
+      keys.push(...page[1]);
+    } while (cursor !== '0');
+  }
+  return keys.sort();
+}
+
+async function quiesce(ring: SimRing, name: Name, forMs: number): Promise<void> {
+  await ring.pipeline('n1')(`TORC.QUIESCE ${name} ${forMs}`);
+  await ring.pass(15_000);
+}
+
+function distinct(keys: readonly string[]): string[] {
+  return [...new Set(keys)].sort();
+}
+
+test('CLUSTER SLOTS names each master as a master first, since redis-py keeps the first role', async () => {
+  const ring = await filledRing();
+  const [ranges] = (await ring.pipeline('n1')('CLUSTER SLOTS')) as [[number, number, ...[string][]][]];
+  const roles = new Map<string, string>();
+  for (const [, , ...nodes] of ranges) {
+    for (const [at, [host]] of nodes.entries()) roles.set(host, roles.get(host) ?? (at === 0 ? 'master' : 'replica'));
+  }
+  assert.deepEqual([...roles.values()], ['master', 'master', 'master']);
+  assert.equal(ranges.at(-1)?.length, 2 + 3, 'later ranges list their replicas');
+});
+
+test('while no leader moves, each key is returned once', async () => {
+  assert.deepEqual(await scan(await filledRing(), 'n1', 'n2', 'n3'), KEYS);
+});
+
+test('no key is missed when leaders move to a node that has been scanned', async () => {
+  const ring = await filledRing();
+  const first = await scan(ring, 'n1');
+  await quiesce(ring, 'n2', 3_600_000);
+  assert.deepEqual(distinct([...first, ...(await scan(ring, 'n2', 'n3'))]), KEYS);
+  const sizes = [];
+  for (const name of ['n1', 'n2', 'n3'] as const) sizes.push(...(await ring.pipeline(name)('DBSIZE')));
+  assert.equal(
+    (sizes as number[]).reduce((sum, size) => sum + size),
+    KEYS.length,
+  );
+});
+
+test('no key is missed when leaders move to a node that was no master, and the duplicates end', async () => {
+  const ring = await filledRing();
+  await quiesce(ring, 'n2', 3_600_000);
+  const first = await scan(ring, 'n1');
+  await quiesce(ring, 'n2', 0);
+  assert.deepEqual(distinct([...first, ...(await scan(ring, 'n3'))]), KEYS);
+  await ring.pass(600_000);
+  assert.deepEqual(await scan(ring, 'n1', 'n2', 'n3'), KEYS);
+});
