@@ -16,7 +16,7 @@ import type { CommandTable } from './table/command-table.ts';
 import { failureText, unknownCommand, unknownSubcommand, wrongArity } from './refusals.ts';
 import type { Session } from './session.ts';
 import { endTransaction, queued } from './transaction.ts';
-import { commandLevel } from './forwarding/command-level.ts';
+import { commandLevel, readLevelAt } from './forwarding/command-level.ts';
 
 /** The parts of a connection that decide whether its next command can run now. */
 export interface CommandLine {
@@ -171,8 +171,7 @@ export function dispatch(session: Session, table: CommandTable): Command | undef
 function beginLocal(session: Session, { keys, writes }: Command, local: LeaderApi['local']): boolean {
   const { args, db, keyspace } = session;
   const position = keyspace.positionOf(db, args.bytes, args.starts[keys[0]] as number, args.ends[keys[0]] as number);
-  const readLevel = session.readsCopies ? 'one' : session.readLevel;
-  if (!local.begin(db, position, writes, writes ? session.writeLevel : readLevel)) return false;
+  if (!local.begin(db, position, writes, writes ? session.writeLevel : readLevelAt(session, position))) return false;
   if (writes) session.lastLedDb = db;
   return true;
 }

@@ -70,7 +70,9 @@ export class Session {
   host: RingHost | undefined;
   readLevel: Level = 'quorum';
   writeLevel: Level = 'quorum';
-  /** READONLY: followers answer reads, too. */
+  /** TORC.LEVEL has set `readLevel`, which then takes precedence over READONLY. */
+  isReadLevelExplicit = false;
+  /** READONLY: replicas answer reads from their own copy. */
   readsCopies = false;
   /** By when leaders have to answer its commands, by the monotonic clock; without it, each as long as the ring's requests may take. */
   deadlineMs: number | undefined;

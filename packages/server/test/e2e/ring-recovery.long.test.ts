@@ -24,7 +24,7 @@ describe('a ring of three', { skip: torcOnly }, () => {
   /** From the node's own copy, where that is whole. */
   async function assertHeld(number: number): Promise<void> {
     using client = await RawClient.connect(ring.node(number).port);
-    await client.command('READONLY');
+    await client.command('TORC.LEVEL', 'READ', 'one');
     for (const key of KEYS) {
       const reply = textOf(await client.command('GET', key));
       assert.ok(reply === VALUE, `${key}: ${reply.slice(0, 200)}`);

@@ -3,6 +3,7 @@ import type { Level } from '@torc/node/api/ring-api';
 import type { Command } from '../command.ts';
 import { levelOf } from '../ring/level-of.ts';
 import type { Session } from '../session.ts';
+import { isMasterAt } from './led-slots.ts';
 
 /** Commands whose options, in pairs, begin at this argument. */
 const NAMING: ReadonlyMap<string, number> = new Map([
@@ -21,4 +22,14 @@ export function commandLevel(session: Session, { name, writes }: Pick<Command, '
     if (typeof level !== 'object') return level;
   }
   return writes ? session.writeLevel : session.readLevel;
+}
+
+/**
+ * The level of a read of one key. Some clients send READONLY on every connection and expect current values from a
+ * master, so it weakens a read only where the slot map names this node as a replica.
+ */
+export function readLevelAt(session: Session, position: number): Level {
+  const { db, host, readLevel } = session;
+  if (!session.readsCopies || session.isReadLevelExplicit || host === undefined) return readLevel;
+  return isMasterAt(host, db, position) ? readLevel : 'one';
 }

@@ -1,8 +1,10 @@
 /** The keys of a command that was sampled, in memory of their own, and their names in a sketch. */
 import { positionOf, slotOf } from '@torc/base/position';
+import type { Level } from '@torc/node/api/ring-api';
 import type { Access, SampledKey } from '@torc/node/heat/heat-meter';
 import { byteString, type CommandArgs } from '../command-args.ts';
 import type { Command } from '../command.ts';
+import { readLevelAt } from '../forwarding/command-level.ts';
 import type { Session } from '../session.ts';
 import { keyArguments } from '../table/command-keys.ts';
 
@@ -29,7 +31,7 @@ export function sampledKeys(command: Command, session: Session, draw: number): S
   for (const [i, { command: row, args }] of calls.entries()) {
     const own = places[i] ?? [];
     if (row.name === 'select') db = Number(byteString(args, 1)) & 0xffff;
-    for (; at < own.length; at += stride) keys.push(keyAt(args, own[at] as number, db, accessOf(row, args, session)));
+    for (; at < own.length; at += stride) keys.push(keyAt(session, row, args, own[at] as number, db));
     at -= own.length;
   }
   return { keys, stride };
@@ -44,17 +46,18 @@ export function shownKey(name: string, session: Session): { readonly db: number;
   return (session.account.rights.readable(db)?.(key, 0, key.length) ?? true) ? { db, key } : undefined;
 }
 
-function keyAt(args: CommandArgs, arg: number, db: number, access: Access): SampledKey {
+function keyAt(session: Session, command: Command, args: CommandArgs, arg: number, db: number): SampledKey {
   const [start, end] = [args.starts[arg] as number, args.ends[arg] as number];
   // A key is kept whole or not at all: rights cannot be checked on a part of it.
   const name = end - start > MOST_KEY_BYTES ? undefined : `${db}:${byteString(args, arg)}`;
-  return { db, slot: slotOf(positionOf(args.bytes, start, end)), name, access };
+  const position = positionOf(args.bytes, start, end);
+  return { db, slot: slotOf(position), name, access: accessOf(command, args, readLevelAt(session, position)) };
 }
 
-function accessOf({ name, writes }: Command, args: CommandArgs, { readLevel, readsCopies }: Session): Access {
+function accessOf({ name, writes }: Command, args: CommandArgs, readLevel: Level): Access {
   if (writes) return 'write';
   const word = (arg: number): string => byteString(args, arg).toLowerCase();
   const namesLevel = name === 'torc.get' && args.count > 3 && word(2) === 'level';
-  const level = namesLevel ? word(3) : String(readsCopies ? 'one' : readLevel);
+  const level = namesLevel ? word(3) : String(readLevel);
   return COPY_LEVELS.includes(level) ? 'copy' : 'read';
 }

@@ -1,7 +1,7 @@
 /** READONLY, READWRITE and ASKING: how a cluster client wants its connection to be routed. */
 import type { Row } from '../../table/row.ts';
 
-/** READONLY: from now on this node answers reads of keys of which it has a copy, and does not ask their leader. */
+/** READONLY: where this node is a replica and not the master, it answers reads from its own copy. */
 const readonly: Row = {
   name: 'readonly',
   flags: ['loading', 'stale', 'fast'],

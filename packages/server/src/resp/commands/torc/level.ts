@@ -36,6 +36,7 @@ function setLevels(session: Session): string | undefined {
     wanted[use] = level;
   }
   session.readLevel = wanted.read ?? session.readLevel;
+  session.isReadLevelExplicit ||= wanted.read !== undefined;
   session.writeLevel = wanted.write ?? session.writeLevel;
   return undefined;
 }

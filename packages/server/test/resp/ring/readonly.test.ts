@@ -1,0 +1,32 @@
+/** READONLY weakens reads only on a replica, and only on a connection that has not chosen a read level. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Name, type PlainReply, SimRing } from '../../transcripts/sim-ring.ts';
+
+/** Cuts a node off, overwrites the key at the majority, and reads it at that node while the cut heals. */
+async function readAfterOverwrite(at: Name, ...setup: readonly string[]): Promise<PlainReply | undefined> {
+  const ring = await SimRing.start(3);
+  await ring.pipeline('n1')('TORC.LEVEL WRITE all', 'SET k old');
+  const ask = ring.pipeline(at);
+  await ask(...setup);
+  ring.network.isolate([at]);
+  assert.deepEqual((await ring.pipeline('n2')('TORC.LEVEL WRITE strict', 'SET k new')).at(-1), 'OK');
+  ring.network.heal();
+  const [value] = await ask('GET k');
+  return value;
+}
+
+test('a replica answers from its own copy', async () => {
+  assert.equal(await readAfterOverwrite('n3', 'READONLY'), 'old');
+  assert.equal(await readAfterOverwrite('n3', 'READONLY', 'TORC.LEVEL WRITE all'), 'old');
+  assert.equal(await readAfterOverwrite('n3', 'READONLY', 'READWRITE'), 'new');
+});
+
+test('the node that calls itself master does not', async () => {
+  assert.equal(await readAfterOverwrite('n1', 'READONLY'), 'new');
+});
+
+test('an explicit read level wins, in either order', async () => {
+  assert.equal(await readAfterOverwrite('n3', 'READONLY', 'TORC.LEVEL READ quorum'), 'new');
+  assert.equal(await readAfterOverwrite('n3', 'TORC.LEVEL READ strict', 'READONLY'), 'new');
+});
