@@ -287,6 +287,11 @@ export class Leadership {
     return led?.runsCommands === true && (this.#leading.hasLease(led, askedMs) || this.#context.flaws.readsUnconfirmed);
   }
 
+  /** The last frame that changed a partition that is led here, or that began its term. */
+  lastFrameOf(partition: number): number {
+    return this.#mustLead(partition).touched;
+  }
+
   /** The nodes that are known to have a committed frame of a partition that is led here; without a number, all that is committed. */
   replicasWith(partition: number, number: number = Number.POSITIVE_INFINITY): readonly number[] {
     const led = this.#ledAt(partition);

@@ -10,6 +10,7 @@ import type { Member } from '../member.ts';
 import type { GossipFigures } from '../membership/gossip-host.ts';
 import type { Rejected } from '../outcome.ts';
 import type { LinkFigures } from '../peers/peer-link.ts';
+import { CopyCounts } from './copy-counts.ts';
 import { DcApi } from './dc-api.ts';
 import { GrowthApi } from './growth-api.ts';
 import type { ChangeStatus } from './growth-types.ts';
@@ -78,6 +79,7 @@ export class RingApi {
   readonly dcs: DcApi;
   readonly quiesce: QuiesceApi;
   readonly scaled: ScaledRing;
+  readonly copies: CopyCounts;
   readonly #member: Member;
   readonly #clock: Clock;
   #hasServed = false;
@@ -94,6 +96,7 @@ export class RingApi {
     this.dcs = new DcApi(member, this.growth, clock);
     this.quiesce = new QuiesceApi(member, this.growth, clock);
     this.scaled = new ScaledMember(member.ring, member.heat.survey, this.growth);
+    this.copies = new CopyCounts(member, clock);
   }
 
   /** A page of the bucket's keys, from a cursor on: `docs/concepts/scan.md`. `isWanted`: only keys at such positions. */

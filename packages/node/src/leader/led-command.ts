@@ -24,6 +24,14 @@ export interface LedCommand {
 }
 
 /**
+ * An empty read with a numeric level asks the leader to wait until so many replicas have the partition's last change.
+ * The reply is one byte: the number that have it.
+ */
+export function isCopyCount({ body, level }: Pick<LedCommand, 'body' | 'level'>): boolean {
+  return body.length === 0 && typeof level === 'number';
+}
+
+/**
  * - `answered`: with its reply. `isWeak`: it was served beside the leader. At least `disks` disks have what it wrote.
  * - `done`: it ran once, and is committed, but the reply was lost with the leader that wrote it.
  * - `unknown`: it may have run, or may not.

@@ -13,7 +13,7 @@ import type { Hints } from '@torc/cluster/leader/hints';
 import { LEADER_LIMITS } from '@torc/cluster/leader/limits';
 import type { CommandName } from '@torc/cluster/leader/messages';
 import type { WeakCommand } from '../hints/weak-command.ts';
-import { type LedCommand, type LedOutcome, unknownOutcome } from '../leader/led-command.ts';
+import { isCopyCount, type LedCommand, type LedOutcome, unknownOutcome } from '../leader/led-command.ts';
 import type { Deadlines } from '../time/deadlines.ts';
 import { rejected } from '../outcome.ts';
 import type { EndedHow, RequestCounts } from './request-counts.ts';
@@ -131,7 +131,7 @@ export class Commands {
     const { demand, partition } = asked;
     switch (what) {
       case 'answered':
-        this.#silence.answered(asked.sentMs);
+        if (!isCopyCount(asked.command)) this.#silence.answered(asked.sentMs);
         return this.#end(asked, { outcome: 'answered', reply, isWeak: false, disks: demand.disks });
       case 'done':
         return this.#end(asked, { outcome: 'done', disks: demand.disks });
@@ -192,7 +192,9 @@ export class Commands {
     this.#open.forEach((asked) => {
       const { at, partition, sentMs, weak } = asked;
       if (weak !== undefined) return;
-      const isSilent = this.#silence.isSilent(at, sentMs);
+      // A copy count waits for a slow follower, which says nothing about the leader.
+      const awaitsFollower = at !== undefined && isCopyCount(asked.command);
+      const isSilent = !awaitsFollower && this.#silence.isSilent(at, sentMs);
       if (isSilent) silent.add(partition);
       if (at === node && !routes.hasMajority(partition)) this.#takeBack(asked);
       if (at === undefined || at === node) return;

@@ -17,7 +17,7 @@ import { runAside } from '@torc/storage/run-aside';
 import type { EngineKey } from '@torc/storage/key';
 import type { EngineCopies } from '../leader/engine-copies.ts';
 import type { FrameBatches } from '../leader/frame-batches.ts';
-import type { CommandResult, CommandRunner } from '../leader/led-command.ts';
+import { type CommandResult, type CommandRunner, isCopyCount } from '../leader/led-command.ts';
 import type { NodeParts } from '../node.ts';
 import { buryExpired } from '../replica/bury-expired.ts';
 import type { CommandEnd, SentCommand } from './command-codec.ts';
@@ -104,6 +104,7 @@ export class Execution {
     if (leadership?.canRun(partition) !== true || !isInTime || !this.#parts.routes.hasMajority(partition)) {
       return errand.onEnd(errand.command, endWithout('elsewhere', leadership?.leaderOf(partition)));
     }
+    if (isCopyCount(command)) return this.#countCopies(leadership, errand, nowMs);
     if (command.writes && command.isAgain && !this.#isNew(leadership, errand)) return;
     for (const quorum of this.#beyondOf(command)) {
       const level = leadership.replicasWith(partition, 0).filter((node) => this.#parts.routes.isReachable(node));
@@ -172,6 +173,15 @@ export class Execution {
     leadership.whenWritten(partition, number, this.#token({ errand, end, number, heldBy }));
   }
 
+  /** Waits here even if too few followers are caught up: held at its sender, it would delay the commands behind it. */
+  #countCopies(leadership: Leadership, errand: Errand, nowMs: number): void {
+    const { partition } = errand.command;
+    const number = leadership.lastFrameOf(partition);
+    const heldBy = (nodes: readonly number[]): Uint8Array => Uint8Array.of(nodes.length);
+    const token = this.#token({ errand, end: endWithout('answered'), number, heldBy });
+    leadership.whenRead(partition, number, token, false, nowMs);
+  }
+
   /** Deletes the expired values that a command found. Answers the frame that has that; 0: none. */
   #bury(leadership: Leadership, partition: number, expired: readonly EngineKey[] = []): number {
     const { copies, frames, node } = this.#parts;
@@ -211,8 +221,9 @@ export class Execution {
     else errand.onEnd(errand.command, heldBy === undefined ? end : { ...end, reply: heldBy(nodes) });
   }
 
-  #beyondOf({ level, partition, writes }: SentCommand): readonly Quorum[] {
-    if (!writes || level === 'quorum') return NONE;
+  #beyondOf(command: SentCommand): readonly Quorum[] {
+    const { level, partition, writes } = command;
+    if (level === 'quorum' || !(writes || isCopyCount(command))) return NONE;
     const demand = this.#parts.routes.demandOf(partition, level);
     return 'impossible' in demand ? NONE : demand.beyond;
   }

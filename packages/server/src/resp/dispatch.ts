@@ -172,7 +172,8 @@ function beginLocal(session: Session, { keys, writes }: Command, local: LeaderAp
   const { args, db, keyspace } = session;
   const position = keyspace.positionOf(db, args.bytes, args.starts[keys[0]] as number, args.ends[keys[0]] as number);
   if (!local.begin(db, position, writes, writes ? session.writeLevel : readLevelAt(session, position))) return false;
-  if (writes) session.lastLedDb = db;
+  const arc = writes ? session.host?.leaders.arcAt(db, position) : undefined;
+  if (arc !== undefined) session.recentWrites.addLocal(arc);
   return true;
 }
 

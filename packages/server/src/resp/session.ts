@@ -15,6 +15,7 @@ import type { CommandArgs } from './command-args.ts';
 import { keyArguments } from './table/command-keys.ts';
 import type { ServerInfo } from './server-info.ts';
 import { parseInt64, type Int64 } from './values/int64.ts';
+import { RecentWrites } from './ring/recent-writes.ts';
 import type { RingHost } from './ring/ring-host.ts';
 import type { Transaction } from './transaction.ts';
 
@@ -78,10 +79,7 @@ export class Session {
   deadlineMs: number | undefined;
   /** Set by a command whose reply names the nodes that hold what it tells of: writes it once these are known, by their actors. */
   heldBy: ((reply: ReplyBuffer, actors: readonly number[]) => void) | undefined;
-  /** How many replicas are known to hold the last write of this connection. */
-  lastReplicas = 0;
-  /** The bucket that the last write of this connection was for, where a leader answered it: a majority of the copies holds it. */
-  lastLedDb: number | undefined;
+  readonly recentWrites: RecentWrites = new RecentWrites();
 
   constructor(id: number, node: TorcNode, args: CommandArgs, reply: ReplyBuffer, info: ServerInfo, host?: RingHost) {
     this.id = id;

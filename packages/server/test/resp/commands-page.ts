@@ -59,7 +59,7 @@ function differences(): string {
     ['`HELP` of any command', 'the text is made from the table, and tells what Torc has'],
     ['expiry beyond 2^53 ms', '`ERR invalid expire time`: times are kept as safe integers'],
     ['values beyond the limit', '`ERR a value has at most …`: 1 MiB unless the node was told otherwise'],
-    ['`WAIT`', 'answers at once, because a write has met its level before its reply; 0 on a lone node'],
+    ['`WAIT`', 'waits a minute at most, and not at all for more followers than there are; 0 on a lone node'],
     [
       '`CLUSTER`',
       'a lone node answers as a cluster of one, except `INFO`; a Redis without cluster support refuses all of it, and `READONLY` and `READWRITE`',

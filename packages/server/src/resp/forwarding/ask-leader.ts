@@ -8,7 +8,7 @@ import { holding, type Render } from '../ring/parked-replies.ts';
 import type { RingHost } from '../ring/ring-host.ts';
 import type { Session } from '../session.ts';
 import { argsOf, commandBody } from './body.ts';
-import { bring, bringAll, noteWrite } from './bring.ts';
+import { bring, bringAll } from './bring.ts';
 import { CROSS_SLOT } from './led-place.ts';
 import { ledReply } from './led-reply.ts';
 import { COMPARING, lookThere } from './look-there.ts';
@@ -16,7 +16,6 @@ import { askExec } from './exec.ts';
 import { readMany } from './read-many.ts';
 import { movedReply } from './redirect.ts';
 import { tookUsOf } from './runner.ts';
-import { isError } from './reply-parts.ts';
 import { joined, partsOf, type Part } from './spread.ts';
 import { watched } from './watch.ts';
 
@@ -47,15 +46,9 @@ class Asker implements Caller {
     return this.#session.address();
   }
 
-  /** Notes for WAIT what the reply says of a write. */
   render(reply: Uint8Array, outcomes: readonly LedOutcome[]): Render {
-    const session = this.#session;
-    const { name, writes } = this.command;
-    if (name === 'watch') return watched(session, this.args, reply);
-    const render = holding(reply.length, (into) => {
-      if (writes) noteWrite(session, isError(reply) ? [] : outcomes);
-      into.raw(reply);
-    });
+    if (this.command.name === 'watch') return watched(this.#session, this.args, reply);
+    const render = holding(reply.length, (into) => into.raw(reply));
     if (outcomes.some(({ outcome }) => outcome === 'unknown' || outcome === 'rejected')) render.hasFailed = true;
     return render;
   }

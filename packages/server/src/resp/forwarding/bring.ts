@@ -4,6 +4,7 @@ import type { Command } from '../command.ts';
 import type { RingHost } from '../ring/ring-host.ts';
 import type { Session } from '../session.ts';
 import { commandLevel } from './command-level.ts';
+import { isError } from './reply-parts.ts';
 
 export interface Errand {
   readonly arc: number;
@@ -21,7 +22,10 @@ export function bring(
 ): void {
   const level = commandLevel(session, { name, writes });
   const deadlineMs = session.deadlineMs ?? ring.monotonicMs() + ring.options.deadlineMs;
-  leaders.run({ arc, body, writes, level }, deadlineMs, ended);
+  leaders.run({ arc, body, writes, level }, deadlineMs, (outcome) => {
+    if (writes) noteWrite(session, arc, outcome);
+    ended(outcome);
+  });
 }
 
 /** As `bring`, of several at once. `ended` gets their outcomes in the same order. */
@@ -44,9 +48,8 @@ export function bringAll(
   }
 }
 
-/** Notes for WAIT how many disks have all parts of the connection's last write. */
-export function noteWrite(session: Session, outcomes: readonly LedOutcome[]): void {
-  const disks = outcomes.map((outcome) => ('disks' in outcome ? outcome.disks : 0));
-  session.lastLedDb = undefined;
-  session.lastReplicas = disks.length === 0 ? 0 : Math.min(...disks);
+/** Notes a write for WAIT, unless it was refused. */
+function noteWrite({ recentWrites }: Session, arc: number, outcome: LedOutcome): void {
+  if (outcome.outcome === 'rejected' || (outcome.outcome === 'answered' && isError(outcome.reply))) return;
+  recentWrites.addForwarded(arc, outcome.outcome === 'unknown' ? 0 : outcome.disks);
 }

@@ -16,7 +16,7 @@ import type { RingHost } from '../ring/ring-host.ts';
 import type { Session } from '../session.ts';
 import { endTransaction, type QueuedCommand, type Transaction } from '../transaction.ts';
 import { transactionBody, type PlacedArgs } from './body.ts';
-import { bringAll, noteWrite } from './bring.ts';
+import { bringAll } from './bring.ts';
 import { CommonPlace, CROSS_SLOT, isLed } from './led-place.ts';
 import { errorReply, plainReply } from './led-reply.ts';
 import { isBlind, isPlain } from './plain.ts';
@@ -118,10 +118,7 @@ class Exec {
       body: transactionBody(watched, group, protocol),
     }));
     const writes = [...this.#steps.values()].some(({ command }) => command.writes);
-    bringAll(this.#session, this.#host, errands, { name: 'exec', writes }, (outcomes) => {
-      if (writes) noteWrite(this.#session, outcomes);
-      ended(outcomes);
-    });
+    bringAll(this.#session, this.#host, errands, { name: 'exec', writes }, ended);
   }
 
   #answerLater(replies: ReadonlyMap<number, readonly Uint8Array[]>): void {

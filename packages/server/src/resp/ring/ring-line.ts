@@ -107,15 +107,13 @@ export class RingLine {
   }
 
   /** Moves the bytes from `began` on, which are so many replies, behind the replies that are still to come. */
-  line(began: number, batch = 0, writes = false, replies = 1): void {
-    const { lastLedDb, reply } = this.#session;
+  line(began: number, batch = 0, replies = 1): void {
+    const { reply } = this.#session;
     if (!this.#replies.any || reply.end === began) return;
     const bytes = cutCopy(reply.bytes, began, reply.end);
     reply.end = began;
     const write: Render = (into) => {
       into.raw(bytes);
-      // WAIT speaks of the last write, and earlier ones note theirs when their replies are written.
-      if (writes) this.#session.lastLedDb = lastLedDb;
       for (let i = 0; i < replies; i += 1) this.#onWritten();
     };
     this.#replies.add(holding(bytes.length, write), batch);

@@ -1,7 +1,17 @@
-/** WAIT numreplicas timeout: how many other replicas hold the last write of this connection. */
+/** WAIT numreplicas timeout: blocks until so many followers have the recent writes of this connection on disk. */
 import { NOT_AN_INTEGER } from '../../command.ts';
+import type { RingHost } from '../../ring/ring-host.ts';
 import type { Session } from '../../session.ts';
 import type { Row } from '../../table/row.ts';
+import { clampToSafe } from '../../values/int64.ts';
+
+/** Also for a timeout of 0: a blocked connection does not notice that its client has gone. Published in `docs/operating/limits.md`. */
+const MAX_WAIT_MS = 60_000;
+
+interface Request {
+  readonly followers: number;
+  readonly timeoutMs: number;
+}
 
 export const wait: Row = {
   name: 'wait',
@@ -10,25 +20,48 @@ export const wait: Row = {
   categories: ['connection'],
   tips: ['request_policy:all_shards', 'response_policy:agg_min'],
   since: '3.0.0',
-  summary: 'Returns how many followers are known to hold the last write of this connection.',
+  summary: 'Waits until so many followers hold the writes of this connection, and returns how many do.',
   syntax: 'numreplicas:integer timeout:integer',
   comesAfterAll: true,
-  /** A write on a ring is answered when its level is met: nothing is left to wait for. Alone there is nobody to wait for. */
+  // As in Redis, it does not block inside MULTI.
+  mayQueue: () => true,
+  begin(session): Promise<void> | undefined {
+    const { host, recentWrites } = session;
+    const request = parse(session);
+    const { arcs } = recentWrites;
+    if (host === undefined || typeof request === 'string' || arcs.length === 0) return undefined;
+    const { copies } = host.ring;
+    const replicas = copies.replicasOf(arcs);
+    const [known, wanted] = [recentWrites.copiesOf(replicas), request.followers + 1];
+    if (known >= wanted || wanted > replicas) return undefined;
+    const deadlineMs = host.ring.monotonicMs() + request.timeoutMs;
+    const counted = copies.wait(arcs, { known, wanted, deadlineMs, isCancelled: () => session.closing });
+    return counted.then((count) => recentWrites.confirm(count));
+  },
   run(session): void {
-    const { reply } = session;
-    const timeoutMs = session.int64(2);
-    if (session.int64(1) === undefined) return reply.error(NOT_AN_INTEGER);
-    if (timeoutMs === undefined) return reply.error('ERR timeout is not an integer or out of range');
-    if (timeoutMs < 0) return reply.error('ERR timeout is negative');
-    if (session.host === undefined) session.waitForAll();
-    reply.integer(Math.max(0, acknowledgedBy(session) - 1));
+    const { host, recentWrites, reply } = session;
+    const request = parse(session);
+    if (typeof request === 'string') return reply.error(request);
+    if (host === undefined) session.waitForAll();
+    const followers = host === undefined ? 0 : Math.max(0, copiesOf(session, host) - 1);
+    if (followers >= request.followers) recentWrites.seal();
+    reply.integer(followers);
   },
 };
 
-function acknowledgedBy({ host, lastReplicas, lastLedDb }: Session): number {
-  if (lastLedDb === undefined) return lastReplicas;
-  // A partition whose replica moves counts one more for a moment.
-  const counts = host?.ring.slots(lastLedDb).map(({ replicas }) => replicas.length) ?? [];
-  const copies = counts.length === 0 ? 0 : Math.min(...counts);
-  return Math.floor(copies / 2) + 1;
+/** The arguments, or an error reply. */
+function parse(session: Session): Request | string {
+  const [followers, timeoutMs] = [session.int64(1), session.int64(2)];
+  if (followers === undefined) return NOT_AN_INTEGER;
+  if (timeoutMs === undefined) return 'ERR timeout is not an integer or out of range';
+  if (timeoutMs < 0) return 'ERR timeout is negative';
+  return { followers: clampToSafe(followers), timeoutMs: Math.min(clampToSafe(timeoutMs) || MAX_WAIT_MS, MAX_WAIT_MS) };
+}
+
+/** Without a write, the replicas that are up count, as in Redis: cluster clients ask every master and take the minimum. */
+function copiesOf({ db, recentWrites }: Session, { ring }: RingHost): number {
+  const { arcs } = recentWrites;
+  if (arcs.length > 0) return recentWrites.copiesOf(ring.copies.replicasOf(arcs));
+  const counts = ring.slots(db).map(({ replicas }) => replicas.filter((actor) => !ring.isDown(actor)).length);
+  return counts.length === 0 ? 0 : Math.min(...counts);
 }

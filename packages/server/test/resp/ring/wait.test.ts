@@ -1,0 +1,81 @@
+/** WAIT on a ring returns when enough followers have the connection's writes on disk, or at its timeout. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Pipeline, type PlainReply, SimRing } from '../../transcripts/sim-ring.ts';
+
+/** The last reply, and the virtual time that all replies took. */
+async function timed(ring: SimRing, ask: Pipeline, ...commands: string[]): Promise<[PlainReply | undefined, number]> {
+  const beganMs = ring.nowMs;
+  const replies = await ask(...commands);
+  return [replies.at(-1), ring.nowMs - beganMs];
+}
+
+for (const [at, role] of [
+  ['n1', 'the leader'],
+  ['n2', 'a follower'],
+  ['n4', 'a node without a replica'],
+] as const) {
+  test(`at ${role}, it waits for the slower follower`, async () => {
+    const ring = await SimRing.start(4);
+    const ask = ring.pipeline(at);
+    assert.deepEqual(await ask('SET k 1', 'WAIT 2 3000'), ['OK', 2]);
+    ring.stall('n3', 1500);
+    const [count, tookMs] = await timed(ring, ask, 'SET k 2', 'WAIT 2 0');
+    assert.equal(count, 2);
+    assert.ok(tookMs >= 1500 && tookMs < 1700, `${tookMs} ms`);
+  });
+
+  test(`at ${role}, it returns the count so far at the timeout`, async () => {
+    const ring = await SimRing.start(4);
+    const ask = ring.pipeline(at);
+    ring.killAfter(0, 'n3');
+    const [count, tookMs] = await timed(ring, ask, 'SET k 1', 'WAIT 2 2500');
+    assert.equal(count, 1);
+    assert.ok(tookMs >= 2500 && tookMs < 2600, `${tookMs} ms`);
+    assert.deepEqual(await ask('WAIT 2 100'), [1], 'a second WAIT is about the same write');
+    await ring.startNode('n3');
+    assert.deepEqual(await ask('WAIT 2 10000'), [2]);
+  });
+}
+
+test('it covers every write since the last WAIT, not only the last one', async () => {
+  const ring = await SimRing.start(4, { partitionBits: 4 });
+  const ask = ring.pipeline('n1');
+  const [ranges] = (await ask('CLUSTER SLOTS')) as [[number, number, ...[string][]][]];
+  const keys = Array.from({ length: 40 }, (_, n) => `k${n}`);
+  const slots = (await ask(...keys.map((key) => `CLUSTER KEYSLOT ${key}`))) as number[];
+  const isOnN4 = (at: number): boolean =>
+    ranges.some(([from, to, ...nodes]) => from <= slots[at]! && slots[at]! <= to && nodes.flat().includes('n4'));
+  const [onN4, elsewhere] = [keys.find((_, at) => isOnN4(at)), keys.find((_, at) => !isOnN4(at))];
+  ring.killAfter(0, 'n4');
+  await ring.pass(3000);
+  assert.deepEqual(await ask(`SET ${elsewhere} 1`, 'WAIT 2 500'), ['OK', 2]);
+  assert.deepEqual(await ask(`SET ${onN4} 1`, `SET ${elsewhere} 2`, 'WAIT 2 500'), ['OK', 'OK', 1]);
+});
+
+test('it follows a hint, a transaction and a write of several keys to the followers', async () => {
+  const ring = await SimRing.start(3, { partitionBits: 4 });
+  const ask = ring.pipeline('n2');
+  for (const commands of [['MULTI', 'INCR n', 'EXEC'], ['MSET a 1 b 2 c 3'], ['TORC.LEVEL WRITE one', 'SET k v']]) {
+    assert.equal((await ask(...commands, 'WAIT 2 3000')).at(-1), 2, commands.join());
+  }
+});
+
+test('it does not wait for more followers than there are, inside MULTI, or without a write', async () => {
+  const ring = await SimRing.start(3);
+  const ask = ring.pipeline('n1');
+  assert.deepEqual(await timed(ring, ask, 'WAIT 2 0'), [2, 0]);
+  ring.killAfter(0, 'n3');
+  await ask('SET k v');
+  assert.deepEqual(await timed(ring, ask, 'WAIT 3 0'), [1, 0]);
+  assert.deepEqual(await timed(ring, ask, 'MULTI', 'WAIT 2 0', 'EXEC'), [[1], 0]);
+});
+
+test('without a timeout it ends after a minute', async () => {
+  const ring = await SimRing.start(3);
+  ring.killAfter(0, 'n3');
+  const waiting = ring.pipeline('n2');
+  await waiting('SET k v');
+  const [count, tookMs] = await timed(ring, waiting, 'WAIT 2 0');
+  assert.deepEqual([count, Math.round(tookMs / 1000)], [1, 60]);
+});
