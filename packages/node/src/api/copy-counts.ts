@@ -74,6 +74,8 @@ export class CopyCounts {
 
   #query(arc: number, level: number, deadlineMs: number): Promise<LedOutcome> {
     const endMs = Math.min(deadlineMs, this.#clock.monotonicMs() + QUERY_MS);
-    return new Promise((resolve) => this.#member.leaders.run({ arc, body: NO_BYTES, writes: false, level }, endMs, resolve));
+    return new Promise((resolve) =>
+      this.#member.leaders.run({ arc, body: NO_BYTES, writes: false, level }, endMs, resolve),
+    );
   }
 }

@@ -62,6 +62,8 @@ export interface Command {
   readonly name: string;
   /** Whether it may write. */
   readonly writes: boolean;
+  /** It has the flag `readonly`: it changes neither data nor the state of its connection. */
+  readonly isRead: boolean;
   /** How many arguments, the name included; negative: at least that many. */
   readonly arity: number;
   /** As COMMAND tells them, beside `write`, in its order. */

@@ -158,3 +158,10 @@ export function badSubcommand(session: Session, container: string): string {
 export function wrongArity({ name }: { readonly name: string }): string {
   return `ERR wrong number of arguments for '${name}' command`;
 }
+
+/** Replaces a reply that waited for a commit when this node stopped leading. Only a read is sure to have had no effect. */
+export function abandonedReply(isRead: boolean): string {
+  return isRead
+    ? 'UNAVAILABLE this node stopped leading before the read could be answered: try again'
+    : 'UNKNOWN this node has stopped leading: the write may have been carried out, or may be undone';
+}

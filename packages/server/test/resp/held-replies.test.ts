@@ -178,6 +178,16 @@ interface Seen {
   refusedBehindOthers: number;
 }
 
+test('voided replies are told apart as reads and others, also after earlier ones were released', () => {
+  const held = new HeldReplies();
+  const isRead = (n: number): boolean => n % 3 === 0;
+  for (let n = 0; n < 100; n += 1) held.hold(1 + Math.floor(n / 10), n, 1, isRead(n));
+  held.hold(10, 100, 0, true);
+  held.release(4);
+  assert.deepEqual(held.refuseAbove(5), { from: 50, replies: 50 });
+  for (let n = 50; n < 100; n += 1) assert.equal(held.wasRead(100 - n), isRead(n), `reply ${n}`);
+});
+
 test('any replies, syncs and refusals: the order stays, nothing leaves before its batch, refused replies are errors', () => {
   const seen: Seen = { freed: 0, refused: 0, refusedBehindOthers: 0 };
   fc.assert(

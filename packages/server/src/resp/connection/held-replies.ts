@@ -5,6 +5,7 @@
  */
 
 const MOST_PASSED = 64;
+const NO_FLAGS = new Uint8Array(0);
 
 interface Voided {
   readonly from: number;
@@ -20,6 +21,9 @@ export class HeldReplies {
   /** Where the bytes that wait for the batch begin. */
   readonly #from: number[] = [];
   readonly #replies: number[] = [];
+  /** One flag for each held reply, oldest first: 1 if it answers a read. */
+  #isRead: Uint8Array = NO_FLAGS;
+  #flagCount = 0;
 
   get any(): boolean {
     return this.#first < this.#end;
@@ -31,17 +35,20 @@ export class HeldReplies {
   }
 
   /** As `hold`, of a reply that waits no longer than the one before it, as most of a pipeline. False: it does. */
-  joins(batch: number, replies: 0 | 1): boolean {
+  joins(batch: number, replies: 0 | 1, isRead = false): boolean {
     const last = this.#end - 1;
     if (last < this.#first) return batch === 0;
     if (batch > (this.#batch[last] as number)) return false;
     this.#replies[last] = (this.#replies[last] as number) + replies;
+    if (replies > 0) this.#addFlag(isRead);
     return true;
   }
 
   /** A reply that begins at `from` waits for `batch`; 0 means for nothing of its own. `replies`: 0 for a command without one. */
-  hold(batch: number, from: number, replies: 0 | 1 = 1): void {
-    if (this.joins(batch, replies)) return;
+  hold(batch: number, from: number, replies: 0 | 1 = 1, isRead = false): void {
+    if (this.joins(batch, replies, isRead)) return;
+    if (!this.any) this.#flagCount = 0;
+    if (replies > 0) this.#addFlag(isRead);
     this.#batch[this.#end] = batch;
     this.#from[this.#end] = from;
     this.#replies[this.#end] = replies;
@@ -53,6 +60,7 @@ export class HeldReplies {
     const before = this.#first;
     while (this.any && (this.#batch[this.#first] as number) <= batch) this.#first += 1;
     if (this.#first === before) return false;
+    this.#dropReleasedFlags();
     if (!this.any) this.#cut(0);
     else if (this.#first >= MOST_PASSED) this.#letGo();
     return true;
@@ -73,6 +81,11 @@ export class HeldReplies {
     return at < this.#end ? this.#void(at) : undefined;
   }
 
+  /** Whether a reply that was just voided answered a read. `fromEnd` is 1 for the last one. */
+  wasRead(fromEnd: number): boolean {
+    return this.#isRead[this.#flagCount - fromEnd] === 1;
+  }
+
   /** The first `bytes` have left. */
   shift(bytes: number): void {
     for (let i = this.#first; i < this.#end; i += 1) this.#from[i] = (this.#from[i] as number) - bytes;
@@ -80,11 +93,32 @@ export class HeldReplies {
 
   #void(at: number): Voided {
     const from = this.#from[at] as number;
-    let replies = 0;
-    for (let i = at; i < this.#end; i += 1) replies += this.#replies[i] as number;
+    const replies = this.#repliesFrom(at);
     if (at > this.#first) this.#replies[at - 1] = (this.#replies[at - 1] as number) + replies;
     this.#cut(at > this.#first ? at : 0);
     return { from, replies };
+  }
+
+  #repliesFrom(at: number): number {
+    let replies = 0;
+    for (let i = at; i < this.#end; i += 1) replies += this.#replies[i] as number;
+    return replies;
+  }
+
+  #addFlag(isRead: boolean): void {
+    if (this.#flagCount === this.#isRead.length) {
+      const larger = new Uint8Array(Math.max(16, 2 * this.#flagCount));
+      larger.set(this.#isRead);
+      this.#isRead = larger;
+    }
+    this.#isRead[this.#flagCount] = isRead ? 1 : 0;
+    this.#flagCount += 1;
+  }
+
+  #dropReleasedFlags(): void {
+    const held = this.#repliesFrom(this.#first);
+    if (held > 0) this.#isRead.copyWithin(0, this.#flagCount - held, this.#flagCount);
+    this.#flagCount = held;
   }
 
   /** A client that never waits has marks all the time: those that are passed must not gather. */

@@ -3,11 +3,11 @@ import type { Socket } from 'node:net';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { writeNow } from '../../net/write-now.ts';
 import type { Connection } from '../connection.ts';
+import { abandonedReply } from '../refusals.ts';
 import type { ConnectionHost } from './connection-host.ts';
 import { HeldShare } from './held-memory.ts';
 import { HeldReplies } from './held-replies.ts';
 
-export const LEFT = 'UNKNOWN this node has stopped leading: the write may have been carried out, or may be undone';
 const DISK_FULL = 'DISKFULL the disk is full: nothing was written; reads and deletes still work';
 
 /** Of the memory of commands that wait, so much may be held in replies that the client does not take: then the next command runs. */
@@ -41,9 +41,9 @@ export class ReplyOutput {
   }
 
   /** The reply that the session wrote last waits for `batch`; 0 for none. */
-  hold(batch: number, replies: 0 | 1): void {
+  hold(batch: number, replies: 0 | 1, isRead = false): void {
     const { session } = this.#connection;
-    this.held.hold(batch > this.#host.node.agreedBatch ? batch : 0, session.replyBegin, replies);
+    this.held.hold(batch > this.#host.node.agreedBatch ? batch : 0, session.replyBegin, replies, isRead);
     // At once: the batch may end before this turn does.
     if (this.held.any) this.#host.waits(this.#connection);
   }
@@ -61,7 +61,9 @@ export class ReplyOutput {
     const voided = isAbove ? this.held.refuseAbove(batch) : this.held.refuse(batch);
     if (voided === undefined) return false;
     this.reply.end = voided.from;
-    for (let i = 0; i < voided.replies; i += 1) this.reply.error(isAbove ? LEFT : DISK_FULL);
+    for (let left = voided.replies; left > 0; left -= 1) {
+      this.reply.error(isAbove ? abandonedReply(this.held.wasRead(left)) : DISK_FULL);
+    }
     this.#connection.session.replyBegin = this.reply.end;
     return true;
   }

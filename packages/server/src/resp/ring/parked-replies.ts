@@ -46,6 +46,8 @@ export interface Slot {
   readonly isAlone: boolean;
   /** Of a command that ran here at once: the batch that its reply rests on. */
   readonly batch: number;
+  /** Set with `batch`: whether that command was a read. */
+  readonly isRead: boolean;
 }
 
 export class ParkedReplies {
@@ -82,7 +84,7 @@ export class ParkedReplies {
   }
 
   begin(keys: readonly number[], writes: boolean, isAlone = false): Slot {
-    const slot: Slot = { render: undefined, keys, writes, isAlone, batch: 0 };
+    const slot: Slot = { render: undefined, keys, writes, isAlone, batch: 0, isRead: false };
     if (isAlone) this.#alone += 1;
     const users = writes ? this.#writers : this.#readers;
     for (const key of keys) users.set(key, (users.get(key) ?? 0) + 1);
@@ -109,17 +111,17 @@ export class ParkedReplies {
   }
 
   /** A reply that was there at once, behind others that are not. */
-  add(render: Render, batch = 0): void {
-    this.#slots.push({ render, keys: [], writes: false, isAlone: false, batch });
+  add(render: Render, batch = 0, isRead = false): void {
+    this.#slots.push({ render, keys: [], writes: false, isAlone: false, batch, isRead });
     this.#heldBytes += render.heldBytes ?? 0;
   }
 
   /** Replaces the replies that rest on batches above this one. */
-  replaceAbove(batch: number, render: Render): void {
+  replaceAbove(batch: number, renderOf: (isRead: boolean) => Render): void {
     for (const slot of this.#slots) {
       if (slot.batch <= batch) continue;
       this.#heldBytes -= slot.render?.heldBytes ?? 0;
-      slot.render = render;
+      slot.render = renderOf(slot.isRead);
     }
   }
 

@@ -10,6 +10,7 @@ import type { ConnectionHost } from '../connection/connection-host.ts';
 import { askLeader } from '../forwarding/ask-leader.ts';
 import { isLed } from '../forwarding/led-place.ts';
 import { skipsReply } from '../connection/reply-mode.ts';
+import { abandonedReply } from '../refusals.ts';
 import type { Session } from '../session.ts';
 import { thrown } from './outcomes.ts';
 import { holding, ParkedReplies, type Render } from './parked-replies.ts';
@@ -24,11 +25,11 @@ export class RingLine {
   readonly #session: Session;
   readonly #host: RingLineHost;
   readonly #answered: () => void;
-  readonly #onWritten: () => void;
+  readonly #onWritten: (isRead: boolean) => void;
   readonly #replies = new ParkedReplies();
 
   /** `answered`: a reply is there that was not. `onWritten`: a parked reply has gone into the session's buffer. */
-  constructor(session: Session, host: RingLineHost, answered: () => void, onWritten: () => void) {
+  constructor(session: Session, host: RingLineHost, answered: () => void, onWritten: (isRead: boolean) => void) {
     this.#onWritten = onWritten;
     this.#session = session;
     this.#host = host;
@@ -80,7 +81,7 @@ export class RingLine {
         renderWhole(render, reply);
         count(reply, begin);
         if (isSkipped) reply.end = begin;
-        else this.#onWritten();
+        else this.#onWritten(command.isRead);
       };
       if (render.hasFailed === true) write.hasFailed = true;
       this.#replies.settle(slot, holding(render.heldBytes ?? 0, write));
@@ -107,23 +108,23 @@ export class RingLine {
   }
 
   /** Moves the bytes from `began` on, which are so many replies, behind the replies that are still to come. */
-  line(began: number, batch = 0, replies = 1): void {
+  line(began: number, batch = 0, isRead = false, replies = 1): void {
     const { reply } = this.#session;
     if (!this.#replies.any || reply.end === began) return;
     const bytes = cutCopy(reply.bytes, began, reply.end);
     reply.end = began;
     const write: Render = (into) => {
       into.raw(bytes);
-      for (let i = 0; i < replies; i += 1) this.#onWritten();
+      for (let i = 0; i < replies; i += 1) this.#onWritten(isRead);
     };
-    this.#replies.add(holding(bytes.length, write), batch);
+    this.#replies.add(holding(bytes.length, write), batch, isRead);
   }
 
-  /** Batches that are not committed may be undone: the parked replies that rest on them become this error. */
-  abandon(text: string): void {
-    this.#replies.replaceAbove(this.#session.node.agreedBatch, (reply) => {
-      reply.error(text);
-      this.#onWritten();
+  /** Batches that are not committed may be undone: the parked replies that rest on them become errors. */
+  abandon(): void {
+    this.#replies.replaceAbove(this.#session.node.agreedBatch, (isRead) => (reply) => {
+      reply.error(abandonedReply(isRead));
+      this.#onWritten(isRead);
     });
   }
 

@@ -5,7 +5,8 @@ import { helpLines } from './command-help.ts';
 import { arityOf } from './command-syntax.ts';
 
 /** `arity` is given only where Redis announces another one than the syntax implies. */
-interface Description extends Partial<Omit<Command, 'name' | 'keys' | 'isSimple' | 'keySpecs' | 'subcommands'>> {
+interface Description
+  extends Partial<Omit<Command, 'name' | 'keys' | 'isRead' | 'isSimple' | 'keySpecs' | 'subcommands'>> {
   readonly summary: string;
   /** By default a range is argument 1 alone. */
   readonly keySpecs?: readonly (Pick<KeySpec, 'flags'> & Partial<KeySpec>)[];
@@ -74,6 +75,7 @@ function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]
     arity: row.arity ?? arityOf(`${row.name.replace('|', ' ')} ${row.syntax ?? ''}`),
     flags: row.flags ?? [],
     keys,
+    isRead: row.flags?.includes('readonly') === true,
     isSimple: keys[0] > 0 && keys[0] === keys[1] && row.places === undefined && !row.name.startsWith('torc.'),
     keySpecs,
     group,
