@@ -44,9 +44,9 @@ test('it covers every write since the last WAIT, not only the last one', async (
   const [ranges] = (await ask('CLUSTER SLOTS')) as [[number, number, ...[string][]][]];
   const keys = Array.from({ length: 40 }, (_, n) => `k${n}`);
   const slots = (await ask(...keys.map((key) => `CLUSTER KEYSLOT ${key}`))) as number[];
-  const isOnN4 = (at: number): boolean =>
-    ranges.some(([from, to, ...nodes]) => from <= slots[at]! && slots[at]! <= to && nodes.flat().includes('n4'));
-  const [onN4, elsewhere] = [keys.find((_, at) => isOnN4(at)), keys.find((_, at) => !isOnN4(at))];
+  const isOnN4 = (slot: number): boolean =>
+    ranges.some(([from, to, ...nodes]) => from <= slot && slot <= to && nodes.flat().includes('n4'));
+  const [onN4, elsewhere] = [keys[slots.findIndex(isOnN4)], keys[slots.findIndex((slot) => !isOnN4(slot))]];
   ring.killAfter(0, 'n4');
   await ring.pass(3000);
   assert.deepEqual(await ask(`SET ${elsewhere} 1`, 'WAIT 2 500'), ['OK', 2]);
