@@ -187,3 +187,23 @@ test('a clock that jumped and was put right leaves the node ahead, until it was 
   await world.restart('dropped', HOUR_MS);
   assert.equal(world.node.clockAheadMs(), 0);
 });
+
+test('a cached tombstone that compaction has dropped does not hide a later write', async () => {
+  const world = await opened();
+  world.write('a', 'v');
+  world.remove('a');
+  await world.scheduler.settle(world.node.flush());
+  await world.restart('dropped', 0, FORGETTING);
+  const value = (key: string) => world.node.withLoaded(() => world.value(key));
+  assert.equal(value('a'), undefined);
+  assert.equal(world.node.engine.parts.records.count, 1, 'the tombstone is in the record cache');
+  world.write('other', 'v');
+  await world.flush();
+  // After one new key the next lookup asks the filter of known keys first, and skips the cache.
+  world.write('new', 'v');
+  world.write('a', 'again');
+  await world.flush();
+  world.write('other', 'v');
+  await world.flush();
+  assert.equal(value('a'), 'again');
+});

@@ -105,7 +105,7 @@ export class Lookup {
     for (const { memtable } of this.#parts.memtables.frozen) memtable.prefetchSlot(key);
   }
 
-  /** Whether the key is surely nowhere below the active memtable. The caches hold only keys of tables. */
+  /** Whether the key is surely nowhere below the active memtable. The record cache may still hold its tombstone. */
   #isNew(key: EngineKey): boolean {
     const { known, unknownRuns } = this.#parts.shelf.current;
     if (unknownRuns.length > 0 || known.mayHave(key.hash)) return false;
