@@ -10,6 +10,7 @@ import { DEFAULT_NODE_OPTIONS, type NodeOptions } from './options.ts';
 import { assert } from '@torc/base/assert';
 import { DiskError, Refusal } from '@torc/base/errors';
 import { FIRST_SYSTEM_BUCKET } from '@torc/storage/key';
+import type { ForgetRule } from '@torc/storage/compaction/forget-rule';
 import { Engine } from '@torc/storage/engine';
 import type { EnginePorts } from '@torc/storage/engine-parts';
 import type { States } from '@torc/storage/engine-state';
@@ -20,6 +21,8 @@ import {
   STATE_STAMP_CEILING,
   STATE_WALL_MS,
 } from '@torc/storage/state-names';
+import { ExpirySweep } from './expiry/expiry-sweep.ts';
+import { Expirer } from './replica/expirer.ts';
 import { Keyspace } from './replica/keyspace.ts';
 import { TorcNode, type NodeListener, type NodeParts } from './node.ts';
 import { Pacer } from './pacing/pacer.ts';
@@ -75,6 +78,7 @@ export async function compose(
   };
   const node: TorcNode = new TorcNode(parts, () => member, prepare);
   if (membership !== undefined) (await prepare(membership, files))();
+  parts.sweep.begin();
   return node;
 }
 
@@ -128,6 +132,7 @@ export async function composeParts(
     },
     refused: (batch) => {
       if (!keepFloor) recordStore.raiseLineageFloor();
+      sweep.onRefused();
       listener.refused(batch);
     },
     stopped: (error) => listener.stopped(error),
@@ -154,19 +159,16 @@ export async function composeParts(
     { engine, stamps, clock, limits, buckets, dropsSiblings },
     { actor, lineageFloor },
   );
-  // The only replica has all there is, so its horizon follows the stamps. On a ring the members agree on one:
-  // `horizon-keeper.ts`.
-  if (role.isAlone)
-    engine.forgets(async () => {
-      const wallMs = clock.wallMs();
-      return { horizon: (await keepWall(engine, wallMs)) ? stamps.last : 0, wallMs };
-    });
+  if (role.isAlone) engine.forgets(() => standaloneForgetRule(engine, clock, stamps));
+  const expirer = new Expirer(engine, recordStore);
+  const sweep = new ExpirySweep({ ports, clock, engine, pacer, expirer });
   engine.setState(STATE_ACTOR, actor);
   if (!engine.setState(STATE_BOOT, boot)) {
     throw new DiskError('full', '', 'there is no room to record this start: free some space on the disk');
   }
   const keyspace = new Keyspace(recordStore);
-  return { ports, clock, engine, pacer, recordStore, stamps, keyspace, identity: { actor, boot }, limits, buckets };
+  const identity = { actor, boot };
+  return { ports, clock, engine, pacer, recordStore, expirer, sweep, stamps, keyspace, identity, limits, buckets };
 }
 
 function ceilingsIn(engine: Engine, clock: ExpiryClock): CeilingStore {
@@ -187,6 +189,12 @@ function ceilingsIn(engine: Engine, clock: ExpiryClock): CeilingStore {
       }
     },
   };
+}
+
+/** The only replica has all data, so its horizon follows the stamps. Members of a ring agree on one: `horizon-keeper.ts`. */
+async function standaloneForgetRule(engine: Engine, clock: ExpiryClock, stamps: StampSource): Promise<ForgetRule> {
+  const wallMs = clock.wallMs();
+  return { horizon: (await keepWall(engine, wallMs)) ? stamps.last : 0, wallMs };
 }
 
 /** What is forgotten as expired has expired for every later start, also for one whose wall clock was set back. */

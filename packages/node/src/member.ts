@@ -5,6 +5,7 @@ import { FEATURES, type PeerIdentity, type Transport, USERS } from '@torc/base/p
 import { SilenceDetector } from '@torc/cluster/failure/detector';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { StartName } from '@torc/wire/peer/messages';
+import { LeaderScope } from './expiry/leader-scope.ts';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
 import { MemberHeat } from './heat/member-heat.ts';
 import { HorizonKeeper } from './horizon-keeper.ts';
@@ -132,6 +133,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const doubler = new Doubler({ ...shared, changes, perMember: membership.partitionsPerMember });
   const serving = { heat, doubler, gossip, mover, users, changes, startCheck, leaders };
   const listening = { ...shared, ...serving, stamps, node, cursors };
+  parts.sweep.use(new LeaderScope({ ...shared, leaders }));
   peers.begin();
   startCheck.begin();
   mover.begin();

@@ -37,6 +37,7 @@ export function peerListener(parts: () => Listening): PeerListener {
       if (request.kind === 'merge-users') {
         return parts().users?.serve(from, request.document) ?? Promise.resolve(refused('bad-message', 'no users here'));
       }
+      if (request.kind === 'ask-time') return Promise.resolve({ kind: 'time', wallMs: node.wallMs() });
       if (request.kind === 'ask-load') return parts().heat.survey.serve();
       if (request.kind === 'survey' || request.kind === 'take-stock') return parts().mover.inquiries.serve(request);
       if (request.kind === 'put-slice') return parts().leaders.transfers.receiver.serve(from, request);

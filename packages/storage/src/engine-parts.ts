@@ -19,6 +19,7 @@ import type { PendingBatches } from './commit-log/pending-batches.ts';
 import type { ForgetRule } from './compaction/forget-rule.ts';
 import { Dropping } from './compaction/dropping.ts';
 import { countDropped } from './compaction/count-dropped.ts';
+import { ExpiryIndex } from './expiry/expiry-index.ts';
 import type { Manifest } from './manifest/manifest.ts';
 import { ChunkPool } from './memtable/chunk-pool.ts';
 import { MemtableSet } from './memtable/memtable-set.ts';
@@ -63,6 +64,7 @@ export interface EngineParts {
   readonly state: Map<number, number>;
   readonly counts: ValueCounts;
   readonly dropping: Dropping;
+  readonly expiries: ExpiryIndex;
   /** For work on tables that is not one of the parts above. */
   readonly tables: TablesContext;
   forgetRule: () => ForgetRule | Promise<ForgetRule>;
@@ -133,6 +135,7 @@ export function openParts(ports: EnginePorts, options: EngineOptions, hooks: Eng
     state,
     counts,
     dropping: new Dropping(),
+    expiries: new ExpiryIndex(memtables, shelf, blocks),
     tables: context,
     forgetRule: () => ({ horizon: 0, wallMs: 0 }),
   };

@@ -113,11 +113,14 @@ export const TABLES = 'tables';
 /** Of a node to which forwarded commands name arcs, and not partitions. */
 export const ARCS = 'arcs';
 
+/** The node answers `ask-time`. */
+export const TIME = 'time';
+
 /** Of a node that has users, and exchanges them. It is announced beside `FEATURES`: an embedded node has none. */
 export const USERS = 'users';
 
 /** The features that a node announces. */
-export const FEATURES: readonly string[] = [LEADERS, GOSSIP, TREES, MOVES, LOAD, MEMBERS, VOTES, TABLES, ARCS];
+export const FEATURES: readonly string[] = [LEADERS, GOSSIP, TREES, MOVES, LOAD, MEMBERS, VOTES, TABLES, ARCS, TIME];
 
 export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {
   return a.features.includes(LEADERS) !== b.features.includes(LEADERS);

@@ -74,6 +74,10 @@ export function isTombstoneIn(words: DataView, at: number): boolean {
   return (words.getUint8(at + 1) & FLAG_TOMBSTONE) !== 0;
 }
 
+export function siblingCountIn(words: DataView, at: number): number {
+  return words.getUint16(at + 2, true);
+}
+
 export function winnerStampIn(words: DataView, at: number): number {
   return words.getUint32(at + 16, true) + words.getUint32(at + 20, true) * TWO_32;
 }

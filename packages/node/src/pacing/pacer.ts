@@ -22,6 +22,9 @@ const KEPT_SAMPLES = 32;
 /** A kind counts as being at work for so long after it worked or asked for its rate. */
 const AT_WORK_MS = 2 * WINDOW_MS;
 
+/** A large store is scrubbed, and a cache swept, all the time: the usual p99 includes both. */
+const OCCASIONAL_KINDS = WORK_KINDS.filter((kind) => kind !== 'scrub' && kind !== 'expiry');
+
 class Lane {
   readonly waiting: (() => void)[] = [];
   restEndMs = 0;
@@ -164,8 +167,7 @@ export class Pacer {
 
   #endWindow(): void {
     const p99Ms = this.#slowestMs[Math.min(Math.floor(this.#samples / 100), KEPT_SAMPLES - 1)] as number;
-    // A large store is scrubbed all the time, so the usual p99 includes the scrub.
-    const hadBackgroundWork = WORK_KINDS.some((kind) => kind !== 'scrub' && this.#isAtWork(kind, this.#windowEndMs));
+    const hadBackgroundWork = OCCASIONAL_KINDS.some((kind) => this.#isAtWork(kind, this.#windowEndMs));
     this.#outlook = outlookAfter(this.#outlook, { p99Ms, lagMs: this.#lagMs, hadBackgroundWork });
     this.#p99Ms = p99Ms;
     this.#slowestMs.fill(0);

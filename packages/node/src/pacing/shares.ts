@@ -8,7 +8,7 @@
  */
 
 /** By priority. */
-export const WORK_KINDS = ['hints', 'catch-up', 'compaction', 'repair', 'daily-repair', 'scrub'] as const;
+export const WORK_KINDS = ['hints', 'catch-up', 'compaction', 'repair', 'expiry', 'daily-repair', 'scrub'] as const;
 
 export type WorkKind = (typeof WORK_KINDS)[number];
 
@@ -24,6 +24,7 @@ export const SHARES: Readonly<Record<WorkKind, Bounds>> = {
   'catch-up': { floor: 0.1, ceiling: 0.3, idle: 1 },
   compaction: { floor: 0.25, ceiling: 1, idle: 1 },
   repair: { floor: 0.1, ceiling: 0.25, idle: 1 },
+  expiry: { floor: 0.25, ceiling: 0.5, idle: 1 },
   'daily-repair': { floor: 0.02, ceiling: 0.05, idle: 0.2 },
   scrub: { floor: 0.5, ceiling: 1, idle: 1 },
 };

@@ -2,49 +2,45 @@
  * Deleting a range: every live key that a snapshot shows in it is deleted like any other key, by a tombstone of its own. So
  * it is a delete in every respect, in pages, and what is written meanwhile is left alone only if the delete did not see it.
  */
-import { isLive } from '@torc/base/record/fate';
-import type { Engine } from '@torc/storage/engine';
+import { siblingCount, winnerIsTombstone } from '@torc/base/record/single';
 import { EngineKey, type KeyRange } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
+import type { NodeParts } from '../node.ts';
 import { RecordWalk } from './record-walk.ts';
-import type { RecordStore } from './record-store.ts';
 import { NextVersion, ReadView } from './views.ts';
 
 const PAGE_KEYS = 256;
+
+type Parts = Pick<NodeParts, 'clock' | 'engine' | 'expirer' | 'recordStore'>;
 
 /**
  * Answers how many keys were deleted; they are durable when the batch that is open then is. Throws a `Refusal`, or what
  * `requireGoing` throws before a page.
  */
-export async function deleteRange(
-  engine: Engine,
-  recordStore: RecordStore,
-  range: KeyRange,
-  wallMs: () => number,
-  requireGoing: () => void,
-): Promise<number> {
+export async function deleteRange(parts: Parts, range: KeyRange, requireGoing: () => void): Promise<number> {
+  const { engine } = parts;
   const snapshot = engine.snapshots.take();
   let deleted = 0;
   try {
     const walk = new RecordWalk(engine, snapshot, range);
     let page: EngineKey[] = [];
     for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
-      const winner = walk.record().siblings[0];
-      if (winner === undefined || !isLive(winner, wallMs())) continue;
+      const { recordBytes, recordStart } = walk;
+      if (winnerIsTombstone(recordBytes, recordStart) && siblingCount(recordBytes, recordStart) === 1) continue;
       const { bucket, bytes, start, end } = walk.key;
       page.push(new EngineKey().aim(bucket, bytes.slice(start, end), 0, end - start));
       if (page.length < PAGE_KEYS) continue;
       requireGoing();
-      deleted += await deletePage(engine, recordStore, page);
+      deleted += await deletePage(parts, page);
       page = [];
     }
-    return deleted + (await deletePage(engine, recordStore, page));
+    return deleted + (await deletePage(parts, page));
   } finally {
     snapshot.close();
   }
 }
 
-async function deletePage(engine: Engine, recordStore: RecordStore, keys: readonly EngineKey[]): Promise<number> {
+async function deletePage({ clock, engine, expirer, recordStore }: Parts, keys: readonly EngineKey[]): Promise<number> {
   const view = new ReadView();
   const next = new NextVersion();
   await engine.load(keys, new RecordView());
@@ -52,9 +48,13 @@ async function deletePage(engine: Engine, recordStore: RecordStore, keys: readon
     recordStore.prepare();
     let deleted = 0;
     for (const key of keys) {
-      if (!recordStore.read(key, view)) continue;
-      recordStore.write(key, next.deletion());
-      deleted += 1;
+      if (recordStore.read(key, view)) {
+        recordStore.write(key, next.deletion());
+        deleted += 1;
+      } else {
+        // An expired value counts in DBSIZE until it is deleted.
+        expirer.expire(key, clock.wallMs());
+      }
     }
     return deleted;
   });

@@ -9,6 +9,7 @@
  * 4. A command that finds an expired value deletes it, and is answered when that is committed. So the value stays gone
  *    under the next leader's clock.
  */
+import type { ChangeRange } from '@torc/cluster/leader/changes';
 import { nameText } from '@torc/cluster/leader/command-names';
 import type { Leadership } from '@torc/cluster/leader/leadership';
 import type { CommandName } from '@torc/cluster/leader/messages';
@@ -19,7 +20,6 @@ import type { EngineCopies } from '../leader/engine-copies.ts';
 import type { FrameBatches } from '../leader/frame-batches.ts';
 import { type CommandResult, type CommandRunner, isCopyCount } from '../leader/led-command.ts';
 import type { NodeParts } from '../node.ts';
-import { buryExpired } from '../replica/bury-expired.ts';
 import type { CommandEnd, SentCommand } from './command-codec.ts';
 import type { Routes } from './routes.ts';
 import { SerialMap } from './serial-map.ts';
@@ -45,6 +45,8 @@ export interface ExecutionParts {
   /** The turn of the protocol is to end with that of the event loop. */
   wake(): void;
 }
+
+export type ExpireOutcome = 'done' | 'not-leader' | 'refused';
 
 interface Waiting {
   readonly errand: Errand;
@@ -111,6 +113,14 @@ export class Execution {
       if (!isMet(quorum, level)) return errand.onEnd(errand.command, endWithout('short'));
     }
     this.#run(leadership, errand);
+  }
+
+  /** Deletes the key's values that have expired at `cutoffMs`, for the background sweep. No commit is awaited. */
+  expire(partition: number, key: EngineKey, cutoffMs: number): ExpireOutcome {
+    const leadership = this.#parts.leadership();
+    if (leadership?.canRun(partition) !== true || !this.#parts.routes.hasMajority(partition)) return 'not-leader';
+    this.#parts.wake();
+    return this.#expire(leadership, partition, key, cutoffMs) === false ? 'refused' : 'done';
   }
 
   /** The frame that this command waited for is on the disks of a majority. */
@@ -184,16 +194,27 @@ export class Execution {
 
   /** Deletes the expired values that a command found. Answers the frame that has that; 0: none. */
   #bury(leadership: Leadership, partition: number, expired: readonly EngineKey[] = []): number {
-    const { copies, frames, node } = this.#parts;
+    const { clock } = this.#parts.node;
     let number = 0;
-    for (const key of expired) {
-      copies.begin();
-      buryExpired(node, key);
-      const changes = copies.written();
-      if (changes === undefined) continue;
-      number = leadership.wrote(partition, changes);
-      frames.wrote(copies.batch, number);
+    // Reads go on where there is no room even for deletes.
+    for (const key of expired) number = this.#expire(leadership, partition, key, clock.wallMs()) || number;
+    return number;
+  }
+
+  /** Returns the frame that has the tombstone, 0 when nothing has expired, or false when the engine refused. */
+  #expire(leadership: Leadership, partition: number, key: EngineKey, cutoffMs: number): number | false {
+    const { copies, frames, node } = this.#parts;
+    let isAccepted: boolean;
+    let changes: ChangeRange | undefined;
+    copies.begin();
+    try {
+      isAccepted = node.expirer.expire(key, cutoffMs);
+    } finally {
+      changes = copies.written();
     }
+    if (changes === undefined) return isAccepted && 0;
+    const number = leadership.wrote(partition, changes);
+    frames.wrote(copies.batch, number);
     return number;
   }
 

@@ -26,7 +26,7 @@ import { RequestCounts } from './request-counts.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import type { RecoveryStatus } from '../replica/recovery-status.ts';
 import type { Asked } from './asked.ts';
-import { Execution, endWithout, type Errand } from './execution.ts';
+import { Execution, endWithout, type Errand, type ExpireOutcome } from './execution.ts';
 import { type CommandsMessage, decodeCommandMessage, type SentCommand } from './command-codec.ts';
 import { Commands, DOUBLED } from './commands.ts';
 import { Forwarding } from './forwarding.ts';
@@ -168,6 +168,11 @@ export class Router {
     if (refusal !== undefined) return onEnd(refusal);
     this.#commands.run(command, partition, deadlineMs, onEnd);
     this.#parts.wake();
+  }
+
+  /** As `Execution.expire`. */
+  expire(partition: number, key: EngineKey, cutoffMs: number): ExpireOutcome {
+    return this.#execution.expire(partition, key, cutoffMs);
   }
 
   /** A peer said something, whatever it was. */

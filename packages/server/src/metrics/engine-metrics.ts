@@ -6,9 +6,13 @@ const MOST_RUNS = 40;
 
 export const ENGINE_METRICS: readonly Metric[] = metricsOf({
   torc_keys: {
-    help: 'Keys that have a value, by database; expired ones count until they are forgotten.',
+    help: 'Keys that have a value, by database; an expired key counts until the sweep deletes it.',
     labels: ['db'],
     read: ({ keysByDb }) => [...keysByDb].map(([db, keys]) => [{ db: String(db) }, keys]),
+  },
+  torc_expired_keys_total: {
+    help: 'Expired keys that this node has deleted. On a ring only the leader of a key counts it.',
+    read: ({ expiredKeys }) => expiredKeys,
   },
   torc_disk_full: {
     help: '1 while the disk is full: writes are answered DISKFULL, reads and deletes go on, and it ends by itself once there is room. With hardly any room it comes and goes within seconds.',

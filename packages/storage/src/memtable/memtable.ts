@@ -21,6 +21,7 @@ import { keyHash } from '../key-hash.ts';
 import { Arena, offsetOf, paddedBytes, prefetch } from './arena.ts';
 import { BatchUndo, type Undoable } from './batch-undo.ts';
 import { BucketParts, MEMTABLE_PARTS } from './bucket-parts.ts';
+import { ChunkExpiries } from './chunk-expiries.ts';
 import type { ChunkPool } from './chunk-pool.ts';
 import { DEAD_BIT, ENTRY_HEAD_BYTES, entryHasKey, entryKind, KEY_LENGTH_MASK, PART_BIT } from './entry-layout.ts';
 import { RefTable } from './ref-table.ts';
@@ -44,6 +45,7 @@ export class Memtable implements Undoable {
   /** Whether what is written over is saved. Where it is not, the log must have it since this memtable began. */
   savesReplaced = true;
   readonly filled: BucketParts = new BucketParts();
+  readonly expiries: ChunkExpiries = new ChunkExpiries();
   readonly #arena: Arena;
   readonly #tables: RefTable[] = [];
   readonly #undo = new BatchUndo();
@@ -166,6 +168,7 @@ export class Memtable implements Undoable {
     if (isTombstoneIn(words, recordAt) || isTombstoneIn(from, key.end)) return false;
     if (!this.#claim(ref, words, at, end - key.end, batch >>> 0)) return false;
     copyWords(from, key.end, end, words, recordAt);
+    this.expiries.note(ref, words, recordAt);
     return true;
   }
 
@@ -208,10 +211,11 @@ export class Memtable implements Undoable {
 
   /** Makes a staged entry the key's newest; `found` is what `stage` was given. */
   publish(ref: number, key: EngineKey, found: number, batch: number, kind: number): void {
-    // An entry that is written over in place was whole and alive, and stays so.
-    if (ref === found) return;
     const words = this.#arena.wordsOf(ref);
     const offset = offsetOf(ref);
+    this.expiries.note(ref, words, offset + ENTRY_HEAD_BYTES + KEY_PREFIX_BYTES + key.end - key.start);
+    // An entry that is written over in place was whole and alive, and stays so.
+    if (ref === found) return;
     words.setUint32(offset + 4, batch, true);
     words.setUint8(offset + 11, (words.getUint8(offset + 11) & 0x0f) | (kind === ENTRY_PART ? PART_BIT : 0));
     this.#beginUndo(batch >>> 0);

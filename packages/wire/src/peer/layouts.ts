@@ -137,6 +137,8 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   'ask-load': [90, struct(request)],
   load: [91, struct({ ...reply, ...load })],
   steer: [92, struct({ leaders: steered })],
+  'ask-time': [100, struct(request)],
+  time: [101, struct({ ...reply, wallMs: u53 })],
   survey: [70, struct({ ...request, partitions: list(u32, 'replicas') })],
   surveyed: [71, struct({ ...reply, room: oneOf(ROOMS, 'room'), hasOldCopies: flag, served })],
   'take-stock': [72, struct({ ...request, partitions: list(u32, 'replicas') })],

@@ -220,6 +220,17 @@ export interface UsersMerged extends Reply {
   readonly document?: Uint8Array;
 }
 
+/** Sent only to nodes with the feature `time`. */
+export interface AskTime extends Request {
+  readonly kind: 'ask-time';
+}
+
+export interface Time extends Reply {
+  readonly kind: 'time';
+  /** The time by which the sender judges expiry, in ms since 1970: u53. */
+  readonly wallMs: number;
+}
+
 export type PeerMessage =
   | Fetch
   | Fetched
@@ -244,6 +255,8 @@ export type PeerMessage =
   | Survey
   | Surveyed
   | LoadMessage
+  | AskTime
+  | Time
   | TakeStock
   | Stock
   | Lead

@@ -120,6 +120,8 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     hasOldCopies: fc.boolean(),
     served: few(fields({ partition: u32, placement: u32, level: few(u32) })),
   }),
+  'ask-time': fields({ kind: only('ask-time'), ...request }),
+  time: fields({ kind: only('time'), ...reply, wallMs: u53 }),
   'ask-load': fields({ kind: only('ask-load'), ...request }),
   load: fields({
     kind: only('load'),

@@ -93,6 +93,8 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     hasOldCopies: false,
     served: [{ partition: 201, placement: 4, level: [1, 2] }],
   },
+  'ask-time': { kind: 'ask-time', ...request },
+  time: { kind: 'time', ...reply, wallMs: 1_735_689_600_000 },
   'ask-load': { kind: 'ask-load', ...request },
   load: {
     kind: 'load',

@@ -59,7 +59,7 @@ export function infoSections(node: TorcNode, info: ServerInfo, host?: RingHost):
         rdb_last_bgsave_status: info.saves.lastSucceeded ? 'ok' : 'err',
       },
     },
-    { title: 'Stats', fields: statsFields(info) },
+    { title: 'Stats', fields: { ...statsFields(info), expired_keys: figures.expiredKeys } },
     { title: 'Replication', fields: { role: 'master', connected_slaves: 0 } },
     { title: 'CPU', fields: { used_cpu_sys: cpu.system.toFixed(3), used_cpu_user: cpu.user.toFixed(3) } },
     { title: 'Modules', fields: {} },

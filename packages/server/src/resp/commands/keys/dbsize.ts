@@ -9,7 +9,8 @@ export const dbsize: Row = {
   categories: ['keyspace'],
   tips: ['request_policy:all_shards', 'response_policy:agg_sum'],
   since: '1.0.0',
-  summary: 'Counts the keys of the bucket. A lone node includes expired keys until compaction; a ring scans all keys.',
+  summary:
+    'Counts the keys of the bucket. A standalone node stops counting a key within seconds of its expiry; a ring scans all keys.',
   run(session): void {
     session.waitForAll();
     session.reply.integer(session.node.engine.valueCount(session.db));

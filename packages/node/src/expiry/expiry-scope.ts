@@ -1,0 +1,24 @@
+/** The keys that a node's expiry sweep is responsible for, and how it deletes them: alone, or as a leader. */
+import { type EngineKey, FIRST_SYSTEM_BUCKET, type KeyRange } from '@torc/storage/key';
+import type { Expirer } from '../replica/expirer.ts';
+
+export interface ExpiryScope {
+  /** Called before each round. Returns the key ranges that the scope has gained since the last call. */
+  refresh(): readonly KeyRange[];
+  /** As `ExpirySearch.owns`. */
+  owns(firstPrefix: number, lastPrefix: number): boolean;
+  /** A time that has certainly passed, at most `ownMs`. 0 when no time can be confirmed. */
+  confirmTime(ownMs: number): Promise<number>;
+  /** As `Expirer.expire`. */
+  expire(key: EngineKey, cutoffMs: number): boolean;
+}
+
+/** A standalone node owns all client keys, and has only its own clock. */
+export function standaloneScope(expirer: Expirer): ExpiryScope {
+  return {
+    refresh: () => [],
+    owns: (firstPrefix) => firstPrefix < FIRST_SYSTEM_BUCKET * 2 ** 32,
+    confirmTime: (ownMs) => Promise.resolve(ownMs),
+    expire: (key, cutoffMs) => expirer.expire(key, cutoffMs),
+  };
+}

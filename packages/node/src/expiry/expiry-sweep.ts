@@ -1,0 +1,142 @@
+/**
+ * Deletes expired values in the background, whether or not anybody reads them: `docs/concepts/expiry.md`.
+ *
+ * A round asks the engine's expiry index for candidates, loads them in pages, and replaces those that have really
+ * expired with tombstones. It works in slices that the pacer grants. The index reports a key only once, so a round that
+ * could not delete all its candidates rewinds the index.
+ */
+import { DamageError } from '@torc/base/errors';
+import type { Timer } from '@torc/base/ports/clock';
+import { EngineKey } from '@torc/storage/key';
+import { RecordView } from '@torc/storage/read/record-view';
+import { runAside } from '@torc/storage/run-aside';
+import type { NodeParts } from '../node.ts';
+import { SLICE_MS } from '../pacing/pacer.ts';
+import { sleep } from '../time/sleep.ts';
+import { type ExpiryScope, standaloneScope } from './expiry-scope.ts';
+
+/** Pause between two rounds. */
+const INTERVAL_MS = 500;
+
+/** Pause after an incomplete round. The usual cause is a full disk, and the next round reads everything due again. */
+const RETRY_MS = 5000;
+
+/** Keys that are loaded and deleted in one turn. */
+const PAGE_KEYS = 64;
+
+/** While a commit is outstanding for longer than this, the sweep waits as long before each page. */
+const SLOW_COMMIT_MS = 250;
+
+type SweepParts = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'pacer' | 'expirer'>;
+
+export class ExpirySweep {
+  readonly #parts: SweepParts;
+  readonly #view = new RecordView();
+  #scope: ExpiryScope;
+  #timer: Timer | undefined;
+  #round: Promise<void> = Promise.resolve();
+  #sliceBeganMs = 0;
+  /** Some candidates since the last rewind may not have been deleted. */
+  #isIncomplete = false;
+  #isClosed = false;
+
+  constructor(parts: SweepParts) {
+    this.#parts = parts;
+    this.#scope = standaloneScope(parts.expirer);
+  }
+
+  begin(): void {
+    this.#schedule(INTERVAL_MS);
+  }
+
+  /** The node has become a member of a ring. A round that is under way ends without another write. */
+  use(scope: ExpiryScope): void {
+    this.#scope = scope;
+  }
+
+  /** The disk refused a batch, and the engine has taken back the tombstones in it. */
+  onRefused(): void {
+    this.#isIncomplete = true;
+  }
+
+  /** No write follows this call. The promise settles when the round has stopped reading tables. */
+  close(): Promise<void> {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    return this.#round;
+  }
+
+  #schedule(delayMs: number): void {
+    if (this.#isClosed) return;
+    const { clock } = this.#parts.ports;
+    this.#timer = clock.setTimer(delayMs, () => {
+      const next = (): void => this.#schedule(this.#isIncomplete ? RETRY_MS : INTERVAL_MS);
+      void runAside(clock, this.#run().finally(next));
+    });
+  }
+
+  async #run(): Promise<void> {
+    const { clock, engine, ports } = this.#parts;
+    const { expiries } = engine.parts;
+    const scope = this.#scope;
+    if (this.#isIncomplete) expiries.rewind();
+    this.#isIncomplete = false;
+    expiries.rewind(scope.refresh());
+    if (!expiries.isDue(clock.wallMs())) return;
+    const cutoffMs = await scope.confirmTime(clock.wallMs());
+    if (!this.#isCurrent(scope)) return;
+    const sweep = this.#sweep(scope, cutoffMs).catch((error: unknown) => {
+      this.#isIncomplete = true;
+      throw error;
+    });
+    await (this.#round = runAside(ports.clock, sweep));
+  }
+
+  async #sweep(scope: ExpiryScope, cutoffMs: number): Promise<void> {
+    const { engine, pacer, ports } = this.#parts;
+    const owns = (first: number, last: number): boolean => scope.owns(first, last);
+    let page: EngineKey[] = [];
+    this.#sliceBeganMs = ports.clock.monotonicMs();
+    for await (const keys of engine.parts.expiries.search({ cutoffMs, owns })) {
+      for (const key of keys) {
+        if (page.push(new EngineKey().aimAt(key, 0, key.length)) < PAGE_KEYS) continue;
+        await this.#expire(scope, page, cutoffMs);
+        page = [];
+        await this.#pace();
+        if (!this.#isCurrent(scope)) return;
+      }
+      await this.#pace();
+      if (!this.#isCurrent(scope)) return;
+    }
+    if (page.length > 0) await this.#expire(scope, page, cutoffMs);
+    pacer.worked('expiry', this.#sliceBeganMs);
+  }
+
+  async #expire(scope: ExpiryScope, keys: readonly EngineKey[], cutoffMs: number): Promise<void> {
+    const { engine, pacer, ports } = this.#parts;
+    if (ports.clock.monotonicMs() - pacer.committingSinceMs > SLOW_COMMIT_MS) await sleep(ports.clock, SLOW_COMMIT_MS);
+    try {
+      await engine.load(keys, this.#view);
+      if (!this.#isCurrent(scope)) return;
+      for (const key of keys) if (!scope.expire(key, cutoffMs)) this.#isIncomplete = true;
+      ports.probe.reached('expiry: page swept');
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+      // A damaged block must not keep the other keys of the page.
+      if (keys.length > 1) for (const key of keys) await this.#expire(scope, [key], cutoffMs);
+    }
+  }
+
+  /** Waits for the next slice when this one is used up. */
+  async #pace(): Promise<void> {
+    const { pacer, ports } = this.#parts;
+    if (ports.clock.monotonicMs() - this.#sliceBeganMs < SLICE_MS && !ports.probe.cruel('slice-is-long')) return;
+    pacer.worked('expiry', this.#sliceBeganMs);
+    await pacer.slice('expiry');
+    this.#sliceBeganMs = ports.clock.monotonicMs();
+  }
+
+  #isCurrent(scope: ExpiryScope): boolean {
+    return !this.#isClosed && scope === this.#scope;
+  }
+}

@@ -1,0 +1,76 @@
+/**
+ * The expiry sweep on a ring: a node deletes the expired values of the partitions that it leads, and followers receive
+ * the tombstones in ordinary frames.
+ *
+ * A value is deleted only when the clock of another member has passed its expiry too. So one clock that jumps ahead
+ * deletes nothing early.
+ */
+import { TIME } from '@torc/base/ports/transport';
+import type { EngineKey, KeyRange } from '@torc/storage/key';
+import type { Clock } from '@torc/base/ports/clock';
+import type { LeaderRing } from '../leader/leader-ring.ts';
+import type { RingView } from '../membership/ring-view.ts';
+import type { Peers } from '../peers/peers.ts';
+import type { ExpiryScope } from './expiry-scope.ts';
+
+/** With two, one peer whose clock is behind does not hold up the sweep. */
+const PEERS_ASKED = 2;
+const ASK_TIMEOUT_MS = 1000;
+
+const POSITIONS = 2 ** 32;
+
+export interface LeaderScopeParts {
+  readonly clock: Clock;
+  readonly ring: RingView;
+  readonly peers: Peers;
+  readonly leaders: LeaderRing;
+}
+
+export class LeaderScope implements ExpiryScope {
+  readonly #parts: LeaderScopeParts;
+  /** Partitions whose expired keys have all been deleted or are still in the index, as numbered with `#bits`. */
+  #led = new Set<number>();
+  #bits = -1;
+
+  constructor(parts: LeaderScopeParts) {
+    this.#parts = parts;
+  }
+
+  refresh(): readonly KeyRange[] {
+    const { partitions, trusted } = this.#parts.leaders;
+    const before = partitions.bits === this.#bits ? this.#led : new Set();
+    const led = Array.from(partitions.all(), ({ partition }) => partition).filter((one) => trusted?.canRun(one));
+    this.#led = new Set(led);
+    this.#bits = partitions.bits;
+    return led.filter((partition) => !before.has(partition)).flatMap((partition) => partitions.rangesOf(partition));
+  }
+
+  owns(firstPrefix: number, lastPrefix: number): boolean {
+    const db = Math.floor(firstPrefix / POSITIONS);
+    if (db !== Math.floor(lastPrefix / POSITIONS)) return true;
+    const { leaders } = this.#parts;
+    const first = leaders.partitionAt(db, firstPrefix % POSITIONS);
+    return first !== leaders.partitionAt(db, lastPrefix % POSITIONS) || (first !== undefined && this.#led.has(first));
+  }
+
+  async confirmTime(ownMs: number): Promise<number> {
+    const { clock, peers, ring } = this.#parts;
+    const others = ring.topology.members.map(({ actor }) => actor).filter((actor) => actor !== ring.actor);
+    if (others.length === 0) return ownMs;
+    const asked = others.filter((actor) => peers.hasFeature(actor, TIME) && !peers.isDown(actor)).slice(0, PEERS_ASKED);
+    const deadlineMs = clock.monotonicMs() + ASK_TIMEOUT_MS;
+    const replies = await Promise.all(asked.map((actor) => peers.ask(actor, { kind: 'ask-time' }, deadlineMs)));
+    const theirsMs = replies.map((reply) => (typeof reply !== 'string' && reply.kind === 'time' ? reply.wallMs : 0));
+    return Math.min(ownMs, Math.max(0, ...theirsMs));
+  }
+
+  expire(key: EngineKey, cutoffMs: number): boolean {
+    const { leaders } = this.#parts;
+    const partition = leaders.partitionAt(key.bucket, key.position);
+    if (partition === undefined) return true;
+    const outcome = leaders.router.expire(partition, key, cutoffMs);
+    // The index has reported this key for good, so the partition is rewound if this node leads it again.
+    if (outcome === 'not-leader') this.#led.delete(partition);
+    return outcome !== 'refused';
+  }
+}

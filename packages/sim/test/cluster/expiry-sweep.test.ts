@@ -1,0 +1,72 @@
+/** The expiry sweep on a ring: leaders delete expired values on every replica, and no single clock decides when. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { TIME } from '@torc/base/ports/transport';
+import { LATEST, nodesOf, Story, type StoryShape, valuesOf } from './story.ts';
+
+const HOUR_MS = 3_600_000;
+const NODES = ['a1', 'a2', 'a3'];
+const KEYS = Array.from({ length: 60 }, (_, n) => `k${n}`);
+
+/** Three nodes with all keys in their tables. The keys expire `ttlMs` after their writes began. */
+async function filled(ttlMs: number, shape: Partial<StoryShape> = {}): Promise<Story> {
+  const story = await Story.start({ seed: 'sweep', members: nodesOf('a', 3), copies: 3, partitionBits: 3, ...shape });
+  await story.until(() => KEYS.every((key) => story.leader(key) !== undefined));
+  const expiresAtMs = story.node('a1').node.wallMs() + ttlMs;
+  const writes = KEYS.map((key) => story.writing('a1', key, 'v', 'all', { expiresAtMs }));
+  for (const { outcome } of await story.world.settle(Promise.all(writes))) assert.equal(outcome, 'applied');
+  for (const id of NODES) await story.world.settle(story.node(id).node.flush());
+  assert.deepEqual(counts(story), [60, 60, 60]);
+  return story;
+}
+
+function counts(story: Story, ids = NODES): number[] {
+  return ids.map((id) => story.node(id).node.engine.valueCount(LATEST));
+}
+
+test('keys that nobody reads are deleted from every replica, each by its leader alone', async () => {
+  const story = await filled(5000);
+  await story.world.pass(8000);
+  assert.deepEqual(counts(story), [0, 0, 0]);
+  for (const id of NODES) {
+    const led = KEYS.filter((key) => story.leader(key) === id);
+    assert.equal(story.node(id).node.figures().expiredKeys, led.length);
+  }
+});
+
+test('a new leader deletes the keys that it skipped as a follower', async () => {
+  const story = await filled(5000);
+  // This node leads, but never sweeps.
+  story.node('a1').leaders.router.expire = () => 'done';
+  await story.world.pass(8000);
+  const left = KEYS.filter((key) => story.leader(key) === 'a1').length;
+  assert.ok(left > 0);
+  assert.deepEqual(counts(story), [left, left, left]);
+  story.sim('a1').crash('process');
+  await story.until(() => counts(story, ['a2', 'a3']).every((count) => count === 0), 5000);
+});
+
+test('a replica that was down during the sweep loses its expired values when it catches up', async () => {
+  const story = await filled(5000);
+  story.sim('a3').crash('process');
+  await story.world.pass(10_000);
+  await story.world.settle(story.sim('a3').start());
+  await story.until(() => counts(story).every((count) => count === 0), 10_000);
+});
+
+test('a leader whose clock jumps ahead deletes nothing early', async () => {
+  const story = await filled(20_000);
+  story.sim('a1').clock.jumpWall(HOUR_MS);
+  await story.world.pass(10_000);
+  assert.deepEqual(counts(story), [60, 60, 60]);
+  const key = KEYS.find((one) => story.leader(one) === 'a1') as string;
+  assert.deepEqual(valuesOf(await story.read('a2', key, 'one')), ['v']);
+  await story.world.pass(13_000);
+  assert.deepEqual(counts(story), [0, 0, 0]);
+});
+
+test('the sweep waits while no peer can tell its time, as in a ring of an earlier release', async () => {
+  const story = await filled(5000, { lacks: [TIME] });
+  await story.world.pass(10_000);
+  assert.deepEqual(counts(story), [60, 60, 60]);
+});

@@ -1,0 +1,128 @@
+/**
+ * Finds the keys whose values have expired, without scanning the key space: `docs/concepts/expiry.md`.
+ *
+ * Every memtable chunk and table block has a lower bound of the expiries in it. A search reads only those that are due,
+ * and raises their bounds. The bounds are kept in memory, and go with their memtable or table.
+ *
+ * 1. A reported key is only a candidate: a newer record may hide the expired one. The caller reads the key again.
+ * 2. An entry is reported once for each memtable or table that holds it. A caller that could not delete it, or that
+ *    becomes responsible for more keys, calls `rewind`.
+ */
+import type { KeyRange } from '../key.ts';
+import { FIRST_OFFSET } from '../memtable/arena.ts';
+import {
+  ENTRY_HEAD_BYTES,
+  entryBytes,
+  entryIsDead,
+  entryKeyBytes,
+  entryRecordBytes,
+} from '../memtable/entry-layout.ts';
+import type { HeldMemtable, MemtableSet } from '../memtable/memtable-set.ts';
+import type { BlockStore } from '../read/block-store.ts';
+import type { Table } from '../sstable/table.ts';
+import type { TableShelf } from '../version/table-shelf.ts';
+import type { LiveTable } from '../version/version.ts';
+import { ExpiredKeys, type ExpirySearch } from './expiry-search.ts';
+import { TableExpiries } from './table-expiries.ts';
+
+const EVERYTHING: readonly KeyRange[] = [{ from: new Uint8Array(0) }];
+
+export class ExpiryIndex {
+  readonly #memtables: MemtableSet;
+  readonly #shelf: TableShelf;
+  readonly #blocks: BlockStore;
+  readonly #tables = new WeakMap<Table, TableExpiries>();
+
+  constructor(memtables: MemtableSet, shelf: TableShelf, blocks: BlockStore) {
+    this.#memtables = memtables;
+    this.#shelf = shelf;
+    this.#blocks = blocks;
+  }
+
+  /** Memory taken by the bounds of tables. */
+  get sizeBytes(): number {
+    return this.#liveTables().reduce((sum, { table }) => sum + (this.#tables.get(table)?.sizeBytes ?? 0), 0);
+  }
+
+  /** Whether a search with this cutoff would read anything. */
+  isDue(cutoffMs: number): boolean {
+    return (
+      this.#allMemtables().some(({ memtable }) => memtable.expiries.earliestMs.some((ms) => ms <= cutoffMs)) ||
+      this.#liveTables().some(({ table }) => this.#duePartitions(table, cutoffMs).length > 0)
+    );
+  }
+
+  /** Yields candidate engine keys after each chunk or block that it reads, so that the caller can pace the search. */
+  async *search(search: ExpirySearch): AsyncGenerator<Uint8Array[]> {
+    for (const held of this.#allMemtables()) {
+      // A memtable that has been flushed in the meantime is searched as a table.
+      if (this.#allMemtables().includes(held)) yield* searchMemtable(held, search);
+    }
+    for (const live of this.#liveTables()) yield* this.#searchTable(live, search);
+  }
+
+  /** The next search reports the expired values in these ranges again. */
+  rewind(ranges: readonly KeyRange[] = EVERYTHING): void {
+    if (ranges.length === 0) return;
+    for (const { memtable } of this.#allMemtables()) memtable.expiries.rewind();
+    for (const { table } of this.#liveTables()) {
+      const expiries = this.#tables.get(table);
+      if (expiries !== undefined) for (const range of ranges) expiries.rewind(range);
+    }
+  }
+
+  async *#searchTable(live: LiveTable, search: ExpirySearch): AsyncGenerator<Uint8Array[]> {
+    const { placed, table } = live;
+    for (const partition of this.#duePartitions(table, search.cutoffMs)) {
+      // A compaction has replaced the table; its output is searched next time.
+      if (this.#shelf.table(table.number) === undefined) return;
+      const version = this.#shelf.pinAlone(live);
+      try {
+        yield* this.#expiriesOf(table).search(partition, placed.holes, search);
+      } finally {
+        version.unpin();
+      }
+    }
+  }
+
+  #duePartitions(table: Table, cutoffMs: number): readonly number[] {
+    const { expiring, lowExpiryMs } = table.meta;
+    return expiring === 0 || lowExpiryMs > cutoffMs ? [] : this.#expiriesOf(table).duePartitions(cutoffMs);
+  }
+
+  #expiriesOf(table: Table): TableExpiries {
+    let expiries = this.#tables.get(table);
+    if (expiries === undefined) this.#tables.set(table, (expiries = new TableExpiries(table, this.#blocks)));
+    return expiries;
+  }
+
+  #allMemtables(): HeldMemtable[] {
+    return [this.#memtables.active, ...this.#memtables.frozen];
+  }
+
+  #liveTables(): LiveTable[] {
+    return this.#shelf.current.runs.flatMap(({ tables }) => tables);
+  }
+}
+
+function* searchMemtable(held: HeldMemtable, search: ExpirySearch): Generator<Uint8Array[]> {
+  const { arena, expiries } = held.memtable;
+  held.pin();
+  try {
+    // Chunks that are filled during the search wait for the next one, so that it ends under any load.
+    for (let chunk = 0, chunks = expiries.earliestMs.length; chunk < chunks; chunk += 1) {
+      if ((expiries.earliestMs[chunk] as number) > search.cutoffMs) continue;
+      const bytes = arena.chunks[chunk] as Uint8Array;
+      const found = new ExpiredKeys(search);
+      for (let at = FIRST_OFFSET, end = arena.filledBytes(chunk); at < end; at += entryBytes(bytes, at)) {
+        if (entryIsDead(bytes, at)) continue;
+        const recordAt = at + ENTRY_HEAD_BYTES + entryKeyBytes(bytes, at);
+        found.visit(bytes, at + ENTRY_HEAD_BYTES, recordAt, bytes, recordAt, recordAt + entryRecordBytes(bytes, at));
+      }
+      expiries.earliestMs[chunk] = found.nextExpiryMs;
+      yield found.keys;
+    }
+  } finally {
+    held.unpin();
+  }
+}

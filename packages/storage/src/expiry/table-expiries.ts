@@ -1,0 +1,154 @@
+/**
+ * When each part of one table next has an expired value: a time for every index partition, and one for every data block
+ * of the partitions that have been searched.
+ *
+ * All times start at the earliest expiry in the table's properties. So a table is not read before its first value
+ * expires, is read once at that time, and from then on only in the blocks that are due.
+ */
+import { DamageError } from '@torc/base/errors';
+import { KEY_PREFIX_BYTES, type KeyRange, prefixNumber } from '../key.ts';
+import type { BlockStore } from '../read/block-store.ts';
+import { BlockCursor } from '../sstable/block-cursor.ts';
+import { BlockHoles } from '../sstable/block-holes.ts';
+import {
+  handleBytes,
+  handleOffset,
+  INDEX_ENTRY_BYTES,
+  indexCount,
+  indexEntryAt,
+  indexIsSound,
+  TOP_ENTRY_BYTES,
+  TOP_INDEX_HANDLE,
+} from '../sstable/index-block.ts';
+import { separatorAt } from '../sstable/separators.ts';
+import { BLOCK_DATA, BLOCK_INDEX } from '../sstable/table-format.ts';
+import type { Table } from '../sstable/table.ts';
+import { ExpiredKeys, type ExpirySearch } from './expiry-search.ts';
+
+/** Times are whole seconds since 1970, rounded up, so that a block costs four bytes. This one is in the year 2106. */
+const NEVER = 0xffffffff;
+
+export class TableExpiries {
+  readonly #table: Table;
+  readonly #blocks: BlockStore;
+  readonly #partitionSeconds: Uint32Array;
+  /** By index partition. Absent while all its blocks have the partition's time. */
+  readonly #blockSeconds = new Map<number, Uint32Array>();
+
+  constructor(table: Table, blocks: BlockStore) {
+    this.#table = table;
+    this.#blocks = blocks;
+    this.#partitionSeconds = new Uint32Array(table.partitions).fill(secondsOf(table.meta.lowExpiryMs));
+  }
+
+  get sizeBytes(): number {
+    let sizeBytes = this.#partitionSeconds.byteLength;
+    for (const seconds of this.#blockSeconds.values()) sizeBytes += seconds.byteLength;
+    return sizeBytes;
+  }
+
+  /** The index partitions that may hold a value which has expired at `cutoffMs`. */
+  duePartitions(cutoffMs: number): number[] {
+    const due: number[] = [];
+    for (const [partition, seconds] of this.#partitionSeconds.entries()) {
+      if (isDue(seconds, cutoffMs)) due.push(partition);
+    }
+    return due;
+  }
+
+  /** Forgets the searches of every index partition that may have keys in the range. */
+  rewind({ from, to }: KeyRange): void {
+    const table = this.#table;
+    const last = Math.min(to === undefined ? Infinity : table.partitionOf(to, 0, to.length), table.partitions - 1);
+    for (let partition = table.partitionOf(from, 0, from.length); partition <= last; partition += 1) {
+      this.#partitionSeconds[partition] = secondsOf(table.meta.lowExpiryMs);
+      this.#blockSeconds.delete(partition);
+    }
+  }
+
+  /** Yields the expired keys of each due block of an index partition. The caller keeps the table open. */
+  async *search(partition: number, holes: readonly KeyRange[], search: ExpirySearch): AsyncGenerator<Uint8Array[]> {
+    const inHoles = new BlockHoles(this.#table, holes);
+    const index = inHoles.hasPartition(partition) ? undefined : await this.#readIndex(partition);
+    if (index === undefined) return this.#settle(partition, NEVER);
+    const count = indexCount(index);
+    const seconds = this.#blockSeconds.get(partition) ?? new Uint32Array(count);
+    this.#blockSeconds.set(partition, seconds);
+    const cursor = new BlockCursor(this.#table);
+    for (let block = 0; block < count; block += 1) {
+      if (!isDue(seconds[block] as number, search.cutoffMs)) continue;
+      const before = block === 0 ? this.#keyBefore(partition) : separatorAt(index, count, block - 1, INDEX_ENTRY_BYTES);
+      const isWanted =
+        search.owns(prefixOf(before), prefixOf(separatorAt(index, count, block, INDEX_ENTRY_BYTES))) &&
+        !inHoles.hasBlock(index, partition, block);
+      const found = new ExpiredKeys(search);
+      if (isWanted) await this.#searchBlock(index, indexEntryAt(index, count, block), cursor, found);
+      seconds[block] = secondsOf(found.nextExpiryMs);
+      if (isWanted) yield found.keys;
+    }
+    // A rewind in the meantime has discarded these times.
+    if (this.#blockSeconds.get(partition) === seconds) this.#settle(partition, Math.min(...seconds));
+  }
+
+  #settle(partition: number, seconds: number): void {
+    this.#partitionSeconds[partition] = seconds;
+    if (seconds === NEVER) this.#blockSeconds.delete(partition);
+  }
+
+  /** A key at or below all keys of the partition. */
+  #keyBefore(partition: number): Uint8Array {
+    const { meta, partitions, topIndex } = this.#table;
+    return partition === 0 ? meta.firstKey : separatorAt(topIndex, partitions, partition - 1, TOP_ENTRY_BYTES);
+  }
+
+  async #readIndex(partition: number): Promise<Uint8Array | undefined> {
+    const { partitions, topIndex } = this.#table;
+    let index: Uint8Array | undefined;
+    await this.#read(
+      topIndex,
+      indexEntryAt(topIndex, partitions, partition) + TOP_INDEX_HANDLE,
+      BLOCK_INDEX,
+      (block) => {
+        if (indexIsSound(block, INDEX_ENTRY_BYTES)) index = block.slice();
+      },
+    );
+    return index;
+  }
+
+  #searchBlock(index: Uint8Array, handleAt: number, cursor: BlockCursor, found: ExpiredKeys): Promise<void> {
+    return this.#read(index, handleAt, BLOCK_DATA, (block) => {
+      cursor.load(block, handleOffset(index, handleAt), true);
+      for (let more: boolean = cursor.first(); more; more = cursor.next()) {
+        const { recordStart, recordEnd } = cursor.entry;
+        found.visit(cursor.keyBytes, 0, cursor.keyEnd, cursor.bytes, recordStart, recordEnd);
+      }
+    });
+  }
+
+  /** Calls `use` with the block, which is valid during the call only. Skips a damaged block: the scrub reports it. */
+  async #read(index: Uint8Array, handleAt: number, type: number, use: (block: Uint8Array) => void): Promise<void> {
+    const owner = this.#table;
+    const handle = { offset: handleOffset(index, handleAt), storedBytes: handleBytes(index, handleAt), type };
+    try {
+      owner.requireInside(handle);
+      use(this.#blocks.passing.peek(owner, handle) ?? (await this.#blocks.loadLater({ owner, handle })));
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+    }
+  }
+}
+
+function secondsOf(timeMs: number): number {
+  return Math.min(Math.ceil(timeMs / 1000), NEVER);
+}
+
+function isDue(seconds: number, cutoffMs: number): boolean {
+  return seconds !== NEVER && seconds * 1000 <= cutoffMs;
+}
+
+/** A separator can be shorter than a prefix. Padded with zeros it still lies between its two blocks. */
+function prefixOf(separator: Uint8Array): number {
+  const padded = new Uint8Array(KEY_PREFIX_BYTES);
+  padded.set(separator.subarray(0, KEY_PREFIX_BYTES));
+  return prefixNumber(padded, 0);
+}
