@@ -3,11 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { RawClient } from '../support/raw-client.ts';
 import { ErrorReply, textOf, type Reply } from '../support/reply-reader.ts';
 import { CounterHistory } from './counter-history.ts';
-import type { NemesisKey, NemesisLoad } from './load.ts';
+import { EXPIRING_DB, MAX_LIFETIME_MS, type NemesisKey, type NemesisLoad } from './load.ts';
 
 /** Connections that read side by side. */
 export const JUDGES = 32;
 const ATTEMPTS = 20;
+const SWEEP_TIMEOUT_MS = 60_000;
 
 export interface Verdict {
   readonly keys: number;
@@ -32,6 +33,22 @@ export async function judgeKeys(ports: readonly number[], load: NemesisLoad): Pr
   };
   await Promise.all(Array.from({ length: JUDGES }, (_, n) => lane(n)));
   return { keys, versions };
+}
+
+/** Waits until every short-lived value has expired and the sweep has had time. Returns how many copies are still stored. */
+export async function countUnswept(ports: readonly number[]): Promise<number> {
+  await sleep(MAX_LIFETIME_MS);
+  for (const deadlineMs = performance.now() + SWEEP_TIMEOUT_MS; ; await sleep(500)) {
+    const counts = await Promise.all(ports.map((port) => storedKeys(port, EXPIRING_DB)));
+    const unswept = counts.reduce((sum, count) => sum + count, 0);
+    if (unswept === 0 || performance.now() > deadlineMs) return unswept;
+  }
+}
+
+async function storedKeys(port: number, db: number): Promise<number> {
+  using client = await RawClient.connect(port);
+  const keyspace = textOf(await surely(client, 'INFO', 'keyspace'));
+  return Number(new RegExp(`^db${db}:keys=(\\d+)`, 'm').exec(keyspace)?.[1] ?? 0);
 }
 
 async function judgeCounter(client: RawClient, load: NemesisLoad, counter: CounterHistory): Promise<void> {

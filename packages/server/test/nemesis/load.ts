@@ -3,6 +3,9 @@
  * some hundred operations. Keys are set only; set and deleted; read for their context and put with it, sometimes with one
  * that is no longer the newest; the same in a bucket that keeps siblings; or counted up. Beside them, keys of the kind
  * `once` get a single value, and half of them a delete: there no later write hides a loss or a resurrection.
+ *
+ * Expiry has two kinds. An `expiring` key is written once and never read, so only the sweep can delete it. A `renewed` key
+ * gets a value that expires soon and then one that lasts a day, which the sweep has to leave alone.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@torc/base/ports/random';
@@ -11,14 +14,17 @@ import { NemesisClient, type Answer } from './client.ts';
 import { CounterHistory } from './counter-history.ts';
 import { KeyHistory, type Basis, type Violation, type Write } from './key-history.ts';
 
-const LIVE_KEYS = 36;
+const LIVE_KEYS = 48;
 const MOST_OPERATIONS = 400;
 const REST_MS = 100;
-const KINDS = ['set', 'delete', 'context', 'siblings', 'counter', 'once'] as const;
+const KINDS = ['set', 'delete', 'context', 'siblings', 'counter', 'once', 'expiring', 'renewed'] as const;
 /** A key of the kind `once` is deleted after about so many others were written: often in a later fault. */
 const DOOMED_KEYS = 200;
 
 export const SIBLINGS_DB = 1;
+/** Holds the `expiring` keys, and nothing else. */
+export const EXPIRING_DB = 2;
+export const MAX_LIFETIME_MS = 3000;
 
 export type KeyKind = (typeof KINDS)[number];
 
@@ -29,8 +35,8 @@ export interface NemesisKey {
 }
 
 interface Slot {
-  /** Undefined: each operation has a key of its own. */
-  readonly key: NemesisKey | CounterHistory | undefined;
+  /** A kind: each operation has a key of its own. */
+  readonly key: NemesisKey | CounterHistory | 'once' | 'expiring' | 'renewed';
   operationsLeft: number;
 }
 
@@ -56,6 +62,8 @@ export class NemesisLoad {
   slowestMs = 0;
   /** Acknowledged writes whose reply said that they are hints. */
   hints = 0;
+  /** Acknowledged writes of values that expire within seconds. */
+  expiring = 0;
   readonly #options: LoadOptions;
   readonly #live: Slot[] = [];
   readonly #doomed: NemesisKey[] = [];
@@ -106,8 +114,10 @@ export class NemesisLoad {
   }
 
   #operate(client: NemesisClient, { key }: Slot, draw: Random): Promise<boolean> {
-    client.db = key !== undefined && 'db' in key ? key.db : 0;
-    if (key === undefined) return this.#once(client, draw);
+    client.db = typeof key !== 'string' && 'db' in key ? key.db : 0;
+    if (key === 'once') return this.#once(client, draw);
+    if (key === 'expiring') return this.#expiring(client, draw);
+    if (key === 'renewed') return client.isStrict ? this.#renewed(client, draw) : this.#expiring(client, draw);
     if (key instanceof CounterHistory) return this.#increment(client, key);
     if (key.kind === 'context' || key.kind === 'siblings') return this.#replace(client, key, draw);
     const kind = draw.fraction();
@@ -125,6 +135,30 @@ export class NemesisLoad {
     const isReached = await this.#set(client, key, draw);
     if (isReached && draw.below(2) === 0) this.#doomed.push(key);
     return isReached;
+  }
+
+  async #expiring(client: NemesisClient, draw: Random): Promise<boolean> {
+    client.db = EXPIRING_DB;
+    const { kind } = await this.#setBriefly(client, `expiring:${this.#values}`, draw);
+    return kind !== 'unreachable';
+  }
+
+  /** The first value is not in the history: it is replaced at strict, or it has expired before the key is judged. */
+  async #renewed(client: NemesisClient, draw: Random): Promise<boolean> {
+    const { history } = this.#newKey('renewed');
+    const { kind } = await this.#setBriefly(client, history.key, draw);
+    if (kind !== 'answered') return kind !== 'unreachable';
+    await sleep(draw.fraction() * 20);
+    const value = this.#value(draw);
+    return this.#write(client, history, ['SET', history.key, value, 'EX', '86400'], value);
+  }
+
+  /** The expiry is by this process's clock, because that of a node may be an hour ahead. */
+  async #setBriefly(client: NemesisClient, key: string, draw: Random): Promise<Answer> {
+    const expiresAtMs = Date.now() + 100 + draw.below(MAX_LIFETIME_MS - 100);
+    const answer = await client.ask(['SET', key, this.#value(draw), 'PXAT', String(expiresAtMs)]);
+    if (this.#take('write', client, answer) !== undefined) this.expiring += 1;
+    return answer;
   }
 
   async #increment(client: NemesisClient, counter: CounterHistory): Promise<boolean> {
@@ -224,7 +258,7 @@ export class NemesisLoad {
 
   #newSlot(slot: number): Slot {
     const kind = KINDS[slot % KINDS.length] as KeyKind;
-    if (kind === 'once') return { key: undefined, operationsLeft: Infinity };
+    if (kind === 'once' || kind === 'expiring' || kind === 'renewed') return { key: kind, operationsLeft: Infinity };
     if (kind !== 'counter') return { key: this.#newKey(kind), operationsLeft: MOST_OPERATIONS };
     const counter = new CounterHistory(`counter:${this.counters.length}`);
     this.counters.push(counter);

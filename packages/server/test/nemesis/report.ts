@@ -33,6 +33,8 @@ export interface NemesisReport {
   readonly verify: CommandResult | undefined;
   readonly keys: number;
   readonly versions: number;
+  /** Acknowledged writes that expire within seconds, and copies of such values that the healed ring still stores. */
+  readonly expiry: { readonly written: number; readonly unswept: number | undefined };
   /** The load that has to be linearizable: answered calls by command, and the histories that are not. */
   readonly ordered: {
     readonly answered: Readonly<Record<string, number>>;
@@ -58,6 +60,7 @@ export interface Ending {
   readonly failures: string[];
   converge?: CommandResult;
   verify?: CommandResult;
+  unswept?: number;
   verdict?: Verdict;
   disorders: readonly Disorder[];
 }
@@ -84,7 +87,7 @@ export function nemesisReport(outcome: Outcome): NemesisReport {
     seed: outcome.seed,
     nodes: ring.machines.length,
     loadSeconds: round(outcome.loadMs / 1000),
-    isSound: verify?.isOk === true && wrongs.every(({ length }) => length === 0),
+    isSound: verify?.isOk === true && outcome.unswept === 0 && wrongs.every(({ length }) => length === 0),
     findings,
     faults: Object.fromEntries(outcome.trouble.counts),
     impossible: outcome.impossible,
@@ -98,6 +101,7 @@ export function nemesisReport(outcome: Outcome): NemesisReport {
     verify,
     keys: verdict?.keys ?? 0,
     versions: verdict?.versions ?? 0,
+    expiry: { written: load.expiring, unswept: outcome.unswept },
     ordered: {
       answered: Object.fromEntries(ordered.answered),
       unknown: ordered.unknown,
@@ -155,6 +159,7 @@ function rowsOf(report: NemesisReport): Row[] {
     ['torc converge --wait', commandText(report.converge)],
     ['torc verify', commandText(report.verify)],
     ['keys judged', `${report.keys}, with ${report.versions} siblings`],
+    ['expiring values', `${report.expiry.written} written, ${report.expiry.unswept ?? 'unknown'} still stored`],
     ['lost', findings.lost],
     ['stale', findings.stale],
     ['risen', findings.risen],

@@ -12,7 +12,7 @@ import { FAULTS, type FaultName } from './faults/faults.ts';
 import { NemesisRing } from './faults/ring.ts';
 import { whyNoSmallDisk } from './faults/small-disk.ts';
 import { Trouble } from './faults/trouble.ts';
-import { JUDGES, judgeKeys } from './judge.ts';
+import { countUnswept, JUDGES, judgeKeys } from './judge.ts';
 import { isViolation } from './key-history.ts';
 import { NemesisLoad, SIBLINGS_DB } from './load.ts';
 import { leaderMix, strictMix } from './mixes.ts';
@@ -127,6 +127,8 @@ async function judge({ ring, random, load, ordered, trouble }: Cast, { progress 
   progress?.('torc converge --wait');
   ending.converge = await ring.converge();
   if (!ending.converge.isOk) return ending;
+  progress?.('waiting for the expiry sweep');
+  ending.unswept = await countUnswept(ring.ports);
   progress?.('torc verify');
   ending.verify = await ring.verify();
   progress?.('reading and judging every key');
