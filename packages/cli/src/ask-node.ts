@@ -3,11 +3,11 @@ import { readClock, type ClockReading } from '@torc/base/clock-reading';
 import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/connection/pipeline';
 import { addressOf } from '@torc/client/connection/redis-url';
 import { isDenial, setupOf, type Credentials } from '@torc/client/connection/setup';
-import { MACHINE } from '@torc/client/socket';
 import { AskError } from '@torc/server/net/ask-server';
 import type { Status } from '@torc/server/status';
 import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { MACHINE } from './machine.ts';
 
 const WAIT_MS = 3000;
 const NEXT = 'start a node (npm start, torc dev, torc start), or name the port of one with --port';

@@ -1,6 +1,6 @@
 /** The real machine under the client: TCP and TLS, the runtime's timers, random bytes. The one file of the client that does I/O. */
 import { randomBytes, X509Certificate } from 'node:crypto';
-import { connect, isIP, type Socket } from 'node:net';
+import { connect, isIP, type LookupFunction, type Socket, type TcpSocketConnectOpts } from 'node:net';
 import { checkServerIdentity, connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import { TorcError } from './api/errors.ts';
 import type { Machine } from './connection/machine.ts';
@@ -17,10 +17,17 @@ export const MACHINE: Machine = {
       return { cancel: () => clearTimeout(timer) };
     },
   },
-  dial(address, events, tls) {
+  dial: dialWith(undefined),
+  freshBytes: (count) => randomBytes(count),
+  fraction: () => Math.random(),
+};
+
+/** `lookup` replaces the runtime's resolver of host names. */
+export function dialWith(lookup: LookupFunction | undefined): Machine['dial'] {
+  return (address, events, tls) => {
     const colon = address.lastIndexOf(':');
     const [host, port] = [address.slice(0, colon).replaceAll(/^\[|\]$/g, ''), Number(address.slice(colon + 1))];
-    const socket = (tls === undefined ? connect({ host, port }) : secured(host, port, tls)).setNoDelay(true);
+    const socket = (tls === undefined ? connect({ host, port, lookup }) : secured({ host, port, lookup }, tls)).setNoDelay(true);
     let why = 'the other side closed the connection';
     socket.setTimeout(CONNECT_MS, () => {
       why = tls === undefined || socket.connecting ? 'it did not open in time' : 'the TLS handshake was not answered';
@@ -39,10 +46,8 @@ export const MACHINE: Machine = {
       write: (bytes) => void socket.write(bytes),
       destroy: () => void socket.destroy(),
     };
-  },
-  freshBytes: (count) => randomBytes(count),
-  fraction: () => Math.random(),
-};
+  };
+}
 
 /** Parsing certificates takes longer than a handshake, so all connections of a client share the result. */
 const CONTEXTS = new WeakMap<TlsOptions, SecureContext>();
@@ -67,11 +72,12 @@ export function requireUsable(tls: TlsOptions): SecureContext {
   }
 }
 
-function secured(host: string, port: number, tls: TlsOptions): Socket {
+function secured({ host = '', port, lookup }: TcpSocketConnectOpts, tls: TlsOptions): Socket {
   const name = tls.serverName ?? host;
   return connectTls({
     host,
     port,
+    lookup,
     secureContext: CONTEXTS.get(tls) ?? requireUsable(tls),
     // An address is no server name (RFC 6066), and is checked all the same.
     servername: isIP(name) === 0 ? name : '',

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { childEnvironment } from '@torc/server/autoscale/child-environment';
+import { childEnvironment } from '@torc/server/process/child-environment';
 import { stopNode } from '@torc/server/autoscale/process-provider';
 import { liveHolder } from '@torc/server/directory/lock-holder';
 import { PEER_PORT_OFFSET } from '@torc/server/join/peer-list';

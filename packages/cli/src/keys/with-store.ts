@@ -5,12 +5,12 @@ import type { Store } from '@torc/client/api/store';
 import { connectWith, type ConnectOptions } from '@torc/client/connect';
 import { ConnectionLost } from '@torc/client/connection/pipeline';
 import { addressOf } from '@torc/client/connection/redis-url';
-import { MACHINE } from '@torc/client/socket';
 import { InvalidArgumentError } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { lostError, nobodyAt, refusedBy, type Asked } from '../ask-node.ts';
 import { NOT_ASKED } from '../flags/node-flags.ts';
 import { setExitCode } from '../exit.ts';
+import { MACHINE } from '../machine.ts';
 
 export const FAILED = 1;
 

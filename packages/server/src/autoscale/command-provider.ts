@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import process from 'node:process';
 import { type ProvidedNode, type Provider, ProviderError } from '@torc/node/autoscale/provider';
 import { codeOf } from '../process/error-code.ts';
-import { childEnvironment } from './child-environment.ts';
+import { childEnvironment } from '../process/child-environment.ts';
 
 /** Of the end of a failed program's standard error. Published in `docs/operating/limits.md`. */
 const SHOWN_CHARS = 500;

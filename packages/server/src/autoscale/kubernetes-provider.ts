@@ -11,6 +11,7 @@ import { readFile } from 'node:fs/promises';
 import { type IncomingMessage, request as plainRequest } from 'node:http';
 import { request as tlsRequest } from 'node:https';
 import { type ProvidedNode, type Provider, ProviderError } from '@torc/node/autoscale/provider';
+import { lookupHost } from '../net/host-names.ts';
 import { decodedText } from '../process/decoded-text.ts';
 
 /** Published in `docs/operating/limits.md`. */
@@ -101,7 +102,7 @@ export class KubernetesProvider implements Provider {
         ...(token !== undefined && { authorization: `Bearer ${token}` }),
       };
       // No agent: the global one may be set to use a proxy.
-      const options = { method, headers, ca, signal, agent: false };
+      const options = { method, headers, ca, signal, agent: false, lookup: lookupHost };
       const request = (this.#url.protocol === 'https:' ? tlsRequest : plainRequest)(this.#url, options);
       // A failure behind the head ends the body, too.
       request.on('error', () => {});

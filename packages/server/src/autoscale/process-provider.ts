@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type ProvidedNode, type Provider, ProviderError } from '@torc/node/autoscale/provider';
 import { liveHolder } from '../directory/lock-holder.ts';
 import { codeOf } from '../process/error-code.ts';
-import { childEnvironment } from './child-environment.ts';
+import { childEnvironment } from '../process/child-environment.ts';
 
 /** Published in `docs/operating/limits.md`. */
 const STOP_MS = 20_000;

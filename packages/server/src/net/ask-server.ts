@@ -5,6 +5,7 @@ import { commandBytes } from '@torc/wire/resp/command-bytes';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import { type Endpoint, endpointText } from './endpoint.ts';
+import { lookupHost } from './host-names.ts';
 
 /** A ring of 16384 partitions takes half a MiB. */
 const MOST_BYTES = 16 * 1024 * 1024;
@@ -47,7 +48,7 @@ export function replyText(reply: Reply): string {
 function exchange({ host, port }: Endpoint, words: readonly string[], waitMs: number, next: string): Promise<Reply> {
   return new Promise((resolve, reject) => {
     const where = endpointText({ host, port });
-    const socket = connect({ host, port });
+    const socket = connect({ host, port, lookup: lookupHost });
     const decoder = new ReplyDecoder();
     // For all of it: a server that says a byte now and then has not answered either.
     const timer = setTimeout(() => {

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { type Endpoint, endpointText } from '../net/endpoint.ts';
+import { lookupHost } from '../net/host-names.ts';
 import { codeOf } from '../process/error-code.ts';
 import { nodeNameOf } from '../tls/certificates.ts';
 import { tlsProblem } from '../tls/tls-problem.ts';
@@ -128,7 +129,7 @@ export class PeerDialer {
 }
 
 async function connected(place: Endpoint, signal: AbortSignal): Promise<Socket> {
-  const socket = connect({ host: place.host, port: place.port, allowHalfOpen: true, noDelay: true });
+  const socket = connect({ host: place.host, port: place.port, lookup: lookupHost, allowHalfOpen: true, noDelay: true });
   socket.on('error', () => socket.destroy());
   try {
     await once(socket, 'connect', { signal });

@@ -1,4 +1,4 @@
-/** The environment of the programs that providers start. */
+/** The environment of the programs that a node starts. */
 import process from 'node:process';
 
 /** Without this node's settings: they hold its name, ports and passwords, and a new node would take them for its own. */

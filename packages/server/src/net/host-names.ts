@@ -1,0 +1,82 @@
+/**
+ * Resolves the host names that a node connects to, so that a name which DNS does not answer delays no other.
+ *
+ * 1. A name has at most one look-up in flight, however many connections wait for it or have given up.
+ * 2. Every connection asks for a fresh answer, so a host that has moved is found at once.
+ * 3. While DNS is slow or fails, the last known addresses are used. Only "no such name" discards them. A stale address
+ *    is harmless, because the handshake checks which node has answered.
+ */
+import { lookup as systemLookup, type LookupAddress } from 'node:dns';
+import type { LookupFunction } from 'node:net';
+import { callbackify } from 'node:util';
+import { codeOf } from '../process/error-code.ts';
+import { isLoopback } from './loopback.ts';
+import { ResolverProcess } from './resolver-process.ts';
+
+/** Published in `docs/operating/limits.md`. */
+export const FRESH_ANSWER_MS = 250;
+export const MAX_KNOWN_NAMES = 256;
+
+export interface Resolver {
+  /** At least one address. Rejects with the code `ENOTFOUND` for a name that does not exist. */
+  resolve(host: string): Promise<LookupAddress[]>;
+}
+
+export class HostNames {
+  readonly #resolver: Resolver;
+  /** The least recently resolved first. */
+  readonly #known = new Map<string, LookupAddress[]>();
+  readonly #inFlight = new Map<string, Promise<LookupAddress[]>>();
+
+  constructor(resolver: Resolver) {
+    this.#resolver = resolver;
+  }
+
+  addressesOf(host: string): Promise<LookupAddress[]> {
+    const answer = this.#inFlight.get(host) ?? this.#beginLookup(host);
+    this.#inFlight.set(host, answer);
+    return answer;
+  }
+
+  #beginLookup(host: string): Promise<LookupAddress[]> {
+    const known = this.#known.get(host);
+    return new Promise((resolve, reject) => {
+      const timer = known && setTimeout(() => resolve(known), FRESH_ANSWER_MS).unref();
+      void this.#refresh(host)
+        .finally(() => {
+          clearTimeout(timer);
+          this.#inFlight.delete(host);
+        })
+        .then(resolve, reject);
+    });
+  }
+
+  async #refresh(host: string): Promise<LookupAddress[]> {
+    try {
+      const addresses = await this.#resolver.resolve(host);
+      this.#known.delete(host);
+      this.#known.set(host, addresses);
+      if (this.#known.size > MAX_KNOWN_NAMES) this.#known.delete(this.#known.keys().next().value as string);
+      return addresses;
+    } catch (error) {
+      if (codeOf(error) === 'ENOTFOUND') this.#known.delete(host);
+      const known = this.#known.get(host);
+      if (known === undefined) throw error;
+      return known;
+    }
+  }
+}
+
+/** One for the process, like the system's resolver that it stands in front of. */
+const hostNames = new HostNames(new ResolverProcess());
+const addressesOf = callbackify((host: string) => hostNames.addressesOf(host));
+
+/** The `lookup` option of `net.connect`. The runtime does not call it for IP addresses. */
+export const lookupHost: LookupFunction = (host, options, callback) => {
+  if (isLoopback(host)) return systemLookup(host, options, callback);
+  addressesOf(host, (error: NodeJS.ErrnoException | null, addresses) => {
+    if (error !== null || options.all === true) return callback(error, addresses);
+    const [{ address, family }] = addresses as [LookupAddress];
+    callback(null, address, family);
+  });
+};

@@ -1,0 +1,81 @@
+/**
+ * The system's resolver, in a child process that starts with the first look-up.
+ *
+ * `getaddrinfo` cannot be cancelled. In this process, two look-ups that DNS does not answer would block all others,
+ * because libuv runs two at a time, and even `process.exit` would wait for them. The cancellable `dns.Resolver` is no
+ * substitute: it ignores `/etc/hosts`, search domains and `nsswitch.conf`.
+ */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { ADDRCONFIG, type LookupAddress } from 'node:dns';
+import { lookup } from 'node:dns/promises';
+import process from 'node:process';
+import { childEnvironment } from '../process/child-environment.ts';
+
+/** Published in `docs/operating/limits.md`. */
+const MAX_CONCURRENT_LOOKUPS = 16;
+
+/** The options that `net.connect` uses. */
+const OPTIONS = { all: true, hints: ADDRCONFIG } as const;
+
+/** The child kills itself when its parent ends, since a normal exit would wait for its look-ups. */
+const PROGRAM = `
+process.title = 'torc-resolver';
+process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
+process.on('message', ({ id, host }) => require('node:dns').lookup(host, ${JSON.stringify(OPTIONS)},
+  (error, addresses) => process.send({ id, code: error?.code, addresses }, () => {})));`;
+
+interface Reply {
+  readonly id: number;
+  readonly code?: string;
+  readonly addresses?: LookupAddress[];
+}
+
+export class ResolverProcess {
+  /** `undefined` settles a request whose child has ended. */
+  readonly #pending = new Map<number, (reply: Reply | undefined) => void>();
+  #child: ChildProcess | undefined;
+  #nextId = 0;
+
+  /** Rejects with the resolver's error code. Falls back to this process if the child cannot be started or dies. */
+  async resolve(host: string): Promise<LookupAddress[]> {
+    const reply = await this.#request(host);
+    if (reply === undefined) return lookup(host, OPTIONS);
+    if (reply.addresses !== undefined) return reply.addresses;
+    throw Object.assign(new Error(`getaddrinfo ${reply.code} ${host}`), { code: reply.code });
+  }
+
+  async #request(host: string): Promise<Reply | undefined> {
+    this.#child ??= this.#spawn();
+    const child = this.#child;
+    if (child === undefined) return undefined;
+    const id = this.#nextId++;
+    const reply = await new Promise<Reply | undefined>((resolve) => {
+      this.#pending.set(id, resolve);
+      child.send({ id, host }, (error) => error && resolve(undefined));
+    });
+    this.#pending.delete(id);
+    return reply;
+  }
+
+  #spawn(): ChildProcess | undefined {
+    // libuv gives look-ups half of its threads.
+    const env = { ...childEnvironment(), NODE_OPTIONS: '', UV_THREADPOOL_SIZE: String(2 * MAX_CONCURRENT_LOOKUPS) };
+    let child: ChildProcess;
+    try {
+      child = spawn(process.execPath, ['--eval', PROGRAM], { env, stdio: ['ignore', 'ignore', 'ignore', 'ipc'] });
+    } catch {
+      // Out of memory, or forbidden by the runtime's permission model.
+      return undefined;
+    }
+    child.on('error', () => {});
+    if (child.pid === undefined) return undefined;
+    child.on('message', (reply: Reply) => this.#pending.get(reply.id)?.(reply));
+    child.once('exit', () => {
+      this.#child = undefined;
+      for (const settle of this.#pending.values()) settle(undefined);
+    });
+    child.unref();
+    child.channel?.unref();
+    return child;
+  }
+}
