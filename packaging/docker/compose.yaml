@@ -33,7 +33,9 @@ x-settings: &settings
   TORC_TLS_AUTH_CLIENTS: 'no'
   TORC_TLS_CERT_FILE: /run/secrets/node.crt
   TORC_TLS_KEY_FILE: /run/secrets/node.key
-  TORC_TLS_CA_CERT_FILE: /run/secrets/ca.crt
+  # The ring's own authority. Client certificates, if you use them, come from another: TORC_TLS_CA_CERT_FILE.
+  TORC_TLS_CLUSTER_CA_CERT_FILE: /run/secrets/ca.crt
+  TORC_ADMIT: added
 
 services:
   n1:

@@ -91,7 +91,9 @@ spec:
             - { name: TORC_TLS_AUTH_CLIENTS, value: 'no' }
             - { name: TORC_TLS_CERT_FILE, value: '/etc/torc/$(TORC_NODE).crt' }
             - { name: TORC_TLS_KEY_FILE, value: '/etc/torc/$(TORC_NODE).key' }
-            - { name: TORC_TLS_CA_CERT_FILE, value: /etc/torc/ca.crt }
+            # The ring's own authority. Client certificates, if you use them, come from another: TORC_TLS_CA_CERT_FILE.
+            - { name: TORC_TLS_CLUSTER_CA_CERT_FILE, value: /etc/torc/ca.crt }
+            - { name: TORC_ADMIT, value: added }
           ports:
             - { name: resp, containerPort: 7379 }
             - { name: peers, containerPort: 17379 }

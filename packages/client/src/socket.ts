@@ -27,7 +27,9 @@ export function dialWith(lookup: LookupFunction | undefined): Machine['dial'] {
   return (address, events, tls) => {
     const colon = address.lastIndexOf(':');
     const [host, port] = [address.slice(0, colon).replaceAll(/^\[|\]$/g, ''), Number(address.slice(colon + 1))];
-    const socket = (tls === undefined ? connect({ host, port, lookup }) : secured({ host, port, lookup }, tls)).setNoDelay(true);
+    const socket = (
+      tls === undefined ? connect({ host, port, lookup }) : secured({ host, port, lookup }, tls)
+    ).setNoDelay(true);
     let why = 'the other side closed the connection';
     socket.setTimeout(CONNECT_MS, () => {
       why = tls === undefined || socket.connecting ? 'it did not open in time' : 'the TLS handshake was not answered';

@@ -7,16 +7,18 @@ import { certificatesOf, type TlsOptions, watchCertificates } from './tls/node-t
 export class NodeCredentials {
   readonly certificates: Certificates | undefined;
   readonly peers: PeerCredentials;
+  readonly #options: TlsOptions;
 
   /** `node`: its name in a ring. Throws a `CredentialError`. */
   constructor(options: TlsOptions & PeerAuthOptions, node: string | undefined) {
+    this.#options = options;
     this.certificates = certificatesOf(options, options.tlsCluster === true ? node : undefined);
     this.peers = peerCredentials(options, this.certificates);
   }
 
   watch(log: NodeLog): void {
     const { secrets, methods } = this.peers;
-    if (this.certificates !== undefined) watchCertificates(this.certificates, log);
+    if (this.certificates !== undefined) watchCertificates(this.certificates, this.#options, log);
     if (methods.length > 1 && methods.includes('none')) log.emit('peer-auth-optional', {});
     secrets?.watch({
       reloaded: () => log.emit('secrets-read', { secrets: secrets.value.length }),

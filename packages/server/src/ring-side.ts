@@ -36,7 +36,8 @@ export class RingSide {
     const { node, leaders } = member;
     const { keyScope = 'ring', multiOverSlots = 'each', redirect = 'off' } = options;
     const ring = new RingApi(member, clock);
-    const { roll, changes } = peers.serve(member, ring);
+    const mayJoin = (name: string): boolean => options.admit !== 'added' || this.#autoscaler?.expects(name) === true;
+    const { roll, changes } = peers.serve(member, ring, mayJoin);
     node.engine.log.pace.limits = REPLICATED;
     member.ring.onChange(({ members }) => {
       runtime.peers = members.length - 1;

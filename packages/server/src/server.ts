@@ -51,6 +51,8 @@ export interface ServeOptions extends NodeRuntimeOptions, RingManners, AddressOp
   readonly version: string;
   /** Whether DEBUG may be used. */
   readonly debugCommand?: boolean;
+  /** `added`: a node that asks to join waits until an operator or the autoscaler adds it. Default: `any`. */
+  readonly admit?: 'any' | 'added';
   /** Lets a member run the autoscaler. */
   readonly autoscale?: AutoscaleSettings;
   readonly logger?: Logger;
@@ -205,6 +207,7 @@ export class TorcServer {
     return new LoneChanges({
       node: this.#resp.node,
       credentials: this.#credentials.peers,
+      admitsAny: this.#options.admit !== 'added',
       freeBytes: () => this.#runtime.ports.disk.freeBytes(),
       name: () => {
         const peering = lonePeering(this.#options, this.port, this.#credentials);

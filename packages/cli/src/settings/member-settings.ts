@@ -57,6 +57,16 @@ export const MEMBER_SETTINGS: readonly Setting[] = [
     },
   ),
   onOff('standby', 'wait until torc add or torc replace makes this node a member', option('standby')),
+  {
+    ...choice(
+      'admit',
+      'which nodes become members with --join: any that proves itself, or only those added by torc add, torc replace or the autoscaler',
+      'any',
+      ['any', 'added'],
+      option('admit'),
+    ),
+    takes: 'nodes',
+  },
   whole(
     'peer-port',
     'port for the other members; 10,000 above --port without it',

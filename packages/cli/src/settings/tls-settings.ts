@@ -24,6 +24,13 @@ export const TLS_SETTINGS: readonly Setting[] = [
     takes: 'need',
   },
   onOff('tls-cluster', 'mutual TLS between members, whose certificates name them', option('tlsCluster')),
+  text(
+    'tls-cluster-ca-cert-file',
+    'file',
+    'authorities whose certificates are accepted from members; those of --tls-ca-cert-file without it',
+    undefined,
+    option('tlsClusterCaCertFile'),
+  ),
   whole(
     'tls-connection-rate',
     'TLS handshakes begun in a second; more clients wait',
@@ -40,8 +47,12 @@ export function tlsProblems({
   tlsCertFile,
   tlsKeyFile,
   tlsCaCertFile,
+  tlsClusterCaCertFile,
   tlsAuthClients,
 }: StartOptions): string[] {
+  if (tlsClusterCaCertFile !== undefined && tlsCluster !== true) {
+    return ['--tls-cluster-ca-cert-file is set, and nothing would use it: add --tls-cluster'];
+  }
   if (tlsPort === undefined && tlsCluster !== true) {
     const isUnused = (tlsCertFile ?? tlsKeyFile) !== undefined;
     return isUnused ? ['a certificate is set, and nothing would use it: add --tls-port or --tls-cluster'] : [];
@@ -50,9 +61,11 @@ export function tlsProblems({
   if (tlsCertFile === undefined || tlsKeyFile === undefined) {
     problems.push('TLS needs --tls-cert-file and --tls-key-file; torc cert makes them');
   }
-  if (tlsCaCertFile === undefined && tlsCluster === true) {
-    problems.push('certificates of peers are checked against --tls-ca-cert-file: set it');
-  } else if (tlsCaCertFile === undefined && tlsAuthClients !== 'no') {
+  if ((tlsClusterCaCertFile ?? tlsCaCertFile) === undefined && tlsCluster === true) {
+    problems.push(
+      'certificates of peers are checked against --tls-cluster-ca-cert-file, or else --tls-ca-cert-file: set one',
+    );
+  } else if (tlsCaCertFile === undefined && tlsPort !== undefined && tlsAuthClients !== 'no') {
     problems.push('certificates of clients are checked against --tls-ca-cert-file: set it, or --tls-auth-clients no');
   }
   return problems;

@@ -106,6 +106,11 @@ export class Autoscaler {
     return { policy, advises: provider === undefined, decisions };
   }
 
+  /** Whether it has started a node of this name, and waits for it to join. */
+  expects(name: string): boolean {
+    return this.#isNamed && this.#outsiders.get(name)?.state === 'joins';
+  }
+
   begin(): void {
     const { clock, policy } = this.#parts;
     if (this.#isClosed) return;

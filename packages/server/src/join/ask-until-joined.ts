@@ -74,6 +74,7 @@ export class Joiner implements FormingNode {
       const answer = decodeAnswer(await askToJoin(dialer, parseAddress(endpoint), own, signal));
       joining.heard(answer);
       if (answer.state !== 'waiting') return answer;
+      if (answer.why !== undefined) return answer.why;
       if (answer.expected === 0) return `${endpoint} waits itself, and founds nothing`;
       return `${answer.here} of ${answer.expected} nodes are there`;
     } catch (error) {

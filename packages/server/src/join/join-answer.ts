@@ -21,6 +21,8 @@ export type JoinAnswer =
       readonly expected: number;
       /** Other servers to ask, as `host:port`, the best first. */
       readonly ask: readonly string[];
+      /** From a member that does not admit the asker yet: the text for its log. */
+      readonly why?: string;
     }
   | { readonly state: 'formed'; readonly members: readonly ListedMember[] }
   /** From a ring whose members have changed. `topology`: its bytes in base64. */
@@ -115,14 +117,16 @@ export function decodeAnswer(text: string): JoinAnswer {
 
 function answerIn(text: string): JoinAnswer | undefined {
   try {
-    const { joinVersion, state, here, expected, ask, members, topology } = JSON.parse(text) as Readonly<
+    const { joinVersion, state, here, expected, ask, why, members, topology } = JSON.parse(text) as Readonly<
       Record<string, unknown>
     >;
     if (joinVersion !== JOIN_VERSION) return undefined;
     if (state === 'formed' && isTexts(members)) return { state, members: checkedList(members.map(parseMember)) };
     if (state === 'admitted' && typeof topology === 'string' && BASE64.test(topology)) return { state, topology };
     if (state !== 'waiting' || typeof here !== 'number' || typeof expected !== 'number') return undefined;
-    return isTexts(ask) ? { state, here, expected, ask: ask.map((one) => addressText(parseAddress(one))) } : undefined;
+    if (!isTexts(ask)) return undefined;
+    const endpoints = ask.map((one) => addressText(parseAddress(one)));
+    return { state, here, expected, ask: endpoints, ...(typeof why === 'string' && { why }) };
   } catch (error) {
     if (error instanceof SyntaxError || error instanceof PeerListError) return undefined;
     throw error;

@@ -11,6 +11,8 @@ import type { Candidate } from './questions.ts';
 export interface LoneChangesParts {
   readonly node: TorcNode;
   readonly credentials: PeerCredentials;
+  /** Whether a node may make itself a member by asking. */
+  readonly admitsAny: boolean;
   readonly freeBytes: () => number;
   /** The name that it will have as a member, or why its settings allow no ring. */
   readonly name: () => string | Refused;
@@ -47,12 +49,17 @@ export class LoneChanges implements MemberChanges {
   }
 
   async apply(order: Order): Promise<ChangeStatus | Refused> {
-    const ring = order.kind === 'add' ? await this.ringFor(order.at) : ALONE;
+    const ring = order.kind === 'add' ? await this.#ringFor(order.at) : ALONE;
     return 'refused' in ring ? ring : ring.apply(order);
   }
 
+  /** The node at this address has asked to join. */
+  ringForJoiner(at: MemberAddress): Promise<MemberChanges | Refused> {
+    return this.#parts.admitsAny ? this.#ringFor(at) : Promise.resolve(NOT_ADDED);
+  }
+
   /** Becomes a ring of one, if a node waits at this address that could be its second member. */
-  async ringFor(at: MemberAddress): Promise<MemberChanges | Refused> {
+  async #ringFor(at: MemberAddress): Promise<MemberChanges | Refused> {
     const checked = await this.#check(at);
     if ('refused' in checked) return checked;
     this.#becoming ??= this.#parts.becomeRing();
@@ -86,6 +93,11 @@ export class LoneChanges implements MemberChanges {
 }
 
 const ALONE: Refused = { refused: 'invalid', message: 'this node is alone: torc add gives it a second member' };
+
+const NOT_ADDED: Refused = {
+  refused: 'invalid',
+  message: 'this node runs with --admit added: start the new node with --standby, and use torc add',
+};
 
 const COPY: Refused = {
   refused: 'invalid',

@@ -94,7 +94,11 @@ export class PeerSide {
   }
 
   /** From now on it follows the node's topology, and answers nodes that join. */
-  serve(member: Member, ring: RingApi): { readonly roll: RollCall; readonly changes: RingChanges } {
+  serve(
+    member: Member,
+    ring: RingApi,
+    mayJoin: (node: string) => boolean,
+  ): { readonly roll: RollCall; readonly changes: RingChanges } {
     const roll = this.#roll;
     assert(roll !== undefined, 'a member is enrolled before it serves');
     const changes = new RingChanges({
@@ -103,6 +107,7 @@ export class PeerSide {
       roll,
       dialer: this.#dialer,
       founders: this.#peering.members,
+      mayJoin,
     });
     this.#serving = { member, changes };
     roll.wallMs = () => member.node.wallMs();

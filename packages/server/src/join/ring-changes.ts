@@ -1,7 +1,7 @@
 /**
  * A member's side of changes of members: the orders of operators, and nodes that ask to join.
  *
- * 1. Only a node that has proved itself on the peer port is added.
+ * 1. Only a node that has proved itself on the peer port is added, and by its own request only if `mayJoin` agrees.
  * 2. Every change writes the addresses of all members into the topology, so a node that is admitted needs no list.
  */
 import type { ChangeOptions, ChangeRequest, ChangeStatus, Refused } from '@torc/node/api/growth-types';
@@ -23,6 +23,8 @@ export interface RingChangesParts {
   readonly dialer: PeerDialer;
   /** The list that the node was started with. */
   readonly founders: readonly ListedMember[];
+  /** Whether a node of this name may add itself. */
+  readonly mayJoin: (node: string) => boolean;
 }
 
 interface Asked {
@@ -65,10 +67,17 @@ export class RingChanges implements MemberChanges {
   async admit(asker: ListedMember, freeBytes: number | undefined): Promise<JoinAnswer> {
     if (this.#isMember(asker.node)) return this.answerJoin(asker);
     if (freeBytes === undefined) throw new JoinRefusal('refused', `${asker.node} is no member, and has not been added`);
+    if (!this.#parts.mayJoin(asker.node)) return this.#waitForAdd(asker);
     const options = { addresses: this.#addresses(), freeBytes };
     const outcome = this.#clash(asker) ?? (await this.#parts.ring.growth.admit(joiningNode(asker), options));
     if (!('refused' in outcome)) return admitted(outcome.topology);
     throw new JoinRefusal(outcome.refused === 'unavailable' ? 'tryagain' : 'refused', outcome.message);
+  }
+
+  /** The asker tries the other members, too: only the one that runs the autoscaler knows which node that has started. */
+  #waitForAdd(asker: ListedMember): JoinAnswer {
+    const why = `the ring admits only nodes that were added: run torc add ${addressText(asker)}`;
+    return { state: 'waiting', here: 0, expected: 0, ask: Object.values(this.#addresses()), why };
   }
 
   async #asked(order: Order): Promise<Asked | Refused> {

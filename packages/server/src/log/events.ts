@@ -68,9 +68,14 @@ export const EVENTS = {
     text: 'the certificate or authority that was just read expires within two weeks, or has expired',
     fields: { days: 'that are left; negative when it has expired' },
   },
+  'authority-shared': {
+    level: 'warn',
+    text: 'clients and peers are checked against the same authority, so a client certificate with both key usages passes as a node: give the ring its own authority with --tls-cluster-ca-cert-file',
+    fields: {},
+  },
   'reload-failed': {
     level: 'error',
-    text: 'changed files with certificates or secrets cannot be used: the earlier ones stay in force',
+    text: 'changed files with certificates or secrets cannot be used, or would lock clients or peers out: the earlier ones stay in force',
     fields: { problem: 'the file, and its fault' },
   },
   'handshake-failed': {

@@ -87,7 +87,7 @@ export class ClientPorts {
   }
 
   #listenTls({ port, certificates, authClients, failed }: ClientTls): Promise<number> {
-    const acceptor = new TlsAcceptor(certificates, authClients, 'TLSv1.2');
+    const acceptor = new TlsAcceptor(certificates, authClients, 'clients');
     const admit = async (socket: Socket): Promise<void> => {
       const client = socket.remoteAddress ?? '';
       const late = this.#clock.setTimer(HANDSHAKE_MS, () => socket.destroy());

@@ -36,13 +36,23 @@ export function peerMethods({ peerSecretFile, tlsCluster = false, peerAuth }: Pe
 export function peerCredentials(options: PeerAuthOptions, certificates: Certificates | undefined): PeerCredentials {
   const { peerSecretFile: path, tlsCluster = false } = options;
   if (tlsCluster && certificates === undefined) {
-    throw new CredentialError('--tls-cluster needs --tls-cert-file, --tls-key-file and --tls-ca-cert-file');
+    throw new CredentialError('--tls-cluster needs --tls-cert-file, --tls-key-file and --tls-cluster-ca-cert-file');
   }
   return {
     methods: peerMethods(options),
-    ...(path !== undefined && { secrets: new CredentialFiles([path], ([text = '']) => secretsIn(path, text)) }),
+    ...(path !== undefined && { secrets: loadSecrets(path) }),
     ...(tlsCluster && certificates && { certificates }),
   };
+}
+
+function loadSecrets(path: string): CredentialFiles<readonly string[]> {
+  return new CredentialFiles<readonly string[]>([path], ([text = ''], current) => {
+    const secrets = secretsIn(path, text);
+    if (current === undefined || secrets.some((secret) => current.includes(secret))) return secrets;
+    throw new CredentialError(
+      `${path} has none of the secrets in force, so peers would be refused: add the new secret as a second line first, or restart the node`,
+    );
+  });
 }
 
 /** One on each line. Empty lines, comments and spaces around a secret do not count. */

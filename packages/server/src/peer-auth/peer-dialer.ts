@@ -129,7 +129,13 @@ export class PeerDialer {
 }
 
 async function connected(place: Endpoint, signal: AbortSignal): Promise<Socket> {
-  const socket = connect({ host: place.host, port: place.port, lookup: lookupHost, allowHalfOpen: true, noDelay: true });
+  const socket = connect({
+    host: place.host,
+    port: place.port,
+    lookup: lookupHost,
+    allowHalfOpen: true,
+    noDelay: true,
+  });
   socket.on('error', () => socket.destroy());
   try {
     await once(socket, 'connect', { signal });

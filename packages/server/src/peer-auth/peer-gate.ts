@@ -56,7 +56,7 @@ export class PeerGate {
   constructor(keeper: GateKeeper = NO_KEEPER) {
     const { certificates } = keeper.credentials;
     this.#keeper = keeper;
-    this.#tls = certificates && new TlsAcceptor(certificates, 'yes', 'TLSv1.3');
+    this.#tls = certificates && new TlsAcceptor(certificates, 'yes', 'peers');
   }
 
   async enter(socket: Socket): Promise<void> {

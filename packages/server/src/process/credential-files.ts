@@ -21,21 +21,24 @@ export interface ReloadListener {
   failed(problem: string): void;
 }
 
+/** `current`: the value in force, at a reload. Throws a `CredentialError` to keep it. */
+type Parse<T> = (texts: readonly string[], current: T | undefined) => T;
+
 export class CredentialFiles<T> {
   #value: T;
   readonly #paths: readonly string[];
-  readonly #parse: (texts: readonly string[]) => T;
+  readonly #parse: Parse<T>;
   #texts: readonly string[];
   #problem = '';
   #isReported = false;
   #timer: NodeJS.Timeout | undefined;
 
   /** Throws a `CredentialError`, and so does `parse`. */
-  constructor(paths: readonly string[], parse: (texts: readonly string[]) => T) {
+  constructor(paths: readonly string[], parse: Parse<T>) {
     this.#paths = paths;
     this.#parse = parse;
     this.#texts = paths.map(credentialText);
-    this.#value = parse(this.#texts);
+    this.#value = parse(this.#texts, undefined);
   }
 
   get value(): T {
@@ -51,7 +54,7 @@ export class CredentialFiles<T> {
     try {
       const texts = this.#paths.map(credentialText);
       if (texts.some((text, at) => text !== this.#texts[at])) {
-        this.#value = this.#parse(texts);
+        this.#value = this.#parse(texts, this.#value);
         this.#texts = texts;
         listener.reloaded();
       }

@@ -2,59 +2,96 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { CredentialError, CredentialFiles } from '../process/credential-files.ts';
+import { type CertificateSet, lockoutBy, SERVER_AUTH } from './lockout.ts';
 
 export interface CertificatePaths {
   readonly certFile: string;
   readonly keyFile: string;
-  /** Without it no certificate of another side is accepted. */
-  readonly caFile?: string;
+  /** The authorities for clients. Without it no client's certificate is accepted. */
+  readonly caFile?: string | undefined;
+  /** The authorities for peers, if peers use TLS. */
+  readonly peerCaFile?: string | undefined;
 }
 
-export interface LoadedCertificates {
-  readonly pem: { readonly cert: string; readonly key: string; readonly ca: string[] };
-  /** For connections that this node opens. */
+/** The other end of a connection. Each kind has its own authorities. */
+export type Audience = 'clients' | 'peers';
+
+interface Pem {
+  readonly cert: string;
+  readonly key: string;
+  readonly ca: string[];
+}
+
+export interface LoadedCertificates extends CertificateSet {
+  readonly pem: Readonly<Record<Audience, Pem>>;
+  /** For connections that this node opens to peers. */
   readonly context: SecureContext;
   readonly own: X509Certificate;
   /** ms since 1970: when the first certificate of the own chain ends. */
   readonly expiresMs: number;
-  /** The same for the authority that signed it, or else for the trusted one that ends last. */
+  /** The same for the authority that signed it, or else for the trusted one that ends last; the earlier of both files. */
   readonly authorityExpiresMs: number | undefined;
 }
 
 export type Certificates = CredentialFiles<LoadedCertificates>;
 
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
-const SERVER_AUTH = '1.3.6.1.5.5.7.3.1';
 const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2';
 
 /** `node`: the certificate has to be that of this member. Throws a `CredentialError`. */
-export function loadCertificates({ certFile, keyFile, caFile }: CertificatePaths, node?: string): Certificates {
-  const paths = [certFile, keyFile, ...(caFile === undefined ? [] : [caFile])];
-  return new CredentialFiles(paths, ([certText = '', key = '', caText = '']) => {
-    const chain = certificatesIn(certFile, certText);
-    const own = chain[0] as X509Certificate;
-    if (!own.checkPrivateKey(privateKeyIn(keyFile, key))) {
-      throw new CredentialError(`${keyFile} is not the key of the first certificate in ${certFile}`);
-    }
-    if (node !== undefined && nodeNameOf(own) !== node) {
-      throw new CredentialError(
-        `${certFile} is not a certificate of node ${node}: that has the common name ${node}, and is for both servers and clients. torc cert node ${node} makes one`,
-      );
-    }
-    const authorities = caFile === undefined ? [] : certificatesIn(caFile, caText);
-    const issuers = authorities.filter((one) => chain.at(-1)?.verify(one.publicKey));
-    const ends = (issuers.length > 0 ? issuers : authorities).map(endOf);
-    // An empty list trusts nobody; no list would trust every public authority.
-    const pem = { cert: chain.map(String).join(''), key, ca: authorities.map(String) };
-    const authorityExpiresMs = ends.length > 0 ? Math.max(...ends) : undefined;
-    return {
-      pem,
-      context: contextOf(certFile, pem),
-      own,
-      expiresMs: Math.min(...chain.map(endOf)),
-      authorityExpiresMs,
-    };
+export function loadCertificates(paths: CertificatePaths, node?: string): Certificates {
+  const { certFile, keyFile, caFile, peerCaFile } = paths;
+  const files = [...new Set([certFile, keyFile, caFile, peerCaFile])].filter((path) => path !== undefined);
+  return new CredentialFiles<LoadedCertificates>(files, (texts, current) => {
+    // A standalone node with TLS for peers takes its name from its certificate, and keeps it.
+    const name = node ?? (current && peerCaFile !== undefined ? nodeNameOf(current.own) : undefined);
+    const loaded = parseCertificates(paths, (path) => texts[files.indexOf(path)] ?? '', name);
+    const lockout = current && lockoutBy(loaded, current, paths, Date.now());
+    if (lockout !== undefined) throw new CredentialError(lockout);
+    return loaded;
   });
+}
+
+function parseCertificates(
+  { certFile, keyFile, caFile, peerCaFile }: CertificatePaths,
+  textOf: (path: string) => string,
+  node: string | undefined,
+): LoadedCertificates {
+  const key = textOf(keyFile);
+  const chain = certificatesIn(certFile, textOf(certFile));
+  const own = chain[0] as X509Certificate;
+  if (!own.checkPrivateKey(privateKeyIn(keyFile, key))) {
+    throw new CredentialError(`${keyFile} is not the key of the first certificate in ${certFile}`);
+  }
+  if (node !== undefined && nodeNameOf(own) !== node) {
+    throw new CredentialError(
+      `${certFile} is not a certificate of node ${node}: that has the common name ${node}, and is for both servers and clients. torc cert node ${node} makes one`,
+    );
+  }
+  const clientAuthorities = caFile === undefined ? [] : certificatesIn(caFile, textOf(caFile));
+  const peerAuthorities = peerCaFile === undefined ? [] : certificatesIn(peerCaFile, textOf(peerCaFile));
+  const ends = [clientAuthorities, peerAuthorities]
+    .filter((authorities) => authorities.length > 0)
+    .map((authorities) => {
+      const issuers = authorities.filter((one) => chain.at(-1)?.verify(one.publicKey));
+      return Math.max(...(issuers.length > 0 ? issuers : authorities).map(endOf));
+    });
+  const cert = chain.map(String).join('');
+  // An empty list trusts nobody; no list would trust every public authority.
+  const pem = {
+    clients: { cert, key, ca: clientAuthorities.map(String) },
+    peers: { cert, key, ca: peerAuthorities.map(String) },
+  };
+  return {
+    chain,
+    clientAuthorities,
+    peerAuthorities,
+    pem,
+    context: contextOf(certFile, pem.peers),
+    own,
+    expiresMs: Math.min(...chain.map(endOf)),
+    authorityExpiresMs: ends.length > 0 ? Math.min(...ends) : undefined,
+  };
 }
 
 /**
@@ -99,7 +136,7 @@ export function privateKeyIn(path: string, text: string): KeyObject {
   }
 }
 
-function contextOf(path: string, pem: LoadedCertificates['pem']): SecureContext {
+function contextOf(path: string, pem: Pem): SecureContext {
   try {
     return createSecureContext({ ...pem, minVersion: 'TLSv1.3' });
   } catch (error) {

@@ -4,6 +4,7 @@ import { Seldom } from '../log/seldom.ts';
 import { CredentialError } from '../process/credential-files.ts';
 import { type Certificates, loadCertificates } from './certificates.ts';
 import { daysLeft, WARNING_DAYS } from './expiry.ts';
+import { shareAuthority } from './lockout.ts';
 import type { ClientCertificates } from './tls-acceptor.ts';
 
 /** Under the names that Redis has for them. */
@@ -13,6 +14,10 @@ export interface TlsOptions {
   readonly tlsCertFile?: string;
   readonly tlsKeyFile?: string;
   readonly tlsCaCertFile?: string;
+  /** Mutual TLS between members, with the node's certificate. */
+  readonly tlsCluster?: boolean;
+  /** The authorities for peers. Default: `tlsCaCertFile`. */
+  readonly tlsClusterCaCertFile?: string;
   /** `yes` without it. */
   readonly tlsAuthClients?: ClientCertificates;
 }
@@ -30,7 +35,8 @@ export interface ClientTls {
 export function certificatesOf(options: TlsOptions, node?: string): Certificates | undefined {
   const { tlsCertFile: certFile, tlsKeyFile: keyFile, tlsCaCertFile: caFile } = options;
   if (certFile === undefined || keyFile === undefined) return undefined;
-  return loadCertificates({ certFile, keyFile, ...(caFile !== undefined && { caFile }) }, node);
+  const peerCaFile = options.tlsCluster === true ? (options.tlsClusterCaCertFile ?? caFile) : undefined;
+  return loadCertificates({ certFile, keyFile, caFile, peerCaFile }, node);
 }
 
 /** `undefined`: clients get no TLS. */
@@ -49,12 +55,14 @@ export function clientTls(
 }
 
 /** Reads the files again when they change, until the certificates are closed. */
-export function watchCertificates(certificates: Certificates, log: NodeLog): void {
+export function watchCertificates(certificates: Certificates, { tlsPort }: TlsOptions, log: NodeLog): void {
   const report = (): void => {
     const { certificateDays, authorityDays } = daysLeft(certificates.value, Date.now());
     const days = Math.min(certificateDays, authorityDays ?? Infinity);
     log.emit('certificates-read', { certificateDays, authorityDays });
     if (days < WARNING_DAYS) log.emit('certificates-end', { days });
+    const { clientAuthorities, peerAuthorities } = certificates.value;
+    if (tlsPort !== undefined && shareAuthority(clientAuthorities, peerAuthorities)) log.emit('authority-shared', {});
   };
   report();
   certificates.watch({

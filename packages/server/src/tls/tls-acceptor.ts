@@ -1,7 +1,7 @@
 /** The server's side of TLS handshakes, on connections that were accepted elsewhere, with the certificates of the moment. */
 import type { Socket } from 'node:net';
 import { createServer, type SecureVersion, type Server, type TLSSocket } from 'node:tls';
-import type { Certificates, LoadedCertificates } from './certificates.ts';
+import type { Audience, Certificates, LoadedCertificates } from './certificates.ts';
 import { tlsProblem } from './tls-problem.ts';
 
 /** Whether the other side has to show a certificate, in the words of Redis's `tls-auth-clients`. */
@@ -11,18 +11,20 @@ export type HandshakeOutcome =
   | { readonly socket: TLSSocket; readonly hasCertificate: boolean }
   | { readonly problem: string };
 
+const MIN_VERSIONS: Readonly<Record<Audience, SecureVersion>> = { clients: 'TLSv1.2', peers: 'TLSv1.3' };
+
 export class TlsAcceptor {
   readonly #certificates: Certificates;
   readonly #wanted: ClientCertificates;
-  readonly #minVersion: SecureVersion;
+  readonly #audience: Audience;
   /** By the addresses of their connections: the runtime does not say which socket a handshake began with. */
   readonly #pending = new Map<string, (outcome: HandshakeOutcome) => void>();
   #current: { readonly loaded: LoadedCertificates; readonly server: Server } | undefined;
 
-  constructor(certificates: Certificates, wanted: ClientCertificates, minVersion: SecureVersion) {
+  constructor(certificates: Certificates, wanted: ClientCertificates, audience: Audience) {
     this.#certificates = certificates;
     this.#wanted = wanted;
-    this.#minVersion = minVersion;
+    this.#audience = audience;
   }
 
   /** After a problem the connection is over. The caller bounds the time, by destroying `socket`. */
@@ -52,8 +54,9 @@ export class TlsAcceptor {
     const loaded = this.#certificates.value;
     if (this.#current?.loaded === loaded) return this.#current.server;
     const requestCert = this.#wanted !== 'no';
+    const minVersion = MIN_VERSIONS[this.#audience];
     // Certificates are judged in `#secured`, where the reason of a refusal is known.
-    const options = { ...loaded.pem, minVersion: this.#minVersion, requestCert, rejectUnauthorized: false };
+    const options = { ...loaded.pem[this.#audience], minVersion, requestCert, rejectUnauthorized: false };
     const server = createServer(options, (socket) => this.#secured(socket));
     server.on('tlsClientError', (error, socket) => {
       this.#pending.get(keyOf(socket))?.({ problem: tlsProblem(error) });

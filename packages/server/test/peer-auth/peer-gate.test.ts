@@ -29,7 +29,7 @@ function withSecrets(text: string | Buffer, more: PeerAuthOptions = {}): PeerCre
 }
 
 function withTls(paths: CertificatePaths, more: PeerAuthOptions = {}): PeerCredentials {
-  return peerCredentials({ tlsCluster: true, ...more }, loadCertificates({ ...paths, caFile: authority.caFile }));
+  return peerCredentials({ tlsCluster: true, ...more }, loadCertificates({ ...paths, peerCaFile: authority.caFile }));
 }
 
 const SECRET = 's'.repeat(32);

@@ -1,11 +1,14 @@
 /** Files with certificates as people bring them, and as they change. */
 import assert from 'node:assert/strict';
 import { createPrivateKey } from 'node:crypto';
-import { rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { peerCredentials } from '../../src/peer-auth/peer-credentials.ts';
+import type { CredentialFiles } from '../../src/process/credential-files.ts';
+import { makeAuthority } from '../../src/tls/authority.ts';
 import { loadCertificates } from '../../src/tls/certificates.ts';
 import { daysLeft } from '../../src/tls/expiry.ts';
-import { DAY_MS, TestAuthority } from '../support/certificates.ts';
+import { DAY_MS, type IssuedFiles, TestAuthority } from '../support/certificates.ts';
 
 test('a byte-order mark, UTF-16, CRLF, text around the blocks and a key in the same file change nothing', async () => {
   using authority = await TestAuthority.make();
@@ -62,4 +65,83 @@ test('changed files are taken when they fit together; a lasting fault is reporte
   rmSync(old.certFile);
   for (let i = 0; i < 5; i += 1) look();
   assert.deepEqual([heard, days()], [[`${old.certFile}: there is no such file`], 200]);
+});
+
+/** The outcome of two checks of the files: `reloaded`, or the problem. */
+function reload<T>(files: CredentialFiles<T>): string {
+  const heard: string[] = [];
+  const listener = { reloaded: () => heard.push('reloaded'), failed: (problem: string) => heard.push(problem) };
+  files.look(listener);
+  files.look(listener);
+  return heard.join();
+}
+
+function install(from: IssuedFiles, to: IssuedFiles): void {
+  copyFileSync(from.certFile, to.certFile);
+  copyFileSync(from.keyFile, to.keyFile);
+}
+
+test('a certificate or authority that clients could not use does not replace a good one', async (t) => {
+  using authority = await TestAuthority.make();
+  const files = await authority.node('n1');
+  const certificates = loadCertificates(files);
+  const good = certificates.value;
+  await authority.node('n1', { endsMs: Date.now() - DAY_MS });
+  assert.match(reload(certificates), /n1\.crt holds a certificate that has expired/);
+  await authority.client('n1');
+  assert.match(reload(certificates), /n1\.crt is not a certificate for a server/);
+  await authority.node('n1');
+  writeFileSync(files.caFile, (await makeAuthority(Date.now() - DAY_MS)).cert);
+  assert.match(reload(certificates), /ca\.crt holds no authority that is valid now/);
+  writeFileSync(files.caFile, authority.cert);
+
+  const nowMs = Date.now();
+  t.mock.timers.enable({ apis: ['Date'], now: nowMs + DAY_MS });
+  await authority.node('n1');
+  t.mock.timers.setTime(nowMs);
+  assert.match(reload(certificates), /n1\.crt holds a certificate that is not valid yet/);
+  assert.equal(certificates.value, good);
+  t.mock.timers.setTime(nowMs + DAY_MS);
+  assert.equal(reload(certificates), 'reloaded');
+});
+
+test('a fault of the files in force does not block other changes', async () => {
+  using authority = await TestAuthority.make();
+  using other = await TestAuthority.make();
+  const files = await authority.node('n1', { endsMs: Date.now() - DAY_MS });
+  const certificates = loadCertificates(files);
+  writeFileSync(files.caFile, other.cert);
+  assert.equal(reload(certificates), 'reloaded');
+});
+
+test('the authority of peers changes only in steps that keep the members connected', async () => {
+  using old = await TestAuthority.make();
+  using next = await TestAuthority.make();
+  const [files, renewed] = [await old.node('n1'), await next.node('n1')];
+  const certificates = loadCertificates({ ...files, peerCaFile: files.caFile });
+  install(await old.node('n2'), files);
+  assert.match(reload(certificates), /is not a certificate of node n1/);
+  install(renewed, files);
+  assert.match(reload(certificates), /n1\.crt is not signed by a valid authority/);
+  writeFileSync(files.caFile, next.cert);
+  assert.match(reload(certificates), /has none of the authorities in force/);
+  writeFileSync(files.caFile, old.cert + next.cert);
+  assert.equal(reload(certificates), 'reloaded');
+  writeFileSync(files.caFile, next.cert);
+  assert.equal(reload(certificates), 'reloaded');
+  assert.equal(certificates.value.pem.peers.cert, readFileSync(renewed.certFile, 'utf8'));
+});
+
+test('a file of peer secrets has to keep one of the secrets in force', async () => {
+  using authority = await TestAuthority.make();
+  const [path, first, second] = [`${authority.folder}/secret`, 'a'.repeat(64), 'b'.repeat(64)];
+  writeFileSync(path, first);
+  const secrets = peerCredentials({ peerSecretFile: path }, undefined).secrets ?? assert.fail();
+  writeFileSync(path, second);
+  assert.match(reload(secrets), /has none of the secrets in force/);
+  assert.deepEqual(secrets.value, [first]);
+  writeFileSync(path, `${first}\n${second}`);
+  assert.equal(reload(secrets), 'reloaded');
+  writeFileSync(path, second);
+  assert.deepEqual([reload(secrets), secrets.value], ['reloaded', [second]]);
 });

@@ -129,7 +129,7 @@ describe('the TLS port', { skip: torcOnly }, () => {
 
 test('a resumed session has a certificate only if its first handshake had one', async () => {
   using authority = await TestAuthority.make();
-  const acceptor = new TlsAcceptor(loadCertificates(await authority.node('n1')), 'optional', 'TLSv1.2');
+  const acceptor = new TlsAcceptor(loadCertificates(await authority.node('n1')), 'optional', 'clients');
   const answer = async (socket: Socket): Promise<void> => {
     const outcome = await acceptor.accept(socket);
     if ('socket' in outcome) outcome.socket.end(`${outcome.socket.isSessionReused()} ${outcome.hasCertificate}`);

@@ -40,7 +40,7 @@ function becomeRing(session: Session): Promise<NoRing | undefined> | undefined {
   const { changes } = session.info;
   if (!(changes instanceof LoneChanges) || session.isChecked) return undefined;
   try {
-    const ring: Promise<object> = changes.ringFor(parseMember(session.text(1, MOST_CHARS)));
+    const ring: Promise<object> = changes.ringForJoiner(parseMember(session.text(1, MOST_CHARS)));
     return ring.then((outcome) => ('refused' in outcome ? new NoRing((outcome as Refused).message) : undefined));
   } catch (error) {
     if (!(error instanceof PeerListError)) throw error;

@@ -1,0 +1,73 @@
+/**
+ * Whether changed certificate files would lock clients or peers out. Such a reload is refused, and is tried again at
+ * every check of the files, so a certificate that is not valid yet is taken when its time comes.
+ *
+ * Only a fault that the files in force do not have counts: a node whose certificate has expired can still be given
+ * another authority.
+ */
+import type { X509Certificate } from 'node:crypto';
+
+/** The certificates in a node's files. */
+export interface CertificateSet {
+  /** The node's own certificate first. */
+  readonly chain: readonly X509Certificate[];
+  readonly clientAuthorities: readonly X509Certificate[];
+  /** Empty unless peers use TLS. */
+  readonly peerAuthorities: readonly X509Certificate[];
+}
+
+export interface FileNames {
+  readonly certFile: string;
+  readonly caFile?: string | undefined;
+  readonly peerCaFile?: string | undefined;
+}
+
+export const SERVER_AUTH = '1.3.6.1.5.5.7.3.1';
+
+/** The reason to keep `current`, or `undefined`. */
+export function lockoutBy(
+  next: CertificateSet,
+  current: CertificateSet,
+  files: FileNames,
+  nowMs: number,
+): string | undefined {
+  const known = faultsOf(current, files, nowMs);
+  const fault = faultsOf(next, files, nowMs).find((one) => !known.includes(one));
+  if (fault !== undefined) return fault;
+  if (next.peerAuthorities.length === 0 || shareAuthority(next.peerAuthorities, current.peerAuthorities)) {
+    return undefined;
+  }
+  return `${files.peerCaFile} has none of the authorities in force, so peers would be refused: append the new authority first, or restart the node`;
+}
+
+/** Whether the lists have a key in common, or an authority of one has signed an authority of the other. */
+export function shareAuthority(some: readonly X509Certificate[], others: readonly X509Certificate[]): boolean {
+  return some.some((one) => others.some((other) => vouchesFor(one, other) || vouchesFor(other, one)));
+}
+
+function faultsOf(set: CertificateSet, { certFile, caFile, peerCaFile }: FileNames, nowMs: number): string[] {
+  const { chain, clientAuthorities, peerAuthorities } = set;
+  const hasExpired = ({ validTo }: X509Certificate): boolean => Date.parse(validTo) < nowMs;
+  const isEarly = ({ validFrom }: X509Certificate): boolean => Date.parse(validFrom) > nowMs;
+  const isValid = (one: X509Certificate): boolean => !hasExpired(one) && !isEarly(one);
+  const isTrustedByPeers = peerAuthorities.some((one) => isValid(one) && chain.some((own) => vouchesFor(one, own)));
+  // The runtime leaves the field out where a certificate has no extended key usage, and is good for any.
+  const usages = (chain[0]?.keyUsage as readonly string[] | undefined) ?? [SERVER_AUTH];
+  const faults: string[] = [];
+  if (chain.some(hasExpired)) faults.push(`${certFile} holds a certificate that has expired: renew it`);
+  if (chain.some(isEarly)) faults.push(`${certFile} holds a certificate that is not valid yet: compare the clocks`);
+  if (!usages.includes(SERVER_AUTH)) faults.push(`${certFile} is not a certificate for a server`);
+  if (clientAuthorities.length > 0 && !clientAuthorities.some(isValid)) {
+    faults.push(`${caFile} holds no authority that is valid now`);
+  }
+  if (peerAuthorities.length > 0 && !isTrustedByPeers) {
+    faults.push(
+      `${certFile} is not signed by a valid authority in ${peerCaFile}, so peers would refuse it: add its authority on all nodes first`,
+    );
+  }
+  return faults;
+}
+
+function vouchesFor({ publicKey }: X509Certificate, certificate: X509Certificate): boolean {
+  return certificate.publicKey.equals(publicKey) || certificate.verify(publicKey);
+}
