@@ -27,6 +27,12 @@ export const allowed: readonly Allowed[] = [
   },
   {
     rule: 'file-length',
+    path: 'packages/storage/src/engine.ts',
+    subject: 'file',
+    reason: 'It is the one entry point to the parts of the engine: wiring and short delegations.',
+  },
+  {
+    rule: 'file-length',
     path: 'packages/storage/src/commit-log/commit-log.ts',
     subject: 'file',
     reason: 'The way of a batch to the disk is one state machine; files, rolls, timers and waits are carved out of it.',

@@ -44,6 +44,14 @@ export const EXIT_CODES: readonly ExitRow[] = [
     ],
   },
   {
+    commands: ['compact'],
+    means: [
+      'every node is compacted, or has begun with --no-wait',
+      'some node could not finish or was not reached, and the message says why',
+      'the command was not understood or not allowed, or no node was reached',
+    ],
+  },
+  {
     commands: ['hints'],
     means: [
       'those of all members are listed',

@@ -27,6 +27,7 @@ const ENTRIES: readonly Entry[] = [
   { name: 'converge', group: NODES, load: async () => (await import('./commands/converge.ts')).convergeCommand() },
   { name: 'verify', group: NODES, load: async () => (await import('./commands/compare.ts')).verifyCommand() },
   { name: 'repair', group: NODES, load: async () => (await import('./commands/compare.ts')).repairCommand() },
+  { name: 'compact', group: NODES, load: async () => (await import('./commands/compact.ts')).compactCommand() },
   { name: 'hints', group: NODES, load: async () => (await import('./commands/hints.ts')).hintsCommand() },
   { name: 'hot', group: NODES, load: async () => (await import('./commands/hot.ts')).hotCommand() },
   {

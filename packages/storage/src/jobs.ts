@@ -11,6 +11,7 @@ import { compactJob } from './jobs/compact-job.ts';
 import { flushJob } from './jobs/flush-job.ts';
 import { Receptions } from './jobs/receive-job.ts';
 import { removeJob } from './jobs/remove-job.ts';
+import { sampleJob } from './jobs/sample-job.ts';
 import { scrubJob } from './jobs/scrub-job.ts';
 import { withKnown } from './jobs/table-parts.ts';
 import { PieceMemory } from './sstable/piece-memory.ts';
@@ -29,7 +30,7 @@ export interface WorkerParts extends JobPorts {
 
 export function storageJobs(
   ports: JobPorts,
-): Readonly<Record<'flush' | 'compact' | 'scrub' | 'remove' | 'receive', Job>> {
+): Readonly<Record<'flush' | 'compact' | 'sample' | 'scrub' | 'remove' | 'receive', Job>> {
   const parts = { ...ports, pieces: new PieceMemory() };
   const receptions = new Receptions();
   return {
@@ -37,6 +38,7 @@ export function storageJobs(
     compact: (input, shared = []) => compactJob(parts, input, shared),
     receive: (input, shared = []) => receptions.run(withKnown(parts, shared[1]), input, shared[2]),
     remove: (input) => removeJob(ports, input),
+    sample: (input, shared = []) => sampleJob(ports, input, shared),
     scrub: (input, shared = []) => scrubJob(ports, input, shared),
   };
 }

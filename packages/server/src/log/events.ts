@@ -362,12 +362,12 @@ export const EVENTS = {
   'job-failed': {
     level: 'error',
     text: 'work in the background failed and will be tried again',
-    fields: { job: 'flush, compact, scrub or remove', error: 'why' },
+    fields: { job: 'flush, compact, sample, scrub or remove', error: 'why' },
   },
   'job-works': {
     level: 'info',
     text: 'work in the background succeeds again',
-    fields: { job: 'flush, compact, scrub or remove', failures: 'in a row until now' },
+    fields: { job: 'flush, compact, sample, scrub or remove', failures: 'in a row until now' },
   },
   'autoscale-taken-over': {
     level: 'info',

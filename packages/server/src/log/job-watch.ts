@@ -14,7 +14,14 @@ export class JobCounts extends DurationHistogram {
 
 type JobKind = keyof ReturnType<typeof storageJobs>;
 
-const KINDS: Readonly<Record<JobKind, true>> = { flush: true, compact: true, scrub: true, remove: true, receive: true };
+const KINDS: Readonly<Record<JobKind, true>> = {
+  flush: true,
+  compact: true,
+  sample: true,
+  scrub: true,
+  remove: true,
+  receive: true,
+};
 
 export class JobWatch {
   /** Every kind is there from the start, because Prometheus sees no rise in a series that begins above 0. */

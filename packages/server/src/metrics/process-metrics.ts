@@ -43,7 +43,7 @@ export const PROCESS_METRICS: readonly Metric[] = metricsOf({
     read: ({ logOutput }) => logOutput?.droppedLines ?? 0,
   },
   torc_jobs_total: {
-    help: 'Jobs in the worker thread that ended: flush, compact, scrub, remove. One that failed for want of room or of a worker is tried again.',
+    help: 'Jobs in the worker thread that ended: flush, compact, sample, scrub, remove. One that failed for want of room or of a worker is tried again.',
     labels: ['kind', 'outcome'],
     read: ({ jobs }) =>
       [...jobs].flatMap(([kind, { done, failed }]): Sample[] => [

@@ -162,6 +162,7 @@ export const ONLY_TORC: ReadonlyMap<string, string> = new Map([
   ['torc.repair', 'a command of Torc'],
   ['torc.verify', 'a command of Torc'],
   ['torc.status', 'a command of Torc'],
+  ['torc.compact', 'a command of Torc'],
   ['torc.autoscale', 'a command of Torc'],
   ['torc.change', 'a command of Torc'],
   ['torc.moves', 'a command of Torc'],

@@ -12,14 +12,15 @@ import { editOf } from '../compaction/plan-edit.ts';
 import { ReplacedBytes } from '../compaction/replaced.ts';
 import { bytesOutsideHoles } from '../compaction/spread.ts';
 import { planCompaction, type CompactionPlan } from '../compaction/planner.ts';
-import type { CompactJob, CompactResult, InputTable } from '../jobs/job-codec.ts';
+import { inputOf, type CompactJob, type CompactResult } from '../jobs/job-codec.ts';
 import type { KeyRange } from '../key.ts';
 import type { PlacedTable } from '../manifest/edit.ts';
 import { isKnownDamage, withRange } from '../version/key-ranges.ts';
 import { tableNumbers } from '../sstable/names.ts';
 import type { LiveTable, Run } from '../version/version.ts';
 import { compactionRate } from './job-rates.ts';
-import { freeBytes, StepRoom, tableBytesFor } from './room.ts';
+import { PendingSweep, type SweepOutcome } from './pending-sweep.ts';
+import { freeBytes, minReclaimBytes, StepRoom, tableBytesFor } from './room.ts';
 import { settingsOf, type TablesContext } from './tables-context.ts';
 
 const RETRY_MS = 1000;
@@ -55,7 +56,9 @@ export class Compactor {
   /** Since the start: after the next one they are tried once more. */
   readonly #tried = new Set<number>();
   readonly #lean = new LeanTables();
-  #isShrinking = false;
+  readonly #requested = new PendingSweep();
+  /** The kind of the step that was planned last; undefined when there was nothing to do. */
+  #planned: CompactionPlan['why'] | undefined;
   readonly replaced: ReplacedBytes = new ReplacedBytes();
   bytesIn = 0;
   bytesOut = 0;
@@ -74,6 +77,30 @@ export class Compactor {
         this.#running = undefined;
       });
     return this.#running;
+  }
+
+  /**
+   * Merges all present runs into the bottom. `liveShare`: the measured share of their bytes that is live, which decides
+   * whether a step fits the disk. `rewritesBottom`: bottom tables that no run overlaps are cleaned, too.
+   */
+  sweep(options: { readonly liveShare?: number; readonly rewritesBottom?: boolean }): Promise<SweepOutcome> {
+    const { liveShare = 1, rewritesBottom = false } = options;
+    const { shelf, control, isClosed, aside } = this.#context;
+    if (isClosed()) return Promise.resolve('failed');
+    const maxRank = shelf.current.runs[0]?.rank ?? 0;
+    const outcome = this.#requested.add({ maxRank, rewritesBelow: rewritesBottom ? control.nextTable : 0 }, liveShare);
+    // A loop that is just ending has not seen the request.
+    aside(this.wake().then(() => (this.#requested.isOpen ? this.wake() : undefined)));
+    return outcome;
+  }
+
+  /** Approximate size of the tables that a requested sweep still has to rewrite. */
+  get requestedBytes(): number {
+    return this.#requested.remainingBytes;
+  }
+
+  get isSweeping(): boolean {
+    return this.#running !== undefined && (this.#planned === 'bottom' || this.#planned === 'covered');
   }
 
   /** The disk is full: bring down whatever makes room. When it no longer is, what had to wait goes on. */
@@ -121,6 +148,7 @@ export class Compactor {
         }
         this.#context.failed(error);
         probe.reached('compaction-failed');
+        if (!(error instanceof DiskError && error.code === 'full')) this.#requested.end('failed');
         // For want of room the next try is smaller. The disk is not full for that: others may have all that they need.
         this.#retry?.cancel();
         this.#retry = clock.setTimer(RETRY_MS, () => this.#context.aside(this.wake()));
@@ -133,6 +161,7 @@ export class Compactor {
   stop(): void {
     this.#retry?.cancel();
     this.#drops?.cancel();
+    this.#requested.end('failed');
   }
 
   /** Settles when what runs has ended. */
@@ -160,10 +189,13 @@ export class Compactor {
       liveShare,
       ...rule,
       tried: this.#tried,
+      requested: this.#requested.request,
+      minReclaimBytes: minReclaimBytes(options),
       // A round that began goes through all tables.
-      lean: this.#lean.at(liveShare, this.#wantsRoom || this.#isShrinking, version.runs),
+      lean: this.#lean.at(liveShare, this.#wantsRoom || this.#planned === 'covered', version.runs),
     });
-    this.#isShrinking = plan?.why === 'covered';
+    this.#planned = plan?.why;
+    this.#requested.planned(plan, version.runs, rule);
     if (plan === undefined) return false;
     version.pin();
     try {
@@ -188,7 +220,7 @@ export class Compactor {
   #liveShare(runs: readonly Run[]): number {
     // As of the last flush: what is deleted in memory only makes no room yet.
     const values = runs.reduce((sum, { tables }) => sum + tables.reduce((all, live) => all + valuesIn(live), 0), 0);
-    return Math.min(1, Math.max(LEAST_LIVE_SHARE, this.#liveValues() / Math.max(values, 1)));
+    return Math.max(LEAST_LIVE_SHARE, Math.min(this.#requested.liveShare, this.#liveValues() / Math.max(values, 1)));
   }
 
   #liveValues(): number {
@@ -300,10 +332,6 @@ function valuesIn(live: LiveTable): number {
   const { meta, holes } = live.placed;
   const share = holes.length === 0 ? 1 : bytesOutsideHoles(live) / meta.fileBytes;
   return (meta.entries - meta.tombstones) * share;
-}
-
-function inputOf({ placed: { meta, holes } }: LiveTable): InputTable {
-  return { number: meta.number, firstKey: meta.firstKey, lastKey: meta.lastKey, holes };
 }
 
 function isSound({ placed }: LiveTable): boolean {

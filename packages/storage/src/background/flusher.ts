@@ -2,7 +2,7 @@
  * Frozen memtables become tables, oldest first: written in the worker, named by the manifest, and only then let go, their
  * log with them. A flush that fails for want of room or a worker is tried again; the log still holds everything.
  */
-import { DamageError, DiskError, ExecutorError, Refusal } from '@torc/base/errors';
+import { DiskError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
 import { withKeptLog } from '../care/kept-log.ts';
 import type { KnownKeys } from '../filter/known-keys.ts';
@@ -10,7 +10,7 @@ import type { FlushJob, FlushResult } from '../jobs/job-codec.ts';
 import type { PlacedTable } from '../manifest/edit.ts';
 import type { FrozenAt, HeldMemtable } from '../memtable/memtable-set.ts';
 import { freeBytes, tableBytesFor } from './room.ts';
-import { settingsOf, type TablesContext } from './tables-context.ts';
+import { isStorageFailure, settingsOf, type TablesContext } from './tables-context.ts';
 
 const RETRY_MS = 1000;
 
@@ -61,7 +61,8 @@ export class Flusher {
       try {
         await this.#flush(held);
       } catch (error) {
-        if (!isFailure(error)) throw error;
+        // A table that was just written and does not open counts as a failed flush, too: the log still holds everything.
+        if (!isStorageFailure(error)) throw error;
         if (isClosed()) return;
         this.#context.failed(error);
         probe.reached('flush-failed');
@@ -152,14 +153,4 @@ export class Flusher {
     if (tookMs <= 0 || bytes < this.#context.options.memtableBytes * MEASURED_SHARE) return;
     this.#bytesPerSecond = 0.5 * this.#bytesPerSecond + 0.5 * ((bytes / tookMs) * 1000);
   }
-}
-
-/** A table that was just written and does not open counts as a failed flush, too: the log still holds everything. */
-function isFailure(error: unknown): error is DiskError | ExecutorError | Refusal | DamageError {
-  return (
-    error instanceof DiskError ||
-    error instanceof ExecutorError ||
-    error instanceof Refusal ||
-    error instanceof DamageError
-  );
 }

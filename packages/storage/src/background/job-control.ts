@@ -83,11 +83,19 @@ export class JobControl {
     return decodeJob<R>(await this.#counted(this.#executor.run(kind, input, [this.#shared, ...buffers])));
   }
 
+  /** As `run`, for a job that writes nothing and so does not delay syncs of the log. */
+  async runReadOnly<R>(kind: string, job: unknown): Promise<R> {
+    return decodeJob<R>(await this.#executor.run(kind, encodeJob(job), [this.#shared]));
+  }
+
   /** Removes files that nothing names any more, at leisure. A failure leaves them to the next start. */
   remove(paths: readonly string[]): void {
-    if (paths.length === 0) return;
+    if (paths.length > 0) this.#aside(this.removeAndWait(paths));
+  }
+
+  removeAndWait(paths: readonly string[]): Promise<unknown> {
     const job: RemoveJob = { paths };
-    this.#aside(this.#counted(this.#executor.run('remove', encodeJob(job))));
+    return paths.length === 0 ? Promise.resolve() : this.#counted(this.#executor.run('remove', encodeJob(job)));
   }
 
   async #counted<R>(work: Promise<R>): Promise<R> {

@@ -28,6 +28,14 @@ export function tableBytesFor(free: number, liveBytes: number, tableBytes: numbe
   return Math.ceil(Math.min(tableBytes, Math.max(free * TABLE_SHARE, least)));
 }
 
+/** A flush makes two files, a table and a log segment, which take a block of the file system each. */
+const FLUSH_OVERHEAD_BYTES = 2 * 4096;
+
+/** Less garbage than this is not worth a flush or a sweep of its own: 4 MiB by default. */
+export function minReclaimBytes({ memtableBytes }: { readonly memtableBytes: number }): number {
+  return Math.max(memtableBytes / 16, FLUSH_OVERHEAD_BYTES);
+}
+
 /** So much more is more room. */
 const MORE = 1.1;
 

@@ -1,4 +1,5 @@
 /** The parts and callbacks that flushes, compactions and the scrub use. */
+import { DamageError, DiskError, ExecutorError, Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import type { Probe } from '@torc/base/ports/probe';
@@ -47,6 +48,11 @@ export interface TablesContext {
   readonly full: () => void;
   /** A job failed, for now or for good. */
   readonly failed: (error: Error) => void;
+}
+
+/** Whether background work failed because of the disk, the worker or a stopped engine, and not because of a bug. */
+export function isStorageFailure(error: unknown): error is DiskError | DamageError | ExecutorError | Refusal {
+  return [DiskError, DamageError, ExecutorError, Refusal].some((kind) => error instanceof kind);
 }
 
 export function settingsOf({ options, manifest }: TablesContext, atBottom: boolean): TableSettings {

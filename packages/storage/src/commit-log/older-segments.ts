@@ -53,7 +53,12 @@ export class OlderSegments {
   /** While the disk is full nothing is kept. Answers what is to be removed. */
   setFull(isFull: boolean): string[] {
     this.#isFull = isFull;
-    return isFull ? this.#kept.splice(0).map(logName) : [];
+    return isFull ? this.release() : [];
+  }
+
+  /** Gives up the files that are kept now. Answers what is to be removed. */
+  release(): string[] {
+    return this.#kept.splice(0).map(logName);
   }
 
   /** Removes all of them: nothing is written any more. */

@@ -123,6 +123,16 @@ export class SegmentWriter {
     this.#file.cutBack();
   }
 
+  /** Truncates the file to its frames: a reused one still has the length of its former contents. */
+  trim(): void {
+    try {
+      if (this.mayWrite) this.#file.trim();
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.#hooks.failed(error);
+    }
+  }
+
   syncNow(): void {
     this.#file.syncNow();
     this.#syncedBytes = this.#file.endBytes;

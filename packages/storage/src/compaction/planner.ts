@@ -12,14 +12,16 @@
  *
  * Invariant: the inputs of a step are neighbours in age. Newer runs stay above the output, older ones below.
  */
+import { WINNER_BYTES } from '@torc/base/record/codec';
 import type { KeyRange } from '../key.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { coversAll, meets } from '../version/key-ranges.ts';
-import { sumOf, type Run } from '../version/version.ts';
+import { sumOf, type LiveTable, type Run } from '../version/version.ts';
 import { rawBytes } from './replaced.ts';
 import { planCovered } from './covered.ts';
 import { nextSlice } from './slice.ts';
 import { bytesOutsideHoles, bytesWithin } from './spread.ts';
+import { requestedBottomTables, requestedRuns, type SweepRequest } from './sweep-request.ts';
 
 export interface PlanOptions {
   readonly tierRuns: number;
@@ -45,6 +47,9 @@ export interface PlanOptions {
   readonly tried: ReadonlySet<number>;
   /** Tables in which newer records cover little (`covered.ts`). */
   readonly lean: ReadonlySet<number>;
+  readonly requested: SweepRequest;
+  /** Tombstones alone begin the first sweep only from this size on. */
+  readonly minReclaimBytes: number;
 }
 
 export interface CompactionPlan {
@@ -111,10 +116,15 @@ function sweepSet(upper: readonly Run[], bottom: Run | undefined, options: PlanO
   const tombstones = sum(upper, (meta) => meta.tombstones);
   // On a full disk only what makes room is done.
   if (options.wantsRoom) return tombstones > 0 || options.liveShare < MOSTLY_LIVE ? upper : [];
+  const requested = requestedRuns(upper, options.requested);
   // A run with holes of a sweep that began belongs to it, with everything older.
   const begun = upper.findIndex((run) => run.tables.some(({ placed }) => placed.holes.length > 0));
-  if (begun >= 0 && !options.expectsDrops) return upper.slice(begun);
-  if (bottom === undefined) return upper.length >= options.tierRuns && !mayWait(upper, upper, options) ? upper : [];
+  if (begun >= 0 && !options.expectsDrops) return upper.slice(Math.min(begun, upper.length - requested.length));
+  if (requested.length > 0) return requested;
+  if (bottom === undefined) {
+    const isDue = upper.length >= options.tierRuns && !mayWait(upper, upper, options);
+    return isDue || hasDroppableTombstones(upper, options) ? upper : [];
+  }
   const entries = sum([bottom], (meta) => meta.entries);
   if (
     tombstones >= options.upperShare * entries ||
@@ -123,6 +133,15 @@ function sweepSet(upper: readonly Run[], bottom: Run | undefined, options: PlanO
     return upper;
   }
   return goneBytes(upper, options) >= options.upperShare * sum([bottom], rawBytes) ? upper : [];
+}
+
+/** Whether tombstones that the horizon has passed are a large share of the runs. */
+function hasDroppableTombstones(upper: readonly Run[], options: PlanOptions): boolean {
+  const share = (meta: TableMeta): number => (meta.highStamp <= options.horizon ? meta.tombstones / meta.entries : 0);
+  // A tombstone is taken for no more than its key and the smallest record, since the values beside it may be large.
+  const tombstoneBytes = (meta: TableMeta): number => meta.keyBytes + meta.entries * WINNER_BYTES;
+  const bytes = sum(upper, (meta) => share(meta) * tombstoneBytes(meta));
+  return bytes >= Math.max(options.minReclaimBytes, options.upperShare * sum(upper, rawBytes));
 }
 
 function mayWait(runs: readonly Run[], upper: readonly Run[], options: PlanOptions): boolean {
@@ -183,7 +202,22 @@ function planTier(
 }
 
 function planAlone(bottom: Run | undefined, options: PlanOptions): CompactionPlan | undefined {
-  return planExpired(bottom, options) ?? (options.expectsDrops ? undefined : planHollow(bottom, options));
+  const plan = planExpired(bottom, options) ?? planRequested(bottom, options);
+  return plan ?? (options.expectsDrops ? undefined : planHollow(bottom, options));
+}
+
+function planRequested(bottom: Run | undefined, options: PlanOptions): CompactionPlan | undefined {
+  for (const live of requestedBottomTables(bottom === undefined ? [] : [bottom], options.requested, options)) {
+    const bytes = bytesOutsideHoles(live);
+    if (live.placed.damaged.length === 0 && bytes <= options.roomBytes) return rewriteOf(live, 'expired', bytes);
+  }
+  return undefined;
+}
+
+/** The step that rewrites one table of the bottom. */
+function rewriteOf(live: LiveTable, why: CompactionPlan['why'], bytes: number): CompactionPlan {
+  const run: Run = { rank: 0, tables: [live], bytes: live.placed.meta.fileBytes };
+  return { why, inputs: [run], range: { from: NO_KEY }, atBottom: true, outputRank: 0, bytes };
 }
 
 function planHollow(bottom: Run | undefined, { roomBytes }: PlanOptions): CompactionPlan | undefined {
@@ -192,8 +226,7 @@ function planHollow(bottom: Run | undefined, { roomBytes }: PlanOptions): Compac
     if (holes.length === 0 || damaged.length > 0) continue;
     const bytes = bytesOutsideHoles(live);
     if (bytes > meta.fileBytes * (1 - HOLLOW_SHARE) || bytes > roomBytes) continue;
-    const run: Run = { rank: 0, tables: [live], bytes: meta.fileBytes };
-    return { why: 'hollow', inputs: [run], range: { from: NO_KEY }, atBottom: true, outputRank: 0, bytes };
+    return rewriteOf(live, 'hollow', bytes);
   }
   return undefined;
 }
@@ -209,9 +242,7 @@ function planExpired(bottom: Run | undefined, options: PlanOptions): CompactionP
     const mayGo = meta.highStamp <= options.horizon && !options.tried.has(meta.number);
     const isBuried = meta.tombstones * 4 >= meta.entries && meta.fileBytes <= options.roomBytes;
     if (!(expired || isBuried) || !mayGo || damaged.length > 0) continue;
-    const bytes = meta.fileBytes;
-    const run: Run = { rank: 0, tables: [live], bytes };
-    return { why: 'expired', inputs: [run], range: { from: NO_KEY }, atBottom: true, outputRank: 0, bytes };
+    return rewriteOf(live, 'expired', meta.fileBytes);
   }
   return undefined;
 }

@@ -6,6 +6,8 @@ import type { TableMeta } from '../sstable/table-meta.ts';
 import { sumOf, type Run } from '../version/version.ts';
 
 export class ReplacedBytes {
+  /** Number of writes since the start that left an older record behind, in a memtable or a table. */
+  records = 0;
   #bytes = 0;
 
   /** Of keys and records, before compression. */

@@ -5,8 +5,10 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { hexBytes, hexText } from '@torc/base/hex';
 import type { DamagedBlock } from '../inspect/table-check.ts';
+import type { HashKeys } from '../key-hash.ts';
 import type { KeyRange } from '../key.ts';
 import type { TableMeta, TableSettings } from '../sstable/table-meta.ts';
+import type { LiveTable } from '../version/version.ts';
 
 /** Words of the control buffer, the first of a job's shared buffers: the engine writes, the worker looks now and then. */
 export const CONTROL_BYTES = 16;
@@ -56,6 +58,24 @@ export interface InputTable {
   readonly firstKey: Uint8Array;
   readonly lastKey: Uint8Array;
   readonly holes: readonly KeyRange[];
+}
+
+export function inputOf({ placed: { meta, holes } }: LiveTable): InputTable {
+  return { number: meta.number, firstKey: meta.firstKey, lastKey: meta.lastKey, holes };
+}
+
+export interface SampleJob {
+  /** Newest run first. `offsets`: ascending positions in the table's file whose entries are sampled. */
+  readonly runs: readonly { readonly tables: readonly (InputTable & { readonly offsets: readonly number[] })[] }[];
+  readonly secret: HashKeys;
+}
+
+export interface SampleResult {
+  /** Number of samples whose key has a whole record in a newer table. */
+  readonly superseded: number;
+  /** The other samples, except those in holes. */
+  readonly current: readonly { readonly key: Uint8Array; readonly recordBytes: number }[];
+  readonly readBytes: number;
 }
 
 export interface FlushResult {

@@ -54,6 +54,7 @@ export class Memtable implements Undoable {
   readonly #scratch = new EngineKey();
 
   #count = 0;
+  #deadBytes = 0;
   #undoBatch = -1;
   /** The low 32 bits of the newest batch that an open snapshot sees; -1: none. */
   #protectedBatch = -1;
@@ -73,6 +74,11 @@ export class Memtable implements Undoable {
   /** Bytes of entries, replaced ones included. */
   get usedBytes(): number {
     return this.#arena.usedBytes;
+  }
+
+  /** Bytes of the newest entry of each key. */
+  get liveBytes(): number {
+    return this.#arena.usedBytes - this.#deadBytes;
   }
 
   get heldBytes(): number {
@@ -345,6 +351,8 @@ export class Memtable implements Undoable {
     const bytes = this.#arena.bytesOf(ref);
     const at = offsetOf(ref) + 11;
     bytes[at] = dead ? (bytes[at] as number) | DEAD_BIT : (bytes[at] as number) & ~DEAD_BIT;
+    const entryBytes = paddedBytes(this.recordAt(ref) - offsetOf(ref) + this.recordBytes(ref));
+    this.#deadBytes += dead ? entryBytes : -entryBytes;
   }
 
   #tableOf(position: number): RefTable {

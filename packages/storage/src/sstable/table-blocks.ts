@@ -90,6 +90,18 @@ export function rangeOfBlock(table: Table, offset: number, compressor: Compresso
   return rangeOfTable(table);
 }
 
+/** The data block that contains a byte offset of the file, or else the nearest one before it. Reads one index. */
+export function dataBlockAt(table: Table, offset: number, compressor: Compressor): TableBlock {
+  let partition = partitionAt(table, 0);
+  while (offset >= partition.index.offset + partition.index.storedBytes && partition.number + 1 < table.partitions) {
+    partition = partitionAt(table, partition.number + 1);
+  }
+  let found: TableBlock | undefined;
+  for (found of listedBlocks(partition, table, compressor)) if (offset < found.offset + found.storedBytes) break;
+  // A sound index lists at least one block.
+  return found as TableBlock;
+}
+
 /** From the first to the last key of the table. */
 export function rangeOfTable({ meta }: Pick<Table, 'meta'>): KeyRange {
   return { from: meta.firstKey, to: behind(meta.lastKey) };

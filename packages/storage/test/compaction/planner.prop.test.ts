@@ -5,6 +5,7 @@ import { SimRandom } from '@torc/sim/random';
 import { LeanTables } from '../../src/compaction/covered.ts';
 import { editOf } from '../../src/compaction/plan-edit.ts';
 import { planCompaction, type CompactionPlan, type PlanOptions } from '../../src/compaction/planner.ts';
+import { NO_REQUEST } from '../../src/compaction/sweep-request.ts';
 import type { PlacedTable } from '../../src/manifest/edit.ts';
 import type { TableMeta } from '../../src/sstable/table-meta.ts';
 import { IndexBlockBuilder } from '../../src/sstable/index-block.ts';
@@ -62,6 +63,8 @@ class Paper {
       horizon: 0,
       tried: new Set(),
       lean: new Set(),
+      requested: NO_REQUEST,
+      minReclaimBytes: 0,
     };
     for (let n = this.random.below(5); n > 0; n -= 1) this.flush();
   }

@@ -44,6 +44,7 @@ import { RANGE_ROWS } from './strings/range.ts';
 import { SET_ROWS } from './strings/set.ts';
 import { torcChange, torcMoves } from './torc/change.ts';
 import { torcDc, torcQuiesce } from './torc/dc.ts';
+import { torcCompact } from './torc/compact.ts';
 import { torcRepair, torcVerify } from './torc/compare.ts';
 import { torcAutoscale } from './torc/autoscale.ts';
 import { torcExplain } from './torc/explain.ts';
@@ -110,6 +111,7 @@ export const COMMANDS: CommandTable = new CommandTable([
     torcRecover,
     torcRepair,
     torcVerify,
+    torcCompact,
     torcResolve,
     torcSiblings,
     torcStatus,

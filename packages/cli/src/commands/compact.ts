@@ -1,0 +1,144 @@
+/** `torc compact`: frees the disk space of deleted, expired and overwritten values now, on a node or a whole ring. */
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Command } from 'commander';
+import { addressOf } from '@torc/client/connection/redis-url';
+import { AskError } from '@torc/server/net/ask-server';
+import type { CompactionStatus } from '@torc/storage/background/manual-compaction';
+import { ErrorReply } from '@torc/wire/resp/reply';
+import { ask, type Asked, askStatus } from '../ask-node.ts';
+import { progressLine } from '../convergence/progress.ts';
+import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { reportErrors } from '../keys/with-store.ts';
+import { printJson } from '../print-json.ts';
+import { countText, renderTable, sizeCell, sizeText } from '../table.ts';
+import { teach } from '../teach.ts';
+
+const POLL_MS = 200;
+
+/** A node that is busy compacting may be slow to answer. */
+const REPLY_TIMEOUT_MS = 30_000;
+
+const ERRORS: Readonly<Partial<Record<CompactionStatus['state'], string>>> = {
+  idle: 'the node restarted during the compaction: run torc compact again',
+  'no-space': 'the disk has too little free space to merge all tables: free some space or delete keys, then try again',
+  damaged: 'a table is damaged: see torc status',
+  failed: 'a disk operation failed, or the node is stopping: see its log',
+};
+
+interface CompactFlags extends NodeFlags {
+  readonly node?: string;
+  readonly wait: boolean;
+}
+
+interface Target {
+  readonly node: string;
+  /** Undefined: the member's address is not known. */
+  readonly asked: Asked | undefined;
+}
+
+/** An element of `nodes` in the JSON output. The sizes are missing for a node that never answered. */
+interface NodeResult extends Partial<Omit<CompactionStatus, 'state'>> {
+  readonly node: string;
+  readonly state: Exclude<CompactionStatus['state'], 'idle'> | 'interrupted' | 'unavailable';
+  readonly error?: string;
+}
+
+export function compactCommand(): Command {
+  const command = new Command('compact')
+    .summary('free the disk space of deleted data now')
+    .description(
+      'Flushes the commit log and merges all tables, on a standalone node or on every member of a ring. This frees the space of deleted, expired and overwritten values. Nodes serve requests meanwhile.',
+    )
+    .option('--node <name>', 'compact only this member of the ring')
+    .option('--no-wait', 'start the compaction and return')
+    .option('--json', 'print it as JSON', false);
+  addNodeOptions(command);
+  teach(command, {
+    examples: [
+      ['torc compact', 'every member, with sizes before and after'],
+      ['torc compact --node n2 --json', ''],
+    ],
+    notes: [
+      'Nodes free this space by themselves once it exceeds about a fifth of their tables. On a ring, tombstones stay for --tombstone-grace; the values under them do not.',
+      'Ctrl-C ends the wait, not the compaction. A checkpoint made by SAVE keeps the space of the files that it links.',
+    ],
+  });
+  return command.action((flags: CompactFlags) => reportErrors(() => compact(flags)));
+}
+
+async function compact(flags: CompactFlags): Promise<number> {
+  const targets = await targetsOf(flags);
+  const running = new Map<string, number>();
+  const line = progressLine();
+  const results = await Promise.all(
+    targets.map(async (target) => {
+      let result = await request(target, ['TORC.COMPACT']);
+      while (flags.wait && result.state === 'running') {
+        running.set(target.node, result.remainingBytes ?? 0);
+        line.show(() => progressText([...running.values()]));
+        await sleep(POLL_MS);
+        result = await request(target, ['TORC.COMPACT', 'STATUS']);
+      }
+      running.delete(target.node);
+      return result;
+    }),
+  ).finally(() => line.end());
+  if (flags.json) printJson({ nodes: results });
+  else process.stdout.write(resultText(results));
+  return results.every(({ error }) => error === undefined) ? 0 : 1;
+}
+
+async function targetsOf({ host, port, credentials, node: wanted }: CompactFlags): Promise<Target[]> {
+  const asked = { host, port, credentials };
+  const address = addressOf(host, port);
+  const { ring, places = {} } = await askStatus(asked);
+  // A missing right or an older release is an error of the whole command, not the result of one member.
+  await askCompaction(asked, ['TORC.COMPACT', 'STATUS']);
+  if (ring === undefined) {
+    if (wanted !== undefined) throw new AskError(`${address} is a standalone node`, 'leave out --node');
+    return [{ node: address, asked }];
+  }
+  const names = ring.members.map(({ node }) => node);
+  if (wanted !== undefined && !names.includes(wanted)) {
+    throw new AskError(`${wanted} is not a member of the ring`, `its members are ${names.join(', ')}`);
+  }
+  return (wanted === undefined ? names : [wanted]).map((node) => {
+    const place = places[node];
+    return { node, asked: node === ring.node ? asked : place && { ...asked, host: place.host, port: place.respPort } };
+  });
+}
+
+async function request({ node, asked }: Target, words: readonly string[]): Promise<NodeResult> {
+  if (asked === undefined) return { node, state: 'unavailable', error: 'its address is not known' };
+  try {
+    const { state, ...sizes } = await askCompaction(asked, words);
+    const error = ERRORS[state];
+    return { node, state: state === 'idle' ? 'interrupted' : state, ...sizes, ...(error !== undefined && { error }) };
+  } catch (error) {
+    if (!(error instanceof AskError)) throw error;
+    return { node, state: 'unavailable', error: error.message };
+  }
+}
+
+async function askCompaction(asked: Asked, words: readonly string[]): Promise<CompactionStatus> {
+  const reply = await ask(asked, words, REPLY_TIMEOUT_MS);
+  if (reply instanceof Uint8Array) return JSON.parse(Buffer.from(reply).toString('utf8')) as CompactionStatus;
+  const address = addressOf(asked.host, asked.port);
+  const text = reply instanceof ErrorReply ? reply.text : 'an unexpected reply';
+  if (text.startsWith('ERR unknown command')) throw new AskError(`${address} runs a release without torc compact`);
+  throw new AskError(`${address} answered: ${text}`);
+}
+
+function progressText(remainingBytes: readonly number[]): string {
+  const total = remainingBytes.reduce((sum, bytes) => sum + bytes, 0);
+  return `compacting on ${countText(remainingBytes.length, 'node')}: ${sizeText(total)} left to merge`;
+}
+
+function resultText(results: readonly NodeResult[]): string {
+  const rows = results.map(({ node, state, bytesBefore, bytes }) => {
+    return { node, state, before: sizeCell(bytesBefore), after: sizeCell(state === 'running' ? undefined : bytes) };
+  });
+  const errors = results.flatMap(({ node, error }) => (error === undefined ? [] : [`${node}: ${error}\n`]));
+  return renderTable(rows) + errors.join('');
+}

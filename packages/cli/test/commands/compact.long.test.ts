@@ -1,0 +1,76 @@
+/** Disk space after deletes, and `torc compact`, on processes: a standalone node and a ring. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Redis } from 'ioredis';
+import { memberProcesses } from '../member-processes.ts';
+import { Place } from '../running-torc.ts';
+
+const MB = 1_000_000;
+
+interface Output {
+  readonly nodes: readonly { node: string; state: string; bytesBefore: number; bytes: number }[];
+}
+
+/** The connection ends with the node. */
+function connect(port: number): Redis {
+  return new Redis(port, { retryStrategy: () => null });
+}
+
+/** Writes incompressible values of 100 kB. */
+async function fill(client: Redis, count: number): Promise<void> {
+  for (let n = 0; n < count; n += 1) await client.set(`key:${n}`, randomBytes(100_000));
+}
+
+/** Size of the tables and the commit log. */
+function storedBytes(directory: string): number {
+  const names = readdirSync(directory).filter((name) => /^(table|log)-/.test(name));
+  return names.reduce((sum, name) => sum + (statSync(join(directory, name), { throwIfNoEntry: false })?.size ?? 0), 0);
+}
+
+test('torc compact on a standalone node: sizes, exit codes and rights', { timeout: 240_000 }, async (t) => {
+  const place = new Place();
+  t.after(() => place.remove());
+  const port = await place.node();
+  const client = connect(port);
+  await fill(client, 30);
+  await client.del('key:0', 'key:1', 'key:2');
+
+  const { code, text } = await place.sh('torc compact --json', port);
+  const [result] = (JSON.parse(text) as Output).nodes;
+  assert.deepEqual([code, result?.state], [0, 'done']);
+  assert.ok(result !== undefined && result.bytesBefore > 3 * MB, text);
+  assert.equal(await client.dbsize(), 27);
+  const tables = readdirSync(join(place.folder, 'node-0')).filter((name) => name.startsWith('table-'));
+  assert.ok(statSync(join(place.folder, 'node-0', tables.at(-1) as string)).size < 2.8 * MB);
+
+  const named = await place.sh('torc compact --node n2', port);
+  assert.deepEqual([named.code, /is a standalone node/.test(named.err)], [2, true]);
+  await client.call('ACL', 'SETUSER', 'app', 'on', '>secret', '~*', '+@all', '-@admin');
+  const denied = await place.sh('torc compact --user app', port, { TORC_PASSWORD: 'secret' });
+  assert.deepEqual([denied.code, /NOPERM.*torc\.compact/.test(denied.err)], [2, true], denied.err);
+});
+
+test('a ring frees its space after FLUSHALL, and torc compact names a dead member', { timeout: 480_000 }, async (t) => {
+  const { place, port, start, run } = await memberProcesses(t, 1, '--memtable 8mb');
+  const [, , third] = await Promise.all([start(1), start(2), start(3)]);
+  await run('torc converge --wait', 0);
+  const client = connect(port);
+  const sizes = (): number[] => ['n1', 'n2', 'n3'].map((name) => storedBytes(join(place.folder, name)));
+  await fill(client, 200);
+  assert.ok(Math.max(...sizes()) > 20 * MB);
+  await client.flushall();
+  for (const untilMs = performance.now() + 60_000; Math.max(...sizes()) > 2 * MB; await sleep(200)) {
+    assert.ok(performance.now() < untilMs, `after a minute the members hold ${sizes().join(', ')} bytes`);
+  }
+
+  assert.match(await run('torc compact', 0), /^node +state +before +after\nn1 +done .*\nn2 +done .*\nn3 +done .*\n/);
+  assert.match(await run('torc compact --node n9', 2), /n9 is not a member of the ring/);
+  third.child.kill('SIGKILL');
+  await third.ended;
+  assert.match(await run('torc compact', 1), /n2 +done .*\nn3 +unavailable .*\nn3: nobody listens/);
+  assert.match(await run('torc compact --node n2 --no-wait', 0), /^node .*\nn2 +running .*\n$/);
+});

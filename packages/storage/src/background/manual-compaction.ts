@@ -1,0 +1,79 @@
+/**
+ * A compaction on an operator's request (`torc compact`): empties the commit log into tables and merges all tables into
+ * the bottom run. It runs in the background at the pace of any other compaction; callers poll `status`.
+ */
+import type { Compactor } from './compactor.ts';
+import type { SweepOutcome } from './pending-sweep.ts';
+import type { Reclaimer } from './reclaimer.ts';
+import { isStorageFailure, type TablesContext } from './tables-context.ts';
+
+export interface CompactionStatus {
+  /** `idle`: none was requested since the engine opened. */
+  readonly state: 'idle' | 'running' | SweepOutcome;
+  /** Size of the tables and the commit log when the compaction began; 0 while idle. */
+  readonly bytesBefore: number;
+  /** Their size now. */
+  readonly bytes: number;
+  /** Approximate size of the data that still has to be merged. */
+  readonly remainingBytes: number;
+}
+
+export class ManualCompaction {
+  readonly #context: TablesContext;
+  readonly #compactor: Compactor;
+  readonly #reclaimer: Reclaimer;
+  #state: CompactionStatus['state'] = 'idle';
+  #bytesBefore = 0;
+  #isRequested = false;
+
+  constructor(context: TablesContext, compactor: Compactor, reclaimer: Reclaimer) {
+    this.#context = context;
+    this.#compactor = compactor;
+    this.#reclaimer = reclaimer;
+  }
+
+  /** Compacts everything written so far. If a compaction is running, another pass follows it. */
+  start(): void {
+    this.#isRequested = true;
+    if (this.#state === 'running') return;
+    this.#bytesBefore = this.#storedBytes();
+    this.#state = 'running';
+    this.#context.aside(this.#run());
+  }
+
+  status(): CompactionStatus {
+    const bytes = this.#storedBytes();
+    // Until the sweep is planned, everything remains.
+    const remainingBytes = this.#state === 'running' ? this.#compactor.requestedBytes || bytes : 0;
+    return { state: this.#state, bytesBefore: this.#bytesBefore, bytes, remainingBytes };
+  }
+
+  async #run(): Promise<void> {
+    let outcome: SweepOutcome = 'done';
+    while (this.#isRequested) {
+      this.#isRequested = false;
+      outcome = await this.#pass();
+    }
+    this.#state = outcome;
+  }
+
+  async #pass(): Promise<SweepOutcome> {
+    const { memtables, isFull } = this.#context;
+    const unflushed = [memtables.active, ...memtables.frozen].filter(({ memtable }) => memtable.count > 0);
+    try {
+      await this.#reclaimer.emptyLog();
+    } catch (error) {
+      if (!isStorageFailure(error)) throw error;
+      return 'failed';
+    }
+    // Even without the flush the sweep may free space.
+    const isFlushed = unflushed.every(({ rank }) => rank >= 0);
+    const flushOutcome = isFlushed ? 'done' : isFull() ? 'no-space' : 'failed';
+    const outcome = await this.#compactor.sweep({ rewritesBottom: true });
+    return outcome === 'done' ? flushOutcome : outcome;
+  }
+
+  #storedBytes(): number {
+    return this.#context.shelf.liveBytes + this.#reclaimer.logFileBytes();
+  }
+}

@@ -1,0 +1,69 @@
+/**
+ * Estimates by sampling how many bytes of the tables a flush and a sweep would free (`jobs/sample-job.ts`).
+ *
+ * Counting at write time is not enough: a follower applies a delete without reading the value under it, and counts do
+ * not survive a restart.
+ */
+import { winnerIsTombstone } from '@torc/base/record/single';
+import { inputOf, type SampleJob, type SampleResult } from '../jobs/job-codec.ts';
+import { EngineKey } from '../key.ts';
+import type { MemtableSet } from '../memtable/memtable-set.ts';
+import type { Run } from '../version/version.ts';
+import type { TablesContext } from './tables-context.ts';
+
+/** The standard error of a share is at most 4.5 %. */
+const SAMPLES = 128;
+
+export interface Garbage {
+  /** Size of the tables that were sampled. */
+  readonly tableBytes: number;
+  /** Bytes that newer tables supersede. */
+  readonly flushedBytes: number;
+  /** Bytes that memtables supersede, less the bytes of the values that take their place. */
+  readonly unflushedBytes: number;
+  /** The cost of the measurement. */
+  readonly readBytes: number;
+}
+
+/** Rejects with a `DamageError`, `DiskError` or `ExecutorError` when a table cannot be read. */
+export async function measureGarbage({ shelf, control, manifest, memtables }: TablesContext): Promise<Garbage> {
+  const version = shelf.current;
+  const tableBytes = version.runs.reduce((sum, run) => sum + run.bytes, 0);
+  const stride = tableBytes / SAMPLES;
+  const { hashKey0, hashKey1 } = manifest.contents;
+  const job: SampleJob = { runs: withOffsets(version.runs, stride), secret: { hashKey0, hashKey1 } };
+  version.pin();
+  try {
+    const { superseded, current, readBytes } = await control.runReadOnly<SampleResult>('sample', job);
+    const freed = current.reduce((sum, { key, recordBytes }) => sum + freedShare(memtables, key, recordBytes), 0);
+    return { tableBytes, flushedBytes: superseded * stride, unflushedBytes: freed * stride, readBytes };
+  } finally {
+    version.unpin();
+  }
+}
+
+/** Places a sample every `stride` bytes along all tables. Damaged tables get none: no sweep would take them. */
+function withOffsets(runs: readonly Run[], stride: number): SampleJob['runs'] {
+  let next = stride / 2;
+  return runs.map((run) => ({
+    tables: run.tables.flatMap((live) => {
+      const { meta, damaged } = live.placed;
+      const offsets: number[] = [];
+      for (; next < meta.fileBytes; next += stride) offsets.push(Math.floor(next));
+      next -= meta.fileBytes;
+      return damaged.length > 0 ? [] : [{ ...inputOf(live), offsets }];
+    }),
+  }));
+}
+
+/** The share of a stored record's bytes that the key's version in a memtable frees; 0 when there is none. */
+function freedShare({ active, frozen }: MemtableSet, keyBytes: Uint8Array, recordBytes: number): number {
+  const key = new EngineKey().aimAt(keyBytes, 0, keyBytes.length);
+  for (const { memtable } of [active, ...frozen]) {
+    const ref = memtable.find(key);
+    if (ref === 0) continue;
+    if (winnerIsTombstone(memtable.bytesOf(ref), memtable.recordAt(ref))) return 1;
+    return Math.max(0, 1 - memtable.recordBytes(ref) / recordBytes);
+  }
+  return 0;
+}

@@ -1,0 +1,163 @@
+/**
+ * Returns the disk space of deleted and overwritten values without waiting for further writes.
+ *
+ * Flushes and compactions are otherwise driven by the volume of writes, and a delete is a tiny write. So a few seconds
+ * after a write, and after a start, two checks run:
+ * - Tables: if a sample shows enough garbage, the memtable is flushed and a sweep is requested.
+ * - Commit log: if writes have all but stopped and the log's files are much larger than the live records in them,
+ *   unused space is released and the memtable is flushed.
+ *
+ * An engine without writes has no timer running.
+ */
+import { DamageError, DiskError } from '@torc/base/errors';
+import type { Timer } from '@torc/base/ports/clock';
+import { logName, logNumbers } from '../commit-log/names.ts';
+import type { Compactor } from './compactor.ts';
+import { type Garbage, measureGarbage } from './measure-garbage.ts';
+import { minReclaimBytes } from './room.ts';
+import { isStorageFailure, type TablesContext } from './tables-context.ts';
+
+const CHECK_INTERVAL_MS = 5000;
+
+/** Sampling large values is expensive: the next sample waits until the average read rate is down to this. */
+const SAMPLE_BYTES_PER_SECOND = 8 * 1024 * 1024;
+
+/** The log counts as idle when it grew by less than this share of its size in one interval. */
+const IDLE_SHARE = 1 / 64;
+
+/** An idle log is flushed when it is this many times the size of the live records in the memtables. */
+const LOG_EXCESS = 1.5;
+
+/** Under load the planner's own estimate should come first, so that sampling error causes no extra sweeps. */
+const BUSY_FACTOR = 2;
+
+export interface ReclaimedLog {
+  /** Bytes appended since the engine opened. */
+  writtenBytes(): number;
+  /** Removes the segments that are kept for reuse, and truncates the current one to its contents. */
+  releaseUnused(): Promise<void>;
+  flush(): Promise<void>;
+}
+
+export class Reclaimer {
+  readonly #context: TablesContext;
+  readonly #compactor: Compactor;
+  readonly #log: ReclaimedLog;
+  #timer: Timer | undefined;
+  #running: Promise<void> | undefined;
+  /** `writtenBytes` at the last check. */
+  #checkedBytes = 0;
+  /** The compactor's count of replaced records at the last sample. After a start the tables are always sampled. */
+  #sampledRecords = -1;
+  #wasSampledIdle = false;
+  #nextSampleMs = 0;
+
+  constructor(context: TablesContext, compactor: Compactor, log: ReclaimedLog) {
+    this.#context = context;
+    this.#compactor = compactor;
+    this.#log = log;
+  }
+
+  /** Schedules a check, unless one is scheduled or running. */
+  schedule(): void {
+    if (this.#timer !== undefined || this.#context.isClosed()) return;
+    this.#timer = this.#context.clock.setTimer(CHECK_INTERVAL_MS, () => {
+      this.#running = this.#check();
+      this.#context.aside(this.#running);
+    });
+  }
+
+  /** Size of all files of the commit log. */
+  logFileBytes(): number {
+    const { disk } = this.#context;
+    let bytes = 0;
+    for (const number of logNumbers(disk.list(''))) {
+      try {
+        const file = disk.open(logName(number));
+        bytes += file.sizeBytes();
+        file.close();
+      } catch (error) {
+        // The worker may have removed it since the listing.
+        if (!(error instanceof DiskError && error.code === 'missing')) throw error;
+      }
+    }
+    return bytes;
+  }
+
+  /** Flushes the memtable, and removes the log behind it instead of keeping it for reuse. */
+  async emptyLog(): Promise<void> {
+    await this.#log.releaseUnused();
+    await this.#log.flush();
+    await this.#log.releaseUnused();
+  }
+
+  /** Cancels the next check. Settles when a running one has ended. */
+  async close(): Promise<void> {
+    this.#timer?.cancel();
+    await this.#running;
+  }
+
+  async #check(): Promise<void> {
+    const grownBytes = this.#log.writtenBytes() - this.#checkedBytes;
+    this.#checkedBytes += grownBytes;
+    let isDone = true;
+    try {
+      const isIdle = grownBytes <= IDLE_SHARE * this.logFileBytes();
+      isDone = (await this.#checkTables(isIdle)) && isIdle;
+      if (isIdle) await this.#checkLog();
+    } catch (error) {
+      // Failed jobs are reported where they run. The next write schedules another check.
+      if (!isStorageFailure(error)) throw error;
+    }
+    this.#timer = undefined;
+    if (!isDone || this.#log.writtenBytes() > this.#checkedBytes) this.schedule();
+  }
+
+  /** False: a sample is due, but has to wait. */
+  async #checkTables(isIdle: boolean): Promise<boolean> {
+    const { clock, options, shelf, probe, isClosed } = this.#context;
+    const { records } = this.#compactor.replaced;
+    if (records === this.#sampledRecords && (this.#wasSampledIdle || !isIdle)) return true;
+    if (shelf.liveBytes < minReclaimBytes(options)) return true;
+    // During a sweep a sample would find the garbage that the sweep is about to remove.
+    if (this.#compactor.isSweeping || clock.monotonicMs() < this.#nextSampleMs) return false;
+    const garbage = await this.#measure();
+    if (garbage === undefined) return false;
+    const { tableBytes, flushedBytes, unflushedBytes, readBytes } = garbage;
+    [this.#sampledRecords, this.#wasSampledIdle] = [records, isIdle];
+    this.#nextSampleMs = clock.monotonicMs() + (1000 * readBytes) / SAMPLE_BYTES_PER_SECOND;
+    const garbageBytes = flushedBytes + unflushedBytes;
+    const allowedBytes = options.upperShare * (isIdle ? 1 : BUSY_FACTOR) * (tableBytes - garbageBytes);
+    if (garbageBytes < Math.max(allowedBytes, minReclaimBytes(options)) || isClosed()) return true;
+    probe.reached('garbage-sampled');
+    if (unflushedBytes > 0) await this.#log.flush();
+    this.#context.aside(this.#compactor.sweep({ liveShare: 1 - garbageBytes / tableBytes }).then(() => {}));
+    return true;
+  }
+
+  /** Undefined: the sample met damage. That is marked now, so the next sample leaves the table out. */
+  async #measure(): Promise<Garbage | undefined> {
+    try {
+      return await measureGarbage(this.#context);
+    } catch (error) {
+      if (error instanceof DamageError && (await this.#compactor.markDamage(error))) return undefined;
+      throw error;
+    }
+  }
+
+  async #checkLog(): Promise<void> {
+    if (!this.#isLogExcessive()) return;
+    await this.#log.releaseUnused();
+    if (!this.#isLogExcessive()) return;
+    this.#context.probe.reached('idle-log-flushed');
+    await this.emptyLog();
+  }
+
+  #isLogExcessive(): boolean {
+    const { memtables, options, isClosed } = this.#context;
+    const liveBytes = [memtables.active, ...memtables.frozen].reduce((sum, held) => sum + held.memtable.liveBytes, 0);
+    // The zeros ahead of the frames would be written again at once.
+    const limitBytes = Math.max(LOG_EXCESS * liveBytes, liveBytes + minReclaimBytes(options)) + options.aheadBytes;
+    return !isClosed() && this.logFileBytes() > limitBytes;
+  }
+}

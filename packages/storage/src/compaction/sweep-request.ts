@@ -1,0 +1,37 @@
+/** A sweep that was asked for, by the reclaimer or by an operator, where the planner would not begin one by itself. */
+import type { LiveTable, Run } from '../version/version.ts';
+import type { ForgetRule } from './forget-rule.ts';
+import { bytesOutsideHoles } from './spread.ts';
+
+export interface SweepRequest {
+  /** Runs up to this rank are merged into the bottom. Later flushes are left out, so the request ends under load. */
+  readonly maxRank: number;
+  /** Bottom tables with lower numbers are rewritten if they may hold anything that can be dropped. 0: none are. */
+  readonly rewritesBelow: number;
+}
+
+export const NO_REQUEST: SweepRequest = { maxRank: 0, rewritesBelow: 0 };
+
+export function requestedRuns(runs: readonly Run[], { maxRank }: SweepRequest): readonly Run[] {
+  return runs.filter(({ rank }) => rank !== 0 && rank <= maxRank);
+}
+
+export function requestedBottomTables(
+  runs: readonly Run[],
+  { rewritesBelow }: SweepRequest,
+  { horizon, wallMs }: ForgetRule,
+): readonly LiveTable[] {
+  return (runs.find(({ rank }) => rank === 0)?.tables ?? []).filter(({ placed: { meta, holes } }) => {
+    const hasDead = meta.tombstones > 0 || (meta.expiring > 0 && meta.lowExpiryMs <= wallMs);
+    return meta.number < rewritesBelow && (holes.length > 0 || (hasDead && meta.lowStamp <= horizon));
+  });
+}
+
+/** Approximate size of the tables that the request still has to rewrite. Undefined: the request is fulfilled. */
+export function remainingBytes(runs: readonly Run[], request: SweepRequest, rule: ForgetRule): number | undefined {
+  const tables = [
+    ...requestedRuns(runs, request).flatMap((run) => run.tables),
+    ...requestedBottomTables(runs, request, rule),
+  ];
+  return tables.length === 0 ? undefined : Math.ceil(tables.reduce((sum, live) => sum + bytesOutsideHoles(live), 0));
+}

@@ -1,0 +1,85 @@
+/**
+ * Samples tables for garbage, in the worker: reads the entries at evenly spaced byte offsets, and asks newer tables
+ * whether they supersede them. An entry is picked in proportion to its size, so the share of superseded samples
+ * estimates the share of superseded bytes, whatever the mix of small and large values.
+ */
+import type { JobPorts } from '../jobs.ts';
+import { BlockCursor } from '../sstable/block-cursor.ts';
+import { readBlockNow } from '../sstable/block-io.ts';
+import { tableName } from '../sstable/names.ts';
+import { dataBlockAt, type TableBlock } from '../sstable/table-blocks.ts';
+import { Table } from '../sstable/table.ts';
+import { isInRanges } from '../version/version.ts';
+import { decodeJob, encodeJob, type InputTable, type SampleJob, type SampleResult } from './job-codec.ts';
+import { JobPace } from './job-pace.ts';
+import { NewerTables } from './newer-tables.ts';
+
+interface Entry {
+  readonly key: Uint8Array;
+  readonly recordBytes: number;
+}
+
+export async function sampleJob(
+  ports: JobPorts,
+  input: Uint8Array,
+  shared: readonly SharedArrayBuffer[],
+): Promise<Uint8Array> {
+  const job = decodeJob<SampleJob>(input);
+  const pace = new JobPace(ports.clock, shared[0] as SharedArrayBuffer, false);
+  const current: Entry[] = [];
+  let [superseded, readBytes] = [0, 0];
+  for (const [age, { tables }] of job.runs.entries()) {
+    const newer = new NewerTables(ports, job.runs.slice(0, age), job.secret);
+    try {
+      for (const table of tables) {
+        for (const { entry, blockBytes } of sampleTable(ports, table, table.offsets)) {
+          readBytes += blockBytes;
+          await pace.worked(blockBytes);
+          const { key } = entry;
+          // The planner sees holes in the manifest, and has its own rules for them.
+          if (isInRanges(table.holes, key, 0, key.length)) continue;
+          if (newer.covers(key, 0, key.length)) superseded += 1;
+          else current.push(entry);
+        }
+      }
+    } finally {
+      newer.close();
+    }
+  }
+  const result: SampleResult = { superseded, current, readBytes };
+  return encodeJob(result);
+}
+
+/** The entry at each of the ascending `offsets`, and the bytes that were read for it. */
+function* sampleTable(
+  { disk, compressor }: JobPorts,
+  { number }: InputTable,
+  offsets: readonly number[],
+): Generator<{ readonly entry: Entry; readonly blockBytes: number }> {
+  if (offsets.length === 0) return;
+  const table = Table.open(disk, tableName(number), number, compressor);
+  try {
+    let last: { readonly offset: number; readonly bytes: Uint8Array } | undefined;
+    for (const offset of offsets) {
+      const block = dataBlockAt(table, offset, compressor);
+      const blockBytes = last?.offset === block.offset ? 0 : block.storedBytes;
+      if (last?.offset !== block.offset) {
+        last = { offset: block.offset, bytes: readBlockNow(table.file, table, block, compressor) };
+      }
+      yield { entry: entryAt(table, block, last.bytes, offset), blockBytes };
+    }
+  } finally {
+    table.close();
+  }
+}
+
+/** The entry that lies as far into the decompressed block as `offset` lies into the stored one. */
+function entryAt(table: Table, block: TableBlock, bytes: Uint8Array, offset: number): Entry {
+  const target = ((offset - block.offset) / block.storedBytes) * bytes.length;
+  const cursor = new BlockCursor(table);
+  cursor.load(bytes, block.offset, true);
+  let hasMore: boolean = cursor.first();
+  while (hasMore && cursor.entry.recordEnd <= target) hasMore = cursor.next();
+  const { recordStart, recordEnd } = cursor.entry;
+  return { key: cursor.keyBytes.slice(0, cursor.keyEnd), recordBytes: recordEnd - recordStart };
+}

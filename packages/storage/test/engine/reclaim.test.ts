@@ -1,0 +1,182 @@
+/** The space of deleted values returns without further writes, and on request at once. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { CompactionStatus } from '../../src/background/manual-compaction.ts';
+import type { Engine } from '../../src/engine.ts';
+import { sumOf } from '../../src/version/version.ts';
+import { keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
+
+const KIB = 1024;
+const MINUTE_MS = 60_000;
+const LARGE = 'x'.repeat(2 * KIB);
+
+/** The default sizes, divided by 64. */
+const SIZES = {
+  memtableBytes: 1024 * KIB,
+  segmentBytes: 512 * KIB,
+  logBytes: 8192 * KIB,
+  tableBytes: 1024 * KIB,
+  aheadBytes: 8 * KIB,
+  reserveBytes: KIB,
+  codec: 0,
+  bottomCodec: 0,
+} as const;
+
+class Store {
+  readonly world = new World();
+  engine!: Engine;
+  /** As on a ring within the grace period. */
+  keepsTombstones = false;
+  #stamp = 0;
+
+  async open(): Promise<this> {
+    this.engine = await this.world.open(SIZES);
+    this.engine.forgets(() => ({ horizon: this.keepsTombstones ? 0 : this.#stamp, wallMs: 0 }));
+    return this;
+  }
+
+  get diskBytes(): number {
+    return this.world.disk.inspect().reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  }
+
+  /** Writes or deletes the keys `prefix 0` to `prefix count-1`. */
+  async write(prefix: string, count: number, value?: string): Promise<void> {
+    for (let n = 0; n < count; n += 1) {
+      this.#stamp += 1;
+      put(this.engine, keyOf(`${prefix} ${n}`), recordOf(this.#stamp, value));
+      if (n % 50 === 49 || n === count - 1) await this.wait(5);
+    }
+  }
+
+  wait(ms: number): Promise<void> {
+    return this.world.scheduler.runFor(ms);
+  }
+
+  async compact(): Promise<CompactionStatus> {
+    const { manualCompaction } = this.engine;
+    manualCompaction.start();
+    while (manualCompaction.status().state === 'running') await this.wait(10);
+    return manualCompaction.status();
+  }
+
+  requireAtMost(bytes: number): void {
+    assert.ok(this.diskBytes <= bytes, JSON.stringify(this.world.disk.inspect()));
+  }
+}
+
+for (const [where, count] of [
+  ['in the log only', 300],
+  ['in tables and the log', 1200],
+] as const) {
+  for (const restarts of [false, true]) {
+    test(`deleted values ${where} are freed within a minute${restarts ? ' of a restart' : ''}`, async () => {
+      const store = await new Store().open();
+      await store.write('large', count, LARGE);
+      await store.write('large', count);
+      if (restarts) {
+        store.world.restart('dropped');
+        await store.open();
+      }
+      assert.ok(store.diskBytes > count * LARGE.length);
+      await store.wait(MINUTE_MS);
+      store.requireAtMost(100 * KIB);
+      assert.equal(valueUnder(store.engine, 'large 7'), undefined);
+    });
+  }
+}
+
+test('a few large values among many small ones are freed, while their tombstones stay', async () => {
+  const store = await new Store().open();
+  store.keepsTombstones = true;
+  await store.write('small', 4000, 'v');
+  await store.write('large', 100, LARGE.repeat(16));
+  await store.compact();
+  await store.write('large', 100);
+  await store.wait(MINUTE_MS);
+  store.requireAtMost(500 * KIB);
+  const tables = store.engine.parts.shelf.current.runs.flatMap((run) => run.tables);
+  assert.equal(
+    sumOf(tables, (meta) => meta.tombstones),
+    100,
+  );
+  assert.equal(valueUnder(store.engine, 'small 7'), 'v');
+});
+
+test('large values that are overwritten by small ones are freed', async () => {
+  const store = await new Store().open();
+  await store.write('key', 1200, LARGE);
+  await store.write('key', 1200, 'v');
+  await store.wait(MINUTE_MS);
+  store.requireAtMost(200 * KIB);
+});
+
+test('the log of one key that was overwritten in place is freed', async () => {
+  const store = await new Store().open();
+  for (let round = 0; round < 100; round += 1) await store.write('hot', 1, LARGE.repeat(16));
+  await store.wait(MINUTE_MS);
+  store.requireAtMost(100 * KIB);
+});
+
+test('an idle engine without garbage rewrites nothing, and its checks come to an end', async () => {
+  const store = await new Store().open();
+  await store.write('large', 1200, LARGE);
+  await store.wait(100);
+  const { flusher, compactor } = store.engine.parts;
+  const before = [flusher.flushedBytes, compactor.steps];
+  await store.world.scheduler.runUntilIdle();
+  assert.deepEqual([flusher.flushedBytes, compactor.steps], before);
+});
+
+test('under a steady load of short-lived values the disk holds a few seconds of them', async () => {
+  const store = await new Store().open();
+  store.keepsTombstones = true;
+  // With many entries at the bottom, the number of tombstones above it begins no sweep.
+  await store.write('small', 8000, 'v');
+  await store.compact();
+  let peakBytes = 0;
+  for (let second = 0; second < 120; second += 1) {
+    await store.write(`second ${second}`, 8, LARGE.repeat(5));
+    if (second >= 5) await store.write(`second ${second - 5}`, 8);
+    await store.wait(990);
+    peakBytes = Math.max(peakBytes, store.engine.parts.shelf.liveBytes);
+  }
+  assert.ok(peakBytes < 2600 * KIB, `${peakBytes} bytes of tables`);
+});
+
+test('a manual compaction frees garbage that is below every threshold', async () => {
+  const store = await new Store().open();
+  await store.write('large', 1200, LARGE);
+  await store.wait(MINUTE_MS);
+  await store.write('large', 120);
+  await store.wait(MINUTE_MS);
+  assert.ok(store.diskBytes > 1200 * LARGE.length);
+  const { state, bytesBefore, bytes, remainingBytes } = await store.compact();
+  assert.deepEqual([state, remainingBytes], ['done', 0]);
+  assert.ok(bytesBefore - bytes >= 120 * LARGE.length, `from ${bytesBefore} to ${bytes} bytes`);
+  assert.equal(valueUnder(store.engine, 'large 120'), LARGE);
+});
+
+test('a manual compaction drops tombstones at the bottom once the horizon has passed them', async () => {
+  const store = await new Store().open();
+  store.keepsTombstones = true;
+  await store.write('key', 100, 'v');
+  await store.write('key', 10);
+  const entries = (): number | undefined => store.engine.parts.shelf.current.runs[0]?.tables[0]?.placed.meta.entries;
+  await store.compact();
+  assert.equal(entries(), 100);
+  store.keepsTombstones = false;
+  await store.compact();
+  assert.equal(entries(), 90);
+});
+
+test('a manual compaction reports a lack of space, and damage', async () => {
+  const store = await new Store().open();
+  await store.write('large', 1200, LARGE);
+  await store.wait(MINUTE_MS);
+  const { disk } = store.world;
+  disk.capacityBytes = disk.usedBytes() + 1200 * KIB;
+  assert.equal((await store.compact()).state, 'no-space');
+  disk.capacityBytes = Number.POSITIVE_INFINITY;
+  disk.flipBit(store.world.names().find((name) => name.startsWith('table-')) as string, 1000, 0);
+  assert.equal((await store.compact()).state, 'damaged');
+});
