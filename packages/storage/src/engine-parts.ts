@@ -77,7 +77,16 @@ export interface EngineHooks extends Pick<TablesContext, HookOfTables> {
   readonly commitNow: () => void;
 }
 
-type HookOfTables = 'isClosed' | 'isFull' | 'logSegment' | 'firstKept' | 'logFreed' | 'full' | 'failed' | 'changed';
+type HookOfTables =
+  | 'isClosed'
+  | 'isFull'
+  | 'logSegment'
+  | 'archiveLog'
+  | 'firstKept'
+  | 'logFreed'
+  | 'full'
+  | 'failed'
+  | 'changed';
 
 export interface OpenedParts extends Pick<Recovered, 'logged' | 'file' | 'nextBatch' | 'report'> {
   readonly parts: EngineParts;

@@ -36,6 +36,8 @@ export interface RecoveryReport {
   readonly tables: number;
   readonly segments: number;
   readonly batches: number;
+  /** Size of those batches in the log. */
+  readonly logBytes: number;
   /** The newest batch that was durable. */
   readonly lastBatch: number;
   /** Keys that came from the log. */
@@ -95,6 +97,7 @@ export function recoverEngine(
     tables: contents.tables.size,
     segments: log.segments,
     batches: log.batches,
+    logBytes: log.batchBytes,
     lastBatch: log.nextBatch - 1,
     keys: sink.memtable.count,
     cutBytes: log.cutBytes,

@@ -26,6 +26,8 @@ import { type FoundRecord, MarkRecords } from './copies/mark-records.ts';
 import { Marks } from './copies/marks.ts';
 import { PartitionRecords } from './copies/partition-records.ts';
 import { QuietRecords } from './copies/quiet-records.ts';
+import { TailArchive } from './copies/tail-archive.ts';
+import { Tails } from './copies/tail-keys.ts';
 import type { Partitions } from './partitions.ts';
 
 export class EngineCopies implements Copies {
@@ -44,6 +46,10 @@ export class EngineCopies implements Copies {
   readonly #dropped: DroppedPartitions;
   #marks: Marks;
   #hints: HintRecords;
+  #archive: TailArchive;
+  #lastNeededBatch = 0;
+  /** The engine's count when the marks were read. */
+  #refusedBatches = 0;
   /** Read when the first partition is asked for. */
   #tail: LogTail | undefined;
 
@@ -59,9 +65,15 @@ export class EngineCopies implements Copies {
       isDropped: (partition) => this.#marks.isDropped(partition),
       isGone: (partition) => this.#marks.forget(partition),
     });
-    [this.#marks, this.#hints] = this.#read();
+    [this.#marks, this.#hints, this.#archive] = this.#read();
     this.#dropAll();
-    if (!ports.probe.planted('leader-log-not-kept')) engine.keptLog.keepFrom(() => this.#marks.neededBatch());
+    if (ports.probe.planted('leader-log-not-kept')) return;
+    engine.keptLog.keepFrom(
+      () => this.#neededBatch(),
+      (segment) => {
+        if (!this.#isAheadOfDisk) this.#archive.add(segment, this.#tails());
+      },
+    );
   }
 
   /** What a start finds of them. */
@@ -85,7 +97,9 @@ export class EngineCopies implements Copies {
 
   /** What was written since `begin`: whole records of clients' buckets. Undefined: nothing. */
   written(): ChangeRange | undefined {
-    return this.#parts.recordStore.running.end();
+    const changes = this.#parts.recordStore.running.end();
+    if (changes === undefined) this.#marks.wroteNothing();
+    return changes;
   }
 
   /** Whether a partition has records from before there were leaders, or may have: nothing is written down of it, or just that. */
@@ -97,9 +111,7 @@ export class EngineCopies implements Copies {
   found(partition: number): Found | undefined {
     const mark = this.#marks.found(partition);
     if (mark === undefined) return undefined;
-    this.#tail ??= new LogTail(this.#parts.engine, this.#partitions(), this.#marks.tails(), (keys) =>
-      this.#records.valuesNow(keys),
-    );
+    this.#tail ??= this.#readTail();
     const backlog = this.#tail.of(partition, mark.copy.at);
     if (backlog === undefined) return { mark: { ...mark, copy: EMPTY_COPY }, backlog: [] };
     return { mark, backlog, quiet: this.#quiet.of(partition) };
@@ -107,7 +119,7 @@ export class EngineCopies implements Copies {
 
   /** The engine took a batch back, and the marks in it. */
   refused(): void {
-    [this.#marks, this.#hints] = this.#read();
+    [this.#marks, this.#hints, this.#archive] = this.#read();
     this.#tail = undefined;
   }
 
@@ -140,6 +152,7 @@ export class EngineCopies implements Copies {
 
   rewriteMarks(): void {
     this.#marks.rewrite();
+    this.#archive.rewrite();
     for (const hint of this.hints) this.keepHint(hint);
   }
 
@@ -215,6 +228,30 @@ export class EngineCopies implements Copies {
     return merged;
   }
 
+  #tails(): Tails {
+    return new Tails(this.#partitions(), this.#marks.tails());
+  }
+
+  #readTail(): LogTail {
+    // The planted bug: what was not committed passes for committed.
+    const isForgotten = this.#parts.ports.probe.planted('leader-tail-forgotten');
+    const tails = isForgotten ? new Tails(this.#partitions(), new Map()) : this.#tails();
+    return new LogTail(this.#archive, tails, (keys) => this.#records.valuesNow(keys));
+  }
+
+  /** Called at each flush, which is also when archived keys that are committed by now are removed. */
+  #neededBatch(): number {
+    if (!this.#isAheadOfDisk) this.#lastNeededBatch = this.#marks.neededBatch();
+    // The marks that were just written may have been refused, too.
+    if (!this.#isAheadOfDisk && !this.#archive.isEmpty) this.#archive.prune(this.#tails());
+    return Math.max(this.#lastNeededBatch, this.#archive.endBatch);
+  }
+
+  /** Between a refused batch and `refused`, the marks in memory claim changes that the disk does not have. */
+  get #isAheadOfDisk(): boolean {
+    return this.#parts.engine.refusedBatches > this.#refusedBatches;
+  }
+
   #dropAll(): void {
     const partitions = this.#partitions();
     for (const name of this.#marks.dropped) {
@@ -223,9 +260,10 @@ export class EngineCopies implements Copies {
     }
   }
 
-  #read(): [Marks, HintRecords] {
+  #read(): [Marks, HintRecords, TailArchive] {
     const { engine, identity } = this.#parts;
     const records = new MarkRecords(engine, this.#putter);
+    this.#refusedBatches = engine.refusedBatches;
     let found: FoundRecord[] = [];
     try {
       found = records.load();
@@ -235,6 +273,6 @@ export class EngineCopies implements Copies {
       this.areMarksLost = true;
     }
     const marks = new Marks({ engine, records, partitions: this.#partitions, node: identity.actor }, found);
-    return [marks, new HintRecords(records, this.#partitions, found)];
+    return [marks, new HintRecords(records, this.#partitions, found), new TailArchive(engine, records, found)];
   }
 }

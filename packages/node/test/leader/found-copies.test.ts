@@ -5,9 +5,14 @@ import { KEY_PREFIX_BYTES } from '@torc/storage/key';
 import type { StreamMark } from '@torc/cluster/leader/marks';
 import { NOWHERE } from '@torc/cluster/leader/position';
 import { SimCompressor } from '@torc/sim/compressor';
+import { Crash } from '@torc/sim/crash';
+import { SimDisk } from '@torc/sim/disk/disk';
+import { logName, logNumbers } from '@torc/storage/commit-log/names';
 import { fsckDirectory } from '@torc/storage/inspect/fsck';
 import { TorcNode } from '../../src/node.ts';
 import { ChangeReader } from '../../src/leader/copies/change-list.ts';
+import { MarkRecords } from '../../src/leader/copies/mark-records.ts';
+import { RecordPutter } from '../../src/replica/record-putter.ts';
 import { OPTIONS } from '../support/node-world.ts';
 import { at, CopiesWorld, following, partitionOf, streamOf } from '../support/copies-world.ts';
 
@@ -27,16 +32,27 @@ function keysOf(world: CopiesWorld): string[] {
   });
 }
 
+function segments(world: CopiesWorld): number {
+  return world.disk.list('').filter((name) => name.startsWith('log-')).length;
+}
+
+/** The number of records with archived keys. */
+function archived({ parts: { engine } }: CopiesWorld): number {
+  return new MarkRecords(engine, new RecordPutter(engine)).load().filter(({ kind }) => kind === 'tail').length;
+}
+
 /** Keys of one partition. */
 const KEYS = Array.from({ length: 400 }, (_, i) => `k${i}`).filter((key) => partitionOf(key) === PARTITION);
+
+const OTHER_KEY = ['a', 'b', 'c', 'd', 'e'].find((key) => partitionOf(key) !== PARTITION) as string;
 
 class Follower {
   readonly world = new CopiesWorld(1);
   readonly #leader = new CopiesWorld(2);
   readonly stream: StreamMark = streamOf(2, 1, 0);
 
-  async join(): Promise<this> {
-    await this.world.open(SMALL);
+  async join(options = SMALL): Promise<this> {
+    await this.world.open(options);
     await this.#leader.open();
     this.world.copies.put(PARTITION, new Uint8Array(0), at(1));
     this.world.copies.markPartition(PARTITION, following(this.stream, at(1), NOWHERE));
@@ -74,7 +90,7 @@ test('what a crash takes back is no part of the position', async () => {
   assert.deepEqual(world.copies.found(PARTITION)?.mark.copy.at, at(5));
 });
 
-test('the log of what is not committed stays when all of it stands in tables, over starts, too', async () => {
+test('the keys that are not committed stay known when all of them stand in tables, over starts, too', async () => {
   const follower = await new Follower().join();
   for (let number = 2; number <= 100; number += 1) await follower.take(number, Math.min(number - 1, 60));
   await follower.world.flush();
@@ -108,7 +124,7 @@ test('a full disk takes changes and their mark back together', async () => {
   assert.equal(world.count(), 4);
 });
 
-test('a directory with marks, hints and a log that stays is in order', async () => {
+test('a directory with marks, hints and archived keys is in order', async () => {
   const follower = await new Follower().join();
   const { world } = follower;
   world.copies.keepHint({
@@ -119,7 +135,7 @@ test('a directory with marks, hints and a log that stays is in order', async () 
   });
   for (let number = 2; number <= 60; number += 1) await follower.take(number, 10);
   await world.flush();
-  assert.ok(world.disk.list('').filter((name) => name.startsWith('log-')).length > 3);
+  assert.ok(archived(world) > 3);
   const check = (): void => {
     const { errors, warnings } = fsckDirectory(world.disk, new SimCompressor());
     assert.deepEqual([...errors, ...warnings], []);
@@ -131,16 +147,106 @@ test('a directory with marks, hints and a log that stays is in order', async () 
   check();
 });
 
-test('the log goes when all of it is committed', async () => {
+test('a flush frees the log under a tail, and its archived keys go when they are committed', async () => {
   const follower = await new Follower().join();
   const { world } = follower;
-  const logs = (): number => world.disk.list('').filter((name) => name.startsWith('log-')).length;
   for (let number = 2; number <= 100; number += 1) await follower.take(number, 10);
+  assert.ok(segments(world) > 5);
   await world.flush();
-  assert.ok(logs() > 5, `${logs()} segments`);
-  await follower.take(101, 101);
+  assert.equal(logNumbers(world.disk.list(''))[0], world.parts.engine.parts.manifest.contents.logFloor);
+  const all = archived(world);
+  await follower.take(101, 50);
   await world.flush();
-  assert.ok(logs() <= 2, `${logs()} segments`);
+  assert.ok(archived(world) > 0 && archived(world) < all);
+  await follower.take(102, 102);
+  await world.flush();
+  assert.equal(archived(world), 0);
+  assert.deepEqual(keysOf(await world.restart('dropped', SMALL)), []);
+});
+
+test('a tail that is never committed does not make the log outgrow its limit', async () => {
+  const options = { ...SMALL, engine: { ...SMALL.engine, logBytes: 8000 } };
+  const follower = await new Follower().join(options);
+  const { world } = follower;
+  for (let number = 2; number <= 5; number += 1) await follower.take(number, 3);
+  for (let round = 0; round < 200; round += 1) {
+    world.write(OTHER_KEY, 'v'.repeat(1000));
+    await world.scheduler.runFor(20);
+    assert.ok(segments(world) <= 8, `${segments(world)} segments in round ${round}`);
+  }
+  assert.equal(archived(world), 1);
+  assert.deepEqual(keysOf(await world.restart('dropped', options)), [KEYS[4], KEYS[5]]);
+});
+
+test('a crash at any point of the archiving loses no key of the tail', async () => {
+  for (let operation = 1, isOver = false; !isOver; operation += 1) {
+    const follower = await new Follower().join();
+    const { world } = follower;
+    for (let number = 2; number <= 25; number += 1) await follower.take(number, 3);
+    const { clock, disk, scheduler } = world;
+    disk.onCrash(() => clock.kill());
+    disk.armCrash({ operation: disk.operations + operation, moment: 'before' });
+    try {
+      await scheduler.settle(disk.alive(world.parts.engine.flush()));
+      isOver = true;
+    } catch (error) {
+      if (!(error instanceof Crash)) throw error;
+    }
+    await world.restart(operation % 2 === 0 ? 'dropped' : 'kept', SMALL);
+    assert.deepEqual(keysOf(world).sort(), KEYS.slice(4, 26).sort(), `operation ${operation}`);
+  }
+});
+
+test('the log stays where a full disk refuses the archive', async () => {
+  const follower = await new Follower().join();
+  const { world } = follower;
+  for (let number = 2; number <= 60; number += 1) await follower.take(number, 3);
+  const image = world.disk.snapshot();
+  for (let freeBytes = 0; freeBytes < 16_000; freeBytes += 500) {
+    const full = new CopiesWorld(1);
+    full.disk = new SimDisk({ clock: full.clock, random: full.random.fork('copy') }, { image });
+    await full.open(SMALL);
+    full.disk.capacityBytes = full.disk.usedBytes() + freeBytes;
+    await full.flush();
+    full.disk.capacityBytes = Number.POSITIVE_INFINITY;
+    assert.deepEqual(keysOf(await full.restart('dropped', SMALL)).sort(), KEYS.slice(4, 61).sort(), `${freeBytes}`);
+  }
+});
+
+test('a flush does not write the marks of a refused batch', async () => {
+  const follower = await new Follower().join();
+  const { world } = follower;
+  for (let number = 2; number <= 5; number += 1) await follower.take(number, number);
+  world.disk.capacityBytes = world.disk.usedBytes();
+  await follower.take(6, 6);
+  world.disk.capacityBytes = Number.POSITIVE_INFINITY;
+  await world.flush();
+  assert.deepEqual((await world.restart('dropped', SMALL)).copies.found(PARTITION)?.mark.copy.at, at(5));
+});
+
+test('a tail is not taken for complete when a segment was damaged before it was archived', async () => {
+  const follower = await new Follower().join();
+  const { world } = follower;
+  for (let number = 2; number <= 60; number += 1) await follower.take(number, 3);
+  world.disk.flipBit(logName(3), 500, 0);
+  await world.flush();
+  assert.equal((await world.restart('dropped', SMALL)).copies.found(PARTITION)?.mark.copy.state, 'empty');
+});
+
+test('a command that writes nothing does not hold the log', async () => {
+  const world = await new CopiesWorld(1).open(SMALL);
+  const own = streamOf(1, 1, 1);
+  world.copies.markPartition(PARTITION, following(own, at(1), at(1)));
+  world.copies.markStream(own);
+  world.copies.begin();
+  world.copies.written();
+  const change = (await new CopiesWorld(2).open()).write(OTHER_KEY, 'v'.repeat(3000)).slice();
+  for (let round = 0; round < 3; round += 1) {
+    world.copies.put(1 - PARTITION, change, at(1));
+    await world.turn();
+  }
+  const { keptLog, log } = world.parts.engine;
+  assert.equal(keptLog.firstKept(log.end.number), log.end.number);
 });
 
 test('hints are found until they are forgotten', async () => {

@@ -100,10 +100,12 @@ export class Flusher {
     }
     const known = shelf.forNextTable();
     const { metas } = await this.#write(held, known);
+    const writeMs = clock.monotonicMs() - beganMs;
+    await this.#archiveLog(at.logFloor);
     const put: PlacedTable[] = metas.map((meta) => ({ rank: this.#nextRank, meta, holes: [], damaged: [] }));
     if (metas.length > 0) {
       this.#nextRank += 1;
-      this.#observe(held.memtable.usedBytes, clock.monotonicMs() - beganMs);
+      this.#observe(held.memtable.usedBytes, writeMs);
       for (const { fileBytes } of metas) this.#flushedBytes += fileBytes;
     }
     const { logFloor } = at;
@@ -128,6 +130,15 @@ export class Flusher {
     probe.reached('memtable-flushed');
     this.#context.logFreed(firstKept);
     this.#context.changed();
+  }
+
+  /** A failure does not fail the flush: the segments stay until the next one. */
+  async #archiveLog(floor: number): Promise<void> {
+    try {
+      await this.#context.archiveLog(floor);
+    } catch (error) {
+      if (!isStorageFailure(error)) throw error;
+    }
   }
 
   #write({ memtable }: HeldMemtable, known: KnownKeys): Promise<FlushResult> {

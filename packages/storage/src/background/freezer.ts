@@ -17,6 +17,8 @@ const MAX_SEGMENTS = 64;
 export interface FreezerHooks {
   /** Segments of the log when the engine opened. */
   readonly segments: number;
+  /** Size of the log that the start replayed. It counts towards `logBytes`. */
+  readonly recoveredBytes: number;
   mayBegin(): boolean;
   /** This one takes writes from now on; they go to this segment of the log, or later ones. */
   frozen(active: Memtable, firstSegment: number): void;
@@ -30,7 +32,7 @@ export class Freezer {
   readonly #hooks: FreezerHooks;
   readonly #dropsLog: boolean;
   #freezing = false;
-  #frozenAtBytes = 0;
+  #frozenAtBytes: number;
   #segmentsKept: number;
 
   constructor(ports: EnginePorts, options: EngineOptions, parts: EngineParts, log: CommitLog, hooks: FreezerHooks) {
@@ -40,6 +42,7 @@ export class Freezer {
     this.#log = log;
     this.#hooks = hooks;
     this.#segmentsKept = hooks.segments;
+    this.#frozenAtBytes = -hooks.recoveredBytes;
     this.#dropsLog = ports.probe.planted('log-dropped-before-table-is-named');
     // A frozen memtable may be flushed then. Not in that call: a flush that ends just now would not see it.
     log.onRoll(() => ports.clock.onTurnEnd(() => void runAside(ports.clock, parts.flusher.wake())));

@@ -40,6 +40,8 @@ export interface TablesContext {
   readonly aside: (work: Promise<void>) => void;
   /** The segment of the log that takes writes. */
   readonly logSegment: () => number;
+  /** Lets other users of the log copy out what they need below this segment. */
+  readonly archiveLog: (floor: number) => Promise<void>;
   /** The first segment of the log that stays when the engine needs none below this one. */
   readonly firstKept: (floor: number) => number;
   /** The log below this segment is not needed any more. */

@@ -1,8 +1,12 @@
 /**
  * The log as others than the engine need it: what it has since a batch can be read back, and stays until nobody needs it any more, though all of it
  * stands in tables.
+ *
+ * So that this cannot make the log grow without bound, each flush first hands the segments that it would have to keep
+ * to their user, who copies out what it needs.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
+import type { Clock } from '@torc/base/ports/clock';
 import type { EntrySink } from '../commit-log/entry.ts';
 import { FRAME_CLOSED, type ReadFileHeader } from '../commit-log/frame.ts';
 import type { FilePorts } from '../commit-log/log-file.ts';
@@ -17,19 +21,50 @@ interface Part {
   readonly endBytes: number;
 }
 
+/** A segment that the engine no longer needs. It holds the batches from `firstBatch` up to, and without, `endBatch`. */
+export interface KeptSegment {
+  readonly firstBatch: number;
+  readonly endBatch: number;
+  /** Hands its entries since a batch to `sink`. `false`: it is damaged. */
+  read(batch: number, sink: EntrySink): boolean;
+}
+
+type Ports = FilePorts & { readonly clock: Clock };
+
 export class KeptLog {
-  readonly #ports: FilePorts;
+  readonly #ports: Ports;
   readonly #log: { readonly end: LogEnd };
   #neededBatch: () => number = () => Number.POSITIVE_INFINITY;
+  #archive: ((segment: KeptSegment) => void) | undefined;
 
-  constructor(ports: FilePorts, log: { readonly end: LogEnd }) {
+  constructor(ports: Ports, log: { readonly end: LogEnd }) {
     this.#ports = ports;
     this.#log = log;
   }
 
-  /** The log is kept from this batch on. It is asked when a memtable has become a table. */
-  keepFrom(neededBatch: () => number): void {
+  /**
+   * The log is kept from this batch on. It is asked when a memtable has become a table. After `archive` has been given a
+   * segment, `neededBatch` should lie beyond it.
+   */
+  keepFrom(neededBatch: () => number, archive?: (segment: KeptSegment) => void): void {
     this.#neededBatch = neededBatch;
+    this.#archive = archive;
+  }
+
+  /** Has the needed segments below `floor` archived, oldest first. Each is read in one turn, with a pause after it. */
+  async archiveBelow(floor: number, isClosed: () => boolean): Promise<void> {
+    if (this.#archive === undefined) return;
+    for (let number = this.firstKept(floor); number < floor && !isClosed(); number += 1) {
+      const [header, next] = [this.#header(number), this.#header(number + 1)];
+      if (header === undefined || next === undefined) return;
+      const read = (batch: number, sink: EntrySink): boolean => {
+        return this.#readPart({ number, endBytes: next.previousBytes }, batch, sink);
+      };
+      this.#archive({ firstBatch: header.firstBatch, endBatch: next.firstBatch, read });
+      // A full disk has refused the copy.
+      if (this.#neededBatch() < next.firstBatch) return;
+      await new Promise<void>((resolve) => void this.#ports.clock.setTimer(0, resolve));
+    }
   }
 
   /** The first segment that stays when the engine itself needs none below `floor`. */
@@ -41,20 +76,25 @@ export class KeptLog {
     return first;
   }
 
-  /** Hands every entry since a batch to `sink`. `false`: the log does not go back so far, and nothing was handed over. */
+  /** Hands every entry since a batch to `sink`. `false`: the log does not go back so far, or is damaged. */
   read(batch: number, sink: EntrySink): boolean {
     const parts = this.#partsSince(batch);
-    if (parts === undefined) return false;
-    for (const { number, endBytes } of parts.reverse()) {
+    return parts?.reverse().every((part) => this.#readPart(part, batch, sink)) ?? false;
+  }
+
+  #readPart({ number, endBytes }: Part, batch: number, sink: EntrySink): boolean {
+    try {
       const reader = LogReader.open(this.#ports.disk, logName(number), 'log', coverOf(this.#ports.probe));
       const walk = walkFrames(reader, endBytes, (offset, frame) => {
         if (frame.type === FRAME_CLOSED || frame.batch < batch) return;
         sink.batch?.(frame.batch);
         reader.deliver(offset, frame, sink);
       });
-      if (walk.endBytes !== endBytes) throw new DamageError(reader.path, walk.endBytes, 'a frame does not check out');
+      return walk.endBytes === endBytes;
+    } catch (error) {
+      if (error instanceof DamageError) return false;
+      throw error;
     }
-    return true;
   }
 
   #partsSince(batch: number): Part[] | undefined {

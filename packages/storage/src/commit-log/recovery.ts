@@ -30,6 +30,8 @@ export interface RecoveredLog {
   /** How many there are, the fresh one included. */
   readonly segments: number;
   readonly batches: number;
+  /** Size of their frames. */
+  readonly batchBytes: number;
   /** Bytes of torn tail that were cut: never acknowledged. */
   readonly cutBytes: number;
 }
@@ -49,6 +51,7 @@ export class LogRecovery {
   readonly #forgetsEnd: boolean;
   readonly #cover: number;
   #batches = 0;
+  #batchBytes = 0;
   #segments = 0;
 
   constructor(ports: FilePorts, policy: DamagePolicy, sink: EntrySink) {
@@ -218,6 +221,7 @@ export class LogRecovery {
     this.#sink.batch?.(frame.batch);
     reader.deliver(offset, frame, this.#sink);
     this.#batches += 1;
+    this.#batchBytes += frameBytes(frame.payloadBytes);
   }
 
   #begin(
@@ -236,7 +240,8 @@ export class LogRecovery {
       file.append(bytes, 0, bytes.length);
     }
     file.publish();
-    return { file, nextBatch, segments: this.#segments + 1, batches: this.#batches, cutBytes };
+    const [segments, batches, batchBytes] = [this.#segments + 1, this.#batches, this.#batchBytes];
+    return { file, nextBatch, segments, batches, batchBytes, cutBytes };
   }
 }
 

@@ -180,3 +180,15 @@ test('a manual compaction reports a lack of space, and damage', async () => {
   disk.flipBit(store.world.names().find((name) => name.startsWith('table-')) as string, 1000, 0);
   assert.equal((await store.compact()).state, 'damaged');
 });
+
+test('the log that a start replays counts towards logBytes', async () => {
+  const world = new World();
+  for (let start = 1; start <= 8; start += 1) {
+    const engine = await world.open({ logBytes: 100 * KIB });
+    put(engine, keyOf('hot'), recordOf(start, LARGE.repeat(30)));
+    await world.scheduler.runFor(100);
+    const logs = world.disk.inspect().filter(({ path }) => path.startsWith('log-'));
+    assert.ok(logs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) < 200 * KIB, `start ${start}`);
+    world.restart('dropped');
+  }
+});

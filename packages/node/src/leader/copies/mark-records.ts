@@ -22,13 +22,14 @@ export const LEADER_BUCKET: number = FIRST_SYSTEM_BUCKET;
 /** A key begins with one of these. */
 const PARTITION = 0x70;
 const QUIET = 0x71;
-const PLACES = { stream: 0x73, hint: 0x68 } as const;
+const TAIL_SPAN = 0x61;
+const PLACES = { stream: 0x73, hint: 0x68, tail: 0x74 } as const;
 
 export type PlaceKind = keyof typeof PLACES;
 
 /** A record that a start finds. What it is given is its own. */
 export interface FoundRecord {
-  readonly kind: PlaceKind | PartitionName;
+  readonly kind: PlaceKind | 'tail-span' | PartitionName;
   readonly key: EngineKey;
   readonly value: Uint8Array;
 }
@@ -46,7 +47,11 @@ export class MarkRecords {
   readonly #engine: Engine;
   readonly #putter: RecordPutter;
   readonly #writer = new ByteWriter();
-  readonly #places: Readonly<Record<PlaceKind, Places>> = { stream: new Places(), hint: new Places() };
+  readonly #places: Readonly<Record<PlaceKind, Places>> = {
+    stream: new Places(),
+    hint: new Places(),
+    tail: new Places(),
+  };
 
   constructor(engine: Engine, putter: RecordPutter) {
     this.#engine = engine;
@@ -69,7 +74,8 @@ export class MarkRecords {
     return found;
   }
 
-  #kindOf(bytes: Uint8Array): PlaceKind | PartitionName | undefined {
+  #kindOf(bytes: Uint8Array): FoundRecord['kind'] | undefined {
+    if (bytes[0] === TAIL_SPAN) return 'tail-span';
     const number = readU32BigEndian(bytes, 1);
     if (bytes[0] === PARTITION)
       return { index: number, bits: bytes[5] as number, placementClass: keyText(bytes, 6, bytes.length) };
@@ -84,6 +90,10 @@ export class MarkRecords {
 
   quietKey(name: PartitionName): EngineKey {
     return namedKey(QUIET, name);
+  }
+
+  tailSpanKey(): EngineKey {
+    return keyAt(Uint8Array.of(TAIL_SPAN));
   }
 
   /** The key of a place that nothing is in. */

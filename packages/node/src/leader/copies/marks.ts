@@ -60,6 +60,8 @@ export class Marks {
   #put: { readonly partition: number; readonly at: Position } | undefined;
   /** The batches since which changes wait for their mark: what commands did here, and what came in frames. */
   readonly #unmarked = { own: NO_TAIL, others: NO_TAIL };
+  /** Whether earlier changes of this node waited for their mark at the last `writes`. */
+  #hadUnmarkedWrites = false;
 
   /** As `neededBatch` said last. */
   #needed = 0;
@@ -128,7 +130,13 @@ export class Marks {
 
   /** A command of this node is about to write. */
   writes(): void {
+    this.#hadUnmarkedWrites = this.#unmarked.own !== NO_TAIL;
     this.#unmarked.own = Math.min(this.#unmarked.own, this.#openBatch());
+  }
+
+  /** Takes back the last `writes`. Otherwise one read would hold the log until this node next leads a write. */
+  wroteNothing(): void {
+    if (!this.#hadUnmarkedWrites) this.#unmarked.own = NO_TAIL;
   }
 
   /** Changes that came from elsewhere are about to be put in place. */

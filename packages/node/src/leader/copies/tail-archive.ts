@@ -1,0 +1,131 @@
+/**
+ * The keys of uncommitted changes whose log segments have been removed.
+ *
+ * A start needs the keys that each partition changed after its last known commit (its tail), and reads them from the
+ * commit log. A partition without a majority never commits its tail, and would keep the whole log from there on. So
+ * before a segment goes, the tail keys in it are copied into records, one for each partition.
+ *
+ * 1. For a tail that begins at `fromBatch` or later, the archive and the log from `endBatch` on hold all of its keys.
+ * 2. The span is written behind the keys, and counts only once it is durable.
+ * 3. A record is removed when all of its keys are committed, or its partition is dropped.
+ */
+import { ByteReader } from '@torc/base/byte-reader';
+import { ByteWriter } from '@torc/base/byte-writer';
+import { groupBy } from '@torc/base/group-by';
+import type { KeptSegment } from '@torc/storage/care/kept-log';
+import type { Engine } from '@torc/storage/engine';
+import type { EngineKey } from '@torc/storage/key';
+import type { FoundRecord, MarkRecords } from './mark-records.ts';
+import { type TailKey, TailKeys, type Tails } from './tail-keys.ts';
+
+/** A record ends with the key that makes it this large. */
+const RECORD_BYTES = 256 * 1024;
+
+interface Span {
+  readonly fromBatch: number;
+  readonly endBatch: number;
+}
+
+interface KeyRecord {
+  readonly place: EngineKey;
+  readonly value: Uint8Array;
+}
+
+export class TailArchive {
+  readonly #engine: Engine;
+  readonly #records: MarkRecords;
+  #span: Span = { fromBatch: 0, endBatch: 0 };
+  readonly #kept = new Set<KeyRecord>();
+
+  constructor(engine: Engine, records: MarkRecords, found: readonly FoundRecord[]) {
+    this.#engine = engine;
+    this.#records = records;
+    for (const { kind, key, value } of found) {
+      if (kind === 'tail') this.#kept.add({ place: key, value });
+      if (kind !== 'tail-span') continue;
+      const reader = new ByteReader('the span of archived tails', value);
+      this.#span = { fromBatch: reader.varint(), endBatch: reader.varint() };
+    }
+  }
+
+  /** The log below this batch is not needed. */
+  get endBatch(): number {
+    return this.#span.endBatch;
+  }
+
+  get isEmpty(): boolean {
+    return this.#kept.size === 0;
+  }
+
+  /** The keys of all tails, from the archive and the log. Undefined: some of them are lost. */
+  read(tails: Tails): TailKeys | undefined {
+    if (tails.firstBatch < this.#span.fromBatch) return undefined;
+    const keys = new TailKeys(tails);
+    for (const { value } of this.#kept) for (const { key, batch } of keysOf(value)) keys.add(key, batch);
+    return this.#engine.keptLog.read(Math.max(tails.firstBatch, this.endBatch), keys) ? keys : undefined;
+  }
+
+  /** Copies the tail keys of a segment, and makes that durable in this turn unless the disk is full. */
+  add(segment: KeptSegment, tails: Tails): void {
+    const { firstBatch, endBatch } = segment;
+    if (endBatch <= this.endBatch) return;
+    const neededBatch = Math.max(tails.firstBatch, this.endBatch);
+    // A salvage may have given up older segments, or this one may be damaged.
+    let fromBatch = neededBatch < firstBatch ? firstBatch : this.#span.fromBatch;
+    const keys = new TailKeys(tails);
+    if (neededBatch < endBatch && !segment.read(neededBatch, keys)) fromBatch = endBatch;
+    for (const ofPartition of groupBy(keys.all(), ({ partition }) => partition).values()) this.#putKeys(ofPartition);
+    const span = { fromBatch, endBatch };
+    this.#putSpan(span);
+    const batch = this.#engine.openBatch;
+    if (this.#engine.commitNow() >= batch) this.#span = span;
+  }
+
+  /** Removes the records that hold no key of a tail any more. */
+  prune(tails: Tails): void {
+    for (const record of this.#kept) {
+      if (hasTailKey(record.value, tails)) continue;
+      this.#kept.delete(record);
+      this.#records.remove(record.place, 'tail');
+    }
+  }
+
+  /** Writes all records again. */
+  rewrite(): void {
+    for (const { place, value } of this.#kept) this.#records.put(place, (writer) => writer.raw(value));
+    if (this.endBatch > 0) this.#putSpan(this.#span);
+  }
+
+  #putKeys(keys: readonly TailKey[]): void {
+    for (let next = 0; next < keys.length; ) {
+      const writer = new ByteWriter();
+      for (; next < keys.length && writer.end < RECORD_BYTES; next += 1) {
+        const { key, batch } = keys[next] as TailKey;
+        writer.varint(batch);
+        writer.varint(key.length);
+        writer.raw(key);
+      }
+      const record = { place: this.#records.place('tail'), value: writer.written.slice() };
+      this.#kept.add(record);
+      this.#records.put(record.place, (into) => into.raw(record.value));
+    }
+  }
+
+  #putSpan({ fromBatch, endBatch }: Span): void {
+    this.#records.put(this.#records.tailSpanKey(), (writer) => {
+      writer.varint(fromBatch);
+      writer.varint(endBatch);
+    });
+  }
+}
+
+function* keysOf(value: Uint8Array): Generator<Omit<TailKey, 'partition'>> {
+  for (const reader = new ByteReader('the archived keys of a tail', value); !reader.isDone; ) {
+    yield { batch: reader.varint(), key: reader.raw(reader.varint()) };
+  }
+}
+
+function hasTailKey(value: Uint8Array, tails: Tails): boolean {
+  for (const { key, batch } of keysOf(value)) if (tails.partitionOf(key, 0, batch) !== undefined) return true;
+  return false;
+}
