@@ -134,7 +134,9 @@ export class NodeRuntime {
     this.log.emit('starting', { version, processId: pid, directory: this.#directory });
   }
 
-  report({ gaps, fresh, tables, keys, batches, cutBytes }: RecoveryReport): void {
+  report({ gaps, fresh, tables, keys, batches, cutBytes, cutAt, manifestCutBytes }: RecoveryReport): void {
+    if (cutAt !== undefined) this.log.emit('log-tail-cut', { ...cutAt, cutBytes });
+    if (manifestCutBytes > 0) this.log.emit('manifest-tail-cut', { cutBytes: manifestCutBytes });
     for (const gap of gaps) this.log.emit('range-given-up', { lastBatch: undefined, ...gap });
     if (fresh) this.log.emit('created', {});
     else this.log.emit('recovered', { tables, keys, batches, cutBytes, tookMs: this.ageMs });

@@ -11,7 +11,7 @@ import { winnerIsTombstone } from '@torc/base/record/single';
 import { ENTRY_PART, type EntrySink } from './commit-log/entry.ts';
 import type { LogFile, FilePorts } from './commit-log/log-file.ts';
 import { checkpointName, checkpointNumbers, logName, logNumbers, TEMPORARY_SUFFIX } from './commit-log/names.ts';
-import { LogRecovery } from './commit-log/recovery.ts';
+import { type CutPlace, LogRecovery } from './commit-log/recovery.ts';
 import { DamagePolicy, type Gap } from './commit-log/salvage.ts';
 import { readCheckpoint } from './legacy/checkpoint-reader.ts';
 import { bucketAt, EngineKey, KEY_PREFIX_BYTES } from './key.ts';
@@ -42,8 +42,11 @@ export interface RecoveryReport {
   readonly lastBatch: number;
   /** Keys that came from the log. */
   readonly keys: number;
-  /** Torn tail that a crash left and nobody was promised: cut. */
+  /** Unreadable bytes that were cut from the end of the log, and where they began. */
   readonly cutBytes: number;
+  readonly cutAt: CutPlace | undefined;
+  /** The same for the end of the manifest. */
+  readonly manifestCutBytes: number;
   /** The ranges that a salvage gave up; empty otherwise. */
   readonly gaps: readonly Gap[];
 }
@@ -101,6 +104,8 @@ export function recoverEngine(
     lastBatch: log.nextBatch - 1,
     keys: sink.memtable.count,
     cutBytes: log.cutBytes,
+    cutAt: log.cutAt,
+    manifestCutBytes: found.cutBytes,
     gaps: policy.gaps,
   };
   const isWhole = policy.gaps.length === 0 && (!isUnflushed || floor === 0) && !sink.hasMerged;

@@ -32,9 +32,24 @@ export const EVENTS = {
       tables: 'that live',
       keys: 'that came from the log',
       batches: 'that were replayed',
-      cutBytes: 'torn tail that a crash left; it was never acknowledged',
+      cutBytes: 'unreadable bytes that were cut from the end of the log',
       tookMs: '',
     },
+  },
+  'log-tail-cut': {
+    level: 'warn',
+    text: 'unreadable bytes were cut from the end of the commit log: an interrupted write loses nothing that was acknowledged, but if the disk damaged the last block, the acknowledged writes in it are lost',
+    fields: {
+      path: 'the log segment',
+      offset: 'where its readable part ends',
+      firstBatch: 'the first batch that may be lost',
+      cutBytes: 'the length of the cut; at most 32 in a reused segment, where it is not known',
+    },
+  },
+  'manifest-tail-cut': {
+    level: 'warn',
+    text: 'unreadable bytes were cut from the end of the manifest: an interrupted write loses nothing, but if the disk damaged the last block, the edits in it are lost',
+    fields: { cutBytes: 'the length of the cut' },
   },
   'range-given-up': {
     level: 'error',

@@ -32,8 +32,21 @@ export interface RecoveredLog {
   readonly batches: number;
   /** Size of their frames. */
   readonly batchBytes: number;
-  /** Bytes of torn tail that were cut: never acknowledged. */
+  /** Unreadable bytes that were cut from the end of the log. */
   readonly cutBytes: number;
+  /** Where they began; undefined when there were none. */
+  readonly cutAt: CutPlace | undefined;
+}
+
+/**
+ * A torn write, which was never acknowledged, looks the same as damage that reaches the end of the log and so takes
+ * every frame that could vouch for it. Both are cut, and the place is reported.
+ */
+export interface CutPlace {
+  readonly path: string;
+  readonly offset: number;
+  /** The first batch that the log no longer has. */
+  readonly firstBatch: number;
 }
 
 interface Place {
@@ -53,6 +66,7 @@ export class LogRecovery {
   #batches = 0;
   #batchBytes = 0;
   #segments = 0;
+  #cutAt: CutPlace | undefined;
 
   constructor(ports: FilePorts, policy: DamagePolicy, sink: EntrySink) {
     this.#ports = ports;
@@ -164,7 +178,10 @@ export class LogRecovery {
     if (tail.length > 0) this.#ports.probe.reached('tail-rewritten');
     // Zeros were written ahead, or an older segment written over; what else stands behind the frames is a torn tail.
     const cutBytes = reader.contentEnd(walk.endBytes, limit) - walk.endBytes;
-    if (cutBytes > 0) this.#ports.probe.reached('torn-tail-cut');
+    if (cutBytes > 0) {
+      this.#ports.probe.reached('torn-tail-cut');
+      this.#cutAt = { path: reader.path, offset: walk.endBytes, firstBatch: walk.nextBatch };
+    }
     return this.#begin(freshNumber, keepBytes, firstBatch, tail, reader, walk.nextBatch, cutBytes);
   }
 
@@ -241,7 +258,7 @@ export class LogRecovery {
     }
     file.publish();
     const [segments, batches, batchBytes] = [this.#segments + 1, this.#batches, this.#batchBytes];
-    return { file, nextBatch, segments, batches, batchBytes, cutBytes };
+    return { file, nextBatch, segments, batches, batchBytes, cutBytes, cutAt: this.#cutAt };
   }
 }
 

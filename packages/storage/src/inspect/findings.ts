@@ -113,7 +113,7 @@ const ADVICE: Readonly<Record<Advised, Advice>> = {
   },
   tornTail: {
     severity: 'note',
-    means: 'What a crash left of writes that nobody was promised',
+    means: 'An interrupted write that was never acknowledged, unless the disk damaged the end of the file',
     next: 'Nothing: the next start cuts it.',
   },
   notClosed: {

@@ -92,3 +92,18 @@ test('a frame behind a torn one is not delivered, however sound it is, when it d
   judge(both, () => {}, [...EARLIER, ...LAST, 'x=one', 'y=two'], end);
   judge(both, ({ disk }) => disk.flipBit(PATH, to + 40, 3), [...EARLIER, ...LAST], to);
 });
+
+test('garbage in the last 4 KiB block cuts the batches with bytes in it, and the place is reported', () => {
+  const world = new World();
+  const lines = Array.from({ length: 200 }, (_, n) => `k${n}=${n}`);
+  appendEach(openLog(world).log, lines);
+  const offsets = frameOffsets(world.disk, PATH);
+  const blockAt = Math.floor((offsets.at(-1) as number) / 4096) * 4096;
+  const kept = offsets.findLastIndex((offset) => offset <= blockAt);
+  assert.ok(kept < lines.length - 1, 'the block holds several batches');
+  world.restart('dropped');
+  overwrite(world.disk, PATH, blockAt, new Uint8Array(4096).fill(0x5a));
+  const opened = openLog(world);
+  assert.deepEqual(opened.lines, lines.slice(0, kept));
+  assert.deepEqual(opened.recovered.cutAt, { path: PATH, offset: offsets[kept], firstBatch: kept + 1 });
+});

@@ -1,0 +1,25 @@
+/** A start that cuts the end of the commit log warns of it. */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { torcOnly } from '../support/launch.ts';
+import { RawClient } from '../support/raw-client.ts';
+import { TorcProcess } from '../support/torc-process.ts';
+import { until } from '../support/until.ts';
+
+test('garbage in the last block of the log is reported as a warning', { skip: torcOnly }, async () => {
+  await using torc = await TorcProcess.start();
+  using client = await RawClient.connect(torc.port);
+  for (let n = 0; n < 50; n += 1) await client.command('SET', `key-${n}`, 'value');
+  await torc.kill();
+  const path = join(torc.folder, 'log-0000000001');
+  const bytes = readFileSync(path);
+  const blockAt = bytes.lastIndexOf('value') & -4096;
+  writeFileSync(path, bytes.fill(0x5a, blockAt, blockAt + 4096));
+  await torc.restart();
+  const line = await until('the warning', 60_000, () => /^.*"log-tail-cut".*\}$/m.exec(torc.output)?.[0]);
+  const warning = JSON.parse(line) as { level: string; path: string; offset: number };
+  assert.deepEqual([warning.level, warning.path], ['warn', 'log-0000000001']);
+  assert.ok(warning.offset <= blockAt && warning.offset > blockAt - 200, line);
+});
