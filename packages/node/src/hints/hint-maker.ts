@@ -56,7 +56,7 @@ export class HintMaker {
   make(write: HintedWrite): TorcRecord {
     const { engine, identity, limits, recordStore, stamps } = this.#node;
     const { key, next, context, base, sentStamp } = write;
-    recordStore.requireSizes(key.end - key.start, next.valueEnd - next.valueStart);
+    recordStore.requireSizes(key.end - key.start, next.valueEnd - next.valueStart, next.storedBytes);
     if (this.#isFull()) {
       const text =
         'this node holds as many hints as it may (--hint-bytes): bring back a majority of the replicas; nothing was written';

@@ -57,8 +57,8 @@ export class Overlay implements Records {
     this.written.push(listOf([key], () => record));
   }
 
-  requireSizes(keyBytes: number, valueBytes: number): void {
-    this.#node.recordStore.requireSizes(keyBytes, valueBytes);
+  requireSizes(keyBytes: number, valueBytes: number, storedBytes = 0): void {
+    this.#node.recordStore.requireSizes(keyBytes, valueBytes, storedBytes);
   }
 
   /** Nothing takes room before the command has ended. */

@@ -128,8 +128,8 @@ export class Keyspace {
   }
 
   /** Whether a key and a value of these sizes may be written: throws a `Refusal`. For checks before the first of several. */
-  requireSizes(keyBytes: number, valueBytes: number): void {
-    this.#recordStore.requireSizes(keyBytes, valueBytes);
+  requireSizes(keyBytes: number, valueBytes: number, storedBytes = 0): void {
+    this.#recordStore.requireSizes(keyBytes, valueBytes, storedBytes);
   }
 
   /**

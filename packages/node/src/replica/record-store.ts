@@ -325,23 +325,23 @@ export class RecordStore {
   }
 
   #admit(key: EngineKey, next: NextVersion): void {
-    this.#requireSizes(key.end - key.start, next.valueEnd - next.valueStart);
+    this.#requireSizes(key.end - key.start, next.valueEnd - next.valueStart, next.storedBytes);
     if (this.running.isOn) this.running.requireRoom(next.valueEnd - next.valueStart);
     if (!this.#hasRoom) this.#engine.admit(next.tombstone);
   }
 
-  /** Whether a key and a value of these sizes may be written: throws a `Refusal`. */
-  requireSizes(keyBytes: number, valueBytes: number): void {
-    this.#requireSizes(keyBytes, valueBytes);
+  /** Whether a key and a value of these sizes may be written: throws a `Refusal`. See `NextVersion.storedBytes`. */
+  requireSizes(keyBytes: number, valueBytes: number, storedBytes = 0): void {
+    this.#requireSizes(keyBytes, valueBytes, storedBytes);
     this.running.announce(keyBytes + valueBytes);
   }
 
-  #requireSizes(keyBytes: number, valueBytes: number): void {
+  #requireSizes(keyBytes: number, valueBytes: number, storedBytes: number): void {
     const limits = this.#limits;
     if (keyBytes > limits.keyBytes) {
       throw new Refusal('key-too-long', `a key has at most ${limits.keyBytes} bytes; nothing was written`);
     }
-    if (valueBytes > limits.valueBytes) {
+    if (valueBytes > limits.valueBytes && valueBytes > storedBytes) {
       throw new Refusal('value-too-long', `a value has at most ${limits.valueBytes} bytes; nothing was written`);
     }
   }

@@ -42,6 +42,8 @@ export class NextVersion {
   tombstone = false;
   /** The operation id, when the client sent one. */
   id: Uint8Array | undefined;
+  /** Size of the stored value that this one is made from, or 0. Up to that size the value limit does not apply. */
+  storedBytes = 0;
 
   value(bytes: Uint8Array, start: number, end: number, expiresAtMs: number): this {
     // Values of one pipeline stand in one array, and to look is cheaper than to have the collector told.
@@ -51,6 +53,13 @@ export class NextVersion {
     this.expiresAtMs = expiresAtMs;
     this.tombstone = false;
     this.id = undefined;
+    this.storedBytes = 0;
+    return this;
+  }
+
+  /** The value is a copy or an edit of a stored one of this size, which a higher limit may have admitted. */
+  fromStored(storedBytes: number): this {
+    this.storedBytes = storedBytes;
     return this;
   }
 

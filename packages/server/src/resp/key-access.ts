@@ -90,8 +90,11 @@ export function updateKey(session: Session, arg: number, decide: Decide): boolea
   return wrote;
 }
 
-/** Checks the size of a key and of a value to come, before anything of either is built or written. */
-export function requireSizes(session: Session, arg: number, valueBytes: number): void {
+/**
+ * Checks the size of a key and of a value to come, before anything of either is built or written. `storedBytes`: the size
+ * of the stored value that it is made from.
+ */
+export function requireSizes(session: Session, arg: number, valueBytes: number, storedBytes = 0): void {
   const { args } = session;
-  session.keyspace.requireSizes((args.ends[arg] as number) - (args.starts[arg] as number), valueBytes);
+  session.keyspace.requireSizes((args.ends[arg] as number) - (args.starts[arg] as number), valueBytes, storedBytes);
 }

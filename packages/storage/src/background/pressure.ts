@@ -64,6 +64,10 @@ function between(low: number, high: number, value: number): number {
 /** Writes are refused when so many memtables' worth could not be flushed. */
 const MAX_MEMTABLES = 8;
 
+export function isMemoryFull(usedBytes: number, memtableBytes: number): boolean {
+  return usedBytes > MAX_MEMTABLES * memtableBytes;
+}
+
 /** Changes from another node cannot be refused one by one, so they may go this far beyond that. */
 const OVERRUN_BYTES: number = 8 * 1024 * 1024;
 
@@ -76,7 +80,7 @@ export function requireRoom(isDiskFull: boolean, usedBytes: number, memtableByte
   if (isDiskFull) {
     throw new Refusal('disk-full', 'the disk is full: nothing was written; reads and deletes still work');
   }
-  if (usedBytes <= MAX_MEMTABLES * memtableBytes) return;
+  if (!isMemoryFull(usedBytes, memtableBytes)) return;
   const why = 'writes come faster than this node can bring them into tables: nothing was written; try again later';
   throw new Refusal('memory-full', why);
 }

@@ -5,13 +5,13 @@ import type { Session } from '../session.ts';
 
 /** Reads argument 1 and returns the length of its value; 0 if there is none. */
 export function readLength(session: Session): number {
-  return readKey(session, 1) ? session.view.valueEnd - session.view.valueStart : 0;
+  return readKey(session, 1) ? storedLength(session) : 0;
 }
 
 /** A copy of the value that was just read, padded with zeros to `length`. */
 export function paddedCopy(session: Session, length: number): Uint8Array {
   const { view } = session;
-  requireSizes(session, 1, length);
+  requireSizes(session, 1, length, storedLength(session));
   const value = new Uint8Array(length);
   if (view.live) copyBytes(view.bytes, view.valueStart, view.valueEnd, value, 0);
   return value;
@@ -21,5 +21,10 @@ export function paddedCopy(session: Session, length: number): Uint8Array {
 export function rewrite(session: Session, value: Uint8Array, expiresAtMs?: number): void {
   const { next, view } = session;
   next.value(value, 0, value.length, expiresAtMs ?? (view.live ? view.expiresAtMs : 0));
+  next.fromStored(storedLength(session));
   writeKey(session, 1);
+}
+
+function storedLength({ view }: Session): number {
+  return view.live ? view.valueEnd - view.valueStart : 0;
 }

@@ -32,8 +32,9 @@ export const bitop: Row = {
     if (result.length === 0) {
       removeKey(session, 2);
     } else {
-      requireSizes(session, 2, result.length);
-      next.value(result, 0, result.length, 0);
+      // The result is as long as the longest source.
+      requireSizes(session, 2, result.length, result.length);
+      next.value(result, 0, result.length, 0).fromStored(result.length);
       keyspace.together(() => writeKey(session, 2));
     }
     reply.integer(result.length);

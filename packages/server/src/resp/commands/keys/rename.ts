@@ -124,9 +124,9 @@ function copyKey(session: Session, from: Place, to: Place, removes: boolean): bo
   if (!readKey(session, from.arg, from.db)) return false;
   const value = view.bytes.slice(view.valueStart, view.valueEnd);
   const { expiresAtMs } = view;
-  requireSizes(session, to.arg, value.length);
+  requireSizes(session, to.arg, value.length, value.length);
   session.keyspace.together(() => {
-    next.value(value, 0, value.length, expiresAtMs);
+    next.value(value, 0, value.length, expiresAtMs).fromStored(value.length);
     writeKey(session, to.arg, to.db);
     if (removes) removeKey(session, from.arg, from.db);
   });

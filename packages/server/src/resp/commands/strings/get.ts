@@ -73,7 +73,7 @@ function renew(session: Session, value: Uint8Array, expiresAtMs: number): void {
     // The same expiry again counts as a change, as with EXPIRE.
     if (!current.live || (expiresAtMs === 0 && current.expiresAtMs === 0)) return KEEP;
     if (isOver) next.deletion();
-    else next.value(value, 0, value.length, expiresAtMs);
+    else next.value(value, 0, value.length, expiresAtMs).fromStored(value.length);
     return WRITE;
   });
 }
