@@ -54,7 +54,13 @@ export class Saves {
     // Two within one millisecond, or a clock set back, must not meet under one name.
     const newest = Math.max(0, ...before.map((name) => Number(name.slice('save-'.length))));
     const name = `save-${Math.max(wallMs, newest + 1)}`;
-    await ports.checkpoint(name);
+    try {
+      await ports.checkpoint(name);
+    } catch (error) {
+      // Its hard links would keep the space of compacted tables until a later SAVE succeeds.
+      await Promise.allSettled([ports.remove(name)]);
+      throw error;
+    }
     this.#lastMs = wallMs;
     for (const old of before) await ports.remove(old);
   }

@@ -1,0 +1,19 @@
+/** The checkpoints of SAVE: which of them stay. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Saves } from '../src/directory/saves.ts';
+
+test('a SAVE that fails removes its partial checkpoint, and keeps the last complete one', async () => {
+  const names = new Set(['save-1']);
+  const saves = new Saves({
+    checkpoint(name) {
+      names.add(name);
+      return Promise.reject(new Error('no space for its manifest'));
+    },
+    list: () => Promise.resolve([...names]),
+    remove: (name) => Promise.resolve(void names.delete(name)),
+    wallMs: () => 1000,
+  });
+  for (const _ of [1, 2]) await assert.rejects(saves.save(), /no space for its manifest/);
+  assert.deepEqual([...names], ['save-1']);
+});
