@@ -58,11 +58,13 @@ export async function compose(
   // The buckets of a ring were settled when it was founded.
   const buckets = membership?.topology.buckets ?? options.buckets;
   const parts = await composeParts(ports, events, { ...options, buckets }, role);
+  // Until a member has read its marks, it is unknown how much of the log they need. A standalone node has none.
+  if (!role.isAlone) parts.engine.keptLog.keepFrom(() => 0);
+  // The log was written with a larger memtable: without a flush the first writes would be refused.
+  if (parts.engine.isMemoryFull && !parts.engine.isFull) await parts.engine.flush();
   const prepare = async (joining: Membership, opened?: ClusterFiles): Promise<() => Member> => {
     assert(member === undefined && node.identity.actor === joining.actor, 'this disk belongs to another member');
     const own = opened ?? (await openFiles(joining, false));
-    // Until the marks of leaders and followers are read, it is unknown how much of the log they need.
-    parts.engine.keptLog.keepFrom(() => 0);
     const start = { boot: node.identity.boot, life: random.fork('life').uint32() };
     await own.starts.add(start);
     return () => {

@@ -64,6 +64,6 @@ test('a member with lower limits takes large values, serves them and leads them'
   // The third member leads about a third of the keys.
   const low = connect(third);
   for (const n of values.keys()) assert.equal(await low.expire(`key-${n}`, 1000), 1);
-  await low.call('TORC.LEVEL', 'one');
+  await low.call('TORC.LEVEL', 'READ', 'one');
   for (const [n, value] of values.entries()) assert.ok(value.equals((await low.getBuffer(`key-${n}`)) as Buffer));
 });

@@ -63,6 +63,8 @@ export class SimMember {
   lostAtMs = -1;
   /** Features that it does not announce from its next start on, like an earlier release. */
   lacks: readonly string[] = [];
+  /** Engine options that replace the drawn ones from its next start on. */
+  engineOptions: Partial<NodeOptions['engine']> = {};
   readonly #options: SimMemberOptions;
   #clock: SimClock;
   #disk: SimDisk;
@@ -175,7 +177,12 @@ export class SimMember {
         drainMs: DRAIN_MS,
         transport,
       };
-      const composed = compose(ports, events, options, membership);
+      const composed = compose(
+        ports,
+        events,
+        { ...options, engine: { ...options.engine, ...this.engineOptions } },
+        membership,
+      );
       const { member } = await disk.alive(composed);
       assert(member !== undefined, 'a node with a membership is a member');
       this.#options.adopted(member.ring.topology);

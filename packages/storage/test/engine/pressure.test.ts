@@ -65,14 +65,3 @@ test('what is not flushed is bounded, too, where batches are too small to be del
   await world.scheduler.runFor(60_000);
   put(engine, keyOf('later'), recordOf(9999, 'x'));
 });
-
-test('a start with a much smaller memtable than the log was written with takes writes at once', async () => {
-  const world = new World();
-  const before = await world.open();
-  for (let n = 1; n <= 100; n += 1) put(before, keyOf(`key ${n}`), recordOf(n, 'v'.repeat(1000)));
-  await world.turn();
-  world.restart('dropped');
-  const engine = await world.open({ memtableBytes: 4096 });
-  put(engine, keyOf('next'), recordOf(101, 'v'));
-  assert.equal(engine.valueCount(0), 101);
-});

@@ -52,6 +52,10 @@ class Store {
     return this.world.scheduler.runFor(ms);
   }
 
+  flush(): Promise<void> {
+    return this.world.scheduler.settle(this.engine.flush());
+  }
+
   async compact(): Promise<CompactionStatus> {
     const { manualCompaction } = this.engine;
     manualCompaction.start();
@@ -90,7 +94,7 @@ test('a few large values among many small ones are freed, while their tombstones
   store.keepsTombstones = true;
   await store.write('small', 4000, 'v');
   await store.write('large', 100, LARGE.repeat(16));
-  await store.compact();
+  await store.flush();
   await store.write('large', 100);
   await store.wait(MINUTE_MS);
   store.requireAtMost(500 * KIB);

@@ -1,0 +1,34 @@
+/** A standalone node holds no commit log beyond what its engine needs. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { topologyOf } from '@torc/sim/cluster/cluster-world';
+import { logNumbers } from '@torc/storage/commit-log/names';
+import { NodeWorld, OPTIONS } from './support/node-world.ts';
+
+test('a conversion to a ring that is prepared and never begun does not hold the log', async () => {
+  const world = new NodeWorld();
+  const node = await world.open();
+  const topology = topologyOf({
+    members: [{ id: 'a', host: 'a', rack: 'r', dc: 'd', weight: 100 }],
+    partitionBits: 1,
+    classes: [{ name: 'main', copies: 1, copiesByDc: [] }],
+    buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'main' }],
+  });
+  await world.scheduler.settle(node.prepareRing({ actor: 1, topology, transport: () => assert.fail('not begun') }));
+  for (let round = 0; round < 3; round += 1) {
+    world.write('key', 'value');
+    await world.scheduler.settle(node.flush());
+  }
+  await world.pass(100);
+  assert.equal(logNumbers(world.disk.list('')).length, 1);
+});
+
+test('a start with a much smaller memtable than the log was written with takes writes at once', async () => {
+  const world = new NodeWorld();
+  await world.open();
+  for (let n = 0; n < 100; n += 1) world.write(`key ${n}`, 'v'.repeat(1000));
+  await world.turn();
+  await world.restart('dropped', 0, { ...OPTIONS, engine: { ...OPTIONS.engine, memtableBytes: 4096 } });
+  world.write('next', 'v');
+  assert.equal(world.node.engine.valueCount(0), 101);
+});
