@@ -11,6 +11,7 @@ import { assert } from '@torc/base/assert';
 import { DiskError, Refusal } from '@torc/base/errors';
 import { FIRST_SYSTEM_BUCKET } from '@torc/storage/key';
 import type { ForgetRule } from '@torc/storage/compaction/forget-rule';
+import { isCheckpoint } from '@torc/storage/care/checkpoint';
 import { Engine } from '@torc/storage/engine';
 import type { EnginePorts } from '@torc/storage/engine-parts';
 import type { States } from '@torc/storage/engine-state';
@@ -23,6 +24,7 @@ import {
 } from '@torc/storage/state-names';
 import { ExpirySweep } from './expiry/expiry-sweep.ts';
 import { Expirer } from './replica/expirer.ts';
+import { resetMarks } from './leader/copies/reset-marks.ts';
 import { Keyspace } from './replica/keyspace.ts';
 import { TorcNode, type NodeListener, type NodeParts } from './node.ts';
 import { Pacer } from './pacing/pacer.ts';
@@ -50,7 +52,7 @@ export async function compose(
   const { actor = FIRST_ACTOR, boot = 1 } = membership ?? {};
   const { disk, random } = ports;
   const openFiles = ({ topology }: Membership, salvage: boolean): Promise<ClusterFiles> =>
-    openClusterFiles(disk, topology, { actor, salvage });
+    openClusterFiles(disk, topology, { actor, salvage, isCheckpoint: isCheckpoint(ports) });
   const files = membership && (await openFiles(membership, options.engine.salvage));
   const role = { actor, isAlone: membership === undefined, boot };
   let member: Member | undefined;
@@ -65,6 +67,10 @@ export async function compose(
   const prepare = async (joining: Membership, opened?: ClusterFiles): Promise<() => Member> => {
     assert(member === undefined && node.identity.actor === joining.actor, 'this disk belongs to another member');
     const own = opened ?? (await openFiles(joining, false));
+    if (own.restored !== undefined) {
+      resetMarks(parts.engine);
+      own.restored.remove();
+    }
     const start = { boot: node.identity.boot, life: random.fork('life').uint32() };
     await own.starts.add(start);
     return () => {

@@ -71,6 +71,8 @@ export interface Member {
   readonly horizon: HorizonKeeper;
   readonly recoveryStatus: RecoveryStatus;
   readonly heard: HeardStarts;
+  /** This is the first start of a directory that was restored from a backup. */
+  readonly isRestored: boolean;
   /** Begins when a server gives it a runner for commands. */
   readonly leaders: LeaderRing;
   readonly scans: RingScan;
@@ -145,7 +147,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
     leaders.noteStop();
   };
   const scans = new RingScan(listening);
-  const own = { scans, heat, horizon, users, heard: files.heard, leave };
+  const own = { scans, heat, horizon, users, heard: files.heard, isRestored: files.restored !== undefined, leave };
   return { ...own, node, ring, changes, peers, gossip, recoveryStatus, leaders, mover };
 }
 

@@ -11,6 +11,7 @@ import type { Logger } from 'pino';
 import { sleep } from '@torc/node/time/sleep';
 import type { AutoscaleSettings } from './autoscale/autoscale-settings.ts';
 import { requireUnused } from './directory/directory-lock.ts';
+import { requireNoNestedSave } from './directory/nested-save.ts';
 import { requireFreePort } from './net/listen.ts';
 import type { LogOutput } from './log/log-output.ts';
 import { NodeLog } from './log/node-log.ts';
@@ -146,6 +147,7 @@ export class TorcServer {
       if (options.insecure === true) log.emit('insecure', { bind: bind.join() });
       credentials.watch(log);
       const { ports } = runtime;
+      requireNoNestedSave(ports);
       const enrolled = await peers?.enrol(ports);
       if (enrolled === undefined) requireLone(ports.disk);
       else runtime.peers = enrolled.topology.members.length - 1;
@@ -157,6 +159,7 @@ export class TorcServer {
       const node = await compose(ports, runtime.listener, runtime.options, membership);
       taken.push(node);
       runtime.report(node.recovery);
+      if (node.member?.isRestored === true) log.emit('restored', {});
       const ring = node.member && peers && new RingSide(node.member, peers, runtime, options);
       const resp = new RespServer(node, ports.clock, { ...serving, access, ...(ring && { ringHost: ring.host }) });
       access.onAuthenticated = (address) => resp.ports.authenticated(address);

@@ -3,6 +3,7 @@ import type { Credentials } from '@torc/client/connection/setup';
 import { AskError } from '@torc/server/net/ask-server';
 import type { Status } from '@torc/server/status';
 import { askStatus, type AskedStatus } from '../ask-node.ts';
+import { countText } from '../table.ts';
 import { certificateProblems } from './certificate-text.ts';
 import { clockProblem, setBackProblem } from './clock-text.ts';
 import { silenceProblem } from './gossip-text.ts';
@@ -91,7 +92,7 @@ export function problemsOf({ ring, answers }: ClusterView): string[] {
 
 function leaderProblems(node: string, leaders: Ring['leaders'], { members }: Ring): string[] {
   if (leaders === undefined) return [];
-  const { behind, leaderless } = leaders;
+  const { behind, differing = {}, leaderless } = leaders;
   // Of one that is down that is told already.
   const late = Object.entries(behind).filter(([name]) => members.some((member) => member.node === name && member.isUp));
   return [
@@ -101,5 +102,9 @@ function leaderProblems(node: string, leaders: Ring['leaders'], { members }: Rin
         ]
       : []),
     ...late.map(([name, count]) => `${name} is behind its leader ${node} in ${count} partitions: wait, it catches up`),
+    ...Object.entries(differing).map(
+      ([name, count]) =>
+        `${name} has different records than ${node} in ${countText(count, 'partition')}: run torc repair --wait`,
+    ),
   ];
 }

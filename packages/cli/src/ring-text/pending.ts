@@ -9,13 +9,15 @@ export interface Pending extends Unconverged {
   readonly missedWrites: number;
   /** Partitions with a replica at a spare. Absent: there are none. */
   readonly displaced?: number;
+  /** Replicas that a comparison found to differ from their leader. Absent: there are none. */
+  readonly differing?: number;
   /** Members that do not answer, or do not trust their disks yet. */
   readonly absent: readonly string[];
 }
 
 export function pendingOf({ answers }: ClusterView): Pending {
   const sum = { behind: 0, leaderless: 0, hints: 0, missedWrites: 0, absent: [] as string[] };
-  let displaced = 0;
+  let [displaced, differing] = [0, 0];
   for (const [node, answer] of answers) {
     const ring = answer instanceof AskError ? undefined : answer.ring;
     const leaders = ring?.leaders;
@@ -30,22 +32,25 @@ export function pendingOf({ answers }: ClusterView): Pending {
     sum.hints += hints;
     displaced += ring?.moves?.ledAwayFromHome ?? 0;
     for (const writes of Object.values(leaders.missed ?? {})) sum.missedWrites += writes;
+    for (const replicas of Object.values(leaders.differing ?? {})) differing += replicas;
   }
-  return displaced === 0 ? sum : { ...sum, displaced };
+  return { ...sum, ...(displaced > 0 && { displaced }), ...(differing > 0 && { differing }) };
 }
 
 /** The figure that falls to 0. */
-export function countOf({ behind, leaderless, hints, displaced = 0, absent }: Pending): number {
-  return behind + leaderless + hints + displaced + absent.length;
+export function countOf({ behind, leaderless, hints, displaced = 0, differing = 0, absent }: Pending): number {
+  return behind + leaderless + hints + displaced + differing + absent.length;
 }
 
-export function pendingText({ behind, leaderless, hints, displaced = 0, missedWrites, absent }: Pending): string {
+export function pendingText(pending: Pending): string {
+  const { behind, leaderless, hints, displaced = 0, differing = 0, missedWrites, absent } = pending;
   const missed = missedWrites > 0 ? ` by ${countText(missedWrites, 'write')} or more` : '';
   return [
     ...(behind > 0 ? [`${countText(behind, 'replica')} behind${missed}`] : []),
     ...(leaderless > 0 ? [`${countText(leaderless, 'replica')} without a leader`] : []),
     ...(hints > 0 ? [countText(hints, 'hint')] : []),
     ...(displaced > 0 ? [`${countText(displaced, 'partition')} with a spare`] : []),
+    ...(differing > 0 ? [`${countText(differing, 'replica')} with different records (run torc repair --wait)`] : []),
     ...(absent.length > 0 ? [`waiting for ${absent.join(', ')}`] : []),
   ].join(', ');
 }

@@ -32,16 +32,34 @@ describe('the page on backups', { timeout: 600_000 }, () => {
     const port = await freeRow(1);
     const start = ['start', '--port', String(port), '--data', join(place.folder, 'data')];
     const node = await place.start(/^torc ready/m, ...start);
+    await place.sh('torc put changed "a week before"', port);
+    await run(backUp, port);
     await place.sh('torc put kept before; torc put changed before', port);
+    await place.sh('redis-cli -p $TORC_PORT acl setuser alice on ">secret" "~*" +get', port);
     await run(backUp, port);
     await place.sh('torc put changed after; torc put new after', port);
     assert.equal(await node.stop(), 0);
-    assert.match(await run(restore, port), /^no errors/m);
+    for (const _ of [1, 2, 3]) assert.match(await run(restore, port), /^no errors/m);
     const again = await place.start(/^torc ready/m, ...start);
     const { text } = await place.sh('redis-cli -p $TORC_PORT mget kept changed new', port);
     assert.equal(text, 'before\nbefore\n\n');
+    const login = await place.sh('redis-cli -p $TORC_PORT auth alice secret', port);
+    assert.equal(login.text, 'OK\n');
     assert.equal(await again.stop(), 0);
-    await place.sh('rm -r data data-before backup');
+    await place.sh('rm -r data data-before.* backup');
+  });
+
+  test('a backup that was copied into an existing directory is refused, and the nested copy is named', async () => {
+    const port = await place.node();
+    await place.sh('mkdir empty; redis-cli -p $TORC_PORT save; cp -R node-*/checkpoints/save-* older', port);
+    await place.sh(
+      'redis-cli -p $TORC_PORT save; for to in older empty; do cp -R node-*/checkpoints/save-* $to; done',
+      port,
+    );
+    for (const directory of ['older', 'empty']) {
+      const refused = place.start(/^torc ready/m, 'start', '--port', '0', '--data', directory);
+      await assert.rejects(refused, /it contains another backup, save-\d+,/);
+    }
   });
 
   test('so has a ring, and each of its members can be upgraded while the others go on', async () => {
@@ -51,6 +69,12 @@ describe('the page on backups', { timeout: 600_000 }, () => {
     const ring = await place.start(/^torc cluster ready/m, ...start);
     await place.sh('for i in $(seq 20); do echo "set k$i before"; done | redis-cli -p $TORC_PORT', port);
     for (const [at, member] of members.entries()) await run(backUpMember, port + at, member);
+    // The second round replaces the first. Only the backup of n3 has the last value of x.
+    await place.sh('torc put x old --level all', port);
+    for (const [at, member] of members.entries()) {
+      if (member === 'n3') await place.sh('torc put x new --level all', port);
+      await run(backUpMember, port + at, member);
+    }
     await place.sh('for i in $(seq 20); do echo "set k$i after"; done | redis-cli -p $TORC_PORT', port);
     assert.equal(await ring.stop(), 0);
     for (const member of members) await run(restoreMember, port, member);
@@ -58,6 +82,8 @@ describe('the page on backups', { timeout: 600_000 }, () => {
     await run(waitForAll, port);
     const { text } = await place.sh('for i in $(seq 20); do echo "get k$i"; done | redis-cli -p $TORC_PORT', port + 1);
     assert.equal(text, 'before\n'.repeat(20));
+    await run('torc verify --port 7379', port);
+    assert.equal(await run('redis-cli -p 7379 get x', port), 'new\n');
 
     // The other release is the same one here; that it opens what an earlier one wrote is tested where formats are.
     await place.sh('redis-cli -p $TORC_PORT shutdown', port + 2);

@@ -5,6 +5,7 @@ import { AskError } from '@torc/server/net/ask-server';
 import type { Status } from '@torc/server/status';
 import type { AskedStatus } from '../../src/ask-node.ts';
 import { problemsOf, withLeaders, type ClusterView, type Ring } from '../../src/ring-text/cluster-view.ts';
+import { countOf, pendingOf } from '../../src/ring-text/pending.ts';
 import { ringPicture } from '../../src/ring-text/ring-picture.ts';
 import { balanceOf, ringText } from '../../src/ring-text/ring-text.ts';
 import { statusText } from '../../src/ring-text/status-text.ts';
@@ -166,6 +167,14 @@ describe('status', () => {
     assert.match(problems[5] ?? '', /^n3 has topology 6, n1 has 7/);
     assert.equal(problems.length, 6);
   });
+});
+
+test('a replica that is known to differ is not well, and has not converged', () => {
+  const leaders = { leads: 64, follows: 0, leaderless: 0, behind: {}, terms: 1, hints: 0, sloppyCommands: 0 };
+  const differs = statusOf(ringOf({ leaders: { ...leaders, differing: { n3: 2 } } }));
+  const view = viewOf(ringOf({ leaders }), [['n1', differs]]);
+  assert.deepEqual(problemsOf(view), ['n3 has different records than n1 in 2 partitions: run torc repair --wait']);
+  assert.equal(countOf(pendingOf(view)), 2);
 });
 
 test('clocks that differ by a second or more are not well, and so is one that was set back', () => {

@@ -11,6 +11,7 @@ import { runAside } from '@torc/storage/run-aside';
 import { CatchUp } from './catch-up.ts';
 import { Digests } from './digests.ts';
 import { FollowerTrees } from './follower-trees.ts';
+import { KnownDifferences } from './known-differences.ts';
 import { LeaderTrees, type LeaderTreesParts, type Urgency } from './leader-trees.ts';
 
 /** All partitions are compared once in this time. */
@@ -18,6 +19,9 @@ const ROUND_MS = 24 * 3_600_000;
 
 /** In some simulations, so that comparisons meet every fault. */
 const CRUEL_REST_MS = 2000;
+
+/** Interval between checks whether a repair has finished. */
+const REPAIR_POLL_MS = 1000;
 
 export interface AntiEntropyParts extends LeaderTreesParts {
   /** The protocol has something to do. */
@@ -42,10 +46,13 @@ export interface ComparisonFigures extends Readonly<Record<FollowerVerdict['verd
 
 export class AntiEntropy {
   readonly follower: FollowerTrees;
+  readonly differences: KnownDifferences;
   /** Comparisons with level followers since the start. */
   figures: ComparisonFigures = { equal: 0, differs: 0, unknown: 0 };
   /** Partitions that are to be compared and repaired as soon as possible. */
   readonly #due = new Set<number>();
+  /** By partition that is being repaired: the timer that leads to its next comparison. */
+  readonly #confirmations = new Map<number, Timer>();
   readonly #parts: AntiEntropyParts;
   readonly #digests: Digests;
   readonly #trees: LeaderTrees;
@@ -59,7 +66,8 @@ export class AntiEntropy {
   constructor(parts: AntiEntropyParts) {
     this.#parts = parts;
     this.#digests = new Digests(parts.node);
-    this.follower = new FollowerTrees(parts, this.#digests);
+    this.differences = new KnownDifferences(parts.node.identity.actor, () => parts.partitions());
+    this.follower = new FollowerTrees(parts, this.#digests, (partition) => this.differences.forget(partition));
     this.#trees = new LeaderTrees(parts, this.#digests);
     this.#catchUp = new CatchUp(parts, this.#trees, () => parts.wake());
     this.#comparesOften = parts.node.ports.probe.cruel('trees-compared-often');
@@ -103,6 +111,7 @@ export class AntiEntropy {
       const isOutvoted = verdicts.filter(({ verdict }) => verdict === 'equal').length + 1 > (verdicts.length + 1) / 2;
       this.#parts.leadership()?.care.repair(partition, first.follower, isOutvoted ? 'replace' : 'merge');
       this.#parts.wake();
+      this.#confirmRepair(partition, first.follower);
     }
     return verdicts;
   }
@@ -121,7 +130,24 @@ export class AntiEntropy {
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
+    for (const timer of this.#confirmations.values()) timer.cancel();
     this.#digests.close();
+  }
+
+  /** Compares the partition once more when the follower has caught up, so that a repaired difference is not reported. */
+  #confirmRepair(partition: number, follower: number): void {
+    const { clock } = this.#parts.node.ports;
+    if (this.#isClosed) return;
+    const poll = (): void => {
+      this.#confirmations.delete(partition);
+      const leadership = this.#parts.leadership();
+      if (!this.differences.has(partition)) return;
+      if (leadership?.canRun(partition) === true && leadership.care.levelFollowers(partition).includes(follower))
+        void runAside(clock, this.check(partition, 'verify', 'background'));
+      else this.#confirmRepair(partition, follower);
+    };
+    this.#confirmations.get(partition)?.cancel();
+    this.#confirmations.set(partition, clock.setTimer(REPAIR_POLL_MS, poll));
   }
 
   async #repairDue(): Promise<void> {
@@ -136,7 +162,9 @@ export class AntiEntropy {
     this.figures = { ...this.figures, [verdict]: this.figures[verdict] + 1 };
     this.#parts.node.ports.probe.reached(`trees: ${verdict}`);
     if (leaves === undefined) return { follower, verdict: 'unknown' };
+    if (verdict === 'equal') this.differences.remove(partition, follower);
     if (verdict !== 'differs') return { follower, verdict };
+    this.differences.add(partition, follower);
     this.figures = { ...this.figures, last: { partition, follower, leaves: leaves.length } };
     const keys = (await this.#trees.keys(partition, follower, leaves)) ?? [];
     return { follower, verdict, leaves: leaves.length, keys };

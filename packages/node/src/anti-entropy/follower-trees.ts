@@ -19,10 +19,13 @@ const UNREADABLE = refused('damaged', 'the records of this replica cannot be rea
 export class FollowerTrees {
   readonly #parts: ReplicaParts;
   readonly #digests: Digests;
+  readonly #onCompared: (partition: number) => void;
   /** By leader, and by the `key0` of the comparison; the oldest first. */
   readonly #kept = new Map<number, Map<number, MerkleTree>>();
 
-  constructor(parts: ReplicaParts, digests: Digests) {
+  /** `onCompared` is called when a leader compares a replica here that has caught up. */
+  constructor(parts: ReplicaParts, digests: Digests, onCompared: (partition: number) => void) {
+    this.#onCompared = onCompared;
     this.#parts = parts;
     this.#digests = digests;
   }
@@ -40,6 +43,7 @@ export class FollowerTrees {
     if (tree === undefined) return UNREADABLE;
     // The disk may have refused the batch that the snapshot waited for.
     if (!this.#follows(request)) return NOT_FOLLOWING;
+    if (request.isLevel) this.#onCompared(partition);
     const kept = this.#kept.get(from) ?? new Map<number, MerkleTree>();
     this.#kept.set(from, kept.set(key0, tree));
     for (const oldest of kept.keys()) if (kept.size > MOST_KEPT) kept.delete(oldest);

@@ -6,6 +6,8 @@ import { positionRange } from '../replica/ranges.ts';
 
 /** The partitions of the ring, as the protocol of leaders numbers them. */
 export interface Partitions {
+  /** There are 2^`bits` partitions in each class. */
+  readonly bits: number;
   all(): Iterable<{ readonly partition: number }>;
   nameOf(partition: number): { readonly bits: number; readonly index: number };
   countedOf(partition: number): number[];

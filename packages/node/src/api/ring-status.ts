@@ -51,6 +51,8 @@ export interface LeaderStatus {
   readonly behind: Readonly<Record<string, number>>;
   /** By name: the writes that those partitions took without that follower, at least. Absent in earlier releases. */
   readonly missed?: Readonly<Record<string, number>>;
+  /** By name: in how many partitions a comparison found that member to differ from this one. Absent in earlier releases. */
+  readonly differing?: Readonly<Record<string, number>>;
   /** The number of its last frame, and up to which one its level followers lack nothing. Absent in earlier releases. */
   readonly frames?: { readonly last: number; readonly replicated: number };
   /** How often it began to lead a partition since it started. */
@@ -115,7 +117,7 @@ export function ringStatus(member: Member): RingStatus {
 
 export function leaderStatus(
   { ring }: Pick<Member, 'ring'>,
-  { hintCount, overview, router, terms }: LeaderRing,
+  { antiEntropy, hintCount, overview, router, terms }: LeaderRing,
 ): LeaderStatus {
   const { behind, follows, frames, leaderless, leads, missed } = overview;
   const named = (counts: ReadonlyMap<number, number>): Record<string, number> =>
@@ -126,6 +128,7 @@ export function leaderStatus(
     leaderless,
     behind: named(behind),
     missed: named(missed),
+    differing: named(antiEntropy.differences.counts),
     frames,
     terms,
     hints: hintCount,

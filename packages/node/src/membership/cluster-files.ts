@@ -4,6 +4,10 @@
  *
  * The mark is made before whatever may lose something, and goes when all replicas are rebuilding: so no crash on the
  * way forgets it.
+ *
+ * A directory that was restored from a backup has a second marker until its log positions are reset. It also forgets all
+ * starts, its own and those of its peers. So members that were restored together accept each other, whatever happened
+ * between their backups, while a member that kept running objects to a restored one, which is then rebuilt.
  */
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
@@ -19,7 +23,9 @@ import { storedVote, VOTE_FILE } from './vote-file.ts';
 
 export const STARTS_FILE = 'cluster/starts';
 export const HEARD_FILE = 'cluster/heard';
-/** The content of the marker file. */
+/** Its content does not matter: an operator creates it in a disk snapshot. */
+const RESTORED_FILE = 'cluster/restored';
+/** The content of a marker file. */
 export const MARK: Uint8Array = Uint8Array.of(1);
 
 export interface ClusterFiles {
@@ -33,6 +39,15 @@ export interface ClusterFiles {
   readonly marker: AtomicFile;
   /** Whether the mark stood before this start, or the directory has never been a member's. */
   readonly isMarked: boolean;
+  /** The marker of a restore, if there is one. The caller removes it once the log positions are reset. */
+  readonly restored: AtomicFile | undefined;
+}
+
+interface OpenOptions {
+  readonly actor: number;
+  readonly salvage: boolean;
+  /** The engine's files are a checkpoint, which can no longer be seen once the engine has opened them. */
+  readonly isCheckpoint: boolean;
 }
 
 /**
@@ -42,13 +57,17 @@ export interface ClusterFiles {
 export async function openClusterFiles(
   disk: Disk,
   given: Topology,
-  { actor, salvage }: { readonly actor: number; readonly salvage: boolean },
+  { actor, salvage, isCheckpoint }: OpenOptions,
 ): Promise<ClusterFiles> {
   const topologyFile = new AtomicFile(disk, TOPOLOGY_FILE);
   const voteFile = new AtomicFile(disk, VOTE_FILE);
   const heardFile = new AtomicFile(disk, HEARD_FILE);
   const startsFile = new AtomicFile(disk, STARTS_FILE);
   const marker = new AtomicFile(disk, 'cluster/lacking');
+  const restored = new AtomicFile(disk, RESTORED_FILE);
+  if (isCheckpoint) await restored.save(MARK);
+  const isRestored = restored.read() !== undefined;
+  if (isRestored) heardFile.remove();
   const stored = readable(salvage, () => storedTopology(topologyFile.read()));
   const vote = readable(salvage, () => storedVote(voteFile.read()));
   const heard = readable(salvage, () => new HeardStarts(heardFile));
@@ -59,6 +78,7 @@ export async function openClusterFiles(
   if (vote === undefined) voteFile.remove();
   if (heard === undefined) heardFile.remove();
   if (starts === undefined) startsFile.remove();
+  else if (isRestored) await starts.clear();
   // Rings without leaders kept their Merkle trees here.
   new AtomicFile(disk, 'cluster/trees').remove();
   const topology = stored !== undefined && stored.epoch >= given.epoch ? stored : given;
@@ -70,6 +90,7 @@ export async function openClusterFiles(
     vote: vote ?? NO_VOTE,
     marker,
     isMarked,
+    restored: isRestored ? restored : undefined,
     heard: heard ?? new HeardStarts(heardFile),
     starts: starts ?? new OwnStarts(startsFile, actor),
   };

@@ -42,6 +42,11 @@ export class OwnStarts {
     await this.#save(starts, this.#hasMet);
   }
 
+  /** Forgets all starts, so that any peer that knows one objects to this disk. Durable when it settles. `DiskError`. */
+  async clear(): Promise<void> {
+    await this.#save([], this.#hasMet);
+  }
+
   /** A peer was met. Durable when it settles. `DiskError`. */
   async met(): Promise<void> {
     if (!this.#hasMet) await this.#save(this.#starts, true);

@@ -17,7 +17,7 @@ test('a damaged vote refuses the start, and a salvage makes the member one that 
   const disk = new SimDisk({ clock: new SimClock(scheduler), random: new SimRandom(1) });
   const first = firstTopology('c', [{ id: 'n1', host: 'h', rack: 'r', dc: 'd', weight: 1 }], { partitionBits: 0 });
   const open = (salvage = false): Promise<ClusterFiles> =>
-    scheduler.settle(openClusterFiles(disk, first, { actor: 1, salvage }));
+    scheduler.settle(openClusterFiles(disk, first, { actor: 1, salvage, isCheckpoint: false }));
   const vote = { promised: { placement: first.epoch, count: 1, node: 1 }, accepted: undefined };
   const { marker, voteFile } = await open();
   marker.remove();

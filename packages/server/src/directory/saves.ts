@@ -2,9 +2,11 @@
  * SAVE, BGSAVE and LASTSAVE: a checkpoint in the data directory, one at a time. As with Redis's dump file, the new one takes
  * the place of the one before, which is removed once the new one is there.
  */
+import { USERS_FILE } from '../acl/users-file.ts';
+
 export interface SavePorts {
-  /** Writes a consistent copy of everything acknowledged under a name. */
-  checkpoint(name: string): Promise<unknown>;
+  /** Writes a consistent copy of everything acknowledged under a name, with these other files of the directory. */
+  checkpoint(name: string, otherFiles: readonly string[]): Promise<unknown>;
   /** Names of the copies that there are. */
   list(): Promise<readonly string[]>;
   remove(name: string): Promise<void>;
@@ -12,7 +14,7 @@ export interface SavePorts {
 }
 
 /** Names of copies that SAVE made; those under other names are left alone. */
-const SAVE_NAME = /^save-\d+$/;
+export const SAVE_NAME: RegExp = /^save-\d+$/;
 
 export class Saves {
   readonly #ports: SavePorts;
@@ -55,7 +57,7 @@ export class Saves {
     const newest = Math.max(0, ...before.map((name) => Number(name.slice('save-'.length))));
     const name = `save-${Math.max(wallMs, newest + 1)}`;
     try {
-      await ports.checkpoint(name);
+      await ports.checkpoint(name, [USERS_FILE]);
     } catch (error) {
       // Its hard links would keep the space of compacted tables until a later SAVE succeeds.
       await Promise.allSettled([ports.remove(name)]);

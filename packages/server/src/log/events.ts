@@ -51,6 +51,11 @@ export const EVENTS = {
     text: 'unreadable bytes were cut from the end of the manifest: an interrupted write loses nothing, but if the disk damaged the last block, the edits in it are lost',
     fields: { cutBytes: 'the length of the cut' },
   },
+  restored: {
+    level: 'warn',
+    text: 'the data directory of this member was restored from a backup: its replicas are merged with the other restored ones, or rebuilt if the ring kept running',
+    fields: {},
+  },
   'range-given-up': {
     level: 'error',
     text: 'salvage gave up a damaged range: its data are lost',

@@ -109,14 +109,13 @@ export const RING_METRICS: readonly Metric<Ring>[] = metricsOf({
     },
   },
   torc_ring_unconverged: {
-    help: "This node's share of the count of torc converge: followers that are behind, replicas without a leader, hints, partitions with a spare. The ring has converged when it is 0 on all nodes.",
+    help: "This node's share of the count of torc converge: followers that are behind, replicas without a leader, hints, partitions with a spare, followers that were found to differ. The ring has converged when it is 0 on all nodes.",
     labels: ['kind'],
     read: ({ leaders, moves }) => {
       const { behind, leaderless, hints } = unconvergedOf(leaders);
-      return Object.entries({ behind, leaderless, hints, displaced: moves.ledAwayFromHome }).map(([kind, count]) => [
-        { kind },
-        count,
-      ]);
+      const differing = Object.values(leaders.differing ?? {}).reduce((sum, count) => sum + count, 0);
+      const counts = { behind, leaderless, hints, displaced: moves.ledAwayFromHome, differing };
+      return Object.entries(counts).map(([kind, count]) => [{ kind }, count]);
     },
   },
   torc_tree_comparisons_total: {

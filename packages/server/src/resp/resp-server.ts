@@ -172,7 +172,7 @@ export class RespServer implements NodeListener, ConnectionHost {
       access: options.access ?? openToAll(clock),
       stats: new CommandStats(clock, () => node.wallMs()),
       pauses: new ClientPause(() => clock.monotonicMs()),
-      saves: new Saves({ ...options.saves, checkpoint: (name) => node.checkpoint(name), wallMs: () => node.wallMs() }),
+      saves: new Saves({ ...options.saves, checkpoint: node.checkpoint.bind(node), wallMs: () => node.wallMs() }),
       scanCursors: new ScanCursors(node.identity.boot),
       random: () => options.random(),
       shutdown: () => options.shutdown(),

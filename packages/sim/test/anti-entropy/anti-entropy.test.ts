@@ -6,6 +6,7 @@ import { TREES } from '@torc/base/ports/transport';
 import { encodeRecord } from '@torc/base/record/codec';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { FollowerVerdict } from '@torc/node/anti-entropy/anti-entropy';
+import { ringStatus } from '@torc/node/api/ring-status';
 import { RecordPutter } from '@torc/node/replica/record-putter';
 import { EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { runReturningFollower } from '../../src/bugs/returning-follower.ts';
@@ -72,6 +73,36 @@ test('a key that a follower lost is named, left alone by a verification, and bro
   assert.deepEqual(story.held(follower, KEY), []);
   await underLoad(story, [ring.leader], () => check(ring, 'repair').then(() => story.until(() => isLevel(story))));
   assertHeld(story, follower, 'a');
+});
+
+/** The differences that all members report in their status. */
+function reported({ story }: Ring): Record<string, number>[] {
+  const counts = story.replicas(KEY).map((id) => ringStatus(story.node(id)).leaders?.differing ?? {});
+  return counts.filter((one) => Object.keys(one).length > 0);
+}
+
+test('a difference stays in the status until a repair has removed it', async () => {
+  const ring = await ringOf('reported');
+  tamper(ring.story, ring.follower, undefined);
+  await check(ring, 'verify');
+  await ring.story.world.pass(5000);
+  assert.deepEqual(reported(ring), [{ [ring.follower]: 1 }]);
+  await check(ring, 'repair');
+  await ring.story.until(() => reported(ring).length === 0, 5000);
+  assertHeld(ring.story, ring.follower, 'a');
+});
+
+test('a difference stays in the status when another node takes over as leader', async () => {
+  const ring = await ringOf('reported across leaders');
+  const { story, leader, follower } = ring;
+  const next = story.replicas(KEY).find((id) => id !== leader && id !== follower) as string;
+  tamper(story, follower, undefined);
+  await check(ring, 'verify');
+  story.node(leader).leaders.trusted?.handOver(0, story.sim(next).actor);
+  await story.until(() => story.leader(KEY) === next && isLevel(story));
+  assert.deepEqual(reported(ring), [{ [follower]: 1 }]);
+  await repair({ ...ring, leader: next });
+  assert.deepEqual(reported(ring), []);
 });
 
 test('a key that the leader lost comes back from a follower, and is not taken from it', async () => {

@@ -3,21 +3,27 @@
  * manifest of its own. The linked files never change: tables, and segments of the log that have an end.
  *
  * The manifest comes last, so a checkpoint that a crash left unfinished has none and does not open.
+ * It is number 1 and states a clean end. No directory that a node has run in has such a manifest, because a clean stop
+ * writes a new one. So a restored checkpoint is recognized until its first start.
  */
 import { readU32 } from '@torc/base/bytes';
-import { DiskError, Refusal } from '@torc/base/errors';
+import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import type { CleanEnd } from '../commit-log/clean-end.ts';
 import { FILE_HEADER_BYTES, FRAME_CLOSED, FRAME_HEADER_BYTES, sealFrame } from '../commit-log/frame.ts';
 import type { FilePorts } from '../commit-log/log-file.ts';
 import { readFileHeader } from '../commit-log/log-reader.ts';
-import { logName, logNumbers, manifestName } from '../commit-log/names.ts';
+import { logName, logNumbers, manifestName, manifestNumbers } from '../commit-log/names.ts';
+import { DamagePolicy } from '../commit-log/salvage.ts';
 import { withCleanEnd } from '../manifest/contents.ts';
 import type { ManifestContents } from '../manifest/edit.ts';
 import { writeSnapshotManifest } from '../manifest/manifest.ts';
+import { recoverManifest } from '../manifest/manifest-recovery.ts';
 import { tableName } from '../sstable/names.ts';
 
 export const CHECKPOINTS = 'checkpoints';
+
+const CHECKPOINT_MANIFEST = 1;
 
 export interface CheckpointReport {
   /** Relative to the data directory. */
@@ -26,12 +32,16 @@ export interface CheckpointReport {
   readonly segments: number;
 }
 
-/** `segment` is the one that takes writes now: everything to be kept stands in older ones, or in tables. */
+/**
+ * `segment` is the one that takes writes now: everything to be kept stands in older ones, or in tables.
+ * `otherFiles` are linked too, if they exist: files at the top of the directory that are only ever replaced whole.
+ */
 export async function writeCheckpoint(
   ports: FilePorts,
   name: string,
   contents: ManifestContents,
   segment: number,
+  otherFiles: readonly string[],
 ): Promise<CheckpointReport> {
   const { disk } = ports;
   requireName(name);
@@ -43,14 +53,27 @@ export async function writeCheckpoint(
   for (const number of contents.tables.keys()) disk.link(tableName(number), `${path}/${tableName(number)}`);
   const segments = logNumbers(disk.list('')).filter((number) => number >= contents.logFloor && number < segment);
   for (const number of segments) disk.link(logName(number), `${path}/${logName(number)}`);
+  for (const file of disk.list('')) if (otherFiles.includes(file)) disk.link(file, `${path}/${file}`);
   const cleanEnd = writeLastSegment(disk, segment, `${path}/${logName(segment)}`);
   disk.syncDirectory(path);
   disk.syncDirectory(CHECKPOINTS);
   disk.syncDirectory('');
-  await writeSnapshotManifest(ports, `${path}/${manifestName(1)}`, withCleanEnd(contents, cleanEnd));
+  await writeSnapshotManifest(ports, `${path}/${manifestName(CHECKPOINT_MANIFEST)}`, withCleanEnd(contents, cleanEnd));
   disk.syncDirectory(path);
   ports.probe.reached('checkpoint-written');
   return { path, tables: contents.tables.size, segments: segments.length };
+}
+
+/** Whether the directory is a checkpoint, or a copy of one, that no engine has opened yet. Writes nothing. */
+export function isCheckpoint(ports: FilePorts): boolean {
+  if (manifestNumbers(ports.disk.list('')).at(-1) !== CHECKPOINT_MANIFEST) return false;
+  try {
+    return recoverManifest(ports, new DamagePolicy(false)).contents.cleanEnd !== undefined;
+  } catch (error) {
+    // Opening the engine reports it.
+    if (!(error instanceof DamageError)) throw error;
+    return false;
+  }
 }
 
 /**

@@ -1,0 +1,61 @@
+/**
+ * The followers that a comparison found to differ from this node, until a later comparison says otherwise. `torc status`
+ * reports them. They are kept in memory, at most one entry for each partition and follower.
+ */
+import type { Partitions } from './replica-parts.ts';
+
+export class KnownDifferences {
+  readonly #self: number;
+  readonly #partitions: () => Partitions;
+  readonly #followers = new Map<number, Set<number>>();
+  /** The partition bits under which the entries were made. */
+  #bits = 0;
+
+  constructor(self: number, partitions: () => Partitions) {
+    this.#self = self;
+    this.#partitions = partitions;
+  }
+
+  /** By follower: the number of partitions in which it differs. */
+  get counts(): ReadonlyMap<number, number> {
+    this.#dropOutdated();
+    const counts = new Map<number, number>();
+    for (const followers of this.#followers.values()) {
+      for (const follower of followers) counts.set(follower, (counts.get(follower) ?? 0) + 1);
+    }
+    return counts;
+  }
+
+  has(partition: number): boolean {
+    this.#dropOutdated();
+    return this.#followers.has(partition);
+  }
+
+  add(partition: number, follower: number): void {
+    this.#dropOutdated();
+    this.#followers.set(partition, (this.#followers.get(partition) ?? new Set<number>()).add(follower));
+  }
+
+  remove(partition: number, follower: number): void {
+    const followers = this.#followers.get(partition);
+    if (followers?.delete(follower) === true && followers.size === 0) this.#followers.delete(partition);
+  }
+
+  /** Another node leads the partition and compares its replicas: that node reports any difference from now on. */
+  forget(partition: number): void {
+    this.#followers.delete(partition);
+  }
+
+  /** Entries end with either of their two replicas, and when partitions split. */
+  #dropOutdated(): void {
+    const partitions = this.#partitions();
+    if (partitions.bits !== this.#bits) this.#followers.clear();
+    this.#bits = partitions.bits;
+    for (const [partition, followers] of this.#followers) {
+      const replicas = partitions.countedOf(partition);
+      for (const follower of followers) {
+        if (!replicas.includes(this.#self) || !replicas.includes(follower)) this.remove(partition, follower);
+      }
+    }
+  }
+}
