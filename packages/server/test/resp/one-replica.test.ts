@@ -4,6 +4,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { hexText } from '@torc/base/hex';
+import { stampAt, wallMsOf } from '@torc/base/record/dot';
+import { encodeVector } from '@torc/base/record/vector-codec';
 import { TorcServer } from '../../src/server.ts';
 import { Line } from '../differential/pair.ts';
 import { line as textOf } from '../differential/reply-tree.ts';
@@ -42,6 +45,20 @@ for (const isLone of [true, false]) {
       const replies = await ask('TORC.SIBLINGS k', 'TORC.RESOLVE k a', 'TORC.RESOLVE k b', 'GET k');
       const words = replies.map((reply) => reply.match(/first|left|right|applied|not-seen/g)?.join());
       assert.deepEqual(words, ['right,left', 'applied', 'not-seen', 'right']);
+    });
+
+    test('a context moves the stamps no further ahead than the allowed clock skew', async () => {
+      const putAhead = (aheadMs: number): string => {
+        const stamp = stampAt(Date.now() + aheadMs);
+        return `TORC.PUT ahead v CONTEXT ${hexText(encodeVector([{ actor: 1, since: stamp, upto: stamp }]))}`;
+      };
+      for (const aheadMs of [9 * 365 * 86_400_000, 3_600_000, 90_000])
+        assert.match((await ask(putAhead(aheadMs))).join(), /^-"ERR the context is ahead of/);
+      // Each accepted context must not raise the limit for the next.
+      const [first = '', second = '', other = ''] = await ask(putAhead(50_000), putAhead(100_000), 'TORC.PUT other v');
+      assert.match(first, /dot/);
+      assert.match(second, /^-"ERR the context is ahead of/);
+      assert.ok(wallMsOf(Number(/:(\d+)/.exec(other)?.[1])) <= Date.now() + 60_000);
     });
 
     test('TORC.LEVEL without arguments tells a client of ec3adf9 whether to keep the address that it has', async () => {

@@ -5,6 +5,7 @@ import { MAX_ID_BYTES } from '@torc/base/record/codec';
 import { stampAt } from '@torc/base/record/dot';
 import type { Level } from '@torc/base/level';
 import { type VersionVector, highestStamp } from '@torc/base/record/version-vector';
+import { SKEW_MS } from '@torc/node/peers/receive-message';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../command.ts';
 import { expiryOption, expiryTime } from '../../values/expiry.ts';
 import { hexBytes } from '@torc/base/hex';
@@ -15,8 +16,7 @@ import type { Row } from '../../table/row.ts';
 import { dotText, memberNames } from './names.ts';
 import { recordHere } from '../../ring/record-here.ts';
 
-/** Ten years. Published in `docs/operating/limits.md`. */
-const MOST_AHEAD_MS = 3652 * 86_400_000;
+const CONTEXT_AHEAD = `ERR the context is ahead of this node's clock by more than ${SKEW_MS / 1000} s: pass what TORC.GET answered, and check the clocks`;
 
 export const torcPut: Row = {
   name: 'torc.put',
@@ -94,9 +94,12 @@ function readOption(session: Session, arg: number): Option {
   return expiresAtMs === undefined ? { problem: "ERR invalid expire time in 'torc.put' command" } : { expiresAtMs };
 }
 
-/** A write gets a stamp above its context, so a garbled context could use up all stamps of the node for good. */
+/**
+ * A write gets a stamp above its context, and the node's stamps never go back. So a context may move them no further than
+ * a peer's clock may. Stamps that the node or the record already has move nothing.
+ */
 function isCredible(session: Session, stamp: number): boolean {
-  if (stamp <= stampAt(session.node.wallMs() + MOST_AHEAD_MS)) return true;
+  if (stamp <= Math.max(stampAt(session.node.wallMs() + SKEW_MS), session.keyspace.lastStamp)) return true;
   return stamp <= highestStamp(recordHere(session)?.vector ?? []);
 }
 
@@ -105,7 +108,7 @@ function readContext(session: Session, arg: number): Option {
   if (bytes !== undefined) {
     try {
       const context = decodeVector(bytes);
-      if (isCredible(session, highestStamp(context))) return { context };
+      return isCredible(session, highestStamp(context)) ? { context } : { problem: CONTEXT_AHEAD };
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
     }
