@@ -29,6 +29,7 @@ import { Keyspace } from './replica/keyspace.ts';
 import { TorcNode, type NodeListener, type NodeParts } from './node.ts';
 import { Pacer } from './pacing/pacer.ts';
 import { ExpiryClock } from './time/expiry-clock.ts';
+import { sleep } from './time/sleep.ts';
 import { RecordStore } from './replica/record-store.ts';
 import { StampSource, type CeilingStore } from './time/stamp-source.ts';
 import { type ClusterFiles, openClusterFiles } from './membership/cluster-files.ts';
@@ -71,6 +72,10 @@ export async function compose(
       resetMarks(parts.engine);
       own.restored.remove();
     }
+    parts.stamps.enterRing();
+    // A lone node that becomes a member has been serving: its stamps have not leapt.
+    const delayMs = role.isAlone ? 0 : parts.stamps.startDelayMs;
+    if (delayMs > 0) await sleep(ports.clock, delayMs);
     const start = { boot: node.identity.boot, life: random.fork('life').uint32() };
     await own.starts.add(start);
     return () => {

@@ -84,7 +84,9 @@ export class Hints {
     this.#leading = leading;
     this.#startStamp = context.stamp();
     this.#saidAtStamp = this.#startStamp;
-    for (const hint of hints) this.#enqueue(hint, Math.max(this.#startStamp - hint.stamp, 0) / STAMPS_PER_MS);
+    // The disk has them in no order, and the first of a queue gives its age.
+    for (const hint of hints.toSorted((a, b) => a.stamp - b.stamp))
+      this.#enqueue(hint, Math.max(this.#startStamp - hint.stamp, 0) / STAMPS_PER_MS);
   }
 
   /** Of the newest hint. */

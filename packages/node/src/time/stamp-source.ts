@@ -3,18 +3,28 @@
  *
  * A ceiling is durable before any stamp at or below it is given; a restart begins above the ceiling, so a stamp whose
  * write was lost in a crash, but seen by somebody, is never given again.
+ *
+ * A restart therefore moves the stamps ahead of the wall clock, by as much as the ceiling was. On a ring, stamps order
+ * writes on different sides of a partition, so a member keeps its ceiling close and waits for the clock when it starts.
  */
-import { MAX_STAMP, STAMPS_PER_MS, stampAt } from '@torc/base/record/dot';
+import { MAX_STAMP, STAMPS_PER_MS, stampAt, wallMsOf } from '@torc/base/record/dot';
 import { Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 
-/** How far ahead the ceiling is set: one entry of the log per half of this time. */
-const AHEAD_STAMPS: number = 10_000 * STAMPS_PER_MS;
+/**
+ * How far ahead the ceiling is set. It costs one log entry per half of this time, and an extra sync for the first write
+ * after a longer pause.
+ */
+const STANDALONE_AHEAD_STAMPS: number = 10_000 * STAMPS_PER_MS;
+const MEMBER_AHEAD_STAMPS: number = 1000 * STAMPS_PER_MS;
 
-/** Nearer than this no command begins: one that runs long must not come to its end. */
-const LEAST_AHEAD_STAMPS: number = 1000 * STAMPS_PER_MS;
+/** No command begins with less than this share of that distance left: its writes must not reach the ceiling. */
+const MIN_AHEAD_SHARE = 0.1;
 
-/** Less far for the stamps of others: each start of a follower moves the time of the whole ring up to its ceiling. */
+/** How far ahead the highest stamp that was heard of is saved. */
+const HEARD_AHEAD_STAMPS: number = 10_000 * STAMPS_PER_MS;
+
+/** How far ahead the ceiling is set for the stamps of other nodes. */
 const COVERED_AHEAD_STAMPS: number = 100 * STAMPS_PER_MS;
 
 /** What a peer's clock says that is further ahead than that, ten years, is no time, and would use up the stamps that there are. */
@@ -51,6 +61,7 @@ export class StampSource {
   /** From the start a number: in a field that ever held something else, each new stamp is an object. */
   #last = 0;
   #ceiling = 0;
+  #aheadStamps = STANDALONE_AHEAD_STAMPS;
   /** The highest ceiling that is on its way to the disk; 0: none is. */
   #raisingTo = 0;
   /** The highest stamp that a peer told, adopted or not. */
@@ -72,6 +83,20 @@ export class StampSource {
     this.#heard = store.heard;
     this.#heardCeiling = store.heard;
     this.#last = Math.max(ceiling, stampAt(clock.wallMs()));
+  }
+
+  /** From now on the ceiling is set only as far ahead as a member's start is willing to wait. */
+  enterRing(): void {
+    this.#aheadStamps = MEMBER_AHEAD_STAMPS;
+  }
+
+  /**
+   * How long a start has to wait until the wall clock has reached the stamps. A lead beyond the distance of the ceiling
+   * has another cause, such as a clock that was set back, and is not waited for.
+   */
+  get startDelayMs(): number {
+    const leadMs = wallMsOf(this.#last) - this.#clock.wallMs();
+    return Math.min(Math.max(leadMs, 0), this.#aheadStamps / STAMPS_PER_MS);
   }
 
   /** The highest stamp given or adopted so far. */
@@ -96,12 +121,12 @@ export class StampSource {
   /** On its own: a function that may make a closure makes an object for what that one knows in every call. */
   #raiseInTime(): void {
     const next = this.#following(0);
-    if (next + AHEAD_STAMPS / 2 <= this.#ceiling) {
-      this.#calmBelow = this.#ceiling - AHEAD_STAMPS / 2;
+    if (next + this.#aheadStamps / 2 <= this.#ceiling) {
+      this.#calmBelow = this.#ceiling - this.#aheadStamps / 2;
       return;
     }
-    const ceiling = Math.min(next + AHEAD_STAMPS, MAX_STAMP);
-    if (next + LEAST_AHEAD_STAMPS > this.#ceiling) {
+    const ceiling = Math.min(next + this.#aheadStamps, MAX_STAMP);
+    if (next + MIN_AHEAD_SHARE * this.#aheadStamps > this.#ceiling) {
       if (this.#store.now(ceiling)) this.#ceiling = ceiling;
       return;
     }
@@ -138,7 +163,7 @@ export class StampSource {
   prepare(seen: Seen): boolean {
     const next = this.#following(seen.highest);
     if (next <= this.#ceiling) return false;
-    const ceiling = Math.min(next + AHEAD_STAMPS, MAX_STAMP);
+    const ceiling = Math.min(next + this.#aheadStamps, MAX_STAMP);
     if (next >= MAX_STAMP || !this.#store.now(ceiling)) {
       throw new Refusal('disk-full', 'no room to write the stamp ceiling ahead: nothing was written');
     }
@@ -150,7 +175,7 @@ export class StampSource {
   secure(): boolean {
     const next = this.#following(0);
     if (next <= this.#ceiling) return true;
-    const ceiling = Math.min(next + AHEAD_STAMPS, MAX_STAMP);
+    const ceiling = Math.min(next + this.#aheadStamps, MAX_STAMP);
     if (!this.#store.now(ceiling)) return false;
     this.#ceiling = ceiling;
     return true;
@@ -195,7 +220,7 @@ export class StampSource {
   #raiseHeard(stamp: number): void {
     this.#heard = stamp;
     if (stamp <= this.#heardCeiling) return;
-    this.#heardCeiling = Math.min(stamp + AHEAD_STAMPS, MAX_STAMP);
+    this.#heardCeiling = Math.min(stamp + HEARD_AHEAD_STAMPS, MAX_STAMP);
     this.#store.saveHeard(this.#heardCeiling, (isDurable) => {
       // The disk was full: what is heard next is told again.
       if (!isDurable) this.#heardCeiling = 0;

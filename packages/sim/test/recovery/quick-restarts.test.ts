@@ -16,7 +16,7 @@ test('peers connect to a node as soon as it is back, however long it was away', 
   await story.until(() => ['a1', 'a2'].every((id) => story.node(id).peers.isConnected(away.actor)), 150);
 });
 
-test('commands keep their replies though each start takes stamps further ahead of the clocks', async () => {
+test('commands keep their replies through many restarts in a row', async () => {
   const story = await ring();
   const increment = { kind: 'increment', db: LATEST, key: 'n', level: 'strict', isPlain: false } as const;
   for (let kills = 0; kills < 24; kills += 1) {
