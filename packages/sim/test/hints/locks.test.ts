@@ -1,0 +1,36 @@
+/** The example of `docs/concepts/consistency.md`, section "Locks": a lock that the majority gives while a3 is cut off. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import type { Level } from '@torc/base/level';
+import { LATEST, nodesOf, Story, valuesOf } from '../cluster/story.ts';
+
+const page = readFileSync(new URL('../../../../docs/concepts/consistency.md', import.meta.url), 'utf8');
+
+/** The rows of the page's table: the level of the `DEL`, its reply, and what becomes of the lock. */
+const rows = [...page.matchAll(/^\| `(\w+)`[^|]* \| `(0|UNAVAILABLE)` \| (deleted|kept) \|$/gm)];
+
+test('the page shows a DEL on the minority side at the default level and at strict', () => {
+  assert.deepEqual(
+    rows.map(([, level]) => level),
+    ['one', 'quorum', 'strict'],
+  );
+});
+
+for (const [, level = '', reply, fate] of rows) {
+  test(`a DEL at ${level} on the minority side answers ${reply}, and the lock of the majority is ${fate}`, async () => {
+    const story = await Story.start({ seed: 'locks', members: nodesOf('a', 3), copies: 3 });
+    await story.write('a1', 'other', 'v', 'all');
+    const cut = story.cutOff('a3');
+    await story.world.pass(3000);
+    const acquire = { kind: 'compare-and-set', db: LATEST, key: 'lock', value: 'owner', isPlain: false } as const;
+    assert.equal((await story.world.settle(story.sim('a1').ask({ ...acquire, level: 'strict' }))).outcome, 'applied');
+    await story.world.pass(100);
+    assert.deepEqual(story.held('a3', 'lock'), []);
+    const { outcome, code } = await story.write('a3', 'lock', undefined, level as Level);
+    assert.equal(code ?? outcome, reply === '0' ? 'applied' : 'unavailable');
+    cut.heal();
+    await story.until(() => story.node('a3').leaders.hintCount === 0);
+    assert.deepEqual(valuesOf(await story.read('a1', 'lock', 'strict')), fate === 'kept' ? ['owner'] : []);
+  });
+}
