@@ -119,7 +119,11 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const requests = new PlacementRequests({ clock, ring, peers, changes });
   const forgotDots = forgetting(stamps, recordStore);
   const forgetCopies = (): boolean => leaders.recovery.forgetCopies();
-  const startCheck = new StartCheck({ ...shared, ...files, requests, start, forgotDots, forgetCopies });
+  const onSuperseded = (error: Error): void => {
+    peers.close();
+    listener.stopped(error);
+  };
+  const startCheck = new StartCheck({ ...shared, ...files, requests, start, forgotDots, forgetCopies, onSuperseded });
   const { withoutMajority = 'serve', leaderPlacement = 'follow-clients' } = membership;
   const policy = membership.hintPolicy ?? DEFAULT_HINT_POLICY;
   const agreed = (batch: number): void => listener.durable(batch);

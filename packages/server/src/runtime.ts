@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { pid } from 'node:process';
 import { SILENT_PROBE } from '@torc/base/ports/probe';
 import type { NodePorts } from '@torc/node/compose';
+import { SupersededError } from '@torc/node/membership/start-check';
 import type { NodeListener } from '@torc/node/node';
 import { DEFAULT_NODE_OPTIONS, MAX_VALUE_BYTES, type NodeOptions } from '@torc/node/options';
 import type { EngineOptions } from '@torc/storage/options';
@@ -35,7 +36,7 @@ export class NodeRuntime {
   readonly options: NodeOptions;
   readonly ports: NodePorts & { readonly clock: SystemClock; readonly executor: WorkerExecutor };
   readonly listener: NodeListener;
-  /** Resolves with the error when the disk fails in a way after which nothing can be promised. */
+  /** Resolves with the error when the disk fails in a way after which nothing can be promised, or the node is superseded. */
   readonly failed: Promise<Error>;
   /** Resolves when a client asked for the end: when `ask` was called. */
   readonly asked: Promise<void>;
@@ -104,7 +105,8 @@ export class NodeRuntime {
       stopped: (error) => {
         // Told already, by the lock.
         if (error instanceof LostDirectoryError) return;
-        log.emit('disk-failed', { error: error.message });
+        if (error instanceof SupersededError) log.emit('superseded', { error: error.message });
+        else log.emit('disk-failed', { error: error.message });
         this.server?.stopped(error);
         fail(error);
       },

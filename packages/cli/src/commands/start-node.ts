@@ -8,7 +8,7 @@ import { PEER_PORT_OFFSET, type ListedMember } from '@torc/server/join/peer-list
 import { TorcServer, type ServeOptions } from '@torc/server/server';
 import { keepHeapSmall } from '@torc/server/process/small-heap';
 import { LostDirectoryError } from '@torc/server/directory/tenure';
-import { ownPlace } from '@torc/server/join/peering';
+import { ownPlace, SupersededError } from '@torc/server/join/peering';
 import { UnsafeBindError } from '@torc/server/protection';
 import { setExitCode } from '../exit.ts';
 import type { Forming } from '../settings/forming.ts';
@@ -70,8 +70,7 @@ async function run(
   if (server === undefined) return letGoOfParent();
   const end = await Promise.race([stopped, server.asked.then(() => undefined), server.removed, server.failed]);
   if (end instanceof Error) {
-    const what = end instanceof LostDirectoryError ? 'another process has its data' : 'the disk failed';
-    process.stderr.write(`torc: stopped, ${what}: ${end.message}\n`);
+    process.stderr.write(`torc: stopped, ${failureText(end)}\n`);
     process.exit(1);
   }
   await server.close();
@@ -80,6 +79,12 @@ async function run(
     process.stderr.write(`torc: ${end} was removed from its ring, and has stopped: delete ${directory}\n`);
   }
   letGoOfParent();
+}
+
+function failureText(error: Error): string {
+  if (error instanceof SupersededError)
+    return `another process runs as this member: ${error.message}. Keep that one, and do not start this one again beside it`;
+  return `${error instanceof LostDirectoryError ? 'another process has its data' : 'the disk failed'}: ${error.message}`;
 }
 
 /** An open channel to the parent keeps this process alive. */

@@ -3,6 +3,9 @@
  * has the voters make all its replicas rebuilding, and acts for nothing before (`recovery-status.ts`).
  *
  * Afterwards its disk knows of the starts that it had forgotten, so that the next one is not suspected again.
+ *
+ * A peer that has accepted this start, and later knows one that was not made on this disk, has met another process under
+ * this node's name meanwhile. That process has the member's newer votes and writes, so this one stops.
  */
 import { DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
@@ -23,6 +26,11 @@ import type { RecoveryStatus } from '../replica/recovery-status.ts';
 const LOOK_MS = 250;
 const GREET_WITHIN_MS = 2000;
 
+/** Another process has started as this member since this one did. */
+export class SupersededError extends Error {
+  override readonly name = 'SupersededError';
+}
+
 export interface StartCheckParts {
   readonly clock: Clock;
   readonly ring: RingView;
@@ -42,16 +50,22 @@ export interface StartCheckParts {
   forgotDots(): boolean;
   /** Marks this node's copies as empty, durably. `false`: as above. */
   forgetCopies(): boolean;
+  /** The node has to stop. Called at most once. */
+  onSuperseded(error: SupersededError): void;
 }
 
 export class StartCheck {
   readonly #parts: StartCheckParts;
   readonly #greeted = new Set<number>();
+  /** Peers that have accepted this start at any time. */
+  readonly #acceptedBy = new Set<number>();
   /** How often each was reached. */
   readonly #reached = new Map<number, number>();
   readonly #greeting = new Set<number>();
   /** Starts of this node that its disk does not know of. */
   #forgotten: StartName[] = [];
+  /** All starts that peers have named and the disk did not know, also after they were added to it. */
+  readonly #foreign: StartName[] = [];
   /** The newest topology that was told of. */
   #epoch = 0;
   /** The placement numbers were raised for the present doubt. */
@@ -113,11 +127,13 @@ export class StartCheck {
       this.#epoch = Math.max(this.#epoch, reply.epoch);
       const { knows } = reply;
       if (knows === undefined) {
+        this.#acceptedBy.add(actor);
         await starts.met();
         if (this.#reached.get(actor) === reached) this.#greeted.add(actor);
         recoveryStatus.met(actor);
         return;
       }
+      if (this.#isForeign(knows) && this.#acceptedBy.has(actor)) return this.#stopSuperseded(actor);
       if (!starts.knows(knows) && recoveryStatus.isCleared) {
         // The copies were given up in this very start; only this peer's stamps are news.
         if (!this.#parts.forgotDots()) return;
@@ -132,6 +148,20 @@ export class StartCheck {
       }
       after = knows;
     }
+  }
+
+  #isForeign(start: StartName): boolean {
+    if (this.#foreign.some((foreign) => sameStart(foreign, start))) return true;
+    if (this.#parts.starts.knows(start)) return false;
+    this.#foreign.push(start);
+    return true;
+  }
+
+  #stopSuperseded(witness: number): void {
+    const { ring } = this.#parts;
+    const [own, peer] = [ring.actor, witness].map((actor) => ring.member(actor)?.id ?? String(actor));
+    this.close();
+    this.#parts.onSuperseded(new SupersededError(`${peer} has met a newer start of ${own}`));
   }
 
   #lookLater(): void {

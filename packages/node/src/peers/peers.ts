@@ -84,6 +84,8 @@ export class Peers {
   readonly unlike: Set<number> = new Set();
   /** By actor, how many of its requests are under way here. */
   readonly #served = new Map<number, number>();
+  /** By actor, the connection on which its start was last accepted. */
+  readonly #greeted = new Map<number, Connection>();
   #round: Timer | undefined;
   #lastId = 0;
   #isClosed = false;
@@ -219,6 +221,7 @@ export class Peers {
     for (const [actor, link] of this.#links) {
       if (members.has(actor)) continue;
       this.#links.delete(actor);
+      this.#greeted.delete(actor);
       this.#drop(link, 'lost');
       this.speaking.of(actor)?.close();
       this.#parts.lost(actor);
@@ -332,9 +335,17 @@ export class Peers {
     this.#served.set(from, underWay() + 1);
     const answer = (said: Answer): void => {
       this.#served.set(from, underWay() - 1);
+      if (said.kind === 'greeted' && said.knows === undefined) this.#accepted(from, connection);
       this.#answer(connection, request, said);
     };
     void runAside(clock, this.#parts.serve(from, request, deadlineMs).then(answer));
+  }
+
+  /** An earlier process of the same member may still run. Without its connection it greets again, and learns of this one. */
+  #accepted(actor: number, connection: Connection): void {
+    const before = this.#greeted.get(actor);
+    this.#greeted.set(actor, connection);
+    if (before !== connection) before?.close();
   }
 
   #answer(connection: Connection, request: PeerRequest, answer: Answer): void {

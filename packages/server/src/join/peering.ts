@@ -20,6 +20,7 @@ import { RollCall } from './roll-call.ts';
 import { requireNoTwin } from './twin.ts';
 
 export { MembershipError, requireNotRemoved };
+export { SupersededError } from '@torc/node/membership/start-check';
 
 export interface Peering {
   readonly node: string;

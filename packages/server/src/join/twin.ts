@@ -4,7 +4,8 @@
  * seen. At the same address the port is taken. For another address, the members are asked where they expect this node,
  * and the node there is asked for its name.
  *
- * Not noticed: two that start at the same moment, and a place that nobody who is up knows of.
+ * Not noticed here: a twin that is paused or cut off, two that start at the same moment, and a place that nobody who is up
+ * knows of. Then the earlier of the two stops when it greets a peer again (`@torc/node/membership/start-check`).
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MembershipError } from '@torc/node/membership/enrol';

@@ -359,6 +359,11 @@ export const EVENTS = {
     text: 'another process has the data directory: the node stops, and acknowledges nothing more',
     fields: { error: 'which process, or that the lock is gone' },
   },
+  superseded: {
+    level: 'fatal',
+    text: 'another process has started as this member: this node stops. Keep only one of the two',
+    fields: { error: 'the peer that has met the other process' },
+  },
   'damage-found': {
     level: 'error',
     text: 'ranges of tables are damaged: keys in them are answered DAMAGED',

@@ -19,7 +19,9 @@ for (const { restarts, gapMs } of CASES) {
       assert.equal((await story.write('a1', 'other', 'before the restart', 'one')).outcome, 'applied');
       story.sim('a1').crash('process');
       await start(story, 'a1');
-      await story.until(() => story.node('a1').leaders.overview.follows + story.node('a1').leaders.overview.leads === 4);
+      await story.until(
+        () => story.node('a1').leaders.overview.follows + story.node('a1').leaders.overview.leads === 4,
+      );
     }
     await writeAll(story, 'a1', 'earlier');
     await story.world.pass(gapMs);

@@ -1,0 +1,40 @@
+/** A member is paused, a copy of its directory starts on other ports, and the member resumes. */
+import assert from 'node:assert/strict';
+import { cp, mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { test } from 'node:test';
+import { freePorts } from '../support/free-ports.ts';
+import { torcOnly } from '../support/launch.ts';
+import { RawClient } from '../support/raw-client.ts';
+import { textOf } from '../support/reply-reader.ts';
+import { TorcProcess } from '../support/torc-process.ts';
+import { joined, level, TorcRing } from '../support/torc-ring.ts';
+import { until } from '../support/until.ts';
+
+test('a paused member stops and says why when a copy has taken its place', { skip: torcOnly }, async (t) => {
+  await using ring = await TorcRing.start(3);
+  await level(ring.nodes);
+  const original = ring.node(3);
+  const copy = await mkdtemp(join(tmpdir(), 'torc-copy-'));
+  t.after(() => rm(copy, { recursive: true }));
+  process.kill(original.pid, 'SIGSTOP');
+  await cp(original.folder, copy, { recursive: true, filter: (path) => !basename(path).startsWith('LOCK') });
+  const [peerPort = 0, port = 0] = await freePorts(2);
+  const list = ring.list.replace(/n3=.*$/, `n3=127.0.0.1:${peerPort}/resp=${port}`);
+  await using twin = await TorcProcess.startOn(copy, '--node', 'n3', '--peers', list, '--port', String(port));
+  await joined(twin);
+
+  process.kill(original.pid, 'SIGCONT');
+  await until('the original ends', 30_000, () => (original.isRunning ? undefined : true));
+  assert.equal(original.ending, 1);
+  await until(
+    'it has said why',
+    30_000,
+    () => /torc: stopped, another process runs as this member: n[12] /.exec(original.output) ?? undefined,
+  );
+
+  await level([ring.node(1), ring.node(2), twin]);
+  using client = await RawClient.connect(twin.port);
+  assert.equal(textOf(await client.command('SET', 'k', 'v')), 'OK');
+});
