@@ -1,8 +1,11 @@
 /** The space of deleted values returns without further writes, and on request at once. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { encodeRecord } from '@torc/base/record/codec';
 import type { CompactionStatus } from '../../src/background/manual-compaction.ts';
+import { REMOVES_VALUE } from '../../src/commit-log/entry.ts';
 import type { Engine } from '../../src/engine.ts';
+import { RecordView } from '../../src/read/record-view.ts';
 import { sumOf } from '../../src/version/version.ts';
 import { keyOf, put, recordOf, valueUnder, World } from '../support/world.ts';
 
@@ -45,6 +48,20 @@ class Store {
       this.#stamp += 1;
       put(this.engine, keyOf(`${prefix} ${n}`), recordOf(this.#stamp, value));
       if (n % 50 === 49 || n === count - 1) await this.wait(5);
+    }
+  }
+
+  /** A follower does not read the value under a tombstone, so it does not learn its size. */
+  deleteAsFollower(prefix: string, count: number): void {
+    const { engine } = this;
+    const view = new RecordView();
+    for (let n = 0; n < count; n += 1) {
+      this.#stamp += 1;
+      const [key, bytes] = [keyOf(`${prefix} ${n}`), encodeRecord(recordOf(this.#stamp))];
+      view.assume(engine.memtable.find(key), bytes.length);
+      const ref = engine.stage(key, view, bytes.length, false);
+      engine.memtable.bytesOf(ref).set(bytes, engine.memtable.recordAt(ref));
+      engine.publish(ref, key, view, REMOVES_VALUE);
     }
   }
 
@@ -131,20 +148,20 @@ test('an idle engine without garbage rewrites nothing, and its checks come to an
   assert.deepEqual([flusher.flushedBytes, compactor.steps], before);
 });
 
-test('under a steady load of short-lived values the disk holds a few seconds of them', async () => {
+test('under a steady load of short-lived values a follower keeps little more than the live ones', async () => {
   const store = await new Store().open();
   store.keepsTombstones = true;
-  // With many entries at the bottom, the number of tombstones above it begins no sweep.
-  await store.write('small', 8000, 'v');
-  await store.compact();
+  const value = LARGE.repeat(5);
+  await store.write('lasting', 5000, 'v'.repeat(600));
   let peakBytes = 0;
-  for (let second = 0; second < 120; second += 1) {
-    await store.write(`second ${second}`, 8, LARGE.repeat(5));
-    if (second >= 5) await store.write(`second ${second - 5}`, 8);
-    await store.wait(990);
+  for (let second = 0; second < 150; second += 1) {
+    await store.write(`second ${second}`, 8, value);
+    if (second >= 15) store.deleteAsFollower(`second ${second - 15}`, 8);
+    await store.wait(995);
     peakBytes = Math.max(peakBytes, store.engine.parts.shelf.liveBytes);
   }
-  assert.ok(peakBytes < 2600 * KIB, `${peakBytes} bytes of tables`);
+  const liveBytes = 5000 * 670 + 15 * 8 * value.length;
+  assert.ok(peakBytes < 1.8 * liveBytes, `${peakBytes} bytes of tables for ${liveBytes} live ones`);
 });
 
 test('a manual compaction frees garbage that is below every threshold', async () => {
