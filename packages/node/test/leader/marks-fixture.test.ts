@@ -4,17 +4,28 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { at, CopiesWorld, partitionOf } from '../support/copies-world.ts';
 
-const FIXTURE = new URL('../fixtures/leader-marks-1/', import.meta.url);
-
-test('a follower with a tail, a damaged copy and a hint are found as they were written', async () => {
+function openFixture(folder: string): Promise<CopiesWorld> {
+  const fixture = new URL(`../fixtures/${folder}/`, import.meta.url);
   const world = new CopiesWorld();
-  for (const name of readdirSync(FIXTURE)) {
-    const bytes = readFileSync(new URL(name, FIXTURE));
+  for (const name of readdirSync(fixture)) {
+    const bytes = readFileSync(new URL(name, fixture));
     const file = world.disk.create(name);
     file.writeNow(bytes, 0, bytes.length, 0);
     file.close();
   }
-  const { copies } = await world.open();
+  return world.open();
+}
+
+test('an uncommitted change whose log segment is gone is found by its archived key', async () => {
+  const { copies, disk } = await openFixture('leader-marks-1-archive');
+  assert.ok(!disk.list('').includes('log-0000000001'));
+  const found = copies.found(partitionOf('k0'));
+  assert.deepEqual([found?.mark.copy.state, found?.mark.copy.at, found?.mark.copy.commit], ['whole', at(2), at(1)]);
+  assert.ok(Buffer.from(found?.backlog[0]?.changes ?? []).includes('tail'));
+});
+
+test('a follower with a tail, a damaged copy and a hint are found as they were written', async () => {
+  const { copies } = await openFixture('leader-marks-1');
   const partition = partitionOf('k0');
   assert.deepEqual(copies.found(partition)?.mark, {
     promised: at(0).term,
