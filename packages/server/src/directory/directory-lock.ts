@@ -20,6 +20,7 @@ import { Reserve } from '@torc/storage/reserve';
 import { asDiskError } from '../ports/disk-fs-file.ts';
 import { FsDisk, makeDurably } from '../ports/disk-fs.ts';
 import { codeOf } from '../process/error-code.ts';
+import { requireSupportedPlatform } from '../process/platform.ts';
 import { guarded, guardText, readText, removeGuard } from './lock-guard.ts';
 import { type Holder, holderText, LOCK_NAME, nameOf, parseHolder, stateOf, thisProcess } from './lock-holder.ts';
 import { BEAT_MS, sightHolder, type Sighting, type Watched } from './lock-watch.ts';
@@ -51,6 +52,7 @@ export class DirectoryLock {
    * both. After a holder that cannot be looked up from here it takes ten seconds, and `waits` is called before.
    */
   static async acquire(directory: string, waits?: (holder: Holder) => void): Promise<DirectoryLock> {
+    requireSupportedPlatform(directory);
     makeDurably(directory);
     const holder = thisProcess(randomBytes(8).toString('hex'));
     try {

@@ -19,7 +19,6 @@ import {
   openSync,
   readdirSync,
   renameSync,
-  statfsSync,
   type Stats,
   statSync,
   unlinkSync,
@@ -29,6 +28,7 @@ import { assert } from '@torc/base/assert';
 import type { CreateOptions, Disk, DiskFile } from '@torc/base/ports/disk';
 import { copyAccess, PRIVATE_MODE } from '../process/file-access.ts';
 import { asDiskError, asLinkError, FsFile } from './disk-fs-file.ts';
+import { FreeSpace } from './free-space.ts';
 import { keepSpareFiles, withSpareFiles } from '../process/spare-files.ts';
 import { syncDirectory, syncDirectoryOnPool } from '../process/sync-directory.ts';
 
@@ -39,6 +39,7 @@ export class FsDisk implements Disk {
   readonly #root: string;
   readonly #open: Set<FsFile> = new Set();
   readonly #mayChange: () => void;
+  readonly #freeSpace: FreeSpace;
 
   /**
    * Makes the root directory if it is missing, durably. `mayChange` is asked before anything is changed, and before a sync is called
@@ -47,6 +48,7 @@ export class FsDisk implements Disk {
   constructor(root: string, mayChange: () => void = () => {}) {
     this.#root = resolve(root);
     this.#mayChange = mayChange;
+    this.#freeSpace = new FreeSpace(this.#root);
     makeDurably(this.#root);
     keepSpareFiles();
   }
@@ -77,9 +79,7 @@ export class FsDisk implements Disk {
 
   freeBytes(): number {
     try {
-      const { blocks, bavail, bsize } = statfsSync(this.#root);
-      // Some file systems do not say.
-      return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
+      return this.#freeSpace.bytes();
     } catch (error: unknown) {
       throw asDiskError(error, '');
     }
