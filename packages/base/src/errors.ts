@@ -39,6 +39,14 @@ export class DamageError extends Error {
   }
 }
 
+/** An intact file in a format version that this release cannot read. */
+export class UnknownFormatError extends DamageError {
+  constructor(path: string, version: number) {
+    super(path, 0, '');
+    this.message = `${path} has format version ${version}, which this release does not know: start the release that wrote it`;
+  }
+}
+
 /** Bytes from outside that do not decode. The message says where and why. */
 export class CodecError extends Error {
   override readonly name = 'CodecError';

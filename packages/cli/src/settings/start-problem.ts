@@ -2,7 +2,7 @@
 import { existsSync, lstatSync, readdirSync, readlinkSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { DamageError, DiskError } from '@torc/base/errors';
+import { DamageError, DiskError, UnknownFormatError } from '@torc/base/errors';
 import { UsersError } from '@torc/server/acl/acl-file';
 import { codeOf, orElse } from '@torc/server/process/error-code';
 import { CredentialError } from '@torc/server/process/credential-files';
@@ -26,7 +26,7 @@ function problemOf(error: unknown, directory: string, port: number | string): st
   if (!(error instanceof Error)) return unknownProblem(String(error));
   if (SAY_ALL.some((kind) => error instanceof kind)) return error.message;
   if (error instanceof JoinRefusal) return `this node cannot join: ${error.message}`;
-  if (error instanceof MembershipError) return `${directory}: ${error.message}`;
+  if (error instanceof MembershipError || error instanceof UnknownFormatError) return `${directory}: ${error.message}`;
   if (error instanceof DamageError) {
     const cure = memberFileCure(error.path);
     if (cure !== undefined) return `${directory}: ${error.message}. ${cure}`;

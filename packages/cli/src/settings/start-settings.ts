@@ -205,7 +205,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
       text(
         'autoscale',
         'file',
-        'policy of the autoscaler, which this member may then run',
+        'policy of the autoscaler, which this member may then run; raises the ring to topology format 4 for good',
         undefined,
         option('policyFile'),
       ),

@@ -1,7 +1,7 @@
 /** Small files that are replaced whole: written under another name, synced, renamed, and the rename synced. */
 import { asciiBytes, printableText } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
-import { DiskError } from '@torc/base/errors';
+import { DiskError, UnknownFormatError } from '@torc/base/errors';
 import type { CreateOptions, Disk, DiskFile } from '@torc/base/ports/disk';
 import { parentOf } from '@torc/base/ports/disk-path';
 import { TEMPORARY_SUFFIX } from '@torc/storage/commit-log/names';
@@ -68,6 +68,13 @@ export function removeIfThere(disk: Disk, name: string): boolean {
 export function readSmallText(disk: Disk, name: string, mostBytes: number): string | undefined {
   const bytes = readSmallFile(disk, name, mostBytes);
   return bytes && printableText(bytes).replaceAll('\\x0a', '\n');
+}
+
+/** Throws if the text is an intact file whose first line, `torc KIND VERSION`, has another version. */
+export function requireVersion(name: string, text: string, known: number): void {
+  const version = Number(/^torc \w+ (\d{1,9})\n/.exec(text)?.[1] ?? known);
+  const isIntact = withChecksum(text.slice(0, text.lastIndexOf('sum '))) === text;
+  if (version !== known && isIntact) throw new UnknownFormatError(name, version);
 }
 
 /** Appends the line with the checksum that such a file ends with. */

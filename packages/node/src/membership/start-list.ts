@@ -4,7 +4,7 @@
  */
 import { asciiBytes, equalBytes, readU32, readU53, writeU32, writeU53 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
-import { DamageError } from '@torc/base/errors';
+import { DamageError, UnknownFormatError } from '@torc/base/errors';
 import type { StartName } from '@torc/wire/peer/messages';
 
 export interface NamedStart extends StartName {
@@ -48,13 +48,14 @@ export function encodeStarts({ hasMet, starts }: StartList): Uint8Array {
 /** Throws a `DamageError` for what `encodeStarts` does not write. `path` is for people. */
 export function decodeStarts(bytes: Uint8Array, path: string): StartList {
   const end = bytes.length - CRC_BYTES;
-  const isWhole =
+  const isIntact =
     bytes.length >= HEAD_BYTES + CRC_BYTES &&
     equalBytes(bytes, 0, MAGIC.length, MAGIC, 0, MAGIC.length) &&
-    bytes[7] === VERSION &&
-    readU32(bytes, 8) * ITEM_BYTES === end - HEAD_BYTES &&
     readU32(bytes, end) === crc32c(bytes, 0, end);
-  if (!isWhole) throw new DamageError(path, 0, 'it is not a list of starts');
+  if (isIntact && bytes[7] !== VERSION) throw new UnknownFormatError(path, bytes[7] as number);
+  if (!isIntact || readU32(bytes, 8) * ITEM_BYTES !== end - HEAD_BYTES) {
+    throw new DamageError(path, 0, 'it is not a list of starts');
+  }
   const starts: NamedStart[] = [];
   for (let at = HEAD_BYTES; at < end; at += ITEM_BYTES) {
     starts.push({ actor: readU32(bytes, at), boot: readU53(bytes, at + 4), life: readU32(bytes, at + 12) });

@@ -8,7 +8,7 @@ import { asciiBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { MembershipError } from '@torc/node/membership/enrol';
-import { readSmallText, replaceSmallFile, withChecksum } from '@torc/node/membership/small-file';
+import { readSmallText, replaceSmallFile, requireVersion, withChecksum } from '@torc/node/membership/small-file';
 import { orElse } from '../process/error-code.ts';
 import { checkedList, memberText, MOST_MEMBERS, parseMember, PeerListError, type ListedMember } from './peer-list.ts';
 
@@ -28,6 +28,7 @@ export interface StoredMembers {
 export function readMembers(disk: Disk): StoredMembers | undefined {
   const text = readSmallText(disk, MEMBERS_FILE, MOST_BYTES);
   if (text === undefined) return undefined;
+  requireVersion(MEMBERS_FILE, text, 1);
   const [, node = '', lines = ''] = FORM.exec(text) ?? [];
   const stored = { node, members: listOf(lines) };
   if (stored.members.every((member) => member.node !== node) || textOf(stored) !== text) {

@@ -1,0 +1,37 @@
+/** A member's small files from a later release are refused by their version, and not reported as damage. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { asciiBytes, writeU32 } from '@torc/base/bytes';
+import { crc32c } from '@torc/base/crc32c';
+import { replaceSmallFile, withChecksum } from '@torc/node/membership/small-file';
+import { encodeStarts } from '@torc/node/membership/start-list';
+import { SimClock } from '@torc/sim/clock';
+import { SimDisk } from '@torc/sim/disk/disk';
+import { SimRandom } from '@torc/sim/random';
+import { Scheduler } from '@torc/sim/scheduler';
+import { damagedMemberFiles } from '../../src/join/member-files.ts';
+
+function laterStarts(): Uint8Array {
+  const bytes = encodeStarts({ hasMet: true, starts: [] });
+  bytes[7] = 7;
+  writeU32(bytes, bytes.length - 4, crc32c(bytes, 0, bytes.length - 4));
+  return bytes;
+}
+
+async function problemWith(name: string, bytes: Uint8Array): Promise<string> {
+  const scheduler = new Scheduler();
+  const disk = new SimDisk({ clock: new SimClock(scheduler), random: new SimRandom(1) });
+  await scheduler.settle(replaceSmallFile(disk, name, bytes));
+  return damagedMemberFiles(disk)[0]?.message ?? '';
+}
+
+for (const [name, bytes] of [
+  ['identity', asciiBytes(withChecksum('torc identity 7\nanything else\n'))],
+  ['cluster/members', asciiBytes(withChecksum('torc members 7\nanything else\n'))],
+  ['cluster/starts', laterStarts()],
+] as const) {
+  test(`${name} of a later release is refused by its version, unless its checksum is wrong`, async () => {
+    assert.match(await problemWith(name, bytes), /has format version 7, which this release does not know/);
+    assert.match(await problemWith(name, bytes.with(-2, (bytes.at(-2) ?? 0) ^ 1)), /is damaged/);
+  });
+}
