@@ -33,7 +33,7 @@ export class SmallDisk implements Disposable {
 
   fill(): void {
     const { blocks, bfree, bsize } = statfsSync(this.#folder);
-    this.#resize((blocks - bfree) * bsize + SLACK_BYTES);
+    this.resize((blocks - bfree) * bsize + SLACK_BYTES);
     this.topUp();
   }
 
@@ -51,14 +51,14 @@ export class SmallDisk implements Disposable {
 
   makeRoom(): void {
     rmSync(this.#ballast, { force: true });
-    this.#resize(ROOMY_BYTES);
+    this.resize(ROOMY_BYTES);
   }
 
   [Symbol.dispose](): void {
     execFileSync('umount', ['--lazy', this.#folder]);
   }
 
-  #resize(bytes: number): void {
+  resize(bytes: number): void {
     // The options of the first mount name users as seen from outside a namespace, and would be refused inside.
     execFileSync('mount', ['--options-mode', 'ignore', '-o', `remount,size=${bytes}`, this.#folder]);
   }
