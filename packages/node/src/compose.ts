@@ -28,7 +28,7 @@ import { resetMarks } from './leader/copies/reset-marks.ts';
 import { Keyspace } from './replica/keyspace.ts';
 import { TorcNode, type NodeListener, type NodeParts } from './node.ts';
 import { Pacer } from './pacing/pacer.ts';
-import { ExpiryClock } from './time/expiry-clock.ts';
+import { ExpiryClock, saveExpiryTime } from './time/expiry-clock.ts';
 import { sleep } from './time/sleep.ts';
 import { RecordStore } from './replica/record-store.ts';
 import { StampSource, type CeilingStore } from './time/stamp-source.ts';
@@ -207,12 +207,5 @@ function ceilingsIn(engine: Engine, clock: ExpiryClock): CeilingStore {
 /** The only replica has all data, so its horizon follows the stamps. Members of a ring agree on one: `horizon-keeper.ts`. */
 async function standaloneForgetRule(engine: Engine, clock: ExpiryClock, stamps: StampSource): Promise<ForgetRule> {
   const wallMs = clock.wallMs();
-  return { horizon: (await keepWall(engine, wallMs)) ? stamps.last : 0, wallMs };
-}
-
-/** What is forgotten as expired has expired for every later start, also for one whose wall clock was set back. */
-function keepWall(engine: Engine, wallMs: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    engine.setStatesLater([[STATE_WALL_MS, wallMs]], resolve);
-  });
+  return { horizon: (await saveExpiryTime(engine, wallMs)) ? stamps.last : 0, wallMs };
 }

@@ -16,8 +16,8 @@ import type { Facts } from '@torc/cluster/gossip/messages';
 import type { Leadership } from '@torc/cluster/leader/leadership';
 import type { ForgetRule } from '@torc/storage/compaction/forget-rule';
 import { runAside } from '@torc/storage/run-aside';
-import { STATE_WALL_MS } from '@torc/storage/state-names';
 import type { NodeParts } from './node.ts';
+import { saveExpiryTime } from './time/expiry-clock.ts';
 
 /** A step costs a few syncs on each node, so there are ten in a grace period, within these bounds. */
 const STEP_MS = { least: 500, most: 60_000 };
@@ -113,10 +113,7 @@ export class HorizonKeeper {
     const { clock, engine, ports, stamps } = this.#parts.node;
     const wanted = Math.min(this.forgetsBelow, stamps.last);
     if (wanted > this.#durable) {
-      const isDurable = await new Promise((resolve) =>
-        engine.setStatesLater([[STATE_WALL_MS, clock.wallMs()]], resolve),
-      );
-      if (isDurable === true) this.#durable = Math.min(wanted, this.forgetsBelow);
+      if (await saveExpiryTime(engine, clock.wallMs())) this.#durable = Math.min(wanted, this.forgetsBelow);
     }
     const below = Math.min(this.#durable, this.forgetsBelow);
     if (below > 0) ports.probe.reached('horizon: tombstones may go');

@@ -96,7 +96,7 @@ test('tombstones that a full disk took back are written again', async () => {
   const world = await opened();
   await fill(world, 1000, () => 3000);
   await world.flush();
-  world.disk.capacityBytes = world.disk.usedBytes();
+  world.disk.capacityBytes = world.disk.usedBytes() + 4096;
   await world.pass(4000);
   assert.ok(world.node.figures().expiredKeys > 0 && world.valueCount > 0, 'the sweep ran, and the disk refused it');
   world.disk.capacityBytes = Number.POSITIVE_INFINITY;

@@ -1,6 +1,8 @@
 /** The keys that a node's expiry sweep is responsible for, and how it deletes them: alone, or as a leader. */
+import type { Engine } from '@torc/storage/engine';
 import { type EngineKey, FIRST_SYSTEM_BUCKET, type KeyRange } from '@torc/storage/key';
 import type { Expirer } from '../replica/expirer.ts';
+import { saveExpiryTime } from '../time/expiry-clock.ts';
 
 export interface ExpiryScope {
   /** Called before each round. Returns the key ranges that the scope has gained since the last call. */
@@ -13,12 +15,12 @@ export interface ExpiryScope {
   expire(key: EngineKey, cutoffMs: number): boolean;
 }
 
-/** A standalone node owns all client keys, and has only its own clock. */
-export function standaloneScope(expirer: Expirer): ExpiryScope {
+/** A standalone node owns all client keys, and has only its own clock. Its next start continues from the cutoff. */
+export function standaloneScope(engine: Engine, expirer: Expirer): ExpiryScope {
   return {
     refresh: () => [],
     owns: (firstPrefix) => firstPrefix < FIRST_SYSTEM_BUCKET * 2 ** 32,
-    confirmTime: (ownMs) => Promise.resolve(ownMs),
+    confirmTime: async (ownMs) => ((await saveExpiryTime(engine, ownMs)) ? ownMs : 0),
     expire: (key, cutoffMs) => expirer.expire(key, cutoffMs),
   };
 }

@@ -42,7 +42,7 @@ export class ExpirySweep {
 
   constructor(parts: SweepParts) {
     this.#parts = parts;
-    this.#scope = standaloneScope(parts.expirer);
+    this.#scope = standaloneScope(parts.engine, parts.expirer);
   }
 
   begin(): void {

@@ -4,6 +4,8 @@
  * expires in time.
  */
 import type { Clock } from '@torc/base/ports/clock';
+import type { Engine } from '@torc/storage/engine';
+import { STATE_WALL_MS } from '@torc/storage/state-names';
 
 export class ExpiryClock {
   readonly #clock: Clock;
@@ -30,4 +32,11 @@ export class ExpiryClock {
     this.#lastMonotonicMs = monotonicMs;
     return Math.floor(this.#lastMs);
   }
+}
+
+/** Makes a time durable, so that no later start judges expiry by an earlier one. Settles with false if the disk is full. */
+export function saveExpiryTime(engine: Engine, wallMs: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    engine.setStatesLater([[STATE_WALL_MS, wallMs]], resolve);
+  });
 }
