@@ -62,8 +62,7 @@ export async function ask(
     return reply;
   } catch (error) {
     if (!(error instanceof ConnectionLost)) throw error;
-    if (isLate)
-      throw new AskError(`${address} did not answer within ${waitMs / 1000} s: is it stopped, or overloaded?`);
+    if (isLate) throw silentError(address, `within ${waitMs / 1000} s`);
     throw lostError(address, error, credentials);
   } finally {
     clearTimeout(timer);
@@ -71,8 +70,8 @@ export async function ask(
   }
 }
 
-export function nobodyAt(address: string): AskError {
-  return new AskError(`nobody listens on ${address}`, NEXT);
+export function silentError(address: string, when: string): AskError {
+  return new AskError(`${address} did not answer ${when}: is it stopped, or overloaded?`);
 }
 
 export function refusedBy(address: string, reply: string): AskError {
@@ -82,7 +81,7 @@ export function refusedBy(address: string, reply: string): AskError {
 
 export function lostError(address: string, { message, isRefusal }: ConnectionLost, { tls }: Credentials): AskError {
   if (isRefusal) return refusedBy(address, message);
-  if (message.includes('ECONNREFUSED')) return nobodyAt(address);
+  if (message.includes('ECONNREFUSED')) return new AskError(`nobody listens on ${address}`, NEXT);
   return new AskError(`${address} cannot be asked: ${message}`, tlsAdvice(message, tls));
 }
 

@@ -30,6 +30,7 @@ import { LoneChanges } from './join/lone-changes.ts';
 import type { MemberChanges } from './join/member-changes.ts';
 import { writeMembers } from './join/members-file.ts';
 import type { AddressOptions } from './join/own-address.ts';
+import type { ListedMember } from './join/peer-list.ts';
 import { ownPlace, type Peering, PeerSide } from './join/peering.ts';
 import { NodeWatch } from './log/node-watch.ts';
 import type { MetricsServer } from './metrics/metrics-server.ts';
@@ -177,6 +178,16 @@ export class TorcServer {
     }
   }
 
+  /** Settles when commands on keys can be served, or with a warning after `limitMs`; never, when it is closed before. */
+  async serving(limitMs: number): Promise<void> {
+    const { clock, ringHost } = this.#resp;
+    const untilMs = clock.monotonicMs() + limitMs;
+    while (ringHost?.ring.isReady === false) {
+      if (clock.monotonicMs() >= untilMs) return this.#runtime.log.emit('waits-for-peers', { waitedMs: limitMs });
+      await sleep(clock, JOIN_POLL_MS);
+    }
+  }
+
   /** Settles when it serves together with every member; never, when it is closed before. */
   async joined(): Promise<void> {
     while (this.#resp.ringHost?.ring.isJoined === false) await sleep(this.#resp.clock, JOIN_POLL_MS);
@@ -212,9 +223,9 @@ export class TorcServer {
       credentials: this.#credentials.peers,
       admitsAny: this.#options.admit !== 'added',
       freeBytes: () => this.#runtime.ports.disk.freeBytes(),
-      name: () => {
+      asMember: () => {
         const peering = lonePeering(this.#options, this.port, this.#credentials);
-        return 'refused' in peering ? peering : peering.node;
+        return 'refused' in peering ? peering : (peering.members[0] as ListedMember);
       },
       becomeRing: () => (this.#becoming = this.#becomeRing()),
     });
@@ -228,9 +239,11 @@ export class TorcServer {
     if ('refused' in peering) return peering;
     const { users } = resp.info.access;
     const peers = new PeerSide(peering, peering.address, this.#credentials.peers, runtime.log);
+    let isDecided = false;
     try {
       await peers.port.bound;
       await writeMembers(runtime.ports.disk, peering);
+      isDecided = true;
       const begin = await resp.node.prepareRing(membershipOf(await peers.enrol(runtime.ports), options, users));
       // A FLUSHALL that is under way writes without frames.
       while (resp.info.clients().some(({ session }) => session.begun?.writes === true))
@@ -247,7 +260,8 @@ export class TorcServer {
       if (this.#ring !== undefined || !(error instanceof DiskError || codeOf(error) !== '')) throw error;
       peers.port.close();
       await peers.closeCalls();
-      return { refused: 'invalid', message: `this node cannot become a ring: ${(error as Error).message}` };
+      const rest = isDecided ? '. The conversion has begun, and the next start completes it' : '';
+      return { refused: 'invalid', message: `this node cannot become a ring: ${(error as Error).message}${rest}` };
     }
   }
 

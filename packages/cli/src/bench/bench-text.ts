@@ -13,6 +13,7 @@ export interface BenchResult {
   /** Processor time of this process, as a share of one processor. */
   readonly busy: number;
   readonly isStopped: boolean;
+  readonly verifies: boolean;
 }
 
 /** From here on it may be this process that the figures are about, and not the node. */
@@ -20,7 +21,7 @@ const MOST_BUSY = 0.8;
 
 const BAR = 40;
 
-export function benchText({ figures, seconds, neverBegun, rate, busy, isStopped }: BenchResult): string {
+export function benchText({ figures, seconds, neverBegun, rate, busy, isStopped, verifies }: BenchResult): string {
   const { reads, writes, all, missed } = figures;
   const rows = Object.entries({ reads, writes, all }).flatMap(([name, latencies]) =>
     latencies.count === 0 ? [] : [rowOf(name, latencies, seconds)],
@@ -50,7 +51,17 @@ export function benchText({ figures, seconds, neverBegun, rate, busy, isStopped 
     all.count === 0 ? '' : `\n${histogramText(all)}`,
     remarks.length === 0 ? '' : '\n',
     ...remarks.map((text) => `${paint('yellow', 'note:')} ${text}\n`),
+    verifies ? `\n${verdictText(figures)}\n` : '',
   ].join('');
+}
+
+function verdictText({ checked, wrong, failures }: Figures): string {
+  const reads = countText(checked, 'read');
+  const failed = failures === 0 ? '' : `; ${countText(failures, 'request')} failed`;
+  if (wrong > 0)
+    return `${paint('red', 'verification failed:')} ${countText(wrong, 'wrong answer')} in ${reads}${failed}`;
+  if (checked === 0) return `${paint('yellow', 'not verified:')} no read found a value to check${failed}`;
+  return `${paint(failures === 0 ? 'green' : 'yellow', 'verified:')} ${reads} checked, none was wrong${failed}`;
 }
 
 export function benchJson({ figures, seconds, neverBegun, rate, busy, isStopped }: BenchResult): object {
@@ -67,6 +78,7 @@ export function benchJson({ figures, seconds, neverBegun, rate, busy, isStopped 
     neverBegun,
     retries,
     failed: Object.fromEntries([...failed].map(([code, { count }]) => [code, count])),
+    checked: figures.checked,
     wrong,
     wrongExamples,
   };

@@ -51,6 +51,8 @@ export class Figures {
   retries = 0;
   /** By code: how many, and what the first of them said. */
   readonly failed: Map<string, { count: number; readonly first: string }> = new Map();
+  /** With `--verify`: reads that found a value, or had to. */
+  checked = 0;
   wrong = 0;
   readonly wrongExamples: string[] = [];
 

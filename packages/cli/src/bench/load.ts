@@ -101,6 +101,7 @@ export class Load {
     const { values } = await store.read(this.#name(key));
     if (values.length === 0) this.#figures.missed += 1;
     if (!this.#options.verify) return;
+    if (values.length > 0 || mustBeThere) this.#figures.checked += 1;
     if (values.length === 0 && mustBeThere) this.#figures.isWrong(`${this.#name(key)} was written and has no value`);
     for (const value of values) {
       const wrong = this.#values.wrongIn(key, value);

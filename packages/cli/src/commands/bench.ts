@@ -143,7 +143,7 @@ async function measure(
   const seconds = (performance.now() - startMs) / 1000;
   const { user, system } = process.cpuUsage(cpuBefore);
   const busy = (user + system) / 1e6 / seconds;
-  return { figures, seconds, neverBegun, rate, busy, isStopped: stop.aborted };
+  return { figures, seconds, neverBegun, rate, busy, isStopped: stop.aborted, verifies: flags.verify };
 }
 
 function progressText({ all, failures }: Figures, { startMs }: Pace): string {

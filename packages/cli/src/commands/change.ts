@@ -2,6 +2,7 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { addressText, parseAddress } from '@torc/server/join/node-address';
 import { PeerListError } from '@torc/server/join/peer-list';
+import { MEMBER_HELP, memberName } from '../changes/member-name.ts';
 import { type ChangeFlags, runChange } from '../changes/run-change.ts';
 import { wholeIn } from '../flags/flag-values.ts';
 import { addNodeOptions } from '../flags/node-flags.ts';
@@ -31,7 +32,7 @@ export function removeCommand(): Command {
   const command = new Command('remove')
     .summary('remove a member')
     .description('Moves the replicas of a member to the others, and takes it out of the ring. The member may be dead.')
-    .argument('<node>', 'its name, as torc status shows it', trimmed)
+    .argument('<node>', MEMBER_HELP, trimmed)
     .option('--fewer-copies', 'also if too few hosts are left for all copies of a key', false);
   const examples: Lesson['examples'] = [
     ['torc remove n4 --dry-run', 'only the plan'],
@@ -49,7 +50,7 @@ export function replaceCommand(): Command {
   const command = new Command('replace')
     .summary('give the replicas of a member to a new one')
     .description('Adds a waiting node in the place of a member, which may be dead, and removes that member.')
-    .argument('<node>', 'the name of the member that goes', trimmed)
+    .argument('<node>', 'the name or the host:port of the member that goes', trimmed)
     .argument('<address>', ADDRESS, address);
   const examples: Lesson['examples'] = [
     ['torc replace n3 127.0.0.1:7383 --dry-run', 'only the plan'],
@@ -65,7 +66,7 @@ export function weightCommand(): Command {
     .description(
       'Gives a member another weight, and moves replicas until each has a share in proportion to its weight.',
     )
-    .argument('<node>', 'its name, as torc status shows it', trimmed)
+    .argument('<node>', MEMBER_HELP, trimmed)
     .argument('<weight>', 'a whole number; members begin with 1, or their --weight', wholeIn(1, 65_535));
   const examples: Lesson['examples'] = [
     ['torc weight n2 2 --dry-run', 'twice the share of a member with 1'],
@@ -99,7 +100,14 @@ export function addChangeOptions(command: Command): void {
 function changing(command: Command, lesson: Lesson, order: (args: readonly unknown[]) => readonly string[]): Command {
   addChangeOptions(command);
   teach(command, lesson);
-  return command.action(() => reportErrors(() => runChange(order(command.processedArgs), command.opts<ChangeFlags>())));
+  return command.action(() =>
+    reportErrors(async () => {
+      const flags = command.opts<ChangeFlags>();
+      const args: unknown[] = [...command.processedArgs];
+      if (command.registeredArguments[0]?.name() === 'node') args[0] = await memberName(flags, String(args[0]));
+      return runChange(order(args), flags);
+    }),
+  );
 }
 
 function address(text: string): string {

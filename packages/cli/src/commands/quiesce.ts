@@ -5,6 +5,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import type { QuiesceStatus } from '@torc/server/status';
 import { askRing } from '../changes/ask-changes.ts';
 import { timeText } from '../changes/change-text.ts';
+import { MEMBER_HELP, memberName } from '../changes/member-name.ts';
 import { reportRefusal } from '../changes/run-change.ts';
 import { progressLine } from '../convergence/progress.ts';
 import { parseDuration } from '../flags/flag-values.ts';
@@ -30,7 +31,7 @@ export function quiesceCommand(): Command {
     .description(
       'Moves the leadership away from a member, and waits until the ring can do without it. The member keeps its data, and no spare replaces it meanwhile.',
     )
-    .argument('<node>', 'its name, as torc status shows it', (text) => text.trim())
+    .argument('<node>', MEMBER_HELP, (text) => text.trim())
     .addOption(new Option('--for <time>', 'so long, with the reboot').argParser(time).default(10 * MINUTE_MS, '10m'))
     .addOption(new Option('--timeout <time>', 'wait at most so long').argParser(time).default(MINUTE_MS / 2, '30s'))
     .addOption(new Option('--end', 'let it lead again now').default(false).conflicts(['for', 'timeout']))
@@ -52,7 +53,8 @@ function time(text: string): number {
   return ms;
 }
 
-async function quiesce(node: string, flags: QuiesceFlags): Promise<number> {
+async function quiesce(typed: string, flags: QuiesceFlags): Promise<number> {
+  const node = await memberName(flags, typed);
   const untilMs = performance.now() + flags.timeout;
   const line = progressLine();
   let status = await askRing<QuiesceStatus>(flags, 'TORC.QUIESCE', node, String(flags.end ? 0 : flags.for));

@@ -8,11 +8,17 @@ import { PEER_PORT_OFFSET, type ListedMember } from '@torc/server/join/peer-list
 import { TorcServer, type ServeOptions } from '@torc/server/server';
 import { keepHeapSmall } from '@torc/server/process/small-heap';
 import { LostDirectoryError } from '@torc/server/directory/tenure';
-import { ownPlace, SupersededError } from '@torc/server/join/peering';
+import { ownPlace, REJOIN_ADVICE, SupersededError } from '@torc/server/join/peering';
 import { UnsafeBindError } from '@torc/server/protection';
 import { setExitCode } from '../exit.ts';
 import type { Forming } from '../settings/forming.ts';
 import { startProblem } from '../settings/start-problem.ts';
+
+/**
+ * How long a member holds its ready line back for its peers. Not for ever: a script may start the next member only after
+ * that line. Published in `docs/operating/limits.md`.
+ */
+const READY_WAIT_MS = 10_000;
 
 /** `forming`: it first waits until all members have found each other, unless the directory knows them. */
 export async function startNode(options: ServeOptions, forming: Forming | undefined): Promise<void> {
@@ -41,10 +47,20 @@ async function serve(options: ServeOptions): Promise<TorcServer> {
   printMetrics(server);
   if (server.tlsPort !== undefined)
     process.stdout.write(`torc tls resp=${endpointText({ host: server.host, port: server.tlsPort })}\n`);
-  process.stdout.write(`torc ready resp=${endpointText(server)}${node === undefined ? '' : ` node=${node}`}\n`);
-  if (node !== undefined) void server.joined().then(() => process.stdout.write(`torc joined node=${node}\n`));
-  else if (process.stdout.isTTY || process.env['TORC_HINTS'] === '1') printHints(server.port);
+  if (node !== undefined) {
+    void announceMember(server, node);
+    return server;
+  }
+  process.stdout.write(`torc ready resp=${endpointText(server)}\n`);
+  if (process.stdout.isTTY || process.env['TORC_HINTS'] === '1') printHints(server.port);
   return server;
+}
+
+async function announceMember(server: TorcServer, node: string): Promise<void> {
+  await server.serving(READY_WAIT_MS);
+  process.stdout.write(`torc ready resp=${endpointText(server)} node=${node}\n`);
+  await server.joined();
+  process.stdout.write(`torc joined node=${node}\n`);
 }
 
 /** `start` answers nothing when it was stopped before there was a server. */
@@ -76,7 +92,9 @@ async function run(
   await server.close();
   if (end !== undefined) {
     process.stdout.write(`torc removed node=${end}\n`);
-    process.stderr.write(`torc: ${end} was removed from its ring, and has stopped: delete ${directory}\n`);
+    process.stderr.write(
+      `torc: ${end} was removed from its ring, and has stopped. You can delete ${directory}: ${REJOIN_ADVICE}\n`,
+    );
   }
   letGoOfParent();
 }

@@ -7,7 +7,7 @@ import { ConnectionLost } from '@torc/client/connection/pipeline';
 import { addressOf } from '@torc/client/connection/redis-url';
 import { InvalidArgumentError } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
-import { lostError, nobodyAt, refusedBy, type Asked } from '../ask-node.ts';
+import { lostError, refusedBy, silentError, type Asked } from '../ask-node.ts';
 import { NOT_ASKED } from '../flags/node-flags.ts';
 import { setExitCode } from '../exit.ts';
 import { MACHINE } from '../machine.ts';
@@ -24,7 +24,7 @@ const NEXT: Partial<Readonly<Record<TorcErrorCode, string>>> = {
   busy: 'ask for less at a time',
 };
 
-/** Connects to the ring behind a node, or to the node. An `AskError` when nobody is there. */
+/** Connects to the ring behind a node, or to the node. Rejects with an `AskError` that says why it cannot. */
 export async function connectTo(
   { host, port, db = 0, credentials }: Asked,
   options: Omit<ConnectOptions, 'nodes' | 'bucket'> = {},
@@ -35,7 +35,9 @@ export async function connectTo(
   } catch (error) {
     if (!(error instanceof TorcError)) throw error;
     if (error.cause instanceof ConnectionLost) throw lostError(address, error.cause, credentials);
-    throw error.code === 'unavailable' ? nobodyAt(address) : refusedBy(address, error.message);
+    const cause = error.cause instanceof Error ? error.cause : error;
+    const isSilent = cause instanceof TorcError && cause.code === 'timed-out';
+    throw isSilent ? silentError(address, 'in time') : refusedBy(address, cause.message);
   }
 }
 

@@ -2,7 +2,7 @@
 import { AskError } from '@torc/server/net/ask-server';
 import { endpointText } from '@torc/server/net/endpoint';
 import type { Status } from '@torc/server/status';
-import { stateText } from '../changes/change-text.ts';
+import { stateText, timeText } from '../changes/change-text.ts';
 import { countText, figure, renderTable, sizeCell, sizeText } from '../table.ts';
 import { paint } from '../terminal.ts';
 import { certificateCell, certificateProblems } from './certificate-text.ts';
@@ -10,19 +10,20 @@ import { setBackProblem } from './clock-text.ts';
 import { durationText } from '../duration-text.ts';
 import { moveNotes } from './moves-text.ts';
 import { countOf, pendingOf, pendingText } from './pending.ts';
-import { problemsOf, type ClusterView } from './cluster-view.ts';
+import { problemsOf, type ClusterView, type Ring } from './cluster-view.ts';
 
 export function statusText(view: ClusterView): string {
   const { ring, places, answers } = view;
   const hasTls = [...answers.values()].some((answer) => 'tls' in answer);
-  const rows = ring.members.map(({ node, host, rack, dc, gossip, isUp, seats, firstSeats, fillingSeats }) => {
+  const rows = ring.members.map((member) => {
+    const { node, host, rack, dc, gossip, isUp, seats, firstSeats, fillingSeats } = member;
     const place = places[node];
     const answer = answers.get(node);
     const own = answer instanceof AskError ? undefined : answer;
     const exchanges = Object.entries(own?.ring?.exchanges ?? {}).map(([outcome, count]) => `${count} ${outcome}`);
     return {
       NODE: node,
-      STATE: answer instanceof AskError || !isUp ? 'down' : stateOf(own),
+      STATE: answer instanceof AskError || !isUp ? 'down' : stateOf(member, own),
       RESP: place && endpointText({ host: place.host, port: place.respPort }),
       PLACE: [dc, rack, ...(host === node ? [] : [host])].join('/'),
       REPLICAS: seats,
@@ -42,7 +43,7 @@ export function statusText(view: ClusterView): string {
   });
   const problems = problemsOf(view);
   const head = `cluster ${ring.clusterId}, topology ${ring.epoch}, ${ring.partitions} partitions, as ${ring.node} sees it\n\n`;
-  return `${head}${renderTable(rows)}\n${changeNotes(view)}${moveNotes(ring)}${pendingLine(view)}${verdict(problems)}`;
+  return `${head}${renderTable(rows)}\n${changeNotes(view)}${quiesceNotes(ring)}${moveNotes(ring)}${pendingLine(view)}${verdict(problems)}`;
 }
 
 /** A node that is alone. */
@@ -83,6 +84,15 @@ function changeNotes(view: ClusterView): string {
   return changes.map((change) => `${paint('yellow', 'note:')} ${stateText(change)}\n`).join('');
 }
 
+function quiesceNotes({ members }: Ring): string {
+  const notes = members.map(({ node, quiescedUntilMs: untilMs }) =>
+    untilMs === undefined
+      ? ''
+      : `${paint('yellow', 'note:')} ${node} is quiesced until ${timeText(untilMs)} UTC; torc quiesce ${node} --end lets it lead again\n`,
+  );
+  return notes.join('');
+}
+
 function pendingLine(view: ClusterView): string {
   const pending = pendingOf(view);
   // Members that are absent are among the problems.
@@ -91,9 +101,11 @@ function pendingLine(view: ClusterView): string {
     : `${countOf(pending)} to go until the ring has converged: ${pendingText(pending)}\n`;
 }
 
-function stateOf(answer: Status | undefined): string {
+function stateOf({ state, quiescedUntilMs, dcState }: Ring['members'][number], answer: Status | undefined): string {
   const standing = answer?.ring?.standing ?? 'unknown';
-  return standing === 'sound' ? 'up' : standing;
+  if (standing !== 'sound') return standing;
+  if (state === 'leaving') return state;
+  return dcState ?? (quiescedUntilMs === undefined ? 'up' : 'quiesced');
 }
 
 function verdict(problems: readonly string[]): string {

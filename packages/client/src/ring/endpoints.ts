@@ -41,8 +41,8 @@ export class Endpoints {
   #isClosed = false;
   /** The error of a node that refused this client. */
   #refusal: string | undefined;
-  /** Why the last node could not be reached. */
-  #loss: ConnectionLost | undefined;
+  /** Why the last node gave no table: its connection was lost, it was silent, or it answered with an error. */
+  #failure: Error | undefined;
   /** The user may not ask for the slots: all calls go to the nodes that were named. */
   #isUnmapped = false;
   #levelDenial: string | undefined;
@@ -67,7 +67,7 @@ export class Endpoints {
     await this.#learn();
     if (this.#table !== undefined || this.#isAlone || this.#isUnmapped) return;
     if (this.#refusal !== undefined) throw new TorcError(isDenial(this.#refusal) ? 'denied' : 'invalid', this.#refusal);
-    const cause = this.#loss;
+    const cause = this.#failure;
     const why = cause === undefined ? '' : `: ${cause.message}`;
     throw new TorcError('unavailable', `none of ${this.#options.seeds.join(', ')} can be reached${why}`, { cause });
   }
@@ -138,10 +138,10 @@ export class Endpoints {
       try {
         if (await this.#askOne(endpoint)) return;
       } catch (error) {
-        if (error instanceof ConnectionLost && error.isRefusal) this.#refusal = error.message;
-        else if (error instanceof ConnectionLost) this.#loss = error;
         const isExpected = error instanceof TorcError || error instanceof CodecError;
         if (!(isExpected || error instanceof ConnectionLost || error instanceof PipelineFull)) throw error;
+        if (error instanceof ConnectionLost && error.isRefusal) this.#refusal = error.message;
+        else this.#failure = error;
       }
     }
   }
@@ -152,7 +152,7 @@ export class Endpoints {
     const isFirst = this.#table === undefined && !this.#isAlone;
     if (reply instanceof ErrorReply) {
       if (reply.code === 'NOAUTH') this.#refusal = reply.text;
-      if (reply.code !== 'NOPERM') return false;
+      if (reply.code !== 'NOPERM') throw new TorcError('unavailable', reply.text);
       if (isFirst) await this.#probeLevels(endpoint, call);
       this.#isUnmapped = true;
       return true;

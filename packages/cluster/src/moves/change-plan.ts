@@ -95,11 +95,18 @@ export function planChange(topology: Topology, request: ChangeRequest, stocks: R
     members,
     imbalanceBefore: imbalanceOf(topology.members, before),
     imbalanceAfter: imbalanceOf(next.members, after),
-    violations: planReplicas(next).violations.map(({ placementClass, what }) => `class ${placementClass}: ${what}`),
+    violations: violationTexts(next),
     warnings: warningsOf(next, silent, isDead ? node : undefined),
     isDead,
     isFullyReplicated: silent.length === 0 && isWhole(topology),
   };
+}
+
+/** A ring without a host for spares breaks no rule of the operator's: three nodes with three copies are the usual ring. */
+function violationTexts(topology: Topology): string[] {
+  return planReplicas(topology)
+    .violations.filter(({ kind }) => kind !== 'spare-host')
+    .map(({ placementClass, what }) => `class ${placementClass}: ${what}`);
 }
 
 type Rows = readonly (readonly number[])[];

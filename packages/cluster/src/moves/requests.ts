@@ -161,7 +161,7 @@ function joined(topology: Topology, { id, host, rack, dc, weight, address }: Joi
   if (memberNamed(topology, id) !== undefined) {
     throw new ChangeRefusal(
       'invalid',
-      `${id} is a member already: give the new node another name, or start it in the place of ${id} with an empty directory`,
+      `${id} is a member already: give the new node another name, or start it in the place of ${id}, with an empty directory and --join`,
     );
   }
   if (actor > LIMITS.actor) throw new ChangeRefusal('invalid', 'all actor numbers are given out');

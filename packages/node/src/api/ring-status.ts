@@ -3,6 +3,7 @@
  * replicas and how many of them are rebuilding, and what this member's joins came to. The names of the fields
  * are published: `seats` are replicas, `filling` is rebuilding, and `standing` is the recovery status.
  */
+import { type DcOut, dcsOutOf, quiescedOf } from '@torc/cluster/topology/out-of-service';
 import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { LeaderRing } from '../leader/leader-ring.ts';
 import type { Member } from '../member.ts';
@@ -20,6 +21,10 @@ export interface MemberStatus {
   readonly state: TopologyMember['state'];
   /** Whether the node that answers reaches it. */
   readonly isUp: boolean;
+  /** While it is quiesced: until when, in ms since 1970. */
+  readonly quiescedUntilMs?: number;
+  /** While its data centre is out of service. */
+  readonly dcState?: DcOut;
   /** Absent in the answers of releases without gossip. */
   readonly gossip?: GossipStatus;
   /**
@@ -101,7 +106,7 @@ export function ringStatus(member: Member): RingStatus {
     actor: ring.actor,
     standing: recoveryStatus.state,
     partitions: 2 ** partitionBits,
-    members: memberStatuses(member),
+    members: withServiceStates(member, memberStatuses(member)),
     classes: classes.map(({ name, copies, placements: placed }) => {
       const led = leadersOf(name, placed.length);
       const seats = placed.map((one) => one.replicas.map(({ actor, rebuilding }) => (rebuilding ? -actor : actor)));
@@ -113,6 +118,15 @@ export function ringStatus(member: Member): RingStatus {
     horizonMs: member.horizon.forgetsBeforeMs,
     moves: moveStatus(member),
   };
+}
+
+/** Adds what an operator has taken out of service. */
+function withServiceStates({ node, ring }: Member, members: readonly MemberStatus[]): MemberStatus[] {
+  const [quiesced, dcsOut] = [quiescedOf(ring.topology, node.wallMs()), dcsOutOf(ring.topology)];
+  return members.map((status) => {
+    const [quiescedUntilMs, dcState] = [quiesced.get(status.actor), dcsOut.get(status.dc)];
+    return { ...status, ...(quiescedUntilMs !== undefined && { quiescedUntilMs }), ...(dcState && { dcState }) };
+  });
 }
 
 export function leaderStatus(

@@ -24,6 +24,10 @@ export class MembershipError extends Error {
   override readonly name = 'MembershipError';
 }
 
+/** A founder's first command line would make it a founder again, which the ring sends away once more. */
+export const REJOIN_ADVICE =
+  'its data are no longer needed. To add it again, start it on an empty directory with --join HOST:PORT of a member, in place of --bootstrap, --expect and --peers';
+
 export interface Expected {
   /** The name of the starting node. */
   readonly node: string;
@@ -69,9 +73,7 @@ export function requireNotRemoved(disk: Disk): void {
   const topology = found && readTopology(disk);
   if (found === undefined || topology?.clusterId !== found.clusterId || !canGrow(topology)) return;
   if (memberOf(topology, found.actor) !== undefined) return;
-  throw new MembershipError(
-    `${found.node} was removed from cluster ${found.clusterId}: to add it again, start it with an empty directory`,
-  );
+  throw new MembershipError(`${found.node} was removed from cluster ${found.clusterId}: ${REJOIN_ADVICE}`);
 }
 
 /** `undefined`: the directory is nobody's. One that a member has started in, and whose identity is missing, is not. */

@@ -3,22 +3,15 @@
  * unless this node demands proof of its peers.
  */
 import { askServer, AskError } from '../net/ask-server.ts';
-import { type Endpoint, endpointText } from '../net/endpoint.ts';
+import { type Endpoint } from '../net/endpoint.ts';
 import { DialError, type PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { JoinRefusal, peerPortIn } from './join-answer.ts';
 import { isPort } from './node-address.ts';
 import { type ListedMember, type MemberAddress, memberText } from './peer-list.ts';
-import {
-  type Candidate,
-  parseCandidate,
-  parsePresence,
-  type Presence,
-  presenceInStatus,
-  type Question,
-} from './questions.ts';
+import { parsePresence, type Presence, presenceInStatus, type Question } from './questions.ts';
 
 /** Published in `docs/operating/limits.md`. */
-const WAIT_MS = 3000;
+export const WAIT_MS = 3000;
 
 export interface Call {
   readonly address: MemberAddress;
@@ -92,26 +85,8 @@ async function askAsClient(endpoint: Endpoint, member: string): Promise<string> 
   }
 }
 
-/** The node that waits at this address to be added. Rejects with an `AskError` that says how to start one. */
-export async function askCandidate(dialer: PeerDialer, { host, peerPort }: MemberAddress): Promise<Candidate> {
-  const next = 'start the new node with --standby, an empty directory and the peer credentials of the ring';
-  const endpoint = { host, port: peerPort };
-  if (!isPort(peerPort)) throw new AskError('name the peer port of the new node, as in host:port@peer-port');
-  try {
-    const question = JSON.stringify({ kind: 'describe' } satisfies Question);
-    const { node, answer } = await within(new AbortController().signal, (limit) =>
-      dialer.ask(endpoint, question, limit),
-    );
-    const candidate = parseCandidate(answer);
-    if (candidate?.member.node === node) return candidate;
-    throw new AskError(`${node} at ${endpointText(endpoint)} belongs to a ring already, or founds one`, next);
-  } catch (error) {
-    if (!(error instanceof DialError)) throw error;
-    throw new AskError(error.message, next);
-  }
-}
-
-async function within<T>(signal: AbortSignal, work: (limit: AbortSignal) => Promise<T>): Promise<T> {
+/** Runs `work` with a signal that aborts with `signal`, or after the time limit of a question. */
+export async function within<T>(signal: AbortSignal, work: (limit: AbortSignal) => Promise<T>): Promise<T> {
   const limit = new AbortController();
   const end = (): void => limit.abort();
   const timer = setTimeout(end, signal.aborted ? 0 : WAIT_MS);

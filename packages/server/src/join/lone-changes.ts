@@ -1,12 +1,18 @@
-/** Changes of members at a lone node: it becomes a ring of one when the first node is added, and not before. */
+/**
+ * Changes of members at a lone node: it becomes a ring of one when the first node is added, and not before. There is no way
+ * back, so every check that the ring would make comes first.
+ */
+import { planFirstAddition } from '@torc/node/api/first-addition';
 import type { ChangeStatus, Refused } from '@torc/node/api/growth-types';
 import { FIRST_PARTITIONS } from '@torc/node/membership/first-topology';
 import type { TorcNode } from '@torc/node/node';
 import { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
+import { sharesPort } from './founding.ts';
 import { candidateAt, type MemberChanges, type Order, timed, type TimedPlan } from './member-changes.ts';
-import type { MemberAddress } from './peer-list.ts';
+import type { ListedMember, MemberAddress } from './peer-list.ts';
 import type { Candidate } from './questions.ts';
+import { joiningNode } from './roster.ts';
 
 export interface LoneChangesParts {
   readonly node: TorcNode;
@@ -14,11 +20,14 @@ export interface LoneChangesParts {
   /** Whether a node may make itself a member by asking. */
   readonly admitsAny: boolean;
   readonly freeBytes: () => number;
-  /** The name that it will have as a member, or why its settings allow no ring. */
-  readonly name: () => string | Refused;
+  /** The member that it will be, or why its settings allow no ring. */
+  readonly asMember: () => ListedMember | Refused;
   /** Makes it a ring of one, and gives that ring's changes. */
   readonly becomeRing: () => Promise<MemberChanges | Refused>;
 }
+
+/** Each attempt waits some seconds for a ring that has only just started. */
+const MAX_ATTEMPTS = 3;
 
 const WARNINGS = [
   'the node becomes a ring for good: commands that change several keys together then need them in one slot (CROSSSLOT)',
@@ -50,7 +59,13 @@ export class LoneChanges implements MemberChanges {
 
   async apply(order: Order): Promise<ChangeStatus | Refused> {
     const ring = order.kind === 'add' ? await this.#ringFor(order.at) : ALONE;
-    return 'refused' in ring ? ring : ring.apply(order);
+    if ('refused' in ring) return ring;
+    for (let attempt = 1; ; attempt += 1) {
+      const outcome = await ring.apply(order);
+      if (!('refused' in outcome)) return outcome;
+      if (outcome.refused === 'unavailable' && attempt < MAX_ATTEMPTS) continue;
+      return { ...outcome, message: `${outcome.message}. This node has become a ring of one meanwhile, and stays one` };
+    }
   }
 
   /** The node at this address has asked to join. */
@@ -71,8 +86,9 @@ export class LoneChanges implements MemberChanges {
   async #check(at: MemberAddress): Promise<(Candidate & { readonly name: string; readonly bytes: number }) | Refused> {
     const { node, credentials } = this.#parts;
     if (this.#becoming === undefined && node.wasMember) return COPY;
-    const name = this.#parts.name();
-    if (typeof name !== 'string') return name;
+    const own = this.#parts.asMember();
+    if ('refused' in own) return own;
+    const name = own.node;
     const candidate = await candidateAt(new PeerDialer(name, credentials), at);
     if ('refused' in candidate) return candidate;
     const { member, freeBytes } = candidate;
@@ -82,13 +98,17 @@ export class LoneChanges implements MemberChanges {
         message: `this node will be named ${name}: give the new one another --node and --host-label`,
       };
     }
+    if (sharesPort(own, member)) {
+      return {
+        refused: 'invalid',
+        message: `${member.node} advertises the address of this node: correct its --advertise`,
+      };
+    }
     const { tableBytes, memtableUsedBytes } = node.figures().engine;
     const bytes = tableBytes + memtableUsedBytes;
-    if (freeBytes >= bytes) return { ...candidate, name, bytes };
-    return {
-      refused: 'room',
-      message: `${member.node} has ${freeBytes} bytes free, and a copy takes ${bytes}: make room there`,
-    };
+    const founder = { ...joiningNode(own), storedBytes: bytes, freeBytes: this.#parts.freeBytes() };
+    const plan = await planFirstAddition(founder, { ...joiningNode(member), freeBytes });
+    return 'refused' in plan ? plan : { ...candidate, name, bytes };
   }
 }
 

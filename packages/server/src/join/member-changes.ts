@@ -2,7 +2,7 @@
 import type { ChangePlan, ChangeRequest, ChangeStatus, Refused } from '@torc/node/api/growth-types';
 import { AskError } from '../net/ask-server.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
-import { askCandidate } from './ask-member.ts';
+import { askCandidate } from './ask-candidate.ts';
 import type { MemberAddress } from './peer-list.ts';
 import type { Candidate } from './questions.ts';
 

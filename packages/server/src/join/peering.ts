@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { assert } from '@torc/base/assert';
 import type { Bucket } from '@torc/node/bucket';
-import { enrol, MembershipError, requireNotRemoved } from '@torc/node/membership/enrol';
+import { enrol, MembershipError, REJOIN_ADVICE, requireNotRemoved } from '@torc/node/membership/enrol';
 import type { RingApi, Topology } from '@torc/node/api/ring-api';
 import type { Member, Membership } from '@torc/node/member';
 import type { NodePorts } from '@torc/node/compose';
@@ -19,7 +19,7 @@ import { RingChanges } from './ring-changes.ts';
 import { RollCall } from './roll-call.ts';
 import { requireNoTwin } from './twin.ts';
 
-export { MembershipError, requireNotRemoved };
+export { MembershipError, REJOIN_ADVICE, requireNotRemoved };
 export { SupersededError } from '@torc/node/membership/start-check';
 
 export interface Peering {

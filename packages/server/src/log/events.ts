@@ -425,6 +425,11 @@ export const EVENTS = {
     text: 'the autoscaler could not take over, or a node did not join or stop',
     fields: { problem: '' },
   },
+  'waits-for-peers': {
+    level: 'warn',
+    text: 'the node listens, but commands on keys may be answered UNAVAILABLE until it has met its peers: start them, or see torc status',
+    fields: { waitedMs: 'before it printed its ready line' },
+  },
   'log-lines-dropped': {
     level: 'warn',
     text: 'standard error could not be written for a while, and log lines were dropped',

@@ -1,0 +1,41 @@
+/** A member on the command line: by its name, or by the address that `torc add` took. */
+import { lookup } from 'node:dns/promises';
+import { parseAddress } from '@torc/server/join/node-address';
+import { PeerListError } from '@torc/server/join/peer-list';
+import { type Asked, askStatus } from '../ask-node.ts';
+
+export const MEMBER_HELP = 'its name or its host:port, as torc status shows them';
+
+/** The name of the member that `typed` means; `typed` itself if it is no member's address, so that the ring refuses it. */
+export async function memberName(asked: Asked, typed: string): Promise<string> {
+  const address = addressIn(typed);
+  if (address === undefined) return typed;
+  const { places = {} } = await askStatus(asked);
+  const atPort = Object.entries(places).filter(([, { respPort, peerPort }]) =>
+    [respPort, peerPort].includes(address.respPort),
+  );
+  const exact = atPort.find(([, { host }]) => host === address.host);
+  if (exact !== undefined || atPort.length === 0) return exact?.[0] ?? typed;
+  const [wanted = [], ...found] = await Promise.all(
+    [address.host, ...atPort.map(([, { host }]) => host)].map(ipAddressesOf),
+  );
+  const [match, ...others] = atPort.filter((_, at) => found[at]?.some((ip) => wanted.includes(ip)));
+  // The name of a service may lead to several members.
+  return match === undefined || others.length > 0 ? typed : match[0];
+}
+
+function addressIn(text: string): ReturnType<typeof parseAddress> | undefined {
+  try {
+    return parseAddress(text);
+  } catch (error) {
+    if (!(error instanceof PeerListError)) throw error;
+    return undefined;
+  }
+}
+
+function ipAddressesOf(host: string): Promise<readonly string[]> {
+  return lookup(host, { all: true }).then(
+    (all) => all.map(({ address }) => address),
+    () => [],
+  );
+}

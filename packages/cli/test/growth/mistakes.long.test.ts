@@ -1,0 +1,94 @@
+/** An operator's mistakes and a node's odd states: each gets its own message, and a refusal changes nothing. */
+import assert from 'node:assert/strict';
+import process from 'node:process';
+import { after, before, describe, test } from 'node:test';
+import { parseMember } from '@torc/server/join/peer-list';
+import { candidateLine } from '@torc/server/join/questions';
+import { NodeCredentials } from '@torc/server/node-credentials';
+import { PeerPort } from '@torc/server/ports/transport-tcp';
+import { freeRow } from '../../../server/test/support/free-ports.ts';
+import { refusedStart } from '../../../server/test/support/refused-start.ts';
+import { statusOf } from '../../../server/test/support/torc-ring.ts';
+import { ChangingRing, type RingNode } from './changing-ring.ts';
+
+const MIB = 1024 * 1024;
+
+describe('a lone node', { timeout: 480_000 }, () => {
+  const ring = new ChangingRing();
+  let lone: RingNode;
+  let waiting: RingNode;
+  const refusal = async (line: string): Promise<string> => (await ring.run(`${line} --yes`, 1)).err;
+  before(async () => {
+    lone = await ring.lone();
+    waiting = await ring.standby('n2');
+  });
+  after(() => ring[Symbol.asyncDispose]());
+
+  test('torc get tells a stopped node and a waiting one from an absent one', async (t) => {
+    process.kill(lone.process.pid, 'SIGSTOP');
+    t.after(() => process.kill(lone.process.pid, 'SIGCONT'));
+    assert.match((await ring.place.sh('torc get k', lone.port)).err, /did not answer in time: is it stopped/);
+    assert.match((await ring.place.sh('torc get k', waiting.port)).err, /LOADING .* stands by for torc add/);
+  });
+
+  test('torc add names the typed address, and the cure of each mistake', async (t) => {
+    const [unused, otherPeerPort] = [await freeRow(1), await freeRow(1)];
+    const odd = await ring.standby('n3', '--peer-port', String(otherPeerPort));
+    t.after(() => odd.process.kill());
+    const at = (port: number): string => `127.0.0.1:${port}`;
+    const peer = await freeRow(1);
+    const mistaken = await ring.standby('n4', '--peer-port', String(peer));
+    t.after(() => mistaken.process.kill());
+    for (const [address, cure] of [
+      [at(peer), `${at(peer)} is the peer port of n4: name it as ${at(mistaken.port)}@${peer}`],
+      [at(odd.port), `the node at ${at(odd.port)} waits, but not with the peer port ${odd.port + 10_000}: add @`],
+      [at(lone.port), `the server at ${at(lone.port)} does not wait to be added`],
+      [at(unused), `nobody listens on ${at(unused)}: start the new node with --standby`],
+    ] as const) {
+      const said = await refusal(`torc add ${address}`);
+      assert.ok(said.includes(cure), said);
+    }
+  });
+
+  test('stays alone when the new node has room for its data, but not for the reserve', async (t) => {
+    const port = await freeRow(1);
+    const credentials = new NodeCredentials({}, 'small');
+    const keeper = { node: 'small', credentials: credentials.peers, refused: () => {} };
+    const small = new PeerPort({ host: ['127.0.0.1'], port: port + 10_000 }, keeper);
+    t.after(() => small.close());
+    await small.bound;
+    const member = parseMember(`small=127.0.0.1:${port + 10_000}`);
+    small.gate.answerer = () => candidateLine({ member, freeBytes: 100 * MIB });
+    assert.match(await refusal(`torc add 127.0.0.1:${port}`), /small would be given .* needs 25\d MiB free/);
+    assert.equal((await statusOf(lone.process)).ring, undefined);
+  });
+});
+
+describe('a ring', { timeout: 480_000 }, () => {
+  const ring = new ChangingRing();
+  before(() => ring.found(2));
+  after(() => ring[Symbol.asyncDispose]());
+
+  test('violates nothing by getting its third member', async () => {
+    const n3 = await ring.standby('n3');
+    assert.doesNotMatch((await ring.run(`torc add 127.0.0.1:${n3.port} --yes`)).text, /violated/);
+    await n3.process.ready();
+  });
+
+  test('shows a quiesced member as such, until it may lead again', async () => {
+    await ring.run(`torc quiesce localhost:${ring.node('n3').port}`);
+    assert.match((await ring.place.sh('torc status', ring.ports[0])).text, /^n3 +quiesced [^]*n3 is quiesced until/m);
+    await ring.run('torc quiesce n3 --end');
+    assert.match((await ring.place.sh('torc status', ring.ports[0])).text, /^n3 +up /m);
+  });
+
+  test('removes a founder by its address, and tells it how to come back', async () => {
+    const n2 = ring.node('n2');
+    assert.match((await ring.run('torc remove 127.0.0.1:1 --yes', 1)).err, /127\.0\.0\.1:1 is no member/);
+    await ring.run(`torc remove 127.0.0.1:${n2.port} --fewer-copies --yes`);
+    await ring.left(n2);
+    const cure = /n2 was removed from .* an empty directory .*--join/;
+    assert.match(n2.process.output, cure);
+    assert.match(await refusedStart(n2.process.folder, '--standby', '--node', 'n2'), cure);
+  });
+});

@@ -1,0 +1,75 @@
+/**
+ * Asks the node that `torc add` names to describe itself. The question goes to its peer port, which the operator has
+ * usually not typed. So after a failure the typed port is examined, and the message is about that.
+ */
+import { AskError, askServer } from '../net/ask-server.ts';
+import { type Endpoint, endpointText } from '../net/endpoint.ts';
+import { DialError, type DialFailure, type PeerDialer } from '../peer-auth/peer-dialer.ts';
+import { WAIT_MS, within } from './ask-member.ts';
+import { addressText, isPort } from './node-address.ts';
+import type { MemberAddress } from './peer-list.ts';
+import { type Candidate, parseCandidate, type Question } from './questions.ts';
+
+const START = 'start the new node with --standby on an empty directory';
+
+/** Failures that leave open whether the address is the right one. */
+const UNEXPLAINED: readonly DialFailure[] = ['absent', 'cut', 'malformed'];
+
+/** The node that waits at this address to be added. Rejects with an `AskError` that says what to change. */
+export async function askCandidate(dialer: PeerDialer, at: MemberAddress): Promise<Candidate> {
+  const { host, respPort, peerPort } = at;
+  const answer = await describe(dialer, { host, port: peerPort });
+  if (!(answer instanceof DialError)) return answer;
+  const typed = { host, port: respPort };
+  if (UNEXPLAINED.includes(answer.failure)) throw await explain(dialer, typed, peerPort, answer);
+  const cure =
+    answer.failure === 'unreachable'
+      ? 'check the host name, and that this node can reach that port'
+      : 'start the new node with the peer credentials of the ring';
+  throw new AskError(`the peer port of ${endpointText(typed)} cannot be used (${answer.message})`, cure);
+}
+
+async function describe(dialer: PeerDialer, endpoint: Endpoint): Promise<Candidate | DialError> {
+  if (!isPort(endpoint.port)) return new DialError('absent', `there is no port ${endpoint.port}`);
+  try {
+    const question = JSON.stringify({ kind: 'describe' } satisfies Question);
+    const never = new AbortController().signal;
+    const { node, answer } = await within(never, (limit) => dialer.ask(endpoint, question, limit));
+    const candidate = parseCandidate(answer);
+    if (candidate?.member.node === node) return candidate;
+    return new DialError('cut', `${node} belongs to a ring already, or founds one`);
+  } catch (error) {
+    if (!(error instanceof DialError)) throw error;
+    return error;
+  }
+}
+
+async function explain(dialer: PeerDialer, typed: Endpoint, peerPort: number, failure: DialError): Promise<AskError> {
+  const address = endpointText(typed);
+  const atTyped = await describe(dialer, typed);
+  if (!(atTyped instanceof DialError)) {
+    const { member } = atTyped;
+    return new AskError(`${address} is the peer port of ${member.node}`, `name it as ${addressText(member)}`);
+  }
+  if (atTyped.failure === 'absent') return new AskError(`nobody listens on ${address}`, START);
+  const reply = await ping(typed);
+  if (/^('?PONG|-NOAUTH|-NOPERM)/.test(reply)) {
+    return new AskError(`the server at ${address} does not wait to be added, it serves already`, START);
+  }
+  if (reply.startsWith('-LOADING') && failure.failure === 'absent') {
+    const cure = 'add @ and its --peer-port to the address';
+    return new AskError(`the node at ${address} waits, but not with the peer port ${peerPort}`, cure);
+  }
+  const cure = `${START} and with the peer credentials of the ring; name it as host:port, or host:port@peer-port`;
+  return new AskError(`no node waits at ${address} (on its peer port: ${failure.message})`, cure);
+}
+
+/** Empty: the port speaks TLS, or no RESP at all. */
+async function ping(endpoint: Endpoint): Promise<string> {
+  try {
+    return await askServer(endpoint, ['PING'], { waitMs: WAIT_MS });
+  } catch (error) {
+    if (!(error instanceof AskError)) throw error;
+    return '';
+  }
+}

@@ -1,0 +1,26 @@
+/** The ready line of a member is a promise: a write that follows it is not refused because the ring is still starting. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { freeRow } from '../support/free-ports.ts';
+import { torcOnly } from '../support/launch.ts';
+import { RawClient } from '../support/raw-client.ts';
+import { TorcProcess } from '../support/torc-process.ts';
+import { until } from '../support/until.ts';
+import { say } from '../support/user-talk.ts';
+
+test('the first member of a new ring waits for the slower ones', { skip: torcOnly, timeout: 300_000 }, async () => {
+  const first = await freeRow(2);
+  const list = `n1=127.0.0.1:${first + 10_000},n2=127.0.0.1:${first + 10_001}`;
+  const begin = (name: string, port: number): Promise<TorcProcess> =>
+    TorcProcess.begin('--bootstrap', '--node', name, '--peers', list, '--port', String(port));
+  await using n1 = await begin('n1', first);
+  await until('n1 listens', 120_000, () => n1.output.includes('"event":"ready"') || undefined);
+  using client = await RawClient.connect(first);
+  assert.equal(await say(client, 'PING'), 'PONG');
+  assert.match(await say(client, 'INCR early'), /^-UNAVAILABLE/);
+  assert.doesNotMatch(n1.output, /^torc ready/m);
+
+  await using n2 = await begin('n2', first + 1);
+  await Promise.all([n1.ready(), n2.ready()]);
+  assert.equal(await say(client, 'SET a 1'), 'OK');
+});
