@@ -6,6 +6,7 @@ import { Saves } from '../src/directory/saves.ts';
 test('a SAVE that fails removes its partial checkpoint, and keeps the last complete one', async () => {
   const names = new Set(['save-1']);
   const saves = new Saves({
+    writes: () => 0,
     checkpoint(name) {
       names.add(name);
       return Promise.reject(new Error('no space for its manifest'));

@@ -103,8 +103,8 @@ function changing(command: Command, lesson: Lesson, order: (args: readonly unkno
   return command.action(() =>
     reportErrors(async () => {
       const flags = command.opts<ChangeFlags>();
-      const args: unknown[] = [...command.processedArgs];
-      if (command.registeredArguments[0]?.name() === 'node') args[0] = await memberName(flags, String(args[0]));
+      const args = command.processedArgs.map(String);
+      if (command.registeredArguments[0]?.name() === 'node') args[0] = await memberName(flags, args[0] ?? '');
       return runChange(order(args), flags);
     }),
   );

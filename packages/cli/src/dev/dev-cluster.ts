@@ -75,7 +75,7 @@ export class DevCluster {
         process.stderr.write(`torc: ${name} was removed from the ring, and is not started\n`);
       else if (!running.has(name)) this.#start(name, port + i, peers);
     }
-    const late = setTimeout(() => this.#show(), MEET_MS);
+    const late = setTimeout(() => this.#showLate(), MEET_MS);
     await Promise.all(this.#nodes.map(({ ended }) => ended));
     clearTimeout(late);
   }
@@ -121,6 +121,12 @@ export class DevCluster {
     const { nodes, port } = this.#flags;
     process.stdout.write(`torc cluster ready nodes=${nodes} resp=127.0.0.1:${port}-${port + nodes - 1}\n`);
     if (process.stdout.isTTY || process.env['TORC_HINTS'] === '1') this.#hint();
+  }
+
+  #showLate(): void {
+    if (this.#isShown) return;
+    process.stderr.write('torc: the nodes are still meeting: wait for the line "torc cluster ready"\n');
+    this.#show();
   }
 
   #show(): void {

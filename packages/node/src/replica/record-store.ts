@@ -82,6 +82,8 @@ export class RecordStore {
   #hasRoom = false;
   readonly running: RunningCommand;
   readonly mayBeStale = false;
+  /** Called with the key of every write, while a swap of buckets lists its keys. */
+  onWrite: ((key: EngineKey) => void) | undefined;
   readonly #values = new ValueCopier();
   readonly #seen = new SeenClock();
 
@@ -256,6 +258,7 @@ export class RecordStore {
     const { running } = this;
     if (running.isOn) running.wrote(key.end - key.start + engine.memtable.recordBytes(ref));
     engine.publish(ref, key, old, change);
+    this.onWrite?.(key);
   }
 
   /** `oldAt`: where the record stands that it replaces, or -1. */

@@ -11,6 +11,8 @@ export interface SavePorts {
   list(): Promise<readonly string[]>;
   remove(name: string): Promise<void>;
   wallMs(): number;
+  /** Records written since the start. */
+  writes(): number;
 }
 
 /** Names of copies that SAVE made; those under other names are left alone. */
@@ -20,11 +22,13 @@ export class Saves {
   readonly #ports: SavePorts;
   #isRunning = false;
   #lastMs: number;
+  #savedWrites: number;
   #succeeded = true;
 
   constructor(ports: SavePorts) {
     this.#ports = ports;
     this.#lastMs = ports.wallMs();
+    this.#savedWrites = ports.writes();
   }
 
   get isRunning(): boolean {
@@ -34,6 +38,11 @@ export class Saves {
   /** When the last one succeeded, or this process began. */
   get lastMs(): number {
     return this.#lastMs;
+  }
+
+  /** Records written since the last one that succeeded began, or since this process did. */
+  get changesSinceLast(): number {
+    return this.#ports.writes() - this.#savedWrites;
   }
 
   get lastSucceeded(): boolean {
@@ -56,6 +65,7 @@ export class Saves {
     // Two within one millisecond, or a clock set back, must not meet under one name.
     const newest = Math.max(0, ...before.map((name) => Number(name.slice('save-'.length))));
     const name = `save-${Math.max(wallMs, newest + 1)}`;
+    const writes = ports.writes();
     try {
       await ports.checkpoint(name, [USERS_FILE]);
     } catch (error) {
@@ -63,6 +73,7 @@ export class Saves {
       await Promise.allSettled([ports.remove(name)]);
       throw error;
     }
+    this.#savedWrites = writes;
     this.#lastMs = wallMs;
     for (const old of before) await ports.remove(old);
   }

@@ -30,7 +30,7 @@ export async function askCandidate(dialer: PeerDialer, at: MemberAddress): Promi
 }
 
 async function describe(dialer: PeerDialer, endpoint: Endpoint): Promise<Candidate | DialError> {
-  if (!isPort(endpoint.port)) return new DialError('absent', `there is no port ${endpoint.port}`);
+  if (!isPort(endpoint.port)) return new DialError('absent', 'its number would be above 65535');
   try {
     const question = JSON.stringify({ kind: 'describe' } satisfies Question);
     const never = new AbortController().signal;

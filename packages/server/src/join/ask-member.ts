@@ -3,7 +3,7 @@
  * unless this node demands proof of its peers.
  */
 import { askServer, AskError } from '../net/ask-server.ts';
-import { type Endpoint } from '../net/endpoint.ts';
+import type { Endpoint } from '../net/endpoint.ts';
 import { DialError, type PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { JoinRefusal, peerPortIn } from './join-answer.ts';
 import { isPort } from './node-address.ts';

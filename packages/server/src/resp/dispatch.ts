@@ -67,7 +67,19 @@ export class Dispatcher {
     if (session.command !== command.name) session.command = command.name;
     if (!(this.#local === undefined ? this.#perform(command) : this.#route(command, this.#local))) return false;
     this.#host.info.stats.ran(command, session.reply.bytes, session.replyBegin, session.reply.end, session);
+    this.#show(command);
     return true;
+  }
+
+  #ask(command: Command): void {
+    this.#show(command);
+    this.#ring.ask(command);
+  }
+
+  /** Called once for each command: when it has run here, or leaves for the ring. */
+  #show(command: Command): void {
+    const { monitors } = this.#host.info;
+    if (monitors.any) monitors.feed(this.#session, command);
   }
 
   /** The command came again and did not run here: the next one must not count as loaded. */
@@ -84,11 +96,11 @@ export class Dispatcher {
     else if ((command.isSimple || ring.isSimple(command)) && beginLocal(this.#session, command, local)) {
       if (!this.#perform(command)) local.cancel();
       else if (endLocal(this.#session, local)) return true;
-      else ring.ask(command);
+      else this.#ask(command);
     } else if (!ring.isRouted(command)) return this.#perform(command);
     else if (!this.#waitsFor(this.#host.info.pauses.waitFor(command), false)) {
       if (this.#wait.isLoaded) this.#forgetLoad();
-      ring.ask(command);
+      this.#ask(command);
     }
     return false;
   }

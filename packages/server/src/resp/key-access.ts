@@ -28,6 +28,13 @@ export function readKey(session: Session, arg: number, db: number = session.db):
   return found;
 }
 
+/** As `readKey`, for the read that the client asked for: it counts as a hit or a miss in INFO. */
+export function lookUpKey(session: Session, arg: number): boolean {
+  const found = readKey(session, arg);
+  session.info.stats.countLookup(found);
+  return found;
+}
+
 /** The stamp of what `readKey` found there. */
 export function stampOfKey(session: Session, arg: number): number {
   const { args, keyspace, db } = session;
@@ -39,6 +46,13 @@ export function copyValue(session: Session, arg: number): Uint8Array | undefined
   const { reads, view } = session;
   if (reads !== undefined) return reads.get(arg);
   return readKey(session, arg) ? view.bytes.slice(view.valueStart, view.valueEnd) : undefined;
+}
+
+/** As `copyValue`, counted as `lookUpKey` is. */
+export function lookUpValue(session: Session, arg: number): Uint8Array | undefined {
+  const value = copyValue(session, arg);
+  session.info.stats.countLookup(value !== undefined);
+  return value;
 }
 
 /** Writes `session.next`. */

@@ -87,17 +87,14 @@ const INSTEAD: ReadonlyMap<string, string> = new Map(
         'Torc has no geo index',
         'geoadd geopos geodist geohash geosearch geosearchstore georadius georadius_ro georadiusbymember georadiusbymember_ro',
       ],
-      ['a bucket keeps its number: MOVE or COPY the keys', 'swapdb'],
       ['Torc keeps strings only: sort in the client', 'sort sort_ro'],
       ['read a value with GET and its expiry with PTTL, and SET it with PX', 'dump restore restore-asking migrate'],
       ['there is no append-only file to rewrite: compactions run by themselves', 'bgrewriteaof'],
       [
         'Torc is not a replica and has none of Redis: it copies between its own nodes',
-        'replicaof slaveof psync sync replconf failover role',
+        'replicaof slaveof psync sync replconf failover',
       ],
-      ['Torc loads no modules', 'module'],
       ['INFO server has the version', 'lolwut'],
-      ['look at SLOWLOG, LATENCY and INFO commandstats', 'monitor'],
     ] as const
   ).flatMap(([advice, names]) => names.split(' ').map((name): [string, string] => [name, advice])),
 );
@@ -108,6 +105,7 @@ const INSTEAD_WITHIN: ReadonlyMap<string, string> = new Map(
     [
       ['Torc runs no scripts and no functions', 'script load exists kill debug'],
       ['Torc runs no scripts and no functions', 'function load delete list dump restore stats kill'],
+      ['Torc loads no modules', 'module load loadex unload'],
       ['LATENCY HISTORY has the figures', 'latency graph'],
       ['look at MEMORY STATS', 'memory malloc-stats'],
       ['Torc notes no reads: a client cannot be told what changed', 'client tracking trackinginfo caching getredir'],

@@ -13,6 +13,8 @@ import { catalogOf } from './access/command-catalog.ts';
 import { ClientPause } from './clients/client-pause.ts';
 import type { ClientCut } from './clients/client-cut.ts';
 import type { ClientFacts } from './clients/clients.ts';
+import { type MonitorOutput, Monitors } from './monitor/monitors.ts';
+import type { Command } from './command.ts';
 import { CommandStats } from './info/command-stats.ts';
 import type { CommandTable } from './table/command-table.ts';
 import { COMMANDS } from './commands/table.ts';
@@ -23,53 +25,26 @@ import { endSlowly } from './connection/end-slowly.ts';
 import { HeldMemory } from './connection/held-memory.ts';
 import { LatencyBudget } from './connection/late-commands.ts';
 import { LedRunner } from './forwarding/runner.ts';
+import type { RespServerOptions } from './resp-server-options.ts';
 import type { RingHost } from './ring/ring-host.ts';
 import { processInfo } from './info/process-info.ts';
 import { TurnQueue } from './connection/turn-queue.ts';
-import type { Advertised } from '../join/node-address.ts';
 import { addressOf, arrivalOf, localAddressOf } from '../net/socket-addresses.ts';
-import { type ClientPortOptions, ClientPorts } from '../net/client-ports.ts';
-import type { Certificates } from '../tls/certificates.ts';
+import { ClientPorts } from '../net/client-ports.ts';
 import { daysLeft } from '../tls/expiry.ts';
-import { Saves, type SavePorts } from '../directory/saves.ts';
+import { Saves } from '../directory/saves.ts';
 import { ScanCursors } from './commands/keys/scan-cursors.ts';
-
-export interface RespServerOptions extends ClientPortOptions {
-  readonly maxConnections: number;
-  /** How many of them the system has room for just now. */
-  readonly roomForClients?: () => number;
-  readonly limits: RespLimits;
-  /** A command that has waited so long is refused. Without it, or with 0, none is. */
-  readonly latencyBudgetMs?: number | undefined;
-  readonly version: string;
-  readonly runId: string;
-  readonly directory: string;
-  readonly sync: 'always' | 'everysec';
-  readonly debugAllowed: boolean;
-  /** Copies that SAVE made: in the data directory. */
-  readonly saves: Pick<SavePorts, 'list' | 'remove'>;
-  random(): number;
-  shutdown(): void;
-  /** Whether the data are still this node's: asked once a turn, before replies leave. */
-  readonly mayAnswer?: () => boolean;
-  /** The engine's budget: what connections hold beside it is bounded by a share of it. */
-  readonly memoryBytes: number;
-  /** A connection ends for the memory that it takes. */
-  readonly cut?: (cut: ClientCut) => void;
-  readonly advertise?: Advertised | undefined;
-  /** For clients, peers or both. */
-  readonly certificates?: Certificates | undefined;
-  /** Without it there is the user `default` alone, and changes are not kept. */
-  readonly access?: ClientAccess;
-  /** Of a node of a ring. */
-  readonly ringHost?: RingHost;
-}
 
 /** How long commands that are under way when the server closes may take to end. */
 const IDLE_MS = 5000;
 
 /** How long connections may take to end when the server closes; then they are cut. */
 const CLOSE_MS = 2000;
+
+const MONITOR = COMMANDS.named('monitor') as Command;
+
+/** Interval between samples for the peak of memory. */
+const MEMORY_SAMPLE_MS = 1000;
 
 /** Clients that are told at a time that there is no room for them. */
 const MOST_TOLD = 16;
@@ -125,6 +100,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   };
   #flushIsSet = false;
   #runner: CommandRunner | undefined;
+  #memorySampler: NodeJS.Timeout | undefined;
   #underWay = 0;
   #whenIdle: (() => void)[] = [];
   /** Sockets that the server gave and that have not closed: it counts none that is read in place. */
@@ -172,7 +148,8 @@ export class RespServer implements NodeListener, ConnectionHost {
       access: options.access ?? openToAll(clock),
       stats: new CommandStats(clock, () => node.wallMs()),
       pauses: new ClientPause(() => clock.monotonicMs()),
-      saves: new Saves({ ...options.saves, checkpoint: node.checkpoint.bind(node), wallMs: () => node.wallMs() }),
+      monitors: new Monitors({ clock, command: MONITOR, outputOf: ({ id }) => this.#monitorOutput(id) }),
+      saves: savesOf(node, options),
       scanCursors: new ScanCursors(node.identity.boot),
       random: () => options.random(),
       shutdown: () => options.shutdown(),
@@ -204,6 +181,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   async listen(): Promise<number> {
     const bound = await this.ports.listen();
     Object.assign(this.info, bound);
+    this.#memorySampler = setInterval(() => this.info.usedBytes(), MEMORY_SAMPLE_MS).unref();
     return bound.port;
   }
 
@@ -269,6 +247,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   gone(connection: Connection): void {
     this.#connections.delete(connection.session.id);
     this.#parked.delete(connection);
+    this.info.monitors.remove(connection.session);
   }
 
   onCut(connection: Connection, why: ClientCut['why'], heldBytes: number): void {
@@ -306,6 +285,7 @@ export class RespServer implements NodeListener, ConnectionHost {
 
   /** Waits for the connections to end, and cuts those that do not. */
   async close(): Promise<void> {
+    clearInterval(this.#memorySampler);
     const closed = this.ports.close();
     const empty = new Promise<void>((resolve) => {
       this.#whenEmpty = resolve;
@@ -372,6 +352,20 @@ export class RespServer implements NodeListener, ConnectionHost {
     return socket;
   }
 
+  #monitorOutput(id: number): MonitorOutput | undefined {
+    const connection = this.#connections.get(id);
+    return (
+      connection && {
+        backlogBytes: connection.replyBytes + connection.unsentBytes,
+        push: (bytes) => connection.push(bytes),
+        disconnect: (heldBytes) => {
+          if (heldBytes !== undefined) this.onCut(connection, 'not-reading', heldBytes);
+          connection.socket.destroy();
+        },
+      }
+    );
+  }
+
   #client(id: number): ClientFacts | undefined {
     const connection = this.#connections.get(id);
     return connection && this.#factsOf(connection);
@@ -391,6 +385,11 @@ export class RespServer implements NodeListener, ConnectionHost {
       unsentBytes: connection.unsentBytes,
     };
   }
+}
+
+function savesOf(node: TorcNode, { saves }: RespServerOptions): Saves {
+  const writes = (): number => node.engine.publishedRecords;
+  return new Saves({ ...saves, checkpoint: node.checkpoint.bind(node), wallMs: () => node.wallMs(), writes });
 }
 
 function openToAll(clock: Clock): ClientAccess {

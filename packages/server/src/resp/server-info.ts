@@ -2,6 +2,7 @@
 import type { ClientAccess } from './access/client-access.ts';
 import type { ClientPause } from './clients/client-pause.ts';
 import type { ClientFacts } from './clients/clients.ts';
+import type { Monitors } from './monitor/monitors.ts';
 import type { CommandStats } from './info/command-stats.ts';
 import type { Saves } from '../directory/saves.ts';
 import type { MemberChanges } from '../join/member-changes.ts';
@@ -51,6 +52,7 @@ export interface ServerInfo {
   readonly access: ClientAccess;
   readonly stats: CommandStats;
   readonly pauses: ClientPause;
+  readonly monitors: Monitors;
   readonly saves: Saves;
   readonly scanCursors: ScanCursors;
   /** Adds and removes members. An embedded node has none. */
@@ -79,6 +81,8 @@ export interface ServerInfo {
   diskBytes(): number;
   /** Bytes of the JavaScript heap and of what it holds outside, buffers among them. */
   usedBytes(): number;
+  /** The highest `usedBytes` that was seen: it is sampled every second, and whenever it is asked for. */
+  peakUsedBytes(): number;
   processId(): number;
   /** Whole seconds of CPU time, user and system. */
   cpuSeconds(): { readonly user: number; readonly system: number };

@@ -7,6 +7,8 @@ import { MOST_SLOW_ENTRIES } from './info/slow-log.ts';
 export interface Setting {
   readonly name: string;
   value(info: ServerInfo): string | number;
+  /** Redis lets it be changed, and Torc has one value: CONFIG SET accepts that value, and does nothing. */
+  readonly isFixed?: boolean;
   /** Takes another value: a whole number in these bounds. */
   readonly change?: {
     readonly least: number;
@@ -22,8 +24,8 @@ export const SETTINGS: readonly Setting[] = [
     value: (info) => info.access.log.maxLength,
     change: { least: 0, most: MOST_ACL_LOG_ENTRIES, set: (info, value) => (info.access.log.maxLength = value) },
   },
-  { name: 'appendfsync', value: (info) => info.sync },
-  { name: 'appendonly', value: () => 'yes' },
+  { name: 'appendfsync', value: (info) => info.sync, isFixed: true },
+  { name: 'appendonly', value: () => 'yes', isFixed: true },
   { name: 'bind', value: (info) => info.bind.join(' ') },
   // One connection's; a reply that would be longer is answered with an error, and the connection goes on.
   { name: 'client-output-buffer-limit', value: () => `normal ${MOST_REPLY_BYTES} 0 0` },
@@ -42,15 +44,15 @@ export const SETTINGS: readonly Setting[] = [
     },
   },
   { name: 'maxclients', value: (info) => info.maxConnections },
-  { name: 'maxmemory', value: () => 0 },
+  { name: 'maxmemory', value: () => 0, isFixed: true },
   // Of replies that were not taken, all connections.
   { name: 'maxmemory-clients', value: (info) => info.unsent.mostBytes },
-  { name: 'maxmemory-policy', value: () => 'noeviction' },
+  { name: 'maxmemory-policy', value: () => 'noeviction', isFixed: true },
   { name: 'port', value: (info) => (info.port === info.tlsPort ? 0 : info.port) },
   { name: 'proto-max-bulk-len', value: (info) => info.maxBulkBytes },
   // Only its hash is kept. CONFIG SET changes the user `default`.
   { name: 'requirepass', value: (info) => (info.access.users.default.user.isNopass ? '' : '(redacted)') },
-  { name: 'save', value: () => '' },
+  { name: 'save', value: () => '', isFixed: true },
   {
     name: 'slowlog-log-slower-than',
     value: (info) => info.stats.slowLog.thresholdUs,
@@ -65,6 +67,6 @@ export const SETTINGS: readonly Setting[] = [
     value: (info) => info.stats.slowLog.maxLength,
     change: { least: 0, most: MOST_SLOW_ENTRIES, set: (info, value) => (info.stats.slowLog.maxLength = value) },
   },
-  { name: 'timeout', value: () => 0 },
+  { name: 'timeout', value: () => 0, isFixed: true },
   { name: 'tls-port', value: (info) => info.tlsPort ?? 0 },
 ];

@@ -139,6 +139,7 @@ export function queued(session: Session, command: Command): boolean {
     reply.error(`ERR a transaction has at most ${MOST_QUEUED_COMMANDS} commands and ${MOST_QUEUED_BYTES} bytes`);
   } else {
     reply.status('QUEUED');
+    if (session.info.monitors.any) session.info.monitors.feed(session, command);
   }
   return true;
 }

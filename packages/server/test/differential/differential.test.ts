@@ -21,6 +21,7 @@ import { DIFFERENCES } from './scripts/differences.ts';
 import { SCANS } from './scripts/scans.ts';
 import { SERVER } from './scripts/server.ts';
 import { TABLE } from './scripts/table.ts';
+import { TOOLS } from './scripts/tools.ts';
 import { TRANSACTIONS } from './scripts/transactions.ts';
 import { USERS } from './scripts/users.ts';
 import { runStream, STREAMED } from './stream.ts';
@@ -45,7 +46,19 @@ const ONLY_ERRORS: ReadonlySet<string> = new Set([
 ]);
 
 /** The last one shows what is meant to differ. */
-const SCRIPTS = [CONNECTION, CLIENTS, TRANSACTIONS, SCANS, COMPLAINTS, CHANGES, SERVER, TABLE, USERS, DIFFERENCES];
+const SCRIPTS = [
+  CONNECTION,
+  CLIENTS,
+  TRANSACTIONS,
+  SCANS,
+  COMPLAINTS,
+  CHANGES,
+  SERVER,
+  TABLE,
+  TOOLS,
+  USERS,
+  DIFFERENCES,
+];
 
 const skip = againstRedis ? 'Torc is what is compared' : redisServerMissing;
 

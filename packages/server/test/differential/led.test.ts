@@ -19,6 +19,7 @@ import { COMPLAINTS } from './scripts/complaints.ts';
 import { CONNECTION } from './scripts/connection.ts';
 import { SCANS } from './scripts/scans.ts';
 import { SERVER } from './scripts/server.ts';
+import { TOOLS } from './scripts/tools.ts';
 import { TRANSACTIONS } from './scripts/transactions.ts';
 import { USERS } from './scripts/users.ts';
 import { runStream, STREAMED } from './stream.ts';
@@ -26,7 +27,7 @@ import { runStream, STREAMED } from './stream.ts';
 const commands = Number(process.env['TORC_DIFFERENTIAL_COMMANDS'] ?? 1500);
 const seed = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 1e9));
 
-const SCRIPTS = [CONNECTION, CLIENTS, SCANS, SERVER, USERS];
+const SCRIPTS = [CONNECTION, CLIENTS, SCANS, SERVER, TOOLS, USERS];
 /** With all keys in one slot. */
 const TAGGED = [TRANSACTIONS, COMPLAINTS, CHANGES];
 

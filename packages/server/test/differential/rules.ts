@@ -137,6 +137,7 @@ export const RULES: ReadonlyMap<string, Rule> = new Map([
     'slowlog',
     'latency',
     'memory',
+    'module',
     'object',
     'script',
     'function',

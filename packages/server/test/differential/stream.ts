@@ -11,7 +11,7 @@ import { isOnlyTorc, RULES } from './rules.ts';
 /** What changes the connection or the server in a way that needs a script, or takes long. */
 const SCRIPTED: ReadonlySet<string> = new Set(
   [
-    'client|kill client|pause client|unpause client|reply quit reset hello shutdown debug',
+    'client|kill client|pause client|unpause client|reply quit reset hello shutdown debug monitor swapdb',
     'flushdb flushall save bgsave scan wait config|set config|get config|resetstat config|rewrite info',
     'command command|info command|docs command|list command|count command|getkeys command|getkeysandflags',
     'slowlog|get slowlog|reset cluster|keyslot cluster|countkeysinslot cluster|getkeysinslot cluster|slots',

@@ -6,6 +6,7 @@ import { torcOnly } from '../support/launch.ts';
 import { RawClient } from '../support/raw-client.ts';
 import { TorcProcess } from '../support/torc-process.ts';
 import { untilNumber } from '../support/until.ts';
+import { say } from '../support/user-talk.ts';
 
 describe('INFO', () => {
   let torc: TorcProcess;
@@ -49,6 +50,29 @@ describe('INFO', () => {
     await client.command('SET', 'a', '1');
     await client.command('SET', 'b', '2', 'EX', '100');
     assert.match((await infoOf(client)).get('db0') ?? '', /^keys=2,expires=\d+/);
+  });
+
+  test('the peak of memory is kept, and changes are counted since the last SAVE', async () => {
+    using client = await RawClient.connect(torc.port);
+    const changes = (): Promise<number> => infoNumber(client, 'rdb_changes_since_last_save');
+    const usedBytes = await infoNumber(client, 'used_memory');
+    await client.command('SAVE');
+    assert.equal(await changes(), 0);
+    await client.command('MSET', 'x', '1', 'y', '2');
+    await client.command('DEL', 'x', 'y', 'absent');
+    assert.equal(await changes(), 4);
+    await client.command('SAVE');
+    assert.equal(await changes(), 0);
+    const info = await infoOf(client);
+    assert.ok(Number(info.get('used_memory_peak')) >= Math.max(usedBytes, Number(info.get('used_memory'))));
+    assert.match(info.get('used_memory_peak_human') ?? '', /^\d+\.\d\d[KMG]$/);
+  });
+
+  test('CONFIG SET takes a value that holds anyway, and no other', { skip: torcOnly }, async () => {
+    using client = await RawClient.connect(torc.port);
+    assert.equal(await client.command('CONFIG', 'SET', 'save', '', 'appendonly', 'YES', 'maxmemory', '0'), 'OK');
+    assert.match(await say(client, 'CONFIG SET save 900'), /^-ERR .*'save'.* only ""/);
+    assert.match(await say(client, 'CONFIG SET appendonly no'), /^-ERR .* only "yes"/);
   });
 
   test('one section can be asked for', async () => {

@@ -11,6 +11,14 @@ const NONE: readonly never[] = [];
 /** Longer than any option. */
 const WORD_BYTES = 16;
 
+/** Redis lets a user with one prefix flush, swap and watch the keys of all others. */
+const EVERY_KEY: ReadonlyMap<string, number> = new Map([
+  ['flushdb', WRITE],
+  ['flushall', WRITE],
+  ['swapdb', READ | WRITE],
+  ['monitor', READ],
+]);
+
 export class CommandNeeds implements Needs {
   readonly command: string;
   readonly databases: Needs['databases'];
@@ -25,8 +33,7 @@ export class CommandNeeds implements Needs {
     this.databases = databasesOf(command, args, db);
     this.bytes = args.bytes;
     this.keys = keysOf(command, args);
-    // Redis lets a user with one prefix flush the keys of all others.
-    this.everyKey = command.name === 'flushdb' || command.name === 'flushall' ? WRITE : 0;
+    this.everyKey = EVERY_KEY.get(command.name) ?? 0;
     this.#args = args;
   }
 
@@ -73,7 +80,8 @@ function optionAccess(name: string, args: CommandArgs): number | undefined {
 }
 
 function databasesOf({ name, keySpecs, flags }: Command, args: CommandArgs, db: number): Needs['databases'] {
-  if (name === 'flushall') return 'all';
+  if (name === 'flushall' || name === 'monitor') return 'all';
+  if (name === 'swapdb') return [...numberAt(args, 1), ...numberAt(args, 2)];
   if (name === 'select') return numberAt(args, 1);
   if (name === 'move') return [db, ...numberAt(args, 2)];
   if (name === 'copy') {

@@ -3,6 +3,7 @@
  * leaders check nothing. EXEC asks again for the whole queue, because rules may have changed since.
  */
 import type { Denial, Needs, Rights } from '../../acl/rights.ts';
+import { READ, WRITE } from '../../acl/user.ts';
 import { databaseAt } from '../database-at.ts';
 import type { Command } from '../command.ts';
 import type { Session } from '../session.ts';
@@ -59,7 +60,9 @@ export function deniedDeed(denial: Denial, needs: Needs): string {
   const object = deniedObject(denial, needs);
   if (denial.reason === 'command') return `run the '${object}' command`;
   if (denial.reason === 'database') return `access ${object === 'all' ? 'all databases' : `database ${object}`}`;
-  return denial.key === undefined ? `write every key, as '${needs.command}' does` : `access the '${object}' key`;
+  if (denial.key !== undefined) return `access the '${object}' key`;
+  const access = needs.everyKey === READ ? 'read' : needs.everyKey === WRITE ? 'write' : 'read and write';
+  return `${access} every key, as '${needs.command}' does`;
 }
 
 function deniedObject(denial: Denial, { command, bytes }: Needs): string {

@@ -57,7 +57,7 @@ export function clientLine(facts: ClientFacts): string {
 }
 
 function clientFlags(session: Session): string {
-  let flags = '';
+  let flags = session.info.monitors.has(session) ? 'O' : '';
   if (session.transaction?.isOpen === true) flags += 'x';
   if (session.closing) flags += 'c';
   if (session.noEvict) flags += 'e';

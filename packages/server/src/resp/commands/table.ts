@@ -21,6 +21,7 @@ import { object } from './keys/object.ts';
 import { randomkey } from './keys/randomkey.ts';
 import { RENAME_ROWS } from './keys/rename.ts';
 import { scan } from './keys/scan.ts';
+import { swapdb } from './keys/swapdb.ts';
 import { TTL_ROWS } from './keys/ttl.ts';
 import { acl } from './server/acl.ts';
 import { command } from './server/command.ts';
@@ -30,6 +31,9 @@ import { hotkeys } from './server/hotkeys.ts';
 import { info } from './server/info.ts';
 import { latency } from './server/latency.ts';
 import { memory } from './server/memory.ts';
+import { moduleCommand } from './server/module.ts';
+import { monitor } from './server/monitor.ts';
+import { role } from './server/role.ts';
 import { SAVE_ROWS } from './server/save.ts';
 import { SCRIPT_ROWS } from './server/script.ts';
 import { shutdown } from './server/shutdown.ts';
@@ -76,6 +80,7 @@ export const COMMANDS: CommandTable = new CommandTable([
     randomkey,
     ...RENAME_ROWS,
     scan,
+    swapdb,
     ...TTL_ROWS,
   ]),
   ...family('transactions', [exec, ...MULTI_ROWS, ...WATCH_ROWS]),
@@ -89,6 +94,9 @@ export const COMMANDS: CommandTable = new CommandTable([
     info,
     latency,
     memory,
+    moduleCommand,
+    monitor,
+    role,
     ...SAVE_ROWS,
     ...SCRIPT_ROWS,
     shutdown,

@@ -41,6 +41,9 @@ export class CommandStats {
   readonly slowLog: SlowLog = new SlowLog();
   readonly latency: LatencyEvents = new LatencyEvents();
   readonly sampler: CommandSampler;
+  /** Lookups by reading commands that found a value, and that found none. */
+  keyspaceHits = 0;
+  keyspaceMisses = 0;
   #counts = new Map<Command, CommandCounts>();
   readonly #errors = new Map<string, number>();
   readonly #nowMs: () => number;
@@ -73,6 +76,13 @@ export class CommandStats {
     this.#lastCommand = undefined;
     this.#counts = new Map();
     this.#errors.clear();
+    this.keyspaceHits = 0;
+    this.keyspaceMisses = 0;
+  }
+
+  countLookup(isHit: boolean): void {
+    if (isHit) this.keyspaceHits += 1;
+    else this.keyspaceMisses += 1;
   }
 
   /** The time of the next command begins: now, in ms of the monotonic clock. */

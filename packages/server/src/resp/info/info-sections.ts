@@ -37,16 +37,7 @@ export function infoSections(node: TorcNode, info: ServerInfo, host?: RingHost):
       title: 'Clients',
       fields: { connected_clients: info.connections(), maxclients: info.maxConnections, blocked_clients: 0 },
     },
-    {
-      title: 'Memory',
-      fields: {
-        used_memory: info.usedBytes(),
-        used_memory_rss: info.residentBytes(),
-        used_memory_dataset: dataInMemoryBytes(figures),
-        mem_clients_normal: info.unfinished.bytes + info.unsent.bytes,
-        maxmemory: 0,
-      },
-    },
+    { title: 'Memory', fields: memoryFields(info, figures) },
     {
       title: 'Persistence',
       fields: {
@@ -54,6 +45,7 @@ export function infoSections(node: TorcNode, info: ServerInfo, host?: RingHost):
         aof_enabled: 1,
         aof_last_write_status: figures.engine.diskFull ? 'err' : 'ok',
         aof_current_size: figures.engine.logBytes,
+        rdb_changes_since_last_save: info.saves.changesSinceLast,
         rdb_bgsave_in_progress: info.saves.isRunning ? 1 : 0,
         rdb_last_save_time: Math.floor(info.saves.lastMs / 1000),
         rdb_last_bgsave_status: info.saves.lastSucceeded ? 'ok' : 'err',
@@ -77,6 +69,27 @@ export function dataInMemoryBytes({ engine: { memtableUsedBytes, memory } }: Nod
   return memtableUsedBytes + memory.recordCacheBytes + memory.blockCacheBytes;
 }
 
+function memoryFields(info: ServerInfo, figures: NodeFigures): InfoSection['fields'] {
+  const usedBytes = info.usedBytes();
+  return {
+    used_memory: usedBytes,
+    used_memory_human: humanSize(usedBytes),
+    used_memory_peak: info.peakUsedBytes(),
+    used_memory_peak_human: humanSize(info.peakUsedBytes()),
+    used_memory_rss: info.residentBytes(),
+    used_memory_dataset: dataInMemoryBytes(figures),
+    mem_clients_normal: info.unfinished.bytes + info.unsent.bytes,
+    maxmemory: 0,
+    maxmemory_policy: 'noeviction',
+  };
+}
+
+/** As Redis writes it: `1.50M`. */
+function humanSize(bytes: number): string {
+  const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), 4);
+  return power === 0 ? `${bytes}B` : `${(bytes / 1024 ** power).toFixed(2)}${'KMGT'.charAt(power - 1)}`;
+}
+
 function statsFields(info: ServerInfo): InfoSection['fields'] {
   const denied = info.access.log.totals;
   return {
@@ -85,6 +98,9 @@ function statsFields(info: ServerInfo): InfoSection['fields'] {
     total_net_input_bytes: info.traffic.inputBytes,
     total_net_output_bytes: info.traffic.outputBytes,
     rejected_connections: info.refusedConnections,
+    evicted_keys: 0,
+    keyspace_hits: info.stats.keyspaceHits,
+    keyspace_misses: info.stats.keyspaceMisses,
     evicted_clients: info.unfinished.cutOff + info.unsent.cutOff,
     acl_access_denied_auth: denied.auth,
     acl_access_denied_cmd: denied.command,

@@ -1,6 +1,7 @@
 /** The slow log: the last commands that took longer than a threshold, their arguments shortened as Redis does. */
 import { byteString, copyArgs, type CommandArgs } from '../command-args.ts';
 import type { Command } from '../command.ts';
+import { REDACTED, secretArguments } from './secret-arguments.ts';
 
 export interface SlowEntry {
   readonly id: number;
@@ -55,28 +56,16 @@ export class SlowLog {
   }
 }
 
-/** Of commands that may carry a password: how many of their first arguments are shown. */
-const SHOWN_ARGS: ReadonlyMap<string, number> = new Map([
-  ['auth', 1],
-  ['hello', 2],
-  ['acl|setuser', 2],
-  ['acl|dryrun', 4],
-  ['command|getkeys', 3],
-  ['command|getkeysandflags', 3],
-]);
-
 /** A copy of the arguments, in which those that may be a password are `(redacted)`. */
-export function withoutSecrets({ name }: Command, args: CommandArgs): CommandArgs {
-  const shown = SHOWN_ARGS.get(name);
-  if (shown === undefined && name !== 'config|set') return copyArgs(args);
-  const isSecret = (arg: number): boolean =>
-    shown === undefined ? arg > 0 && /pass|auth/i.test(byteString(args, arg - 1)) : arg >= shown;
+export function withoutSecrets(command: Command, args: CommandArgs): CommandArgs {
+  const isSecret = secretArguments(command, args);
+  if (isSecret === undefined) return copyArgs(args);
   const { count } = args;
   const [starts, ends] = [new Int32Array(count), new Int32Array(count)];
   let text = '';
   for (let arg = 0; arg < Math.min(count, MOST_ARGS); arg += 1) {
     starts[arg] = text.length;
-    text += isSecret(arg) ? '(redacted)' : byteString(args, arg);
+    text += isSecret(arg) ? REDACTED : byteString(args, arg);
     ends[arg] = text.length;
   }
   return { bytes: Uint8Array.from(Buffer.from(text, 'latin1')), starts, ends, count };

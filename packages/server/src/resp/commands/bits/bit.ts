@@ -1,7 +1,7 @@
 /** Single bits of a value: read, set, counted and searched. */
 import { bitAt, bitOffset, countBits, askedRange, bitRange, findBit } from '../../values/bits.ts';
 import { SYNTAX_ERROR, NOT_AN_INTEGER } from '../../command.ts';
-import { readKey } from '../../key-access.ts';
+import { lookUpKey } from '../../key-access.ts';
 import type { Row } from '../../table/row.ts';
 import { paddedCopy, readLength, rewrite } from '../../values/rewrite.ts';
 
@@ -16,7 +16,7 @@ const getbit: Row = {
     const { reply, view } = session;
     const bit = bitOffset(session, 2);
     if (bit === undefined) return reply.error('ERR bit offset is not an integer or out of range');
-    reply.integer(readKey(session, 1) ? bitAt(view.bytes, view.valueStart, view.valueEnd, bit) : 0);
+    reply.integer(lookUpKey(session, 1) ? bitAt(view.bytes, view.valueStart, view.valueEnd, bit) : 0);
   },
 };
 
@@ -59,7 +59,7 @@ const bitcount: Row = {
   run(session): void {
     const { args, reply, view } = session;
     // The key first, as in Redis: without one nothing is wrong with the rest.
-    if (!readKey(session, 1)) return reply.integer(0);
+    if (!lookUpKey(session, 1)) return reply.integer(0);
     if (args.count === 3) return reply.error(SYNTAX_ERROR);
     const asked = args.count === 2 ? ALL : askedRange(session, 2, false);
     if (typeof asked === 'string') return reply.error(asked);
@@ -83,7 +83,7 @@ const bitpos: Row = {
     const bit = session.int64(2);
     if (bit === undefined) return reply.error(NOT_AN_INTEGER);
     if (bit !== 0 && bit !== 1) return reply.error('ERR The bit argument must be 1 or 0.');
-    if (!readKey(session, 1)) return reply.integer(bit === 1 ? -1 : 0);
+    if (!lookUpKey(session, 1)) return reply.integer(bit === 1 ? -1 : 0);
     const asked = args.count === 3 ? ALL : askedRange(session, 3, true);
     if (typeof asked === 'string') return reply.error(asked);
     const bytes = view.valueEnd - view.valueStart;

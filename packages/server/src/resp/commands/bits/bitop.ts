@@ -1,6 +1,6 @@
 /** BITOP AND|OR|XOR|NOT destination key [key …]. */
 import { SYNTAX_ERROR } from '../../command.ts';
-import { copyValue, writeKey, removeKey, requireSizes } from '../../key-access.ts';
+import { lookUpValue, writeKey, removeKey, requireSizes } from '../../key-access.ts';
 import type { Row } from '../../table/row.ts';
 
 const OPERATIONS = ['and', 'or', 'xor', 'not'] as const;
@@ -27,7 +27,7 @@ export const bitop: Row = {
       return reply.error('ERR BITOP NOT must be called with a single source key.');
     }
     const sources: Uint8Array[] = [];
-    for (let at = 3; at < args.count; at += 1) sources.push(copyValue(session, at) ?? NOTHING);
+    for (let at = 3; at < args.count; at += 1) sources.push(lookUpValue(session, at) ?? NOTHING);
     const result = combined(operation, sources);
     if (result.length === 0) {
       removeKey(session, 2);

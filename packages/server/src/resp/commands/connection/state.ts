@@ -25,6 +25,7 @@ const reset: Row = {
   run(session): void {
     session.transaction = undefined;
     session.info.access.begin(session);
+    session.info.monitors.remove(session);
     session.db = 0;
     session.name = '';
     session.noEvict = false;

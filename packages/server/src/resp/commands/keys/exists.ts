@@ -1,5 +1,5 @@
 /** EXISTS, TOUCH and TYPE: whether keys are there. */
-import { readKey } from '../../key-access.ts';
+import { lookUpKey } from '../../key-access.ts';
 import type { Row } from '../../table/row.ts';
 
 const exists: Row = {
@@ -13,7 +13,7 @@ const exists: Row = {
   syntax: 'key ...',
   run(session): void {
     let found = 0;
-    for (let at = 1; at < session.args.count; at += 1) if (readKey(session, at)) found += 1;
+    for (let at = 1; at < session.args.count; at += 1) if (lookUpKey(session, at)) found += 1;
     session.reply.integer(found);
   },
 };
@@ -33,7 +33,7 @@ const type: Row = {
   summary: 'Returns `string`, or `none` when there is no value.',
   syntax: 'key',
   run(session): void {
-    session.reply.status(readKey(session, 1) ? 'string' : 'none');
+    session.reply.status(lookUpKey(session, 1) ? 'string' : 'none');
   },
 };
 

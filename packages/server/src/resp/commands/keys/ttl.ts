@@ -1,5 +1,5 @@
 /** TTL and its kin: when a key expires. */
-import { readKey } from '../../key-access.ts';
+import { lookUpKey } from '../../key-access.ts';
 import type { Row } from '../../table/row.ts';
 
 function ttlRow(name: string, since: string, unit: 'seconds' | 'milliseconds', origin: 'now' | 'epoch'): Row {
@@ -14,7 +14,7 @@ function ttlRow(name: string, since: string, unit: 'seconds' | 'milliseconds', o
     syntax: 'key',
     run(session): void {
       const { node, reply, view } = session;
-      if (!readKey(session, 1)) return reply.integer(-2);
+      if (!lookUpKey(session, 1)) return reply.integer(-2);
       if (view.expiresAtMs === 0) return reply.integer(-1);
       const ms = origin === 'now' ? Math.max(0, view.expiresAtMs - node.wallMs()) : view.expiresAtMs;
       reply.integer(unit === 'seconds' ? Math.round(ms / 1000) : ms);

@@ -101,10 +101,15 @@ function passwordOf(planned: Planned | string): string | undefined {
 }
 
 /** Adds the change; what is wrong with it, if anything is. */
-function plan(session: Session, { name, change }: Setting, arg: number, planned: Planned): string | undefined {
+function plan(session: Session, setting: Setting, arg: number, planned: Planned): string | undefined {
+  const { name, change, isFixed } = setting;
   if (name === 'requirepass') {
     planned.password = byteString(session.args, arg);
     return undefined;
+  }
+  if (isFixed === true) {
+    const only = String(setting.value(session.info));
+    return session.text(arg).toLowerCase() === only ? undefined : `this node supports only "${only}"`;
   }
   if (change === undefined) return "can't set immutable config";
   const value = session.int64(arg);

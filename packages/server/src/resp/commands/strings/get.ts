@@ -1,6 +1,6 @@
 /** GET and its kin: commands that answer one whole value, or its length. */
 import { SYNTAX_ERROR } from '../../command.ts';
-import { readKey, updateKey, KEEP, WRITE, copyValue } from '../../key-access.ts';
+import { lookUpKey, updateKey, KEEP, WRITE, copyValue } from '../../key-access.ts';
 import type { Session } from '../../session.ts';
 import type { Row } from '../../table/row.ts';
 import { StringOptions } from './string-options.ts';
@@ -14,7 +14,7 @@ const get: Row = {
   syntax: 'key',
   run(session): void {
     const { reply, view } = session;
-    if (readKey(session, 1)) reply.bulk(view.bytes, view.valueStart, view.valueEnd, view.words);
+    if (lookUpKey(session, 1)) reply.bulk(view.bytes, view.valueStart, view.valueEnd, view.words);
     else reply.null();
   },
 };
@@ -36,6 +36,7 @@ const getdel: Row = {
       next.deletion();
       return WRITE;
     });
+    session.info.stats.countLookup(old !== undefined);
     if (old === undefined) reply.null();
     else reply.bulk(old, 0, old.length);
   },
@@ -56,7 +57,7 @@ const getex: Row = {
   run(session): void {
     const { reply } = session;
     if (!options.parse(session, 2, false)) return reply.error(SYNTAX_ERROR);
-    if (!readKey(session, 1)) return reply.null();
+    if (!lookUpKey(session, 1)) return reply.null();
     const expiresAtMs = options.expiresAtMs(session, 'getex');
     if (typeof expiresAtMs === 'string') return reply.error(expiresAtMs);
     const changes = options.unit !== undefined || options.persists;
@@ -87,7 +88,7 @@ const strlen: Row = {
   syntax: 'key',
   run(session): void {
     const { reply, view } = session;
-    reply.integer(readKey(session, 1) ? view.valueEnd - view.valueStart : 0);
+    reply.integer(lookUpKey(session, 1) ? view.valueEnd - view.valueStart : 0);
   },
 };
 

@@ -7,7 +7,7 @@ import {
   type CommonSubsequence,
 } from '../../values/longest-subsequence.ts';
 import { clampToSafe } from '../../values/int64.ts';
-import { copyValue } from '../../key-access.ts';
+import { lookUpValue } from '../../key-access.ts';
 import type { Session } from '../../session.ts';
 import type { Row } from '../../table/row.ts';
 
@@ -30,8 +30,8 @@ export const lcs: Row = {
     const { reply } = session;
     const asked = parse(session);
     if (typeof asked === 'string') return reply.error(asked);
-    const a = copyValue(session, 1) ?? new Uint8Array(0);
-    const b = copyValue(session, 2) ?? new Uint8Array(0);
+    const a = lookUpValue(session, 1) ?? new Uint8Array(0);
+    const b = lookUpValue(session, 2) ?? new Uint8Array(0);
     if (lcsCells(a, b) > MOST_LCS_CELLS) {
       return reply.error('ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len');
     }

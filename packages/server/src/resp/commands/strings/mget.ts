@@ -1,6 +1,6 @@
 /** MGET key [key …]. */
 import { MOST_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
-import { readKey } from '../../key-access.ts';
+import { lookUpKey, readKey } from '../../key-access.ts';
 import type { Session } from '../../session.ts';
 import type { Row } from '../../table/row.ts';
 
@@ -24,7 +24,7 @@ export const mget: Row = {
     reply.array(args.count - 1);
     let isSized = false;
     for (let at = 1; at < args.count; at += 1) {
-      if (!readKey(session, at)) {
+      if (!lookUpKey(session, at)) {
         reply.null();
         continue;
       }

@@ -1,7 +1,7 @@
 /** GETRANGE, SETRANGE and APPEND: parts of a value. */
 import { NOT_AN_INTEGER } from '../../command.ts';
 import { clampToSafe } from '../../values/int64.ts';
-import { readKey } from '../../key-access.ts';
+import { lookUpKey } from '../../key-access.ts';
 import type { Session } from '../../session.ts';
 import type { Row } from '../../table/row.ts';
 import { paddedCopy, readLength, rewrite } from '../../values/rewrite.ts';
@@ -81,7 +81,7 @@ function answerRange(session: Session): void {
   const first = session.int64(2);
   const last = session.int64(3);
   if (first === undefined || last === undefined) return reply.error(NOT_AN_INTEGER);
-  if (!readKey(session, 1)) return reply.bulk(view.bytes, 0, 0);
+  if (!lookUpKey(session, 1)) return reply.bulk(view.bytes, 0, 0);
   const length = view.valueEnd - view.valueStart;
   if (first < 0 && last < 0 && first > last) return reply.bulk(view.bytes, 0, 0);
   let from = clampToSafe(first);

@@ -48,6 +48,7 @@ function perform(session: Session, expiresAtMs: number): void {
     next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, keepsExpiry ? kept : expiresAtMs);
     return WRITE;
   });
+  if (answersOld) session.info.stats.countLookup(old !== undefined);
   if (old !== undefined) reply.bulk(old, 0, old.length);
   else if (wrote && !answersOld) reply.ok();
   else reply.null();
@@ -117,6 +118,7 @@ const getset: Row = {
       next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, 0);
       return WRITE;
     });
+    session.info.stats.countLookup(old !== undefined);
     if (old === undefined) reply.null();
     else reply.bulk(old, 0, old.length);
   },

@@ -1,0 +1,157 @@
+/**
+ * Swaps the keys of two buckets of a standalone node, by writing each value into the other bucket.
+ *
+ * 1. All reads and writes of the swap happen in one turn, so no command sees half of it, and they are in one batch of the
+ *    log, so a crash keeps all of them or none. That bounds its size, as it does a transaction's.
+ * 2. The keys are listed beforehand, beside other commands: those of a durable snapshot, and those written since.
+ */
+import { Refusal } from '@torc/base/errors';
+import { winnerIsLive, winnerValueBytes } from '@torc/base/record/single';
+import type { Engine } from '@torc/storage/engine';
+import { EngineKey } from '@torc/storage/key';
+import { RecordView } from '@torc/storage/read/record-view';
+import type { ExpiryClock } from '../time/expiry-clock.ts';
+import { bucketRange } from './ranges.ts';
+import type { RecordStore } from './record-store.ts';
+import { RecordWalk } from './record-walk.ts';
+import { NextVersion, ReadView } from './views.ts';
+
+/** Distinct keys of both buckets, and the bytes of keys and values. Published in `docs/operating/limits.md`. */
+const MAX_KEYS = 65_536;
+const MAX_BYTES = 64 * 1024 * 1024;
+
+/** Others have their turn after so many records. */
+const PAUSE_EVERY = 512;
+
+interface SwapParts {
+  readonly engine: Engine;
+  readonly recordStore: RecordStore;
+  readonly clock: ExpiryClock;
+}
+
+type Pair<T> = readonly [T, T];
+
+interface Value {
+  readonly bytes: Uint8Array;
+  readonly expiresAtMs: number;
+}
+
+/** Settles when the swap is durable. Rejects with a `Refusal`, such as that of `requireGoing`; then nothing is swapped. */
+export async function swapBuckets(parts: SwapParts, buckets: Pair<number>, requireGoing: () => void): Promise<void> {
+  const { engine, recordStore } = parts;
+  const keys = new KeyPairs(buckets);
+  // A delete that the disk refuses later would bring back a key that the snapshot lacks.
+  engine.settleNow();
+  recordStore.onWrite = (key) => keys.add(key);
+  let batch: number;
+  try {
+    await listKeys(parts, buckets, keys, requireGoing);
+    await engine.load(keys.all().flat(), new RecordView());
+    requireGoing();
+    batch = engine.withLoaded(() => exchange(parts, keys.all()));
+  } finally {
+    recordStore.onWrite = undefined;
+  }
+  if (!(await engine.whenDurable(batch))) throw new Refusal('disk-full', 'the disk is full: nothing was swapped');
+}
+
+async function listKeys(
+  { engine, clock }: SwapParts,
+  buckets: Pair<number>,
+  keys: KeyPairs,
+  requireGoing: () => void,
+): Promise<void> {
+  const snapshot = engine.snapshots.take();
+  try {
+    let [records, liveBytes] = [0, 0];
+    for (const bucket of buckets) {
+      const walk = new RecordWalk(engine, snapshot, bucketRange(bucket));
+      for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
+        if (winnerIsLive(walk.recordBytes, walk.recordStart, clock.wallMs())) {
+          keys.add(walk.key);
+          liveBytes += winnerValueBytes(walk.recordBytes, walk.recordStart);
+        }
+        if (keys.isOverLimit || liveBytes > MAX_BYTES) throw tooLarge();
+        records += 1;
+        if (records % PAUSE_EVERY === 0) await engine.pause();
+        requireGoing();
+      }
+    }
+  } finally {
+    snapshot.close();
+  }
+}
+
+/** Reads and checks everything, then writes. Returns the batch that the outcome rests on. */
+function exchange({ engine, recordStore }: SwapParts, pairs: readonly Pair<EngineKey>[]): number {
+  const [view, next] = [new ReadView(), new NextVersion()];
+  let [bytes, pendingBatch] = [0, 0];
+  const read = (key: EngineKey): Value | undefined => {
+    const isLive = recordStore.read(key, view);
+    pendingBatch = Math.max(pendingBatch, view.pendingBatch);
+    if (!isLive) return undefined;
+    const [keyBytes, valueBytes] = [key.end - key.start, view.valueEnd - view.valueStart];
+    recordStore.requireSizes(keyBytes, valueBytes, valueBytes);
+    bytes += keyBytes + valueBytes;
+    if (bytes > MAX_BYTES) throw tooLarge();
+    return { bytes: view.bytes.slice(view.valueStart, view.valueEnd), expiresAtMs: view.expiresAtMs };
+  };
+  const write = (key: EngineKey, value: Value | undefined): void => {
+    if (value === undefined) next.deletion();
+    else next.value(value.bytes, 0, value.bytes.length, value.expiresAtMs).fromStored(value.bytes.length);
+    recordStore.write(key, next);
+  };
+  recordStore.prepare();
+  const found = pairs
+    .map(([left, right]) => ({ left, right, leftValue: read(left), rightValue: read(right) }))
+    .filter(({ leftValue, rightValue }) => (leftValue ?? rightValue) !== undefined);
+  if (found.length === 0) return pendingBatch;
+  recordStore.withRoom(() => {
+    for (const { left, right, leftValue, rightValue } of found) {
+      write(left, rightValue);
+      write(right, leftValue);
+    }
+  });
+  return engine.openBatch;
+}
+
+/** The distinct keys of two buckets, each with its place in both. */
+class KeyPairs {
+  readonly #buckets: Pair<number>;
+  readonly #pairs = new Map<string, Pair<EngineKey>>();
+  #bytes = 0;
+
+  constructor(buckets: Pair<number>) {
+    this.#buckets = buckets;
+  }
+
+  get isOverLimit(): boolean {
+    return this.#pairs.size > MAX_KEYS || this.#bytes > MAX_BYTES;
+  }
+
+  /** Never throws: it is called in the middle of other clients' writes. */
+  add({ bucket, bytes, start, end }: EngineKey): void {
+    if (this.isOverLimit || !this.#buckets.includes(bucket)) return;
+    const key = bytes.slice(start, end);
+    const name = key.join();
+    if (this.#pairs.has(name)) return;
+    const [left, right] = this.#buckets;
+    this.#pairs.set(name, [
+      new EngineKey().aim(left, key, 0, key.length),
+      new EngineKey().aim(right, key, 0, key.length),
+    ]);
+    this.#bytes += key.length;
+  }
+
+  all(): Pair<EngineKey>[] {
+    if (this.isOverLimit) throw tooLarge();
+    return [...this.#pairs.values()];
+  }
+}
+
+function tooLarge(): Refusal {
+  return new Refusal(
+    'value-too-long',
+    `two databases that are swapped hold at most ${MAX_KEYS} keys and ${MAX_BYTES} bytes together; nothing was swapped: let the clients SELECT the other database instead`,
+  );
+}
