@@ -1,6 +1,6 @@
 /**
  * `npm run test:deep`: what is too long for the gate. 300 fresh seeds of whole clusters, more crash points, planted bugs with
- * more runs each, and many runs of a node and of an engine; two at a time, each in a process of its own. The first seed is
+ * more runs each, and many runs of a node and of an engine, and the manifest for Kubernetes; two at a time, each in a process of its own. The first seed is
  * printed, and `--seed N` repeats it.
  */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -21,7 +21,9 @@ const { values } = parseArgs({
 });
 
 if (values.help) {
-  process.stdout.write('npm run test:deep -- [--seed N] [--seeds N] [--only tests|crash|bugs|nodes|dc-loss|seeds]\n');
+  process.stdout.write(
+    'npm run test:deep -- [--seed N] [--seeds N] [--only tests|crash|bugs|nodes|dc-loss|kubernetes|seeds]\n',
+  );
   process.exit(0);
 }
 
@@ -66,6 +68,7 @@ const all: readonly Step[] = [
     '1500',
   ]),
   step('dc-loss', 'a data centre lost and back', 'sim.ts', ['--scenario', 'dc-loss']),
+  step('kubernetes', 'the manifest, under a real control plane', 'kubernetes/main.ts', []),
   ...Array.from({ length: Math.ceil(SEEDS / SEEDS_A_STEP) }, (_, at) => seedsFrom(at * SEEDS_A_STEP)),
 ];
 const steps = all.filter(({ name }) => name.startsWith(values.only ?? ''));
@@ -86,8 +89,10 @@ const finished = await schedule(steps, {
   lanes: 2,
   nowMs: () => performance.now(),
   onFinished: ({ step: { name }, result, seconds }) => {
-    process.stdout.write(`${result.ok ? 'ok  ' : 'FAIL'} ${name} (${seconds.toFixed(0)} s)\n`);
-    if (!result.ok) process.stdout.write(result.output);
+    const isSkipped = result.ok && result.output.startsWith('skipped:');
+    const verdict = result.ok ? 'ok  ' : 'FAIL';
+    process.stdout.write(`${isSkipped ? 'skip' : verdict} ${name} (${seconds.toFixed(0)} s)\n`);
+    if (isSkipped || !result.ok) process.stdout.write(result.output);
   },
 });
 

@@ -1,4 +1,12 @@
-# A ring of three with TLS and users. It needs the secret `torc`: docs/operating/services.md.
+# A ring of three to nine nodes with TLS and users. It needs the secret `torc`: docs/operating/services.md.
+#
+#   kubectl apply -f torc.yaml
+#   kubectl scale statefulset/torc --replicas=3    # only the first time
+#
+# If you have applied a version with `replicas`, first delete that line from what kubectl remembers of it. Otherwise
+# the count is reset to 1:
+#
+#   kubectl apply edit-last-applied statefulset/torc
 apiVersion: v1
 kind: Service
 metadata:
@@ -32,26 +40,73 @@ spec:
   selector:
     matchLabels: { app.kubernetes.io/name: torc }
 ---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: torc
+---
+# For the autoscaler. It cannot delete the founders' volumes.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: torc
+rules:
+  - apiGroups: [apps]
+    resources: [statefulsets/scale]
+    resourceNames: [torc]
+    verbs: [get, update]
+  - apiGroups: ['']
+    resources: [persistentvolumeclaims]
+    resourceNames: [data-torc-3, data-torc-4, data-torc-5, data-torc-6, data-torc-7, data-torc-8]
+    verbs: [delete]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: torc
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: torc }
+subjects:
+  - { kind: ServiceAccount, name: torc }
+---
+# Used once TORC_AUTOSCALE names it: docs/operating/autoscaling.md.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: torc-autoscale
+data:
+  policy.toml: |
+    min-nodes = 3
+    max-nodes = 9
+
+    [provider]
+    kind = "kubernetes"
+    server = "https://kubernetes.default.svc"
+    statefulset = "torc"
+    volume-claim = "data"
+    namespace-file = "/var/run/secrets/kubernetes.io/serviceaccount/namespace"
+    token-file = "/var/run/secrets/kubernetes.io/serviceaccount/token"
+    ca-file = "/var/run/secrets/kubernetes.io/serviceaccount/ca.crt"
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: torc
 spec:
   serviceName: torc-peers
-  # The founders, as TORC_PEERS names them.
-  replicas: 3
-  # No node is ready alone, so none may wait for another.
+  # There is no `replicas`: applying this file again would reset the count, and stop members.
+  # A count that is lowered by mistake must not delete data.
+  persistentVolumeClaimRetentionPolicy: { whenScaled: Retain, whenDeleted: Retain }
+  # No pod is ready alone, so none may wait for another.
   podManagementPolicy: Parallel
-  # In an update, a node gets time to catch up before the next one stops.
-  minReadySeconds: 30
   selector:
     matchLabels: { app.kubernetes.io/name: torc }
   template:
     metadata:
       labels: { app.kubernetes.io/name: torc }
     spec:
-      terminationGracePeriodSeconds: 60
-      automountServiceAccountToken: false
+      # The longest time that the preStop hook waits for another member.
+      terminationGracePeriodSeconds: 3600
+      serviceAccountName: torc
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
@@ -76,10 +131,13 @@ spec:
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             - { name: DOMAIN, value: 'torc-peers.$(NAMESPACE).svc' }
+            - { name: TORC_ADVERTISE, value: '$(TORC_NODE).$(DOMAIN)' }
+            # The founders. Later pods join them, so this list never changes.
             - name: TORC_PEERS
               value: torc-0=torc-0.$(DOMAIN):17379,torc-1=torc-1.$(DOMAIN):17379,torc-2=torc-2.$(DOMAIN):17379
             - { name: TORC_BOOTSTRAP, value: 'true' }
-            # On a cluster with IPv6: '::' for both.
+            - { name: TORC_JOIN_UNLISTED, value: 'true' }
+            # On a cluster with IPv6: '::' for both, and [::1] in the preStop hook.
             - { name: TORC_BIND, value: 0.0.0.0 }
             - { name: TORC_METRICS_BIND, value: 0.0.0.0 }
             # Below the volume's root, which belongs to root and may hold lost+found.
@@ -98,19 +156,40 @@ spec:
             - { name: resp, containerPort: 7379 }
             - { name: peers, containerPort: 17379 }
             - { name: metrics, containerPort: 9464 }
-          # A start that replays a long log answers no probe for minutes.
+          # A rollout or a drain goes on only when the new pod has caught up. Filling an empty volume can take hours,
+          # and a restart would not help, so the threshold is a week.
           startupProbe:
-            httpGet: { path: /health, port: metrics }
+            httpGet: { path: /caught-up, port: metrics }
             periodSeconds: 5
-            failureThreshold: 120
+            timeoutSeconds: 5
+            failureThreshold: 120960
           livenessProbe:
             httpGet: { path: /health, port: metrics }
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 60
+          # It stays 200 without a majority, so the last node is not taken out of the Service.
           readinessProbe:
             httpGet: { path: /ready, port: metrics }
             periodSeconds: 5
             timeoutSeconds: 5
+          # A rollout deletes its first pod even while another is down. The node then serves its peers until every
+          # partition has a majority without it. A node that does not answer is stopped at once.
+          lifecycle:
+            preStop:
+              exec:
+                command:
+                  - node
+                  - --input-type=module
+                  - --eval
+                  - |
+                    for (;;) {
+                      const signal = AbortSignal.timeout(30_000);
+                      const answer = await fetch('http://127.0.0.1:9464/can-stop', { signal }).catch(() => {});
+                      if (answer?.status !== 503) break;
+                      console.log(await answer.text());
+                      await new Promise((resolve) => setTimeout(resolve, 2000));
+                    }
           # TORC_MEMORY, and room for the runtime and for clients.
           resources:
             requests: { cpu: '1', memory: 2Gi }
@@ -122,10 +201,13 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: secrets, mountPath: /etc/torc, readOnly: true }
+            - { name: policy, mountPath: /etc/torc-autoscale, readOnly: true }
       volumes:
         - name: secrets
           # 288 is 0440.
           secret: { secretName: torc, defaultMode: 288 }
+        - name: policy
+          configMap: { name: torc-autoscale }
   volumeClaimTemplates:
     - metadata:
         name: data

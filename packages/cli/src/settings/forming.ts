@@ -1,5 +1,7 @@
 /** The settings with which one node founds a ring and the others join it. */
 import type { FormOptions } from '@torc/server/join/form-cluster';
+import { addressText } from '@torc/server/join/node-address';
+import type { ListedMember } from '@torc/server/join/peer-list';
 import { SettingsError } from './settings-error.ts';
 
 /** Only those that were given. */
@@ -7,6 +9,7 @@ export interface FormingSettings {
   readonly expect?: number;
   readonly join?: string;
   readonly standby?: boolean;
+  readonly joinsUnlisted?: boolean;
   readonly dc?: string;
   readonly rack?: string;
   readonly hostLabel?: string;
@@ -15,7 +18,7 @@ export interface FormingSettings {
 
 interface Beside extends FormingSettings {
   readonly node?: string;
-  readonly members?: unknown;
+  readonly members?: readonly ListedMember[];
   readonly mayFound?: boolean;
   readonly buckets?: unknown;
   readonly partitions?: number;
@@ -27,7 +30,12 @@ export type Forming = Pick<FormOptions, 'how' | 'own'>;
 export function formingOf(settings: Beside): Forming | undefined {
   const { node, members, mayFound = false, expect, join, standby = false, dc, rack, hostLabel, weight } = settings;
   const given = Object.entries({ node, dc, rack, hostLabel, weight }).filter(([, value]) => value !== undefined);
+  if (settings.joinsUnlisted === true && (members === undefined || node === undefined))
+    return refuse('--join-unlisted goes with --peers and --node');
   if (expect === undefined && join === undefined && !standby) {
+    const isUnlisted = settings.joinsUnlisted === true && members?.every((one) => one.node !== node) === true;
+    const [first, ...others] = isUnlisted ? members.map(addressText) : [];
+    if (first !== undefined) return { how: { join: first, others }, own: Object.fromEntries(given) };
     if ([dc, rack, hostLabel, weight].every((value) => value === undefined)) return undefined;
     return refuse(
       '--dc, --rack, --host-label and --weight go with --expect or --join, or with --standby; with --peers they belong in the list',

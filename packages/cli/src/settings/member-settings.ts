@@ -56,6 +56,11 @@ export const MEMBER_SETTINGS: readonly Setting[] = [
       return { join: endpoint };
     },
   ),
+  onOff(
+    'join-unlisted',
+    'with --peers: a node that the list does not name joins the listed ones, so that all nodes can have the same settings',
+    option('joinsUnlisted'),
+  ),
   onOff('standby', 'wait until torc add or torc replace makes this node a member', option('standby')),
   {
     ...choice(

@@ -1,6 +1,7 @@
 /** Which settings of `torc start` found a ring, which join one, and which do not go together. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { parsePeerList } from '@torc/server/join/peer-list';
 import { formingOf } from '../../src/settings/forming.ts';
 import { SettingsError } from '../../src/settings/settings-error.ts';
 import { ALL_SETTINGS } from '../../src/settings/start-settings.ts';
@@ -15,9 +16,17 @@ test('one founds, the others join, and what is left out is left to the defaults'
   assert.equal(formingOf({ mayFound: true, node: 'n1', members: [] }), undefined);
 });
 
+test('with --join-unlisted a listed node founds, and any other joins through all founders', () => {
+  const shared = { mayFound: true, joinsUnlisted: true, members: parsePeerList('n1=db1:17379,n2=db2:17379') };
+  assert.equal(formingOf({ ...shared, node: 'n2' }), undefined);
+  const how = { join: 'db1:7379', others: ['db2:7379'] };
+  assert.deepEqual(formingOf({ ...shared, node: 'n3' }), { how, own: { node: 'n3' } });
+});
+
 test('settings that contradict each other say which go together', () => {
   for (const [settings, why] of [
     [{ expect: 3 }, /goes with --bootstrap/],
+    [{ joinsUnlisted: true, node: 'n1' }, /goes with --peers and --node/],
     [{ mayFound: true, join: ENDPOINT }, /or it joins one/],
     [{ join: ENDPOINT, expect: 3 }, /or it joins one/],
     [{ join: ENDPOINT, members: [] }, /--peers names all members/],

@@ -2,12 +2,11 @@
 import type { Clock } from '@torc/base/ports/clock';
 import { named } from '@torc/cluster/moves/requests';
 import { quiescedOf, withQuiesced } from '@torc/cluster/topology/out-of-service';
-import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import { Partitions } from '../leader/partitions.ts';
 import type { Member } from '../member.ts';
 import type { GrowthApi } from './growth-api.ts';
 import type { Refused } from './growth-types.ts';
 import { refusing } from './refusing.ts';
+import { keepsMajority, surveyReplicasOf } from './replica-survey.ts';
 
 /** Spares stay away meanwhile, so a node that was forgotten must not be waited for without an end. */
 export const MOST_QUIESCE_MS: number = 24 * 3_600_000;
@@ -43,28 +42,15 @@ export class QuiesceApi {
   /** Asks the leaders. */
   status(name: string): Promise<QuiesceStatus | Refused> {
     return refusing(async () => {
-      const { mover, ring } = this.#member;
-      const { topology } = ring;
+      const { topology } = this.#member.ring;
       const { actor } = named(topology, name);
-      const partitions = new Partitions(topology);
-      const held = [...partitions.all()]
-        .map(({ partition }) => partition)
-        .filter((one) => partitions.countedOf(one).includes(actor));
       const quiesced = quiescedOf(topology, this.#clock.wallMs());
-      const spared = new Set<number>();
-      let leads = 0;
-      for (let at = 0; at < held.length; at += PEER_LIMITS.replicas) {
-        const surveys = await mover.inquiries.survey(held.slice(at, at + PEER_LIMITS.replicas));
-        // An idle leader does not notice a silent follower, so a replica has to answer, too.
-        const stays = (other: number): boolean => other !== actor && !quiesced.has(other) && surveys.has(other);
-        leads += surveys.get(actor)?.served.length ?? 0;
-        for (const { partition, level } of [...surveys.values()].flatMap(({ served }) => served)) {
-          const counted = partitions.countedOf(partition);
-          if (2 * counted.filter((one) => level.includes(one) && stays(one)).length > counted.length)
-            spared.add(partition);
-        }
-      }
-      return { node: name, untilMs: quiesced.get(actor) ?? null, leads, needed: held.length - spared.size };
+      const held = await surveyReplicasOf(this.#member, actor);
+      const leads = held.filter(({ leader }) => leader === actor).length;
+      const needed = held.filter(
+        (one) => !keepsMajority(one, (other) => other === actor || quiesced.has(other)),
+      ).length;
+      return { node: name, untilMs: quiesced.get(actor) ?? null, leads, needed };
     });
   }
 }

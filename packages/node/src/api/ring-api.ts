@@ -33,6 +33,8 @@ import {
   type MemberStatus,
   type RingStatus,
 } from './ring-status.ts';
+import { surveyReplicasOf } from './replica-survey.ts';
+import { type RolloutStatus, rolloutStatus } from './rollout.ts';
 import { ScaledMember } from './scaled-member.ts';
 import { slotRanges, type SlotRange } from './slot-ranges.ts';
 import { TopologyApi } from './topology-api.ts';
@@ -194,6 +196,12 @@ export class RingApi {
     // The leaders of a new ring move at once, and its first clients would keep an outdated table of slots.
     const isNew = this.#member.node.identity.boot === 1 && this.monotonicMs() - this.#metMs < BALANCE_MS;
     return !isNew || isBalanced(this.#member);
+  }
+
+  /** Asks the leaders of this member's partitions. */
+  async rolloutStatus(): Promise<RolloutStatus> {
+    const held = await surveyReplicasOf(this.#member, this.actor);
+    return rolloutStatus(held, this.actor, quiescedOf(this.#member.ring.topology, this.#clock.wallMs()));
   }
 
   /** Whether this node has taken writes that scans miss until a majority is back. */

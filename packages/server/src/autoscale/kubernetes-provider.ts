@@ -5,6 +5,8 @@
  *    its last pod, which could otherwise be a member.
  * 2. A change carries the version that was read, so the API server refuses it if the count has changed meanwhile.
  * 3. The server is the one that the policy names. Neither the environment nor a redirect can name another.
+ * 4. With `volumeClaim` it deletes the claim of the pod that it stops. `whenScaled: Delete` would do that, too, but
+ *    would also delete the volumes of members whenever anything else lowers the count.
  */
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
@@ -19,6 +21,7 @@ const MOST_ANSWER_BYTES = 1024 * 1024;
 const CONFLICT_ATTEMPTS = 3;
 const SHOWN_CHARS = 500;
 
+const NOT_FOUND = 404;
 const CONFLICT = 409;
 
 export interface KubernetesSettings {
@@ -27,6 +30,8 @@ export interface KubernetesSettings {
   readonly server: string;
   readonly namespace: string;
   readonly statefulSet: string;
+  /** The name of the StatefulSet's template for volume claims. Without it no claim is deleted. */
+  readonly volumeClaim?: string | undefined;
   /** Read for each request, since Kubernetes replaces them. */
   readonly tokenFile: string | undefined;
   readonly caFile: string | undefined;
@@ -41,6 +46,11 @@ interface ApiObject {
   readonly message?: unknown;
 }
 
+interface ApiAnswer {
+  readonly status: number;
+  readonly text: string;
+}
+
 export class KubernetesProvider implements Provider {
   readonly prefix: string;
   readonly firstNumber = 0;
@@ -48,27 +58,38 @@ export class KubernetesProvider implements Provider {
   readonly #url: URL;
 
   constructor(settings: KubernetesSettings) {
-    const { namespace, server, statefulSet } = settings;
+    const { namespace, statefulSet } = settings;
     this.prefix = `${statefulSet}-`;
     this.#settings = settings;
-    const path = `/apis/apps/v1/namespaces/${namespace}/statefulsets/${statefulSet}/scale`;
-    this.#url = new URL(server.replace(/\/+$/, '') + path);
+    this.#url = this.#urlOf(`/apis/apps/v1/namespaces/${namespace}/statefulsets/${statefulSet}/scale`);
   }
 
   start({ number }: ProvidedNode): Promise<void> {
     return this.#scale(number, number + 1, (replicas) => replicas > number);
   }
 
-  stop({ number }: ProvidedNode): Promise<void> {
+  async stop({ name, number }: ProvidedNode): Promise<void> {
     // The first pod is a member under another name, or this is the wrong StatefulSet.
-    if (number === 0)
-      return Promise.reject(new ProviderError(`no member is named ${this.prefix}0, as the first pod is`));
-    return this.#scale(number + 1, number, (replicas) => replicas <= number);
+    if (number === 0) throw new ProviderError(`no member is named ${this.prefix}0, as the first pod is`);
+    await this.#scale(number + 1, number, (replicas) => replicas <= number);
+    const { volumeClaim } = this.#settings;
+    if (volumeClaim !== undefined) await this.#deleteClaim(`${volumeClaim}-${name}`);
+  }
+
+  /** Kubernetes keeps the claim until its pod has ended. */
+  async #deleteClaim(claim: string): Promise<void> {
+    const url = this.#urlOf(`/api/v1/namespaces/${this.#settings.namespace}/persistentvolumeclaims/${claim}`);
+    const answer = await this.#ask('DELETE', url);
+    if (!isSuccess(answer) && answer.status !== NOT_FOUND) throw failure(url, answer, 'the claim was not deleted');
+  }
+
+  #urlOf(path: string): URL {
+    return new URL(this.#settings.server.replace(/\/+$/, '') + path);
   }
 
   async #scale(from: number, to: number, isDone: (replicas: number) => boolean): Promise<void> {
     for (let attempt = 1; ; attempt += 1) {
-      const scale = this.#scaleOf(await this.#ask('GET'));
+      const scale = this.#scaleOf(await this.#ask('GET', this.#url));
       // Kubernetes leaves a count of 0 out.
       const replicas = scale.spec?.replicas ?? 0;
       if (typeof replicas !== 'number') throw new ProviderError(`${this.#url.href} has no count of replicas`);
@@ -77,21 +98,20 @@ export class KubernetesProvider implements Provider {
         const set = `the StatefulSet ${this.#settings.statefulSet} has ${replicas} replicas`;
         throw new ProviderError(`${set} where ${from} were expected: scale it to the members of the ring`);
       }
-      const answer = await this.#ask('PUT', JSON.stringify({ ...scale, spec: { replicas: to } }));
+      const answer = await this.#ask('PUT', this.#url, JSON.stringify({ ...scale, spec: { replicas: to } }));
       if (answer.status === CONFLICT && attempt < CONFLICT_ATTEMPTS) continue;
       this.#scaleOf(answer);
       return;
     }
   }
 
-  #scaleOf({ status, text }: { readonly status: number; readonly text: string }): ApiObject {
-    const object = objectOf(text);
-    if (status >= 200 && status < 300 && object.kind === 'Scale') return object;
-    const why = typeof object.message === 'string' ? object.message.slice(0, SHOWN_CHARS) : 'that is no Scale';
-    throw new ProviderError(`${this.#url.href} answered ${status}: ${why}`);
+  #scaleOf(answer: ApiAnswer): ApiObject {
+    const object = objectOf(answer.text);
+    if (isSuccess(answer) && object.kind === 'Scale') return object;
+    throw failure(this.#url, answer, 'that is no Scale');
   }
 
-  async #ask(method: 'GET' | 'PUT', body?: string): Promise<{ readonly status: number; readonly text: string }> {
+  async #ask(method: 'GET' | 'PUT' | 'DELETE', url: URL, body?: string): Promise<ApiAnswer> {
     const { caFile, timeoutMs, tokenFile } = this.#settings;
     const signal = AbortSignal.timeout(timeoutMs);
     try {
@@ -103,7 +123,7 @@ export class KubernetesProvider implements Provider {
       };
       // No agent: the global one may be set to use a proxy.
       const options = { method, headers, ca, signal, agent: false, lookup: lookupHost };
-      const request = (this.#url.protocol === 'https:' ? tlsRequest : plainRequest)(this.#url, options);
+      const request = (url.protocol === 'https:' ? tlsRequest : plainRequest)(url, options);
       // A failure behind the head ends the body, too.
       request.on('error', () => {});
       const [response] = (await once(request.end(body), 'response')) as [IncomingMessage];
@@ -115,9 +135,20 @@ export class KubernetesProvider implements Provider {
       return { status: response.statusCode ?? 0, text };
     } catch (error) {
       const why = signal.aborted ? `no answer within ${timeoutMs / 1000} s` : (error as Error).message;
-      throw new ProviderError(`${this.#url.origin} cannot be asked: ${why}`);
+      throw new ProviderError(`${url.origin} cannot be asked: ${why}`);
     }
   }
+}
+
+function isSuccess({ status }: ApiAnswer): boolean {
+  return status >= 200 && status < 300;
+}
+
+/** `fallback`: the reason if the server gives none. */
+function failure(url: URL, { status, text }: ApiAnswer, fallback: string): ProviderError {
+  const { message } = objectOf(text);
+  const why = typeof message === 'string' ? message.slice(0, SHOWN_CHARS) : fallback;
+  return new ProviderError(`${url.href} answered ${status}: ${why}`);
 }
 
 async function textIn(path: string | undefined): Promise<string | undefined> {

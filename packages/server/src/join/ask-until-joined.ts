@@ -19,6 +19,8 @@ export interface JoinerParts {
   readonly own: ListedMember;
   /** The server of `--join`. Without one the node stands by, and never asks to be added. */
   readonly asked: string | undefined;
+  /** Servers to ask when that one does not answer. */
+  readonly others: readonly string[];
   readonly freeBytes: () => number;
   readonly log: NodeLog;
   readonly dialer: PeerDialer;
@@ -34,7 +36,7 @@ export class Joiner implements FormingNode {
 
   constructor(parts: JoinerParts) {
     this.#parts = parts;
-    this.#joining = parts.asked === undefined ? undefined : new Joining(parts.own, parts.asked);
+    this.#joining = parts.asked === undefined ? undefined : new Joining(parts.own, parts.asked, parts.others);
   }
 
   get waitsFor(): string {

@@ -32,6 +32,12 @@ import type { Peering } from './peering.ts';
 import { candidateLine, parseQuestion } from './questions.ts';
 import { onStranger } from './stranger.ts';
 
+interface JoinVia {
+  readonly join: string;
+  /** Servers to ask when that one does not answer. */
+  readonly others?: readonly string[];
+}
+
 export interface FormOptions extends AddressOptions, ProtectionOptions {
   readonly dataDirectory: string;
   /** For clients. 0 picks a free one. */
@@ -41,7 +47,7 @@ export interface FormOptions extends AddressOptions, ProtectionOptions {
   /** The attributes given for this node. The rest has its defaults, or is what the directory knows. */
   readonly own: OwnAttributes;
   /** Found a cluster of so many, join that of the node behind a server, `host:port`, or wait until one adds this node. */
-  readonly how: { readonly expect: number } | { readonly join: string } | { readonly standby: true };
+  readonly how: { readonly expect: number } | JoinVia | { readonly standby: true };
   readonly log: NodeLog;
   /** Called once others can ask this node. */
   readonly waits: (own: ListedMember) => void;
@@ -106,8 +112,9 @@ async function waitForAll(options: FormOptions, disk: Disk, stopped: Promise<unk
     credentials.watch(log);
     const dialer = new PeerDialer(own.node, credentials.peers);
     const freeBytes = (): number => disk.freeBytes();
-    const asked = 'join' in how ? how.join : undefined;
-    const joiner = 'expect' in how ? undefined : new Joiner({ own, asked, freeBytes, log, dialer, signal: end.signal });
+    const { join: asked, others = [] } = 'join' in how ? how : {};
+    const joiner =
+      'expect' in how ? undefined : new Joiner({ own, asked, others, freeBytes, log, dialer, signal: end.signal });
     server.node = joiner;
     peerPort.gate.answerer = (from, line) => {
       const question = parseQuestion(line);

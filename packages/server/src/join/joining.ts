@@ -23,10 +23,10 @@ export class Joining {
   #at = 0;
   #takenSinceMs: number | undefined;
 
-  /** `asked`: the server that the node was started with. */
-  constructor(own: ListedMember, asked: string) {
+  /** `asked`, `others`: the servers that the node was started with. */
+  constructor(own: ListedMember, asked: string, others: readonly string[] = []) {
     this.#own = own;
-    this.#endpoints = [asked];
+    this.#endpoints = [asked, ...others];
   }
 
   /** The server to ask next. */

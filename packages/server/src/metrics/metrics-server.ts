@@ -1,6 +1,6 @@
 /**
- * The HTTP server for monitoring: `/metrics` for Prometheus, `/health` and `/ready` for supervisors and balancers. It
- * answers on a port and an address of its own, and takes nothing in.
+ * The HTTP server for monitoring: `/metrics` for Prometheus, `/health` and `/ready` for supervisors and balancers,
+ * `/caught-up` and `/can-stop` for rolling restarts. It answers on a port and an address of its own, and takes nothing in.
  *
  * A scrape reads existing counters in one turn. The page is cached for `FRESH_MS`, so frequent scrapes cost clients
  * nothing.
@@ -11,6 +11,7 @@ import { listen } from '../net/listen.ts';
 import { MetricsPortError } from './metrics-port-error.ts';
 import { isReady, type Observed } from './observation.ts';
 import { CONTENT_TYPE, renderPage } from './page.ts';
+import { RolloutProbes } from './rollout-probes.ts';
 
 /** Published in `docs/operating/limits.md`. */
 const MOST_CONNECTIONS = 32;
@@ -26,6 +27,12 @@ interface Answer {
   readonly type?: string;
 }
 
+interface Sources {
+  readonly observed: Observed;
+  readonly page: () => Promise<string>;
+  readonly rollout: RolloutProbes;
+}
+
 export class MetricsServer {
   readonly host: string;
   readonly port: number;
@@ -39,10 +46,10 @@ export class MetricsServer {
 
   /** Serves from then on; port 0 picks a free one. */
   static async open(host: string, port: number, observed: Observed): Promise<MetricsServer> {
-    const page = cachedPage(observed);
+    const sources = { observed, page: cachedPage(observed), rollout: new RolloutProbes(observed) };
     const server = createServer(
       { maxHeaderSize: HEADER_BYTES, headersTimeout: REQUEST_MS, requestTimeout: REQUEST_MS },
-      (request, response) => void answer(request, response, observed, page),
+      (request, response) => void answer(request, response, sources),
     );
     server.maxConnections = MOST_CONNECTIONS;
     await listen(server, host, port).catch((error: unknown) => {
@@ -65,11 +72,10 @@ export class MetricsServer {
 async function answer(
   { method = '', url = '' }: IncomingMessage,
   response: ServerResponse,
-  observed: Observed,
-  page: () => Promise<string>,
+  sources: Sources,
 ): Promise<void> {
   const isRead = method === 'GET' || method === 'HEAD';
-  const { status, text, type = PLAIN } = isRead ? await answerOf(url, observed, page).catch(failed) : NOT_READ;
+  const { status, text, type = PLAIN } = isRead ? await answerOf(url, sources).catch(failed) : NOT_READ;
   response.writeHead(status, { 'content-type': type, 'content-length': Buffer.byteLength(text) });
   response.end(method === 'HEAD' ? undefined : text);
 }
@@ -81,7 +87,7 @@ function failed(error: unknown): Answer {
   return { status: 500, text: `this page could not be made, which is a bug of Torc: ${String(error)}\n` };
 }
 
-async function answerOf(url: string, { ring }: Observed, page: () => Promise<string>): Promise<Answer> {
+async function answerOf(url: string, { observed: { ring }, page, rollout }: Sources): Promise<Answer> {
   switch (url.split('?', 1)[0]) {
     case '/metrics':
       return { status: 200, text: await page(), type: CONTENT_TYPE };
@@ -94,9 +100,17 @@ async function answerOf(url: string, { ring }: Observed, page: () => Promise<str
             status: 503,
             text: `not ready: ${ring?.growth.isDraining === true ? 'it leaves the ring' : whyNotReady(ring?.recoveryStatus)}\n`,
           };
+    case '/caught-up':
+      return verdict('caught up', 'not caught up', await rollout.whyNotCaughtUp());
+    case '/can-stop':
+      return verdict('can stop', 'cannot stop', await rollout.whyNeeded());
     default:
-      return { status: 404, text: 'there are /metrics, /health and /ready\n' };
+      return { status: 404, text: 'there are /metrics, /health, /ready, /caught-up and /can-stop\n' };
   }
+}
+
+function verdict(yes: string, no: string, whyNot: string | undefined): Answer {
+  return whyNot === undefined ? { status: 200, text: `${yes}\n` } : { status: 503, text: `${no}: ${whyNot}\n` };
 }
 
 function whyNotReady(recoveryStatus: string | undefined): string {

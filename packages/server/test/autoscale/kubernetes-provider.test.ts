@@ -49,6 +49,18 @@ test('it deletes no pod but the one that is meant, and never the last', async (t
   assert.ok(!api.methods.includes('PUT'));
 });
 
+test('it deletes the claim of a pod only once the count excludes that pod', async (t) => {
+  const { api, provider } = await begin(t, { volumeClaim: 'data' });
+  api.scale(4);
+  await assert.rejects(provider.stop(pod(2)), /has 4 replicas where 3 were expected/);
+  api.meddle = (method, response) => method === 'DELETE' && (response.writeHead(403).end(), true);
+  await assert.rejects(provider.stop(pod(3)), /data-torc-3 answered 403/);
+  api.meddle = () => false;
+  await provider.stop(pod(3));
+  await provider.stop(pod(3));
+  assert.deepEqual([api.replicas, [...api.claims]], [3, ['data-torc-2']]);
+});
+
 test('a count that changes between reading and writing is read again', async (t) => {
   const { api, provider } = await begin(t);
   api.scale(4);

@@ -9,6 +9,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 
 const PATH = '/apis/apps/v1/namespaces/shop/statefulsets/torc/scale';
+const CLAIMS = '/api/v1/namespaces/shop/persistentvolumeclaims/';
 
 interface Scale {
   readonly apiVersion?: string;
@@ -20,6 +21,7 @@ interface Scale {
 export class ScaleServer {
   replicas = 3;
   token = 'token-1';
+  readonly claims = new Set(['data-torc-2', 'data-torc-3']);
   readonly methods: string[] = [];
   /** Runs before each request is answered. True: it has dealt with the response itself. */
   meddle: (method: string, response: ServerResponse) => boolean = () => false;
@@ -61,6 +63,10 @@ export class ScaleServer {
     const fail = (code: number, message: string): void =>
       answer(code, { kind: 'Status', apiVersion: 'v1', status: 'Failure', message, code });
     if (headers.authorization !== `Bearer ${this.token}`) return fail(401, 'Unauthorized');
+    if (method === 'DELETE' && url?.startsWith(CLAIMS) === true) {
+      const wasThere = this.claims.delete(url.slice(CLAIMS.length));
+      return wasThere ? answer(200, { kind: 'PersistentVolumeClaim' }) : fail(404, 'no such claim');
+    }
     if (url !== PATH) return fail(404, 'no such StatefulSet');
     if (method === 'PUT') {
       if (headers['content-type'] !== 'application/json') return fail(415, 'unknown format');

@@ -76,6 +76,8 @@ describe('a node that is alone', { skip: torcOnly }, () => {
   test('is alive and ready, and takes nothing in', async () => {
     assert.deepEqual(await askMetricsServer(torc, '/health'), { status: 200, text: 'alive\n' });
     assert.deepEqual(await askMetricsServer(torc, '/ready'), { status: 200, text: 'ready\n' });
+    assert.deepEqual(await askMetricsServer(torc, '/caught-up'), { status: 200, text: 'caught up\n' });
+    assert.deepEqual(await askMetricsServer(torc, '/can-stop'), { status: 200, text: 'can stop\n' });
     assert.equal((await askMetricsServer(torc, '/metrics', 'POST')).status, 405);
     assert.equal((await askMetricsServer(torc, '/other')).status, 404);
   });
@@ -155,8 +157,14 @@ describe('a member of a ring', { skip: torcOnly }, () => {
       async () => valueOf(await scrape(first), 'torc_ring_member_up{member="n2"}') === 0 || undefined,
     );
     assert.equal((await askMetricsServer(first, '/ready')).status, 200);
+    assert.equal((await askMetricsServer(first, '/caught-up')).status, 503);
     await second.restart();
     await joined(second);
+    await until(
+      'n2 has caught up',
+      waitMs,
+      async () => (await askMetricsServer(second, '/caught-up')).status === 200 || undefined,
+    );
     assert.equal((await line(first, 'peer-back'))['peer'], 'n2');
   });
 });

@@ -26,6 +26,8 @@ const INTRODUCTION = `# Metrics
 | \`/metrics\` | for Prometheus; the metrics below |
 | \`/health\` | 200 while the process can answer at all. A start that replays a long log answers nothing until it is through: give a liveness probe time for that |
 | \`/ready\` | 200 when clients may be sent here, 503 before. In a ring: when the members that it reaches have taken it in. It stays so when another member dies, since this one goes on |
+| \`/caught-up\` | For rolling restarts, after a start: 200 when the node is ready and its replicas have all writes of their leaders. Partitions whose majority is down are left out; if that is all of them, 503 |
+| \`/can-stop\` | For rolling restarts, before a stop: 503 while a partition would lose its majority without this node, because another member is down, behind or quiesced. Partitions whose majority is down already, or that have fewer than three replicas, are left out |
 
 Port 0 picks a free one; a line \`torc metrics http://…\` on standard output names it. Without the flag there is none.
 

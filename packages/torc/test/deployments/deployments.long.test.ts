@@ -48,7 +48,6 @@ interface StatefulSet {
   readonly metadata: { readonly name: string };
   readonly spec: {
     readonly serviceName: string;
-    readonly replicas: number;
     readonly template: { readonly spec: { readonly containers: readonly [PodContainer] } };
   };
 }
@@ -131,7 +130,7 @@ describe('the image runs a ring with TLS and users', { skip: noHosts || machine 
     const { stringData } = parse(textOf('kubernetes/secret.yaml')) as { readonly stringData: object };
     const [{ env, ports, volumeMounts, startupProbe, livenessProbe, readinessProbe }] = spec.template.spec.containers;
     await run({
-      names: Array.from({ length: spec.replicas }, (_, at) => `${metadata.name}-${at}`),
+      names: Array.from({ length: 3 }, (_, at) => `${metadata.name}-${at}`),
       domain: `${spec.serviceName}.shop.svc`,
       containerOf(pod, fileOf) {
         const fields: Readonly<Record<string, string>> = { 'metadata.name': pod, 'metadata.namespace': 'shop' };

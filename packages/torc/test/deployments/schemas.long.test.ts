@@ -43,5 +43,5 @@ test('the manifests for Kubernetes', { skip }, () => {
   const validate = ['kubernetes-validate', '--strict'];
   const said =
     check(validate, 'kubernetes/torc.yaml', 'readinessProbe') + check(validate, 'kubernetes/secret.yaml', 'stringData');
-  assert.equal(said.match(/passed for resource/g)?.length, 5, said);
+  assert.equal(said.match(/passed for resource/g)?.length, 9, said);
 });

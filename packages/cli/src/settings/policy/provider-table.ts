@@ -1,5 +1,5 @@
 /** The table `[provider]` of a policy file. No provider has a default for where it acts. */
-import { accessSync, constants, statSync } from 'node:fs';
+import { accessSync, constants, readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { ProviderSettings } from '@torc/server/autoscale/autoscale-settings';
 import { PEER_PORT_OFFSET } from '@torc/server/join/peer-list';
@@ -22,11 +22,18 @@ export function providerOf(table: PolicyTable, folder: string, maxNodes: number)
   if (kind === 'kubernetes') {
     const name = matching(/^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/, 'a name of Kubernetes: small letters, digits and -');
     const file = (text: string): string => usable(path(text), constants.R_OK, 'read');
+    const namespaceIn = (text: string): string => name(readFileSync(file(text), 'utf8').trim());
+    const ownNamespace = table.value('namespace-file', namespaceIn);
+    const volumeClaim = table.value('volume-claim', name);
     return {
       kind,
       server: table.needed('server', serverOf) ?? '',
-      namespace: table.needed('namespace', name) ?? '',
+      namespace:
+        (ownNamespace === undefined ? table.needed('namespace', name) : table.value('namespace', name)) ??
+        ownNamespace ??
+        '',
       statefulSet: table.needed('statefulset', name) ?? '',
+      ...(volumeClaim !== undefined && { volumeClaim }),
       tokenFile: table.value('token-file', file),
       caFile: table.value('ca-file', file),
       timeoutMs: table.value('timeout', parseWait) ?? TIMEOUT_MS.kubernetes,

@@ -1,0 +1,30 @@
+/**
+ * The step `kubernetes` of `npm run test:deep`: runs `scenario.ts` in network and mount namespaces of its own, which
+ * have only a loopback interface. Where that is not possible, it says why it is skipped and exits with 0.
+ */
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import process from 'node:process';
+
+const PROGRAMS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kubectl'];
+/** The kernel ends every process of the scenario when its first one ends. */
+const NAMESPACES = ['--map-root-user', '--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-child'];
+const LOOPBACK_UP = 'ip link set lo up';
+
+function whySkipped(): string | undefined {
+  const missing = PROGRAMS.filter((program) => spawnSync('sh', ['-c', 'command -v "$0"', program]).status !== 0);
+  if (missing.length > 0) {
+    return `not on the PATH: ${missing.join(', ')} (conda-forge: etcd, kubernetes-server, kubernetes-client)`;
+  }
+  const canIsolate = spawnSync('unshare', [...NAMESPACES, 'sh', '-c', LOOPBACK_UP]).status === 0;
+  return canIsolate ? undefined : 'namespaces cannot be made here: that needs Linux, unshare and ip (Debian: iproute2)';
+}
+
+const reason = whySkipped();
+if (reason === undefined) {
+  const scenario = [process.execPath, ...process.execArgv, join(import.meta.dirname, 'scenario.ts')];
+  const args = [...NAMESPACES, 'sh', '-c', `${LOOPBACK_UP} && exec "$@"`, 'sh', ...scenario];
+  process.exitCode = spawnSync('unshare', args, { stdio: 'inherit' }).status ?? 1;
+} else {
+  process.stdout.write(`skipped: ${reason}\n`);
+}

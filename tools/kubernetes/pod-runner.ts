@@ -1,0 +1,159 @@
+/**
+ * One pod as a process of this checkout's `torc start`: its volumes, variables, probes, restarts and termination.
+ *
+ * A pod has no namespaces of its own. So mount paths are replaced by folders of the test, and the wildcard and
+ * loopback addresses by the pod's address. Probes run more often than their periods say; liveness is not probed.
+ */
+import assert from 'node:assert/strict';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { root } from '../root.ts';
+import { type ControlPlane, NAMESPACE } from './control-plane.ts';
+import { type Container, type Metadata, type Pod, podAddress, type Probe, type Volume } from './pod.ts';
+
+export const TORC: readonly string[] = ['--conditions=torc-src', join(root, 'packages/cli/src/main.ts')];
+
+const RESTART_MS = 10_000;
+const PROBE_MS = 5000;
+/** The Dockerfile's variable, and fewer partitions, to save time. */
+const BASE_ENV = { TORC_METRICS_PORT: '9464', TORC_PARTITIONS: '16' };
+
+type Files = Readonly<Record<string, string>>;
+
+export class PodRunner {
+  readonly name: string;
+  isReady = false;
+  readonly #cluster: ControlPlane;
+  readonly #folder: string;
+  readonly #pod: Pod;
+  readonly #container: Container;
+  /** Folders by mount path. */
+  readonly #mounts = new Map<string, string>();
+  #process: ChildProcess | undefined;
+  #hook: ChildProcess | undefined;
+  #startedMs = -Infinity;
+  #hasStarted = false;
+  #terminatingSinceMs: number | undefined;
+
+  constructor(cluster: ControlPlane, folder: string, pod: Pod) {
+    this.name = pod.metadata.name;
+    this.#cluster = cluster;
+    this.#folder = folder;
+    this.#pod = pod;
+    this.#container = pod.spec.containers[0];
+  }
+
+  get isRunning(): boolean {
+    return isAlive(this.#process);
+  }
+
+  get isInPreStop(): boolean {
+    return isAlive(this.#hook);
+  }
+
+  /** Starts or restarts the process, probes it, and reports the outcome. */
+  async run(mayStart: boolean): Promise<void> {
+    if (!this.isRunning && mayStart && performance.now() - this.#startedMs > RESTART_MS) await this.#start();
+    this.#hasStarted = this.isRunning && (this.#hasStarted || (await this.#passes(this.#container.startupProbe)));
+    const isReady = this.#hasStarted && (await this.#passes(this.#container.readinessProbe));
+    if (isReady === this.isReady) return;
+    const ready = { type: 'Ready', status: isReady ? 'True' : 'False', lastTransitionTime: new Date().toISOString() };
+    await this.#cluster.api('PATCH', `pods/${this.name}/status`, { status: { phase: 'Running', conditions: [ready] } });
+    this.isReady = isReady;
+  }
+
+  /** The preStop hook, then SIGTERM; SIGKILL when the grace period is over. True once the process has ended. */
+  terminate({ deletionGracePeriodSeconds = 0 }: Metadata): boolean {
+    this.isReady = false;
+    if (this.#terminatingSinceMs === undefined && this.isRunning) this.#beginTermination();
+    this.#terminatingSinceMs ??= performance.now();
+    if (performance.now() - this.#terminatingSinceMs > deletionGracePeriodSeconds * 1000) this.kill();
+    return !this.isRunning;
+  }
+
+  kill(): void {
+    this.#hook?.kill('SIGKILL');
+    this.#process?.kill('SIGKILL');
+  }
+
+  #beginTermination(): void {
+    const [program, ...args] = this.#container.lifecycle?.preStop.exec.command ?? [];
+    const stop = (): void => void this.#process?.kill('SIGTERM');
+    if (program === undefined) return stop();
+    assert.equal(program, 'node');
+    this.#hook = this.#spawn(args.map((arg) => this.#localized(arg))).once('exit', stop);
+  }
+
+  async #start(): Promise<void> {
+    for (const { name, mountPath } of this.#container.volumeMounts) {
+      const volume = this.#pod.spec.volumes.find((one) => one.name === name) as Volume;
+      const claim = volume.persistentVolumeClaim?.claimName;
+      // A new claim of the same name is an empty volume.
+      const owner = claim === undefined ? this.#pod : await this.#get<Pod>(`persistentvolumeclaims/${claim}`);
+      this.#mounts.set(mountPath, join(this.#folder, owner.metadata.uid, name));
+    }
+    for (const { name, mountPath } of this.#container.volumeMounts) {
+      const folder = this.#mounts.get(mountPath) as string;
+      const files = await this.#filesOf(this.#pod.spec.volumes.find((one) => one.name === name) as Volume);
+      mkdirSync(folder, { recursive: true });
+      for (const [file, text] of Object.entries(files)) writeFileSync(join(folder, file), text, { mode: 0o440 });
+    }
+    this.#startedMs = performance.now();
+    this.#hasStarted = false;
+    this.#process = this.#spawn([...TORC, 'start']);
+  }
+
+  async #filesOf({ persistentVolumeClaim, secret, configMap }: Volume): Promise<Files> {
+    const dataOf = async (path: string, decode: (text: string) => string): Promise<Files> => {
+      const { data } = await this.#get<{ readonly data: Files }>(path);
+      return Object.fromEntries(Object.entries(data).map(([name, text]) => [name, decode(text)]));
+    };
+    if (persistentVolumeClaim !== undefined) return {};
+    if (secret !== undefined) return dataOf(`secrets/${secret.secretName}`, atob);
+    if (configMap !== undefined) return dataOf(`configmaps/${configMap.name}`, (text) => this.#localized(text));
+    // The volume that the API server adds for the service account.
+    const path = `serviceaccounts/${this.#pod.spec.serviceAccountName}/token`;
+    const issued = await this.#cluster.api<{ readonly status: { readonly token: string } }>('POST', path, { spec: {} });
+    const authority = await dataOf('configmaps/kube-root-ca.crt', (text) => text);
+    return { ...authority, token: issued?.status.token ?? '', namespace: NAMESPACE };
+  }
+
+  async #get<T>(path: string): Promise<T> {
+    return (await this.#cluster.api<T>('GET', path)) ?? assert.fail(`${this.name} needs ${path}`);
+  }
+
+  #spawn(args: readonly string[]): ChildProcess {
+    const fields: Files = { 'metadata.name': this.name, 'metadata.namespace': NAMESPACE };
+    const env: Record<string, string> = { ...BASE_ENV };
+    for (const { name, value = '', valueFrom } of this.#container.env) {
+      const expanded = value.replaceAll(/\$\((\w+)\)/g, (whole, earlier: string) => env[earlier] ?? whole);
+      env[name] = fields[valueFrom?.fieldRef.fieldPath ?? ''] ?? this.#localized(expanded);
+    }
+    const log = openSync(join(this.#folder, `${this.name}.log`), 'a');
+    const child = spawn(process.execPath, args, { env, stdio: ['ignore', log, log] });
+    closeSync(log);
+    return child;
+  }
+
+  #localized(text: string): string {
+    const mountPaths = new RegExp(`(?<=^|")(${[...this.#mounts.keys()].join('|')})(?=/)`, 'g');
+    return text
+      .replaceAll(mountPaths, (path) => this.#mounts.get(path) ?? path)
+      .replaceAll(/\b(0\.0\.0\.0|127\.0\.0\.1)\b/g, podAddress(this.name));
+  }
+
+  async #passes({ httpGet }: Probe): Promise<boolean> {
+    const port = this.#container.ports.find(({ name }) => name === httpGet.port)?.containerPort;
+    const url = `http://${podAddress(this.name)}:${port}${httpGet.path}`;
+    return fetch(url, { method: 'HEAD', signal: AbortSignal.timeout(PROBE_MS) }).then(
+      ({ ok }) => ok,
+      () => false,
+    );
+  }
+}
+
+function isAlive(child: ChildProcess | undefined): boolean {
+  return child?.exitCode === null && child.signalCode === null;
+}
