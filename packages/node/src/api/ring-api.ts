@@ -14,6 +14,7 @@ import { CopyCounts } from './copy-counts.ts';
 import { DcApi } from './dc-api.ts';
 import { GrowthApi } from './growth-api.ts';
 import type { ChangeStatus } from './growth-types.ts';
+import { type HeldPositions, heldPositions } from './held-positions.ts';
 import { type WaitingHints, waitingHints } from './hint-status.ts';
 import { type MoveStatus, moveStatus } from './move-status.ts';
 import { QuiesceApi } from './quiesce-api.ts';
@@ -40,7 +41,7 @@ import { slotRanges, type SlotRange } from './slot-ranges.ts';
 import { TopologyApi } from './topology-api.ts';
 
 export { firstCursor, levelText, LevelError, parseLevel };
-export type { Level, Rejected, SlotRange, Topology };
+export type { HeldPositions, Level, Rejected, SlotRange, Topology };
 
 /** The longest that a new member waits for leaders to move to the preferred replicas before it counts as joined. */
 const BALANCE_MS = 15_000;
@@ -242,6 +243,11 @@ export class RingApi {
   /** The replicas of the keys at a position, in their order. */
   replicasAt(bucket: number, position: number): readonly PlacedReplica[] {
     return this.#member.ring.locateAt(bucket, position)?.placement.replicas ?? [];
+  }
+
+  /** This member's replicas at this moment: later changes of the topology do not show. */
+  get heldPositions(): HeldPositions {
+    return heldPositions(this.#member.ring.topology, this.actor);
   }
 
   #deadlineMs(): number {

@@ -26,6 +26,7 @@ import { HeldMemory } from './connection/held-memory.ts';
 import { LatencyBudget } from './connection/late-commands.ts';
 import { LedRunner } from './forwarding/runner.ts';
 import type { RespServerOptions } from './resp-server-options.ts';
+import { announceWhenDraining } from './ring/departure.ts';
 import type { RingHost } from './ring/ring-host.ts';
 import { processInfo } from './info/process-info.ts';
 import { TurnQueue } from './connection/turn-queue.ts';
@@ -112,7 +113,7 @@ export class RespServer implements NodeListener, ConnectionHost {
     this.node = node;
     this.clock = clock;
     this.limits = options.limits;
-    this.ringHost = options.ringHost;
+    if (options.ringHost !== undefined) this.enterRing(options.ringHost);
     this.budget = options.latencyBudgetMs ? new LatencyBudget(options.latencyBudgetMs) : undefined;
     this.#options = options;
     const half = Math.max(LEAST_UNFINISHED_BYTES, options.memoryBytes / 2);
@@ -171,10 +172,11 @@ export class RespServer implements NodeListener, ConnectionHost {
     return this.#runner;
   }
 
-  /** A lone node has become a ring. Its connections stay, with their transactions and watched keys. */
+  /** The node is a member from now on. The connections of a lone node stay, with their transactions and watched keys. */
   enterRing(ringHost: RingHost): void {
     this.ringHost = ringHost;
     for (const connection of this.#connections.values()) connection.enterRing();
+    announceWhenDraining(ringHost, this.#connections);
   }
 
   /** Listens; resolves with the port. Rejects with the system's error, `EADDRINUSE` when the port is taken. */

@@ -15,6 +15,7 @@ import type { CommandArgs } from './command-args.ts';
 import { keyArguments } from './table/command-keys.ts';
 import type { ServerInfo } from './server-info.ts';
 import { parseInt64, type Int64 } from './values/int64.ts';
+import { Departure } from './ring/departure.ts';
 import { RecentWrites } from './ring/recent-writes.ts';
 import type { RingHost } from './ring/ring-host.ts';
 import type { Transaction } from './transaction.ts';
@@ -79,6 +80,7 @@ export class Session {
   deadlineMs: number | undefined;
   /** Set by a command whose reply names the nodes that hold what it tells of: writes it once these are known, by their actors. */
   heldBy: ((reply: ReplyBuffer, actors: readonly number[]) => void) | undefined;
+  readonly departure: Departure;
   readonly recentWrites: RecentWrites = new RecentWrites();
 
   constructor(id: number, node: TorcNode, args: CommandArgs, reply: ReplyBuffer, info: ServerInfo, host?: RingHost) {
@@ -89,6 +91,7 @@ export class Session {
     this.reply = reply;
     this.info = info;
     this.host = host;
+    this.departure = new Departure(host);
     if (host === undefined) return;
     this.readLevel = host.ring.options.readLevel;
     this.writeLevel = host.ring.options.writeLevel;

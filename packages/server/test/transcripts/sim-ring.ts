@@ -136,9 +136,10 @@ export class SimRing {
     };
   }
 
-  pipeline(name: Name): Pipeline {
+  /** `onPush` gets what arrives while no command waits. */
+  pipeline(name: Name, onPush: (push: PlainReply) => void = () => {}): Pipeline {
     const reader = new ReplyReader();
-    let onReply = (_: PlainReply): void => {};
+    let onReply = onPush;
     const onSent = (bytes: Buffer): void => {
       reader.push(bytes);
       for (let reply = reader.next(); reply !== undefined; reply = reader.next()) onReply(plain(reply));
@@ -149,12 +150,25 @@ export class SimRing {
       const replies: PlainReply[] = [];
       const replied = new Promise<PlainReply[]>((resolve) => {
         onReply = (reply) => {
-          if (replies.push(reply) === commands.length) resolve(replies);
+          if (replies.push(reply) < commands.length) return;
+          onReply = onPush;
+          resolve(replies);
         };
       });
       socket.push(Buffer.from(commands.map((command) => `${command}\r\n`).join('')));
       return this.#scheduler.settle(replied);
     };
+  }
+
+  /** Begins to remove a member, and lets time pass until it has handed over its last replica. */
+  async drain(name: Name): Promise<void> {
+    const { growth } = this.#processes.get(name)?.server?.ringHost?.ring ?? assert.fail(`${name} does not run`);
+    const change = await this.#scheduler.settle(growth.apply({ kind: 'remove', node: name }));
+    assert(!('refused' in change), JSON.stringify(change));
+    for (let waitedMs = 0; !growth.isDraining; waitedMs += 100) {
+      assert(waitedMs < 60_000, `${name} still has replicas`);
+      await this.pass(100);
+    }
   }
 
   killAfter(ms: number, name: Name): void {
@@ -209,7 +223,8 @@ function plain(reply: Reply): PlainReply {
   if (reply instanceof ErrorReply) return `-${reply.message}`;
   if (Array.isArray(reply)) return reply.map(plain);
   if (Buffer.isBuffer(reply)) return reply.toString();
-  assert(reply === null || typeof reply === 'number' || typeof reply === 'string', 'the reply is not RESP2');
+  if (reply instanceof Map) return [...reply].flat().map(plain);
+  assert(reply === null || typeof reply === 'number' || typeof reply === 'string', 'the reply is of another type');
   return reply;
 }
 

@@ -66,7 +66,7 @@ export function askLeader(session: Session, host: RingHost, command: Command, se
     }
     const [only] = parts;
     if (parts.length > 1 || only === undefined) return askSeveral(session, host, asker, parts, settle);
-    const moved = host.redirect === 'moved' ? movedReply(session, host, command.keys[0]) : undefined;
+    const moved = movedReply(session, host, command.keys[0]);
     if (moved !== undefined) return settle(answerError(moved), 0, asker);
     bring(session, host, { arc: only.arc, body: asker.body }, command, (outcome) => {
       const outcomes = [outcome];

@@ -6,6 +6,8 @@ import { isIP } from 'node:net';
 import type { SlotRange } from '@torc/node/api/ring-api';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { servedSlots, slotsOf } from '../forwarding/led-slots.ts';
+import type { Session } from '../session.ts';
+import { isNodeRedis } from './departure.ts';
 import type { Render } from './parked-replies.ts';
 import { redisNodeId, type RingHost } from './ring-host.ts';
 
@@ -17,13 +19,13 @@ const SLOTS = 16384;
  * node-redis gets the masters alone: each node here is the master of some slots and a replica of others, and from
  * version 6 on node-redis with `useReplicas` opens a node's connection anew for each change of role, and never connects.
  */
-export function slotsReply(host: RingHost, db: number, library: string): Render {
+export function slotsReply(host: RingHost, db: number, session: Pick<Session, 'libraryName'>): Render {
   const live = slotsOf(host, db).map((range) => ({
     ...range,
     replicas: range.replicas.filter((actor, at) => at === 0 || !host.ring.isDown(actor)),
   }));
   const ranges = host.keyScope === 'node' ? withMastersFirst(live) : live;
-  const mostNodes = /^node-redis\b/.test(library) ? 1 : Infinity;
+  const mostNodes = isNodeRedis(session) ? 1 : Infinity;
   return (reply) => {
     reply.array(ranges.length);
     for (const { from, to, replicas } of ranges) {

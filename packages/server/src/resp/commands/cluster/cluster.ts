@@ -84,7 +84,7 @@ export const cluster: Container = {
         session.reply.value([[0, 16383, [host, port, session.info.runId, {}]]]);
       },
       onRing(session, _ring, host) {
-        return Promise.resolve(slotsReply(ringFor(session, host), session.db, session.libraryName));
+        return Promise.resolve(slotsReply(ringFor(session, host), session.db, session));
       },
     },
   },

@@ -1,0 +1,100 @@
+/**
+ * Moves cluster clients of node-redis off a member that is about to be removed.
+ *
+ * Other libraries read the slot map again when a connection is lost. node-redis 5 does so only after `MOVED`, and would
+ * wait for the removed node for ever; version 6 does so after five seconds, and fails the commands that waited. So a
+ * member that has handed over its last replica uses the seconds before its removal:
+ *
+ * 1. A connection that understands `SMIGRATED` gets that push with the new masters. This reaches idle clients, too, and
+ *    plain clients ignore it.
+ * 2. Other connections of node-redis get `MOVED`. A plain client would fail the command, and its handshake is the same.
+ *    So a connection counts as plain once it has asked for a slot that no slot map can have sent here, or has stayed
+ *    open after `MOVED`.
+ */
+import { isIPv6 } from 'node:net';
+import { asciiBytes } from '@torc/base/bytes';
+import type { HeldPositions } from '@torc/node/api/ring-api';
+import { slotsOf } from '../forwarding/led-slots.ts';
+import type { Session } from '../session.ts';
+import { ringFor } from './client-view.ts';
+import type { Render } from './parked-replies.ts';
+import type { RingHost } from './ring-host.ts';
+
+/** A cluster client closes its connection within this time of the first `MOVED`. Published in `docs/operating/limits.md`. */
+const REDIRECT_WINDOW_MS = 1000;
+
+const PUSH_OF_THREE = asciiBytes('>3\r\n');
+
+export function isNodeRedis({ libraryName }: Pick<Session, 'libraryName'>): boolean {
+  return libraryName.startsWith('node-redis');
+}
+
+/** The state of one connection. */
+export class Departure {
+  /** The replicas of this node when the connection was opened. Undefined: it was a lone node, and had all. */
+  readonly #held: HeldPositions | undefined;
+  /** The connection is redirected until then, by the monotonic clock. */
+  #redirectsUntilMs = Number.POSITIVE_INFINITY;
+
+  constructor(host: RingHost | undefined) {
+    this.#held = host?.ring.heldPositions;
+  }
+
+  /** Called for each forwarded command of one slot: whether it is answered `MOVED` instead. */
+  redirects(db: number, position: number, { ring }: RingHost): boolean {
+    if (this.#redirectsUntilMs === 0) return false;
+    if (this.#held?.(db, position) === false) this.#redirectsUntilMs = 0;
+    if (!ring.growth.isDraining) return false;
+    const nowMs = ring.monotonicMs();
+    this.#redirectsUntilMs = Math.min(this.#redirectsUntilMs, nowMs + REDIRECT_WINDOW_MS);
+    return nowMs < this.#redirectsUntilMs;
+  }
+
+  /** Called when the node has handed over its last replica: the push for this connection, if it understands one. */
+  notice(session: Session, host: RingHost): Render | undefined {
+    const isUnderstood = session.reply.protocol === 3 && Number.parseInt(session.libraryVersion, 10) >= 6;
+    // node-redis must not get both: it would close the connection while it handles the push.
+    if (!isNodeRedis(session) || !isUnderstood || host.redirect === 'moved') return undefined;
+    const moves = slotMoves(ringFor(session, host), session.db);
+    if (moves === undefined) return undefined;
+    this.#redirectsUntilMs = 0;
+    return (reply) => {
+      reply.raw(PUSH_OF_THREE);
+      // The epoch serves as the sequence number by which a client skips a notice that it has seen.
+      for (const part of ['SMIGRATED', host.ring.epoch, moves]) reply.value(part);
+    };
+  }
+}
+
+/** Notifies the connections that are open whenever this node begins to drain. */
+export function announceWhenDraining(
+  { ring: { growth } }: RingHost,
+  connections: ReadonlyMap<number, { announceDeparture(): void }>,
+): void {
+  let wasDraining = growth.isDraining;
+  growth.onChange(() => {
+    if (growth.isDraining && !wasDraining) for (const one of connections.values()) one.announceDeparture();
+    wasDraining = growth.isDraining;
+  });
+}
+
+/**
+ * Source, destination and slots for each master. It covers all slots, because the client's map may be of any age.
+ * Undefined: an address is unknown, or is one of IPv6, which node-redis cannot parse here.
+ */
+function slotMoves(host: RingHost, db: number): string[][] | undefined {
+  const addressOf = (actor: number | undefined): string | undefined => {
+    const place = actor === undefined ? undefined : host.placeOf(host.ring.nameOf(actor));
+    return place === undefined || isIPv6(place.host) ? undefined : `${place.host}:${place.respPort}`;
+  };
+  const source = addressOf(host.ring.actor);
+  const rangesByMaster = new Map<string, string[]>();
+  for (const { from, to, replicas } of slotsOf(host, db)) {
+    const master = addressOf(replicas[0]);
+    if (master === undefined) return undefined;
+    rangesByMaster.set(master, [...(rangesByMaster.get(master) ?? []), `${from}-${to}`]);
+  }
+  return source === undefined
+    ? undefined
+    : [...rangesByMaster].map(([master, ranges]) => [source, master, ranges.join()]);
+}
