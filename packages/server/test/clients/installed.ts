@@ -15,6 +15,8 @@ const LANGUAGES = {
     steps: ['python3 -m venv venv', 'venv/bin/python -m pip install --quiet --no-compile -r requirements.txt'],
   },
   go: { needs: 'Go (Debian: golang-go) and its module proxy', steps: ['go build -buildvcs=false -o dbsize .'] },
+  // The current go-redis needs a newer Go than Debian has, so only the deep tests use it.
+  'go-cluster': { needs: 'Go 1.26 or newer and its module proxy', steps: ['go build -buildvcs=false -o probe .'] },
 } as const;
 
 export interface Installed {

@@ -1,0 +1,59 @@
+/**
+ * Cluster clients keep working in every state of a ring. The gate runs a core of the matrix. With the argument `--whole`,
+ * as in `npm run test:deep`, it runs all events and libraries, also on a Redis Cluster.
+ */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { redisServerMissing } from '../differential/redis-process.ts';
+import { torcOnly } from '../support/launch.ts';
+import { type Cell, cellText, type Event, EVENTS, runMatrix, VERDICTS } from './cluster-matrix.ts';
+import { ClusterProbe, type Library, missingOf } from './cluster-probe.ts';
+import { startRedis, startTorc } from './clusters.ts';
+
+const isWhole = process.argv.includes('--whole');
+const events: readonly Event[] = isWhole ? EVENTS : ['join', 'leave', 'killOne'];
+const current: readonly Library[] = ['ioredis', 'node-redis', 'redis-py', ...(isWhole ? (['go-redis'] as const) : [])];
+const skip = torcOnly || missingOf(current);
+
+/** What a Redis Cluster achieves: a new client works at once, and an earlier one after some errors. */
+function yardstick({ event, client }: Cell): Cell['verdict'] {
+  return event === 'none' || client === 'new' ? 'unaffected' : 'recovers';
+}
+
+/** A ring forwards, so only a node that stops can make a command fail. One that leaves tells node-redis in time. */
+function promised(cell: Cell): Cell['verdict'] {
+  const { event, library } = cell;
+  const isNoticed = event.startsWith('kill') || (event === 'leave' && !library.startsWith('node-redis'));
+  return isNoticed ? yardstick(cell) : 'unaffected';
+}
+
+function worseThan(worst: (cell: Cell) => Cell['verdict'], cells: readonly Cell[]): string[] {
+  return cells.filter((cell) => VERDICTS.indexOf(cell.verdict) > VERDICTS.indexOf(worst(cell))).map(cellText);
+}
+
+test('a ring meets the yardstick, and exceeds it while no node crashes', { skip }, async (t) => {
+  await using ring = await startTorc();
+  const cells = await runMatrix(ring, events, [...current, 'node-redis 5']);
+  for (const cell of cells) if (cell.verdict !== 'unaffected') t.diagnostic(cellText(cell));
+  assert.deepEqual(worseThan(promised, cells), []);
+});
+
+if (isWhole) {
+  test('a Redis Cluster meets the yardstick', { skip: skip || redisServerMissing }, async (t) => {
+    await using cluster = await startRedis();
+    const cells = await runMatrix(cluster, events, current);
+    for (const cell of cells) if (cell.verdict !== 'unaffected') t.diagnostic(cellText(cell));
+    assert.deepEqual(worseThan(yardstick, cells), []);
+  });
+}
+
+test('with --key-scope node, redis-py scans all keys, also after leaders have moved', { skip }, async () => {
+  await using ring = await startTorc('--key-scope', 'node');
+  using probe = new ClusterProbe('redis-py');
+  assert.equal(await probe.ask('open', 'before', String(ring.seedPort)), 'ok');
+  assert.equal(await probe.round('before'), 'ok');
+  assert.equal(await probe.ask('scan', 'before', ...probe.keys), 'ok');
+  await ring.quiesce();
+  assert.equal(await probe.ask('open', 'after', String(ring.seedPort)), 'ok');
+  for (const name of ['before', 'after']) assert.equal(await probe.ask('scan', name, ...probe.keys), 'ok', name);
+});
