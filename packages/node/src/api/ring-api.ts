@@ -205,6 +205,11 @@ export class RingApi {
     return rolloutStatus(held, this.actor, quiescedOf(this.#member.ring.topology, this.#clock.wallMs()));
   }
 
+  /** Whether plain commands are served from copies and hints while a partition has no majority. */
+  get servesWithoutMajority(): boolean {
+    return this.#member.leaders.withoutMajority === 'serve';
+  }
+
   /** Whether this node has taken writes that scans miss until a majority is back. */
   get hasStrandedHints(): boolean {
     return this.#member.leaders.router.hasStrandedHints;

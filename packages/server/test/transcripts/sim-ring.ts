@@ -53,7 +53,7 @@ export type PlainReply = string | number | null | PlainReply[];
 /** As `Client`, for commands that are sent in one write. */
 export type Pipeline = (...commands: readonly string[]) => Promise<PlainReply[]>;
 
-interface SimRingOptions extends Pick<RingManners, 'keyScope'> {
+interface SimRingOptions extends Pick<RingManners, 'keyScope' | 'withoutMajority'> {
   readonly partitionBits?: number;
 }
 
@@ -205,6 +205,7 @@ export class SimRing {
     const composed = compose(ports, listener, OPTIONS, {
       actor: NAMES.indexOf(name) + 1,
       topology: this.#topology,
+      withoutMajority: this.#options.withoutMajority,
       transport: (identity) => tapped(this.network.open({ host: name, clock, identity }), onSend),
     });
     process.server = serve(await this.#scheduler.settle(composed), ports, this.#options);

@@ -120,9 +120,12 @@ export function clusterFields(host: RingHost, db: number): Readonly<Record<strin
   const up = ring.members.filter(({ actor }) => !ring.isDown(actor)).length;
   const assigned = ring.slots(db).reduce((sum, { from, to }) => sum + to - from + 1, 0);
   const served = servedSlots(host, db);
+  // ioredis does not connect while the state is `fail`, so it is `ok` as long as plain commands work on all slots.
+  const isCovered = ring.slots(db).every(({ replicas }) => replicas.some((actor) => !ring.isDown(actor)));
+  const isOk = served === SLOTS || (ring.servesWithoutMajority && isCovered);
   return {
     cluster_enabled: 1,
-    cluster_state: served === SLOTS ? 'ok' : 'fail',
+    cluster_state: isOk ? 'ok' : 'fail',
     cluster_slots_assigned: assigned,
     cluster_slots_ok: served,
     cluster_slots_pfail: assigned - served,

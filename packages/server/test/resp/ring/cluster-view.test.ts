@@ -77,9 +77,32 @@ test('INFO counts only slots with a majority as ok, and all members agree', asyn
   await ring.pass(DETECTION_MS);
   for (const at of ['n1', 'n2'] as const) {
     const info = (await cluster(ring, at, 'INFO')) as string;
-    assert.match(info, new RegExp(`cluster_state:fail\r\n.*cluster_slots_ok:${served}\r\n`, 's'));
+    assert.match(info, new RegExp(`cluster_slots_ok:${served}\r\n`));
     assert.equal(distinct((await hostsByRange(ring, at)).flat()), 'n1,n2');
   }
+});
+
+for (const [withoutMajority, reply, state] of [
+  ['serve', /^OK/, 'ok'],
+  ['refuse', /^-UNAVAILABLE/, 'fail'],
+] as const) {
+  test(`without a majority and with --without-majority ${withoutMajority}, cluster_state is ${state}`, async () => {
+    const ring = await SimRing.start(3, { withoutMajority });
+    ring.killAfter(0, 'n2');
+    ring.killAfter(0, 'n3');
+    await ring.pass(DETECTION_MS);
+    const [written, info] = (await ring.pipeline('n1')('SET k v', 'CLUSTER INFO')) as [string, string];
+    assert.match(written, reply);
+    assert.match(info, new RegExp(`cluster_state:${state}\r\n.*cluster_slots_ok:0\r\n`, 's'));
+  });
+}
+
+test('cluster_state is fail when all replicas of a slot are down', async () => {
+  const ring = await SimRing.start(4);
+  for (const name of ['n1', 'n2', 'n3'] as const) ring.killAfter(0, name);
+  await ring.pass(DETECTION_MS);
+  assert.match((await cluster(ring, 'n4', 'INFO')) as string, /cluster_state:fail/);
+  assert.deepEqual(await hostsByRange(ring, 'n4'), [['n1']]);
 });
 
 test('SHARDS has the TLS port and the host name', async () => {
