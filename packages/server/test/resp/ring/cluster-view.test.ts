@@ -99,10 +99,11 @@ for (const [withoutMajority, reply, state] of [
 
 test('cluster_state is fail when all replicas of a slot are down', async () => {
   const ring = await SimRing.start(4);
-  for (const name of ['n1', 'n2', 'n3'] as const) ring.killAfter(0, name);
+  const [replicas = []] = await hostsByRange(ring, 'n4');
+  for (const name of replicas as Name[]) ring.killAfter(0, name);
   await ring.pass(DETECTION_MS);
   assert.match((await cluster(ring, 'n4', 'INFO')) as string, /cluster_state:fail/);
-  assert.deepEqual(await hostsByRange(ring, 'n4'), [['n1']]);
+  assert.deepEqual(await hostsByRange(ring, 'n4'), [replicas.slice(0, 1)]);
 });
 
 test('SHARDS has the TLS port and the host name', async () => {

@@ -10,12 +10,9 @@ async function timed(ring: SimRing, ask: Pipeline, ...commands: string[]): Promi
   return [replies.at(-1), ring.nowMs - beganMs];
 }
 
-for (const [at, role] of [
-  ['n1', 'the leader'],
-  ['n2', 'a follower'],
-  ['n4', 'a node without a replica'],
-] as const) {
-  test(`at ${role}, it waits for the slower follower`, async () => {
+// One of n1 and n2 leads and the other follows. n4 has no replica.
+for (const at of ['n1', 'n2', 'n4'] as const) {
+  test(`at ${at}, it waits for the slower follower`, async () => {
     const ring = await SimRing.start(4);
     const ask = ring.pipeline(at);
     assert.deepEqual(await ask('SET k 1', 'WAIT 2 3000'), ['OK', 2]);
@@ -25,7 +22,7 @@ for (const [at, role] of [
     assert.ok(tookMs >= 1500 && tookMs < 1700, `${tookMs} ms`);
   });
 
-  test(`at ${role}, it returns the count so far at the timeout`, async () => {
+  test(`at ${at}, it returns the count so far at the timeout`, async () => {
     const ring = await SimRing.start(4);
     const ask = ring.pipeline(at);
     ring.killAfter(0, 'n3');
