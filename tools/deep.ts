@@ -22,7 +22,7 @@ const { values } = parseArgs({
 
 if (values.help) {
   process.stdout.write(
-    'npm run test:deep -- [--seed N] [--seeds N] [--only tests|crash|bugs|nodes|clients|dc-loss|kubernetes|seeds]\n',
+    'npm run test:deep -- [--seed N] [--seeds N] [--only tests|crash|bugs|nodes|clients|small-disks|dc-loss|kubernetes|seeds]\n',
   );
   process.exit(0);
 }
@@ -31,6 +31,7 @@ const SEEDS = wholeNumber('seeds', values.seeds, 300, 1);
 const SEEDS_A_STEP = Math.min(25, SEEDS);
 const STEP_LIMIT_MS = 60 * 60_000;
 const CLIENT_MATRIX = '../packages/server/test/clients/cluster-matrix.long.test.ts';
+const SMALL_DISKS = '../packages/server/test/nemesis/small-disks.long.test.ts';
 
 const first = wholeNumber('seed', values.seed, freshSeed());
 const folder = mkdtempSync(join(tmpdir(), 'torc-deep-'));
@@ -69,6 +70,7 @@ const all: readonly Step[] = [
     '1500',
   ]),
   step('clients', 'cluster clients in every state, beside a Redis Cluster', CLIENT_MATRIX, ['--whole']),
+  step('small-disks', '2 GB of expiring values on disks of 400 MB', SMALL_DISKS, ['--whole']),
   step('dc-loss', 'a data centre lost and back', 'sim.ts', ['--scenario', 'dc-loss']),
   step('kubernetes', 'the manifest, under a real control plane', 'kubernetes/main.ts', []),
   ...Array.from({ length: Math.ceil(SEEDS / SEEDS_A_STEP) }, (_, at) => seedsFrom(at * SEEDS_A_STEP)),

@@ -64,13 +64,15 @@ export class NodeWalk {
     const key = String.fromCharCode(...bytes.subarray(start, end));
     this.#seen.add(key);
     const winner = this.#walk.record().siblings[0];
-    const attempt = this.#expected.get(key)?.attempt;
+    const { attempt, mayBeForgotten = false } = this.#expected.get(key) ?? {};
     if (attempt === undefined) {
       this.#problems.push(`a snapshot shows ${key}, of which nothing was durable when it was taken`);
       return;
     }
     const value = winner === undefined || winner.tombstone ? undefined : String.fromCharCode(...winner.value);
-    if (winner?.dot.stamp === attempt.stamp && value === attempt.value) return;
+    // The sweep replaces an expired value with a tombstone at the same dot.
+    const isSwept = value === undefined && mayBeForgotten;
+    if (winner?.dot.stamp === attempt.stamp && (value === attempt.value || isSwept)) return;
     this.#problems.push(`a snapshot shows ${key} at ${winner?.dot.stamp}, not at ${attempt.stamp}`);
   }
 }
