@@ -32,6 +32,6 @@ for (const [name, bytes] of [
 ] as const) {
   test(`${name} of a later release is refused by its version, unless its checksum is wrong`, async () => {
     assert.match(await problemWith(name, bytes), /has format version 7, which this release does not know/);
-    assert.match(await problemWith(name, bytes.with(-2, (bytes.at(-2) ?? 0) ^ 1)), /is damaged/);
+    assert.match(await problemWith(name, bytes.with(bytes.length - 2, (bytes.at(-2) ?? 0) ^ 1)), /is damaged/);
   });
 }
