@@ -55,6 +55,15 @@ test('a key whose expiry was extended or removed survives the expiry of its old 
   assert.deepEqual([world.value('extended'), world.value('persistent'), world.valueCount], ['new', 'new', 2]);
 });
 
+test('a node without expiring keys runs no timer, and the next such key starts the sweep again', async () => {
+  const world = await opened();
+  for (let round = 0; round < 2; round += 1) {
+    await fill(world, 10, () => 3000);
+    await world.scheduler.runUntilIdle();
+    assert.equal(world.valueCount, 0);
+  }
+});
+
 test('each sibling is deleted at its own expiry', async () => {
   const world = await opened();
   for (const ttlMs of [1000, 5000, HOUR_MS]) {

@@ -61,6 +61,7 @@ function other(name: string, usual: string | undefined): string {
     bucket: 'db1:siblings',
     partitions: '16',
     redirect: 'moved',
+    admit: 'added',
     node: 'n1',
     peers: PEERS,
     'multi-over-slots': 'refuse',

@@ -5,6 +5,8 @@ import type { Expirer } from '../replica/expirer.ts';
 import { saveExpiryTime } from '../time/expiry-clock.ts';
 
 export interface ExpiryScope {
+  /** Whether the scope can gain keys without any write, so that the sweep has to keep checking. */
+  readonly canGrow: boolean;
   /** Called before each round. Returns the key ranges that the scope has gained since the last call. */
   refresh(): readonly KeyRange[];
   /** As `ExpirySearch.owns`. */
@@ -18,6 +20,7 @@ export interface ExpiryScope {
 /** A standalone node owns all client keys, and has only its own clock. Its next start continues from the cutoff. */
 export function standaloneScope(engine: Engine, expirer: Expirer): ExpiryScope {
   return {
+    canGrow: false,
     refresh: () => [],
     owns: (firstPrefix) => firstPrefix < FIRST_SYSTEM_BUCKET * 2 ** 32,
     confirmTime: async (ownMs) => ((await saveExpiryTime(engine, ownMs)) ? ownMs : 0),

@@ -38,11 +38,15 @@ export class ExpirySweep {
   #sliceBeganMs = 0;
   /** Some candidates since the last rewind may not have been deleted. */
   #isIncomplete = false;
+  /** No round is scheduled, because no stored value has an expiry. */
+  #isAsleep = false;
   #isClosed = false;
 
   constructor(parts: SweepParts) {
     this.#parts = parts;
     this.#scope = standaloneScope(parts.engine, parts.expirer);
+    // Any batch of writes may add an expiry.
+    parts.engine.beforeBatch(() => this.#wake());
   }
 
   begin(): void {
@@ -52,6 +56,7 @@ export class ExpirySweep {
   /** The node has become a member of a ring. A round that is under way ends without another write. */
   use(scope: ExpiryScope): void {
     this.#scope = scope;
+    this.#wake();
   }
 
   /** The disk refused a batch, and the engine has taken back the tombstones in it. */
@@ -70,9 +75,21 @@ export class ExpirySweep {
     if (this.#isClosed) return;
     const { clock } = this.#parts.ports;
     this.#timer = clock.setTimer(delayMs, () => {
-      const next = (): void => this.#schedule(this.#isIncomplete ? RETRY_MS : INTERVAL_MS);
-      void runAside(clock, this.#run().finally(next));
+      const round = this.#run().finally(() => this.#scheduleNext());
+      void runAside(clock, round);
     });
+  }
+
+  #wake(): void {
+    if (!this.#isAsleep) return;
+    this.#isAsleep = false;
+    this.#schedule(INTERVAL_MS);
+  }
+
+  #scheduleNext(): void {
+    if (this.#isIncomplete) return this.#schedule(RETRY_MS);
+    this.#isAsleep = !this.#scope.canGrow && !this.#parts.engine.parts.expiries.isDue(Number.MAX_SAFE_INTEGER);
+    if (!this.#isAsleep) this.#schedule(INTERVAL_MS);
   }
 
   async #run(): Promise<void> {

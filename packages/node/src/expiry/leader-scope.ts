@@ -27,6 +27,7 @@ export interface LeaderScopeParts {
 }
 
 export class LeaderScope implements ExpiryScope {
+  readonly canGrow = true;
   readonly #parts: LeaderScopeParts;
   /** Partitions whose expired keys have all been deleted or are still in the index, as numbered with `#bits`. */
   #led = new Set<number>();
