@@ -64,6 +64,8 @@ describe('commands on a ring of three with leaders', { skip: torcOnly || redisCl
     test(`node ${number} answers every command as its example says`, async () => {
       const problems: string[] = [];
       for (const example of EXAMPLES) {
+        // A ring refuses it, as Redis Cluster does.
+        if (example.command === 'swapdb') continue;
         const input = example.exchanges.map(({ request }) => `${request}\n`).join('');
         const isOverSlots = OVER_SLOTS.has(example.command);
         const { port } = ring.node(number);
