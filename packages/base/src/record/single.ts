@@ -55,6 +55,14 @@ export function winnerValueAt(bytes: Uint8Array, at: number): number {
   return value;
 }
 
+/** Writes a record of one sibling again with its value replaced by a tombstone: all that stands before the value. */
+export function writeExpiredRecord(into: Uint8Array, at: number, old: Uint8Array, oldAt: number): void {
+  copyBytes(old, oldAt, winnerValueAt(old, oldAt), into, at);
+  into[at + 1] = (old[oldAt + 1] as number) | FLAG_TOMBSTONE;
+  writeU32(into, at + 8, 0);
+  writeU53(into, at + 24, 0);
+}
+
 /** By what the winner is ordered (`orderStamp`). 0 without a record. */
 export function winnerOrderStamp(bytes: Uint8Array, at: number): number {
   if (at < 0) return 0;

@@ -16,6 +16,7 @@ import {
   winnerValueAt,
   winnerValueBytes,
   writeBlindRecord,
+  writeExpiredRecord,
 } from '@torc/base/record/single';
 import { liveSiblings } from '@torc/base/record/fate';
 import fc from 'fast-check';
@@ -151,4 +152,18 @@ test('in place: a vector that may have to be pruned is left to the long way', ()
   const record = { vector, siblings: [{ dot: { actor: 10, stamp: 1 }, value: new Uint8Array(1) }] };
   assert.equal(blindIntervals(encodeRecord(record), 0, 1, 0), -1);
   assert.equal(blindIntervals(encodeRecord(record), 0, 10, 0), 50);
+});
+
+test('in place: an expired value becomes the tombstone that the codec makes of it', () => {
+  fc.assert(
+    fc.property(anyRecord, ({ vector, siblings }) => {
+      const { expiresAtMs: _, ...version } = siblings[0] ?? assert.fail();
+      const old = encodeRecord({ vector, siblings: siblings.slice(0, 1) }).slice();
+      const written = new Uint8Array(winnerValueAt(old, 0));
+      writeExpiredRecord(written, 0, old, 0);
+      const tombstone = { ...version, tombstone: true, value: new Uint8Array(0) };
+      assert.deepEqual(written, encodeRecord({ vector, siblings: [tombstone] }).slice());
+    }),
+    RUNS,
+  );
 });

@@ -1,13 +1,14 @@
 /**
  * Deletes expired values in the background, whether or not anybody reads them: `docs/concepts/expiry.md`.
  *
- * A round asks the engine's expiry index for candidates, loads them in pages, and replaces those that have really
+ * A round asks the engine's expiry index for candidates, reads them again, and replaces those that have really
  * expired with tombstones. It works in slices that the pacer grants. The index reports a key only once, so a round that
  * could not delete all its candidates rewinds the index.
  */
 import { DamageError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
 import { EngineKey } from '@torc/storage/key';
+import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
 import { runAside } from '@torc/storage/run-aside';
 import type { NodeParts } from '../node.ts';
@@ -21,7 +22,7 @@ const INTERVAL_MS = 500;
 /** Pause after an incomplete round. The usual cause is a full disk, and the next round reads everything due again. */
 const RETRY_MS = 5000;
 
-/** Keys that are loaded and deleted in one turn. */
+/** Keys that are deleted between two checks of the pace. */
 const PAGE_KEYS = 64;
 
 /** While a commit is outstanding for longer than this, the sweep waits as long before each page. */
@@ -132,16 +133,21 @@ export class ExpirySweep {
   async #expire(scope: ExpiryScope, keys: readonly EngineKey[], cutoffMs: number): Promise<void> {
     const { engine, pacer, ports } = this.#parts;
     if (ports.clock.monotonicMs() - pacer.committingSinceMs > SLOW_COMMIT_MS) await sleep(ports.clock, SLOW_COMMIT_MS);
-    try {
-      await engine.load(keys, this.#view);
-      if (!this.#isCurrent(scope)) return;
-      for (const key of keys) if (!scope.expire(key, cutoffMs)) this.#isIncomplete = true;
-      ports.probe.reached('expiry: page swept');
-    } catch (error) {
-      if (!(error instanceof DamageError)) throw error;
-      // A damaged block must not keep the other keys of the page.
-      if (keys.length > 1) for (const key of keys) await this.#expire(scope, [key], cutoffMs);
+    const expire = (key: EngineKey): void => {
+      if (this.#isCurrent(scope) && !scope.expire(key, cutoffMs)) this.#isIncomplete = true;
+    };
+    // Neighbouring keys share blocks, so loading one usually brings the next ones into memory too.
+    for (const key of keys) {
+      try {
+        if (runsWithoutLoad(() => expire(key))) continue;
+        await engine.load([key], this.#view);
+        engine.withLoaded(() => expire(key));
+      } catch (error) {
+        // A damaged block must not keep the other keys.
+        if (!(error instanceof DamageError)) throw error;
+      }
     }
+    ports.probe.reached('expiry: page swept');
   }
 
   /** Waits for the next slice when this one is used up. */
@@ -155,5 +161,15 @@ export class ExpirySweep {
 
   #isCurrent(scope: ExpiryScope): boolean {
     return !this.#isClosed && scope === this.#scope;
+  }
+}
+
+function runsWithoutLoad(work: () => void): boolean {
+  try {
+    work();
+    return true;
+  } catch (error) {
+    if (error !== NEEDS_LOAD) throw error;
+    return false;
   }
 }

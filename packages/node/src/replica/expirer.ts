@@ -3,10 +3,20 @@
  * the value stays deleted whatever a clock says later.
  */
 import { Refusal } from '@torc/base/errors';
+import { decodeRecord } from '@torc/base/record/codec';
 import { isLive } from '@torc/base/record/fate';
 import type { Sibling } from '@torc/base/record/record';
+import {
+  siblingCount,
+  winnerIsLive,
+  winnerIsTombstone,
+  winnerValueAt,
+  writeExpiredRecord,
+} from '@torc/base/record/single';
+import { REMOVES_VALUE } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
+import { RecordView } from '@torc/storage/read/record-view';
 import type { RecordStore } from './record-store.ts';
 
 const NO_VALUE = new Uint8Array(0);
@@ -16,6 +26,7 @@ export class Expirer {
   count = 0;
   readonly #engine: Engine;
   readonly #recordStore: RecordStore;
+  readonly #view = new RecordView();
 
   constructor(engine: Engine, recordStore: RecordStore) {
     this.#engine = engine;
@@ -23,24 +34,44 @@ export class Expirer {
   }
 
   /**
-   * Deletes the key's values that have expired at `cutoffMs`, if any. Blocks on the disk unless the key is loaded.
-   * Returns false when the engine refuses the write.
+   * Deletes the key's values that have expired at `cutoffMs`, if any. Returns false when the engine refuses the write.
+   * Throws `NEEDS_LOAD` as `Engine.read` does, and nothing has changed then.
    */
   expire(key: EngineKey, cutoffMs: number): boolean {
-    const hasExpired = (one: Sibling): boolean => one.tombstone !== true && !isLive(one, cutoffMs);
+    const view = this.#view;
     try {
-      this.#engine.withLoaded(() => {
-        const record = this.#recordStore.record(key);
-        if (record?.siblings.some(hasExpired) !== true) return;
-        const siblings = record.siblings.map((one) => (hasExpired(one) ? tombstoneOf(one) : one));
-        this.#recordStore.merge(key, { vector: record.vector, siblings });
-        this.count += 1;
-      });
+      if (!this.#engine.readForWrite(key, view)) return true;
+      if (siblingCount(view.bytes, view.start) > 1) this.#expireSiblings(key, cutoffMs);
+      else if (!winnerIsTombstone(view.bytes, view.start) && !winnerIsLive(view.bytes, view.start, cutoffMs)) {
+        this.#expireOnlyValue(key);
+      }
       return true;
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       return false;
     }
+  }
+
+  /** The common case, without record objects. */
+  #expireOnlyValue(key: EngineKey): void {
+    const engine = this.#engine;
+    const view = this.#view;
+    const ref = engine.stage(key, view, winnerValueAt(view.bytes, view.start) - view.start, false);
+    writeExpiredRecord(engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref), view.bytes, view.start);
+    engine.publish(ref, key, view, REMOVES_VALUE);
+    this.count += 1;
+  }
+
+  #expireSiblings(key: EngineKey, cutoffMs: number): void {
+    const { bytes, start, end } = this.#view;
+    const { vector, siblings } = decodeRecord(bytes, start, end);
+    const hasExpired = (one: Sibling): boolean => one.tombstone !== true && !isLive(one, cutoffMs);
+    if (!siblings.some(hasExpired)) return;
+    this.#recordStore.merge(key, {
+      vector,
+      siblings: siblings.map((one) => (hasExpired(one) ? tombstoneOf(one) : one)),
+    });
+    this.count += 1;
   }
 }
 

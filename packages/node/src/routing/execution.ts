@@ -194,10 +194,12 @@ export class Execution {
 
   /** Deletes the expired values that a command found. Answers the frame that has that; 0: none. */
   #bury(leadership: Leadership, partition: number, expired: readonly EngineKey[] = []): number {
-    const { clock } = this.#parts.node;
+    const { clock, engine } = this.#parts.node;
     let number = 0;
     // Reads go on where there is no room even for deletes.
-    for (const key of expired) number = this.#expire(leadership, partition, key, clock.wallMs()) || number;
+    for (const key of expired) {
+      number = engine.withLoaded(() => this.#expire(leadership, partition, key, clock.wallMs())) || number;
+    }
     return number;
   }
 
