@@ -22,8 +22,9 @@ export const steps: readonly Step[] = [
   tests('tests:shell', 'server, cli, package: those that start processes', ['build'], () => shellTests(false)),
   tests('tests:pure', 'packages without I/O, and the tools', [], () => pureTests(false)),
   tests('tests:inner', 'server, cli, package: the others', ['build'], innerTests),
-  { ...tests('long:shell', 'those that take long', ['build'], () => shellTests(true)), isLong: true },
   { ...tests('long:pure', 'those that take long', [], () => pureTests(true)), isLong: true },
+  // After long:pure, so that its rings of processes do not share the processors with those of tests:shell.
+  { ...tests('long:shell', 'those that take long', ['build'], () => shellTests(true)), isLong: true },
   script('corpus', 'every simulated run that ever failed, again', 'tools/corpus.ts'),
   { ...script('crash', 'crash enumeration and bit flips', 'tools/crash.ts'), isLong: true },
   seeds('sim', 1, 10),
