@@ -46,7 +46,7 @@ export interface Disk {
   syncDirectoryLater(path: string): Promise<void>;
 }
 
-/** Who has access to a new file. A disk without owners and modes ignores it. */
+/** The permissions of a new file. A disk without owners and modes ignores it. */
 export interface CreateOptions {
   /** Only its owner may read it. */
   readonly isSecret?: boolean;

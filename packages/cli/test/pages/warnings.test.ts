@@ -1,0 +1,21 @@
+/** Pages name the settings and releases that weaken a promise or cannot be undone, where a reader would rely on it. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+
+/** The text of a page from a heading to the next one, on one line. */
+function sectionOf(page: string, heading: string): string {
+  const text = readFileSync(new URL(`../../../../docs/${page}`, import.meta.url), 'utf8');
+  const section = text.split(/^#+ /m).find((one) => one.startsWith(`${heading}\n`));
+  return (section ?? assert.fail(`${page} has no section ${heading}`)).replaceAll(/\s+/g, ' ');
+}
+
+for (const [page, heading, warning] of [
+  ['concepts/resp.md', 'Replies wait for the disk', /--sync-every.*can then lose acknowledged writes/],
+  ['operating/autoscaling.md', 'Autoscaling', /--autoscale` is a one-way step/],
+  ['operating/runbook.md', 'TorcNotReady', /leaders-differ`: a member still runs release 0\.0/],
+] as const) {
+  test(`${page} warns under "${heading}"`, () => {
+    assert.match(sectionOf(page, heading), warning);
+  });
+}
