@@ -15,6 +15,8 @@ const AT_LEADER = [
   'server/src/resp/dispatch.ts',
   'server/src/resp/table/command-table.ts',
   'node/src/routing/local-commands.ts',
+  'node/src/leader/partitions.ts',
+  'server/src/resp/ring/recent-writes.ts',
   'server/src/resp/commands/strings/set.ts',
   'server/src/resp/key-access.ts',
   'node/src/replica/views.ts',
@@ -36,7 +38,7 @@ async function filesPassed(session: Session): Promise<string[]> {
     .sort();
 }
 
-test('a SET passes 14 files of the node and the RESP server at its leader', async (t) => {
+test('a SET passes 16 files of the node and the RESP server at its leader', async (t) => {
   const session = new Session();
   session.connect();
   t.after(() => session.disconnect());
