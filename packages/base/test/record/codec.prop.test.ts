@@ -161,7 +161,7 @@ test('in place: an expired value becomes the tombstone that the codec makes of i
       const old = encodeRecord({ vector, siblings: siblings.slice(0, 1) }).slice();
       const written = new Uint8Array(winnerValueAt(old, 0));
       writeExpiredRecord(written, 0, old, 0);
-      const tombstone = { ...version, tombstone: true, value: new Uint8Array(0) };
+      const tombstone = { ...version, tombstone: true, value: new Uint8Array(0) } as const;
       assert.deepEqual(written, encodeRecord({ vector, siblings: [tombstone] }).slice());
     }),
     RUNS,
