@@ -15,6 +15,9 @@ import type { Step, StepResult } from './step.ts';
 /** For steps that hang. A machine with other work takes several times as long as a quiet one. */
 const stepLimitMs = 3_600_000;
 
+/** Five nodes under load must answer every request within its deadline, which needs the whole machine. */
+const ALONE = 'autoscale/demo.long.test.ts';
+
 export const steps: readonly Step[] = [
   command('build', 'tsc -b: types of the sources, and dist', 'tsc', ['-b', '--pretty', 'false']),
   command('format', 'biome format', 'biome', ['format', '--colors=off', '.']),
@@ -24,7 +27,7 @@ export const steps: readonly Step[] = [
   tests('tests:inner', 'server, cli, package: the others', ['build'], innerTests),
   { ...tests('long:pure', 'those that take long', [], () => pureTests(true)), isLong: true },
   // After long:pure, so that its rings of processes do not share the processors with those of tests:shell.
-  { ...tests('long:shell', 'those that take long', ['build'], () => shellTests(true)), isLong: true },
+  { ...tests('long:shell', 'those that take long', ['build'], () => longShellTests(false)), isLong: true },
   script('corpus', 'every simulated run that ever failed, again', 'tools/corpus.ts'),
   { ...script('crash', 'crash enumeration and bit flips', 'tools/crash.ts'), isLong: true },
   seeds('sim', 1, 10),
@@ -38,7 +41,17 @@ export const steps: readonly Step[] = [
     '--no-config-hints',
   ]),
   { name: 'smoke', about: "built output on the machine's own Node", needs: ['build'], run: runSmoke },
+  // It waits for the long steps, so that nothing runs beside it.
+  {
+    ...tests('long:alone', 'those with deadlines', ['long:shell', 'long:sim', 'bugs'], () => longShellTests(true)),
+    isLong: true,
+  },
 ];
+
+function longShellTests(isAlone: boolean): TestGroup {
+  const group = shellTests(true);
+  return { ...group, files: group.files.filter((file) => file.endsWith(ALONE) === isAlone) };
+}
 
 function command(name: string, about: string, file: string, args: readonly string[]): Step {
   return { name, about, needs: [], run: () => execute(file, args) };
