@@ -3,8 +3,8 @@
  */
 import process from 'node:process';
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { LeaderRun } from '@torc/sim/leader/leader-run';
-import { drawnRing } from '@torc/sim/leader/rings';
+import { LeaderRun } from '@torc/sim/replication/leader-run';
+import { drawnRing } from '@torc/sim/replication/rings';
 
 export interface LeaderSeeds {
   readonly first: number;

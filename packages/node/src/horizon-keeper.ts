@@ -13,7 +13,7 @@
 import { Refusal } from '@torc/base/errors';
 import { stampAt, wallMsOf } from '@torc/base/record/dot';
 import type { Facts } from '@torc/cluster/gossip/messages';
-import type { Leadership } from '@torc/cluster/leader/leadership';
+import type { Leadership } from '@torc/cluster/leadership';
 import type { ForgetRule } from '@torc/storage/compaction/forget-rule';
 import { runAside } from '@torc/storage/run-aside';
 import type { NodeParts } from './node.ts';

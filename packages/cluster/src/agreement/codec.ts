@@ -6,7 +6,7 @@ import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { asciiBytes, printableText, readU32 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
-import type { Term } from '../leader/term.ts';
+import type { Term } from '../replication/term.ts';
 import { decodeTopology, encodeTopology } from '../topology/codec.ts';
 import type { Topology } from '../topology/topology.ts';
 import type { AgreementReply, AgreementRequest, Vote } from './messages.ts';

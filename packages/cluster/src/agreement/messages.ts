@@ -1,5 +1,5 @@
 /** The messages by which voters agree on the next topology. Their bytes: `docs/protocols/agreement-messages.md`. */
-import type { Term } from '../leader/term.ts';
+import type { Term } from '../replication/term.ts';
 import type { Topology } from '../topology/topology.ts';
 
 /** A document that the leader of a term wants to be the next one. Nothing may use it before it is committed. */

@@ -8,7 +8,7 @@
  * 4. When most voters lost their disks, every member has to take part, and the document leaps over the epochs, placement
  *    numbers and terms that only those disks may have known.
  */
-import { termAfter } from '../leader/term.ts';
+import { termAfter } from '../replication/term.ts';
 import { setVoters, skipEpochs } from '../topology/edits.ts';
 import { recorded } from '../topology/history.ts';
 import { memberOf, type Topology } from '../topology/topology.ts';

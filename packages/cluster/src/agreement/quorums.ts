@@ -1,5 +1,5 @@
 /** Whose votes decide the successor of a document, and what a leader reads from the votes. */
-import { compareTerms, NO_TERM, type Term } from '../leader/term.ts';
+import { compareTerms, NO_TERM, type Term } from '../replication/term.ts';
 import type { Topology } from '../topology/topology.ts';
 import type { Proposal, VoteReply } from './messages.ts';
 

@@ -6,7 +6,7 @@
  * 2. It promises a term once, and durably before it says so. From then on it accepts no proposal of a lower term.
  * 3. A vote carries the proposal that it accepted last, so no leader is behind its voters.
  */
-import { compareTerms, NO_TERM, type Term } from '../leader/term.ts';
+import { compareTerms, NO_TERM, type Term } from '../replication/term.ts';
 import type { Topology } from '../topology/topology.ts';
 import type { AgreementHost } from './host.ts';
 import type { AgreementReply, AgreementRequest, Proposal, Vote } from './messages.ts';

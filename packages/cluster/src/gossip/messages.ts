@@ -22,7 +22,7 @@ export interface Facts {
   readonly freeMiB: number;
   /** How many hints it holds. */
   readonly hints: number;
-  /** It holds no older hint and no older unanswered write, and never will: see `leader/horizon.ts`. */
+  /** It holds no older hint and no older unanswered write, and never will: see `replication/horizon.ts`. */
   readonly oldestStamp: number;
   /** The lowest horizon of its copies. */
   readonly horizon: number;

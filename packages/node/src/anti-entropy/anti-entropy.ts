@@ -5,7 +5,7 @@
  * logged. Each partition is compared once a day in the background, one after the other, and whenever an operator asks.
  */
 import type { Timer } from '@torc/base/ports/clock';
-import type { Comparison } from '@torc/cluster/leader/changes';
+import type { Comparison } from '@torc/cluster/replication/changes';
 import type { KeyDifference } from '@torc/cluster/merkle/key-differences';
 import { runAside } from '@torc/storage/run-aside';
 import { CatchUp } from './catch-up.ts';

@@ -3,8 +3,8 @@
  * line for each follower, and a few are compared at a time.
  */
 import { TREES } from '@torc/base/ports/transport';
-import type { Comparison } from '@torc/cluster/leader/changes';
-import { ALL_DIFFERS } from '@torc/cluster/leader/context';
+import type { Comparison } from '@torc/cluster/replication/changes';
+import { ALL_DIFFERS } from '@torc/cluster/replication/protocol-context';
 import { runAside } from '@torc/storage/run-aside';
 import type { LeaderTrees, LeaderTreesParts } from './leader-trees.ts';
 import { rangesBelow } from './replica-parts.ts';

@@ -6,7 +6,7 @@
  */
 import type { Random } from '@torc/base/ports/random';
 import { TREES } from '@torc/base/ports/transport';
-import { compareTerms } from '@torc/cluster/leader/term';
+import { compareTerms } from '@torc/cluster/replication/term';
 import { Descent } from '@torc/cluster/merkle/descent';
 import { type KeyDifference, keyDifferences } from '@torc/cluster/merkle/key-differences';
 import type { MerkleTree } from '@torc/cluster/merkle/tree';

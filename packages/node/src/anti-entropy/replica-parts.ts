@@ -1,5 +1,5 @@
 /** What both ends of a comparison need of their node. */
-import type { Leadership } from '@torc/cluster/leader/leadership';
+import type { Leadership } from '@torc/cluster/leadership';
 import { arcsOf } from '@torc/cluster/merkle/tree';
 import type { KeyRange } from '@torc/storage/key';
 import { positionRange } from '../replica/ranges.ts';

@@ -7,7 +7,7 @@
  */
 import type { Timer } from '@torc/base/ports/clock';
 import { LOAD } from '@torc/base/ports/transport';
-import { NO_STEERING, SPREAD, spreadLeaders, type Steering } from '@torc/cluster/heat/spread-leaders';
+import { NO_STEERING, SPREAD, spreadLeaders, type Steering } from '@torc/cluster/balancing/spread-leaders';
 import { runAside } from '@torc/storage/run-aside';
 import type { Steer } from '@torc/wire/peer/load-messages';
 import { Partitions } from '../leader/partitions.ts';
@@ -80,7 +80,7 @@ export class LeaderSteering {
     const { clock, leaders } = this.#parts;
     if (this.#movesAny(steering)) leaders.router.gathering.pause(clock.monotonicMs() + CLIENTS_LEARN_MS);
     this.#steering = steering;
-    if (leaders.trusted !== undefined) leaders.trusted.care.handOvers.steering = steering;
+    if (leaders.trusted !== undefined) leaders.trusted.handOvers.steering = steering;
   }
 
   #movesAny(steering: Steering): boolean {

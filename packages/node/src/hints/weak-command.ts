@@ -9,8 +9,8 @@
  * stand-ins in the place of replicas that it cannot reach. Those keep and show hints, but have no copy.
  */
 import { assert } from '@torc/base/assert';
-import type { Hints } from '@torc/cluster/leader/hints';
-import type { CommandName } from '@torc/cluster/leader/messages';
+import type { Hints } from '@torc/cluster/hints/hints';
+import type { CommandName } from '@torc/cluster/replication/messages';
 import { isMet, type WeakDemand } from '@torc/cluster/quorum/demand';
 import type { EngineKey } from '@torc/storage/key';
 import { Keyspace } from '../replica/keyspace.ts';

@@ -7,13 +7,13 @@
  * - calls `refused` when the engine has taken a batch back, and then asks anew for what it finds.
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
-import type { ChangeRange, Changes, Copies, Keys, Page, Range } from '@torc/cluster/leader/changes';
-import { type Entries, unpack } from '@torc/cluster/leader/entries';
-import type { Found } from '@torc/cluster/leader/leadership';
-import type { PartitionMark, QuietSpan, StreamMark } from '@torc/cluster/leader/marks';
-import type { CommandName, Hint } from '@torc/cluster/leader/messages';
-import type { Position } from '@torc/cluster/leader/position';
-import { EMPTY_COPY } from '@torc/cluster/leader/replica';
+import type { ChangeRange, Changes, Copies, Keys, Page, Range } from '@torc/cluster/replication/changes';
+import { type Entries, unpack } from '@torc/cluster/replication/codec/entries';
+import type { Found } from '@torc/cluster/leadership';
+import type { PartitionMark, QuietSpan, StreamMark } from '@torc/cluster/replication/marks';
+import type { CommandName, Hint } from '@torc/cluster/replication/messages';
+import type { Position } from '@torc/cluster/replication/position';
+import { EMPTY_COPY } from '@torc/cluster/replication/replica';
 import { copyKeys } from '@torc/storage/commit-log/entry-keys';
 import type { NodeParts } from '../node.ts';
 import { RecordPutter } from '../replica/record-putter.ts';

@@ -1,5 +1,5 @@
 /**
- * A node of a ring whose partitions have leaders: the protocol of `@torc/cluster/leader` with the node's engine, clock and connections.
+ * A node of a ring whose partitions have leaders: the protocol of `@torc/cluster/leadership` with the node's engine, clock and connections.
  *
  * 1. Frames leave on the connection that this node opened, and their acknowledgements come back on it. When it ends, so does the stream.
  * 2. The turn of the protocol ends with the turn of the event loop, and before each batch of the log: so a batch has what was changed together with
@@ -10,15 +10,15 @@ import { assert } from '@torc/base/assert';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
-import type { Comparison } from '@torc/cluster/leader/changes';
-import { decodeLeader, encodeLeader } from '@torc/cluster/leader/codec';
-import { LEADER_OPTIONS, type PacedWork } from '@torc/cluster/leader/context';
-import type { LeaderPlacement } from '@torc/cluster/leader/gathering';
-import type { HeldHints } from '@torc/cluster/leader/hints';
-import { Leadership } from '@torc/cluster/leader/leadership';
-import type { Message } from '@torc/cluster/leader/messages';
-import { NO_OVERVIEW, type Overview } from '@torc/cluster/leader/overview';
-import type { Term } from '@torc/cluster/leader/term';
+import type { Comparison } from '@torc/cluster/replication/changes';
+import { decodeLeader, encodeLeader } from '@torc/cluster/replication/codec/codec';
+import { LEADER_OPTIONS, type PacedWork } from '@torc/cluster/replication/protocol-context';
+import type { LeaderPlacement } from '@torc/cluster/balancing/gathering';
+import type { HeldHints } from '@torc/cluster/hints/hints';
+import { Leadership } from '@torc/cluster/leadership';
+import type { Message } from '@torc/cluster/replication/messages';
+import { NO_OVERVIEW, type Overview } from '@torc/cluster/replication/overview';
+import type { Term } from '@torc/cluster/replication/term';
 import type { Level } from '@torc/base/level';
 import { AntiEntropy, type AntiEntropyParts } from '../anti-entropy/anti-entropy.ts';
 import type { NodeParts } from '../node.ts';

@@ -8,7 +8,7 @@ import type { Rejected } from '../outcome.ts';
 import type { LocalCommands } from '../routing/local-commands.ts';
 import type { Recovery } from './recovery/recovery.ts';
 
-export { LEADER_PLACEMENTS, type LeaderPlacement } from '@torc/cluster/leader/gathering';
+export { LEADER_PLACEMENTS, type LeaderPlacement } from '@torc/cluster/balancing/gathering';
 
 /** Whether plain commands at `quorum` are served by copies and hints while no majority can be reached. */
 export const WITHOUT_MAJORITY = ['serve', 'refuse'] as const;

@@ -6,9 +6,9 @@
  */
 import { DiskError, Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
-import type { Found, Leadership } from '@torc/cluster/leader/leadership';
-import { EMPTY_COPY, OLD_COPY, type Placement } from '@torc/cluster/leader/replica';
-import { NO_TERM } from '@torc/cluster/leader/term';
+import type { Found, Leadership } from '@torc/cluster/leadership';
+import { EMPTY_COPY, OLD_COPY, type Placement } from '@torc/cluster/replication/replica';
+import { NO_TERM } from '@torc/cluster/replication/term';
 import { isUnanimous, type Topology } from '@torc/cluster/topology/topology';
 import { runAside } from '@torc/storage/run-aside';
 import type { Engine } from '@torc/storage/engine';

@@ -4,8 +4,8 @@
  */
 import { ByteWriter } from '@torc/base/byte-writer';
 import { Refusal } from '@torc/base/errors';
-import { type ChangeRange, changesIn, rangeOf } from '@torc/cluster/leader/changes';
-import { LEADER_LIMITS } from '@torc/cluster/leader/limits';
+import { type ChangeRange, changesIn, rangeOf } from '@torc/cluster/replication/changes';
+import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
 import { ENTRY_HEADER_BYTES, ENTRY_WHOLE } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey, FIRST_SYSTEM_BUCKET, KEY_PREFIX_BYTES } from '@torc/storage/key';

@@ -1,5 +1,5 @@
 /** A command that this node was asked for, from then until its answer. */
-import type { CommandName } from '@torc/cluster/leader/messages';
+import type { CommandName } from '@torc/cluster/replication/messages';
 import type { Demand } from '@torc/cluster/quorum/demand';
 import type { WeakCommand } from '../hints/weak-command.ts';
 import type { LedCommand, LedOutcome } from '../leader/led-command.ts';

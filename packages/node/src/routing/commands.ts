@@ -9,9 +9,9 @@
  * 4. Each ends by its deadline. One that no leader had is refused; a write that one may have had is unknown.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import type { Hints } from '@torc/cluster/leader/hints';
-import { LEADER_LIMITS } from '@torc/cluster/leader/limits';
-import type { CommandName } from '@torc/cluster/leader/messages';
+import type { Hints } from '@torc/cluster/hints/hints';
+import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
+import type { CommandName } from '@torc/cluster/replication/messages';
 import type { WeakCommand } from '../hints/weak-command.ts';
 import { isCopyCount, type LedCommand, type LedOutcome, unknownOutcome } from '../leader/led-command.ts';
 import type { Deadlines } from '../time/deadlines.ts';

@@ -9,10 +9,10 @@
  * 4. A command that finds an expired value deletes it, and is answered when that is committed. So the value stays gone
  *    under the next leader's clock.
  */
-import type { ChangeRange } from '@torc/cluster/leader/changes';
-import { nameText } from '@torc/cluster/leader/command-names';
-import type { Leadership } from '@torc/cluster/leader/leadership';
-import type { CommandName } from '@torc/cluster/leader/messages';
+import type { ChangeRange } from '@torc/cluster/replication/changes';
+import { nameText } from '@torc/cluster/replication/request-log';
+import type { Leadership } from '@torc/cluster/leadership';
+import type { CommandName } from '@torc/cluster/replication/messages';
 import { isConfirmed, isMet, type Quorum } from '@torc/cluster/quorum/demand';
 import { runAside } from '@torc/storage/run-aside';
 import type { EngineKey } from '@torc/storage/key';

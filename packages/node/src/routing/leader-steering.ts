@@ -1,7 +1,7 @@
 /** Tells the hand-overs of a node where its partitions should be led: by the clients, and by what an operator said. */
-import { Gathering, type LeaderPlacement } from '@torc/cluster/leader/gathering';
-import type { Leadership } from '@torc/cluster/leader/leadership';
-import { WritingDc } from '@torc/cluster/leader/writing-dc';
+import { Gathering, type LeaderPlacement } from '@torc/cluster/balancing/gathering';
+import type { Leadership } from '@torc/cluster/leadership';
+import { WritingDc } from '@torc/cluster/balancing/writing-dc';
 import { avoidedOf } from '@torc/cluster/topology/out-of-service';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Clock } from '@torc/base/ports/clock';
@@ -45,8 +45,8 @@ export class LeaderSteering {
     const { read, write } = counts.routes;
     const forwarded = read.forwarded + write.forwarded;
     this.gathering.review(nowMs, { own: read.here + write.here + forwarded, forwarded }, leadsAny);
-    leadership.care.handOvers.favourite = this.gathering.favourite;
-    leadership.care.handOvers.near = this.#writingNodes(leadership, write.here);
+    leadership.handOvers.favourite = this.gathering.favourite;
+    leadership.handOvers.near = this.#writingNodes(leadership, write.here);
   }
 
   #avoid(leadership: Leadership, nowMs: number): void {

@@ -6,7 +6,7 @@
  * answer, and while no earlier command or hint of its partition waits.
  */
 import type { Level } from '@torc/base/level';
-import type { Leadership } from '@torc/cluster/leader/leadership';
+import type { Leadership } from '@torc/cluster/leadership';
 import type { PartitionNumbers } from '@torc/cluster/topology/partition-numbers';
 import type { Engine } from '@torc/storage/engine';
 import type { RunningCommand } from '../replica/running-command.ts';

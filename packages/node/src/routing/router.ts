@@ -2,10 +2,10 @@
  * Where commands run: on a client's own connection where this node leads their keys, at another leader, or beside the
  * leader. Both ends of forwarding meet here.
  */
-import type { Gathering, LeaderPlacement } from '@torc/cluster/leader/gathering';
-import type { Leadership } from '@torc/cluster/leader/leadership';
-import { LEADER_LIMITS } from '@torc/cluster/leader/limits';
-import type { Notice } from '@torc/cluster/leader/outbox';
+import type { Gathering, LeaderPlacement } from '@torc/cluster/balancing/gathering';
+import type { Leadership } from '@torc/cluster/leadership';
+import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
+import type { Notice } from '@torc/cluster/replication/outbox';
 import { isArc } from '@torc/cluster/ring/doubling';
 import type { EngineKey } from '@torc/storage/key';
 import { Gathered, listOf } from '../hints/gathered.ts';

@@ -1,5 +1,5 @@
 /** Where the commands of a partition go: its leader as far as this node knows, and which replicas can be reached. */
-import type { Leadership } from '@torc/cluster/leader/leadership';
+import type { Leadership } from '@torc/cluster/leadership';
 import { type Demand, demandOf, type Impossible } from '@torc/cluster/quorum/demand';
 import type { Level } from '@torc/base/level';
 import type { Partitions } from '../leader/partitions.ts';

@@ -1,8 +1,8 @@
 /** Records of one engine put in place on another: as they are there, whatever is here, with the counts right and nothing old coming back. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { changesIn } from '@torc/cluster/leader/changes';
-import { pack } from '@torc/cluster/leader/entries';
+import { changesIn } from '@torc/cluster/replication/changes';
+import { pack } from '@torc/cluster/replication/codec/entries';
 import { asciiBytes } from '@torc/base/bytes';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
 import { ChangeReader, ChangeWriter } from '../../src/leader/copies/change-list.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KEY_PREFIX_BYTES } from '@torc/storage/key';
-import type { StreamMark } from '@torc/cluster/leader/marks';
-import { NOWHERE } from '@torc/cluster/leader/position';
+import type { StreamMark } from '@torc/cluster/replication/marks';
+import { NOWHERE } from '@torc/cluster/replication/position';
 import { SimCompressor } from '@torc/sim/compressor';
 import { Crash } from '@torc/sim/crash';
 import { SimDisk } from '@torc/sim/disk/disk';

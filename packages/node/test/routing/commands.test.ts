@@ -1,7 +1,7 @@
 /** Commands find the leader, in order, and the next leader when that is gone; each has one end. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LEADER_LIMITS } from '@torc/cluster/leader/limits';
+import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
 import { demandOf } from '@torc/cluster/quorum/demand';
 import type { SentCommand } from '../../src/routing/command-codec.ts';
 import { Commands } from '../../src/routing/commands.ts';

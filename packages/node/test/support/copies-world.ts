@@ -1,8 +1,8 @@
 /** The records of one node behind the port of the protocol of leaders, on a simulated disk. */
 import { asciiBytes } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
-import type { Position } from '@torc/cluster/leader/position';
-import type { PartitionMark, StreamMark } from '@torc/cluster/leader/marks';
+import type { Position } from '@torc/cluster/replication/position';
+import type { PartitionMark, StreamMark } from '@torc/cluster/replication/marks';
 import { SimClock } from '@torc/sim/clock';
 import { topologyOf } from '@torc/sim/cluster/cluster-world';
 import { SimDisk } from '@torc/sim/disk/disk';
@@ -12,7 +12,7 @@ import { SimRandom } from '@torc/sim/random';
 import { enginePorts } from '@torc/sim/runs/engine-setting';
 import { Scheduler } from '@torc/sim/scheduler';
 import { composeParts } from '../../src/compose.ts';
-import { changesIn } from '@torc/cluster/leader/changes';
+import { changesIn } from '@torc/cluster/replication/changes';
 import { EngineCopies } from '../../src/leader/engine-copies.ts';
 import { Partitions } from '../../src/leader/partitions.ts';
 import { TorcNode, type NodeParts } from '../../src/node.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LEADER_OPTIONS } from '@torc/cluster/leader/context';
+import { LEADER_OPTIONS } from '@torc/cluster/replication/protocol-context';
 import { torcOnly } from '../support/launch.ts';
 import { RawClient } from '../support/raw-client.ts';
 import { ErrorReply } from '../support/reply-reader.ts';

@@ -1,11 +1,11 @@
 /** The bytes between nodes in words, read with the nodes' own decoders. */
 import { decodeRecord } from '@torc/base/record/codec';
 import { decodeGossip } from '@torc/cluster/gossip/codec';
-import { decodeLeader } from '@torc/cluster/leader/codec';
-import { unpack } from '@torc/cluster/leader/entries';
-import type { Ballot, Frame, HintMessage, Inventory, Message } from '@torc/cluster/leader/messages';
-import type { Position } from '@torc/cluster/leader/position';
-import type { Term } from '@torc/cluster/leader/term';
+import { decodeLeader } from '@torc/cluster/replication/codec/codec';
+import { unpack } from '@torc/cluster/replication/codec/entries';
+import type { Ballot, Frame, HintMessage, Inventory, Message } from '@torc/cluster/replication/messages';
+import type { Position } from '@torc/cluster/replication/position';
+import type { Term } from '@torc/cluster/replication/term';
 import { FAN_OUT, parentOf, ROOT } from '@torc/cluster/merkle/tree';
 import { ChangeReader } from '@torc/node/leader/copies/change-list';
 import { decodeCommandMessage, type SentCommand } from '@torc/node/routing/command-codec';

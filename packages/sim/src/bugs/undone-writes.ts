@@ -3,10 +3,10 @@
  * again, and only then is sent the write once more.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { LEADER_OPTIONS } from '@torc/cluster/leader/context';
+import { LEADER_OPTIONS } from '@torc/cluster/replication/protocol-context';
 import { History, type Request } from '../checkers/history.ts';
 import { checkRegister } from '../checkers/linearizability.ts';
-import { LeaderNode, type Forwarded } from '../leader/leader-node.ts';
+import { LeaderNode, type Forwarded } from '../replication/leader-node.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 

@@ -11,7 +11,7 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { positionOf } from '@torc/base/position';
-import type { ReplicaReport } from '@torc/cluster/leader/recovery-plan';
+import type { ReplicaReport } from '@torc/cluster/replication/recovery-plan';
 import { leaverOf, openChanges } from '@torc/cluster/moves/open-changes';
 import { partsOf } from '@torc/cluster/ring/doubling';
 import { CLASS_SHIFT } from '@torc/cluster/ring/partition-map';

@@ -1,8 +1,8 @@
 /** Each checker of ring runs reports the bug that it is for. The bugs are planted by replacing methods of the product. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { Elections } from '@torc/cluster/leader/elections';
-import { Leadership } from '@torc/cluster/leader/leadership';
+import { Elections } from '@torc/cluster/replication/election/elections';
+import { Leadership } from '@torc/cluster/leadership';
 import { Keyspace } from '@torc/node/replica/keyspace';
 import { WeakCommand } from '@torc/node/hints/weak-command';
 import { HintRecords } from '@torc/node/leader/copies/hint-records';

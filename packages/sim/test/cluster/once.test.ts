@@ -1,7 +1,7 @@
 /** Moments that random faults seldom hit. Each story passes its checker, and fails it with a planted bug. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { CommandNames } from '@torc/cluster/leader/command-names';
+import { CommandNames } from '@torc/cluster/replication/request-log';
 import { HintMaker } from '@torc/node/hints/hint-maker';
 import { RunningCommand } from '@torc/node/replica/running-command';
 import { Routes } from '@torc/node/routing/routes';

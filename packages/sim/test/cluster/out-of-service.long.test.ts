@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Level } from '@torc/base/level';
-import { Replica } from '@torc/cluster/leader/replica';
+import { Replica } from '@torc/cluster/replication/replica';
 import { DcApi } from '@torc/node/api/dc-api';
 import { GrowthApi } from '@torc/node/api/growth-api';
 import { QuiesceApi } from '@torc/node/api/quiesce-api';

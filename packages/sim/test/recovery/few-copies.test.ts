@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
-import { planRecovery } from '@torc/cluster/leader/recovery-plan';
+import { planRecovery } from '@torc/cluster/replication/recovery-plan';
 import { type Story, valuesOf } from '../cluster/story.ts';
 import {
   assertHeld,

@@ -1,7 +1,7 @@
 /** Leaders follow the clients, and no client notices. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Gathering } from '@torc/cluster/leader/gathering';
+import { Gathering } from '@torc/cluster/balancing/gathering';
 import { assertRead, leadsOf, startRing, underLoad } from './ring.ts';
 
 test('leaders gather at the only node with clients, and spread when other nodes get clients', async (t) => {

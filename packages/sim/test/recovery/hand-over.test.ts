@@ -1,7 +1,7 @@
 /** Leaders move on purpose, and clients hardly notice. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Leading } from '@torc/cluster/leader/leading';
+import { Leading } from '@torc/cluster/replication/leader/leader';
 import { nodesOf, Story } from '../cluster/story.ts';
 import { assertRead, isLevel, KEYS, leadsOf, restart, start, startRing, underLoad, writeAll } from './ring.ts';
 

@@ -1,7 +1,7 @@
 /** Backups of members, taken and restored as `docs/operating/backup.md` says. No two are of the same moment. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compareTerms, type Term } from '@torc/cluster/leader/term';
+import { compareTerms, type Term } from '@torc/cluster/replication/term';
 import { readSmallFile } from '@torc/node/membership/small-file';
 import type { Story } from '../cluster/story.ts';
 import { assertHeld, assertRead, isLevel, KEYS, start, startRing, writeAll } from './ring.ts';

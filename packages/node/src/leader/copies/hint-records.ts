@@ -2,8 +2,8 @@
 import { decodeRecord } from '@torc/base/record/codec';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
-import { nameText } from '@torc/cluster/leader/command-names';
-import type { CommandName, Hint } from '@torc/cluster/leader/messages';
+import { nameText } from '@torc/cluster/replication/request-log';
+import type { CommandName, Hint } from '@torc/cluster/replication/messages';
 import { ENTRY_HEADER_BYTES } from '@torc/storage/commit-log/entry';
 import { EngineKey } from '@torc/storage/key';
 import type { Partitions } from '../partitions.ts';

@@ -5,9 +5,9 @@
  * They stand behind the copy's position, later than they were made: so more of them is sent to those that join, never less.
  */
 import { groupBy } from '@torc/base/group-by';
-import type { BacklogEntry } from '@torc/cluster/leader/backlog';
-import type { Changes, Keys } from '@torc/cluster/leader/changes';
-import type { Position } from '@torc/cluster/leader/position';
+import type { BacklogEntry } from '@torc/cluster/replication/backlog';
+import type { Changes, Keys } from '@torc/cluster/replication/changes';
+import type { Position } from '@torc/cluster/replication/position';
 import { keyList } from './change-list.ts';
 import type { TailArchive } from './tail-archive.ts';
 import type { TailKey, Tails } from './tail-keys.ts';

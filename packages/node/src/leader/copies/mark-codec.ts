@@ -5,10 +5,10 @@
  */
 import { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
-import type { CopyState, PartitionMark, QuietSpan, StreamMark, StreamName } from '@torc/cluster/leader/marks';
-import type { CommandName, Hint } from '@torc/cluster/leader/messages';
-import type { Position } from '@torc/cluster/leader/position';
-import type { Term } from '@torc/cluster/leader/term';
+import type { CopyState, PartitionMark, QuietSpan, StreamMark, StreamName } from '@torc/cluster/replication/marks';
+import type { CommandName, Hint } from '@torc/cluster/replication/messages';
+import type { Position } from '@torc/cluster/replication/position';
+import type { Term } from '@torc/cluster/replication/term';
 
 const STATES: readonly CopyState[] = ['whole', 'behind', 'empty', 'old', 'damaged'];
 

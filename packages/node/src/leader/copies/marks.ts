@@ -6,9 +6,9 @@
  *    whose join is committed; the others have one of their own.
  * 3. When partitions double, the topology is durable first. A start that finds the mark of a whole partition splits it then.
  */
-import type { PartitionMark, StreamMark } from '@torc/cluster/leader/marks';
-import { commitOf, compareStreams, positionOf, stopped } from '@torc/cluster/leader/marks';
-import { comparePositions, type Position } from '@torc/cluster/leader/position';
+import type { PartitionMark, StreamMark } from '@torc/cluster/replication/marks';
+import { commitOf, compareStreams, positionOf, stopped } from '@torc/cluster/replication/marks';
+import { comparePositions, type Position } from '@torc/cluster/replication/position';
 import { partsOf } from '@torc/cluster/ring/doubling';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';

@@ -4,7 +4,7 @@
  * Blocks that are not in memory are read in the turn where it has room for them. Otherwise a walk of its own brings them first, over a snapshot and as
  * long as that takes; what has changed meanwhile the page has as it is then.
  */
-import type { Page } from '@torc/cluster/leader/changes';
+import type { Page } from '@torc/cluster/replication/changes';
 import type { Engine } from '@torc/storage/engine';
 import { AT_END, NEEDS_DISK } from '@torc/storage/cursor';
 import type { KeyRange } from '@torc/storage/key';

@@ -4,7 +4,7 @@
 import { compareBytes } from '@torc/base/bytes';
 import { DamageError, Refusal } from '@torc/base/errors';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
-import { type Changes, changesIn, type Keys, type Page } from '@torc/cluster/leader/changes';
+import { type Changes, changesIn, type Keys, type Page } from '@torc/cluster/replication/changes';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey, type KeyRange } from '@torc/storage/key';
 import { FETCH_KEYS } from '@torc/storage/memtable/memtable';

@@ -3,7 +3,7 @@
  * stopped as a whole would be compared by Merkle trees before they serve. To lose one costs only that time.
  */
 import { DamageError } from '@torc/base/errors';
-import type { QuietSpan } from '@torc/cluster/leader/marks';
+import type { QuietSpan } from '@torc/cluster/replication/marks';
 import type { Partitions } from '../partitions.ts';
 import { readQuiet, writeQuiet } from './mark-codec.ts';
 import type { MarkRecords } from './mark-records.ts';

@@ -1,7 +1,7 @@
 /** Rewrites the marks of a directory that was restored from a backup, before the protocol reads them. */
 import { DamageError, DiskError } from '@torc/base/errors';
-import { compareStreams } from '@torc/cluster/leader/marks';
-import { restoredMark } from '@torc/cluster/leader/restored-mark';
+import { compareStreams } from '@torc/cluster/replication/marks';
+import { restoredMark } from '@torc/cluster/replication/restored-mark';
 import type { Engine } from '@torc/storage/engine';
 import { RecordPutter } from '../../replica/record-putter.ts';
 import { readPartition, readStream, writePartition } from './mark-codec.ts';

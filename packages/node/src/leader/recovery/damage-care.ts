@@ -8,7 +8,7 @@
  * A block with keys of a partition that has one replica stays damaged, since nobody could bring them back.
  */
 import { type DamageError, DiskError } from '@torc/base/errors';
-import type { ReplicaCare } from '@torc/cluster/leader/replica-care';
+import type { Leadership } from '@torc/cluster/leadership';
 import type { KeyRange } from '@torc/storage/key';
 import { runAside } from '@torc/storage/run-aside';
 import { damagedRanges, giveUpDamage, markDamage } from '@torc/storage/care/damage';
@@ -25,7 +25,7 @@ export interface DamageCareParts {
   readonly node: NodeParts;
   readonly copies: EngineCopies;
   partitions(): Partitions;
-  care(): ReplicaCare;
+  leadership(): Leadership;
 }
 
 export class DamageCare {
@@ -57,7 +57,7 @@ export class DamageCare {
   tick(nowMs: number): void {
     if (this.#isGivingUp || (this.#damaged.size === 0 && nowMs < this.#dueMs)) return;
     this.#look();
-    const care = this.#parts.care();
+    const { care } = this.#parts.leadership();
     const kept = new Set([...this.#damaged].filter((partition) => !care.discardIfLed(partition)));
     if (nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + LOOK_MS;
@@ -101,7 +101,7 @@ export class DamageCare {
       void runAside(ports.clock, marked);
       for (const partition of this.#partitionsIn(range) ?? []) {
         this.#damaged.add(partition);
-        this.#parts.care().handOvers.onDamage(partition);
+        this.#parts.leadership().handOvers.onDamage(partition);
       }
     } catch (failure) {
       // The next read meets it again.

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
-import type { ReplicaCare } from '@torc/cluster/leader/replica-care';
+import type { ReplicaCare } from '@torc/cluster/replication/replica-maintenance';
 import { runAside } from '@torc/storage/run-aside';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { ChangeReplicas, ReplicaName } from '@torc/wire/peer/messages';

@@ -1,8 +1,8 @@
 /** Looks after this node's replicas when its disk is lost, damaged or full, and hands them over before it stops. */
 import { Refusal } from '@torc/base/errors';
-import { DISK_FULL, type Hint, type HintMessage, type Message, STOPPING } from '@torc/cluster/leader/messages';
-import type { Leadership } from '@torc/cluster/leader/leadership';
-import type { RecoveryStep, ReplicaReport } from '@torc/cluster/leader/recovery-plan';
+import { DISK_FULL, type Hint, type HintMessage, type Message, STOPPING } from '@torc/cluster/replication/messages';
+import type { Leadership } from '@torc/cluster/leadership';
+import type { RecoveryStep, ReplicaReport } from '@torc/cluster/replication/recovery-plan';
 import type { NodeParts } from '../../node.ts';
 import { SKEW_MS } from '../../peers/receive-message.ts';
 import type { RecoveryStatus } from '../../replica/recovery-status.ts';
@@ -44,7 +44,7 @@ export class Recovery {
     this.damage = new DamageCare({
       ...parts,
       partitions: () => parts.placing.partitions,
-      care: () => parts.leadership().care,
+      leadership: () => parts.leadership(),
     });
   }
 
@@ -55,9 +55,9 @@ export class Recovery {
   tick(nowMs: number): void {
     const { copies, placing, ring, recoveryStatus } = this.#parts;
     if (placing.lacksMarks(copies)) recoveryStatus.suspect('marks');
-    const { care } = this.#parts.leadership();
+    const { care, handOvers } = this.#parts.leadership();
     care.setCondition(ring.actor, this.#condition);
-    care.handOvers.tick();
+    handOvers.tick();
     this.#flags.tick(care, placing.partitions, nowMs);
     this.damage.tick(nowMs);
   }
@@ -99,10 +99,10 @@ export class Recovery {
     this.#isStopping = true;
     try {
       while (!this.#parts.isBehindDisk() && clock.monotonicMs() < untilMs) {
-        const { care } = this.#parts.leadership();
+        const { care, handOvers } = this.#parts.leadership();
         node.engine.log.requireRunning();
         care.setCondition(ring.actor, this.#condition);
-        if (care.handOvers.isDone) return;
+        if (handOvers.isDone) return;
         await new Promise<void>((resolve) => void clock.setTimer(LOOK_MS, resolve));
       }
     } catch (error) {

@@ -1,5 +1,5 @@
 /** The partitions that can elect no leader, by what all members report of their replicas. */
-import { planRecovery, RECOVERY_STEPS, type RecoveryStep } from '@torc/cluster/leader/recovery-plan';
+import { planRecovery, RECOVERY_STEPS, type RecoveryStep } from '@torc/cluster/replication/recovery-plan';
 import type { NamedReport } from './recovery.ts';
 
 export interface StuckPartition {

@@ -1,7 +1,7 @@
 /**
  * Streams of frames that may not begin yet: the peer has not accepted this node's disk, or its queue was full just now.
  */
-import type { Leadership } from '@torc/cluster/leader/leadership';
+import type { Leadership } from '@torc/cluster/leadership';
 import type { Peers } from '../../peers/peers.ts';
 import type { RecoveryStatus } from '../../replica/recovery-status.ts';
 

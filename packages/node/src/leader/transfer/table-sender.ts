@@ -4,7 +4,7 @@
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import { TABLES } from '@torc/base/ports/transport';
-import type { Transfer, TransferOrder } from '@torc/cluster/leader/changes';
+import type { Transfer, TransferOrder } from '@torc/cluster/replication/changes';
 import { bucketAt, type KeyRange } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { runAside } from '@torc/storage/run-aside';

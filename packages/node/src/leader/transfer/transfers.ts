@@ -1,5 +1,5 @@
 /** Both ends of the transfer of tables on one node, as the protocol of leaders reaches them. */
-import type { Tables, Transfer, TransferOrder } from '@torc/cluster/leader/changes';
+import type { Tables, Transfer, TransferOrder } from '@torc/cluster/replication/changes';
 import { overlap } from '../../replica/ranges.ts';
 import { TableReceiver, type TableReceiverParts } from './table-receiver.ts';
 import { TableSender, type TableSenderParts } from './table-sender.ts';

@@ -1,0 +1,181 @@
+/**
+ * The bytes of the messages about leaders: `docs/protocols/leader-messages.md`. What does not decode, or is beyond a
+ * limit, is a `CodecError`; what decodes encodes to the same bytes.
+ *
+ * 1. A frame's entries are ranges of the decoded bytes. All other byte fields are copies.
+ * 2. A new field of an item is a line where the item is written and one where it is read, at the same place in both.
+ */
+import { CodecError } from '@torc/base/errors';
+import { ItemReader } from './item-reader.ts';
+import { ItemWriter } from './item-writer.ts';
+import * as items from './items.ts';
+import { LEADER_LIMITS as LIMITS } from './limits.ts';
+import type { StreamName } from '../marks.ts';
+import type { Ack, Ballot, Frame, HintMessage, Message, Receipt } from '../messages.ts';
+
+const VERSION = 1;
+/** In this order from 0 in the protocol. */
+const TYPES = ['frame', 'ack', 'ballot', 'hints'] as const satisfies readonly Message['type'][];
+/** A message that fits `scratch` is written there, and is valid until that is used again. */
+export function encodeLeader(message: Message, scratch?: Uint8Array): Uint8Array {
+  const writer = new ItemWriter(scratch);
+  writer.u8(VERSION);
+  writer.u8(TYPES.indexOf(message.type));
+  writer.head();
+  writeBody(writer, message);
+  if (writer.end > LIMITS.messageBytes) throw new CodecError(`a message about leaders of ${writer.end} bytes`);
+  return writer.written;
+}
+
+/** Throws a `CodecError`. */
+export function decodeLeader(bytes: Uint8Array): Message {
+  const reader: ItemReader = new ItemReader(bytes);
+  if (bytes.length > LIMITS.messageBytes) throw reader.error(`${bytes.length} bytes`);
+  const version = reader.u8();
+  if (version !== VERSION) throw reader.error(`version ${version}; version ${VERSION} is known here`);
+  const type = TYPES[reader.u8()];
+  reader.require(type !== undefined, 'a type that is not known');
+  reader.head();
+  const message = readBody(reader, type);
+  reader.tail();
+  reader.require(reader.isDone, 'bytes are left over');
+  return message;
+}
+
+function writeBody(writer: ItemWriter, message: Message): void {
+  switch (message.type) {
+    case 'frame':
+      return writeFrame(writer, message);
+    case 'ack':
+      return writeAck(writer, message);
+    case 'ballot':
+      return writeBallot(writer, message);
+    case 'hints':
+      return writeHints(writer, message);
+  }
+}
+
+function readBody(reader: ItemReader, type: Message['type']): Message {
+  switch (type) {
+    case 'frame':
+      return readFrame(reader);
+    case 'ack':
+      return readAck(reader);
+    case 'ballot':
+      return readBallot(reader);
+    case 'hints':
+      return readHints(reader);
+  }
+}
+
+function writeFrame(writer: ItemWriter, frame: Frame): void {
+  writeStream(writer, frame.stream);
+  writer.varint(frame.number);
+  writer.varint(frame.committed);
+  writer.f64(frame.sentMs);
+  writer.varint(frame.stamp);
+  writer.list(frame.left, items.writeLeft);
+  writer.entries(frame.entries);
+  writer.list(frame.questions, items.writeInquiry);
+  writer.list(frame.pieces, items.writePiece);
+  writer.list(frame.joins, items.writeJoin);
+  writer.list(frame.yours, items.writeQuestion);
+  writer.number(frame.horizon);
+  writer.list(frame.settled, items.writeLeft);
+  writer.list(frame.commands, items.writeFrameCommand);
+  if (writer.flag(frame.receipt !== undefined)) writeReceipt(writer, frame.receipt as Receipt);
+}
+
+function readFrame(reader: ItemReader): Frame {
+  return {
+    type: 'frame',
+    stream: readStream(reader),
+    number: reader.varint(),
+    committed: reader.varint(),
+    sentMs: reader.timeMs(),
+    stamp: reader.varint(),
+    left: reader.list(items.readLeft),
+    entries: reader.entries(),
+    questions: reader.list(items.readInquiry),
+    pieces: reader.list(items.readPiece),
+    joins: reader.list(items.readJoin),
+    yours: reader.list(items.readQuestion),
+    horizon: reader.number(),
+    settled: reader.list(items.readLeft),
+    commands: reader.list(items.readFrameCommand),
+    receipt: reader.flag() ? readReceipt(reader) : undefined,
+  };
+}
+
+function writeReceipt(writer: ItemWriter, { stream, number, echoMs }: Receipt): void {
+  writeStream(writer, stream);
+  writer.varint(number);
+  writer.f64(echoMs);
+}
+
+function readReceipt(reader: ItemReader): Receipt {
+  return { stream: readStream(reader), number: reader.varint(), echoMs: reader.timeMs() };
+}
+
+function writeAck(writer: ItemWriter, ack: Ack): void {
+  writeReceipt(writer, ack);
+  writer.list(ack.apart, items.writeQuestion);
+  writer.list(ack.inventories, items.writeHeld);
+  writer.list(ack.offers, items.writeOffer);
+  writer.number(ack.condition);
+}
+
+function readAck(reader: ItemReader): Ack {
+  const { stream, number, echoMs } = readReceipt(reader);
+  return {
+    type: 'ack',
+    stream,
+    number,
+    echoMs,
+    apart: reader.list(items.readQuestion),
+    inventories: reader.list(items.readHeld),
+    offers: reader.list(items.readOffer),
+    condition: reader.number(),
+  };
+}
+
+function writeBallot(writer: ItemWriter, ballot: Ballot): void {
+  writer.list(ballot.claims, items.writeClaim);
+  writer.list(ballot.votes, items.writeVote);
+  writer.list(ballot.refusals, items.writeRefusal);
+}
+
+function readBallot(reader: ItemReader): Ballot {
+  return {
+    type: 'ballot',
+    claims: reader.list(items.readClaim),
+    votes: reader.list(items.readVote),
+    refusals: reader.list(items.readRefusal),
+  };
+}
+
+function writeHints(writer: ItemWriter, hints: HintMessage): void {
+  writer.list(hints.keep, items.writeHint);
+  writer.list(hints.kept, items.writeName);
+  writer.list(hints.give, items.writeHint);
+  writer.list(hints.taken, items.writeTaken);
+}
+
+function readHints(reader: ItemReader): HintMessage {
+  return {
+    type: 'hints',
+    keep: reader.list(items.readHint),
+    kept: reader.list(items.readName),
+    give: reader.list(items.readHint),
+    taken: reader.list(items.readTaken),
+  };
+}
+
+function writeStream(writer: ItemWriter, { boot, count }: StreamName): void {
+  writer.varint(boot);
+  writer.varint(count);
+}
+
+function readStream(reader: ItemReader): StreamName {
+  return { boot: reader.varint(), count: reader.varint() };
+}

@@ -1,0 +1,132 @@
+/**
+ * Reads what `ItemWriter` writes, and nothing else: a field that is there although it is as in the item before is
+ * refused, so each item has one form.
+ */
+import { ByteReader } from '@torc/base/byte-reader';
+import { readU32 } from '@torc/base/bytes';
+import { type Entries, INDEX_BYTES, NO_ENTRIES } from './entries.ts';
+import { LEADER_LIMITS as LIMITS } from './limits.ts';
+import { NOWHERE, type Position } from '../position.ts';
+import { compareTerms, NO_TERM, type Term } from '../term.ts';
+
+export type ReadItem<T> = (reader: ItemReader, before: T | undefined) => T;
+
+const EMPTY: readonly never[] = [];
+const NO_BYTES: Uint8Array = new Uint8Array(0);
+
+export class ItemReader extends ByteReader {
+  #head = 0;
+  #bit = 1;
+  #items = 0;
+
+  constructor(bytes: Uint8Array) {
+    super('a message about leaders', bytes);
+  }
+
+  head(): void {
+    this.#head = this.u8();
+    this.#bit = 1;
+  }
+
+  /** All fields of the item are read. */
+  tail(): void {
+    this.require(this.#head < this.#bit, 'a field that is not known');
+  }
+
+  list<T>(read: ReadItem<T>): readonly T[] {
+    if (!this.flag()) return EMPTY;
+    const count = this.#count();
+    // Each has a byte at least.
+    this.need(count);
+    const head = this.#head;
+    const bit = this.#bit;
+    const items: T[] = [];
+    let before: T | undefined;
+    for (let n = 0; n < count; n += 1) {
+      this.head();
+      before = read(this, before);
+      this.tail();
+      items.push(before);
+    }
+    this.#head = head;
+    this.#bit = bit;
+    return items;
+  }
+
+  flag(): boolean {
+    if (this.#bit > 0x80) this.head();
+    const isSet = (this.#head & this.#bit) !== 0;
+    this.#bit *= 2;
+    return isSet;
+  }
+
+  number(before = 0): number {
+    return this.flag() ? this.#other(this.varint(), before) : before;
+  }
+
+  partition(before = -1): number {
+    const partition = this.number(before + 1);
+    this.require(partition <= Number.MAX_SAFE_INTEGER, 'a partition behind the last number');
+    return partition;
+  }
+
+  durationMs(before = 0): number {
+    return this.flag() ? this.#other(this.timeMs(), before) : before;
+  }
+
+  /** Not negative, and with an end. */
+  timeMs(): number {
+    const value = this.f64();
+    this.require(value >= 0 && value < Number.POSITIVE_INFINITY, 'a time that is none');
+    return value;
+  }
+
+  oneOf<T>(choices: readonly [T, ...T[]], before: T = choices[0]): T {
+    if (!this.flag()) return before;
+    const choice = choices[this.u8()];
+    this.require(choice !== undefined, 'a choice that is not known');
+    return this.#other(choice, before);
+  }
+
+  term(before: Term = NO_TERM): Term {
+    if (!this.flag()) return before;
+    const term: Term = { placement: this.varint(), count: this.varint(), node: this.varint() };
+    this.#other(compareTerms(term, before), 0);
+    return term;
+  }
+
+  position(before: Position = NOWHERE): Position {
+    return { term: this.term(before.term), number: this.number(before.number) };
+  }
+
+  /** A copy. */
+  blob(): Uint8Array {
+    if (!this.flag()) return NO_BYTES;
+    return new Uint8Array(this.raw(this.#other(this.varint(), 0)));
+  }
+
+  /** Ranges of the message. */
+  entries(): Entries {
+    if (!this.flag()) return NO_ENTRIES;
+    const index = this.raw(this.#count() * INDEX_BYTES);
+    let end = 0;
+    for (let at = 0; at < index.length; at += INDEX_BYTES) {
+      const start = end;
+      end = readU32(index, at + 4);
+      this.require(start <= end, 'an entry that ends before it begins');
+    }
+    return { index, changes: this.raw(end) };
+  }
+
+  #count(): number {
+    const count = this.varint();
+    this.#items += count;
+    if (count === 0 || this.#items > LIMITS.items) throw this.error(`${count} items`);
+    return count;
+  }
+
+  #other<T>(value: T, before: T): T {
+    this.require(value !== before, 'a field that says what goes without saying');
+    return value;
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * Lists of items. A head byte before each eight fields has a bit for each of them, in order, which says whether the
+ * field follows. What is as in the item before takes no bytes, so hundreds of partitions with the same term cost a byte
+ * or two each.
+ *
+ * Each method here has its counterpart in `ItemReader`, which has to be called at the same place.
+ */
+import { CodecError } from '@torc/base/errors';
+import { ByteWriter } from '@torc/base/byte-writer';
+import { type Entries, INDEX_BYTES } from './entries.ts';
+import { LEADER_LIMITS as LIMITS } from './limits.ts';
+import { NOWHERE, type Position } from '../position.ts';
+import { compareTerms, NO_TERM, type Term } from '../term.ts';
+
+export type WriteItem<T> = (writer: ItemWriter, item: T, before: T | undefined) => void;
+
+export class ItemWriter extends ByteWriter {
+  /** Where the head of the present item is, and the bit of its next field. */
+  #head = 0;
+  #bit = 1;
+  #items = 0;
+
+  /** Stands before the fields of a new item. */
+  head(): void {
+    this.#head = this.end;
+    this.#bit = 1;
+    this.u8(0);
+  }
+
+  /** An empty list takes no bytes. */
+  list<T>(items: readonly T[], write: WriteItem<T>): void {
+    if (!this.flag(items.length > 0)) return;
+    this.#count(items.length);
+    const head = this.#head;
+    const bit = this.#bit;
+    let before: T | undefined;
+    for (const item of items) {
+      this.head();
+      write(this, item, before);
+      before = item;
+    }
+    this.#head = head;
+    this.#bit = bit;
+  }
+
+  entries({ index, changes }: Entries): void {
+    if (!this.flag(index.length > 0)) return;
+    this.#count(index.length / INDEX_BYTES);
+    this.raw(index);
+    this.raw(changes);
+  }
+
+  #count(count: number): void {
+    this.#items += count;
+    if (this.#items > LIMITS.items) throw new CodecError(`a message about leaders with ${this.#items} items`);
+    this.varint(count);
+  }
+
+  /** Gives it back: whether something follows. */
+  flag(isSet: boolean): boolean {
+    if (this.#bit > 0x80) this.head();
+    if (isSet) this.bytes[this.#head] = (this.bytes[this.#head] as number) | this.#bit;
+    this.#bit *= 2;
+    return isSet;
+  }
+
+  number(value: number, before = 0): void {
+    if (this.flag(value !== before)) this.varint(value);
+  }
+
+  /** Mostly the one behind the last. */
+  partition(partition: number, before = -1): void {
+    this.number(partition, before + 1);
+  }
+
+  durationMs(value: number, before = 0): void {
+    if (this.flag(value !== before)) this.f64(value);
+  }
+
+  oneOf<T>(choices: readonly T[], value: T, before: T | undefined = choices[0]): void {
+    if (this.flag(value !== before)) this.u8(choices.indexOf(value));
+  }
+
+  term(term: Term = NO_TERM, before: Term = NO_TERM): void {
+    if (!this.flag(compareTerms(term, before) !== 0)) return;
+    this.varint(term.placement);
+    this.varint(term.count);
+    this.varint(term.node);
+  }
+
+  /** Two fields: partitions of one stream are equally far, each in its own term. */
+  position({ term, number }: Position, before: Position = NOWHERE): void {
+    this.term(term, before.term);
+    this.number(number, before.number);
+  }
+
+  /** Never compared with the ones before. */
+  blob(bytes: Uint8Array): void {
+    if (!this.flag(bytes.length > 0)) return;
+    this.varint(bytes.length);
+    this.raw(bytes);
+  }
+}

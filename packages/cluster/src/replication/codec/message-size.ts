@@ -1,0 +1,55 @@
+/**
+ * How much goes into one message. What is too large for one goes in several: ballots and hints at once, acknowledgements too; of a frame the rest waits for
+ * the next one.
+ */
+import type { Changes, Keys } from '../changes.ts';
+import type { KeptReply, NamedCommand } from '../messages.ts';
+
+/** An item of a list has a few bytes, and takes so many once it is decoded. */
+export const ITEM_BYTES = 100;
+
+interface Item {
+  readonly changes?: Changes;
+  readonly reply?: KeptReply;
+  readonly commands?: readonly NamedCommand[];
+  readonly inventory?: { readonly tail: Keys } | undefined;
+  readonly has?: { readonly tail: Keys };
+}
+
+export function sizeOf({ changes, commands, inventory, has, reply }: Item): number {
+  let bytes = ITEM_BYTES + (changes?.length ?? 0) + (reply?.length ?? 0);
+  if (commands !== undefined) for (const command of commands) bytes += ITEM_BYTES + command.reply.length;
+  return bytes + (inventory?.tail.length ?? 0) + (has?.tail.length ?? 0);
+}
+
+/** At most so many bytes each, but one item at least. */
+function* portions<T extends object>(items: readonly T[], mostBytes: number): Generator<T[]> {
+  let portion: T[] = [];
+  let bytes = 0;
+  for (const item of items) {
+    const more = sizeOf(item);
+    if (portion.length > 0 && bytes + more > mostBytes) {
+      yield portion;
+      [portion, bytes] = [[], 0];
+    }
+    portion.push(item);
+    bytes += more;
+  }
+  if (portion.length > 0) yield portion;
+}
+
+/** The lists of a message together, where they fit; otherwise each by itself. Gives nothing for lists that are all empty. */
+export function* split<T extends { readonly [name in keyof T]: readonly object[] }>(
+  lists: T,
+  mostBytes: number,
+): Generator<T> {
+  const all: (readonly object[])[] = Object.values(lists);
+  if ([...portions(all.flat(), mostBytes)].length === 1) {
+    yield lists;
+    return;
+  }
+  const none = Object.fromEntries(Object.keys(lists).map((name) => [name, []]));
+  for (const [name, list] of Object.entries<readonly object[]>(lists)) {
+    for (const portion of portions(list, mostBytes)) yield { ...none, [name]: portion } as unknown as T;
+  }
+}

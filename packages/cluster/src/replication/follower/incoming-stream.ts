@@ -1,0 +1,87 @@
+/**
+ * The stream of frames from one leader, as the follower sees it.
+ */
+import { PartitionMap } from '../../ring/partition-map.ts';
+import type { Backlog } from '../backlog.ts';
+import type { StreamMark, StreamName } from '../marks.ts';
+import type { Ack, Inventory, Offer, Question } from '../messages.ts';
+import { split } from '../codec/message-size.ts';
+import type { Term } from '../term.ts';
+
+interface Due {
+  readonly batch: number;
+  readonly number: number;
+  readonly echoMs: number;
+}
+
+export class Incoming {
+  readonly from: number;
+  readonly mark: StreamMark;
+  /** Until then, by this node's clock, the leader may count on its vote. */
+  leaseEndMs = 0;
+  /** Partitions of this stream that are not followed: every acknowledgement names them, until the leader has drawn the consequence. */
+  readonly apart: Set<number> = new Set();
+  /** The backlogs of the replicas that follow this stream and have joined it. `Replica.role` keeps it up to date. */
+  readonly joined: PartitionMap<Backlog> = new PartitionMap();
+  #echoMs = 0;
+  readonly #due: Due[] = [];
+  readonly #offers: { readonly batch: number; readonly offer: Offer }[] = [];
+  readonly #inventories: { batch: number; partition: number; term: Term; has: Inventory }[] = [];
+
+  constructor(from: number, name: StreamName) {
+    this.from = from;
+    this.mark = { from, name, number: 0, committed: 0, horizon: 0 };
+  }
+
+  /** A frame is to be acknowledged when this batch is durable. */
+  owe(batch: number, number: number, echoMs: number): void {
+    this.#due.push({ batch, number, echoMs });
+    this.#echoMs = echoMs;
+  }
+
+  /** The last frame is to be acknowledged once more. */
+  oweAgain(batch: number): void {
+    this.owe(batch, this.mark.number, this.#echoMs);
+  }
+
+  reportInventory(batch: number, partition: number, term: Term, has: Inventory): void {
+    this.#inventories.push({ batch, partition, term, has });
+  }
+
+  reportOffer(batch: number, offer: Offer): void {
+    this.#offers.push({ batch, offer });
+  }
+
+  /** One acknowledgement for all that has become durable, if there is anything; several where it has more to say than a message may. */
+  acks(durable: number, promisedIn: (partition: number) => Term, mostBytes: number, condition: number): Ack[] {
+    const last = takeUntil(this.#due, durable).at(-1);
+    if (last === undefined) return [];
+    const apart: Question[] = [];
+    for (const partition of this.apart) apart.push({ partition, term: promisedIn(partition) });
+    const { number, echoMs } = last;
+    const ack: Ack = {
+      type: 'ack',
+      stream: this.mark.name,
+      number,
+      echoMs,
+      apart,
+      inventories: [],
+      offers: [],
+      condition,
+    };
+    if (this.#inventories.length + this.#offers.length === 0) return [ack];
+    const reports = {
+      inventories: takeUntil(this.#inventories, durable).map(({ partition, term, has }) => ({ partition, term, has })),
+      offers: takeUntil(this.#offers, durable).map(({ offer }) => offer),
+    };
+    if (reports.inventories.length === 0 && reports.offers.length === 0) return [ack];
+    const parts = [...split(reports, mostBytes)];
+    return parts.map((part) => ({ ...ack, ...part }));
+  }
+}
+
+function takeUntil<T extends { readonly batch: number }>(list: T[], durable: number): T[] {
+  let count = 0;
+  while (count < list.length && (list[count] as T).batch <= durable) count += 1;
+  return list.splice(0, count);
+}

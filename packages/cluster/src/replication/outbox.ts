@@ -1,0 +1,176 @@
+/**
+ * What leaves this node, and what becomes of commands. Claims and votes of one call are one message to each peer. A message that rests on something that is
+ * not durable yet waits for its batch.
+ */
+import type { Ack, Claim, CommandName, Hint, Message, Receipt, Refusal, Taken, Vote } from './messages.ts';
+import { split } from './codec/message-size.ts';
+import type { Term } from './term.ts';
+
+export interface Sent {
+  readonly to: number;
+  readonly message: Message;
+}
+
+export type Notice =
+  /** Everything that a command waited for is on the disks of a majority. */
+  | { readonly type: 'committed'; readonly token: number }
+  /** This node leads no more: the next leader decides what became of it. */
+  | { readonly type: 'unknown'; readonly token: number }
+  /** Commands can run here. */
+  | { readonly type: 'serves'; readonly partition: number; readonly term: Term }
+  | { readonly type: 'left'; readonly partition: number }
+  /** A follower has everything, and its acknowledgements can count. */
+  | { readonly type: 'level'; readonly partition: number; readonly node: number }
+  /** A peer knows a newer placement than this node, or an older one. */
+  | { readonly type: 'placement'; readonly partition: number; readonly node: number };
+
+interface MutableBallot {
+  readonly claims: Claim[];
+  readonly votes: Vote[];
+  readonly refusals: Refusal[];
+}
+
+interface MutableHints {
+  readonly keep: Hint[];
+  readonly kept: CommandName[];
+  readonly give: Hint[];
+  readonly taken: Taken[];
+}
+
+interface Held extends Sent {
+  readonly batch: number;
+}
+
+export class Outbox {
+  #sent: Sent[] = [];
+  #notices: Notice[] = [];
+  readonly #held: Held[] = [];
+  readonly #now = new Map<number, MutableBallot>();
+  readonly #later = new Map<number, MutableBallot>();
+  readonly #hints = new Map<number, MutableHints>();
+  /** Acknowledgements of this turn. */
+  readonly #acks: { readonly to: number; readonly message: Ack }[] = [];
+  /** By leader: the newest acknowledgement, if it rode on a frame. */
+  readonly #ridden = new Map<number, { readonly ack: Ack; readonly repeatMs: number }>();
+  readonly #messageBytes: number;
+
+  constructor(messageBytes: number) {
+    this.#messageBytes = messageBytes;
+  }
+
+  send(to: number, message: Message): void {
+    this.#sent.push({ to, message });
+  }
+
+  acknowledge(to: number, ack: Ack): void {
+    this.#acks.push({ to, message: ack });
+  }
+
+  /**
+   * Sends the turn's acknowledgements. One that only names a number rides on a frame to the same node, which halves the
+   * messages between nodes that both lead. That frame may be lost while the acknowledged stream goes on, so the newest
+   * is repeated by itself at `repeatMs`.
+   */
+  sendAcks(repeatMs: number): void {
+    for (let sent = this.#acks.shift(); sent !== undefined; sent = this.#acks.shift()) {
+      const { to, message: ack } = sent;
+      const isPlain = ack.apart.length + ack.inventories.length + ack.offers.length + ack.condition === 0;
+      const carrier = this.#sent.find((other) => other.to === to && other.message.type === 'frame')?.message;
+      if (isPlain && carrier?.type === 'frame') {
+        carrier.receipt = ack;
+        this.#ridden.set(to, { ack, repeatMs: this.#ridden.get(to)?.repeatMs ?? repeatMs });
+      } else {
+        this.#sent.push(sent);
+        this.#ridden.delete(to);
+      }
+    }
+  }
+
+  repeatAcks(nowMs: number): void {
+    for (const [to, { ack, repeatMs }] of this.#ridden) {
+      if (nowMs < repeatMs) continue;
+      this.#ridden.delete(to);
+      this.send(to, ack);
+    }
+  }
+
+  notify(notice: Notice): void {
+    this.#notices.push(notice);
+  }
+
+  /** Leaves when the promise that stands behind it is durable; a question promises nothing. */
+  claim(to: number, claim: Claim): void {
+    ballotOf(claim.asks ? this.#now : this.#later, to).claims.push(claim);
+  }
+
+  vote(to: number, vote: Vote): void {
+    ballotOf(vote.asked ? this.#now : this.#later, to).votes.push(vote);
+  }
+
+  refuse(to: number, refusal: Refusal): void {
+    ballotOf(this.#now, to).refusals.push(refusal);
+  }
+
+  /** What is to be said about hints. That some are kept is said when they are durable. */
+  hints(to: number): MutableHints {
+    let hints = this.#hints.get(to);
+    if (hints === undefined) {
+      hints = { keep: [], kept: [], give: [], taken: [] };
+      this.#hints.set(to, hints);
+    }
+    return hints;
+  }
+
+  /** The call into the protocol ends; what it wrote is in this batch. */
+  seal(batch: number): void {
+    if (this.#now.size + this.#later.size + this.#hints.size === 0) return;
+    const most = this.#messageBytes;
+    for (const [to, ballot] of this.#now)
+      for (const part of split(ballot, most)) this.#sent.push({ to, message: { type: 'ballot', ...part } });
+    for (const [to, ballot] of this.#later)
+      for (const part of split(ballot, most)) this.#held.push({ batch, to, message: { type: 'ballot', ...part } });
+    for (const [to, { kept, ...others }] of this.#hints) {
+      const none = { type: 'hints', keep: [], give: [], taken: [] } as const;
+      for (const part of split({ kept }, most)) this.#held.push({ batch, to, message: { ...none, ...part } });
+      for (const part of split(others, most)) this.#sent.push({ to, message: { ...none, kept: [], ...part } });
+    }
+    this.#now.clear();
+    this.#later.clear();
+    this.#hints.clear();
+  }
+
+  /** What waited for this batch leaves. What the node has to say to itself is returned. */
+  release(durable: number, node: number): Message[] {
+    let count = 0;
+    while (count < this.#held.length && (this.#held[count] as Held).batch <= durable) count += 1;
+    if (count === 0) return [];
+    const due = this.#held.splice(0, count);
+    for (const { to, message } of due) if (to !== node) this.#sent.push({ to, message });
+    return due.filter(({ to }) => to === node).map(({ message }) => message);
+  }
+
+  takeSent(): Sent[] {
+    const sent = this.#sent;
+    this.#sent = [];
+    return sent;
+  }
+
+  takeNotices(): Notice[] {
+    const notices = this.#notices;
+    this.#notices = [];
+    return notices;
+  }
+}
+
+export function plainAck({ stream, number, echoMs }: Receipt): Ack {
+  return { type: 'ack', stream, number, echoMs, apart: [], inventories: [], offers: [], condition: 0 };
+}
+
+function ballotOf(ballots: Map<number, MutableBallot>, to: number): MutableBallot {
+  let ballot = ballots.get(to);
+  if (ballot === undefined) {
+    ballot = { claims: [], votes: [], refusals: [] };
+    ballots.set(to, ballot);
+  }
+  return ballot;
+}

@@ -1,0 +1,48 @@
+/** What a node leads and follows, as figures for people. */
+import type { Context } from './protocol-context.ts';
+
+export interface Overview {
+  /** Partitions that this node leads, and runs commands of. */
+  readonly leads: number;
+  readonly follows: number;
+  /** It has a replica of them, and knows of no leader that serves. */
+  readonly leaderless: number;
+  /** By node: in how many partitions that are led here its copy is not level yet. */
+  readonly behind: ReadonlyMap<number, number>;
+  /** By node: the writes that those partitions took without it. Writes of earlier terms are not counted. */
+  readonly missed: ReadonlyMap<number, number>;
+  /** The number of this node's last frame, and up to which one its level followers lack nothing. */
+  readonly frames: { readonly last: number; readonly replicated: number };
+}
+
+export const NO_OVERVIEW: Overview = {
+  leads: 0,
+  follows: 0,
+  leaderless: 0,
+  behind: new Map(),
+  missed: new Map(),
+  frames: { last: 0, replicated: 0 },
+};
+
+export function overviewOf({ replicas, row }: Pick<Context, 'replicas' | 'row'>): Overview {
+  let [leads, follows, leaderless, replicated] = [0, 0, 0, row.number];
+  const [behind, missed] = [new Map<number, number>(), new Map<number, number>()];
+  for (const { role } of replicas.values()) {
+    if (role.state === 'follows') follows += 1;
+    if (role.state !== 'leads') {
+      leaderless += role.state === 'follows' ? 0 : 1;
+      continue;
+    }
+    const { absentSince, group, serves, touched, writes } = role.led;
+    if (serves) leads += 1;
+    else leaderless += 1;
+    for (const [node, since] of absentSince) {
+      behind.set(node, (behind.get(node) ?? 0) + 1);
+      missed.set(node, (missed.get(node) ?? 0) + writes - since);
+    }
+    for (const { acked } of group?.followers ?? []) {
+      if (acked < touched) replicated = Math.min(replicated, acked);
+    }
+  }
+  return { leads, follows, leaderless, behind, missed, frames: { last: row.number, replicated } };
+}

@@ -1,0 +1,36 @@
+/** Leaders move only for a load that is heavy, lasting and one-sided. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Gathering } from '../../src/balancing/gathering.ts';
+
+/** Commands in a second at node 1: of its own clients, forwarded ones among them, and from nodes 2 and 3. */
+type Second = readonly [own: number, forwarded: number, from2?: number, from3?: number];
+
+function favouriteAfter(...phases: readonly (readonly [seconds: number, load: Second])[]): number | undefined {
+  const gathering = new Gathering(1);
+  let totals = { own: 0, forwarded: 0 };
+  for (const [seconds, [own, forwarded, from2 = 0, from3 = 0]] of phases) {
+    for (let second = 0; second < seconds; second += 1) {
+      gathering.served(2, from2);
+      gathering.served(3, from3);
+      totals = { own: totals.own + own, forwarded: totals.forwarded + forwarded };
+      gathering.review(0, totals, true);
+    }
+  }
+  return gathering.favourite;
+}
+
+test('a peer that sends nearly all commands for three seconds is to lead', () => {
+  assert.equal(favouriteAfter([3, [50, 0, 2000, 50]]), 2);
+  assert.equal(favouriteAfter([2, [0, 0, 2000]], [2, [0, 0, 0, 2000]]), undefined, 'bursts');
+  assert.equal(favouriteAfter([9, [0, 0, 900]]), undefined, 'little load');
+  assert.equal(favouriteAfter([9, [9000, 6000, 3000, 3000]]), undefined, 'clients at all nodes');
+});
+
+test('a node keeps what it leads while its clients stay, and only if it had to forward for them', () => {
+  const gathered = [3, [3000, 2000]] as const;
+  assert.equal(favouriteAfter(gathered, [60, [200, 0]], [9, [0, 0, 5]]), 1);
+  assert.equal(favouriteAfter(gathered, [10, [0, 0]]), undefined, 'they have gone');
+  assert.equal(favouriteAfter(gathered, [1, [1000, 0, 300, 300]]), undefined, 'others have come');
+  assert.equal(favouriteAfter([9, [9000, 0]]), undefined, 'clients that find the leaders');
+});

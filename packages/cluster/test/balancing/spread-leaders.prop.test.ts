@@ -1,0 +1,77 @@
+/** Leaders move when that helps, come to rest, and return. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { randomFrom } from '@torc/base/draws/random';
+import * as fc from 'fast-check';
+import {
+  type HeatedPartition,
+  loadsOf,
+  NO_STEERING,
+  SPREAD,
+  spreadLeaders,
+} from '../../src/balancing/spread-leaders.ts';
+
+const THREE = [1, 2, 3];
+
+/** Partition p prefers node p mod 3 + 1. */
+function heated(heats: readonly number[], nodes: readonly number[] = THREE): HeatedPartition[] {
+  return heats.map((heat, partition) => ({
+    partition,
+    heat,
+    candidates: [0, 1, 2].map((rank) => nodes[(partition + rank) % nodes.length] as number),
+  }));
+}
+
+const ALL_AT_ONE = [3000, 0, 0, 3000, 0, 0, 3000];
+
+test('three hot partitions of one node get a node each, and return when the heat is even or gone', () => {
+  const steering = spreadLeaders(THREE, heated(ALL_AT_ONE), NO_STEERING);
+  assert.deepEqual([...loadsOf(THREE, heated(ALL_AT_ONE), steering).values()], [3000, 3000, 3000]);
+  assert.equal(spreadLeaders(THREE, heated([3000, 4500, 4500, 3000, 4500, 4500, 3000]), steering).size, 0);
+  assert.equal(spreadLeaders(THREE, heated(ALL_AT_ONE.map((heat) => heat / 30)), steering).size, 0);
+  assert.equal(spreadLeaders([], [], steering).size, 0);
+});
+
+test('little load begins no move, and ends none at once', () => {
+  const warm = heated(ALL_AT_ONE.map((heat) => heat / 12));
+  assert.equal(spreadLeaders(THREE, warm, NO_STEERING).size, 0);
+  const steering = spreadLeaders(THREE, heated(ALL_AT_ONE), NO_STEERING);
+  assert.deepEqual(spreadLeaders(THREE, warm, steering), steering);
+});
+
+test('a partition that is too hot for any node stays, and its neighbours leave', () => {
+  const steering = spreadLeaders(THREE, heated([20_000, 1000, 1000, 1000, 1000, 1000, 1000]), NO_STEERING);
+  assert.deepEqual(new Set(steering.keys()), new Set([3, 6]));
+});
+
+test('a node that may not lead any more loses what was steered to it', () => {
+  const steering = spreadLeaders(THREE, heated(ALL_AT_ONE), NO_STEERING);
+  const without = heated(ALL_AT_ONE).map((one) => ({ ...one, candidates: one.candidates.filter((node) => node < 3) }));
+  assert.deepEqual([...spreadLeaders([1, 2], without, steering).values()], [2]);
+});
+
+test('noise on an even load moves nothing', () => {
+  const random = randomFrom(1);
+  for (let round = 0; round < 100; round += 1) {
+    const heats = Array.from({ length: 256 }, () => 50 + 100 * random());
+    assert.equal(spreadLeaders(THREE, heated(heats), NO_STEERING).size, 0);
+  }
+});
+
+test('under a steady load the busiest node never gets busier, and leaders come to rest', () => {
+  const heats = fc.array(fc.oneof(fc.nat(300), fc.nat(20_000)), { minLength: 1, maxLength: 200, size: 'max' });
+  const holds = (count: number, all: readonly number[]): void => {
+    const nodes = Array.from({ length: count }, (_, at) => at + 1);
+    const partitions = heated(all, nodes);
+    let steering = NO_STEERING;
+    for (let round = 0; round < 10; round += 1) {
+      const next = spreadLeaders(nodes, partitions, steering);
+      const [before, after] = [steering, next].map((one) => Math.max(...loadsOf(nodes, partitions, one).values()));
+      assert.ok((after ?? 0) <= (before ?? 0) && next.size <= SPREAD.partitions);
+      for (const [partition, node] of next) assert.ok((partitions[partition]?.candidates.indexOf(node) ?? 0) > 0);
+      steering = next;
+    }
+    assert.deepEqual(spreadLeaders(nodes, partitions, steering), steering);
+  };
+  fc.assert(fc.property(fc.integer({ min: 3, max: 9 }), heats, holds), { seed: 1, numRuns: 200 });
+});

@@ -1,0 +1,31 @@
+/** Leaders move to a data centre only for writes that are lasting and one-sided. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { WritingDc } from '../../src/balancing/writing-dc.ts';
+
+/** Phases of so many seconds, with the writes of a second from the own data centre and from another. */
+function dcAfter(...phases: readonly (readonly [seconds: number, own: number, other: number])[]): string | undefined {
+  const writing = new WritingDc('own');
+  for (const [seconds, own, other] of phases) {
+    for (let second = 0; second < seconds; second += 1) {
+      writing.wrote('own', own);
+      writing.wrote('other', other);
+      writing.review();
+    }
+  }
+  return writing.dc;
+}
+
+test('another data centre is to lead after five seconds in which it wrote nearly everything', () => {
+  assert.equal(dcAfter([5, 2, 50]), 'other');
+  assert.equal(dcAfter([4, 0, 50], [1, 30, 50], [4, 0, 50]), undefined, 'bursts');
+  assert.equal(dcAfter([60, 0, 19]), undefined, 'few writes');
+  assert.equal(dcAfter([60, 200, 800]), undefined, 'both write');
+  assert.equal(dcAfter([5, 0, 50], [1, 0, 0]), undefined, 'it has stopped');
+});
+
+test('the own data centre keeps what it leads through a pause, until others write too', () => {
+  assert.equal(dcAfter([1, 4, 1], [59, 0, 0]), 'own');
+  assert.equal(dcAfter([1, 4, 1], [60, 0, 0]), undefined);
+  assert.equal(dcAfter([9, 50, 0], [1, 50, 30]), undefined);
+});

@@ -1,0 +1,83 @@
+/** What a copy remembers of its changes, and what may be let go of. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { copyWords } from '@torc/base/bytes';
+import { Backlog, type KeyCopier } from '../../src/replication/backlog.ts';
+import type { Position } from '../../src/replication/position.ts';
+
+function at(count: number, number: number): Position {
+  return { term: { placement: 1, count, node: 1 }, number };
+}
+
+/** Takes so many bytes of each change for its keys. */
+function copierOf(keyBytes: number): KeyCopier {
+  return {
+    copyKeys(changes, start, end, into, to) {
+      const length = Math.min(end - start, keyBytes);
+      if (to + length <= into.roomBytes) copyWords(changes, start, start + length, into.words, to);
+      return to + length;
+    },
+  };
+}
+
+const WHOLE = copierOf(Infinity);
+const change = (size: number): Uint8Array => new Uint8Array(size);
+
+test('a follower is given what came after its last commit', () => {
+  const backlog = new Backlog(WHOLE, at(1, 0));
+  const changes = [10, 20, 30].map(change);
+  for (const [number, part] of changes.entries()) backlog.add(at(1, number + 1), part);
+  assert.deepEqual(new Set(backlog.after(at(1, 1))), new Set(changes.slice(1)));
+  assert.deepEqual(backlog.after(at(2, 0)), [], 'a later term is behind nothing of an earlier one');
+  assert.equal(backlog.reaches(at(1, 0)), true);
+  assert.equal(backlog.reaches({ term: { placement: 0, count: 9, node: 9 }, number: 9 }), false);
+});
+
+test('the oldest changes go first, and none after the last known commit', () => {
+  const backlog = new Backlog(WHOLE, at(1, 0));
+  for (let number = 1; number <= 4; number += 1) backlog.add(at(1, number), change(100));
+  backlog.trim(at(1, 2), 250);
+  assert.equal(backlog.sizeBytes, 200);
+  assert.deepEqual(backlog.since, at(1, 2));
+  backlog.trim(at(1, 2), 0);
+  assert.equal(backlog.after(at(1, 2)).length, 2, 'what may have to be undone stays, however large');
+});
+
+test('changes are copied, and come back as they were across chunks and terms', () => {
+  const backlog = new Backlog(WHOLE, at(1, 0));
+  const all = Array.from({ length: 600 }, (_, n) => change((n * 7919) % (n % 50 === 0 ? 40_000 : 300)).fill(n));
+  for (const [n, changes] of all.entries()) {
+    const given = changes.slice();
+    backlog.add(at(1 + Math.floor(n / 200), n + 1), given);
+    given.fill(0);
+  }
+  assert.deepEqual(backlog.after(at(2, 250)), all.slice(250));
+  backlog.trim(at(2, 230), 0);
+  backlog.rejoin(at(2, 390), at(4, 1), change(5));
+  assert.deepEqual(backlog.after(at(1, 0)), [...all.slice(230, 390), change(5)]);
+});
+
+test('a join takes the place of what was never committed', () => {
+  const backlog = new Backlog(WHOLE, at(1, 0));
+  for (let number = 1; number <= 3; number += 1) backlog.add(at(1, number), change(number));
+  backlog.rejoin(at(1, 1), at(2, 7), change(50));
+  assert.deepEqual(
+    backlog.after(at(1, 0)).map((part) => part.length),
+    [1, 50],
+  );
+});
+
+test('only keys are kept, and the size of their changes says how many', () => {
+  for (const size of [200, 60_000]) {
+    const backlog = new Backlog(copierOf(20), at(1, 0));
+    for (let number = 1; number <= 5000; number += 1) {
+      backlog.add(at(1, number), change(size).fill(number, 0, 20));
+      if (backlog.isOver(200_000)) backlog.trim(at(1, number - 1), 200_000);
+    }
+    const { since, sizeBytes } = backlog;
+    const kept = Array.from({ length: 5000 - since.number }, (_, n) => change(20).fill(since.number + 1 + n));
+    assert.deepEqual(backlog.after(since), kept);
+    assert.equal(sizeBytes, kept.length * size);
+    assert.ok(sizeBytes >= 150_000 && sizeBytes <= 250_000, String(sizeBytes));
+  }
+});

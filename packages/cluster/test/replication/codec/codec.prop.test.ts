@@ -1,0 +1,126 @@
+/** A message about leaders comes back as it was; bytes that are no message are refused, whatever they claim. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { CodecError } from '@torc/base/errors';
+import fc from 'fast-check';
+import { decodeLeader, encodeLeader } from '../../../src/replication/codec/codec.ts';
+import { NO_ENTRIES, pack } from '../../../src/replication/codec/entries.ts';
+import { LEADER_LIMITS as LIMITS } from '../../../src/replication/codec/limits.ts';
+import type { Ballot, Claim, Frame, Message } from '../../../src/replication/messages.ts';
+import { message } from './arbitrary-message.ts';
+
+const FRAME: Frame = {
+  type: 'frame',
+  stream: { boot: 12, count: 40 },
+  number: 8_123_456,
+  committed: 8_123_440,
+  stamp: 1_800_000_000_000_000,
+  sentMs: 123_456_789.125,
+  left: [],
+  entries: NO_ENTRIES,
+  commands: [],
+  receipt: undefined,
+  questions: [],
+  pieces: [],
+  joins: [],
+  yours: [],
+  horizon: 0,
+  settled: [],
+};
+
+/** Undefined: refused. Any other error is a bug. */
+function decoded(bytes: Uint8Array): Message | undefined {
+  try {
+    return decodeLeader(bytes);
+  } catch (error: unknown) {
+    assert.ok(error instanceof CodecError, String(error));
+    return undefined;
+  }
+}
+
+function ballotOf(claims: readonly Claim[]): Ballot {
+  return { type: 'ballot', claims, votes: [], refusals: [] };
+}
+
+test('a message comes back as it was', () => {
+  fc.assert(
+    fc.property(message, (drawn) => assert.deepEqual(decodeLeader(encodeLeader(drawn)), drawn)),
+    { numRuns: 1000 },
+  );
+});
+
+test('mutated messages are refused, or are the one form of what they say', () => {
+  let refused = 0;
+  let read = 0;
+  const change = fc.record({ at: fc.nat(), to: fc.oneof(fc.constant(0xff), fc.nat(255)), isEarly: fc.boolean() });
+  const changes = fc.array(change, { minLength: 1, maxLength: 3 });
+  const mutated = fc.property(message, changes, fc.option(fc.nat()), (drawn, edits, cut) => {
+    const bytes = encodeLeader(drawn).slice();
+    // Half of them among the fields that say how much follows.
+    for (const { at, to, isEarly } of edits) bytes[at % (isEarly ? Math.min(40, bytes.length) : bytes.length)] = to;
+    const part = cut === null || cut % 4 > 0 ? bytes : bytes.subarray(0, cut % bytes.length);
+    const back = decoded(part);
+    if (back === undefined) refused += 1;
+    else {
+      assert.deepEqual(encodeLeader(back), Uint8Array.from(part));
+      read += 1;
+    }
+  });
+  fc.assert(mutated, { numRuns: 2000 });
+  assert.ok(refused > 200 && read > 200, `${refused} refused, ${read} read`);
+});
+
+test('every cut is refused, and so is every byte too many', () => {
+  const whole = fc.property(message, (drawn) => {
+    const bytes = encodeLeader(drawn);
+    for (let end = 0; end < bytes.length; end += 1) assert.equal(decoded(bytes.subarray(0, end)), undefined);
+    assert.equal(decoded(Uint8Array.from([...bytes, 0])), undefined);
+  });
+  fc.assert(whole, { numRuns: 30 });
+});
+
+test('another version, and fields of a later one, are refused', () => {
+  const bytes = encodeLeader(FRAME);
+  assert.throws(() => decodeLeader(bytes.with(0, 2)), /version 2; version 1 is known here/);
+  assert.throws(() => decodeLeader(bytes.with(1, 4)), /a type that is not known/);
+  assert.throws(() => decodeLeader(encodeLeader(ballotOf([])).with(2, 0x80)), /a field that is not known/);
+});
+
+test('a count is held against the bytes and the limit before anything is made for it', () => {
+  // A ballot with claims, and how many: first more than there are bytes, then more than a message may have.
+  assert.throws(() => decodeLeader(Uint8Array.of(1, 2, 1, 0xff, 0xff, 0x0f, 0)), /262143 bytes wanted, 1 left/);
+  const many = new Uint8Array(LIMITS.items + 8);
+  many.set([1, 2, 1, 0x81, 0x80, 0x10]);
+  assert.throws(() => decodeLeader(many), /262145 items/);
+});
+
+test('the sender keeps to the limits, too', () => {
+  const left = Array.from({ length: LIMITS.items }, (_, at) => at);
+  assert.equal((decodeLeader(encodeLeader({ ...FRAME, left })) as Frame).left.length, LIMITS.items);
+  assert.throws(() => encodeLeader({ ...FRAME, left: [...left, 0] }), CodecError);
+  const entries = pack([{ partition: 0, changes: new Uint8Array(LIMITS.messageBytes) }]);
+  assert.throws(() => encodeLeader({ ...FRAME, entries }), CodecError);
+  assert.throws(() => decodeLeader(new Uint8Array(LIMITS.messageBytes + 1)), /24117249 bytes/);
+});
+
+test('a quiet frame has 30 bytes, an entry eight beside its changes, and 256 claims 739', () => {
+  assert.equal(encodeLeader(FRAME).length, 30);
+  const entries = pack(Array.from({ length: 100 }, (_, at) => ({ partition: at * 37, changes: new Uint8Array(200) })));
+  assert.equal(encodeLeader({ ...FRAME, entries }).length, 30 + 1 + 100 * (8 + 200));
+  const last = { placement: 3, count: 7, node: 2 };
+  const claim = { term: { placement: 3, count: 8, node: 1 }, position: { term: last, number: 8_123_456 } };
+  const rest = { ...claim, asks: false, released: undefined };
+  const scattered = Array.from({ length: 256 }, (_, at) => ({ partition: at * 3, ...rest }));
+  assert.equal(encodeLeader(ballotOf(scattered)).length, 739);
+  const adjacent = scattered.map((one, partition) => ({ ...one, partition }));
+  assert.equal(encodeLeader(ballotOf(adjacent)).length, 271);
+});
+
+test('entries are ranges of the message, and other bytes are copies', () => {
+  const changes = new Uint8Array(100).fill(7);
+  const piece = { partition: 5, term: { placement: 1, count: 1, node: 1 }, changes, isFirst: false, inPlace: false };
+  const bytes = encodeLeader({ ...FRAME, entries: pack([{ partition: 5, changes }]), pieces: [piece] });
+  const { entries, pieces } = decodeLeader(bytes) as Frame;
+  bytes.fill(0);
+  assert.deepEqual([entries.changes, pieces], [new Uint8Array(100), [piece]]);
+});

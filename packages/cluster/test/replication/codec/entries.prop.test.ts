@@ -1,0 +1,31 @@
+/** Entries are copied as late as possible, or not at all. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { wordsOf } from '@torc/base/bytes';
+import fc from 'fast-check';
+import { type Entries, EntriesWriter, type Entry, unpack } from '../../../src/replication/codec/entries.ts';
+
+test('all frames of a turn keep their entries, wherever those stood and whichever partitions left', () => {
+  const batch = Uint8Array.from({ length: 250 }, (_, n) => n);
+  const words = wordsOf(batch);
+  const step = fc.tuple(fc.constantFrom('next', 'apart', 'apart', 'remove', 'take'), fc.nat(1));
+  const property = fc.property(fc.array(step, { minLength: 20, maxLength: 50 }), (steps) => {
+    const writer = new EntriesWriter();
+    const frames: [Entries, Entry[]][] = [];
+    let gathered: Entry[] = [];
+    let end = 0;
+    for (const [what, partition] of steps) {
+      if (what === 'take') frames.push([writer.take(), gathered.splice(0)]);
+      else if (what === 'remove') {
+        writer.remove(partition);
+        gathered = gathered.filter((entry) => entry.partition !== partition);
+      } else {
+        end += what === 'next' ? 3 : 5;
+        writer.add(partition, { words, start: end - 3, end });
+        gathered.push({ partition, changes: batch.slice(end - 3, end) });
+      }
+    }
+    for (const [taken, expected] of frames) assert.deepEqual(unpack(taken), expected);
+  });
+  fc.assert(property, { seed: 1, numRuns: 300 });
+});

@@ -1,0 +1,32 @@
+/** The examples in `docs/protocols/leader-messages.md` are what the code writes and reads, byte for byte. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { decodeLeader, encodeLeader } from '../../../src/replication/codec/codec.ts';
+import { EXAMPLES } from './examples.ts';
+
+const PAGE = readFileSync(new URL('../../../../../docs/protocols/leader-messages.md', import.meta.url), 'utf8');
+
+/** The rows of the dump under a heading; each begins with its offset. */
+function bytesUnder(heading: string): Uint8Array {
+  const section = PAGE.split(`\n### \`${heading}\`\n`)[1]?.split('\n### ')[0] ?? '';
+  const bytes: number[] = [];
+  for (const [row, offset = '', hex = ''] of section.matchAll(/^([\da-f]{4}) {2}((?:[\da-f]{2} )+)/gm)) {
+    assert.equal(Number.parseInt(offset, 16), bytes.length, row);
+    for (const pair of hex.trim().split(' ')) bytes.push(Number.parseInt(pair, 16));
+  }
+  return Uint8Array.from(bytes);
+}
+
+test('the page has an example of every type, and of nothing else', () => {
+  const headings = [...PAGE.matchAll(/^### `(.*)`$/gm)].map(([, heading]) => heading);
+  assert.deepEqual(headings, ['frame', 'ack', 'ballot', 'hints']);
+  assert.deepEqual(Object.keys(EXAMPLES), headings);
+});
+
+for (const [type, message] of Object.entries(EXAMPLES)) {
+  test(`${type}: the documented bytes are what the code writes and reads`, () => {
+    assert.deepEqual(bytesUnder(type), encodeLeader(message));
+    assert.deepEqual(decodeLeader(bytesUnder(type)), message);
+  });
+}

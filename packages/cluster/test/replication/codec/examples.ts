@@ -1,0 +1,74 @@
+/** The examples of `docs/protocols/leader-messages.md`, by their headings. */
+import { asciiBytes } from '@torc/base/bytes';
+import { pack } from '../../../src/replication/codec/entries.ts';
+import type { Message } from '../../../src/replication/messages.ts';
+
+const OLD = { placement: 3, count: 7, node: 2 };
+const NEW = { placement: 3, count: 8, node: 1 };
+const STREAM = { boot: 4, count: 2 };
+const AT = { term: OLD, number: 1000 };
+
+const NAME = { node: 5, boot: 1, count: 300 };
+
+export const EXAMPLES: Readonly<Record<string, Message>> = {
+  frame: {
+    type: 'frame',
+    stream: STREAM,
+    number: 1001,
+    committed: 1000,
+    sentMs: 2500.5,
+    stamp: 70_000,
+    horizon: 50_000,
+    left: [],
+    entries: pack([
+      { partition: 9, changes: asciiBytes('changes') },
+      { partition: 10, changes: asciiBytes('more') },
+    ]),
+    commands: [{ partition: 9, name: NAME, reply: asciiBytes(':7') }],
+    receipt: { stream: { boot: 3, count: 1 }, number: 77, echoMs: 62.5 },
+    questions: [],
+    pieces: [],
+    joins: [
+      {
+        partition: 12,
+        term: NEW,
+        since: AT,
+        changes: asciiBytes('lacked'),
+        commands: [{ name: NAME, stamp: 69_000, reply: new Uint8Array(0) }],
+        commandsSince: 60_000,
+      },
+    ],
+    yours: [],
+    settled: [],
+  },
+  ack: {
+    type: 'ack',
+    stream: STREAM,
+    number: 1001,
+    echoMs: 2500.5,
+    condition: 0,
+    apart: [{ partition: 10, term: NEW }],
+    inventories: [],
+    offers: [],
+  },
+  ballot: {
+    type: 'ballot',
+    claims: [9, 10, 12].map((partition) => ({ partition, term: NEW, position: AT, asks: false, released: undefined })),
+    votes: [
+      {
+        partition: 7,
+        term: NEW,
+        asked: false,
+        inventory: { state: 'whole', commit: AT, tail: asciiBytes('keys'), base: 0 },
+      },
+    ],
+    refusals: [{ partition: 8, term: NEW, reason: 'lease', promised: OLD, placement: 3, waitMs: 62.5 }],
+  },
+  hints: {
+    type: 'hints',
+    keep: [],
+    kept: [],
+    give: [{ partition: 9, name: NAME, stamp: 69_500, changes: asciiBytes('record') }],
+    taken: [{ name: { ...NAME, count: 299 }, at: AT }],
+  },
+};

@@ -1,0 +1,27 @@
+/** An item may have more fields than a byte has bits: another head byte stands before the ninth. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ItemReader } from '../../../src/replication/codec/item-reader.ts';
+import { ItemWriter } from '../../../src/replication/codec/item-writer.ts';
+
+const FIELDS = 19;
+
+test('an item with nineteen fields comes back, and so does what stands around it', () => {
+  const inner = Array.from({ length: FIELDS }, (_, at) => at % 3);
+  const writer = new ItemWriter();
+  writer.head();
+  writer.flag(true);
+  writer.list([inner, inner], (_, item) => {
+    for (const value of item) writer.number(value);
+  });
+  for (const value of inner) writer.number(value);
+
+  const reader = new ItemReader(writer.written);
+  const readInner = (): number[] => inner.map(() => reader.number());
+  reader.head();
+  assert.ok(reader.flag());
+  assert.deepEqual(reader.list(readInner), [inner, inner]);
+  assert.deepEqual(readInner(), inner);
+  reader.tail();
+  assert.ok(reader.isDone);
+});

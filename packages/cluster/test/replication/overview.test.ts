@@ -1,0 +1,59 @@
+/** The figures of what a node leads, follows, and knows no leader of. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Commits } from '../../src/replication/leader/commits.ts';
+import { Led } from '../../src/replication/leader/leader-state.ts';
+import { Outgoing } from '../../src/replication/leader/outgoing-stream.ts';
+import { overviewOf } from '../../src/replication/overview.ts';
+import { Backlog } from '../../src/replication/backlog.ts';
+import { NOWHERE } from '../../src/replication/position.ts';
+import { Replica } from '../../src/replication/replica.ts';
+
+const TERM = { placement: 1, count: 1, node: 1 };
+
+function replicaOf(partition: number): Replica {
+  return new Replica(
+    partition,
+    { number: 1, replicas: [1, 2, 3].map((node) => ({ node, counts: true })) },
+    0,
+    new Backlog({ copyKeys: () => 0 }, NOWHERE),
+  );
+}
+
+/** Led by this node; only these followers are level. */
+function ledWith(partition: number, serves: boolean, ...level: readonly number[]): Replica {
+  const replica = replicaOf(partition);
+  const led = new Led(replica, TERM, 1, 0);
+  led.serves = serves;
+  replica.role = { state: 'leads', led };
+  const streams = level.map((to) => new Outgoing(to, { boot: 1, count: to }));
+  for (const stream of streams) {
+    stream.enter(partition, { at: 'joined', number: 1 });
+    stream.ack(1, 0);
+  }
+  new Commits().regroup(led, streams, 1);
+  led.noteAbsences(1);
+  led.writes = 10;
+  led.touched = 5;
+  return replica;
+}
+
+test('a leader counts from when it serves, and tells which followers are behind', () => {
+  const replicas = [ledWith(1, true, 2, 3), ledWith(2, true, 2), ledWith(3, false), replicaOf(4)];
+  const row = { from: 1, name: { boot: 1, count: 0 }, number: 6, committed: 0, horizon: 0 };
+  const overview = overviewOf({ row, replicas: new Map(replicas.map((one) => [one.partition, one])) });
+  assert.deepEqual(overview, {
+    leads: 2,
+    follows: 0,
+    leaderless: 2,
+    behind: new Map([
+      [3, 2],
+      [2, 1],
+    ]),
+    missed: new Map([
+      [3, 20],
+      [2, 10],
+    ]),
+    frames: { last: 6, replicated: 1 },
+  });
+});

@@ -1,0 +1,215 @@
+/**
+ * The engine of a node under the protocol of leaders: composed as in production, on a simulated disk, with sizes so small that it flushes and compacts all
+ * the time. It has a time of its own, which goes on in `rest`.
+ */
+import { assert } from '@torc/base/assert';
+import { asciiBytes } from '@torc/base/bytes';
+import { positionOf } from '@torc/base/position';
+import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
+import { type Changes, changesIn } from '@torc/cluster/replication/changes';
+import { composeParts } from '@torc/node/compose';
+import { ChangeReader, ChangeWriter } from '@torc/node/leader/copies/change-list';
+import { OldRecords } from '@torc/node/leader/copies/old-records';
+import { eachRecordNow } from '@torc/node/leader/copies/record-scan';
+import { EngineCopies } from '@torc/node/leader/engine-copies';
+import { Partitions } from '@torc/node/leader/partitions';
+import type { NodeParts } from '@torc/node/node';
+import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
+import { isAbsent, RecordPutter } from '@torc/node/replica/record-putter';
+import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
+import { SimClock } from '../clock.ts';
+import { topologyOf } from '../cluster/cluster-world.ts';
+import { SimDisk } from '../disk/disk.ts';
+import { LOSS_MODES } from '../disk/loss.ts';
+import type { SimProbe } from '../probe.ts';
+import type { SimRandom } from '../random.ts';
+import { drawEngineOptions, enginePorts } from '../runs/engine-setting.ts';
+import { Scheduler } from '../scheduler.ts';
+import type { LeaderStore, Version } from './leader-store.ts';
+
+const PARTITION_BITS = 2;
+
+/** One actor for all writers, so the stamp alone orders versions. */
+const ACTOR = 1;
+
+const PARTITIONS = new Partitions(
+  topologyOf({
+    members: [{ id: 'a', host: 'a', rack: 'r', dc: 'd', weight: 100 }],
+    partitionBits: PARTITION_BITS,
+    classes: [{ name: 'main', copies: 1, copiesByDc: [] }],
+    buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'main' }],
+  }),
+);
+
+/** The state that outlives a restart. */
+interface Machine {
+  readonly node: number;
+  readonly probe: SimProbe;
+  readonly random: SimRandom;
+  readonly scheduler: Scheduler;
+  readonly options: NodeOptions;
+  lives: number;
+}
+
+export class EngineStore extends EngineCopies implements LeaderStore {
+  readonly touched: Map<string, number> = new Map();
+  readonly #machine: Machine;
+  readonly #disk: SimDisk;
+  readonly #clock: SimClock;
+  readonly #parts: NodeParts;
+  readonly #putter: RecordPutter;
+
+  private constructor(machine: Machine, disk: SimDisk, clock: SimClock, parts: NodeParts) {
+    super({ ...parts, identity: { ...parts.identity, actor: machine.node } }, () => PARTITIONS);
+    this.#machine = machine;
+    this.#disk = disk;
+    this.#clock = clock;
+    this.#parts = parts;
+    this.#putter = new RecordPutter(parts.engine);
+  }
+
+  static open(node: number, random: SimRandom, probe: SimProbe): Promise<EngineStore> {
+    const options = { ...DEFAULT_NODE_OPTIONS, engine: drawEngineOptions(random.fork('engine')) };
+    const machine = { node, probe, random, scheduler: new Scheduler(), options, lives: 0 };
+    return EngineStore.start(machine);
+  }
+
+  static async start(machine: Machine, old?: SimDisk): Promise<EngineStore> {
+    machine.lives += 1;
+    const { lives, options, probe, scheduler } = machine;
+    const random = machine.random.fork(`life ${lives}`);
+    const clock = new SimClock(scheduler, { wallStartMs: 1_800_000_000_000 });
+    const disk =
+      old === undefined
+        ? new SimDisk({ clock, random: random.fork('disk') })
+        : old.restart(random.pick(LOSS_MODES), { label: String(lives), clock });
+    const ports = enginePorts({ clock, disk, random, probe });
+    const listener = { durable(): void {}, refused(): void {}, stopped(): void {} };
+    const parts = await scheduler.settle(composeParts(ports, listener, options, { actor: ACTOR, isAlone: false }));
+    return new EngineStore(machine, disk, clock, parts);
+  }
+
+  beforeBatch(listener: () => void): void {
+    this.#parts.engine.beforeBatch(listener);
+  }
+
+  next(isLost: boolean): Promise<LeaderStore> {
+    this.#disk.crash();
+    this.#clock.kill();
+    return EngineStore.start(this.#machine, isLost ? undefined : this.#disk);
+  }
+
+  sync(): number {
+    return this.#parts.engine.commitNow();
+  }
+
+  rest(): Promise<void> {
+    return this.#machine.scheduler.runFor(2);
+  }
+
+  versionOf(partition: number, key: string): Version | undefined {
+    const bytes = nameOf(partition, key);
+    const engineKey = new EngineKey().aim(0, bytes, 0, bytes.length);
+    const record = this.#parts.engine.withLoaded(() => this.#parts.recordStore.recordBytes(engineKey));
+    return record === undefined || isAbsent(record, 0) ? undefined : versionIn(record);
+  }
+
+  plant(partition: number, key: string, version: Version): void {
+    if ((this.versionOf(partition, key)?.[1] ?? 0) >= version[1]) return;
+    this.#putVersion(partition, key, version);
+    this.sync();
+  }
+
+  baseOf(partition: number): number {
+    const records = new OldRecords();
+    for (const range of PARTITIONS.rangesOf(partition))
+      eachRecordNow(this.#parts.engine, [range], (at) => records.add(partition, at));
+    return records.baseOf(partition);
+  }
+
+  write(partition: number, key: string, version: Version): Changes {
+    this.begin();
+    this.#putVersion(partition, key, version);
+    const written = this.written();
+    assert(written !== undefined, 'what was written is in the log');
+    // Unlike a node, this run lets the engine write a batch before the protocol's turn has ended.
+    return changesIn(written).slice();
+  }
+
+  #putVersion(partition: number, key: string, version: Version): void {
+    const changes = this.recordOf(partition, key, version);
+    const reader = new ChangeReader(changes);
+    assert(reader.next(), 'a version is one record');
+    const engineKey = new EngineKey().aimAt(changes, reader.keyStart, reader.keyEnd);
+    this.#parts.engine.withLoaded(() => this.#putter.put(engineKey, changes, reader.keyEnd, reader.end));
+  }
+
+  recordOf(partition: number, key: string, [value, stamp]: Version): Changes {
+    const writer = new ChangeWriter();
+    const dot = { actor: ACTOR, stamp };
+    const sibling =
+      value === null ? { dot, tombstone: true as const, value: new Uint8Array(0) } : { dot, value: asciiBytes(value) };
+    writer.record(
+      keyOf(partition, key),
+      encodeRecord({ vector: [{ actor: ACTOR, since: 1, upto: stamp }], siblings: [sibling] }),
+    );
+    return writer.written.slice();
+  }
+
+  stampIn(partition: number, changes: Changes, key: string): number {
+    const reader = new ChangeReader(changes);
+    if (!reader.next()) return 0;
+    const wanted = keyOf(partition, key);
+    const found = changes.subarray(reader.keyStart, reader.keyEnd);
+    if (found.length !== wanted.length || found.some((byte, at) => byte !== wanted[at])) return 0;
+    return versionIn(changes.subarray(reader.keyEnd, reader.end))[1];
+  }
+
+  override gather(partition: number, page: Changes, changed: (changes: Changes) => number): boolean {
+    return super.gather(partition, page, (changes) => {
+      const number = changed(changes);
+      this.touched.set(`${partition}/${letterIn(changes)}`, number);
+      return number;
+    });
+  }
+
+  override merge(partition: number, changes: Changes, number: number): Changes | 'had' | 'loading' {
+    const merged = super.merge(partition, changes);
+    if (typeof merged !== 'string') this.touched.set(`${partition}/${letterIn(changes)}`, number);
+    return merged;
+  }
+}
+
+function versionIn(record: Uint8Array): Version {
+  const winner = decodeRecord(record).siblings[0];
+  if (winner === undefined) throw new Error('a record has a winner');
+  return [winner.tombstone === true ? null : String.fromCharCode(...winner.value), winner.dot.stamp];
+}
+
+const names = new Map<string, Uint8Array>();
+
+/** A key of this letter in this partition. */
+function nameOf(partition: number, letter: string): Uint8Array {
+  const text = `${partition}${letter}`;
+  let name = names.get(text);
+  for (let i = 0; name === undefined; i += 1) {
+    const bytes = asciiBytes(`${letter}${i}`);
+    if (PARTITIONS.at(0, positionOf(bytes, 0, bytes.length)) === partition) name = bytes;
+  }
+  names.set(text, name);
+  return name;
+}
+
+/** As the engine has it. */
+function keyOf(partition: number, letter: string): Uint8Array {
+  const name = nameOf(partition, letter);
+  const key = new Uint8Array(KEY_PREFIX_BYTES + name.length);
+  writeKeyPrefix(key, 0, 0, positionOf(name, 0, name.length));
+  key.set(name, KEY_PREFIX_BYTES);
+  return key;
+}
+
+function letterIn(changes: Changes): string {
+  const reader = new ChangeReader(changes);
+  return reader.next() ? String.fromCharCode(changes[reader.keyStart + KEY_PREFIX_BYTES] as number) : '';
+}

@@ -1,0 +1,179 @@
+/**
+ * The clients of a simulated ring of leaders: what they ask, what they were answered, and what has to be there because of it.
+ */
+import type { Placement } from '@torc/cluster/replication/replica';
+import type { History, Request } from '../checkers/history.ts';
+import type { SimProbe } from '../probe.ts';
+import type { SimRandom } from '../random.ts';
+import type { Ended, Forwarded, LeaderNode } from './leader-node.ts';
+import { KEYS } from './leader-store.ts';
+
+/** A write that was answered before a leader had it. */
+interface Weak {
+  readonly partition: number;
+  readonly key: string;
+  readonly stamp: number;
+  readonly node: number;
+  /** Of the partition, when it was written. */
+  readonly placement: number;
+  /** So many have it at least. */
+  disks: number;
+  isAnswered: boolean;
+}
+
+export interface ClientsParts {
+  readonly random: SimRandom;
+  readonly probe: SimProbe;
+  readonly history: History;
+  readonly nodes: readonly LeaderNode[];
+  readonly placements: readonly Placement[];
+}
+
+export class LeaderClients {
+  readonly #parts: ClientsParts;
+  /** Each pending command, and the node that had it last; undefined: that one is gone. */
+  readonly #open = new Map<number, { readonly forwarded: Forwarded; at: LeaderNode | undefined }>();
+  readonly #weak = new Map<number, Weak>();
+  #values = 0;
+
+  constructor(parts: ClientsParts) {
+    this.#parts = parts;
+  }
+
+  request(): Request {
+    const { random } = this.#parts;
+    this.#values += 1;
+    const value = `v${this.#values}`;
+    const draw = random.fraction();
+    if (draw < 0.4) return { kind: 'read' };
+    if (draw < 0.65) return { kind: 'write', value };
+    if (draw < 0.75) return { kind: 'delete' };
+    if (draw < 0.9) return { kind: 'read-modify-write', value };
+    return { kind: 'compare-and-set', expected: `v${Math.max(1, this.#values - random.below(12))}`, value };
+  }
+
+  /** Any node is asked, and forwards it to the leader. */
+  ask(leader: LeaderNode, command: Omit<Forwarded, 'operation' | 'name' | 'firstSent'>, atMs: number): number {
+    const forwarded = this.#named(this.#parts.random.pick(this.#parts.nodes), command, atMs);
+    this.#open.set(forwarded.operation, { forwarded, at: leader });
+    leader.run(forwarded, false, atMs);
+    return forwarded.operation;
+  }
+
+  /** A command whose leader died or fell silent goes to the next one. Sometimes the first one is still at it. */
+  sendAgain(leader: LeaderNode, partition: number, atMs: number): boolean {
+    const unanswered = [...this.#open.values()].filter(({ forwarded, at }) => {
+      return forwarded.partition === partition && at !== leader;
+    });
+    if (unanswered.length === 0) return false;
+    const open = this.#parts.random.pick(unanswered);
+    this.#parts.probe.reached('sent again');
+    open.at = leader;
+    leader.run(open.forwarded, true, atMs);
+    return true;
+  }
+
+  /** A write at level one, or one whose leader has been silent for too long. Gives the node that has it. */
+  writeHint(partition: number, runs: (node: LeaderNode) => boolean, atMs: number): LeaderNode | undefined {
+    const { nodes, probe, random } = this.#parts;
+    const { number, replicas } = this.#placementOf(partition);
+    const silent = [...this.#open.values()].find(({ forwarded: { name, partition: of, request } }) => {
+      const isPlain = request.kind === 'write' || request.kind === 'delete';
+      return of === partition && isPlain && replicas.some(({ node }) => node === name.node);
+    });
+    const mayHaveRun = silent !== undefined && random.chance(0.4);
+    const asked = nodes[mayHaveRun ? silent.forwarded.name.node : random.pick(replicas).node] as LeaderNode;
+    if (!runs(asked)) return undefined;
+    const forwarded = mayHaveRun ? silent.forwarded : this.#write(asked, partition, atMs);
+    const { operation, key, firstSent } = forwarded;
+    const disks = 1 + random.below(Math.min(2, replicas.length));
+    const others = replicas.map(({ node }) => node).filter((node) => node !== asked.node);
+    asked.keepHint(forwarded, disks, others);
+    this.#open.set(operation, { forwarded, at: asked });
+    this.#weak.set(operation, {
+      partition,
+      key,
+      stamp: firstSent,
+      node: asked.node,
+      placement: number,
+      disks,
+      isAnswered: false,
+    });
+    probe.reached(mayHaveRun ? 'hints of unanswered writes' : 'hints');
+    return asked;
+  }
+
+  /** Both may answer when a command was sent again: the client takes the first one. */
+  end(ended: readonly Ended[], atMs: number): void {
+    for (const { operation, reply } of ended) {
+      const weak = this.#weak.get(operation);
+      // A write that became a hint is answered as one.
+      if (weak !== undefined && reply?.outcome !== 'unknown') continue;
+      if (!this.#open.delete(operation) || reply === undefined) continue;
+      if (weak !== undefined) weak.isAnswered = true;
+      this.#parts.history.reply(operation, reply, atMs);
+    }
+  }
+
+  /** The stamp of the oldest write that a node forwarded and that is not answered. */
+  oldestOf({ node }: LeaderNode): number | undefined {
+    const writes = [...this.#open.values()].filter(({ forwarded: { name, request } }) => {
+      return name.node === node && request.kind !== 'read';
+    });
+    return writes.length === 0 ? undefined : Math.min(...writes.map(({ forwarded }) => forwarded.firstSent));
+  }
+
+  restarted(node: LeaderNode, isLost: boolean): void {
+    for (const open of this.#open.values()) if (open.at === node) open.at = undefined;
+    if (isLost) for (const weak of this.#weak.values()) weak.disks -= 1;
+  }
+
+  /** At the node that took a write, a read without a leader shows it, or something newer. Gives what is wrong. */
+  readBack(): string | undefined {
+    // A replica that is still being copied answers nobody.
+    const weak = [...this.#weak.values()].filter(({ node, partition, placement, isAnswered }) => {
+      const { number, replicas } = this.#placementOf(partition);
+      return isAnswered && number === placement && replicas.some((replica) => replica.node === node && replica.counts);
+    });
+    if (weak.length === 0) return undefined;
+    const { partition, key, stamp, node } = this.#parts.random.pick(weak);
+    const asked = this.#parts.nodes[node] as LeaderNode;
+    if (!asked.leadership.hasCopy(partition) || asked.newest(partition, key) >= stamp) return undefined;
+    return `a reader at n${node} misses what was written there to ${partition}/${key}`;
+  }
+
+  /** Acknowledged hints that are nowhere, nor anything newer. */
+  vanished(): string[] {
+    const gone = [...this.#weak.values()].filter(({ partition, key, stamp, disks, isAnswered }) => {
+      const { replicas } = this.#placementOf(partition);
+      const isThere = replicas.every(({ node }) => {
+        return (this.#parts.nodes[node] as LeaderNode).newest(partition, key) >= stamp;
+      });
+      return isAnswered && disks > 0 && !isThere;
+    });
+    return gone.map(({ partition, key }) => `an acknowledged hint of ${partition}/${key} vanished`);
+  }
+
+  #placementOf(partition: number): Placement {
+    return this.#parts.placements[partition] as Placement;
+  }
+
+  #write(asked: LeaderNode, partition: number, atMs: number): Forwarded {
+    const { random } = this.#parts;
+    this.#values += 1;
+    const key = random.pick(KEYS);
+    const value = `v${this.#values}`;
+    const request: Request = random.chance(0.7) ? { kind: 'write', value } : { kind: 'delete' };
+    // A reader there sees an older version.
+    asked.observe(asked.newest(partition, key));
+    return this.#named(asked, { partition, key, request, isStrict: false }, atMs);
+  }
+
+  #named(asked: LeaderNode, command: Omit<Forwarded, 'operation' | 'name' | 'firstSent'>, atMs: number): Forwarded {
+    const { partition, key, request } = command;
+    const operation = this.#parts.history.invoke(`n${asked.node}`, `${partition}/${key}`, request, atMs);
+    // Names are never given twice, whatever happens to the node.
+    const name = { node: asked.node, boot: 1, count: operation };
+    return { ...command, operation, name, firstSent: asked.stamp() };
+  }
+}

@@ -1,0 +1,264 @@
+/**
+ * One node of a simulated ring of leaders: the protocol as it is shipped, a store, a clock of its own, and commands that wait for their answers.
+ */
+import { decodeLeader, encodeLeader } from '@torc/cluster/replication/codec/codec';
+import { rangeOf } from '@torc/cluster/replication/changes';
+import { type EarlierCommand, type Found, Leadership } from '@torc/cluster/leadership';
+import { LEADER_OPTIONS, type LeaderOptions } from '@torc/cluster/replication/protocol-context';
+import type { CommandName, Message } from '@torc/cluster/replication/messages';
+import type { Notice, Sent } from '@torc/cluster/replication/outbox';
+import { OLD_COPY, type Placement } from '@torc/cluster/replication/replica';
+import { NO_TERM } from '@torc/cluster/replication/term';
+import type { Probe } from '@torc/base/ports/probe';
+import type { Reply, Request } from '../checkers/history.ts';
+import type { LeaderStore } from './leader-store.ts';
+import { SmallStore } from './small-store.ts';
+
+export interface LeaderNodeParts {
+  readonly node: number;
+  /** A small one without. */
+  readonly store?: LeaderStore | undefined;
+  readonly probe: Probe;
+  /** How much faster than true time its clock runs, and how far ahead it is. */
+  readonly rate: number;
+  readonly offsetMs: number;
+  readonly options?: Partial<LeaderOptions>;
+  /** Its first disk has data from before there were leaders. */
+  readonly isOld?: boolean;
+  /** By key: the newest tombstone that a node of the ring has forgotten. */
+  readonly deleted?: Map<string, number>;
+}
+
+/** A client's command as it is forwarded: every retry has the same name. */
+export interface Forwarded {
+  readonly operation: number;
+  readonly partition: number;
+  readonly key: string;
+  readonly request: Request;
+  readonly isStrict: boolean;
+  readonly name: CommandName;
+  readonly firstSent: number;
+}
+
+export interface Ended {
+  readonly operation: number;
+  /** Undefined: nobody knows what became of it. */
+  readonly reply: Reply | undefined;
+}
+
+export class LeaderNode {
+  readonly node: number;
+  pausedUntilMs = 0;
+  store: LeaderStore;
+  leadership: Leadership;
+  readonly #parts: LeaderNodeParts;
+  readonly #waiting = new Map<number, Ended>();
+  #ended: Ended[] = [];
+  /** Messages of a batch that began within the turn. */
+  #leaving: Sent[] = [];
+  /** Survives crashes, as the ceiling of stamps does. */
+  #stamp = 0;
+  #boot = 0;
+  #isOld: boolean;
+  #atMs = 0;
+  #tokens = 0;
+
+  constructor(parts: LeaderNodeParts, atMs: number) {
+    this.node = parts.node;
+    this.store = parts.store ?? new SmallStore(parts.node, parts.deleted);
+    this.#parts = parts;
+    this.#isOld = parts.isOld === true;
+    this.leadership = this.#start(atMs);
+  }
+
+  ownMs(atMs: number): number {
+    this.#atMs = atMs;
+    return atMs * this.#parts.rate + this.#parts.offsetMs;
+  }
+
+  /** Unsynced writes are lost, and pending commands get no answer. `isLost`: so is everything else. */
+  restart(atMs: number, isLost: boolean): Promise<void> | undefined {
+    const next = this.store.next(isLost);
+    if (isLost) this.#isOld = false;
+    if (next instanceof Promise) return next.then((store) => this.#restarted(store, atMs));
+    this.#restarted(next, atMs);
+    return undefined;
+  }
+
+  #restarted(store: LeaderStore, atMs: number): void {
+    this.store = store;
+    this.#waiting.clear();
+    this.leadership = this.#start(atMs);
+  }
+
+  place(partition: number, placement: Placement, isNew: boolean, atMs: number): void {
+    const counts = placement.replicas.some((replica) => replica.node === this.node && replica.counts);
+    const found = isNew ? 'new' : this.#found(partition, counts);
+    this.leadership.place(partition, placement, found, this.ownMs(atMs));
+  }
+
+  /** A replica that counts and has no mark is from before there were leaders. */
+  #found(partition: number, counts: boolean): Found | undefined {
+    const unmarked = { mark: { promised: NO_TERM, copy: OLD_COPY }, backlog: [] };
+    const found = this.store.found(partition) ?? (this.#isOld && counts ? unmarked : undefined);
+    return found?.mark.copy.state === 'old' ? { ...found, base: this.store.baseOf(partition) } : found;
+  }
+
+  /** A stamp above all that it gave or heard of. */
+  readonly stamp = (): number => {
+    // No two nodes give the same one.
+    this.#stamp = (Math.floor(this.#stamp / 16) + 1) * 16 + this.node;
+    return this.#stamp;
+  };
+
+  observe(stamp: number): void {
+    this.#stamp = Math.max(this.#stamp, stamp);
+  }
+
+  /** Runs a command as a lone node does, and answers when that is allowed. `isAgain`: it may have been carried out before. */
+  run(forwarded: Forwarded, isAgain: boolean, atMs: number): void {
+    const { partition, key, request, operation, name, firstSent } = forwarded;
+    const { leadership, store } = this;
+    this.observe(firstSent);
+    const before = store.versionOf(partition, key)?.[0] ?? undefined;
+    if (!leadership.canRun(partition)) return;
+    if (isAgain && request.kind !== 'read') {
+      const earlier = leadership.earlier(partition, name, firstSent);
+      if (earlier.was !== 'new') return this.#again(forwarded, earlier);
+    }
+    const value = valueAfter(request, before);
+    if (value === undefined) return this.#read(forwarded, replyOf(request, before), atMs);
+    const replaced = store.versionOf(partition, key)?.[1] ?? 0;
+    this.observe(replaced);
+    // One write has one stamp, given where it was asked for, unless it replaces something newer.
+    const stamp = firstSent > replaced ? firstSent : this.stamp();
+    const changes = store.write(partition, key, [value.written ?? null, stamp]);
+    const reply = replyOf(request, before);
+    const number = leadership.wrote(partition, rangeOf(changes), name, isPlain(request) ? undefined : bytesOf(reply));
+    store.touched.set(`${partition}/${key}`, number);
+    leadership.whenWritten(partition, number, this.#token({ operation, reply }));
+  }
+
+  /** A write or a delete that waits for no leader, on so many disks. A leader may have it already. */
+  keepHint(forwarded: Forwarded, disks: number, others: readonly number[]): void {
+    const { partition, key, request, operation, name, firstSent } = forwarded;
+    const written = valueAfter(request, 'anything')?.written ?? null;
+    const token = this.#token({ operation, reply: { outcome: 'unknown' } });
+    const changes = this.store.recordOf(partition, key, [written, firstSent]);
+    const hint = { name, partition, stamp: firstSent, changes };
+    this.leadership.keepHint(hint, disks, others, token);
+  }
+
+  /** The stamp of what a reader without a leader is shown, or of a tombstone that is forgotten. */
+  newest(partition: number, key: string): number {
+    const hinted = this.leadership.hints
+      .of(partition)
+      .map(({ changes }) => this.store.stampIn(partition, changes, key));
+    const deleted = this.#parts.deleted?.get(`${partition}/${key}`) ?? 0;
+    return Math.max(this.store.versionOf(partition, key)?.[1] ?? 0, deleted, ...hinted);
+  }
+
+  /** It was carried out. For a plain write there is only one answer; of another one it came with the change. */
+  #again({ operation, partition, request }: Forwarded, { was, number, reply: kept }: EarlierCommand): void {
+    const reply = isPlain(request) ? APPLIED : replyIn(kept);
+    if (was !== 'done' || reply === undefined) this.#ended.push({ operation, reply: undefined });
+    else this.leadership.whenWritten(partition, number, this.#token({ operation, reply }));
+    if (was === 'done') this.#parts.probe.reached(reply === undefined ? 'replies lost' : 'replies kept');
+  }
+
+  #read({ operation, partition, key, isStrict }: Forwarded, reply: Reply, atMs: number): void {
+    const number = this.store.touched.get(`${partition}/${key}`) ?? 0;
+    this.leadership.whenRead(partition, number, this.#token({ operation, reply }), isStrict, this.ownMs(atMs));
+  }
+
+  #token(ended: Ended): number {
+    this.#tokens += 1;
+    this.#waiting.set(this.#tokens, ended);
+    return this.#tokens;
+  }
+
+  receive(from: number, message: Message, atMs: number): void {
+    if (message.type === 'frame') this.observe(message.stamp);
+    this.leadership.receive(from, message, this.ownMs(atMs));
+  }
+
+  sync(atMs: number): void {
+    this.leadership.durable(this.store.sync(), this.ownMs(atMs));
+  }
+
+  /** Ends the turn. Gives what leaves, what the world has to know, and which commands have an end. */
+  flush(atMs: number): { readonly sent: Sent[]; readonly notices: Notice[]; readonly ended: Ended[] } {
+    this.leadership.flush(this.ownMs(atMs));
+    const sent = [...this.#leaving.splice(0), ...this.leadership.takeMessages()];
+    const notices = this.leadership.takeNotices();
+    for (const notice of notices) {
+      if (notice.type === 'committed') this.#end(notice.token);
+    }
+    const ended = this.#ended;
+    this.#ended = [];
+    return { sent, notices, ended };
+  }
+
+  #end(token: number): void {
+    const ended = this.#waiting.get(token);
+    this.#waiting.delete(token);
+    if (ended !== undefined) this.#ended.push(ended);
+  }
+
+  #start(atMs: number): Leadership {
+    this.#boot += 1;
+    const { node, options, probe } = this.#parts;
+    const nowMs = this.ownMs(atMs);
+    const parts = {
+      node,
+      boot: this.#boot,
+      copies: this.store,
+      options: { ...LEADER_OPTIONS, ...options },
+      probe,
+      stamp: this.stamp,
+      nowMs,
+    };
+    const leadership = new Leadership(parts, this.store.hints);
+    // Its marks go into the same batch as the changes that they describe, whatever triggers the write.
+    this.#leaving = [];
+    this.store.beforeBatch?.(() => {
+      leadership.flush(this.ownMs(this.#atMs));
+      // Copies, since the next entry writes over the bytes of a frame. A real node sends them at once.
+      for (const { to, message } of leadership.takeMessages()) {
+        this.#leaving.push({ to, message: decodeLeader(encodeLeader(message)) });
+      }
+    });
+    return leadership;
+  }
+}
+
+const APPLIED: Reply = { outcome: 'applied' };
+
+function isPlain({ kind }: Request): boolean {
+  return kind === 'write' || kind === 'delete';
+}
+
+function bytesOf(reply: Reply): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify(reply));
+}
+
+/** Undefined: it is not kept any more. */
+function replyIn(kept: Uint8Array): Reply | undefined {
+  return kept.length === 0 ? undefined : (JSON.parse(new TextDecoder().decode(kept)) as Reply);
+}
+
+/** The value that a request writes; undefined: it changes nothing. */
+function valueAfter(request: Request, before: string | undefined): { written: string | undefined } | undefined {
+  if (request.kind === 'read') return undefined;
+  if (request.kind === 'delete') return before === undefined ? undefined : { written: undefined };
+  if (request.kind === 'compare-and-set' && before !== request.expected) return undefined;
+  return { written: request.value };
+}
+
+function replyOf(request: Request, before: string | undefined): Reply {
+  if (request.kind === 'compare-and-set' && before !== request.expected) {
+    return { outcome: 'rejected', conditionFailed: true };
+  }
+  const returns = request.kind === 'read' || request.kind === 'read-modify-write';
+  return returns ? { outcome: 'applied', returned: before } : { outcome: 'applied' };
+}

@@ -1,0 +1,400 @@
+/**
+ * A ring of leaders under random interleavings, and a verdict.
+ *
+ * Steps are drawn one by one: a message arrives, a disk syncs, time passes, a command comes; or a node crashes, stands still or loses its disk, a
+ * connection breaks, replicas change, a leader hands over. Then everything is healed, and judged:
+ *
+ * 1. the history of every key is linearizable, so no acknowledged write is lost, and no deleted one returns;
+ * 2. the replicas of a partition are equal;
+ * 3. each partition has a leader that answers.
+ */
+import { assert, InvariantError } from '@torc/base/assert';
+import type { Notice } from '@torc/cluster/replication/outbox';
+import type { Placement } from '@torc/cluster/replication/replica';
+import { History, type Request } from '../checkers/history.ts';
+import { SimProbe } from '../probe.ts';
+import { SimRandom } from '../random.ts';
+import { Gossip } from './gossip.ts';
+import { LeaderClients } from './leader-clients.ts';
+import type { LeaderNode } from './leader-node.ts';
+import { makeNodes, writeOld } from './ring-nodes.ts';
+import { COMMON_RING, type LeaderRunOptions } from './rings.ts';
+import { judge } from './verdict.ts';
+import { Links } from './link.ts';
+import { KEYS } from './leader-store.ts';
+
+export interface LeaderRunResult {
+  readonly violations: readonly string[];
+  /** Commands that were answered, and how often rare branches ran. */
+  readonly counts: ReadonlyMap<string, number>;
+}
+
+type Wait = Generator<Promise<void> | undefined>;
+
+export class LeaderRun {
+  readonly #options: LeaderRunOptions & typeof COMMON_RING;
+  readonly #random: SimRandom;
+  readonly #probe: SimProbe;
+  readonly #history = new History();
+  readonly #links: Links;
+  readonly #nodes: LeaderNode[];
+  readonly #placements: Placement[];
+  /** The placement under which a leader has served last. */
+  readonly #served: number[];
+  readonly #trace: (line: string) => void;
+  readonly #violations: string[] = [];
+  readonly #clients: LeaderClients;
+  readonly #gossip: Gossip;
+  #nowMs = 1000;
+  /** Nodes that crashed and are not up again. */
+  readonly #restarting: Promise<void>[] = [];
+  /** The node that nobody can reach, and until when. */
+  #cut = { node: -1, untilMs: 0 };
+  /** The node whose disk was lost, and the partitions that it has not got back. One disk at a time. */
+  #lost = { node: -1, partitions: new Set<number>() };
+
+  constructor(options: LeaderRunOptions) {
+    this.#options = { ...COMMON_RING, ...options };
+    const { copies, partitions, planted, seed } = this.#options;
+    this.#random = new SimRandom(seed);
+    this.#probe = new SimProbe({ random: this.#random.fork('probe'), cruelty: 0.3, planted });
+    this.#links = new Links(this.#random.fork('links'));
+    this.#trace = options.trace ?? ((): void => {});
+    const replicas = Array.from({ length: copies }, (_, node) => ({ node, counts: true }));
+    this.#placements = Array.from({ length: partitions }, (_, at) => ({
+      number: 1,
+      replicas: [...replicas.slice(at % copies), ...replicas.slice(0, at % copies)],
+    }));
+    this.#served = this.#placements.map(() => 0);
+    this.#nodes = makeNodes(this.#options, this.#random, this.#probe, this.#nowMs);
+    this.#gossip = new Gossip(this.#random.fork('gossip'), this.#nodes, (node) => this.#clients.oldestOf(node));
+    this.#clients = new LeaderClients({
+      random: this.#random,
+      probe: this.#probe,
+      history: this.#history,
+      nodes: this.#nodes,
+      placements: this.#placements,
+    });
+  }
+
+  run(): LeaderRunResult {
+    for (const wait of this.live()) assert(wait === undefined, 'small stores keep nobody waiting');
+    return this.result;
+  }
+
+  get result(): LeaderRunResult {
+    return { violations: this.#violations, counts: this.#probe.counts };
+  }
+
+  /** The whole run. Where stores take their time, it gives what has to settle before it goes on. */
+  *live(): Wait {
+    try {
+      yield* this.#live();
+    } catch (error: unknown) {
+      // A node would have stopped here.
+      if (!(error instanceof InvariantError)) throw error;
+      this.#violations.push(`a broken invariant: ${error.message}`);
+    }
+  }
+
+  *#live(): Wait {
+    const { isOld, powerCuts, steps } = this.#options;
+    const random = this.#random;
+    if (isOld) writeOld(this.#nodes, this.#placements, this.#history, random.fork('earlier'), this.#nowMs);
+    for (const node of this.#nodes) {
+      this.#learn(node, !isOld);
+      node.sync(this.#nowMs);
+    }
+    this.#connectAll();
+    if (!isOld) yield* this.#quietRounds(80);
+    else if (random.chance(0.5)) this.#pause(random.pick(this.#nodes), random.below(1500));
+    for (let step = 0; step < steps; step += 1) {
+      this.#step();
+      yield* this.#restarting.splice(0);
+      for (const node of powerCuts > 0 && random.chance(powerCuts) ? this.#nodes : []) {
+        this.#restart(node, false);
+        yield* this.#restarting.splice(0);
+      }
+      if (step % 16 === 0) for (const { store } of this.#nodes) yield store.rest?.();
+    }
+    yield* this.#heal();
+  }
+
+  #step(): void {
+    const random = this.#random;
+    if (random.chance(this.#options.pace)) this.#nowMs += 1 + random.below(3);
+    if (this.#cut.untilMs < this.#nowMs) this.#cut = { node: -1, untilMs: 0 };
+    const draw = random.fraction();
+    const node = random.pick(this.#nodes);
+    if (random.chance(0.05) && this.#runs(node)) this.#gossip.say(node);
+    if (draw < 0.5) this.#deliver();
+    else if (draw < 0.7) this.#sync(node);
+    else if (draw < 0.82) this.#when(node, () => node.leadership.tick(node.ownMs(this.#nowMs)));
+    else if (draw < 0.975) this.#command();
+    else if (draw < 0.98) this.#readBack();
+    else if (draw < 0.99) this.#connectAll();
+    else this.#fault(node);
+  }
+
+  #fault(node: LeaderNode): void {
+    const random = this.#random;
+    const draw = random.fraction();
+    if (draw < 0.2) this.#restart(node, false);
+    else if (draw < 0.4) this.#pause(node, 20 + random.below(400));
+    else if (draw < 0.55) this.#break(node.node, random.pick(this.#nodes).node);
+    else if (draw < 0.65) this.#cutOff();
+    else if (draw < 0.75) this.#learn(node, false);
+    else if (draw < 0.88) this.#handOver(node);
+    else if (draw < 0.96) this.#move(random.below(this.#placements.length));
+    else if (this.#lost.partitions.size === 0 && this.#isSafeToLose()) this.#restart(node, true);
+  }
+
+  /** With fewer than three replicas a lost disk takes the majority with it, and a person has to decide. */
+  #isSafeToLose(): boolean {
+    return this.#placements.every(({ replicas }) => replicas.filter(({ counts }) => counts).length >= 3);
+  }
+
+  /** Mostly a leader: it does not know yet, and others look for a new one. */
+  #cutOff(): void {
+    const random = this.#random;
+    const partition = random.below(this.#placements.length);
+    const node = this.#nodes.find(({ leadership }) => leadership.canRun(partition)) ?? random.pick(this.#nodes);
+    this.#cut = { node: node.node, untilMs: this.#nowMs + 50 + random.below(600) };
+    this.#trace(`${this.#nowMs} n${node.node} is cut off until ${this.#cut.untilMs}`);
+  }
+
+  #pause(node: LeaderNode, forMs: number): void {
+    this.#trace(`${this.#nowMs} n${node.node} stands still for ${forMs} ms`);
+    node.pausedUntilMs = this.#nowMs + forMs;
+  }
+
+  #restart(node: LeaderNode, isLost: boolean): void {
+    this.#trace(`${this.#nowMs} n${node.node} ${isLost ? 'loses its disk' : 'crashes'}`);
+    this.#probe.reached(isLost ? 'disks lost' : 'crashes');
+    for (const other of this.#nodes) this.#break(node.node, other.node);
+    this.#links.forget(node.node);
+    const restarting = node.restart(this.#nowMs, isLost);
+    node.pausedUntilMs = 0;
+    if (isLost) {
+      this.#lost = { node: node.node, partitions: new Set() };
+      // Its promises are gone with the disk: terms of the placement that it promised in must not count any more.
+      for (const [partition, placement] of this.#placements.entries()) {
+        if (placement.replicas.some((replica) => replica.node === node.node)) {
+          this.#placements[partition] = { ...placement, number: placement.number + 1 };
+          this.#lost.partitions.add(partition);
+        }
+      }
+    }
+    this.#clients.restarted(node, isLost);
+    this.#gossip.restarted(node.node);
+    if (restarting === undefined) this.#learn(node, false);
+    else this.#restarting.push(restarting.then(() => this.#learn(node, false)));
+  }
+
+  #break(a: number, b: number): void {
+    if (a === b || !this.#links.break(a, b)) return;
+    for (const node of [a, b]) {
+      const { leadership } = this.#nodes[node] as LeaderNode;
+      leadership.disconnected(node === a ? b : a, (this.#nodes[node] as LeaderNode).ownMs(this.#nowMs));
+      this.#flush(this.#nodes[node] as LeaderNode);
+    }
+  }
+
+  #connectAll(): void {
+    for (const a of this.#nodes) {
+      for (const b of this.#nodes) {
+        if (a.node >= b.node || this.#links.isConnected(a.node, b.node)) continue;
+        this.#links.connect(a.node, b.node);
+        a.leadership.connected(b.node);
+        b.leadership.connected(a.node);
+      }
+    }
+  }
+
+  /** The node hears of the newest replicas. */
+  #learn(node: LeaderNode, isNew: boolean): void {
+    for (const [partition, placement] of this.#placements.entries())
+      node.place(partition, placement, isNew, this.#nowMs);
+    this.#flush(node);
+  }
+
+  #handOver(node: LeaderNode): void {
+    const partition = this.#random.below(this.#placements.length);
+    const { replicas } = this.#placements[partition] as Placement;
+    const successor = this.#random.pick(replicas);
+    if (successor.node === node.node || !successor.counts || !node.leadership.canRun(partition)) return;
+    this.#trace(`${this.#nowMs} n${node.node} hands p${partition} over to n${successor.node}`);
+    this.#probe.reached('handed over');
+    this.#when(node, () => node.leadership.handOver(partition, successor.node));
+  }
+
+  /** One replica at a time is added, counted, removed, and each waits until a leader has served under the one before. */
+  #move(partition: number): void {
+    const placement = this.#placements[partition] as Placement;
+    const { number, replicas } = placement;
+    if (this.#nodes.length === replicas.length && replicas.every(({ counts }) => counts)) return;
+    if ((this.#served[partition] as number) < number || replicas.some(({ counts }) => !counts)) return;
+    const spare = this.#nodes.find(({ node }) => !replicas.some((replica) => replica.node === node));
+    const isFull = replicas.length > Math.min(3, this.#nodes.length - 1);
+    const next = isFull
+      ? replicas.toSpliced(this.#random.below(replicas.length), 1)
+      : [...replicas, { node: spare?.node ?? 0, counts: false }];
+    if (!isFull && spare === undefined) return;
+    this.#replace(partition, next);
+  }
+
+  #replace(partition: number, replicas: Placement['replicas']): void {
+    const number = (this.#placements[partition] as Placement).number + 1;
+    this.#placements[partition] = { number, replicas };
+    this.#probe.reached('replicas changed');
+    this.#trace(
+      `${this.#nowMs} p${partition} is at ${replicas.map(({ node, counts }) => (counts ? node : `(${node})`)).join()}`,
+    );
+  }
+
+  #command(): void {
+    const random = this.#random;
+    if (random.chance(0.12)) {
+      const written = random.below(this.#placements.length);
+      const asked = this.#clients.writeHint(written, (node) => this.#runs(node), this.#nowMs);
+      return asked === undefined ? undefined : this.#flush(asked);
+    }
+    const leadersOf = (partition: number): LeaderNode[] =>
+      this.#nodes.filter((node) => this.#runs(node) && node.leadership.canRun(partition));
+    const contested = [...this.#placements.keys()].filter((partition) => leadersOf(partition).length > 1);
+    const partition = contested.length > 0 ? random.pick(contested) : random.below(this.#placements.length);
+    const leaders = leadersOf(partition);
+    if (leaders.length === 0 || random.chance(this.#cut.node < 0 ? 0.1 : 0.4)) {
+      // Somebody who cannot reach the leader asks another replica.
+      return this.#suspect(partition);
+    }
+    if (leaders.length > 1) this.#probe.reached('two leaders');
+    const leader = random.pick(leaders);
+    if (random.chance(0.25) && this.#clients.sendAgain(leader, partition, this.#nowMs)) return this.#flush(leader);
+    this.#ask(leader, partition, random.pick(KEYS), this.#clients.request(), random.chance(0.3));
+  }
+
+  #ask(leader: LeaderNode, partition: number, key: string, request: Request, isStrict: boolean): number {
+    const operation = this.#clients.ask(leader, { partition, key, request, isStrict }, this.#nowMs);
+    // Most turns have one command, some have several.
+    if (this.#random.chance(0.7)) this.#flush(leader);
+    return operation;
+  }
+
+  #readBack(): void {
+    const wrong = this.#clients.readBack();
+    if (wrong !== undefined) this.#violations.push(wrong);
+  }
+
+  #suspect(partition: number): void {
+    const node = this.#random.pick(this.#nodes);
+    this.#when(node, () => node.leadership.suspect(partition, node.ownMs(this.#nowMs)));
+  }
+
+  #deliver(): void {
+    const next = this.#links.take(({ from, to }) => {
+      return from !== this.#cut.node && to !== this.#cut.node && this.#runs(this.#nodes[to] as LeaderNode);
+    });
+    if (next === undefined) return;
+    const { pipe, message } = next;
+    const node = this.#nodes[pipe.to] as LeaderNode;
+    node.receive(pipe.from, message, this.#nowMs);
+    this.#flush(node);
+  }
+
+  /** A batch ends with the turn, not within: what commands changed and where it stands are on the disk together. */
+  #sync(node: LeaderNode): void {
+    this.#when(node, () => this.#flush(node));
+    this.#when(node, () => node.sync(this.#nowMs));
+  }
+
+  #isLed(partition: number): boolean {
+    return this.#nodes.some((node) => node.leadership.canRun(partition));
+  }
+
+  #runs(node: LeaderNode): boolean {
+    return node.pausedUntilMs <= this.#nowMs;
+  }
+
+  #when(node: LeaderNode, act: () => void): void {
+    if (!this.#runs(node)) return;
+    act();
+    this.#flush(node);
+  }
+
+  #flush(node: LeaderNode): void {
+    const { sent, notices, ended } = node.flush(this.#nowMs);
+    this.#clients.end(ended, this.#nowMs);
+    for (const { to, message } of sent) this.#links.send(node.node, to, message);
+    for (const notice of notices) this.#note(node, notice);
+  }
+
+  #note(node: LeaderNode, notice: Notice): void {
+    if (notice.type === 'committed') this.#probe.reached('answered');
+    if (notice.type === 'serves') {
+      const { partition, term } = notice;
+      this.#probe.reached('terms');
+      this.#trace(`${this.#nowMs} n${node.node} leads p${partition} in ${term.placement}.${term.count}`);
+      this.#served[partition] = Math.max(this.#served[partition] as number, term.placement);
+    }
+    if (notice.type === 'level') {
+      const { partition, node: follower } = notice;
+      const { number, replicas } = this.#placements[partition] as Placement;
+      if (this.#lost.node === follower) this.#lost.partitions.delete(partition);
+      const isAdded = replicas.some((replica) => replica.node === follower && !replica.counts);
+      if (isAdded && this.#served[partition] === number) {
+        const counted = replicas.map((replica) => ({ ...replica, counts: true }));
+        this.#replace(partition, counted);
+      }
+    }
+    if (notice.type === 'placement' && this.#random.chance(0.5)) {
+      this.#learn(node, false);
+      this.#learn(this.#nodes[notice.node] as LeaderNode, false);
+    }
+  }
+
+  /** No more faults: leaders are found, everybody becomes level, and every key is read once more. */
+  *#heal(): Wait {
+    this.#cut = { node: -1, untilMs: 0 };
+    for (const node of this.#nodes) node.pausedUntilMs = 0;
+    for (const node of this.#nodes) this.#learn(node, false);
+    yield* this.#quietRounds(100);
+    // Elections that failed have backed off to seconds.
+    for (let n = 0; n < 20 && !this.#placements.every((_, at) => this.#isLed(at)); n += 1)
+      yield* this.#quietRounds(100);
+    yield* this.#quietRounds(100);
+    const asked = new Map<number, string>();
+    for (const partition of this.#placements.keys()) {
+      const leader = this.#nodes.find((node) => node.leadership.canRun(partition));
+      if (leader === undefined)
+        this.#violations.push(`partition ${partition} has no leader after everything was healed`);
+      else
+        for (const key of KEYS)
+          asked.set(this.#ask(leader, partition, key, { kind: 'read' }, true), `${partition}/${key}`);
+    }
+    yield* this.#quietRounds(40);
+    const [nodes, placements] = [this.#nodes, this.#placements];
+    this.#violations.push(...judge({ nodes, placements, asked, history: this.#history, probe: this.#probe }));
+    this.#violations.push(...this.#clients.vanished());
+  }
+
+  *#quietRounds(count: number): Wait {
+    for (let round = 0; round < count; round += 1) {
+      this.#quietRound();
+      for (const { store } of this.#nodes) yield store.rest?.();
+    }
+  }
+
+  #quietRound(): void {
+    this.#nowMs += 4;
+    this.#connectAll();
+    for (const node of this.#nodes) this.#when(node, () => node.leadership.tick(node.ownMs(this.#nowMs)));
+    for (const partition of this.#placements.keys()) {
+      // A command would wait here, and its node would ask for another leader.
+      if (!this.#isLed(partition)) this.#suspect(partition);
+    }
+    for (const node of this.#nodes) this.#gossip.say(node);
+    for (let message = 0; message < 60; message += 1) this.#deliver();
+    for (const node of this.#nodes) this.#sync(node);
+  }
+}

@@ -1,0 +1,63 @@
+/**
+ * The nodes that a simulation of leaders begins with: each with a clock of its own, and some with what was written before there were leaders.
+ */
+import type { Placement } from '@torc/cluster/replication/replica';
+import type { History, Request } from '../checkers/history.ts';
+import type { SimProbe } from '../probe.ts';
+import type { SimRandom } from '../random.ts';
+import { LeaderNode } from './leader-node.ts';
+import { KEYS } from './leader-store.ts';
+import type { COMMON_RING, LeaderRunOptions } from './rings.ts';
+
+/** Of each key. */
+const MOST_OLD_WRITES = 4;
+
+export function makeNodes(
+  { messageBytes, nodes, isOld, stores }: LeaderRunOptions & typeof COMMON_RING,
+  ring: SimRandom,
+  probe: SimProbe,
+  nowMs: number,
+): LeaderNode[] {
+  const deleted = new Map<string, number>();
+  return Array.from({ length: nodes }, (_, node) => {
+    const random = ring.fork(`clock ${node}`);
+    const parts = { rate: 1 + (random.fraction() - 0.5) * 0.04, offsetMs: random.below(10_000) };
+    return new LeaderNode(
+      { node, store: stores?.[node], deleted, probe, options: { messageBytes }, isOld, ...parts },
+      nowMs,
+    );
+  });
+}
+
+/**
+ * Writes and deletes that each replica has or lacks. A majority has what was acknowledged; the rest is on fewer, and may become of it what will.
+ */
+export function writeOld(
+  nodes: readonly LeaderNode[],
+  placements: readonly Placement[],
+  history: History,
+  random: SimRandom,
+  nowMs: number,
+): void {
+  let writes = 0;
+  for (const [partition, { replicas }] of placements.entries()) {
+    // Often a partition is the same everywhere.
+    const isAlike = random.chance(0.3);
+    for (const key of KEYS) {
+      for (let left = random.below(MOST_OLD_WRITES); left > 0; left -= 1) {
+        writes += 1;
+        const value = random.chance(0.3) ? undefined : `old${writes}`;
+        const request: Request = value === undefined ? { kind: 'delete' } : { kind: 'write', value };
+        const operation = history.invoke('earlier', `${partition}/${key}`, request, nowMs);
+        const copies = isAlike ? replicas.length : 1 + random.below(replicas.length);
+        const first = random.below(replicas.length);
+        for (let at = 0; at < copies; at += 1) {
+          const { node } = replicas[(first + at) % replicas.length] as Placement['replicas'][0];
+          (nodes[node] as LeaderNode).store.plant(partition, key, [value ?? null, writes * 16]);
+        }
+        if (copies > replicas.length / 2) history.reply(operation, { outcome: 'applied' }, nowMs);
+      }
+    }
+  }
+  for (const node of nodes) node.observe((writes + 1) * 16);
+}

@@ -1,0 +1,256 @@
+/**
+ * A disk with a few keys for each partition, behind the port through which the protocol of leaders reaches records. A crash takes back all batches that
+ * were not synced, whole.
+ */
+import type { Changes, KeyRoom, Keys, Page } from '@torc/cluster/replication/changes';
+import { type Entries, unpack } from '@torc/cluster/replication/codec/entries';
+import type { Found } from '@torc/cluster/leadership';
+import { horizonOf, type PartitionMark, type StreamMark } from '@torc/cluster/replication/marks';
+import type { CommandName, Hint } from '@torc/cluster/replication/messages';
+import { comparePositions, type Position } from '@torc/cluster/replication/position';
+import { copyWords } from '@torc/base/bytes';
+import { hash32 } from '@torc/base/hash';
+import { isForgotten, KEYS, type LeaderStore, recordsText, type Version } from './leader-store.ts';
+
+/** `null`: there is nothing, not even a tombstone. */
+type Puts = Readonly<Record<string, Version | null>>;
+
+interface Stored {
+  readonly records: Map<string, Version>;
+  readonly log: { at: Position; changes: Changes }[];
+  mark: PartitionMark | undefined;
+}
+
+interface Image {
+  readonly partitions: Map<number, Stored>;
+  readonly streams: Map<string, StreamMark>;
+  readonly hints: Map<string, Hint>;
+}
+
+type Operation = (image: Image) => void;
+
+export class SmallStore implements LeaderStore {
+  batch = 1;
+  /** The last frame of this node that touched a key, by `partition/key`. */
+  readonly touched: Map<string, number> = new Map();
+  readonly #memory: Image = { partitions: new Map(), streams: new Map(), hints: new Map() };
+  readonly #disk: Image = { partitions: new Map(), streams: new Map(), hints: new Map() };
+  readonly #node: number;
+  readonly #deleted: Map<string, number>;
+  #open: Operation[] = [];
+  /** The changes of this node's own commands in this turn. */
+  #own: { readonly partition: number; readonly changes: Changes }[] = [];
+
+  /** `deleted` hears which tombstones are forgotten. */
+  constructor(node: number, deleted: Map<string, number> = new Map()) {
+    this.#node = node;
+    this.#deleted = deleted;
+  }
+
+  get hints(): Hint[] {
+    return [...this.#disk.hints.values()];
+  }
+
+  versionOf(partition: number, key: string): Version | undefined {
+    return this.#memory.partitions.get(partition)?.records.get(key);
+  }
+
+  plant(partition: number, key: string, version: Version): void {
+    if ((this.versionOf(partition, key)?.[1] ?? 0) >= version[1]) return;
+    for (const image of [this.#memory, this.#disk]) putAll(image, partition, encode({ [key]: version }));
+  }
+
+  baseOf(partition: number): number {
+    const bytes = new TextEncoder().encode(recordsText(this, partition, 0));
+    return 1 + hash32(bytes, 0, bytes.length, 0);
+  }
+
+  write(partition: number, key: string, version: Version): Changes {
+    const changes = this.recordOf(partition, key, version);
+    this.#do((image) => putAll(image, partition, changes));
+    this.#own.push({ partition, changes });
+    return changes;
+  }
+
+  recordOf(_partition: number, key: string, version: Version): Changes {
+    return encode({ [key]: version });
+  }
+
+  stampIn(_partition: number, changes: Changes, key: string): number {
+    return decode(changes)[key]?.[1] ?? 0;
+  }
+
+  keepHint(hint: Hint): void {
+    this.#do((image) => image.hints.set(nameText(hint.name), hint));
+  }
+
+  forgetHint(name: CommandName): void {
+    this.#do((image) => image.hints.delete(nameText(name)));
+  }
+
+  merge(partition: number, changes: Changes, number: number): Changes | 'had' {
+    const [[key, version]] = Object.entries(decode(changes)) as [[string, Version]];
+    const here = this.versionOf(partition, key);
+    if (here !== undefined && here[1] >= version[1]) return 'had';
+    this.touched.set(`${partition}/${key}`, number);
+    return this.write(partition, key, version);
+  }
+
+  gather(partition: number, page: Changes, changed: (changes: Changes) => number): boolean {
+    for (const [key, version] of Object.entries(decode(page))) {
+      if (version === null || (this.versionOf(partition, key)?.[1] ?? 0) >= version[1]) continue;
+      this.touched.set(`${partition}/${key}`, changed(this.write(partition, key, version)));
+    }
+    return true;
+  }
+
+  put(partition: number, changes: Changes, at: Position): void {
+    this.#do((image) => putAll(image, partition, changes));
+    this.#log(partition, changes, at);
+  }
+
+  putAll(entries: Entries, positionIn: (partition: number) => Position): void {
+    for (const { partition, changes } of unpack(entries)) this.put(partition, changes.slice(), positionIn(partition));
+  }
+
+  /** Here a list of keys has values, too, which nobody reads. */
+  copyKeys(changes: DataView, start: number, end: number, into: KeyRoom, at: number): number {
+    if (at + end - start <= into.roomBytes) copyWords(changes, start, end, into.words, at);
+    return at + end - start;
+  }
+
+  eachKey(lists: readonly Keys[]): Keys[] {
+    return Object.keys(decode(this.keysOf(lists))).map((key) => encode({ [key]: null }));
+  }
+
+  keysOf(changes: readonly Changes[]): Keys {
+    return encode(Object.assign({}, ...changes.map((part) => decode(part))) as Puts);
+  }
+
+  valuesOf(partition: number, keys: readonly Keys[]): Changes {
+    const names = keys.flatMap((list) => Object.keys(decode(list)));
+    return encode(Object.fromEntries(names.map((key) => [key, this.versionOf(partition, key) ?? null])));
+  }
+
+  page(partition: number, from: Uint8Array | undefined): Page {
+    const at = from?.[0] ?? 0;
+    const key = KEYS[at] as string;
+    const next = at + 1 < KEYS.length ? Uint8Array.of(at + 1) : undefined;
+    return { changes: encode({ [key]: this.versionOf(partition, key) ?? null }), next };
+  }
+
+  drop(partition: number): void {
+    this.#do((image) => image.partitions.delete(partition));
+  }
+
+  markPartition(partition: number, mark: PartitionMark): void {
+    const horizon = horizonOf(mark.copy);
+    this.#do((image) => {
+      const stored = storedIn(image, partition);
+      stored.mark = mark;
+      this.#forget(partition, stored, horizon);
+    });
+  }
+
+  markStream(mark: StreamMark): void {
+    const copy = { ...mark };
+    const name = nameOf(mark);
+    this.#do((image) => {
+      const before = image.streams.get(name);
+      image.streams.set(name, copy);
+      if (copy.horizon === (before?.horizon ?? 0)) return;
+      for (const [partition, stored] of image.partitions) {
+        const stream = stored.mark?.copy.stream;
+        if (stream !== undefined && nameOf(stream) === name) this.#forget(partition, stored, copy.horizon);
+      }
+    });
+    if (mark.from !== this.#node) return;
+    // The mark comes last in its batch, and says where everything stands that this node itself changed.
+    for (const { partition, changes } of this.#own.splice(0)) {
+      const term = this.#memory.partitions.get(partition)?.mark?.copy.at.term;
+      if (term !== undefined) this.#log(partition, changes, { term, number: mark.number });
+    }
+  }
+
+  /** Everything up to now is durable. Returns the batch. */
+  sync(): number {
+    for (const operation of this.#open) operation(this.#disk);
+    this.#open = [];
+    this.batch += 1;
+    return this.batch - 1;
+  }
+
+  next(isLost: boolean): SmallStore {
+    const next = new SmallStore(this.#node, this.#deleted);
+    if (isLost) return next;
+    for (const image of [next.#memory, next.#disk]) {
+      for (const [partition, { records, log, mark }] of this.#disk.partitions) {
+        image.partitions.set(partition, { records: new Map(records), log: [...log], mark });
+      }
+      for (const [name, mark] of this.#disk.streams) image.streams.set(name, { ...mark });
+      for (const [name, hint] of this.#disk.hints) image.hints.set(name, hint);
+    }
+    return next;
+  }
+
+  found(partition: number): Found | undefined {
+    const stored = this.#disk.partitions.get(partition);
+    if (stored?.mark === undefined) return undefined;
+    const { promised, copy } = stored.mark;
+    const stream = copy.stream === undefined ? undefined : this.#disk.streams.get(nameOf(copy.stream));
+    const backlog = stored.log.filter(({ at }) => comparePositions(at, copy.commit) > 0);
+    return { mark: { promised, copy: { ...copy, stream } }, backlog };
+  }
+
+  /** As a compaction would. */
+  #forget(partition: number, { records }: Stored, horizon: number): void {
+    for (const [key, version] of records) {
+      if (!isForgotten(version, horizon)) continue;
+      records.delete(key);
+      const name = `${partition}/${key}`;
+      this.#deleted.set(name, Math.max(this.#deleted.get(name) ?? 0, version[1]));
+    }
+  }
+
+  #log(partition: number, changes: Changes, at: Position): void {
+    this.#do((image) => storedIn(image, partition).log.push({ at, changes }));
+  }
+
+  #do(operation: Operation): void {
+    operation(this.#memory);
+    this.#open.push(operation);
+  }
+}
+
+function storedIn(image: Image, partition: number): Stored {
+  let stored = image.partitions.get(partition);
+  if (stored === undefined) {
+    stored = { records: new Map(), log: [], mark: undefined };
+    image.partitions.set(partition, stored);
+  }
+  return stored;
+}
+
+function putAll(image: Image, partition: number, changes: Changes): void {
+  const { records } = storedIn(image, partition);
+  for (const [key, value] of Object.entries(decode(changes))) {
+    if (value === null) records.delete(key);
+    else records.set(key, value);
+  }
+}
+
+function nameText({ node, count }: CommandName): string {
+  return `${node}.${count}`;
+}
+
+function nameOf({ from, name }: StreamMark): string {
+  return `${from}:${name.boot}.${name.count}`;
+}
+
+function encode(puts: Puts): Changes {
+  return new TextEncoder().encode(JSON.stringify(puts));
+}
+
+function decode(changes: Changes): Puts {
+  return JSON.parse(new TextDecoder().decode(changes)) as Puts;
+}

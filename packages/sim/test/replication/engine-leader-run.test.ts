@@ -1,0 +1,34 @@
+/** Leaders and followers over the engines of nodes, with tables, compactions and logs that go: what clients see is as over small stores. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runOnEngines } from '../../src/replication/engine-leader-run.ts';
+import { ringOf } from '../../src/replication/rings.ts';
+
+const SEEDS = 5;
+
+test('crashes and power cuts take nothing from engines that was acknowledged', async () => {
+  const counts = new Map<string, number>();
+  for (let seed = 1; seed <= SEEDS; seed += 1) {
+    const { violations, counts: reached } = await runOnEngines({ seed, ...ringOf(seed) });
+    assert.deepEqual(violations, [], `seed ${seed}`);
+    for (const [name, count] of reached) counts.set(name, (counts.get(name) ?? 0) + count);
+  }
+  for (const name of [
+    'crashes',
+    'disks lost',
+    'memtable-flushed',
+    'older-segment-written-over',
+    'leader: a follower is copied',
+  ])
+    assert.ok((counts.get(name) ?? 0) > 0, `${name}: a run that never had it has not tested it`);
+});
+
+test('engines with data from before there were leaders lose none of what a majority has', async () => {
+  let gathered = 0;
+  for (let seed = 1; seed <= 2 * SEEDS; seed += 1) {
+    const { violations, counts } = await runOnEngines({ seed, ...ringOf(seed), isOld: true, steps: 500 });
+    assert.deepEqual(violations, [], `seed ${seed}`);
+    gathered += counts.get('leader: an old copy had more') ?? 0;
+  }
+  assert.ok(gathered > 0, 'no replica had what its leader lacked');
+});

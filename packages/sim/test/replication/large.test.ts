@@ -1,0 +1,101 @@
+/** Commands and copies that are larger than what one message between nodes may carry. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SILENT_PROBE } from '@torc/base/ports/probe';
+import { decodeLeader, encodeLeader } from '@torc/cluster/replication/codec/codec';
+import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
+import { LeaderNode } from '../../src/replication/leader-node.ts';
+
+const KEYS = ['a', 'b', 'c'];
+/** Two of them do not fit into a message. */
+const LARGE = LEADER_LIMITS.messageBytes / 2 + 1;
+
+class Ring {
+  readonly nodes: readonly LeaderNode[] = [0, 1, 2].map(
+    (node) => new LeaderNode({ node, probe: SILENT_PROBE, rate: 1, offsetMs: 0 }, 0),
+  );
+  readonly #gone = new Set<number>();
+  #atMs = 0;
+  #operations = 0;
+
+  constructor() {
+    const replicas = this.nodes.map(({ node }) => ({ node, counts: true }));
+    for (const node of this.nodes) node.place(0, { number: 1, replicas }, true, 0);
+    for (const { node } of this.nodes) this.connect(node);
+  }
+
+  get leader(): LeaderNode {
+    const found = this.nodes.find(({ leadership, node }) => !this.#gone.has(node) && leadership.canRun(0));
+    assert.ok(found);
+    return found;
+  }
+
+  connect(node: number): void {
+    this.#gone.delete(node);
+    for (const each of this.nodes) {
+      if (each.node === node) continue;
+      each.leadership.connected(node);
+      this.nodes[node]?.leadership.connected(each.node);
+    }
+  }
+
+  disconnect(node: number): void {
+    this.#gone.add(node);
+    for (const each of this.nodes) {
+      each.leadership.disconnected(node, this.#atMs);
+      this.nodes[node]?.leadership.disconnected(each.node, this.#atMs);
+    }
+  }
+
+  /** All in one turn. */
+  write(node: LeaderNode, writes: readonly (readonly [key: string, value: string])[]): void {
+    for (const [key, value] of writes) {
+      this.#operations += 1;
+      const name = { node: node.node, boot: 1, count: this.#operations };
+      const request = { kind: 'write', value } as const;
+      const operation = this.#operations;
+      node.run({ operation, partition: 0, key, request, isStrict: false, name, firstSent: 0 }, false, this.#atMs);
+    }
+  }
+
+  /** Gives how many commands were answered. */
+  pass(turns: number): number {
+    let answered = 0;
+    for (let turn = 0; turn < turns; turn += 1) {
+      this.#atMs += 2;
+      for (const node of this.nodes) {
+        node.leadership.tick(this.#atMs);
+        node.sync(this.#atMs);
+        const { sent, ended } = node.flush(this.#atMs);
+        answered += ended.length;
+        for (const { to, message } of sent) {
+          const bytes = encodeLeader(message);
+          if (!this.#gone.has(to) && !this.#gone.has(node.node))
+            this.nodes[to]?.receive(node.node, decodeLeader(bytes), this.#atMs);
+        }
+      }
+    }
+    return answered;
+  }
+}
+
+test('what a turn changes goes in several frames, and a follower that lacks too much for one is copied', () => {
+  const ring = new Ring();
+  ring.pass(150);
+  const { leader } = ring;
+  const away = (leader.node + 1) % 3;
+  ring.disconnect(away);
+  ring.write(
+    leader,
+    KEYS.map((key) => [key, key.repeat(LARGE)]),
+  );
+  assert.equal(ring.pass(10), KEYS.length, 'one follower is enough');
+  ring.connect(away);
+  ring.pass(60);
+  for (const { store } of ring.nodes) {
+    for (const key of KEYS) assert.equal(store.versionOf(0, key)?.[0]?.length, LARGE);
+  }
+  ring.write(leader, [['a', 'small']]);
+  ring.pass(10);
+  assert.equal(ring.nodes[away]?.store.versionOf(0, 'a')?.[0], 'small');
+});

@@ -1,0 +1,42 @@
+/** Leaders, terms and followers under random faults; the planted bugs that this sees are in `npm run bugs`. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LeaderRun } from '../../src/replication/leader-run.ts';
+import { drawnRing } from '../../src/replication/rings.ts';
+
+const SEEDS = 40;
+
+test('random crashes, cuts, pauses, lost disks and moved replicas break no promise', () => {
+  const counts = new Map<string, number>();
+  for (let seed = 1; seed <= SEEDS; seed += 1) {
+    const { violations, counts: reached } = new LeaderRun({ seed, ...drawnRing(seed) }).run();
+    assert.deepEqual(violations, [], `seed ${seed}: npm run sim -- --leaders --seed ${seed} --verbose`);
+    for (const [name, count] of reached) counts.set(name, (counts.get(name) ?? 0) + count);
+  }
+  const rare = [
+    'crashes',
+    'disks lost',
+    'handed over',
+    'replicas changed',
+    'two leaders',
+    'leader: a follower is copied',
+    'leader: an old copy had more',
+  ];
+  for (const name of rare) assert.ok((counts.get(name) ?? 0) > 0, `${name}: a run that never had it has not tested it`);
+});
+
+test('a partition with one replica leads at once, and commits by itself', () => {
+  let answered = 0;
+  for (let seed = 1; seed <= 10; seed += 1) {
+    const { violations, counts } = new LeaderRun({ seed, nodes: 1, copies: 1, steps: 1000 }).run();
+    assert.deepEqual(violations, [], `seed ${seed}`);
+    answered += counts.get('answered') ?? 0;
+  }
+  assert.ok(answered > 200, `${answered} commands were answered`);
+});
+
+test('two replicas need both, and a third takes over from a lost one', () => {
+  for (let seed = 1; seed <= 10; seed += 1) {
+    assert.deepEqual(new LeaderRun({ seed, nodes: 3, copies: 2 }).run().violations, [], `seed ${seed}`);
+  }
+});

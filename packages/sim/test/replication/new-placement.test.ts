@@ -1,0 +1,40 @@
+/** Replicas hear of a new placement at different times. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { rangeOf } from '@torc/cluster/replication/changes';
+import type { Placement } from '@torc/cluster/replication/replica';
+import { Transcript } from './transcript.ts';
+
+function placement(number: number, ...nodes: readonly number[]): Placement {
+  return { number, replicas: nodes.map((node) => ({ node, counts: true })) };
+}
+
+test('a leader that has left a partition keeps no lease there, though its other partitions go on', () => {
+  const story = new Transcript();
+  const [leader, ...followers] = story.nodes;
+  assert.ok(leader !== undefined);
+  for (const node of story.nodes) node.place(1, placement(1, 0, 1, 2), true, 0);
+  story.pass(150);
+  for (const { leadership } of followers) leadership.place(0, placement(2, 1, 2), undefined, 150);
+  story.pass(5);
+  leader.leadership.place(0, placement(2, 1, 2), undefined, 155);
+  for (let count = 0; count < 30; count += 1) {
+    leader.leadership.wrote(1, rangeOf(leader.store.write(1, 'a', [String(count), leader.stamp()])));
+    story.pass(10);
+  }
+  assert.ok(followers.some(({ leadership }) => leadership.canRun(0)));
+});
+
+for (const lateMs of [5, 60, 90]) {
+  test(`a leader serves again as soon as its followers have the placement, ${lateMs} ms after it`, () => {
+    const story = new Transcript();
+    const [leader, ...followers] = story.nodes;
+    assert.ok(leader !== undefined);
+    story.pass(150);
+    leader.leadership.place(0, placement(2, 0, 1, 2), undefined, 150);
+    story.pass(lateMs);
+    for (const { leadership } of followers) leadership.place(0, placement(2, 0, 1, 2), undefined, 150 + lateMs);
+    story.pass(10);
+    assert.ok(leader.leadership.canRun(0), story.lines.join('\n'));
+  });
+}

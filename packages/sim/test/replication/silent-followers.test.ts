@@ -1,0 +1,60 @@
+/** A leader that no majority follows any more stops, also when nobody asked for a notice of what was written. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { rangeOf } from '@torc/cluster/replication/changes';
+import { Transcript } from './transcript.ts';
+
+test('a write that nobody asked about ends the leading of a node whose followers are silent', () => {
+  const story = new Transcript();
+  story.pass(130);
+  story.run(0, 'a', { kind: 'write', value: '1' });
+  story.pass(20);
+  const [leader] = story.nodes;
+  assert.ok(leader !== undefined && leader.leadership.canRun(0));
+  assert.equal(leader.leadership.takeAbandoned(), false);
+  story.kill(1);
+  story.kill(2);
+  leader.leadership.wrote(0, rangeOf(leader.store.write(0, 'a', ['2', leader.stamp()])));
+  story.pass(2000);
+  assert.equal(leader.leadership.canRun(0), false);
+  assert.equal(leader.leadership.takeAbandoned(), true);
+});
+
+test('a frame that still gathers is not committed by a tick that finds nothing in it', () => {
+  const story = new Transcript();
+  story.pass(150);
+  const leader = story.nodes[0] ?? assert.fail();
+  const { leadership, store } = leader;
+  // A strict read opens the frame, and a write follows in it.
+  leadership.whenRead(0, 0, 1, true, 150);
+  leadership.tick(150);
+  const number = leadership.wrote(0, rangeOf(store.write(0, 'a', ['1', leader.stamp()])));
+  leadership.flush(150);
+  assert.ok(leadership.committed < number, 'no follower has the write');
+});
+
+test('a leader that stood still gives its followers their time for a write that it runs before its next tick', () => {
+  const story = new Transcript();
+  story.pass(150);
+  const { leadership, store } = story.nodes[0] ?? assert.fail();
+  leadership.wrote(0, rangeOf(store.write(0, 'a', ['1', 1000])));
+  const tickFrom = (fromMs: number, untilMs: number): void => {
+    for (let nowMs = fromMs; nowMs < untilMs; nowMs += 10) leadership.tick(nowMs);
+  };
+  tickFrom(6000, 6500);
+  assert.equal(leadership.takeAbandoned(), false);
+  tickFrom(6500, 9000);
+  assert.equal(leadership.takeAbandoned(), true);
+});
+
+test('a silent follower is not said to have a write when the follower that has it is gone', () => {
+  const story = new Transcript();
+  story.pass(150);
+  const { leadership, store } = story.nodes[0] ?? assert.fail();
+  (story.nodes[2] ?? assert.fail()).receive = (): void => {};
+  const number = leadership.wrote(0, rangeOf(store.write(0, 'a', ['1', 1000])));
+  story.pass(20);
+  assert.deepEqual(leadership.replicasWith(0, number), [0, 1]);
+  story.kill(1);
+  assert.deepEqual(leadership.replicasWith(0, number), [0]);
+});

@@ -1,0 +1,31 @@
+/** A ring on slow disks or stalling machines is slow, but it elects leaders and keeps them. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Patience } from '@torc/cluster/replication/adaptive-timeout';
+import { nodesOf, Story } from '../cluster/story.ts';
+
+for (const syncMs of [100, 300]) {
+  test(`the survivors elect a leader where each disk operation takes ${syncMs} ms`, async () => {
+    const story = await Story.start({ seed: 1, members: nodesOf('a', 3), copies: 3, partitionBits: 3 });
+    await story.write('a1', 'k', 'before', 'all');
+    const leader = story.leader('k') as string;
+    const others = story.replicas('k').filter((id) => id !== leader);
+    for (const id of others) story.sim(id).disk.faults.set({ nowMs: syncMs / 2, laterMs: [syncMs, syncMs] });
+    story.sim(leader).crash('process');
+    await story.world.pass(10_000);
+    const terms = (): number[] => others.map((id) => story.node(id).leaders.terms);
+    const before = terms();
+    for (const id of others) assert.equal((await story.write(id, 'k', id, 'strict')).outcome, 'applied');
+    assert.deepEqual(terms(), before);
+  });
+}
+
+test('patience grows with a stall, within a limit, and fades', () => {
+  const patience = new Patience();
+  for (const nowMs of [0, 10, 20]) assert.equal(patience.tick(nowMs), 0);
+  assert.equal(patience.extraMs, 0);
+  assert.ok(patience.tick(60_000) > 59_000);
+  assert.equal(patience.extraMs, 2000);
+  for (let nowMs = 60_000; nowMs < 90_000; nowMs += 10) patience.tick(nowMs);
+  assert.equal(patience.extraMs, 0);
+});
