@@ -124,7 +124,8 @@ export type FolderPair = readonly [string, string];
 /** Folders below `packages` that may import each other (`circles.ts`): six pairs at most. */
 export const toleratedCircles: readonly FolderPair[] = [
   // The leader's shell owns the router, which runs commands on the leader's copies.
-  ['node/src/leader', 'node/src/routing'],
+  ['node/src/replication', 'node/src/routing'],
+  ['node/src/balancing', 'node/src/routing'],
   // The topology names the peers, and travels over their connections.
   ['node/src/membership', 'node/src/peers'],
   // Commands on all keys ask leaders; a forwarded transaction runs commands.

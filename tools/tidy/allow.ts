@@ -39,7 +39,7 @@ export const allowed: readonly Allowed[] = [
   },
   {
     rule: 'file-length',
-    path: 'packages/node/src/leader/leader-ring.ts',
+    path: 'packages/node/src/replication/leader-ring.ts',
     subject: 'file',
     reason: 'It ties the protocol to the turns of the node and decides nothing; most of its lines are wiring.',
   },

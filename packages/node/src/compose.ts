@@ -23,14 +23,14 @@ import {
   STATE_WALL_MS,
 } from '@torc/storage/state-names';
 import { ExpirySweep } from './expiry/expiry-sweep.ts';
-import { Expirer } from './replica/expirer.ts';
-import { resetMarks } from './leader/copies/reset-marks.ts';
-import { Keyspace } from './replica/keyspace.ts';
+import { Expirer } from './store/expirer.ts';
+import { resetMarks } from './replication/copies/reset-marks.ts';
+import { Keyspace } from './store/keyspace.ts';
 import { TorcNode, type NodeListener, type NodeParts } from './node.ts';
 import { Pacer } from './pacing/pacer.ts';
 import { ExpiryClock, saveExpiryTime } from './time/expiry-clock.ts';
 import { sleep } from './time/sleep.ts';
-import { RecordStore } from './replica/record-store.ts';
+import { RecordStore } from './store/record-store.ts';
 import { StampSource, type CeilingStore } from './time/stamp-source.ts';
 import { type ClusterFiles, openClusterFiles } from './membership/cluster-files.ts';
 import { joinRing, type Member, type Membership } from './member.ts';

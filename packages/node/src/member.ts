@@ -7,12 +7,12 @@ import type { Topology } from '@torc/cluster/topology/topology';
 import type { StartName } from '@torc/wire/peer/messages';
 import { LeaderScope } from './expiry/leader-scope.ts';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
-import { MemberHeat } from './heat/member-heat.ts';
-import { HorizonKeeper } from './horizon-keeper.ts';
-import { Doubler } from './leader/doubler.ts';
-import { LeaderRing } from './leader/leader-ring.ts';
-import type { LeaderPlacement, WithoutMajority } from './leader/led-command.ts';
-import type { RecordStore } from './replica/record-store.ts';
+import { MemberHeat } from './balancing/member-heat.ts';
+import { HorizonKeeper } from './replication/horizon-keeper.ts';
+import { SplitProposer } from './membership/split-proposer.ts';
+import { LeaderRing } from './replication/leader-ring.ts';
+import type { LeaderPlacement, WithoutMajority } from './request.ts';
+import type { RecordStore } from './store/record-store.ts';
 import type { StampSource } from './time/stamp-source.ts';
 import type { NodeListener, NodeParts, TorcNode } from './node.ts';
 import { Deadlines } from './time/deadlines.ts';
@@ -33,7 +33,7 @@ import { StartCheck } from './membership/start-check.ts';
 import { TopologyMaker } from './membership/topology-maker.ts';
 import { UsersExchange, type UsersReplica } from './membership/users-exchange.ts';
 import type { HeardStarts } from './membership/heard-starts.ts';
-import { RecoveryStatus } from './replica/recovery-status.ts';
+import { RecoveryStatus } from './store/recovery-status.ts';
 
 /** The newest format that this node reads and writes. */
 const FORMAT_NUMBER = 4;
@@ -136,8 +136,8 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const users = membership.users && new UsersExchange({ clock, peers, others, replica: membership.users });
   const mover = moverOf(opened, { ring, peers, changes, gossip, leaders }, membership);
   const heat = new MemberHeat({ ...parts, ...shared, disk: opened.disk, changes, gossip, leaders, leaderPlacement });
-  const doubler = new Doubler({ ...shared, changes, perMember: membership.partitionsPerMember });
-  const serving = { heat, doubler, gossip, mover, users, changes, startCheck, leaders };
+  const splitProposer = new SplitProposer({ ...shared, changes, perMember: membership.partitionsPerMember });
+  const serving = { heat, splitProposer, gossip, mover, users, changes, startCheck, leaders };
   const listening = { ...shared, ...serving, stamps, node, cursors };
   parts.sweep.use(new LeaderScope({ ...shared, leaders }));
   peers.begin();

@@ -3,8 +3,8 @@ import { DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import type { Facts } from '@torc/cluster/gossip/messages';
-import type { HorizonKeeper } from './horizon-keeper.ts';
-import type { LeaderRing } from './leader/leader-ring.ts';
+import type { HorizonKeeper } from './replication/horizon-keeper.ts';
+import type { LeaderRing } from './replication/leader-ring.ts';
 import type { RingView } from './membership/ring-view.ts';
 
 /** Load and free space are measured so often. */

@@ -1,7 +1,7 @@
 /** Who answers what a peer says. */
 import type { StampSource } from './time/stamp-source.ts';
-import type { MemberHeat } from './heat/member-heat.ts';
-import type { Doubler } from './leader/doubler.ts';
+import type { MemberHeat } from './balancing/member-heat.ts';
+import type { SplitProposer } from './membership/split-proposer.ts';
 import type { GossipHost } from './membership/gossip-host.ts';
 import type { Mover } from './moves/mover.ts';
 import { fetchRecord } from './peers/fetch-record.ts';
@@ -21,7 +21,7 @@ export interface Listening extends ScanParts {
   readonly gossip: GossipHost;
   readonly mover: Mover;
   readonly heat: MemberHeat;
-  readonly doubler: Doubler;
+  readonly splitProposer: SplitProposer;
   readonly users: UsersExchange | undefined;
 }
 
@@ -61,7 +61,7 @@ export function peerListener(parts: () => Listening): PeerListener {
     round: () => {
       parts().gossip.round();
       parts().changes.round();
-      parts().doubler.round();
+      parts().splitProposer.round();
     },
     lost: (peer) => {
       parts().leaders.lost(peer);

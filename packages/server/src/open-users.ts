@@ -8,7 +8,7 @@ import { acceptsPassword, DEFAULT_USER, hashOf } from './acl/user.ts';
 import { decodeUsersFile, readUsersFile, USERS_FILE, writeUsersFile } from './acl/users-file.ts';
 import { Users, type UsersParts } from './acl/users.ts';
 import type { NodeLog } from './log/node-log.ts';
-import { Seldom } from './log/seldom.ts';
+import { LogThrottle } from './log/log-throttle.ts';
 import { orElse } from './process/error-code.ts';
 import { closeToOthers } from './process/file-access.ts';
 import { ClientAccess, namesText, type Audit } from './resp/access/client-access.ts';
@@ -76,7 +76,7 @@ function tellRulesWithoutEffect(users: Users, names: readonly string[], log: Nod
 
 /** Each kind of denial has its own pause, so a flood of one kind does not hide the others. */
 function auditOf(log: NodeLog, clock: Clock): Audit {
-  const pause = (): Seldom => new Seldom(() => clock.monotonicMs());
+  const pause = (): LogThrottle => new LogThrottle(() => clock.monotonicMs());
   const pauses = { auth: pause(), command: pause(), key: pause(), database: pause() };
   return {
     denied: (fields) => pauses[fields.reason].emit((untold) => log.emit('access-denied', { ...fields, untold })),

@@ -1,6 +1,6 @@
 /** What a server has as a member of a ring, from its start or since it was a lone node: peers, addresses and clocks. */
-import type { Refused } from '@torc/node/api/growth-types';
-import { RingApi } from '@torc/node/api/ring-api';
+import type { Refused } from '@torc/node/admin/growth-types';
+import { RingApi } from '@torc/node/admin/ring-api';
 import type { Autoscaler } from '@torc/node/autoscale/autoscaler';
 import { hintPolicyOf } from '@torc/node/hints/hint-policy';
 import type { Member, Membership } from '@torc/node/member';
@@ -11,7 +11,7 @@ import type { MemberChanges } from './join/member-changes.ts';
 import { addressText } from './join/node-address.ts';
 import { formingHost, ownAddress, type OwnAddress } from './join/own-address.ts';
 import { ownEntry, usualPeerPort } from './join/own-entry.ts';
-import { PeerClocks } from './join/peer-clocks.ts';
+import { ClockSkewMonitor } from './join/clock-skew-monitor.ts';
 import { type MemberAddress, PeerListError } from './join/peer-list.ts';
 import type { Peering, PeerSide } from './join/peering.ts';
 import type { NodeCredentials } from './node-credentials.ts';
@@ -25,7 +25,7 @@ import { nodeNameOf } from './tls/certificates.ts';
 export class RingSide {
   readonly host: RingHost;
   readonly changes: MemberChanges;
-  readonly clocks: PeerClocks;
+  readonly clocks: ClockSkewMonitor;
   readonly #peers: PeerSide;
   readonly #autoscaler: Autoscaler | undefined;
   readonly #scanScope: ScanScope | undefined;
@@ -60,7 +60,7 @@ export class RingSide {
       redirect,
     };
     const ask = async (peer: string): Promise<number | undefined> => (await roll.call(peer))?.timeMs;
-    this.clocks = new PeerClocks({ clock, wallMs: () => node.wallMs(), peers: () => roll.others, ask });
+    this.clocks = new ClockSkewMonitor({ clock, wallMs: () => node.wallMs(), peers: () => roll.others, ask });
   }
 
   /** The server listens: its port for TLS is known. */

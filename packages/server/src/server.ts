@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
 import { DiskError } from '@torc/base/errors';
-import type { Refused } from '@torc/node/api/growth-types';
-import type { RingApi } from '@torc/node/api/ring-api';
+import type { Refused } from '@torc/node/admin/growth-types';
+import type { RingApi } from '@torc/node/admin/ring-api';
 import { compose } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
@@ -15,7 +15,7 @@ import { requireNoNestedSave } from './directory/nested-save.ts';
 import { requireFreePort } from './net/listen.ts';
 import type { LogOutput } from './log/log-output.ts';
 import { NodeLog } from './log/node-log.ts';
-import { Seldom } from './log/seldom.ts';
+import { LogThrottle } from './log/log-throttle.ts';
 import { isLoopback } from './net/loopback.ts';
 import { NodeCredentials } from './node-credentials.ts';
 import { openAccess } from './open-users.ts';
@@ -35,12 +35,12 @@ import type { ListedMember } from './join/peer-list.ts';
 import { ownPlace, type Peering, PeerSide } from './join/peering.ts';
 import { NodeWatch } from './log/node-watch.ts';
 import type { MetricsServer } from './metrics/metrics-server.ts';
-import type { RingManners } from './resp/ring/ring-host.ts';
+import type { RingOptions } from './resp/ring/ring-host.ts';
 import { lonePeering, membershipOf, RingSide } from './ring-side.ts';
 import type { Certificates } from './tls/certificates.ts';
 import { clientTls } from './tls/node-tls.ts';
 
-export interface ServeOptions extends NodeRuntimeOptions, RingManners, AddressOptions, ProtectionOptions {
+export interface ServeOptions extends NodeRuntimeOptions, RingOptions, AddressOptions, ProtectionOptions {
   /** 0 picks a free port. */
   readonly port: number;
   /** Of a node that founds or joins; 10,000 above `port` without it. */
@@ -314,7 +314,7 @@ export function respOptions(
 ): RespServerOptions {
   const { bind, advertise, connectionRate, tlsConnectionRate } = options;
   const { host, port, maxConnections, version, dataDirectory, engine, debugCommand } = options;
-  const seldom = new Seldom(() => runtime.ports.clock.monotonicMs());
+  const throttle = new LogThrottle(() => runtime.ports.clock.monotonicMs());
   const roomForClients = runtime.roomForClients(maxConnections);
   return {
     host,
@@ -339,6 +339,6 @@ export function respOptions(
     shutdown: runtime.ask,
     mayAnswer: runtime.holdsDirectory,
     memoryBytes: runtime.options.engine.memoryBytes,
-    cut: (cut) => seldom.emit((untold) => runtime.log.emit('client-cut', { ...cut, untold })),
+    cut: (cut) => throttle.emit((untold) => runtime.log.emit('client-cut', { ...cut, untold })),
   };
 }

@@ -1,14 +1,14 @@
 /** The JSON of TORC.STATUS, which `torc status`, `torc ring` and starting members read. Its names are published. */
-import type { ChangeStatus, Refused } from '@torc/node/api/growth-types';
-import type { RingStatus } from '@torc/node/api/ring-status';
+import type { ChangeStatus, Refused } from '@torc/node/admin/growth-types';
+import type { RingStatus } from '@torc/node/admin/ring-status';
 import type { MemberAddress } from './join/peer-list.ts';
 import type { CertificateDays } from './tls/expiry.ts';
 
 export type { ChangeStatus, Refused };
 export type { TimedPlan } from './join/member-changes.ts';
-export type { DcAction, DcPlan, DcStatus } from '@torc/node/api/dc-api';
-export type { QuiesceStatus } from '@torc/node/api/quiesce-api';
-export type { TopologyHistory, VotersReport } from '@torc/node/api/topology-api';
+export type { DcAction, DcPlan, DcStatus } from '@torc/node/admin/dc-api';
+export type { QuiesceStatus } from '@torc/node/admin/quiesce-api';
+export type { TopologyHistory, VotersReport } from '@torc/node/admin/topology-api';
 
 export interface EngineStatus {
   readonly keys: number;

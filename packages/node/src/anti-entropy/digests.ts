@@ -15,9 +15,9 @@ import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { NodeParts } from '../node.ts';
 import { SLICE_MS } from '../pacing/pacer.ts';
 import type { WorkKind } from '../pacing/shares.ts';
-import { hullOf, isBelow } from '../replica/ranges.ts';
-import { isAbsent } from '../replica/record-putter.ts';
-import { RecordWalk } from '../replica/record-walk.ts';
+import { hullOf, isBelow } from '../store/ranges.ts';
+import { isAbsent } from '../store/record-putter.ts';
+import { RecordWalk } from '../store/record-walk.ts';
 
 /** The clock is looked at after so many bytes of records, or so many steps. */
 const LOOK_BYTES = 16 * 1024;

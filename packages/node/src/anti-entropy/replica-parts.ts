@@ -2,7 +2,7 @@
 import type { Leadership } from '@torc/cluster/leadership';
 import { arcsOf } from '@torc/cluster/merkle/tree';
 import type { KeyRange } from '@torc/storage/key';
-import { positionRange } from '../replica/ranges.ts';
+import { positionRange } from '../store/ranges.ts';
 
 /** The partitions of the ring, as the protocol of leaders numbers them. */
 export interface Partitions {

@@ -1,6 +1,6 @@
 /** From the loads that members tell to the inputs of a decision. */
 import type { Observation } from '@torc/cluster/autoscale/decide';
-import { type MemberLoad, ringHeat } from '../heat/load-survey.ts';
+import { type MemberLoad, ringHeat } from '../balancing/load-survey.ts';
 
 /** `loads`: of those among the `nodes` members that have answered. */
 export function loadObservation(

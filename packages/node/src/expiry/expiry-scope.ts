@@ -1,7 +1,7 @@
 /** The keys that a node's expiry sweep is responsible for, and how it deletes them: alone, or as a leader. */
 import type { Engine } from '@torc/storage/engine';
 import { type EngineKey, FIRST_SYSTEM_BUCKET, type KeyRange } from '@torc/storage/key';
-import type { Expirer } from '../replica/expirer.ts';
+import type { Expirer } from '../store/expirer.ts';
 import { saveExpiryTime } from '../time/expiry-clock.ts';
 
 export interface ExpiryScope {

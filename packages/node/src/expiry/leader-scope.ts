@@ -8,7 +8,7 @@
 import { TIME } from '@torc/base/ports/transport';
 import type { EngineKey, KeyRange } from '@torc/storage/key';
 import type { Clock } from '@torc/base/ports/clock';
-import type { LeaderRing } from '../leader/leader-ring.ts';
+import type { LeaderRing } from '../replication/leader-ring.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { ExpiryScope } from './expiry-scope.ts';

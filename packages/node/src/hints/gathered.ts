@@ -3,8 +3,8 @@ import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
-import { ChangeReader, ChangeWriter } from '../leader/copies/change-list.ts';
-import { textOfKey } from '../leader/copies/hint-records.ts';
+import { ChangeReader, ChangeWriter } from '../replication/copies/change-list.ts';
+import { textOfKey } from '../replication/copies/hint-records.ts';
 
 export class Gathered {
   readonly #records = new Map<string, TorcRecord>();

@@ -17,10 +17,10 @@ import { PRUNE_ABOVE_ENTRIES } from '@torc/base/record/prune';
 import type { TorcRecord } from '@torc/base/record/record';
 import { highestKnown, writeRecord } from '@torc/base/record/write';
 import type { EngineKey } from '@torc/storage/key';
-import { textOfKey } from '../leader/copies/hint-records.ts';
+import { textOfKey } from '../replication/copies/hint-records.ts';
 import type { NodeParts } from '../node.ts';
-import { requireFewSiblings } from '../replica/few-siblings.ts';
-import type { NextVersion } from '../replica/views.ts';
+import { requireFewSiblings } from '../store/record-store.ts';
+import type { NextVersion } from '../store/views.ts';
 
 /** For so many keys without a copy here the last hint is remembered. */
 const REMEMBERED_KEYS = 4096;

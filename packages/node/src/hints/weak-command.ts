@@ -13,14 +13,14 @@ import type { Hints } from '@torc/cluster/hints/hints';
 import type { CommandName } from '@torc/cluster/replication/messages';
 import { isMet, type WeakDemand } from '@torc/cluster/quorum/demand';
 import type { EngineKey } from '@torc/storage/key';
-import { Keyspace } from '../replica/keyspace.ts';
+import { Keyspace } from '../store/keyspace.ts';
 import {
   type CommandResult,
   type CommandRunner,
-  type LedCommand,
-  type LedOutcome,
+  type RoutedRequest,
+  type RequestOutcome,
   unknownOutcome,
-} from '../leader/led-command.ts';
+} from '../request.ts';
 import type { NodeParts } from '../node.ts';
 import { rejected } from '../outcome.ts';
 import { Gathered, listOf } from './gathered.ts';
@@ -44,7 +44,7 @@ export interface WeakHost {
   /** Undefined: this node may not keep hints now. */
   hints(): Hints | undefined;
   isReachable(node: number): boolean;
-  nextName(): CommandName;
+  nextId(): CommandName;
   standInsOf(partition: number): readonly number[];
   /** Asks a replica for records, or a stand-in for hints; its answer comes to `fetched`. */
   fetch(node: number, count: number, arc: number, keys: Uint8Array, isStandIn: boolean): void;
@@ -53,15 +53,15 @@ export interface WeakHost {
 }
 
 export interface WeakAsk {
-  readonly command: LedCommand;
+  readonly command: RoutedRequest;
   /** Of the command, as of now. */
   partition(): number;
-  readonly name: CommandName;
+  readonly id: CommandName;
   readonly keys: readonly EngineKey[];
   readonly demand: WeakDemand;
   /** The stamp with which a write was sent to a leader that may have run it; 0: none has. */
   readonly sentStamp: number;
-  onEnd(outcome: LedOutcome): void;
+  onEnd(outcome: RequestOutcome): void;
 }
 
 export class WeakCommand {
@@ -75,7 +75,7 @@ export class WeakCommand {
   #sinceMs = 0;
   /** No write of the command is ordered below this stamp, so the horizon does not pass any of them. */
   #stamp = 0;
-  #kept: { readonly hints: Hints; readonly names: CommandName[]; readonly result: CommandResult } | undefined;
+  #kept: { readonly hints: Hints; readonly ids: CommandName[]; readonly result: CommandResult } | undefined;
 
   constructor(host: WeakHost, ask: WeakAsk) {
     this.#host = host;
@@ -88,14 +88,14 @@ export class WeakCommand {
   }
 
   begin(): void {
-    const { command, demand, keys, name } = this.#ask;
+    const { command, demand, keys, id } = this.#ask;
     this.#readHere((hasCopy) => {
       if (hasCopy) this.#done.push(this.#self);
       if (isMet(demand, this.#done)) return this.#run(hasCopy);
       this.#await('gathers', this.#reachable());
       const list = listOf(keys);
       for (const node of this.#awaited) {
-        this.#host.fetch(node, name.count, command.arc, list, !demand.nodes.includes(node));
+        this.#host.fetch(node, id.count, command.arc, list, !demand.nodes.includes(node));
       }
     });
   }
@@ -127,7 +127,7 @@ export class WeakCommand {
   /** The command has its answer. */
   close(): void {
     this.#step = 'over';
-    for (const name of this.#kept?.names ?? []) this.#kept?.hints.release(name);
+    for (const id of this.#kept?.ids ?? []) this.#kept?.hints.release(id);
   }
 
   get #self(): number {
@@ -197,20 +197,20 @@ export class WeakCommand {
   }
 
   #keep(hints: Hints, written: readonly Uint8Array[], result: CommandResult): void {
-    const { name } = this.#ask;
-    const names = written.map((_, at) => (at === 0 ? name : this.#host.nextName()));
+    const { id } = this.#ask;
+    const ids = written.map((_, at) => (at === 0 ? id : this.#host.nextId()));
     const counts = new Map<number, number>();
     const onKept = (node: number): void => {
       counts.set(node, (counts.get(node) ?? 0) + 1);
-      if (counts.get(node) !== names.length) return;
+      if (counts.get(node) !== ids.length) return;
       this.#done.push(node);
       this.lost(node);
     };
-    this.#kept = { hints, names, result };
+    this.#kept = { hints, ids, result };
     this.#done = [];
     this.#await('keeps', this.#isEnough([this.#self]) ? [] : this.#reachable());
     for (const [at, changes] of written.entries()) {
-      const hint = { name: names[at] as CommandName, partition: this.#ask.partition(), stamp: this.#stamp, changes };
+      const hint = { name: ids[at] as CommandName, partition: this.#ask.partition(), stamp: this.#stamp, changes };
       hints.keep(hint, this.#awaited, onKept);
     }
   }

@@ -13,7 +13,7 @@ import { skipEpochs } from '@torc/cluster/topology/edits';
 import { isAgreed } from '@torc/cluster/topology/topology';
 import type { StartName } from '@torc/wire/peer/messages';
 import type { Peers } from '../peers/peers.ts';
-import type { RecoveryStatus } from '../replica/recovery-status.ts';
+import type { RecoveryStatus } from '../store/recovery-status.ts';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { RingView } from './ring-view.ts';
 import { announceTopology } from './spread-topology.ts';

@@ -20,7 +20,7 @@ import type { PlacementRequests } from './placement-requests.ts';
 import type { HeardStarts } from './heard-starts.ts';
 import type { OwnStarts } from './own-starts.ts';
 import { sameStart } from './start-list.ts';
-import type { RecoveryStatus } from '../replica/recovery-status.ts';
+import type { RecoveryStatus } from '../store/recovery-status.ts';
 
 /** How often it is looked who was not greeted yet. */
 const LOOK_MS = 250;

@@ -9,7 +9,7 @@ import type { AgreementHost, Trust } from '@torc/cluster/agreement/host';
 import type { AgreementReply, AgreementRequest, Vote } from '@torc/cluster/agreement/messages';
 import { decoded } from '../peers/decoded.ts';
 import type { Peers } from '../peers/peers.ts';
-import type { RecoveryStatus } from '../replica/recovery-status.ts';
+import type { RecoveryStatus } from '../store/recovery-status.ts';
 import type { AtomicFile } from './atomic-file.ts';
 import type { RingView } from './ring-view.ts';
 

@@ -19,7 +19,7 @@ import { changeReplicas, type ReplicaEdit } from '@torc/cluster/topology/replica
 import { isAgreed, type Topology } from '@torc/cluster/topology/topology';
 import { runAside } from '@torc/storage/run-aside';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import { Partitions } from '../leader/partitions.ts';
+import { Partitions } from '../replication/partitions.ts';
 import type { GossipHost } from '../membership/gossip-host.ts';
 import type { TopologyChanges } from '../membership/topology-changes.ts';
 import { Inquiries, type InquiriesParts, type Stocks, type Surveys } from './inquiries.ts';

@@ -4,7 +4,7 @@ import type { Disk } from '@torc/base/ports/disk';
 import { reserveBytes } from '@torc/cluster/moves/change-plan';
 import type { Room } from '@torc/cluster/moves/next-steps';
 import type { Engine } from '@torc/storage/engine';
-import type { LeaderRing } from '../leader/leader-ring.ts';
+import type { LeaderRing } from '../replication/leader-ring.ts';
 import { type Answer, refused } from '../peers/peer-request.ts';
 
 export interface SurveyParts {

@@ -13,11 +13,11 @@ import type { Hints } from '@torc/cluster/hints/hints';
 import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { CommandName } from '@torc/cluster/replication/messages';
 import type { WeakCommand } from '../hints/weak-command.ts';
-import { isCopyCount, type LedCommand, type LedOutcome, unknownOutcome } from '../leader/led-command.ts';
+import { isCopyCount, type RoutedRequest, type RequestOutcome, unknownOutcome } from '../request.ts';
 import type { Deadlines } from '../time/deadlines.ts';
 import { rejected } from '../outcome.ts';
 import type { EndedHow, RequestCounts } from './request-counts.ts';
-import { Asked } from './asked.ts';
+import { PendingRequest } from './pending-request.ts';
 import type { CommandEnd, SentCommand } from './command-codec.ts';
 import { LEADER_PATIENCE_MS, type Routes } from './routes.ts';
 import { SerialMap } from './serial-map.ts';
@@ -26,7 +26,7 @@ import { Silence } from './silence.ts';
 /** So often a command goes at once where another node sends it; then it waits for a tick, since the two may disagree. */
 const MOST_HOPS = 3;
 
-const TOO_LARGE: LedOutcome = rejected(
+const TOO_LARGE: RequestOutcome = rejected(
   'batch-too-large',
   `on a ring one command has at most ${LEADER_LIMITS.changesBytes} bytes; nothing was written`,
 );
@@ -48,7 +48,7 @@ export interface CommandsParts {
   /** Brings a command to a node, which may be this one. Its end comes to `took`. */
   send(node: number, command: SentCommand, nowMs: number): void;
   /** Prepares to serve a command beside the leader. `never`: only a leader can run it. */
-  weaken(asked: Asked, onEnd: (outcome: LedOutcome) => void): WeakCommand | 'never' | 'later';
+  weaken(request: PendingRequest, onEnd: (outcome: RequestOutcome) => void): WeakCommand | 'never' | 'later';
   /** The leader has been silent for too long. */
   suspect(partition: number): void;
 }
@@ -56,15 +56,15 @@ export interface CommandsParts {
 export class Commands {
   readonly #parts: CommandsParts;
   /** All that have no end yet, by their count, oldest first. */
-  readonly #open = new SerialMap<Asked>();
+  readonly #open = new SerialMap<PendingRequest>();
   /** By partition, in order: those that wait for a leader. */
-  readonly held: Map<number, Asked[]> = new Map();
+  readonly held: Map<number, PendingRequest[]> = new Map();
   readonly #weak = new Set<WeakCommand>();
   readonly #silence = new Silence();
-  readonly #onExpired = (asked: Asked): void =>
+  readonly #onExpired = (request: PendingRequest): void =>
     this.#end(
-      asked,
-      asked.mayHaveWritten ? unknownOutcome('no answer came before the deadline') : unavailable(asked, NO_LEADER),
+      request,
+      request.mayHaveWritten ? unknownOutcome('no answer came before the deadline') : unavailable(request, NO_LEADER),
     );
   /** Partitions whose commands wait for hints to be delivered. */
   readonly #behindHints = new Set<number>();
@@ -83,26 +83,26 @@ export class Commands {
     return this.held.size > 0 && this.held.has(partition);
   }
 
-  nextName(): CommandName {
+  nextId(): CommandName {
     this.#count += 1;
     return { node: this.#parts.node, boot: this.#parts.life, count: this.#count };
   }
 
-  run(command: LedCommand, partition: number, deadlineMs: number, onEnd: (outcome: LedOutcome) => void): void {
+  run(command: RoutedRequest, partition: number, deadlineMs: number, onEnd: (outcome: RequestOutcome) => void): void {
     const { deadlines, routes } = this.#parts;
     if (command.body.length > LEADER_LIMITS.changesBytes) return onEnd(this.#counted(command, TOO_LARGE));
     const demand = routes.demandOf(partition, command.level);
     if ('impossible' in demand) return onEnd(this.#counted(command, rejected('level-impossible', demand.impossible)));
-    const [name, askedMs, afterHint] = [this.nextName(), this.#silence.awakeMs, this.#parts.hints().serial];
-    const asked = new Asked(
-      { command, partition, name, demand, askedMs, deadlineMs, afterHint, onEnd },
+    const [id, receivedMs, afterHint] = [this.nextId(), this.#silence.awakeMs, this.#parts.hints().serial];
+    const request = new PendingRequest(
+      { command, partition, id, demand, receivedMs, deadlineMs, afterHint, onEnd },
       this.#onExpired,
     );
-    this.#open.add(name.count, asked);
-    deadlines.set(asked, deadlineMs);
-    if (demand.weak?.isFallback === false && this.#weaken(asked)) return;
-    if (!this.holds(partition) && this.#go(asked)) return;
-    if (!this.#doWithout(asked)) this.#hold(asked);
+    this.#open.add(id.count, request);
+    deadlines.set(request, deadlineMs);
+    if (demand.weak?.isFallback === false && this.#weaken(request)) return;
+    if (!this.holds(partition) && this.#go(request)) return;
+    if (!this.#doWithout(request)) this.#hold(request);
   }
 
   /** The stamp of the oldest write that a leader may have, and that may still become a hint with that stamp. */
@@ -125,26 +125,26 @@ export class Commands {
     { attempt, count }: Pick<SentCommand, 'attempt' | 'count'>,
     { what, reply, leader }: CommandEnd,
   ): void {
-    const asked = this.#open.get(count);
-    if (what === 'fetched') return asked?.weak?.fetched(node, reply.length === 0 ? undefined : reply);
-    if (asked?.at !== node || asked.attempt !== attempt) return;
-    const { demand, partition } = asked;
+    const request = this.#open.get(count);
+    if (what === 'fetched') return request?.weak?.fetched(node, reply.length === 0 ? undefined : reply);
+    if (request?.at !== node || request.attempt !== attempt) return;
+    const { demand, partition } = request;
     switch (what) {
       case 'answered':
-        if (!isCopyCount(asked.command)) this.#silence.answered(asked.sentMs);
-        return this.#end(asked, { outcome: 'answered', reply, isWeak: false, disks: demand.disks });
+        if (!isCopyCount(request.command)) this.#silence.answered(request.sentMs);
+        return this.#end(request, { outcome: 'answered', reply, isWeak: false, disks: demand.disks });
       case 'done':
-        return this.#end(asked, { outcome: 'done', disks: demand.disks });
+        return this.#end(request, { outcome: 'done', disks: demand.disks });
       case 'unknown':
-        return this.#end(asked, unknownOutcome('the leader that had the command is gone'));
+        return this.#end(request, unknownOutcome('the leader that had the command is gone'));
       case 'left':
-        asked.isAgain = true;
-        return this.#hold(asked);
+        request.isAgain = true;
+        return this.#hold(request);
       case 'short':
-        return this.#short(asked);
+        return this.#short(request);
       case 'elsewhere':
         this.#parts.routes.heard(partition, leader, node);
-        this.#hold(asked);
+        this.#hold(request);
         if (leader !== 0 && attempt <= MOST_HOPS) this.goOn(partition);
     }
   }
@@ -152,23 +152,23 @@ export class Commands {
   /** These never left. */
   unsent(node: number, commands: readonly SentCommand[]): void {
     for (const { count } of commands) {
-      const asked = this.#open.get(count);
-      if (asked?.at === node) this.#hold(asked);
-      else asked?.weak?.lost(node);
+      const request = this.#open.get(count);
+      if (request?.at === node) this.#hold(request);
+      else request?.weak?.lost(node);
     }
   }
 
   /** Nothing that this node was sent will be answered. */
   lost(node: number): void {
-    this.#open.forEach((asked) => {
-      if (asked.at === node) this.#takeBack(asked);
+    this.#open.forEach((request) => {
+      if (request.at === node) this.#takeBack(request);
     });
     for (const weak of this.#weak) weak.lost(node);
   }
 
   /** There may be a leader again. */
   goOn(partition: number): void {
-    this.#sift(partition, (asked, isFirst) => isFirst && this.#go(asked));
+    this.#sift(partition, (request, isFirst) => isFirst && this.#go(request));
   }
 
   /** Partitions have other numbers from now on. */
@@ -176,12 +176,12 @@ export class Commands {
     const held = [...this.held.values()].flat();
     this.held.clear();
     this.#behindHints.clear();
-    this.#open.forEach((asked) => {
-      const partition = partitionOf(asked.command.arc);
-      if (partition !== undefined) asked.partition = partition;
-      else this.#end(asked, asked.mayHaveWritten ? unknownOutcome(DOUBLED) : unavailable(asked, DOUBLED));
+    this.#open.forEach((request) => {
+      const partition = partitionOf(request.command.arc);
+      if (partition !== undefined) request.partition = partition;
+      else this.#end(request, request.mayHaveWritten ? unknownOutcome(DOUBLED) : unavailable(request, DOUBLED));
     });
-    for (const asked of held) if (!asked.isOver) this.#hold(asked);
+    for (const request of held) if (!request.isOver) this.#hold(request);
   }
 
   tick(nowMs: number): void {
@@ -189,22 +189,22 @@ export class Commands {
     this.#silence.tick(nowMs);
     if (this.#open.size === 0 && this.held.size === 0) return;
     const silent = new Set<number>();
-    this.#open.forEach((asked) => {
-      const { at, partition, sentMs, weak } = asked;
+    this.#open.forEach((request) => {
+      const { at, partition, sentMs, weak } = request;
       if (weak !== undefined) return;
       // A copy count waits for a slow follower, which says nothing about the leader.
-      const awaitsFollower = at !== undefined && isCopyCount(asked.command);
+      const awaitsFollower = at !== undefined && isCopyCount(request.command);
       const isSilent = !awaitsFollower && this.#silence.isSilent(at, sentMs);
       if (isSilent) silent.add(partition);
-      if (at === node && !routes.hasMajority(partition)) this.#takeBack(asked);
+      if (at === node && !routes.hasMajority(partition)) this.#takeBack(request);
       if (at === undefined || at === node) return;
       const isReplaced = isSilent && (routes.leaderOf(partition) ?? at) !== at;
-      if (isReplaced || !routes.isReachable(at)) this.#takeBack(asked);
+      if (isReplaced || !routes.isReachable(at)) this.#takeBack(request);
     });
     // Those that cannot go on are held again meanwhile.
     const partitions = [...this.held.keys()];
     for (const partition of partitions) {
-      this.#sift(partition, (asked, isFirst) => this.#doWithout(asked) || (isFirst && this.#go(asked)));
+      this.#sift(partition, (request, isFirst) => this.#doWithout(request) || (isFirst && this.#go(request)));
     }
     for (const partition of silent) this.#parts.suspect(partition);
   }
@@ -219,116 +219,116 @@ export class Commands {
   }
 
   /** Holds on to those commands of a partition that `leaves` does not take. `isFirst`: none before it stays. */
-  #sift(partition: number, leaves: (asked: Asked, isFirst: boolean) => boolean): void {
+  #sift(partition: number, leaves: (request: PendingRequest, isFirst: boolean) => boolean): void {
     const held = this.held.get(partition) ?? [];
     this.held.delete(partition);
-    for (const asked of held) if (!asked.isOver && !leaves(asked, !this.holds(partition))) this.#hold(asked);
+    for (const request of held) if (!request.isOver && !leaves(request, !this.holds(partition))) this.#hold(request);
   }
 
   /** Sends it to the leader. False: none is known, or can be reached. */
-  #go(asked: Asked): boolean {
+  #go(request: PendingRequest): boolean {
     const { clock, counts, node, routes } = this.#parts;
-    const { arc, body, level, writes } = asked.command;
-    const { partition } = asked;
+    const { arc, body, level, writes } = request.command;
+    const { partition } = request;
     // A local level waits until this node can serve it: a leader's majority may have no replica in this data centre.
-    if (asked.mayBeWeak && asked.demand.weak?.isSloppy === false) return false;
+    if (request.mayBeWeak && request.demand.weak?.isSloppy === false) return false;
     const to = routes.to(partition);
     if (to === undefined) return false;
-    if (!this.#parts.hints().areDelivered(partition, asked.afterHint)) {
+    if (!this.#parts.hints().areDelivered(partition, request.afterHint)) {
       this.#behindHints.add(partition);
       return false;
     }
     const nowMs = clock.monotonicMs();
-    const mostMs = writes && asked.mayBeWeak ? LEADER_PATIENCE_MS : Number.POSITIVE_INFINITY;
-    const withinMs = Math.max(0, Math.floor(Math.min(asked.deadlineMs - nowMs, mostMs)));
-    if (asked.attempt === 0 && body.length > 0)
+    const mostMs = writes && request.mayBeWeak ? LEADER_PATIENCE_MS : Number.POSITIVE_INFINITY;
+    const withinMs = Math.max(0, Math.floor(Math.min(request.deadlineMs - nowMs, mostMs)));
+    if (request.attempt === 0 && body.length > 0)
       counts.routed(writes ? 'write' : 'read', to === node ? 'here' : 'forwarded');
-    if (writes && !asked.isAgain) asked.firstSent = this.#parts.stamp();
-    asked.at = to;
-    asked.attempt += 1;
-    asked.sentMs = this.#silence.awakeMs;
-    asked.beginByMs = nowMs + withinMs;
-    const { attempt, firstSent, isAgain } = asked;
-    const { count } = asked.name;
+    if (writes && !request.isAgain) request.firstSent = this.#parts.stamp();
+    request.at = to;
+    request.attempt += 1;
+    request.sentMs = this.#silence.awakeMs;
+    request.beginByMs = nowMs + withinMs;
+    const { attempt, firstSent, isAgain } = request;
+    const { count } = request.id;
     const sent = { count, attempt, partition, arc, firstSent, withinMs, level, writes, isAgain, isFetch: false, body };
     this.#parts.send(to, sent, nowMs);
     return true;
   }
 
   /** Serves or refuses a command for which no leader is to be had. False: it waits on. */
-  #doWithout(asked: Asked): boolean {
+  #doWithout(request: PendingRequest): boolean {
     const { clock, routes } = this.#parts;
-    const { partition } = asked;
+    const { partition } = request;
     const isCutOff = !routes.hasMajority(partition, LEADER_PATIENCE_MS) && routes.to(partition) === undefined;
-    const hasWaited = this.#silence.awakeMs - asked.askedMs >= LEADER_PATIENCE_MS;
-    if (!isCutOff && !hasWaited && asked.demand.weak?.isFallback !== false) return false;
-    if (clock.monotonicMs() >= asked.strayUntilMs && this.#weaken(asked)) return true;
-    if (!isCutOff || asked.mayBeWeak || asked.mayHaveWritten) return false;
-    this.#end(asked, unavailable(asked, NO_MAJORITY));
+    const hasWaited = this.#silence.awakeMs - request.receivedMs >= LEADER_PATIENCE_MS;
+    if (!isCutOff && !hasWaited && request.demand.weak?.isFallback !== false) return false;
+    if (clock.monotonicMs() >= request.strayUntilMs && this.#weaken(request)) return true;
+    if (!isCutOff || request.mayBeWeak || request.mayHaveWritten) return false;
+    this.#end(request, unavailable(request, NO_MAJORITY));
     return true;
   }
 
-  #weaken(asked: Asked): boolean {
-    const weak = asked.mayBeWeak ? this.#parts.weaken(asked, (outcome) => this.#end(asked, outcome)) : 'never';
-    if (weak === 'never') asked.mayBeWeak = false;
+  #weaken(request: PendingRequest): boolean {
+    const weak = request.mayBeWeak ? this.#parts.weaken(request, (outcome) => this.#end(request, outcome)) : 'never';
+    if (weak === 'never') request.mayBeWeak = false;
     if (typeof weak === 'string') return false;
-    this.#parts.counts.routed(asked.command.writes ? 'write' : 'read', 'here');
-    asked.weak = weak;
+    this.#parts.counts.routed(request.command.writes ? 'write' : 'read', 'here');
+    request.weak = weak;
     this.#weak.add(weak);
     weak.begin();
     return true;
   }
 
   /** Too few followers are level. They are waited for while they can be reached: a join takes a moment. */
-  #short(asked: Asked): void {
+  #short(request: PendingRequest): void {
     const { routes } = this.#parts;
-    const { command, demand } = asked;
+    const { command, demand } = request;
     const isNear = (node: number): boolean => routes.isReachable(node);
     const mayJoin = demand.beyond.every(({ nodes, count }) => nodes.filter(isNear).length >= count);
-    if (mayJoin || asked.isAgain) return this.#hold(asked);
+    if (mayJoin || request.isAgain) return this.#hold(request);
     const text = `${command.level} wants ${demand.disks} replicas, and fewer can be reached; nothing was written`;
-    this.#end(asked, rejected('unavailable', text));
+    this.#end(request, rejected('unavailable', text));
   }
 
-  #hold(asked: Asked): void {
-    const { partition } = asked;
+  #hold(request: PendingRequest): void {
+    const { partition } = request;
     const held = this.held.get(partition) ?? [];
     this.held.set(partition, held);
-    asked.at = undefined;
+    request.at = undefined;
     let at = held.length;
-    while (at > 0 && (held[at - 1] as Asked).name.count > asked.name.count) at -= 1;
-    held.splice(at, 0, asked);
+    while (at > 0 && (held[at - 1] as PendingRequest).id.count > request.id.count) at -= 1;
+    held.splice(at, 0, request);
   }
 
   /** The node that has it is not waited for any more. The next leader may know what became of it. */
-  #takeBack(asked: Asked): void {
-    asked.isAgain = true;
-    if (asked.command.writes) asked.strayUntilMs = asked.beginByMs;
-    this.#hold(asked);
+  #takeBack(request: PendingRequest): void {
+    request.isAgain = true;
+    if (request.command.writes) request.strayUntilMs = request.beginByMs;
+    this.#hold(request);
   }
 
-  #end(asked: Asked, outcome: LedOutcome): void {
-    asked.isOver = true;
-    this.#parts.deadlines.cancel(asked);
-    this.#open.take(asked.name.count);
-    if (asked.weak !== undefined) {
-      asked.weak.close();
-      this.#weak.delete(asked.weak);
+  #end(request: PendingRequest, outcome: RequestOutcome): void {
+    request.isOver = true;
+    this.#parts.deadlines.cancel(request);
+    this.#open.take(request.id.count);
+    if (request.weak !== undefined) {
+      request.weak.close();
+      this.#weak.delete(request.weak);
     }
-    asked.onEnd(this.#counted(asked.command, outcome));
+    request.onEnd(this.#counted(request.command, outcome));
   }
 
-  #counted({ body, writes }: LedCommand, outcome: LedOutcome): LedOutcome {
+  #counted({ body, writes }: RoutedRequest, outcome: RequestOutcome): RequestOutcome {
     if (body.length > 0) this.#parts.counts.endedSo(writes ? 'write' : 'read', endOf(writes, outcome));
     return outcome;
   }
 }
 
-function unavailable({ command }: Asked, why: string): LedOutcome {
+function unavailable({ command }: PendingRequest, why: string): RequestOutcome {
   return rejected('unavailable', command.writes ? `${why}; nothing was written` : why);
 }
 
-function endOf(writes: boolean, outcome: LedOutcome): EndedHow {
+function endOf(writes: boolean, outcome: RequestOutcome): EndedHow {
   if (outcome.outcome === 'rejected') return outcome.code;
   if (outcome.outcome === 'unknown') return 'unknown';
   return writes ? 'applied' : 'answered';

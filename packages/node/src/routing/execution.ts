@@ -16,18 +16,18 @@ import type { CommandName } from '@torc/cluster/replication/messages';
 import { isConfirmed, isMet, type Quorum } from '@torc/cluster/quorum/demand';
 import { runAside } from '@torc/storage/run-aside';
 import type { EngineKey } from '@torc/storage/key';
-import type { EngineCopies } from '../leader/engine-copies.ts';
-import type { FrameBatches } from '../leader/frame-batches.ts';
-import { type CommandResult, type CommandRunner, isCopyCount } from '../leader/led-command.ts';
+import type { EngineCopies } from '../replication/engine-copies.ts';
+import type { FrameBatches } from '../replication/frame-batches.ts';
+import { type CommandResult, type CommandRunner, isCopyCount } from '../request.ts';
 import type { NodeParts } from '../node.ts';
 import type { CommandEnd, SentCommand } from './command-codec.ts';
 import type { Routes } from './routes.ts';
 import { SerialMap } from './serial-map.ts';
 
 /** A command where it is to run. */
-export interface Errand {
+export interface ForwardedRequest {
   readonly command: SentCommand;
-  readonly name: CommandName;
+  readonly id: CommandName;
   /** A time that this node's monotonic clock had passed when the command was sent. */
   readonly sentMs: number;
   /** Called once, unless the node goes down or the sender's time is up. */
@@ -49,12 +49,12 @@ export interface ExecutionParts {
 export type ExpireOutcome = 'done' | 'not-leader' | 'refused';
 
 interface Waiting {
-  readonly errand: Errand;
+  readonly request: ForwardedRequest;
   readonly end: CommandEnd;
   /** The frame that has its changes. */
   readonly number: number | undefined;
   readonly heldBy: CommandResult['heldBy'];
-  /** Until when it waits for more than a majority. `Errand.sentMs` would not do: it falls behind on an idle link. */
+  /** Until when it waits for more than a majority. `ForwardedRequest.sentMs` would not do: it falls behind on an idle link. */
   untilMs?: number;
 }
 
@@ -75,7 +75,7 @@ export class Execution {
   /** By partition that is led here. */
   readonly #servedSinceMs = new Map<number, number>();
   /** Commands whose keys are being loaded, by name. A later attempt takes the place of an earlier one. */
-  readonly #loading = new Map<string, Errand>();
+  readonly #loading = new Map<string, ForwardedRequest>();
   #tokens = 0;
 
   constructor(parts: ExecutionParts) {
@@ -96,23 +96,23 @@ export class Execution {
     this.#servedSinceMs.delete(partition);
   }
 
-  execute(errand: Errand, nowMs: number): void {
-    const { command, sentMs } = errand;
+  execute(request: ForwardedRequest, nowMs: number): void {
+    const { command, sentMs } = request;
     const { partition } = command;
     const leadership = this.#parts.leadership();
-    if (this.#loading.size > 0) this.#loading.delete(nameText(errand.name));
+    if (this.#loading.size > 0) this.#loading.delete(nameText(request.id));
     const sinceMs = this.#servedSinceMs.get(partition) ?? Number.POSITIVE_INFINITY;
     const isInTime = sentMs >= sinceMs && nowMs <= sentMs + command.withinMs;
     if (leadership?.canRun(partition) !== true || !isInTime || !this.#parts.routes.hasMajority(partition)) {
-      return errand.onEnd(errand.command, endWithout('elsewhere', leadership?.leaderOf(partition)));
+      return request.onEnd(request.command, endWithout('elsewhere', leadership?.leaderOf(partition)));
     }
-    if (isCopyCount(command)) return this.#countCopies(leadership, errand, nowMs);
-    if (command.writes && command.isAgain && !this.#isNew(leadership, errand)) return;
+    if (isCopyCount(command)) return this.#countCopies(leadership, request, nowMs);
+    if (command.writes && command.isAgain && !this.#isNew(leadership, request)) return;
     for (const quorum of this.#beyondOf(command)) {
       const level = leadership.replicasWith(partition, 0).filter((node) => this.#parts.routes.isReachable(node));
-      if (!isMet(quorum, level)) return errand.onEnd(errand.command, endWithout('short'));
+      if (!isMet(quorum, level)) return request.onEnd(request.command, endWithout('short'));
     }
-    this.#run(leadership, errand);
+    this.#run(leadership, request);
   }
 
   /** Deletes the key's values that have expired at `cutoffMs`, for the background sweep. No commit is awaited. */
@@ -135,15 +135,15 @@ export class Execution {
     const beyond = this.#beyond;
     this.#beyond = [];
     for (const waiting of beyond) {
-      waiting.untilMs ??= nowMs + waiting.errand.command.withinMs;
+      waiting.untilMs ??= nowMs + waiting.request.command.withinMs;
       if (nowMs <= waiting.untilMs) this.#answer(waiting);
     }
   }
 
   /** This node stopped leading before the command was committed. */
   left(token: number): void {
-    const errand = this.#waiting.take(token)?.errand;
-    errand?.onEnd(errand.command, endWithout('left'));
+    const request = this.#waiting.take(token)?.request;
+    request?.onEnd(request.command, endWithout('left'));
   }
 
   /** All that waits goes to the next leader. */
@@ -156,39 +156,39 @@ export class Execution {
   doubled(): void {
     const loading = [...this.#loading.values()];
     this.#loading.clear();
-    for (const errand of loading) errand.onEnd(errand.command, endWithout('elsewhere'));
+    for (const request of loading) request.onEnd(request.command, endWithout('elsewhere'));
   }
 
-  #run(leadership: Leadership, errand: Errand): void {
+  #run(leadership: Leadership, request: ForwardedRequest): void {
     const { copies, frames, node } = this.#parts;
-    const { body, firstSent, level, partition } = errand.command;
+    const { body, firstSent, level, partition } = request.command;
     const { clock } = node.ports;
     copies.begin(firstSent);
     const result = body.length === 0 ? BARRIER : this.#parts.runner().run(body);
     const { expired } = node.recordStore.running;
     const changes = copies.written();
-    if (result instanceof Promise) return this.#executeAfter(result, errand);
+    if (result instanceof Promise) return this.#executeAfter(result, request);
     const { heldBy, reply } = result;
     const end: CommandEnd = { what: 'answered', reply, leader: 0 };
     if (changes === undefined) {
       // It met a damaged block: the next leader answers.
-      if (!leadership.canRun(partition)) return errand.onEnd(errand.command, endWithout('elsewhere'));
+      if (!leadership.canRun(partition)) return request.onEnd(request.command, endWithout('elsewhere'));
       const seen = Math.max(frames.frameOf(result.pendingBatch), this.#bury(leadership, partition, expired));
-      const token = this.#token({ errand, end, number: undefined, heldBy });
+      const token = this.#token({ request, end, number: undefined, heldBy });
       return leadership.whenRead(partition, seen, token, isConfirmed(level), clock.monotonicMs());
     }
-    const written = leadership.wrote(partition, changes, errand.name, result.isForeseen ? undefined : reply);
+    const written = leadership.wrote(partition, changes, request.id, result.isForeseen ? undefined : reply);
     frames.wrote(copies.batch, written);
     const number = Math.max(written, this.#bury(leadership, partition, expired));
-    leadership.whenWritten(partition, number, this.#token({ errand, end, number, heldBy }));
+    leadership.whenWritten(partition, number, this.#token({ request, end, number, heldBy }));
   }
 
   /** Waits here even if too few followers are caught up: held at its sender, it would delay the commands behind it. */
-  #countCopies(leadership: Leadership, errand: Errand, nowMs: number): void {
-    const { partition } = errand.command;
+  #countCopies(leadership: Leadership, request: ForwardedRequest, nowMs: number): void {
+    const { partition } = request.command;
     const number = leadership.lastFrameOf(partition);
     const heldBy = (nodes: readonly number[]): Uint8Array => Uint8Array.of(nodes.length);
-    const token = this.#token({ errand, end: endWithout('answered'), number, heldBy });
+    const token = this.#token({ request, end: endWithout('answered'), number, heldBy });
     leadership.whenRead(partition, number, token, false, nowMs);
   }
 
@@ -220,28 +220,28 @@ export class Execution {
     return number;
   }
 
-  #executeAfter(loaded: Promise<void>, errand: Errand): void {
+  #executeAfter(loaded: Promise<void>, request: ForwardedRequest): void {
     const { clock } = this.#parts.node.ports;
-    const name = nameText(errand.name);
-    this.#loading.set(name, errand);
+    const id = nameText(request.id);
+    this.#loading.set(id, request);
     const execute = (): void => {
-      if (this.#loading.get(name) !== errand) return;
-      this.execute(errand, clock.monotonicMs());
+      if (this.#loading.get(id) !== request) return;
+      this.execute(request, clock.monotonicMs());
       this.#parts.wake();
     };
     void runAside(clock, loaded.then(execute));
   }
 
   #answer(waiting: Waiting): void {
-    const { errand, end, heldBy, number } = waiting;
-    const { partition } = errand.command;
-    const beyond = number === undefined ? NONE : this.#beyondOf(errand.command);
-    if (heldBy === undefined && beyond.length === 0) return errand.onEnd(errand.command, end);
+    const { request, end, heldBy, number } = waiting;
+    const { partition } = request.command;
+    const beyond = number === undefined ? NONE : this.#beyondOf(request.command);
+    if (heldBy === undefined && beyond.length === 0) return request.onEnd(request.command, end);
     const nodes = this.#parts.leadership()?.replicasWith(partition, number) ?? [];
     // The next leader leads already: it can tell which disks have the write.
-    if (nodes.length === 0) return errand.onEnd(errand.command, beyond.length === 0 ? end : endWithout('left'));
+    if (nodes.length === 0) return request.onEnd(request.command, beyond.length === 0 ? end : endWithout('left'));
     if (!beyond.every((quorum) => isMet(quorum, nodes))) this.#beyond.push(waiting);
-    else errand.onEnd(errand.command, heldBy === undefined ? end : { ...end, reply: heldBy(nodes) });
+    else request.onEnd(request.command, heldBy === undefined ? end : { ...end, reply: heldBy(nodes) });
   }
 
   #beyondOf(command: SentCommand): readonly Quorum[] {
@@ -252,14 +252,14 @@ export class Execution {
   }
 
   /** False: it has run, or nobody can tell, and is answered so. */
-  #isNew(leadership: Leadership, errand: Errand): boolean {
-    const { firstSent, partition } = errand.command;
-    const { was, number, reply } = leadership.earlier(partition, errand.name, firstSent);
+  #isNew(leadership: Leadership, request: ForwardedRequest): boolean {
+    const { firstSent, partition } = request.command;
+    const { was, number, reply } = leadership.earlier(partition, request.id, firstSent);
     if (was === 'new') return true;
     const end: CommandEnd = reply.length === 0 ? endWithout('done') : { what: 'answered', reply, leader: 0 };
     if (was === 'done')
-      leadership.whenWritten(partition, number, this.#token({ errand, end, number, heldBy: undefined }));
-    else errand.onEnd(errand.command, endWithout('unknown'));
+      leadership.whenWritten(partition, number, this.#token({ request, end, number, heldBy: undefined }));
+    else request.onEnd(request.command, endWithout('unknown'));
     return false;
   }
 

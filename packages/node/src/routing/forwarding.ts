@@ -4,7 +4,7 @@ import { ARCS } from '@torc/base/ports/transport';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { Peers } from '../peers/peers.ts';
 import { encodeCommands, encodeResults, HEAD_BYTES, type SentCommand, type SentEnd } from './command-codec.ts';
-import { PeerClocks } from './peer-clocks.ts';
+import { PeerClockBounds } from './peer-clock-bounds.ts';
 
 /** A message has about so much, or one item. */
 const MESSAGE_BYTES = 512 * 1024;
@@ -23,7 +23,7 @@ interface Leaving {
 }
 
 export class Forwarding {
-  readonly clocks: PeerClocks = new PeerClocks();
+  readonly clocks: PeerClockBounds = new PeerClockBounds();
   readonly #parts: ForwardingParts;
   readonly #leaving = new Map<number, Leaving>();
   readonly #results = new Map<number, SentEnd[]>();

@@ -9,7 +9,7 @@ import type { Level } from '@torc/base/level';
 import type { Leadership } from '@torc/cluster/leadership';
 import type { PartitionNumbers } from '@torc/cluster/topology/partition-numbers';
 import type { Engine } from '@torc/storage/engine';
-import type { RunningCommand } from '../replica/running-command.ts';
+import type { RunningCommand } from '../store/running-command.ts';
 import type { RequestCounts } from './request-counts.ts';
 
 export interface LocalParts {

@@ -13,10 +13,10 @@ import { HintMaker } from '../hints/hint-maker.ts';
 import type { HintPolicy } from '../hints/hint-policy.ts';
 import { Nearby } from '../hints/nearby.ts';
 import { WeakCommand, type WeakHost } from '../hints/weak-command.ts';
-import type { EngineCopies } from '../leader/engine-copies.ts';
-import type { FrameBatches } from '../leader/frame-batches.ts';
-import type { CommandRunner, LedCommand, LedOutcome, WithoutMajority } from '../leader/led-command.ts';
-import type { Partitions } from '../leader/partitions.ts';
+import type { EngineCopies } from '../replication/engine-copies.ts';
+import type { FrameBatches } from '../replication/frame-batches.ts';
+import type { CommandRunner, RoutedRequest, RequestOutcome, WithoutMajority } from '../request.ts';
+import type { Partitions } from '../replication/partitions.ts';
 import type { NodeParts } from '../node.ts';
 import { rejected } from '../outcome.ts';
 import type { Deadlines } from '../time/deadlines.ts';
@@ -24,13 +24,13 @@ import { SKEW_MS } from '../peers/receive-message.ts';
 import type { Peers } from '../peers/peers.ts';
 import { RequestCounts } from './request-counts.ts';
 import type { RingView } from '../membership/ring-view.ts';
-import type { RecoveryStatus } from '../replica/recovery-status.ts';
-import type { Asked } from './asked.ts';
-import { Execution, endWithout, type Errand, type ExpireOutcome } from './execution.ts';
+import type { RecoveryStatus } from '../store/recovery-status.ts';
+import type { PendingRequest } from './pending-request.ts';
+import { Execution, endWithout, type ForwardedRequest, type ExpireOutcome } from './execution.ts';
 import { type CommandsMessage, decodeCommandMessage, type SentCommand } from './command-codec.ts';
 import { Commands, DOUBLED } from './commands.ts';
 import { Forwarding } from './forwarding.ts';
-import { LeaderSteering } from './leader-steering.ts';
+import { LeaderAffinity } from '../balancing/leader-affinity.ts';
 import { LocalCommands, type LocalParts } from './local-commands.ts';
 import { Routes } from './routes.ts';
 
@@ -58,7 +58,7 @@ export interface RouterParts extends Pick<LocalParts, 'placing' | 'hasCopy'> {
 /** The connection on which a peer's commands come. */
 interface Caller {
   readonly sinceMs: number;
-  readonly onEnd: Errand['onEnd'];
+  readonly onEnd: ForwardedRequest['onEnd'];
 }
 
 /** Of a command whose arc spans several partitions: no node leads it, so it goes back to its sender. */
@@ -86,7 +86,7 @@ export class Router {
   /** Commands that wanted a leader, and were served without. */
   sloppyCommands = 0;
   readonly #parts: RouterParts;
-  readonly #steering: LeaderSteering;
+  readonly #affinity: LeaderAffinity;
   readonly #commands: Commands;
   readonly #execution: Execution;
   readonly #forwarding: Forwarding;
@@ -99,11 +99,11 @@ export class Router {
     const { identity, ports, stamps } = parts.node;
     const { clock } = ports;
     const [routes, node] = [new Routes(parts), identity.actor];
-    const onEnd: Errand['onEnd'] = (command, end) => this.#commands.took(node, command, end);
+    const onEnd: ForwardedRequest['onEnd'] = (command, end) => this.#commands.took(node, command, end);
     this.#parts = parts;
     this.routes = routes;
-    this.#steering = new LeaderSteering({ ...parts, clock, counts: this.counts });
-    this.gathering = this.#steering.gathering;
+    this.#affinity = new LeaderAffinity({ ...parts, clock, counts: this.counts });
+    this.gathering = this.#affinity.gathering;
     this.#execution = new Execution({ ...parts, routes });
     this.#forwarding = new Forwarding({ ...parts, clock, stamps });
     this.#weakHost = this.#makeWeakHost();
@@ -119,12 +119,12 @@ export class Router {
       send: (to, command, sentMs) => {
         if (to !== node) return this.#forwarding.send(to, command, sentMs);
         this.#execution.execute(
-          { command, name: { node, boot: parts.life, count: command.count }, sentMs, onEnd },
+          { command, id: { node, boot: parts.life, count: command.count }, sentMs, onEnd },
           sentMs,
         );
         parts.wake();
       },
-      weaken: (asked, onWeakEnd) => this.#weaken(asked, onWeakEnd),
+      weaken: (request, onWeakEnd) => this.#weaken(request, onWeakEnd),
       suspect: (partition) => parts.leadership()?.suspect(partition, clock.monotonicMs()),
     });
     this.local = new LocalCommands({
@@ -161,7 +161,7 @@ export class Router {
     return partitions.some((partition) => !this.routes.hasMajority(partition));
   }
 
-  run(command: LedCommand, deadlineMs: number, onEnd: (outcome: LedOutcome) => void): void {
+  run(command: RoutedRequest, deadlineMs: number, onEnd: (outcome: RequestOutcome) => void): void {
     const partition = this.#parts.partitions().ofArc(command.arc);
     if (partition === undefined) return onEnd(rejected('unavailable', DOUBLED));
     const refusal = this.routes.refusal(partition);
@@ -227,7 +227,7 @@ export class Router {
     this.routes.look(nowMs);
     this.#commands.tick(nowMs);
     const leadership = this.#parts.leadership();
-    if (leadership !== undefined) this.#steering.tick(leadership, this.#execution.servesAny, nowMs);
+    if (leadership !== undefined) this.#affinity.tick(leadership, this.#execution.servesAny, nowMs);
   }
 
   endTurn(nowMs: number): void {
@@ -239,7 +239,7 @@ export class Router {
   #serve(from: number, { commands, life, sentMs }: CommandsMessage, nowMs: number): void {
     const { onEnd, sinceMs } = this.#callerOf(from, nowMs);
     const writes = commands.reduce((count, command) => count + Number(command.writes), 0);
-    this.#steering.served(from, commands.length, writes);
+    this.#affinity.served(from, commands.length, writes);
     for (const command of commands) {
       const { count, partition } = command;
       if (command.isFetch) {
@@ -257,7 +257,7 @@ export class Router {
       // Names are trusted by their stamps: the command must not run below the one that it was sent with.
       this.#parts.node.stamps.adopt(command.firstSent, SKEW_MS);
       if (command.body.length > 0) this.counts.routed(command.writes ? 'write' : 'read', 'for-peer');
-      this.#execution.execute({ command, name: { node: from, boot: life, count }, sentMs, onEnd }, nowMs);
+      this.#execution.execute({ command, id: { node: from, boot: life, count }, sentMs, onEnd }, nowMs);
     }
   }
 
@@ -265,7 +265,7 @@ export class Router {
   #callerOf(node: number, nowMs: number): Caller {
     const known = this.#callers.get(node);
     if (known !== undefined) return known;
-    const onEnd: Errand['onEnd'] = ({ attempt, count }, { what, reply, leader }) => {
+    const onEnd: ForwardedRequest['onEnd'] = ({ attempt, count }, { what, reply, leader }) => {
       if (this.#callers.get(node)?.onEnd !== onEnd) return;
       this.#forwarding.answer(node, { count, attempt, what, reply, leader });
       this.#parts.wake();
@@ -275,7 +275,7 @@ export class Router {
     return caller;
   }
 
-  #fetch(command: SentCommand, onEnd: Errand['onEnd']): void {
+  #fetch(command: SentCommand, onEnd: ForwardedRequest['onEnd']): void {
     const { body } = command;
     const gathered = new Gathered();
     const keys = gathered.addList(body);
@@ -287,21 +287,21 @@ export class Router {
     });
   }
 
-  #weaken(asked: Asked, onEnd: (outcome: LedOutcome) => void): WeakCommand | 'never' | 'later' {
-    const { command, name } = asked;
-    const demand = asked.demand.weak;
+  #weaken(request: PendingRequest, onEnd: (outcome: RequestOutcome) => void): WeakCommand | 'never' | 'later' {
+    const { command, id } = request;
+    const demand = request.demand.weak;
     if (demand === undefined || (demand.isFallback && this.#parts.withoutMajority === 'refuse')) return 'never';
     if (this.#weakHost.hints() === undefined) return 'later';
     const keys = this.#parts.runner().plainKeys(command.body);
-    const sentStamp = asked.mayHaveWritten ? asked.firstSent : 0;
+    const sentStamp = request.mayHaveWritten ? request.firstSent : 0;
     // Beside the version that a leader made of it, the write would be a second sibling.
     if (keys === undefined || (sentStamp > 0 && keys.some((key) => this.#weakHost.maker.keepsSiblings(key))))
       return 'never';
     if (demand.isFallback) this.sloppyCommands += 1;
     return new WeakCommand(this.#weakHost, {
       command,
-      partition: () => asked.partition,
-      name,
+      partition: () => request.partition,
+      id,
       keys,
       demand,
       sentStamp,
@@ -322,7 +322,7 @@ export class Router {
       maker: new HintMaker(node, () => copies.hinted.memoryBytes >= parts.policy.hintBytes),
       hints: () => (trusted()?.isPlaced === true && parts.ring.keepsHints ? trusted()?.hints : undefined),
       isReachable: (peer) => this.routes.isReachable(peer),
-      nextName: () => this.#commands.nextName(),
+      nextId: () => this.#commands.nextId(),
       standInsOf: (partition) => parts.partitions().standInsOf(partition),
       fetch: (to, count, arc, body, isStandIn) => {
         const partition = this.#partitionOf(arc);

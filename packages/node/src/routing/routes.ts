@@ -2,7 +2,7 @@
 import type { Leadership } from '@torc/cluster/leadership';
 import { type Demand, demandOf, type Impossible } from '@torc/cluster/quorum/demand';
 import type { Level } from '@torc/base/level';
-import type { Partitions } from '../leader/partitions.ts';
+import type { Partitions } from '../replication/partitions.ts';
 import { rejected, type Rejected } from '../outcome.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { RingView } from '../membership/ring-view.ts';

@@ -5,7 +5,7 @@ import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
 import { demandOf } from '@torc/cluster/quorum/demand';
 import type { SentCommand } from '../../src/routing/command-codec.ts';
 import { Commands } from '../../src/routing/commands.ts';
-import type { LedOutcome } from '../../src/leader/led-command.ts';
+import type { RequestOutcome } from '../../src/request.ts';
 import { Deadlines } from '../../src/time/deadlines.ts';
 import { RequestCounts } from '../../src/routing/request-counts.ts';
 import { SimClock } from '@torc/sim/clock';
@@ -66,7 +66,7 @@ function world(): World {
     }),
     ask: (text: string, writes = true): void => {
       const command = { arc: 7, body: new TextEncoder().encode(text), writes, level: 'quorum' } as const;
-      self.commands.run(command, 7, clock.monotonicMs() + 1000, ({ outcome, ...rest }: LedOutcome) =>
+      self.commands.run(command, 7, clock.monotonicMs() + 1000, ({ outcome, ...rest }: RequestOutcome) =>
         ends.push(`${text} ${'code' in rest ? rest.code : outcome}`),
       );
     },

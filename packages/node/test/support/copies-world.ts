@@ -13,11 +13,11 @@ import { enginePorts } from '@torc/sim/runs/engine-setting';
 import { Scheduler } from '@torc/sim/scheduler';
 import { composeParts } from '../../src/compose.ts';
 import { changesIn } from '@torc/cluster/replication/changes';
-import { EngineCopies } from '../../src/leader/engine-copies.ts';
-import { Partitions } from '../../src/leader/partitions.ts';
+import { EngineCopies } from '../../src/replication/engine-copies.ts';
+import { Partitions } from '../../src/replication/partitions.ts';
 import { TorcNode, type NodeParts } from '../../src/node.ts';
 import type { NodeOptions } from '../../src/options.ts';
-import { NextVersion, ReadView } from '../../src/replica/views.ts';
+import { NextVersion, ReadView } from '../../src/store/views.ts';
 import { OPTIONS } from './node-world.ts';
 
 const PARTITION_BITS = 1;

@@ -15,7 +15,7 @@ import { storageJobs } from '@torc/storage/jobs';
 import { compose } from '../../src/compose.ts';
 import type { NodeListener, TorcNode } from '../../src/node.ts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '../../src/options.ts';
-import { NextVersion, ReadView } from '../../src/replica/views.ts';
+import { NextVersion, ReadView } from '../../src/store/views.ts';
 
 export const OPTIONS: NodeOptions = {
   ...DEFAULT_NODE_OPTIONS,

@@ -2,8 +2,8 @@
  * Changes of members at a lone node: it becomes a ring of one when the first node is added, and not before. There is no way
  * back, so every check that the ring would make comes first.
  */
-import { planFirstAddition } from '@torc/node/api/first-addition';
-import type { ChangeStatus, Refused } from '@torc/node/api/growth-types';
+import { planFirstAddition } from '@torc/node/admin/first-addition';
+import type { ChangeStatus, Refused } from '@torc/node/admin/growth-types';
 import { FIRST_PARTITIONS } from '@torc/node/membership/first-topology';
 import type { TorcNode } from '@torc/node/node';
 import { PeerDialer } from '../peer-auth/peer-dialer.ts';

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { assert } from '@torc/base/assert';
 import type { Bucket } from '@torc/node/bucket';
 import { enrol, MembershipError, REJOIN_ADVICE, requireNotRemoved } from '@torc/node/membership/enrol';
-import type { RingApi, Topology } from '@torc/node/api/ring-api';
+import type { RingApi, Topology } from '@torc/node/admin/ring-api';
 import type { Member, Membership } from '@torc/node/member';
 import type { NodePorts } from '@torc/node/compose';
 import type { NodeLog } from '../log/node-log.ts';

@@ -1,8 +1,8 @@
 /** `torc recover` towards the members: finds the partitions that can elect no leader, and takes the steps that help. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { groupBy } from '@torc/base/group-by';
-import type { NamedReport } from '@torc/node/leader/recovery/recovery';
-import { type StuckPartition, stuckPartitions } from '@torc/node/leader/recovery/stuck-partitions';
+import type { NamedReport } from '@torc/node/replication/recovery/recovery';
+import { type StuckPartition, stuckPartitions } from '@torc/node/replication/recovery/stuck-partitions';
 import { AskError } from '../net/ask-server.ts';
 import type { Status } from '../status.ts';
 

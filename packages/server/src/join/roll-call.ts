@@ -7,7 +7,7 @@ import { pid } from 'node:process';
 import { DiskError } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
-import type { Topology } from '@torc/node/api/ring-api';
+import type { Topology } from '@torc/node/admin/ring-api';
 import type { NodeLog } from '../log/node-log.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { readMoves, writeMoves } from './addresses-file.ts';
@@ -18,7 +18,7 @@ import type { ListedMember, MemberAddress } from './peer-list.ts';
 import { type Presence, presenceLine, type Question } from './questions.ts';
 import { rosterOf } from './roster.ts';
 
-/** Published in `docs/operating/limits.md`. `PeerClocks` calls the members that do answer. */
+/** Published in `docs/operating/limits.md`. `ClockSkewMonitor` calls the members that do answer. */
 const RECALL_MS = 1000;
 
 export interface RollCallParts {

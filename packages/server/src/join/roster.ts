@@ -2,8 +2,8 @@
  * The members of a topology with their addresses. A ring's first topology has none, because every founder computes it
  * from its list; the first change of members writes them all into it.
  */
-import type { Topology } from '@torc/node/api/ring-api';
-import type { JoiningNode } from '@torc/node/api/growth-types';
+import type { Topology } from '@torc/node/admin/ring-api';
+import type { JoiningNode } from '@torc/node/admin/growth-types';
 import { addressText, parseAddress } from './node-address.ts';
 import type { ListedMember } from './peer-list.ts';
 

@@ -1,5 +1,5 @@
 /** Logs the verdicts of gossip, from the figures that `NodeWatch` polls. Suspicions are too frequent for the log. */
-import type { RingFigures } from '@torc/node/api/ring-api';
+import type { RingFigures } from '@torc/node/admin/ring-api';
 import type { NodeLog } from './node-log.ts';
 import { Spell } from './spell.ts';
 

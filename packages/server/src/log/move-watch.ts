@@ -1,5 +1,5 @@
 /** Logs when spares begin and cease to keep the replicas of a member, from the figures that `NodeWatch` polls. */
-import type { RingFigures } from '@torc/node/api/ring-api';
+import type { RingFigures } from '@torc/node/admin/ring-api';
 import type { NodeLog } from './node-log.ts';
 import { Spell } from './spell.ts';
 

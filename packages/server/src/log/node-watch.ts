@@ -5,7 +5,7 @@
  */
 import { CLOCKS_DIFFER_MS } from '@torc/base/clock-reading';
 import type { Clock, Timer } from '@torc/base/ports/clock';
-import type { RingApi, RingFigures } from '@torc/node/api/ring-api';
+import type { RingApi, RingFigures } from '@torc/node/admin/ring-api';
 import type { NodeFigures } from '@torc/node/node';
 import { ChangeWatch } from './change-watch.ts';
 import { GossipWatch } from './gossip-watch.ts';

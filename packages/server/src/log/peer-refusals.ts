@@ -1,15 +1,15 @@
 /** Tells of nodes that are turned away. They try again and again, and anybody may: one line in a while has to do. */
 import type { NodeLog } from './node-log.ts';
-import { Seldom } from './seldom.ts';
+import { LogThrottle } from './log-throttle.ts';
 
 /** The listener's `peer` is undefined if the handshake has an unknown version. */
 export function logRefusals(
   log: NodeLog,
   nowMs: () => number,
 ): (peer: { readonly node: string } | undefined, why: string) => void {
-  const seldom = new Seldom(nowMs);
+  const throttle = new LogThrottle(nowMs);
   return ({ node } = { node: 'unknown' }, why) =>
-    seldom.emit((untold) => {
+    throttle.emit((untold) => {
       if (why === 'leaders-differ') log.emit('leaders-differ', { peer: node, untold });
       else log.emit('peer-refused', { peer: node, why, untold });
     });

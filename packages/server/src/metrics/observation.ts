@@ -1,6 +1,6 @@
 /** The snapshot of figures that all metrics of one scrape read. */
 import type { DurationHistogram } from '@torc/base/duration-histogram';
-import type { RingApi, RingFigures } from '@torc/node/api/ring-api';
+import type { RingApi, RingFigures } from '@torc/node/admin/ring-api';
 import type { NodeFigures, TorcNode } from '@torc/node/node';
 import type { JobCounts } from '../log/job-watch.ts';
 import type { LogOutput } from '../log/log-output.ts';

@@ -1,6 +1,6 @@
 /** The verdicts of `/caught-up` and `/can-stop`. Each is the reason for a 503, or `undefined` for a 200. */
-import type { RingApi } from '@torc/node/api/ring-api';
-import type { RolloutStatus } from '@torc/node/api/rollout';
+import type { RingApi } from '@torc/node/admin/ring-api';
+import type { RolloutStatus } from '@torc/node/admin/rollout';
 import type { Observed } from './observation.ts';
 
 export class RolloutProbes {

@@ -2,7 +2,7 @@
  * A row of the command table: all that is told of a command, and what it does. COMMAND, its DOCS, the statistics and the
  * page `docs/concepts/commands.md` come from these rows and from nothing else.
  */
-import type { RingApi } from '@torc/node/api/ring-api';
+import type { RingApi } from '@torc/node/admin/ring-api';
 import type { EngineKey } from '@torc/storage/key';
 import type { Render } from './ring/parked-replies.ts';
 import type { RingHost } from './ring/ring-host.ts';

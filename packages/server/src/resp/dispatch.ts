@@ -2,7 +2,7 @@
  * From arguments to the call of a row: subcommands, the arity, rights, MULTI, which keeps commands for later, and whether
  * the command runs here and now. Errors are answered here, in Redis's words and order.
  */
-import type { LeaderApi } from '@torc/node/leader/led-command';
+import type { LeaderApi } from '@torc/node/request';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import type { RespDecoder } from '@torc/wire/resp/decoder';
 import { accessRefusal } from './access/refusal.ts';

@@ -6,7 +6,7 @@ import { assert } from '@torc/base/assert';
 import { CodecError, Refusal } from '@torc/base/errors';
 import type { Level } from '@torc/base/level';
 import { cutBytes } from '@torc/base/slab';
-import { DEFAULT_RING_API, RingApi } from '@torc/node/api/ring-api';
+import { DEFAULT_RING_API, RingApi } from '@torc/node/admin/ring-api';
 import type { NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';

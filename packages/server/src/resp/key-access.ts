@@ -2,8 +2,8 @@
  * Reads and writes of the key that an argument names, with what the reply waits for noted: a command that goes through here
  * cannot answer before the sync that it rests on.
  */
-import { KEEP, WRITE, type Change } from '@torc/node/replica/keyspace';
-import type { NextVersion, ReadView } from '@torc/node/replica/views';
+import { KEEP, WRITE, type Change } from '@torc/node/store/keyspace';
+import type { NextVersion, ReadView } from '@torc/node/store/views';
 import type { Session } from './session.ts';
 
 export { KEEP, WRITE };

@@ -4,7 +4,7 @@
 import type { Clock } from '@torc/base/ports/clock';
 import type { Socket } from 'node:net';
 import type { NodeListener, TorcNode } from '@torc/node/node';
-import type { CommandRunner } from '@torc/node/leader/led-command';
+import type { CommandRunner } from '@torc/node/request';
 import type { RespLimits } from '@torc/wire/resp/limits';
 import { diskUse } from '../directory/disk-use.ts';
 import { Users } from '../acl/users.ts';

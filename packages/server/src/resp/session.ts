@@ -3,9 +3,9 @@
  */
 import { cutCopy } from '@torc/base/slab';
 import type { TorcNode } from '@torc/node/node';
-import type { Keyspace } from '@torc/node/replica/keyspace';
-import { NextVersion, ReadView } from '@torc/node/replica/views';
-import type { Level } from '@torc/node/api/ring-api';
+import type { Keyspace } from '@torc/node/store/keyspace';
+import { NextVersion, ReadView } from '@torc/node/store/views';
+import type { Level } from '@torc/node/admin/ring-api';
 import { printableText } from '@torc/base/bytes';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { KeyFilter } from '../acl/rights.ts';

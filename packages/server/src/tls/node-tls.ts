@@ -1,6 +1,6 @@
 /** From the TLS settings of a node to its certificates, and their lines in the log. */
 import type { NodeLog } from '../log/node-log.ts';
-import { Seldom } from '../log/seldom.ts';
+import { LogThrottle } from '../log/log-throttle.ts';
 import { CredentialError } from '../process/credential-files.ts';
 import { type Certificates, loadCertificates } from './certificates.ts';
 import { daysLeft, WARNING_DAYS } from './expiry.ts';
@@ -48,9 +48,9 @@ export function clientTls(
   const { tlsPort: port, tlsAuthClients: authClients = 'yes' } = options;
   if (port === undefined) return undefined;
   if (certificates === undefined) throw new CredentialError('--tls-port needs --tls-cert-file and --tls-key-file');
-  const seldom = new Seldom(() => performance.now());
+  const throttle = new LogThrottle(() => performance.now());
   const failed = (client: string, why: string): void =>
-    seldom.emit((untold) => log.emit('handshake-failed', { client, why, untold }));
+    throttle.emit((untold) => log.emit('handshake-failed', { client, why, untold }));
   return { port, certificates, authClients, failed };
 }
 

@@ -1,7 +1,7 @@
 /** The verdicts of gossip in the log. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RingFigures } from '@torc/node/api/ring-api';
+import type { RingFigures } from '@torc/node/admin/ring-api';
 import { GossipWatch } from '../../src/log/gossip-watch.ts';
 
 test('a verdict, its end and a denial are logged once each, and a suspicion not at all', () => {

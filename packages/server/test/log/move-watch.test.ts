@@ -1,7 +1,7 @@
 /** Spares are logged for a member that is away, and not for the replicas that a change of members moves. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RingFigures } from '@torc/node/api/ring-api';
+import type { RingFigures } from '@torc/node/admin/ring-api';
 import { MoveWatch } from '../../src/log/move-watch.ts';
 
 function eventsOf(isUp: boolean, changes: readonly Partial<RingFigures['changes'][number]>[]): string[] {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { beforeEach, describe, test } from 'node:test';
 import type { ComparisonFigures } from '@torc/node/anti-entropy/anti-entropy';
-import type { RingFigures } from '@torc/node/api/ring-api';
+import type { RingFigures } from '@torc/node/admin/ring-api';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
 import { NodeWatch, type WatchedNode, type WatchedRing } from '../../src/log/node-watch.ts';

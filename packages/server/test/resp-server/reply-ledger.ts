@@ -5,9 +5,9 @@
  * number of their SET, so that what is shown names who wrote it. A key is deleted by one connection only: then its n-th
  * DEL to run is its n-th DEL sent.
  */
-import type { Keyspace } from '@torc/node/replica/keyspace';
+import type { Keyspace } from '@torc/node/store/keyspace';
 import type { TorcNode } from '@torc/node/node';
-import { ReadView } from '@torc/node/replica/views';
+import { ReadView } from '@torc/node/store/views';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 
 export interface Attempt {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { compose } from '@torc/node/compose';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
-import { ReadView } from '@torc/node/replica/views';
+import { ReadView } from '@torc/node/store/views';
 import { SimClock } from '@torc/sim/clock';
 import { SimDisk, type DiskImage } from '@torc/sim/disk/disk';
 import { LOSS_MODES } from '@torc/sim/disk/loss';

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NextVersion } from '@torc/node/replica/views';
+import { NextVersion } from '@torc/node/store/views';
 import { RespDecoder } from '@torc/wire/resp/decoder';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';

@@ -1,7 +1,7 @@
 /** Takes a record out of a stopped member's directory and leaves its log positions alone, as a faulty disk might. */
 import { asciiBytes } from '@torc/base/bytes';
 import { composeParts } from '@torc/node/compose';
-import { RecordPutter } from '@torc/node/replica/record-putter';
+import { RecordPutter } from '@torc/node/store/record-putter';
 import { EngineKey } from '@torc/storage/key';
 import { NodeRuntime } from '../../src/runtime.ts';
 

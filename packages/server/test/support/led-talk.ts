@@ -2,7 +2,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { LedOutcome } from '@torc/node/leader/led-command';
+import type { RequestOutcome } from '@torc/node/request';
 import { Line } from '../differential/pair.ts';
 import { line as textOf } from '../differential/reply-tree.ts';
 import { LedNode } from './led-node.ts';
@@ -36,7 +36,7 @@ export class LedTalk implements AsyncDisposable {
   }
 
   /** Every command ends so, and does nothing. */
-  endAll(outcome: LedOutcome): void {
+  endAll(outcome: RequestOutcome): void {
     this.node.leaders.meddling = (_command, ended) => ended(outcome);
   }
 

@@ -1,8 +1,8 @@
 /** A node's own leaders, with a test in between: it sees every command of the server, and may end one as it likes. */
-import type { LeaderApi, LedCommand, LedOutcome } from '@torc/node/leader/led-command';
+import type { LeaderApi, RoutedRequest, RequestOutcome } from '@torc/node/request';
 
 /** Takes the place of `carry`, which runs the command as it should be. */
-export type Meddling = (command: LedCommand, ended: (outcome: LedOutcome) => void, carry: () => void) => void;
+export type Meddling = (command: RoutedRequest, ended: (outcome: RequestOutcome) => void, carry: () => void) => void;
 
 export interface MeddledLeaders extends LeaderApi {
   meddling: Meddling;

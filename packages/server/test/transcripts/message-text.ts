@@ -7,7 +7,7 @@ import type { Ballot, Frame, HintMessage, Inventory, Message } from '@torc/clust
 import type { Position } from '@torc/cluster/replication/position';
 import type { Term } from '@torc/cluster/replication/term';
 import { FAN_OUT, parentOf, ROOT } from '@torc/cluster/merkle/tree';
-import { ChangeReader } from '@torc/node/leader/copies/change-list';
+import { ChangeReader } from '@torc/node/replication/copies/change-list';
 import { decodeCommandMessage, type SentCommand } from '@torc/node/routing/command-codec';
 import { KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { decodeMessage } from '@torc/wire/peer/codec';

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import type { Topology } from '@torc/cluster/topology/topology';
-import { RingApi } from '@torc/node/api/ring-api';
+import { RingApi } from '@torc/node/admin/ring-api';
 import { compose, type NodePorts } from '@torc/node/compose';
 import type { NodeListener, TorcNode } from '@torc/node/node';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
@@ -19,7 +19,7 @@ import { Scheduler } from '@torc/sim/scheduler';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import { ScanScope } from '../../src/resp/forwarding/scan-scope.ts';
 import { RespServer } from '../../src/resp/resp-server.ts';
-import type { RingHost, RingManners } from '../../src/resp/ring/ring-host.ts';
+import type { RingHost, RingOptions } from '../../src/resp/ring/ring-host.ts';
 import { FakeSocket } from '../resp-server/fake-socket.ts';
 import { ErrorReply, type Reply, ReplyReader } from '../support/reply-reader.ts';
 import { messageLines, replyText } from './message-text.ts';
@@ -53,7 +53,7 @@ export type PlainReply = string | number | null | PlainReply[];
 /** As `Client`, for commands that are sent in one write. */
 export type Pipeline = (...commands: readonly string[]) => Promise<PlainReply[]>;
 
-interface SimRingOptions extends Pick<RingManners, 'keyScope' | 'withoutMajority'> {
+interface SimRingOptions extends Pick<RingOptions, 'keyScope' | 'withoutMajority'> {
   readonly partitionBits?: number;
 }
 

@@ -1,8 +1,8 @@
 /** The operator of a simulated ring: asks a member for a change of members, as a command would, whatever else is going on. */
 import { openChanges } from '@torc/cluster/moves/open-changes';
 import { memberOf } from '@torc/cluster/topology/topology';
-import { GrowthApi } from '@torc/node/api/growth-api';
-import type { ChangeStatus, JoiningNode, Refused } from '@torc/node/api/growth-types';
+import { GrowthApi } from '@torc/node/admin/growth-api';
+import type { ChangeStatus, JoiningNode, Refused } from '@torc/node/admin/growth-types';
 import type { SimRandom } from '../random.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { ChangeKind } from './fault-plan.ts';

@@ -6,7 +6,7 @@ import { asciiBytes } from '@torc/base/bytes';
 import type { Clock } from '@torc/base/ports/clock';
 import { positionOf } from '@torc/base/position';
 import type { Level } from '@torc/base/level';
-import type { LeaderApi, LedCommand, LedOutcome } from '@torc/node/leader/led-command';
+import type { LeaderApi, RoutedRequest, RequestOutcome } from '@torc/node/request';
 import type { BucketKey } from './buckets.ts';
 import { textOf, type SimCommand, type SimReply, type SimRunner } from './sim-runner.ts';
 
@@ -44,7 +44,7 @@ export class SimServer {
 
   ask(request: SimRequest, deadlineMs: number): Promise<Answer> {
     const { db, key, twin, kind, isPlain, value, expected, context, expiresAtMs, level } = request;
-    const command: LedCommand = {
+    const command: RoutedRequest = {
       arc: this.#leaders.arcAt(db, positionOf(asciiBytes(key), 0, key.length)) as number,
       body: asciiBytes(JSON.stringify({ db, key, twin, kind, isPlain, value, expected, context, expiresAtMs })),
       writes: kind !== 'read',
@@ -65,7 +65,7 @@ export class SimServer {
     for (const parked of this.#parked) if (parked.batch > above && this.#parked.delete(parked)) parked.send(ABANDONED);
   }
 
-  #runsHere({ db, key }: BucketKey, { body, level, writes }: LedCommand, send: (answer: Answer) => void): boolean {
+  #runsHere({ db, key }: BucketKey, { body, level, writes }: RoutedRequest, send: (answer: Answer) => void): boolean {
     const { local } = this.#leaders;
     const askedMs = this.#clock.monotonicMs();
     if (!local.begin(db, positionOf(asciiBytes(key), 0, key.length), writes, level)) return false;
@@ -84,7 +84,7 @@ export class SimServer {
   }
 }
 
-function answerOf({ kind }: SimRequest, outcome: LedOutcome): Answer {
+function answerOf({ kind }: SimRequest, outcome: RequestOutcome): Answer {
   switch (outcome.outcome) {
     case 'answered':
       return { ...answerIn(outcome.reply), isWeak: outcome.isWeak };

@@ -6,7 +6,7 @@ import { asciiBytes } from '@torc/base/bytes';
 import type { TorcRecord } from '@torc/base/record/record';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcNode } from '@torc/node/node';
-import { ReadView } from '@torc/node/replica/views';
+import { ReadView } from '@torc/node/store/views';
 import { CausalHistory, dotName } from '../checkers/causal-history.ts';
 import { KeyLedger, type Attempt, type Promised, type Shown } from '../checkers/key-ledger.ts';
 import { retryAfterLoad, type Settle } from './retry-after-load.ts';

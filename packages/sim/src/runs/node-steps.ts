@@ -1,9 +1,9 @@
 /** Carries out the steps of a script on a running node. */
 import { asciiBytes } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
-import { KEEP, WRITE, type Change } from '@torc/node/replica/keyspace';
+import { KEEP, WRITE, type Change } from '@torc/node/store/keyspace';
 import type { TorcNode } from '@torc/node/node';
-import { NextVersion, ReadView } from '@torc/node/replica/views';
+import { NextVersion, ReadView } from '@torc/node/store/views';
 import { Crash } from '../crash.ts';
 import type { SimDisk } from '../disk/disk.ts';
 import type { SimRandom } from '../random.ts';

@@ -4,8 +4,8 @@
  */
 import { compareBytes } from '@torc/base/bytes';
 import type { TorcNode } from '@torc/node/node';
-import { bucketRange } from '@torc/node/replica/ranges';
-import { RecordWalk } from '@torc/node/replica/record-walk';
+import { bucketRange } from '@torc/node/store/ranges';
+import { RecordWalk } from '@torc/node/store/record-walk';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import type { Promised } from '../checkers/key-ledger.ts';
 import type { Settle } from './retry-after-load.ts';

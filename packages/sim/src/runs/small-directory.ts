@@ -7,7 +7,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import { compose } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
-import { NextVersion, ReadView } from '@torc/node/replica/views';
+import { NextVersion, ReadView } from '@torc/node/store/views';
 import type { EngineOptions } from '@torc/storage/options';
 import { SimClock } from '../clock.ts';
 import { SimDisk, type DiskImage } from '../disk/disk.ts';

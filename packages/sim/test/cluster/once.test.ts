@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { CommandNames } from '@torc/cluster/replication/request-log';
 import { HintMaker } from '@torc/node/hints/hint-maker';
-import { RunningCommand } from '@torc/node/replica/running-command';
+import { RunningCommand } from '@torc/node/store/running-command';
 import { Routes } from '@torc/node/routing/routes';
 import { CallLog, type Call, type Intent } from '../../src/cluster/calls.ts';
 import { judgeMixed } from '../../src/cluster/mixed-keys.ts';

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Level } from '@torc/base/level';
 import { Replica } from '@torc/cluster/replication/replica';
-import { DcApi } from '@torc/node/api/dc-api';
-import { GrowthApi } from '@torc/node/api/growth-api';
-import { QuiesceApi } from '@torc/node/api/quiesce-api';
+import { DcApi } from '@torc/node/admin/dc-api';
+import { GrowthApi } from '@torc/node/admin/growth-api';
+import { QuiesceApi } from '@torc/node/admin/quiesce-api';
 import { assertRead, isLevel, KEYS, leadsOf, start, startRing, underLoad, writeAll } from '../recovery/ring.ts';
 import { nodesOf, type Story, valuesOf } from './story.ts';
 

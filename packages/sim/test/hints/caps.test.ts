@@ -1,7 +1,7 @@
 /** Caps on hints refuse new weak writes with the reason, and drop no hint. Members list their hints. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { waitingHints } from '@torc/node/api/hint-status';
+import { waitingHints } from '@torc/node/admin/hint-status';
 import type { HintPolicy } from '@torc/node/hints/hint-policy';
 import { nodesOf, Story, valuesOf } from '../cluster/story.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { MOVES } from '@torc/base/ports/transport';
-import { moveStatus } from '@torc/node/api/move-status';
+import { moveStatus } from '@torc/node/admin/move-status';
 import { compactAll } from '../../src/cluster/compact-all.ts';
 import { unhealed } from '../../src/cluster/healed.ts';
 import { LATEST, nodesOf, Story, valuesOf } from '../cluster/story.ts';

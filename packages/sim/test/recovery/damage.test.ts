@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
-import { LEADER_BUCKET } from '@torc/node/leader/copies/mark-records';
-import { eachRecordNow } from '@torc/node/leader/copies/record-scan';
-import { bucketRange } from '@torc/node/replica/ranges';
+import { LEADER_BUCKET } from '@torc/node/replication/copies/mark-records';
+import { eachRecordNow } from '@torc/node/replication/copies/record-scan';
+import { bucketRange } from '@torc/node/store/ranges';
 import { damagedRanges } from '@torc/storage/care/damage';
 import { LATEST, type Story, valuesOf } from '../cluster/story.ts';
 import {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { asciiBytes } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
-import { overlap, positionRange } from '@torc/node/replica/ranges';
+import { overlap, positionRange } from '@torc/node/store/ranges';
 import type { KeyRange } from '@torc/storage/key';
 import { tableBlocks } from '@torc/storage/sstable/table-blocks';
 import { BLOCK_DATA } from '@torc/storage/sstable/table-format';

@@ -10,7 +10,7 @@ import { Store, type StoreOptions } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
 import { enrol, type Expected } from '@torc/node/membership/enrol';
 import { compose } from '@torc/node/compose';
-import { hasMet } from '@torc/node/api/readiness';
+import { hasMet } from '@torc/node/admin/readiness';
 import { InProcessRuntime } from '@torc/server/in-process-runtime';
 import type { MemoryNetwork } from '@torc/server/ports/transport-memory';
 import { CommandDriver } from '@torc/client/driver/command-driver';

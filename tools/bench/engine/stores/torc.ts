@@ -7,7 +7,7 @@
 import { SILENT_PROBE } from '@torc/base/ports/probe';
 import { compose } from '@torc/node/compose';
 import type { NodeListener, ScanPlace, TorcNode } from '@torc/node/node';
-import { NextVersion, ReadView } from '@torc/node/replica/views';
+import { NextVersion, ReadView } from '@torc/node/store/views';
 import { SystemClock } from '@torc/server/ports/clock-system';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
 import { DirectoryLock } from '@torc/server/directory/directory-lock';

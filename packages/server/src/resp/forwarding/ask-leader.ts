@@ -1,5 +1,5 @@
 /** Brings a command to the leader of its keys, or to several, and answers with what comes back. */
-import type { LedOutcome } from '@torc/node/leader/led-command';
+import type { RequestOutcome } from '@torc/node/request';
 import type { CommandArgs } from '../command-args.ts';
 import type { Command } from '../command.ts';
 import type { Caller } from '../info/command-stats.ts';
@@ -46,7 +46,7 @@ class Asker implements Caller {
     return this.#session.address();
   }
 
-  render(reply: Uint8Array, outcomes: readonly LedOutcome[]): Render {
+  render(reply: Uint8Array, outcomes: readonly RequestOutcome[]): Render {
     if (this.command.name === 'watch') return watched(this.#session, this.args, reply);
     const render = holding(reply.length, (into) => into.raw(reply));
     if (outcomes.some(({ outcome }) => outcome === 'unknown' || outcome === 'rejected')) render.hasFailed = true;
@@ -98,6 +98,6 @@ function askSeveral(session: Session, host: RingHost, asker: Asker, parts: reado
   });
 }
 
-function tookUs(outcomes: readonly LedOutcome[]): number {
+function tookUs(outcomes: readonly RequestOutcome[]): number {
   return outcomes.reduce((most, one) => Math.max(most, one.outcome === 'answered' ? tookUsOf(one.reply) : 0), 0);
 }

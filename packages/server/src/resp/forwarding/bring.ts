@@ -1,5 +1,5 @@
 /** Brings bodies to leaders, and their replies back. */
-import type { LedOutcome } from '@torc/node/leader/led-command';
+import type { RequestOutcome } from '@torc/node/request';
 import type { Command } from '../command.ts';
 import type { RingHost } from '../ring/ring-host.ts';
 import type { Session } from '../session.ts';
@@ -18,7 +18,7 @@ export function bring(
   { leaders, ring }: RingHost,
   { arc, body }: Errand,
   { name, writes }: Asked,
-  ended: (outcome: LedOutcome) => void,
+  ended: (outcome: RequestOutcome) => void,
 ): void {
   const level = commandLevel(session, { name, writes });
   const deadlineMs = session.deadlineMs ?? ring.monotonicMs() + ring.options.deadlineMs;
@@ -34,9 +34,9 @@ export function bringAll(
   host: RingHost,
   errands: readonly Errand[],
   asked: Asked,
-  ended: (outcomes: readonly LedOutcome[]) => void,
+  ended: (outcomes: readonly RequestOutcome[]) => void,
 ): void {
-  const outcomes: LedOutcome[] = [];
+  const outcomes: RequestOutcome[] = [];
   let missing = errands.length;
   if (missing === 0) return ended(outcomes);
   for (const [i, errand] of errands.entries()) {
@@ -49,7 +49,7 @@ export function bringAll(
 }
 
 /** Notes a write for WAIT, unless it was refused. */
-function noteWrite({ recentWrites }: Session, arc: number, outcome: LedOutcome): void {
+function noteWrite({ recentWrites }: Session, arc: number, outcome: RequestOutcome): void {
   if (outcome.outcome === 'rejected' || (outcome.outcome === 'answered' && isError(outcome.reply))) return;
   recentWrites.addForwarded(arc, outcome.outcome === 'unknown' ? 0 : outcome.disks);
 }

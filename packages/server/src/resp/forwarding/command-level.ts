@@ -1,5 +1,5 @@
 /** The level of a command: that of its connection, unless it is one of Torc's own and names another. */
-import type { Level } from '@torc/node/api/ring-api';
+import type { Level } from '@torc/node/admin/ring-api';
 import type { Command } from '../command.ts';
 import { levelOf } from '../ring/level-of.ts';
 import type { Session } from '../session.ts';

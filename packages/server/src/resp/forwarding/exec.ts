@@ -7,7 +7,7 @@
  * 3. Commands about the connection or the whole ring run here, when the leaders have answered.
  */
 import { asciiBytes } from '@torc/base/bytes';
-import type { LeaderApi, LedOutcome } from '@torc/node/leader/led-command';
+import type { LeaderApi, RequestOutcome } from '@torc/node/request';
 import { runQueued } from '../commands/transactions/exec.ts';
 import { databaseAt } from '../database-at.ts';
 import { answerError, thrown } from '../ring/outcomes.ts';
@@ -80,7 +80,7 @@ class Exec {
     for (const step of steps) step.parts = [{ arc, picks: undefined }];
     const group = groupsOf(steps).get(arc) ?? [];
     this.#bring(new Map([[arc, group]]), ([outcome]) => {
-      const reply = wholeReply(steps, outcome as LedOutcome);
+      const reply = wholeReply(steps, outcome as RequestOutcome);
       if (isArray(reply) && steps.length < queue.length) {
         return this.#answerLater(new Map([[arc, elementsOf(reply)]]));
       }
@@ -104,13 +104,13 @@ class Exec {
     this.#bring(groups, (outcomes) => {
       const replies = [...groups].map(([arc, { length }], i): [number, Uint8Array[]] => [
         arc,
-        eachReply(outcomes[i] as LedOutcome, length),
+        eachReply(outcomes[i] as RequestOutcome, length),
       ]);
       this.#answerLater(new Map(replies));
     });
   }
 
-  #bring(groups: ReadonlyMap<number, PlacedArgs[]>, ended: (outcomes: readonly LedOutcome[]) => void): void {
+  #bring(groups: ReadonlyMap<number, PlacedArgs[]>, ended: (outcomes: readonly RequestOutcome[]) => void): void {
     const { watched } = this.#transaction;
     const { protocol } = this.#session.reply;
     const errands = [...groups].map(([arc, group]) => ({
@@ -185,13 +185,13 @@ function groupsOf(steps: readonly Step[]): Map<number, PlacedArgs[]> {
 }
 
 /** The reply of a leader that had all commands. When it was lost, it is known if every command says OK whatever is there. */
-function wholeReply(steps: readonly Step[], outcome: LedOutcome): Uint8Array {
+function wholeReply(steps: readonly Step[], outcome: RequestOutcome): Uint8Array {
   const isKnown = outcome.outcome === 'done' && steps.every(({ command, args }) => isBlind(command, args));
   return isKnown ? asciiBytes(`*${steps.length}\r\n${'+OK\r\n'.repeat(steps.length)}`) : plainReply(outcome);
 }
 
 /** The replies of a leader that had some commands: what kept it from running them, each is answered with. */
-function eachReply(outcome: LedOutcome, count: number): Uint8Array[] {
+function eachReply(outcome: RequestOutcome, count: number): Uint8Array[] {
   const reply = plainReply(outcome);
   if (isArray(reply)) return elementsOf(reply);
   const text = lineOf(reply);

@@ -1,6 +1,6 @@
 /** Where the leaders of keys are to be found, and whether one of them has all that are to change together. */
 import { positionOf, slotOf } from '@torc/base/position';
-import type { LeaderApi } from '@torc/node/leader/led-command';
+import type { LeaderApi } from '@torc/node/request';
 import { keyArguments } from '../table/command-keys.ts';
 import type { Command } from '../command.ts';
 import type { Session } from '../session.ts';

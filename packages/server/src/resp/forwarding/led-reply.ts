@@ -1,7 +1,7 @@
 /** What became of a command that was brought to a leader, as the bytes of a RESP reply. */
 import { asciiBytes } from '@torc/base/bytes';
 import { idText } from '@torc/base/hex';
-import type { LedOutcome } from '@torc/node/leader/led-command';
+import type { RequestOutcome } from '@torc/node/request';
 import type { CommandArgs } from '../command-args.ts';
 import type { Command } from '../command.ts';
 import { REJECTION_CODES } from '../ring/outcomes.ts';
@@ -10,7 +10,7 @@ import { replyOf } from './runner.ts';
 
 const LOST = 'UNKNOWN it was carried out once, and its reply was lost with the leader that wrote it';
 
-export function ledReply(command: Command, asked: { readonly args: CommandArgs }, outcome: LedOutcome): Uint8Array {
+export function ledReply(command: Command, asked: { readonly args: CommandArgs }, outcome: RequestOutcome): Uint8Array {
   if (outcome.outcome === 'unknown') return errorReply(`UNKNOWN ${idOf(command, asked.args)}${outcome.text}`);
   if (outcome.outcome !== 'done') return plainReply(outcome);
   const only = onlyReply(command, asked.args);
@@ -28,7 +28,7 @@ function idOf({ name }: Command, { bytes, count, ends, starts }: CommandArgs): s
 }
 
 /** The same where nobody can tell which reply was lost. */
-export function plainReply(outcome: LedOutcome): Uint8Array {
+export function plainReply(outcome: RequestOutcome): Uint8Array {
   if (outcome.outcome === 'answered') return replyOf(outcome.reply);
   if (outcome.outcome === 'done') return errorReply(LOST);
   if (outcome.outcome === 'unknown') return errorReply(`UNKNOWN ${outcome.text}`);

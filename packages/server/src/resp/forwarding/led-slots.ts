@@ -2,7 +2,7 @@
  * The master of each slot, as clients of Redis Cluster are told. It is the leader, if that is known and in service,
  * and otherwise the first replica that is in service. Any replica will do, since it forwards.
  */
-import type { SlotRange } from '@torc/node/api/ring-api';
+import type { SlotRange } from '@torc/node/admin/ring-api';
 import type { RingHost } from '../ring/ring-host.ts';
 
 export const POSITIONS_PER_SLOT: number = 2 ** 18;

@@ -2,7 +2,7 @@
  * MGET over several partitions. Its keys are read in waves, each sized by the values of the one before: all at once, a
  * short command could bring gigabytes to this node before their size is known.
  */
-import type { LedOutcome } from '@torc/node/leader/led-command';
+import type { RequestOutcome } from '@torc/node/request';
 import { MOST_REPLY_BYTES, ReplyTooLong } from '@torc/wire/resp/reply-buffer';
 import { copyArgs } from '../command-args.ts';
 import type { RingHost } from '../ring/ring-host.ts';
@@ -28,13 +28,13 @@ export async function readMany(
   session: Session,
   host: RingHost,
   parts: readonly Part[],
-): Promise<readonly [Uint8Array, readonly LedOutcome[]]> {
+): Promise<readonly [Uint8Array, readonly RequestOutcome[]]> {
   const { db, readLevel: level } = session;
   const [args, { protocol }] = [copyArgs(session.args), session.reply];
   const deadlineMs = host.ring.monotonicMs() + host.ring.options.deadlineMs;
   const left = parts.flatMap(({ arc, picks = [] }) => picks.slice(1).map((arg) => ({ arc, arg })));
   const values: Uint8Array[] = [];
-  const read = ([arc, keys]: readonly [number, number[]]): Promise<LedOutcome> =>
+  const read = ([arc, keys]: readonly [number, number[]]): Promise<RequestOutcome> =>
     new Promise((resolve) => {
       const body = commandBody(args, db, protocol, [0, ...keys]);
       host.leaders.run({ arc, body, writes: false, level }, deadlineMs, resolve);

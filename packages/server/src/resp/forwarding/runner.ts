@@ -7,8 +7,8 @@
 import { copyBytes, readU32, writeU32 } from '@torc/base/bytes';
 import { CodecError, DamageError, DiskError } from '@torc/base/errors';
 import { cutBytes } from '@torc/base/slab';
-import type { Keyspace } from '@torc/node/replica/keyspace';
-import type { CommandResult, CommandRunner } from '@torc/node/leader/led-command';
+import type { Keyspace } from '@torc/node/store/keyspace';
+import type { CommandResult, CommandRunner } from '@torc/node/request';
 import type { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';

@@ -5,7 +5,7 @@
 import { assert } from '@torc/base/assert';
 import { asciiBytes, copyBytes } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
-import type { LeaderApi } from '@torc/node/leader/led-command';
+import type { LeaderApi } from '@torc/node/request';
 import type { CommandArgs } from '../command-args.ts';
 import { keyArguments } from '../table/command-keys.ts';
 import { requirePairSizes } from '../commands/strings/mset.ts';

@@ -7,7 +7,7 @@
  */
 import { randomFrom } from '@torc/base/draws/random';
 import type { Clock } from '@torc/base/ports/clock';
-import { HeatMeter } from '@torc/node/heat/heat-meter';
+import { HeatMeter } from '@torc/node/balancing/heat-meter';
 import type { CommandArgs } from '../command-args.ts';
 import type { Command } from '../command.ts';
 import type { Session } from '../session.ts';

@@ -1,7 +1,7 @@
 /** One session of HOTKEYS: the time and the bytes of commands, by key, and its report with the fields of Redis 8.6. */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import { SLOT_COUNT } from '@torc/base/position';
-import { heaviest, HeavyHitters, type SampledKey } from '@torc/node/heat/heat-meter';
+import { heaviest, HeavyHitters, type SampledKey } from '@torc/node/balancing/heat-meter';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import type { ServerInfo } from '../server-info.ts';
 import type { Session } from '../session.ts';

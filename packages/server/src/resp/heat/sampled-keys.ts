@@ -1,7 +1,7 @@
 /** The keys of a command that was sampled, in memory of their own, and their names in a sketch. */
 import { positionOf, slotOf } from '@torc/base/position';
-import type { Level } from '@torc/node/api/ring-api';
-import type { Access, SampledKey } from '@torc/node/heat/heat-meter';
+import type { Level } from '@torc/node/admin/ring-api';
+import type { Access, SampledKey } from '@torc/node/balancing/heat-meter';
 import { byteString, type CommandArgs } from '../command-args.ts';
 import type { Command } from '../command.ts';
 import { readLevelAt } from '../forwarding/command-level.ts';

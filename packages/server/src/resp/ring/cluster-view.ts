@@ -3,7 +3,7 @@
  * `led-slots.ts` chooses the masters.
  */
 import { isIP } from 'node:net';
-import type { SlotRange } from '@torc/node/api/ring-api';
+import type { SlotRange } from '@torc/node/admin/ring-api';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { servedSlots, slotsOf } from '../forwarding/led-slots.ts';
 import type { Session } from '../session.ts';

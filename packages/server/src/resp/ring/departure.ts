@@ -13,7 +13,7 @@
  */
 import { isIPv6 } from 'node:net';
 import { asciiBytes } from '@torc/base/bytes';
-import type { HeldPositions } from '@torc/node/api/ring-api';
+import type { HeldPositions } from '@torc/node/admin/ring-api';
 import { slotsOf } from '../forwarding/led-slots.ts';
 import type { Session } from '../session.ts';
 import { ringFor } from './client-view.ts';

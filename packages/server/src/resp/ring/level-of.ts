@@ -1,5 +1,5 @@
 /** Levels in arguments. */
-import { LevelError, parseLevel, type Level } from '@torc/node/api/ring-api';
+import { LevelError, parseLevel, type Level } from '@torc/node/admin/ring-api';
 import { SYNTAX_ERROR } from '../command.ts';
 import type { Session } from '../session.ts';
 

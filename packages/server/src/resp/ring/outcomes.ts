@@ -1,6 +1,6 @@
 /** What became of a request in the ring, as a RESP reply. */
 import { CodecError } from '@torc/base/errors';
-import type { Rejected } from '@torc/node/api/ring-api';
+import type { Rejected } from '@torc/node/admin/ring-api';
 import { REFUSAL_CODES, failureText } from '../refusals.ts';
 import type { Render } from './parked-replies.ts';
 

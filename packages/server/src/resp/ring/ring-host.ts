@@ -1,7 +1,7 @@
 /** The ring as commands of a server see it: requests, and where the members' own servers are. */
 import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/node/hints/hint-policy';
 import { createHash } from 'node:crypto';
-import type { RingApi } from '@torc/node/api/ring-api';
+import type { RingApi } from '@torc/node/admin/ring-api';
 import type { Autoscaler } from '@torc/node/autoscale/autoscaler';
 import {
   LEADER_PLACEMENTS,
@@ -9,7 +9,7 @@ import {
   type LeaderPlacement,
   WITHOUT_MAJORITY,
   type WithoutMajority,
-} from '@torc/node/leader/led-command';
+} from '@torc/node/request';
 import { DEFAULT_SPARE_AFTER_MS } from '@torc/node/moves/mover';
 import type { JoinAnswer } from '../../join/join-answer.ts';
 import type { ListedMember, MemberAddress } from '../../join/peer-list.ts';
@@ -27,7 +27,7 @@ export const REDIRECTS = ['off', 'moved'] as const;
 export { DEFAULT_HINT_POLICY, DEFAULT_SPARE_AFTER_MS, LEADER_PLACEMENTS, WITHOUT_MAJORITY };
 
 /** How an operator wants a ring to answer. */
-export interface RingManners extends Partial<HintPolicy> {
+export interface RingOptions extends Partial<HintPolicy> {
   readonly multiOverSlots?: (typeof MULTI_OVER_SLOTS)[number];
   readonly redirect?: (typeof REDIRECTS)[number];
   readonly withoutMajority?: WithoutMajority;
@@ -37,7 +37,7 @@ export interface RingManners extends Partial<HintPolicy> {
   readonly keyScope?: (typeof KEY_SCOPES)[number];
 }
 
-export interface RingHost extends RingManners {
+export interface RingHost extends RingOptions {
   readonly ring: RingApi;
   /** By the node's name; `undefined`: nobody told where that member is. */
   placeOf(node: string): MemberAddress | undefined;

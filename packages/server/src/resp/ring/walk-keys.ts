@@ -2,7 +2,7 @@
  * Every key of a bucket of the ring, page by page at the session's read level. It ends early when the connection does, or the server:
  * a large ring takes long.
  */
-import { firstCursor, type Rejected, type RingApi } from '@torc/node/api/ring-api';
+import { firstCursor, type Rejected, type RingApi } from '@torc/node/admin/ring-api';
 import type { IsWanted } from '../forwarding/key-scope.ts';
 import type { Session } from '../session.ts';
 

@@ -1,7 +1,7 @@
 /** A leader whose keys lie on its disk: what a command needs is loaded off the turn, and until then nothing of it is done. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { CommandResult } from '@torc/node/leader/led-command';
+import type { CommandResult } from '@torc/node/request';
 import { argsFrom, commandBody, transactionBody } from '../../../src/resp/forwarding/body.ts';
 import { replyOf } from '../../../src/resp/forwarding/runner.ts';
 import { valueOf } from '../../resp-server/cold-keys.ts';

@@ -1,5 +1,5 @@
 /** TORC.CHANGE and TORC.MOVES: a node's side of `torc add`, `remove`, `replace`, `weight`, `rebalance` and `moves`. */
-import type { Refused } from '@torc/node/api/growth-types';
+import type { Refused } from '@torc/node/admin/growth-types';
 import type { Order } from '../../../join/member-changes.ts';
 import { parseAddress } from '../../../join/node-address.ts';
 import { PeerListError } from '../../../join/peer-list.ts';

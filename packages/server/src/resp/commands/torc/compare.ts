@@ -1,5 +1,5 @@
 /** TORC.VERIFY and TORC.REPAIR: a leader's side of `torc verify` and `torc repair`. */
-import type { RingApi } from '@torc/node/api/ring-api';
+import type { RingApi } from '@torc/node/admin/ring-api';
 import { answerError } from '../../ring/outcomes.ts';
 import type { Render } from '../../ring/parked-replies.ts';
 import { ringOnly } from '../../ring/ring-only.ts';

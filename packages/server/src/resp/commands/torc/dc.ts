@@ -1,6 +1,6 @@
 /** TORC.DC and TORC.QUIESCE: a member's side of `torc dc` and `torc quiesce`. */
-import { DC_ACTIONS } from '@torc/node/api/dc-api';
-import { MOST_QUIESCE_MS } from '@torc/node/api/quiesce-api';
+import { DC_ACTIONS } from '@torc/node/admin/dc-api';
+import { MOST_QUIESCE_MS } from '@torc/node/admin/quiesce-api';
 import { timed } from '../../../join/member-changes.ts';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../command.ts';
 import { answerError } from '../../ring/outcomes.ts';

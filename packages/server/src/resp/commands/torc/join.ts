@@ -1,5 +1,5 @@
 /** TORC.JOIN member: a node that wants to belong to this ring asks what it has to know. */
-import type { Refused } from '@torc/node/api/growth-types';
+import type { Refused } from '@torc/node/admin/growth-types';
 import { answerAsker } from '../../../join/forming-server.ts';
 import { answerOfMember } from '../../../join/join-answer.ts';
 import { LoneChanges } from '../../../join/lone-changes.ts';

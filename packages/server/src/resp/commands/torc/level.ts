@@ -1,5 +1,5 @@
 /** TORC.LEVEL [READ level] [WRITE level]: how many replicas the later commands of this connection ask for. */
-import { levelText, type Level } from '@torc/node/api/ring-api';
+import { levelText, type Level } from '@torc/node/admin/ring-api';
 import { SYNTAX_ERROR } from '../../command.ts';
 import { levelOf } from '../../ring/level-of.ts';
 import { ringOnly } from '../../ring/ring-only.ts';

@@ -1,5 +1,5 @@
 /** TORC.RECOVER: one member's side of `torc recover`. */
-import { stepNamed } from '@torc/node/leader/recovery/stuck-partitions';
+import { stepNamed } from '@torc/node/replication/recovery/stuck-partitions';
 import { ringOnly } from '../../ring/ring-only.ts';
 import type { Row } from '../../table/row.ts';
 

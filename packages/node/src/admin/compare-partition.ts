@@ -1,0 +1,57 @@
+/** A comparison of one partition for an operator, as plain data: `torc verify` and `torc repair` print it. */
+import { hexText } from '@torc/base/hex';
+import type { KeyDifference } from '@torc/cluster/merkle/key-differences';
+import { bucketAt, KEY_PREFIX_BYTES } from '@torc/storage/key';
+import type { FollowerVerdict } from '../anti-entropy/anti-entropy.ts';
+import { Partitions } from '../replication/partitions.ts';
+import type { Member } from '../member.ts';
+
+/** Of one follower. */
+const MOST_NAMED_KEYS = 100;
+
+export interface NamedKey extends Pick<KeyDifference, 'lacking'> {
+  readonly db: number;
+  /** In hex digits. */
+  readonly key: string;
+}
+
+export interface FollowerReport {
+  readonly node: string;
+  readonly verdict: FollowerVerdict['verdict'];
+  /** How many leaves of the Merkle trees differ, and some of the keys below them. */
+  readonly leaves: number;
+  readonly keys: readonly NamedKey[];
+}
+
+export interface PartitionReport {
+  /** False: nothing was compared. */
+  readonly isLeader: boolean;
+  readonly followers: readonly FollowerReport[];
+}
+
+/** Undefined: the ring has no such partition. */
+export async function comparePartition(
+  { leaders, node, ring }: Member,
+  placementClass: string,
+  index: number,
+  aim: 'verify' | 'repair',
+): Promise<PartitionReport | undefined> {
+  const bits = ring.topology.partitionBits;
+  const partition = new Partitions(ring.topology).numberOf({ placementClass, bits, index });
+  if (partition === undefined || index >= 2 ** bits) return undefined;
+  const verdicts = await leaders.antiEntropy.check(partition, aim, 'urgent');
+  const followers = (verdicts ?? []).map((one): FollowerReport => {
+    const { leaves, keys } = one.verdict === 'differs' ? one : { leaves: 0, keys: [] };
+    return {
+      node: node.nameOf(one.follower),
+      verdict: one.verdict,
+      leaves,
+      keys: keys.slice(0, MOST_NAMED_KEYS).map(named),
+    };
+  });
+  return { isLeader: verdicts !== undefined, followers };
+}
+
+function named({ key, lacking }: KeyDifference): NamedKey {
+  return { db: bucketAt(key, 0), key: hexText(key.subarray(KEY_PREFIX_BYTES)), lacking };
+}

@@ -1,0 +1,51 @@
+/** The state of the partitions that a member has a counted replica of, as their leaders report it now. */
+import { PEER_LIMITS } from '@torc/wire/peer/limits';
+import { Partitions } from '../replication/partitions.ts';
+import type { Member } from '../member.ts';
+
+/** Replicas are given by their actors. */
+export interface SurveyedPartition {
+  /** The replicas that count for a majority. */
+  readonly counted: readonly number[];
+  /** Those of them that answered the survey. */
+  readonly up: readonly number[];
+  /** Those of `up` that have all of the leader's writes. Empty without a leader. */
+  readonly caughtUp: readonly number[];
+  readonly leader: number | undefined;
+}
+
+export async function surveyReplicasOf({ mover, ring }: Member, actor: number): Promise<SurveyedPartition[]> {
+  const partitions = new Partitions(ring.topology);
+  const held = [...partitions.all()]
+    .map(({ partition }) => partition)
+    .filter((one) => partitions.countedOf(one).includes(actor));
+  const surveyed: SurveyedPartition[] = [];
+  for (let at = 0; at < held.length; at += PEER_LIMITS.replicas) {
+    const batch = held.slice(at, at + PEER_LIMITS.replicas);
+    const surveys = await mover.inquiries.survey(batch);
+    const reports = new Map<number, { readonly leader: number; readonly level: readonly number[] }>();
+    for (const [leader, { served }] of surveys) {
+      for (const { partition, level } of served) reports.set(partition, { leader, level });
+    }
+    for (const partition of batch) {
+      const { leader, level = [] } = reports.get(partition) ?? {};
+      const counted = partitions.countedOf(partition);
+      // An idle leader does not notice a silent follower, so a replica has to answer, too.
+      const up = counted.filter((one) => surveys.has(one));
+      surveyed.push({ counted, up, caughtUp: up.filter((one) => level.includes(one)), leader });
+    }
+  }
+  return surveyed;
+}
+
+export function isMajority(replicas: readonly number[], { counted }: SurveyedPartition): boolean {
+  return 2 * replicas.length > counted.length;
+}
+
+/** Whether a majority is caught up without the replicas that `isLeaving` selects. */
+export function keepsMajority(partition: SurveyedPartition, isLeaving: (actor: number) => boolean): boolean {
+  return isMajority(
+    partition.caughtUp.filter((one) => !isLeaving(one)),
+    partition,
+  );
+}

@@ -1,0 +1,74 @@
+/** The ring of a member, for its autoscaler and for those who ask for advice. */
+import { lostSpread } from '@torc/cluster/autoscale/lost-spread';
+import type { GrowthApi } from './growth-api.ts';
+import type { LoadSurvey } from '../balancing/load-survey.ts';
+import type { RingView } from '../membership/ring-view.ts';
+import { loadObservation } from '../autoscale/observation.ts';
+import type { ScaledRing, Sight } from '../autoscale/scaled-ring.ts';
+
+/** The label of the topology that has the name of the member. */
+const LABEL = 'autoscaler';
+
+export class ScaledMember implements ScaledRing {
+  readonly #ring: RingView;
+  readonly #survey: LoadSurvey;
+  readonly #growth: GrowthApi;
+
+  constructor(ring: RingView, survey: LoadSurvey, growth: GrowthApi) {
+    this.#ring = ring;
+    this.#survey = survey;
+    this.#growth = growth;
+  }
+
+  get self(): string {
+    return this.#ring.self?.id ?? '';
+  }
+
+  get members(): readonly string[] {
+    return this.#ring.topology.members.map(({ id }) => id);
+  }
+
+  get named(): string | undefined {
+    return this.#growth.label(LABEL);
+  }
+
+  async canRun(member: string): Promise<boolean> {
+    const actor = this.#ring.topology.members.find(({ id }) => id === member)?.actor;
+    return actor !== undefined && (await this.#survey.of(actor))?.canAutoscale === true;
+  }
+
+  async claim(before: string | undefined): Promise<string | undefined> {
+    return (await this.#growth.setLabel(LABEL, this.self, { value: before }))?.message;
+  }
+
+  async look(): Promise<Sight> {
+    const { epoch: asked, members } = this.#ring.topology;
+    const loads = [...(await this.#survey.all()).values()];
+    const { classes, epoch } = this.#ring.topology;
+    const isChanging = this.#growth.list().some(({ endedMs }) => endedMs === null);
+    const areWhole = classes.every(({ placements }) =>
+      placements.every(({ replicas }) => replicas.every(({ rebuilding }) => !rebuilding)),
+    );
+    const haveAllAnswered = loads.length === members.length;
+    const isReplicated = haveAllAnswered && areWhole && loads.every(({ lagging }) => lagging === 0);
+    return {
+      observation: { ...loadObservation(members.length, loads), isChanging, isReplicated },
+      isUnanimous: haveAllAnswered && epoch === asked && loads.every((load) => load.epoch === epoch),
+    };
+  }
+
+  async planRemoval(member: string): Promise<string | undefined> {
+    const plan = await this.#growth.plan({ kind: 'remove', node: member });
+    if ('refused' in plan) return plan.message;
+    if (!plan.isFullyReplicated || plan.isDead) return 'not every partition has all its copies: see torc status';
+    const lost = lostSpread(this.#ring.topology, member);
+    if (lost !== undefined) return `copies would be spread less: ${lost}`;
+    const unknown = plan.members.find(({ node, freeBytes }) => node !== member && freeBytes === null);
+    return unknown && `the room on the disk of ${unknown.node} is not known`;
+  }
+
+  async remove(member: string): Promise<string | undefined> {
+    const change = await this.#growth.apply({ kind: 'remove', node: member });
+    return 'refused' in change ? change.message : undefined;
+  }
+}

@@ -1,0 +1,115 @@
+/** The load of this member for those that ask, and the load of all members for this one. */
+import { DiskError } from '@torc/base/errors';
+import type { Clock } from '@torc/base/ports/clock';
+import type { Disk } from '@torc/base/ports/disk';
+import { LOAD } from '@torc/base/ports/transport';
+import type { Engine } from '@torc/storage/engine';
+import { PEER_LIMITS } from '@torc/wire/peer/limits';
+import type { Load } from '@torc/wire/peer/load-messages';
+import type { LeaderRing } from '../replication/leader-ring.ts';
+import type { LeaderPlacement } from '../request.ts';
+import type { RingView } from '../membership/ring-view.ts';
+import { type Answer, refused } from '../peers/peer-request.ts';
+import type { Peers } from '../peers/peers.ts';
+import type { HeatMeter } from './heat-meter.ts';
+import { partitionHeat } from './partition-heat.ts';
+
+const ANSWER_MS = 2000;
+
+export type MemberLoad = Omit<Load, 'id' | 'stamp'>;
+
+/** The figures that only the server around a node has. */
+export interface LoadSource {
+  readonly meter: HeatMeter;
+  readonly canAutoscale: boolean;
+  /** `share`: of the last seconds, in which the event loop was busy. */
+  readonly loop: { readonly share: number; close(): void };
+}
+
+export interface LoadParts {
+  readonly clock: Clock;
+  readonly disk: Pick<Disk, 'freeBytes'>;
+  readonly engine: Engine;
+  readonly ring: RingView;
+  readonly peers: Peers;
+  readonly leaders: LeaderRing;
+  readonly leaderPlacement: LeaderPlacement;
+}
+
+export class LoadSurvey {
+  /** Without it this member tells no load. */
+  source: LoadSource | undefined;
+  readonly #parts: LoadParts;
+
+  constructor(parts: LoadParts) {
+    this.#parts = parts;
+  }
+
+  serve(): Promise<Answer> {
+    return Promise.resolve(this.#own() ?? refused('stopped', 'this node does not serve clients'));
+  }
+
+  /** Undefined: it does not answer in time, or runs a release that tells no load. */
+  async of(actor: number): Promise<MemberLoad | undefined> {
+    const { clock, peers, ring } = this.#parts;
+    if (actor === ring.actor) return this.#own();
+    if (peers.isDown(actor) || !peers.hasFeature(actor, LOAD)) return undefined;
+    const answer = await peers.ask(actor, { kind: 'ask-load' }, clock.monotonicMs() + ANSWER_MS);
+    return typeof answer !== 'string' && answer.kind === 'load' ? answer : undefined;
+  }
+
+  /** By actor, of the members that answer. */
+  async all(): Promise<ReadonlyMap<number, MemberLoad>> {
+    const { members } = this.#parts.ring.topology;
+    const answers = await Promise.all(members.map(async ({ actor }) => ({ actor, load: await this.of(actor) })));
+    return new Map(answers.flatMap(({ actor, load }) => (load === undefined ? [] : [[actor, load] as const])));
+  }
+
+  #own(): MemberLoad | undefined {
+    if (this.source === undefined) return undefined;
+    const { clock, engine, leaderPlacement, leaders, ring } = this.#parts;
+    const { canAutoscale, meter } = this.source;
+    const nowMs = clock.monotonicMs();
+    const { behind, leaderless, leads } = leaders.overview;
+    const partitions = partitionHeat(meter.slots(nowMs), leaders)
+      .map(({ partition, read, write }) => ({ partition, heat: u32(read + write) }))
+      .filter(({ heat }) => heat > 0);
+    return {
+      kind: 'load',
+      epoch: ring.epoch,
+      commandsPerSecond: u32(meter.commandsPerSecond(nowMs)),
+      busyPermille: u32(1000 * this.source.loop.share),
+      p99Us: u32(1000 * meter.p99Ms(nowMs)),
+      dataBytes: engine.parts.shelf.liveBytes,
+      freeBytes: this.#freeBytes(),
+      leads,
+      lagging: [...behind.values()].reduce((sum, count) => sum + count, leaders.trusted === undefined ? 1 : leaderless),
+      refusesSteering: leaderPlacement === 'spread' || leaders.gatheredAt !== undefined,
+      canAutoscale,
+      partitions: partitions.slice(0, PEER_LIMITS.replicas),
+    };
+  }
+
+  /** A disk that fails is not a full one: more nodes would not mend it. */
+  #freeBytes(): number {
+    try {
+      return Math.min(this.#parts.disk.freeBytes(), Number.MAX_SAFE_INTEGER);
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      return Number.MAX_SAFE_INTEGER;
+    }
+  }
+}
+
+/** By partition, over the clients of all members. */
+export function ringHeat(loads: Iterable<MemberLoad>): Map<number, number> {
+  const sums = new Map<number, number>();
+  for (const { partitions } of loads) {
+    for (const { partition, heat } of partitions) sums.set(partition, (sums.get(partition) ?? 0) + heat);
+  }
+  return sums;
+}
+
+function u32(value: number): number {
+  return Math.min(Math.max(0, Math.round(value)), 0xffff_ffff);
+}

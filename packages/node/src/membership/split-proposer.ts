@@ -1,0 +1,69 @@
+/** Has the partitions of the ring doubled while there are fewer than 16 for each member: `docs/concepts/doubling.md`. */
+import type { Clock } from '@torc/base/ports/clock';
+import type { Probe } from '@torc/base/ports/probe';
+import { wantedBits } from '@torc/cluster/ring/doubling';
+import { doublePartitions } from '@torc/cluster/topology/edits';
+import { canGrow, type Placement, type Topology } from '@torc/cluster/topology/topology';
+import { runAside } from '@torc/storage/run-aside';
+import type { RingView } from './ring-view.ts';
+import type { TopologyChanges } from './topology-changes.ts';
+import type { Peers } from '../peers/peers.ts';
+
+/** A doubling has been due for so long before it happens: commands from before, whose arcs are too wide, have ended. */
+const DUE_MS = 3000;
+const PROPOSE_MS = 5000;
+
+export interface SplitProposerParts {
+  readonly clock: Clock;
+  readonly probe: Probe;
+  readonly ring: RingView;
+  readonly peers: Pick<Peers, 'isDown'>;
+  readonly changes: TopologyChanges;
+  /** Fewer than the usual 16, for simulations. */
+  readonly perMember: number | undefined;
+}
+
+export class SplitProposer {
+  readonly #parts: SplitProposerParts;
+  #wanted: { readonly bits: number; readonly sinceMs: number } | undefined;
+  #isProposing = false;
+
+  constructor(parts: SplitProposerParts) {
+    this.#parts = parts;
+  }
+
+  /** Once a round of gossip. */
+  round(): void {
+    const { changes, clock, perMember, ring } = this.#parts;
+    const [bits, nowMs] = [wantedBits(ring.topology, perMember), clock.monotonicMs()];
+    if (this.#wanted?.bits !== bits) this.#wanted = { bits, sinceMs: nowMs };
+    if (this.#isProposing || nowMs - this.#wanted.sinceMs < DUE_MS) return;
+    if (!changes.isLeading || !isDue(ring.topology, bits)) return;
+    if (ring.topology.classes.every(({ placements }) => placements.every((placement) => this.#canElect(placement))))
+      void runAside(clock, this.#propose(bits));
+  }
+
+  /** A dead one of two replicas can be given up only under a placement number that a leader has served under. */
+  #canElect({ replicas }: Placement): boolean {
+    const { peers, ring } = this.#parts;
+    const counted = replicas.filter((replica) => replica.counted);
+    const up = counted.filter(({ actor }) => actor === ring.actor || !peers.isDown(actor));
+    return counted.length === 0 || 2 * up.length > counted.length;
+  }
+
+  async #propose(bits: number): Promise<void> {
+    const { changes, clock, probe } = this.#parts;
+    this.#isProposing = true;
+    try {
+      const change = (now: Topology): Topology | undefined => (isDue(now, bits) ? doublePartitions(now) : undefined);
+      if (await changes.propose(change, clock.monotonicMs() + PROPOSE_MS)) probe.reached('doubling: proposed');
+    } finally {
+      this.#isProposing = false;
+    }
+  }
+}
+
+/** Until the ring can grow a member may run a release that cannot double. */
+function isDue(topology: Topology, bits: number): boolean {
+  return canGrow(topology) && topology.partitionBits < bits;
+}

@@ -1,0 +1,170 @@
+/**
+ * The bucket in which a node keeps what it writes down as a leader and follower: it never leaves the node, and nobody else reads it.
+ *
+ * Each record is written over in place. Streams and hints come and go, so they have places with numbers that are used again: else each of them would leave
+ * a tombstone behind.
+ */
+import { asciiBytes, readU32BigEndian, writeU32, writeU32BigEndian } from '@torc/base/bytes';
+import { encodeRecord } from '@torc/base/record/codec';
+import { winnerIsTombstone, winnerValueAt } from '@torc/base/record/single';
+import { ByteWriter } from '@torc/base/byte-writer';
+import type { Engine } from '@torc/storage/engine';
+import { EngineKey, FIRST_SYSTEM_BUCKET, KEY_PREFIX_BYTES } from '@torc/storage/key';
+import { RecordView } from '@torc/storage/read/record-view';
+import { bucketRange } from '../../store/ranges.ts';
+import { NOBODY, type RecordPutter } from '../../store/record-putter.ts';
+import type { PartitionName } from '../partitions.ts';
+import { keyText } from './change-list.ts';
+import { eachRecordNow } from './record-scan.ts';
+
+export const LEADER_BUCKET: number = FIRST_SYSTEM_BUCKET;
+
+/** A key begins with one of these. */
+const PARTITION = 0x70;
+const QUIET = 0x71;
+const TAIL_SPAN = 0x61;
+const PLACES = { stream: 0x73, hint: 0x68, tail: 0x74 } as const;
+
+export type PlaceKind = keyof typeof PLACES;
+
+/** A record that a start finds. What it is given is its own. */
+export interface FoundRecord {
+  readonly kind: PlaceKind | 'tail-span' | PartitionName;
+  readonly key: EngineKey;
+  readonly value: Uint8Array;
+}
+
+/** All that stands before a value. */
+const HEAD: Uint8Array = encodeRecord({
+  vector: [{ actor: NOBODY.actor, since: NOBODY.stamp, upto: NOBODY.stamp }],
+  siblings: [{ dot: NOBODY, value: new Uint8Array(0) }],
+}).slice();
+
+/** Where the length of the value stands. */
+const VALUE_BYTES_AT = 8;
+
+export class MarkRecords {
+  readonly #engine: Engine;
+  readonly #putter: RecordPutter;
+  readonly #writer = new ByteWriter();
+  readonly #places: Readonly<Record<PlaceKind, Places>> = {
+    stream: new Places(),
+    hint: new Places(),
+    tail: new Places(),
+  };
+
+  constructor(engine: Engine, putter: RecordPutter) {
+    this.#engine = engine;
+    this.#putter = putter;
+  }
+
+  /** All that is there: for a start, which waits for the disk. */
+  load(): FoundRecord[] {
+    const found: FoundRecord[] = [];
+    eachRecordNow(this.#engine, [bucketRange(LEADER_BUCKET)], (at) => {
+      const { recordBytes, recordStart, recordEnd } = at;
+      if (winnerIsTombstone(recordBytes, recordStart)) return;
+      const bytes = at.keyBytes.slice(at.keyStart + KEY_PREFIX_BYTES, at.keyEnd);
+      const kind = this.#kindOf(bytes);
+      // Quiet spans are read by their keys, and a later release may keep more here.
+      if (kind === undefined) return;
+      const value = recordBytes.slice(winnerValueAt(recordBytes, recordStart), recordEnd);
+      found.push({ kind, key: keyAt(bytes), value });
+    });
+    return found;
+  }
+
+  #kindOf(bytes: Uint8Array): FoundRecord['kind'] | undefined {
+    if (bytes[0] === TAIL_SPAN) return 'tail-span';
+    const number = readU32BigEndian(bytes, 1);
+    if (bytes[0] === PARTITION)
+      return { index: number, bits: bytes[5] as number, placementClass: keyText(bytes, 6, bytes.length) };
+    const kind = (Object.keys(PLACES) as PlaceKind[]).find((one) => PLACES[one] === bytes[0]);
+    if (kind !== undefined) this.#places[kind].found(number);
+    return kind;
+  }
+
+  partitionKey(name: PartitionName): EngineKey {
+    return namedKey(PARTITION, name);
+  }
+
+  quietKey(name: PartitionName): EngineKey {
+    return namedKey(QUIET, name);
+  }
+
+  tailSpanKey(): EngineKey {
+    return keyAt(Uint8Array.of(TAIL_SPAN));
+  }
+
+  /** The key of a place that nothing is in. */
+  place(kind: PlaceKind): EngineKey {
+    const bytes = new Uint8Array(5);
+    bytes[0] = PLACES[kind];
+    writeU32BigEndian(bytes, 1, this.#places[kind].take());
+    return keyAt(bytes);
+  }
+
+  /** `write` writes the value. */
+  put(key: EngineKey, write: (writer: ByteWriter) => void): void {
+    const writer = this.#writer;
+    writer.end = 0;
+    writer.raw(HEAD);
+    write(writer);
+    writeU32(writer.bytes, VALUE_BYTES_AT, writer.end - HEAD.length);
+    this.#engine.withLoaded(() => this.#putter.put(key, writer.bytes, 0, writer.end));
+  }
+
+  /** Whether the record is there, with a value of no bytes. */
+  isEmpty(key: EngineKey): boolean {
+    return this.get(key)?.length === 0;
+  }
+
+  /** In place. Undefined: there is no such record. */
+  get(key: EngineKey): Uint8Array | undefined {
+    const view = new RecordView();
+    if (!this.#engine.withLoaded(() => this.#engine.read(key, view))) return undefined;
+    const { bytes, start, end } = view;
+    return winnerIsTombstone(bytes, start) ? undefined : bytes.subarray(winnerValueAt(bytes, start), end);
+  }
+
+  remove(key: EngineKey, kind?: PlaceKind): void {
+    this.#engine.withLoaded(() => this.#putter.putAbsent(key));
+    if (kind !== undefined) this.#places[kind].free(readU32BigEndian(key.bytes, 1));
+  }
+}
+
+/** Numbers that are in use, from 0 on, without many between them that are not. */
+class Places {
+  readonly #found = new Set<number>();
+  readonly #freed: number[] = [];
+  #next = 0;
+
+  found(place: number): void {
+    this.#found.add(place);
+  }
+
+  take(): number {
+    const freed = this.#freed.pop();
+    if (freed !== undefined) return freed;
+    while (this.#found.delete(this.#next)) this.#next += 1;
+    this.#next += 1;
+    return this.#next - 1;
+  }
+
+  free(place: number): void {
+    if (!this.#found.delete(place)) this.#freed.push(place);
+  }
+}
+
+function namedKey(kind: number, { placementClass, bits, index }: PartitionName): EngineKey {
+  const bytes = new Uint8Array(6 + placementClass.length);
+  bytes[0] = kind;
+  writeU32BigEndian(bytes, 1, index);
+  bytes[5] = bits;
+  bytes.set(asciiBytes(placementClass), 6);
+  return keyAt(bytes);
+}
+
+function keyAt(bytes: Uint8Array): EngineKey {
+  return new EngineKey().aim(LEADER_BUCKET, bytes, 0, bytes.length);
+}

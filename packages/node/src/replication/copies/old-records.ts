@@ -1,0 +1,65 @@
+/**
+ * Records from before there were leaders: what a partition has of them, as a number. Replicas with the same number have the same records, byte by byte, so
+ * they need not send them to each other when their first leader begins.
+ */
+import { DamageError } from '@torc/base/errors';
+import { hash32 } from '@torc/base/hash';
+import { RecordWalk } from '../../store/record-walk.ts';
+import { isAbsent } from '../../store/record-putter.ts';
+import { bucketRange } from '../../store/ranges.ts';
+import type { Engine } from '@torc/storage/engine';
+import type { Cursor } from '@torc/storage/cursor';
+import type { Partitions } from '../partitions.ts';
+
+/** So many records are read before others have their turn. */
+const PAUSE_EVERY = 256;
+
+const LOW_SEED = 0x6f6c6400;
+const HIGH_SEED = 0x6f6c6401;
+
+/** Of a partition without records. 0 stands for a number that is not known. */
+const NONE = 1;
+
+/** Sums of hashes, so that the order of records does not matter. */
+export class OldRecords {
+  readonly #low = new Map<number, number>();
+  readonly #high = new Map<number, number>();
+
+  add(partition: number, { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd }: Cursor): void {
+    if (isAbsent(recordBytes, recordStart)) return;
+    const low = hash32(recordBytes, recordStart, recordEnd, hash32(keyBytes, keyStart, keyEnd, LOW_SEED));
+    const high = hash32(recordBytes, recordStart, recordEnd, hash32(keyBytes, keyStart, keyEnd, HIGH_SEED));
+    this.#low.set(partition, ((this.#low.get(partition) ?? 0) + low) >>> 0);
+    this.#high.set(partition, ((this.#high.get(partition) ?? 0) + high) >>> 0);
+  }
+
+  baseOf(partition: number): number {
+    const low = this.#low.get(partition) ?? 0;
+    const high = (this.#high.get(partition) ?? 0) >>> 12;
+    return NONE + high * 2 ** 32 + low;
+  }
+}
+
+/** Reads all records of clients, beside everything else. Undefined: some are damaged, and nobody can say. */
+export async function readOldRecords(engine: Engine, partitions: Partitions): Promise<OldRecords | undefined> {
+  const records = new OldRecords();
+  const snapshot = engine.snapshots.take();
+  try {
+    let count = 0;
+    for (const bucket of partitions.buckets) {
+      const walk = new RecordWalk(engine, snapshot, bucketRange(bucket));
+      for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
+        const partition = partitions.at(bucket, walk.key.position);
+        if (partition !== undefined) records.add(partition, walk.cursor);
+        count += 1;
+        if (count % PAUSE_EVERY === 0) await engine.pause();
+      }
+    }
+    return records;
+  } catch (error) {
+    if (!(error instanceof DamageError)) throw error;
+    return undefined;
+  } finally {
+    snapshot.close();
+  }
+}

@@ -1,0 +1,208 @@
+/**
+ * The records of a partition as the protocol of leaders moves them: put in place, named by their keys, or page by page.
+ */
+import { compareBytes } from '@torc/base/bytes';
+import { DamageError, Refusal } from '@torc/base/errors';
+import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
+import { type Changes, changesIn, type Keys, type Page } from '@torc/cluster/replication/changes';
+import type { Engine } from '@torc/storage/engine';
+import { EngineKey, type KeyRange } from '@torc/storage/key';
+import { FETCH_KEYS } from '@torc/storage/memtable/memtable';
+import { RecordView } from '@torc/storage/read/record-view';
+import { isAbsent, type RecordPutter } from '../../store/record-putter.ts';
+import type { RecordStore } from '../../store/record-store.ts';
+import { ChangeReader, ChangeWriter, keyList, keysIn, keyText, rangesIn } from './change-list.ts';
+import { withoutDeadSiblings } from './dead-siblings.ts';
+import type { Loads } from './loads.ts';
+import { PageWalk } from './page-walk.ts';
+import { eachRecordNow } from './record-scan.ts';
+
+export class PartitionRecords {
+  readonly #ahead = Array.from({ length: FETCH_KEYS }, () => new EngineKey());
+  readonly #engine: Engine;
+  readonly #putter: RecordPutter;
+  readonly #loads: Loads;
+  readonly #key = new EngineKey();
+  readonly #view = new RecordView();
+
+  constructor(engine: Engine, putter: RecordPutter, loads: Loads) {
+    this.#engine = engine;
+    this.#putter = putter;
+    this.#loads = loads;
+  }
+
+  /**
+   * False: a range that they replace has a damaged block, and only some of them are in place. `isLevel`: they come from
+   * the log of a copy that had the same records, and say what they replace, so no table is read.
+   */
+  put(changes: Changes, isLevel = false): boolean {
+    try {
+      this.#engine.withLoaded(() => this.#put(changes, isLevel));
+      return true;
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+      return false;
+    }
+  }
+
+  #put(changes: Changes, isLevel: boolean): void {
+    if (!isLevel) this.#clear(changes);
+    const reader = new ChangeReader(changes);
+    const scout = new ChangeReader(changes);
+    for (let count = this.#fetch(scout); count > 0; count = this.#fetch(scout)) {
+      for (let i = 0; i < count && reader.next(); i += 1) {
+        const { keyEnd, end } = reader;
+        const key = this.#ahead[i] as EngineKey;
+        if (reader.isRange) continue;
+        if (reader.isAbsent) this.#putter.putAbsent(key);
+        else this.#putter.put(key, changes, keyEnd, end, isLevel ? reader.change : undefined);
+      }
+    }
+  }
+
+  /** Aims at the next few keys, and has their memory fetched side by side. Answers how many. */
+  #fetch(scout: ChangeReader): number {
+    let count = 0;
+    while (count < FETCH_KEYS && scout.next())
+      (this.#ahead[count++] as EngineKey).aimAt(scout.bytes, scout.keyStart, scout.keyEnd);
+    if (count > 1) this.#engine.fetch(this.#ahead, count);
+    return count;
+  }
+
+  /** Makes absent what is here in the ranges of a list, and not in it. Writes last, since a write unsorts the memtable. */
+  #clear(changes: Changes): void {
+    const ranges = rangesIn(changes);
+    if (ranges.length === 0) return;
+    const surplus: Uint8Array[] = [];
+    // The records of a page are in order, so the two walks go side by side.
+    const listed = new ChangeReader(changes);
+    let isListed = listed.next();
+    eachRecordNow(this.#engine, ranges, ({ keyBytes, keyStart, keyEnd, recordBytes, recordStart }) => {
+      let order = -1;
+      for (; isListed; isListed = listed.next()) {
+        order = listed.isRange ? -1 : compareBytes(changes, listed.keyStart, listed.keyEnd, keyBytes, keyStart, keyEnd);
+        if (order >= 0) break;
+      }
+      if (order !== 0 && !isAbsent(recordBytes, recordStart)) surplus.push(keyBytes.slice(keyStart, keyEnd));
+    });
+    for (const key of surplus) this.#putter.putAbsent(this.#key.aimAt(key, 0, key.length));
+  }
+
+  valuesOf(partition: number, keys: readonly Uint8Array[]): Changes | undefined {
+    if (keys.length === 0) return keyList(keys);
+    return this.#loads.answer(
+      `values of ${partition}`,
+      (mayWait) => (mayWait ? this.#engine.withLoaded(() => this.#valuesOf(keys)) : this.#valuesOf(keys)),
+      () =>
+        this.#engine.load(
+          keys.map((key) => new EngineKey().aimAt(key, 0, key.length)),
+          new RecordView(),
+        ),
+    );
+  }
+
+  /** As `valuesOf`, and waits for the disk. */
+  valuesNow(keys: Keys): Changes {
+    try {
+      return this.#engine.withLoaded(() => this.#valuesOf(keysIn([keys])));
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+      // A damaged copy is never copied to a follower, and a join reads the values anew.
+      return keys;
+    }
+  }
+
+  #valuesOf(keys: readonly Uint8Array[]): Changes {
+    const view = this.#view;
+    const writer = new ChangeWriter();
+    for (const key of keys) {
+      const found = this.#engine.read(this.#key.aimAt(key, 0, key.length), view);
+      if (found && !isAbsent(view.bytes, view.start)) writer.record(key, view.bytes.subarray(view.start, view.end));
+      else writer.absent(key);
+    }
+    return writer.written;
+  }
+
+  /** By record rules, with what is here. */
+  merge(changes: Changes, recordStore: RecordStore, horizon: number): Changes | 'had' | 'loading' {
+    const reader = new ChangeReader(changes);
+    if (!reader.next()) return 'had';
+    const { bytes, keyStart, keyEnd, end } = reader;
+    const key = new EngineKey().aimAt(bytes, keyStart, keyEnd);
+    const merge = (): void => {
+      const hint = decodeRecord(bytes, keyEnd, end);
+      const local = hint.siblings.length > 1 ? recordStore.record(key) : undefined;
+      const record = encodeRecord(withoutDeadSiblings(hint, local, horizon));
+      this.#merge(key, record, 0, record.length, recordStore);
+    };
+    recordStore.running.begin(0);
+    try {
+      const merged = this.#loads.answer(
+        `hint for ${keyText(bytes, keyStart, keyEnd)}`,
+        (mayWait) => {
+          if (mayWait) this.#engine.withLoaded(merge);
+          else merge();
+          return true;
+        },
+        () => this.#engine.load([key], new RecordView()),
+      );
+      const written = recordStore.running.end();
+      return merged === undefined ? 'loading' : ((written && changesIn(written)) ?? 'had');
+    } catch (error) {
+      recordStore.running.end();
+      // There is no room for it now.
+      if (error instanceof Refusal) return 'loading';
+      throw error;
+    }
+  }
+
+  /**
+   * By record rules, with what is here, one record of a page after the other; waits for the disk. `changed` is given what came of each. False: there was no room
+   * for the rest.
+   */
+  gather(page: Changes, recordStore: RecordStore, changed: (changes: Changes) => void): boolean {
+    for (const reader = new ChangeReader(page); reader.next(); ) {
+      if (reader.isRange || reader.isAbsent) continue;
+      const { bytes, keyStart, keyEnd, end } = reader;
+      recordStore.running.begin(0);
+      try {
+        this.#engine.withLoaded(() =>
+          this.#merge(new EngineKey().aimAt(bytes, keyStart, keyEnd), bytes, keyEnd, end, recordStore),
+        );
+      } catch (error) {
+        if (error instanceof Refusal || error instanceof DamageError) return false;
+        throw error;
+      } finally {
+        const written = recordStore.running.end();
+        if (written !== undefined) changed(changesIn(written));
+      }
+    }
+    return true;
+  }
+
+  #merge(key: EngineKey, bytes: Uint8Array, start: number, end: number, recordStore: RecordStore): void {
+    const isNone = this.#engine.read(key, this.#view) && isAbsent(this.#view.bytes, this.#view.start);
+    if (isNone) this.#putter.put(key, bytes, start, end);
+    else recordStore.mergeBytes(key, bytes.subarray(start, end));
+  }
+
+  /** `ranges`: of the partition, in the order of their keys. */
+  page(partition: number, ranges: readonly KeyRange[], from: Uint8Array | undefined): Page | undefined {
+    const left = from === undefined ? ranges : rangesFrom(ranges, from);
+    const walk = new PageWalk(this.#engine, left);
+    return this.#loads.answer(
+      `page of ${partition}`,
+      (mayWait) => walk.read(mayWait),
+      () => walk.load(),
+    );
+  }
+}
+
+function rangesFrom(ranges: readonly KeyRange[], from: Uint8Array): KeyRange[] {
+  const isBelow = (to: Uint8Array | undefined): boolean =>
+    to !== undefined && compareBytes(to, 0, to.length, from, 0, from.length) <= 0;
+  const [first, ...others] = ranges.filter(({ to }) => !isBelow(to));
+  if (first === undefined) return [];
+  const isInside = compareBytes(first.from, 0, first.from.length, from, 0, from.length) < 0;
+  return [isInside ? { ...first, from } : first, ...others];
+}

@@ -1,0 +1,119 @@
+/**
+ * The partitions of a ring as the protocol of leaders numbers them: one row for all placement classes, since each class has leaders of its own.
+ */
+import { assert } from '@torc/base/assert';
+import { readU32BigEndian } from '@torc/base/bytes';
+import { partitionOf } from '@torc/base/position';
+import { arcOf, partitionOfArc, wantedBits } from '@torc/cluster/ring/doubling';
+import { CLASS_SHIFT } from '@torc/cluster/ring/partition-map';
+import { standInsOf } from '@torc/cluster/topology/stand-ins';
+import { PartitionNumbers } from '@torc/cluster/topology/partition-numbers';
+import type { Placement, Topology } from '@torc/cluster/topology/topology';
+import { bucketAt, type KeyRange } from '@torc/storage/key';
+import { positionRange } from '../store/ranges.ts';
+
+/** More than a class ever has. */
+const PER_CLASS = 1 << CLASS_SHIFT;
+
+/** A partition as the disk knows it. */
+export interface PartitionName {
+  readonly placementClass: string;
+  /** There are 2^`bits` of them in the class. */
+  readonly bits: number;
+  readonly index: number;
+}
+
+export class Partitions extends PartitionNumbers {
+  /** There are 2^this in each class. */
+  readonly bits: number;
+  readonly #arcBits: number;
+  readonly #topology: Topology;
+  readonly #standIns = new Map<number, readonly number[]>();
+
+  constructor(topology: Topology) {
+    super(topology);
+    this.bits = topology.partitionBits;
+    this.#arcBits = wantedBits(topology);
+    this.#topology = topology;
+  }
+
+  /** The arc of a key (`@torc/cluster/ring/doubling`). Undefined: there is no such bucket. */
+  arcAt(db: number, position: number): number | undefined {
+    const first = this.at(db, 0);
+    return first === undefined ? undefined : arcOf(first + partitionOf(position, this.#arcBits), this.#arcBits);
+  }
+
+  /** Undefined: the arc is from before a doubling that its maker did not know to be due. */
+  ofArc(arc: number): number | undefined {
+    return partitionOfArc(arc, this.bits);
+  }
+
+  /** Of an engine's key as it stands in bytes. */
+  ofKey(bytes: Uint8Array, start: number): number | undefined {
+    return this.at(bucketAt(bytes, start), readU32BigEndian(bytes, start + 2));
+  }
+
+  get buckets(): Iterable<number> {
+    return this.#topology.buckets.map(({ db }) => db);
+  }
+
+  /** Every partition of every class, with who has replicas of it. */
+  *all(): Generator<{ readonly partition: number; readonly placement: Placement }> {
+    for (const [i, { placements }] of this.#topology.classes.entries()) {
+      for (const [partition, placement] of placements.entries())
+        yield { partition: i * PER_CLASS + partition, placement };
+    }
+  }
+
+  /** What does not change when other classes come or go. */
+  nameOf(partition: number): PartitionName {
+    const placed = this.#topology.classes[Math.floor(partition / PER_CLASS)];
+    assert(placed !== undefined, 'the partition belongs to a class');
+    return { placementClass: placed.name, bits: this.#topology.partitionBits, index: partition % PER_CLASS };
+  }
+
+  /** Undefined: there is no such class, or it has another number of partitions. */
+  numberOf({ placementClass, bits, index }: PartitionName): number | undefined {
+    const at = this.#topology.classes.findIndex(({ name }) => name === placementClass);
+    return at < 0 || bits !== this.#topology.partitionBits ? undefined : at * PER_CLASS + index;
+  }
+
+  /** The actors that have a replica, counted or not. */
+  replicasOf(partition: number): number[] {
+    return this.#placementOf(partition)?.replicas.map(({ actor }) => actor) ?? [];
+  }
+
+  /** The actors whose replicas count for majorities, in order of preference. */
+  countedOf(partition: number): number[] {
+    const replicas = this.#placementOf(partition)?.replicas ?? [];
+    return replicas.filter(({ counted }) => counted).map(({ actor }) => actor);
+  }
+
+  /** The actors that take its hints in the place of replicas, in order of preference. */
+  standInsOf(partition: number): readonly number[] {
+    const { classes, members } = this.#topology;
+    let standIns = this.#standIns.get(partition);
+    if (standIns === undefined) {
+      const placements = classes[Math.floor(partition / PER_CLASS)]?.placements ?? [];
+      const actors = members.filter(({ state }) => state !== 'leaving').map(({ actor }) => actor);
+      this.#standIns.set(partition, (standIns = standInsOf(placements, partition % PER_CLASS, actors)));
+    }
+    return standIns;
+  }
+
+  /** The keys of a partition, a range for each bucket, in the order of the engine's keys. */
+  rangesOf(partition: number): KeyRange[] {
+    const { classes, buckets, partitionBits } = this.#topology;
+    const placed = classes[Math.floor(partition / PER_CLASS)];
+    assert(placed !== undefined, 'the partition belongs to a class');
+    const width = 2 ** (32 - partitionBits);
+    const first = (partition % PER_CLASS) * width;
+    return buckets
+      .filter(({ placementClass }) => placementClass === placed.name)
+      .map(({ db }) => positionRange(db, first, first + width - 1));
+  }
+
+  #placementOf(partition: number): Placement | undefined {
+    return this.#topology.classes[Math.floor(partition / PER_CLASS)]?.placements[partition % PER_CLASS];
+  }
+}

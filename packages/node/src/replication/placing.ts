@@ -1,0 +1,195 @@
+/**
+ * Gives the protocol the partitions of this node: who holds which, as of the newest topology, and what a start finds of them.
+ *
+ * A replica that counts and has no mark is from before there were leaders, or belongs to a new ring: the protocol treats both alike. Before the first such
+ * partition is placed all records are read once, so that replicas which are the same need not be compared.
+ */
+import { DiskError, Refusal } from '@torc/base/errors';
+import type { Clock } from '@torc/base/ports/clock';
+import type { Found, Leadership } from '@torc/cluster/leadership';
+import { EMPTY_COPY, OLD_COPY, type Placement } from '@torc/cluster/replication/replica';
+import { NO_TERM } from '@torc/cluster/replication/term';
+import { isUnanimous, type Topology } from '@torc/cluster/topology/topology';
+import { runAside } from '@torc/storage/run-aside';
+import type { Engine } from '@torc/storage/engine';
+import type { RingView } from '../membership/ring-view.ts';
+import type { RecoveryStatus } from '../store/recovery-status.ts';
+import { type OldRecords, readOldRecords } from './copies/old-records.ts';
+import type { EngineCopies } from './engine-copies.ts';
+import { Partitions } from './partitions.ts';
+
+export interface PlacingParts {
+  readonly clock: Clock;
+  readonly ring: RingView;
+  readonly recoveryStatus: RecoveryStatus;
+  readonly engine: Engine;
+  /** Partitions double so many times. `renumber` puts the new numbers in force here, and is to be called once. */
+  double(doublings: number, renumber: () => void): void;
+}
+
+const UNMARKED: Found = { mark: { promised: NO_TERM, copy: OLD_COPY }, backlog: [] };
+
+/** A new placement number waits at most so long for the commands that run under the old one. */
+const DRAIN_MS = 500;
+
+export class Placing {
+  /** As of the newest topology that was looked at. */
+  partitions: Partitions;
+  readonly #parts: PlacingParts;
+  #looked: Topology;
+  #placed: Topology | undefined;
+  #old: { readonly topology: Topology; readonly records: OldRecords | undefined } | undefined;
+  #isReading = false;
+  /** A doubling waits until then, at most, for commands that are under way. */
+  #doublesAtMs: number | undefined;
+  /** The newest number of each partition that the protocol has, or that waits in `#draining`. */
+  readonly #numbers = new Map<number, number>();
+  readonly #draining = new Map<number, { readonly placement: Placement; readonly untilMs: number }>();
+
+  constructor(parts: PlacingParts) {
+    this.#parts = parts;
+    this.#looked = parts.ring.topology;
+    this.partitions = new Partitions(this.#looked);
+  }
+
+  /** Whether a new placement waits for something that any turn may bring. */
+  get isWaiting(): boolean {
+    return this.#placed !== undefined && (this.#draining.size > 0 || this.#placed !== this.#parts.ring.topology);
+  }
+
+  /** The next `place` gives all partitions to a protocol that knows none. */
+  again(): void {
+    this.#placed = undefined;
+    this.#old = undefined;
+    this.#numbers.clear();
+    this.#draining.clear();
+  }
+
+  /** The marks of this disk are not to be believed: all copies that others can rebuild become empty. */
+  forget(copies: EngineCopies): void {
+    for (const partition of this.#shared()) copies.markPartition(partition, { promised: NO_TERM, copy: EMPTY_COPY });
+    for (const { partition, placement } of this.partitions.all()) {
+      if (placement.replicas.some(({ actor }) => actor === this.#parts.ring.actor)) continue;
+      if (copies.areMarksLost || copies.holds(partition)) copies.drop(partition);
+    }
+  }
+
+  /** Whether promises to other replicas are lost with a damaged block. */
+  lacksMarks(copies: EngineCopies): boolean {
+    return copies.areMarksLost && this.#shared().length > 0;
+  }
+
+  /** The partitions that have a replica here and one elsewhere. */
+  #shared(): number[] {
+    this.#look();
+    const { actor } = this.#parts.ring;
+    return [...this.partitions.all()]
+      .filter(
+        ({ placement: { replicas } }) => replicas.length > 1 && replicas.some((replica) => replica.actor === actor),
+      )
+      .map(({ partition }) => partition);
+  }
+
+  place(leadership: Leadership, copies: EngineCopies): void {
+    const { clock, ring } = this.#parts;
+    this.#placeNewest(leadership, copies);
+    for (const [partition, { placement, untilMs }] of this.#draining) {
+      const nowMs = clock.monotonicMs();
+      // Records that are written while their range is being dropped would be counted wrongly.
+      const comesBack = !copies.holds(partition) && placement.replicas.some(({ node }) => node === ring.actor);
+      if (comesBack && copies.isDropping(partition)) continue;
+      if (!leadership.care.drain(partition) && nowMs < untilMs) continue;
+      this.#draining.delete(partition);
+      leadership.place(partition, placement, undefined, nowMs);
+    }
+  }
+
+  #look(): void {
+    const { topology } = this.#parts.ring;
+    if (this.#looked === topology) return;
+    const doublings = topology.partitionBits - this.partitions.bits;
+    const renumber = (): void => {
+      this.#looked = topology;
+      this.partitions = new Partitions(topology);
+    };
+    if (doublings === 0) return renumber();
+    this.#doublesAtMs = undefined;
+    this.#numbers.clear();
+    this.#draining.clear();
+    this.#parts.double(doublings, renumber);
+  }
+
+  #waitsToDouble(leadership: Leadership): boolean {
+    const { clock, ring } = this.#parts;
+    if (ring.topology.partitionBits === this.partitions.bits) return false;
+    const nowMs = clock.monotonicMs();
+    this.#doublesAtMs ??= nowMs + DRAIN_MS;
+    return !leadership.halving.resign(nowMs) && nowMs < this.#doublesAtMs;
+  }
+
+  #placeNewest(leadership: Leadership, copies: EngineCopies): void {
+    const { clock, ring, recoveryStatus } = this.#parts;
+    const { actor, topology } = ring;
+    if (this.#placed === topology || recoveryStatus.state !== 'sound' || this.lacksMarks(copies)) return;
+    if (this.#waitsToDouble(leadership)) return;
+    this.#look();
+    const isFirst = this.#placed === undefined;
+    if (isFirst && !this.#hasRead(copies)) return;
+    this.#placed = topology;
+    for (const { partition, placement } of this.partitions.all()) {
+      const { number, replicas } = placement;
+      if (this.#numbers.get(partition) === number) continue;
+      this.#numbers.set(partition, number);
+      const nodes = replicas.map((replica) => ({ node: replica.actor, counts: replica.counted }));
+      const next = { number, replicas: nodes, isUnanimous: isUnanimous(placement) };
+      if (!isFirst) {
+        const untilMs = this.#draining.get(partition)?.untilMs ?? clock.monotonicMs() + DRAIN_MS;
+        this.#draining.set(partition, { placement: next, untilMs });
+        continue;
+      }
+      const own = replicas.find((replica) => replica.actor === actor);
+      // It has moved away while this node was down.
+      if (own === undefined && copies.holds(partition)) copies.drop(partition);
+      const isHeld = own?.rebuilding === false;
+      const found = copies.found(partition) ?? (isHeld ? UNMARKED : undefined);
+      // A single copy is all there is, whatever a salvage took from it.
+      const isAll = replicas.every((one) => one.counted === (one === own)) && found?.mark.copy.state === 'empty';
+      leadership.place(partition, next, this.#based(partition, isAll ? UNMARKED : found), clock.monotonicMs());
+    }
+    this.#old = undefined;
+  }
+
+  #based(partition: number, found: Found | undefined): Found | undefined {
+    const base = found?.mark.copy.state === 'old' ? this.#old?.records?.baseOf(partition) : undefined;
+    return found === undefined || base === undefined ? found : { ...found, base };
+  }
+
+  /** Whether the records are known of all partitions where that matters. */
+  #hasRead(copies: EngineCopies): boolean {
+    if (this.#old?.topology === this.#looked) return true;
+    const { ring } = this.#parts;
+    for (const { partition, placement } of this.partitions.all()) {
+      // A single replica is compared with no other, and a lone node that becomes a ring must not stand still to read.
+      if (placement.replicas.length === 1) continue;
+      if (!placement.replicas.some(({ actor }) => actor === ring.actor) || !copies.isOld(partition)) continue;
+      if (!this.#isReading) void runAside(this.#parts.clock, this.#read());
+      return false;
+    }
+    return true;
+  }
+
+  async #read(): Promise<void> {
+    this.#isReading = true;
+    const [topology, partitions] = [this.#looked, this.partitions];
+    try {
+      // Not from within this call: it commits what is open.
+      await Promise.resolve();
+      this.#old = { topology, records: await readOldRecords(this.#parts.engine, partitions) };
+    } catch (error) {
+      // It is tried again.
+      if (!(error instanceof DiskError || error instanceof Refusal)) throw error;
+    } finally {
+      this.#isReading = false;
+    }
+  }
+}

@@ -1,0 +1,135 @@
+/**
+ * Damaged blocks of this node, where other replicas exist. The order keeps a damaged key from being read as absent:
+ *
+ * 1. Damage is marked in the manifest, so a start goes on where the last one stopped. Reads there fail as damaged.
+ * 2. Each partition that the block may have keys of is handed over, and its copy here is durably marked as damaged.
+ * 3. The block is given up. Only then do those replicas follow again, and their leaders copy them.
+ *
+ * A block with keys of a partition that has one replica stays damaged, since nobody could bring them back.
+ */
+import { type DamageError, DiskError } from '@torc/base/errors';
+import type { Leadership } from '@torc/cluster/leadership';
+import type { KeyRange } from '@torc/storage/key';
+import { runAside } from '@torc/storage/run-aside';
+import { damagedRanges, giveUpDamage, markDamage } from '@torc/storage/care/damage';
+import type { NodeParts } from '../../node.ts';
+import { bucketRange, overlap } from '../../store/ranges.ts';
+import { LEADER_BUCKET } from '../copies/mark-records.ts';
+import type { EngineCopies } from '../engine-copies.ts';
+import type { Partitions } from '../partitions.ts';
+
+/** How often the manifest is searched for damage that a compaction or the scrubber has marked. */
+const LOOK_MS = 250;
+
+export interface DamageCareParts {
+  readonly node: NodeParts;
+  readonly copies: EngineCopies;
+  partitions(): Partitions;
+  leadership(): Leadership;
+}
+
+export class DamageCare {
+  readonly #parts: DamageCareParts;
+  /** By block: damage that a read has met, and that the manifest does not have yet. */
+  readonly #unmarked = new Map<string, KeyRange>();
+  /** Of the whole ring. */
+  #partitionsOf = new WeakMap<KeyRange, readonly number[]>();
+  #damaged = new Set<number>();
+  #dueMs = 0;
+  #isGivingUp = false;
+
+  constructor(parts: DamageCareParts) {
+    this.#parts = parts;
+    parts.node.engine.parts.blocks.onDamage = (error) => this.#onDamage(error);
+    this.#look();
+  }
+
+  has(partition: number): boolean {
+    return this.#damaged.has(partition);
+  }
+
+  /** Partitions have other numbers from now on. */
+  doubled(): void {
+    this.#partitionsOf = new WeakMap();
+    this.#look();
+  }
+
+  tick(nowMs: number): void {
+    if (this.#isGivingUp || (this.#damaged.size === 0 && nowMs < this.#dueMs)) return;
+    this.#look();
+    const { care } = this.#parts.leadership();
+    const kept = new Set([...this.#damaged].filter((partition) => !care.discardIfLed(partition)));
+    if (nowMs < this.#dueMs) return;
+    this.#dueMs = nowMs + LOOK_MS;
+    if (!this.#parts.copies.areMarksLost) this.giveUp((partition) => !kept.has(partition));
+  }
+
+  /** Begins to give up the damaged blocks of which all partitions are discarded. */
+  giveUp(isDiscarded: (partition: number) => boolean): void {
+    const { engine, ports } = this.#parts.node;
+    const ranges = damagedRanges(engine).filter((range) => this.#partitionsIn(range)?.every(isDiscarded) === true);
+    if (ranges.length > 0 && !this.#isGivingUp) void runAside(ports.clock, this.#giveUp(ranges));
+  }
+
+  async #giveUp(ranges: readonly KeyRange[]): Promise<void> {
+    const { copies, node } = this.#parts;
+    const { engine, ports, recordStore } = node;
+    this.#isGivingUp = true;
+    try {
+      this.#look();
+      // Older marks would show through the hole.
+      if (ranges.some((range) => overlap(range, bucketRange(LEADER_BUCKET)))) copies.rewriteMarks();
+      if (!copies.commit()) return;
+      recordStore.raiseLineageFloor();
+      await giveUpDamage(engine, (range) => ranges.includes(range));
+      ports.probe.reached('damage-given-up');
+    } finally {
+      this.#isGivingUp = false;
+    }
+  }
+
+  /** Called from within a read, so nothing is written here. */
+  #onDamage(damage: DamageError): void {
+    const { engine, ports } = this.#parts.node;
+    const block = `${damage.path} ${damage.offset}`;
+    if (this.#unmarked.has(block)) return;
+    try {
+      const range = engine.parts.compactor.rangeOfDamage(damage);
+      if (range === undefined) return;
+      this.#unmarked.set(block, range);
+      const marked = markDamage(engine, damage).finally(() => this.#unmarked.delete(block));
+      void runAside(ports.clock, marked);
+      for (const partition of this.#partitionsIn(range) ?? []) {
+        this.#damaged.add(partition);
+        this.#parts.leadership().handOvers.onDamage(partition);
+      }
+    } catch (failure) {
+      // The next read meets it again.
+      if (!(failure instanceof DiskError)) throw failure;
+    }
+  }
+
+  #look(): void {
+    const ranges = [...damagedRanges(this.#parts.node.engine), ...this.#unmarked.values()];
+    this.#damaged = new Set(ranges.flatMap((range) => this.#partitionsIn(range) ?? []));
+  }
+
+  /** The partitions of this node that may have keys in the range. Undefined: one of them has no other replica. */
+  #partitionsIn(range: KeyRange): readonly number[] | undefined {
+    const { copies, node } = this.#parts;
+    const partitions = this.#parts.partitions();
+    const within =
+      this.#partitionsOf.get(range) ??
+      [...partitions.all()]
+        .map(({ partition }) => partition)
+        .filter((partition) => partitions.rangesOf(partition).some((own) => overlap(own, range)));
+    this.#partitionsOf.set(range, within);
+    // A copy that has moved away is in use until its mark is gone.
+    const met = within.filter(
+      (partition) => copies.holds(partition) || partitions.replicasOf(partition).includes(node.identity.actor),
+    );
+    const isElsewhere = (partition: number): boolean =>
+      partitions.countedOf(partition).some((actor) => actor !== node.identity.actor);
+    return met.every(isElsewhere) ? met : undefined;
+  }
+}

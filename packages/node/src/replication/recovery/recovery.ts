@@ -1,0 +1,143 @@
+/** Looks after this node's replicas when its disk is lost, damaged or full, and hands them over before it stops. */
+import { Refusal } from '@torc/base/errors';
+import { DISK_FULL, type Hint, type HintMessage, type Message, STOPPING } from '@torc/cluster/replication/messages';
+import type { Leadership } from '@torc/cluster/leadership';
+import type { RecoveryStep, ReplicaReport } from '@torc/cluster/replication/recovery-plan';
+import type { NodeParts } from '../../node.ts';
+import { SKEW_MS } from '../../peers/receive-message.ts';
+import type { RecoveryStatus } from '../../store/recovery-status.ts';
+import { placedHint } from '../copies/hint-records.ts';
+import type { EngineCopies } from '../engine-copies.ts';
+import type { Placing } from '../placing.ts';
+import { DamageCare } from './damage-care.ts';
+import { RebuildFlags, type RebuildFlagsParts } from './rebuild-flags.ts';
+
+/** A stop waits at most so long for other replicas to take over. */
+const HAND_OVER_MS = 1500;
+const LOOK_MS = 5;
+
+export interface RecoveryParts extends RebuildFlagsParts {
+  readonly recoveryStatus: RecoveryStatus;
+  readonly node: NodeParts;
+  readonly copies: EngineCopies;
+  readonly placing: Placing;
+  leadership(): Leadership;
+  /** The disk has taken a batch back, and the protocol has not begun anew yet. */
+  isBehindDisk(): boolean;
+}
+
+/** A replica of this node, for `torc recover`. */
+export interface NamedReport extends ReplicaReport {
+  readonly placementClass: string;
+  readonly partition: number;
+}
+
+export class Recovery {
+  readonly damage: DamageCare;
+  readonly #parts: RecoveryParts;
+  readonly #flags: RebuildFlags;
+  #isStopping = false;
+
+  constructor(parts: RecoveryParts) {
+    this.#parts = parts;
+    this.#flags = new RebuildFlags(parts);
+    this.damage = new DamageCare({
+      ...parts,
+      partitions: () => parts.placing.partitions,
+      leadership: () => parts.leadership(),
+    });
+  }
+
+  get #condition(): number {
+    return (this.#parts.node.engine.isFull ? DISK_FULL : 0) | (this.#isStopping ? STOPPING : 0);
+  }
+
+  tick(nowMs: number): void {
+    const { copies, placing, ring, recoveryStatus } = this.#parts;
+    if (placing.lacksMarks(copies)) recoveryStatus.suspect('marks');
+    const { care, handOvers } = this.#parts.leadership();
+    care.setCondition(ring.actor, this.#condition);
+    handOvers.tick();
+    this.#flags.tick(care, placing.partitions, nowMs);
+    this.damage.tick(nowMs);
+  }
+
+  /** Gives a message to the protocol, if this node may take it. False: its stream has to end, since it has no holes. */
+  receive(from: number, message: Message): boolean {
+    const { clock, copies, node, placing, recoveryStatus } = this.#parts;
+    const leadership = this.#parts.leadership();
+    // This peer may know that the disk is an old copy.
+    if (recoveryStatus.state === 'sound' && !recoveryStatus.isAcceptedBy(from)) return message.type !== 'frame';
+    if (message.type === 'frame' && node.engine.isOverrun) return false;
+    if (message.type === 'ballot') placing.place(leadership, copies);
+    if (message.type === 'frame' && message.entries.index.length + message.joins.length > 0)
+      node.stamps.cover(message.stamp - 1, SKEW_MS);
+    leadership.receive(from, message.type === 'hints' ? this.#placed(message) : message, clock.monotonicMs());
+    if (message.type === 'ack') leadership.care.setCondition(from, message.condition);
+    for (let spoiled = copies.spoiled.pop(); spoiled !== undefined; spoiled = copies.spoiled.pop()) {
+      leadership.care.discard(spoiled);
+    }
+    return true;
+  }
+
+  /** This disk is not the one that the ring knew: its copies become empty. False: it has to be tried again. */
+  forgetCopies(): boolean {
+    const { copies, placing } = this.#parts;
+    if (this.#parts.isBehindDisk()) return false;
+    placing.forget(copies);
+    if (!copies.commit()) return false;
+    if (copies.areMarksLost) copies.refused();
+    if (!placing.lacksMarks(copies)) return true;
+    this.damage.giveUp(() => true);
+    return false;
+  }
+
+  /** Lets other replicas lead before this node stops. Settles when they do, or cannot, or the time is up. */
+  async handOver(): Promise<void> {
+    const { clock, node, ring } = this.#parts;
+    const untilMs = clock.monotonicMs() + HAND_OVER_MS;
+    this.#isStopping = true;
+    try {
+      while (!this.#parts.isBehindDisk() && clock.monotonicMs() < untilMs) {
+        const { care, handOvers } = this.#parts.leadership();
+        node.engine.log.requireRunning();
+        care.setCondition(ring.actor, this.#condition);
+        if (handOvers.isDone) return;
+        await new Promise<void>((resolve) => void clock.setTimer(LOOK_MS, resolve));
+      }
+    } catch (error) {
+      // A log that has stopped cannot note a hand-over.
+      if (!(error instanceof Refusal)) throw error;
+    }
+  }
+
+  /** All replicas that count here; none while the node does not trust its disk. */
+  reports(): NamedReport[] {
+    const { partitions } = this.#parts.placing;
+    if (this.#parts.isBehindDisk()) return [];
+    return [...partitions.all()].flatMap(({ partition }) => {
+      if (!partitions.countedOf(partition).includes(this.#parts.ring.actor)) return [];
+      const report = this.#parts.leadership().care.reportOf(partition);
+      const { placementClass, index } = partitions.nameOf(partition);
+      return report === undefined ? [] : [{ placementClass, partition: index, ...report }];
+    });
+  }
+
+  /** Takes a step that an operator has agreed to, durably. Gives the number of replicas that took it. */
+  recover(step: RecoveryStep, placementClass: string, indexes: readonly number[]): number {
+    const { copies, placing, ring } = this.#parts;
+    const bits = ring.topology.partitionBits;
+    if (this.#parts.isBehindDisk()) return 0;
+    const taken = indexes.filter((index) => {
+      const partition = index < 2 ** bits ? placing.partitions.numberOf({ placementClass, bits, index }) : undefined;
+      return partition !== undefined && this.#parts.leadership().care.recover(partition, step);
+    });
+    return copies.commit() ? taken.length : 0;
+  }
+
+  #placed(message: HintMessage): HintMessage {
+    const place = (hint: Hint): Hint => placedHint(hint, this.#parts.placing.partitions);
+    const keep = this.#parts.ring.keepsHints ? message.keep.map(place) : [];
+    return { ...message, keep, give: message.give.map(place) };
+  }
+}

@@ -1,0 +1,407 @@
+/**
+ * A replica: one node's records, and the rules by which a write makes a new one. The only caller of the engine.
+ *
+ * Blind writes over short vectors, nearly all, are built in place in the engine's memory (`record/single.ts`); writes with a
+ * context and long vectors go through record objects (`record/write.ts`). Both make the same bytes.
+ */
+import { copyBytes, equalBytes } from '@torc/base/bytes';
+import { Refusal } from '@torc/base/errors';
+import type { VersionVector } from '@torc/base/record/version-vector';
+import { decodeRecord, encodedBytes, encodeRecord, encodeRecordInto } from '@torc/base/record/codec';
+import {
+  vectorEnd,
+  rewriteBlindRecord,
+  winnerExpiresIn,
+  writeFirstRecord,
+  SeenClock,
+} from '@torc/base/record/in-place';
+import { mergeRecords } from '@torc/base/record/merge';
+import type { Sibling, TorcRecord } from '@torc/base/record/record';
+import {
+  blindIntervals,
+  blindRecordBytes,
+  highestStampAt,
+  isSingleRecord,
+  namesBytes,
+  siblingCount,
+  supersedes,
+  winnerExpiresAtMs,
+  winnerIsTombstone,
+  winnerOrderStamp,
+  winnerStamp,
+  winnerValueAt,
+  winnerValueBytes,
+  writeBlindRecord,
+  writeNames,
+  type BlindVersion,
+} from '@torc/base/record/single';
+import { highestKnown, orderStampFor, writeRecord, type WriteOptions } from '@torc/base/record/write';
+import { cutCopy } from '@torc/base/slab';
+import type { Engine } from '@torc/storage/engine';
+import { ADDS_VALUE, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log/entry';
+import type { EngineKey } from '@torc/storage/key';
+import { FROM_ACTIVE, RecordView } from '@torc/storage/read/record-view';
+import { distinctVersions, liveSiblings } from '@torc/base/record/fate';
+import { PEER_LIMITS } from '@torc/wire/peer/limits';
+import type { NodeLimits } from '../options.ts';
+import type { ExpiryClock } from '../time/expiry-clock.ts';
+import { RunningCommand } from './running-command.ts';
+import { orderStampIn } from './order-stamp.ts';
+import type { StampSource } from '../time/stamp-source.ts';
+import { type NextVersion, type ReadView, ValueCopier } from './views.ts';
+import type { Bucket } from '../bucket.ts';
+
+export interface RecordStoreIdentity {
+  readonly actor: number;
+  /** No interval of ours that ends below this is extended: what stood above may have been forgotten. */
+  readonly lineageFloor: number;
+}
+
+/** The parts of a node that a replica stands on. */
+export interface RecordStoreParts {
+  readonly engine: Engine;
+  readonly stamps: StampSource;
+  readonly clock: ExpiryClock;
+  readonly limits: NodeLimits;
+  readonly buckets: readonly Bucket[];
+  /** The planted bug: a merge of three siblings keeps two. */
+  readonly dropsSiblings?: boolean;
+}
+
+export class RecordStore {
+  #identity: RecordStoreIdentity;
+  readonly #engine: Engine;
+  readonly #stamps: StampSource;
+  readonly #clock: ExpiryClock;
+  readonly #limits: NodeLimits;
+  readonly #siblingBuckets: ReadonlySet<number>;
+  readonly #version: BlindVersion;
+  readonly #dropsSiblings: boolean;
+  readonly #view = new RecordView();
+  /** Whether room was asked for, and found, for all writes of the operation that runs. */
+  #hasRoom = false;
+  readonly running: RunningCommand;
+  readonly mayBeStale = false;
+  /** Called with the key of every write, while a swap of buckets lists its keys. */
+  onWrite: ((key: EngineKey) => void) | undefined;
+  readonly #values = new ValueCopier();
+  readonly #seen = new SeenClock();
+
+  constructor(parts: RecordStoreParts, identity: RecordStoreIdentity) {
+    this.#identity = identity;
+    this.#engine = parts.engine;
+    this.running = new RunningCommand(parts.engine);
+    this.#stamps = parts.stamps;
+    this.#clock = parts.clock;
+    this.#limits = parts.limits;
+    this.#siblingBuckets = new Set(parts.buckets.filter((one) => one.conflict === 'siblings').map(({ db }) => db));
+    this.#dropsSiblings = parts.dropsSiblings === true;
+    this.#version = {
+      ...identity,
+      stamp: 0,
+      tombstone: false,
+      expiresAtMs: 0,
+      id: undefined,
+      valueBytes: 0,
+      firstStamp: 0,
+    };
+  }
+
+  /** Has the memory fetched that reads and writes of these keys are about to need. */
+  fetch(keys: readonly EngineKey[], count: number): void {
+    this.#engine.fetch(keys, count);
+  }
+
+  /** A large array that values came from may go. */
+  forget(): void {
+    this.#values.forget();
+  }
+
+  /** The first value that the key's bucket answers. Throws `NEEDS_LOAD` when that takes the disk. */
+  read(key: EngineKey, into: ReadView): boolean {
+    const view = this.#view;
+    into.live = false;
+    into.pendingBatch = 0;
+    if (!this.#engine.read(key, view)) return false;
+    const { bytes, start } = view;
+    into.pendingBatch = view.pendingBatch;
+    if (winnerIsTombstone(bytes, start)) return this.#readBehindWinner(key, into);
+    const words = view.from === FROM_ACTIVE ? this.#engine.memtable.wordsOf(view.ref) : undefined;
+    const expiresAtMs = words === undefined ? winnerExpiresAtMs(bytes, start) : winnerExpiresIn(words, start);
+    if (expiresAtMs !== 0 && expiresAtMs <= this.#clock.wallMs()) {
+      this.running.foundExpired(key);
+      return this.#readBehindWinner(key, into);
+    }
+    into.live = true;
+    into.bytes = bytes;
+    into.words = words;
+    into.valueStart = winnerValueAt(bytes, start);
+    into.valueEnd = into.valueStart + winnerValueBytes(bytes, start);
+    into.expiresAtMs = expiresAtMs;
+    return true;
+  }
+
+  /** In a `siblings` bucket a value outlives a concurrent one that expired or was deleted. */
+  #readBehindWinner({ bucket }: EngineKey, into: ReadView): boolean {
+    const { bytes, start, end } = this.#view;
+    if (siblingCount(bytes, start) === 1) return false;
+    const [first] = this.live(bucket, decodeRecord(bytes, start, end));
+    if (first !== undefined) into.show(first);
+    into.live = first !== undefined;
+    return into.live;
+  }
+
+  /** The values that the bucket answers of a record now, newest first. */
+  live(bucket: number, record: TorcRecord | undefined): readonly Sibling[] {
+    const rule = this.#siblingBuckets.has(bucket) ? 'siblings' : 'latest';
+    return record === undefined ? [] : liveSiblings(record, rule, this.#clock.wallMs());
+  }
+
+  /** The stamp of the key's winner, of a deleted one too: 0 when there is no record. Differs after every write. */
+  stampOf(key: EngineKey): number {
+    const view = this.#view;
+    return this.#engine.read(key, view) ? winnerStamp(view.bytes, view.start) : 0;
+  }
+
+  /** The whole record, copied out; `undefined` when there is none. Throws `NEEDS_LOAD` when that takes the disk. */
+  record(key: EngineKey): TorcRecord | undefined {
+    const view = this.#view;
+    return this.#engine.read(key, view) ? decodeRecord(view.bytes, view.start, view.end) : undefined;
+  }
+
+  /** The whole record's bytes, copied out; `undefined` when there is none. Throws `NEEDS_LOAD` when that takes the disk. */
+  recordBytes(key: EngineKey): Uint8Array | undefined {
+    const view = this.#view;
+    return this.#engine.read(key, view) ? cutCopy(view.bytes, view.start, view.end) : undefined;
+  }
+
+  get lineageFloor(): number {
+    return this.#identity.lineageFloor;
+  }
+
+  /**
+   * Something was forgotten here: no interval that stands now is extended any more. At every start, and when a batch was
+   * refused, since a peer may have been sent what this node then took back.
+   */
+  raiseLineageFloor(): void {
+    this.#identity = { ...this.#identity, lineageFloor: this.#stamps.last + 1 };
+    this.#version.lineageFloor = this.#identity.lineageFloor;
+  }
+
+  prepare(): void {
+    this.#stamps.refresh();
+  }
+
+  /** The stamp of the newest write, right after it: nothing is returned per write (`SeenClock`). */
+  get lastStamp(): number {
+    return this.#stamps.last;
+  }
+
+  /** A blind write: its context is the local record's vector. Throws a `Refusal`; then nothing changed. */
+  write(key: EngineKey, next: NextVersion): void {
+    this.#admit(key, next);
+    const old = this.#view;
+    let found = this.#engine.readForWrite(key, old);
+    if (old.from === FROM_ACTIVE) {
+      const words = this.#engine.memtable.wordsOf(old.ref);
+      this.#seen.look(words, old.start, this.#identity);
+      if (this.#stamps.prepare(this.#seen)) found = this.#engine.readForWrite(key, old);
+      else if (this.#seen.own >= 0) return this.#overwrite(key, next, words);
+    }
+    return this.#replace(key, next, found);
+  }
+
+  /** Over a record in the active memtable whose vector gains no entry: in place, where the engine allows it. */
+  #overwrite(key: EngineKey, next: NextVersion, words: DataView): void {
+    const engine = this.#engine;
+    const old = this.#view;
+    const version = this.#aim(next, old.start);
+    const change = changeOf(!winnerIsTombstone(old.bytes, old.start), !next.tombstone);
+    const clockBytes = vectorEnd(words, old.start);
+    const ref = engine.stage(key, old, clockBytes + namesBytes(version) + version.valueBytes, true);
+    const into = engine.memtable.bytesOf(ref);
+    const at = engine.memtable.recordAt(ref);
+    // A new entry takes the vector along; one that is written over has it.
+    if (ref !== old.ref) copyBytes(old.bytes, old.start, old.start + clockBytes, into, at);
+    const intoWords = engine.memtable.wordsOf(ref);
+    const namesAt = rewriteBlindRecord(intoWords, at, this.#seen.own + at - old.start, version);
+    this.#values.copy(next, into, intoWords, writeNames(into, namesAt, version));
+    this.#publish(ref, key, old, change);
+  }
+
+  #replace(key: EngineKey, next: NextVersion, foundBefore: boolean): void {
+    const engine = this.#engine;
+    const old = this.#view;
+    let found = foundBefore;
+    this.#seen.highest = highestStampAt(old.bytes, found ? old.start : -1);
+    if (this.#stamps.prepare(this.#seen)) found = engine.readForWrite(key, old);
+    const oldAt = found ? old.start : -1;
+    const { actor, lineageFloor } = this.#identity;
+    const intervals = blindIntervals(old.bytes, oldAt, actor, lineageFloor);
+    if (intervals < 0) return this.#writeLong(key, next, { lineageFloor });
+    const version = this.#aim(next, oldAt);
+    const change = changeOf(found && !winnerIsTombstone(old.bytes, oldAt), !next.tombstone);
+    const ref = engine.stage(key, old, blindRecordBytes(intervals, version), false);
+    const into = engine.memtable.bytesOf(ref);
+    const words = engine.memtable.wordsOf(ref);
+    const at = engine.memtable.recordAt(ref);
+    const valueAt = found
+      ? writeBlindRecord(into, at, old.bytes, oldAt, version)
+      : writeNames(into, writeFirstRecord(words, at, version), version);
+    this.#values.copy(next, into, words, valueAt);
+    this.#publish(ref, key, old, change);
+  }
+
+  /** Publishes what stands at `ref`. */
+  #publish(ref: number, key: EngineKey, old: RecordView, change: number): void {
+    const engine = this.#engine;
+    const { running } = this;
+    if (running.isOn) running.wrote(key.end - key.start + engine.memtable.recordBytes(ref));
+    engine.publish(ref, key, old, change);
+    this.onWrite?.(key);
+  }
+
+  /** `oldAt`: where the record stands that it replaces, or -1. */
+  #aim(next: NextVersion, oldAt: number): BlindVersion {
+    const version = this.#version;
+    version.stamp = this.#stamps.next(this.#seen);
+    const { sentStamp } = this.running;
+    version.firstStamp =
+      sentStamp === 0 ? 0 : orderStampFor(sentStamp, version.stamp, winnerOrderStamp(this.#view.bytes, oldAt));
+    version.tombstone = next.tombstone;
+    version.expiresAtMs = next.expiresAtMs;
+    version.id = next.id;
+    version.valueBytes = next.valueEnd - next.valueStart;
+    return version;
+  }
+
+  /** A write by a client that had seen `context`: it supersedes that and leaves the rest. */
+  writeSeen(key: EngineKey, next: NextVersion, context: VersionVector): void {
+    this.#admit(key, next);
+    this.#writeLong(key, next, { lineageFloor: this.#identity.lineageFloor, context });
+  }
+
+  /**
+   * Merges what another replica holds into what is here. Returns the batch that makes the whole durable, 0 when it is.
+   * Convergence is never refused but for room: a `Refusal` then, and nothing changed.
+   */
+  merge(key: EngineKey, incoming: TorcRecord): number {
+    const view = this.#view;
+    const found = this.#engine.readForWrite(key, view);
+    const local = found ? decodeRecord(view.bytes, view.start, view.end) : undefined;
+    const merged = this.#mergeWith(local, incoming);
+    const size = encodedBytes(merged);
+    if (local !== undefined && size === view.end - view.start) {
+      const bytes = encodeRecord(merged);
+      if (equalBytes(bytes, 0, size, view.bytes, view.start, view.end)) return view.pendingBatch;
+    }
+    requireFewSiblings(merged, size, Number.POSITIVE_INFINITY);
+    this.#engine.admit(merged.siblings.every((sibling) => sibling.tombstone === true));
+    const ref = this.#engine.stage(key, view, size, false);
+    encodeRecordInto(merged, this.#engine.memtable.bytesOf(ref), this.#engine.memtable.recordAt(ref));
+    const batch = this.#engine.openBatch;
+    this.#publish(ref, key, view, changeOf(isValue(local), isValue(merged)));
+    return batch;
+  }
+
+  /** As `merge`, of a record as another node sent it. Malformed bytes are a `CodecError`. */
+  mergeBytes(key: EngineKey, incoming: Uint8Array): number {
+    if (!isSingleRecord(incoming, 0, incoming.length)) return this.merge(key, decodeRecord(incoming));
+    const engine = this.#engine;
+    const view = this.#view;
+    const isValueNow = !winnerIsTombstone(incoming, 0);
+    const found = engine.readForWrite(key, view);
+    if (found && !supersedes(incoming, 0, view.bytes, view.start)) return this.merge(key, decodeRecord(incoming));
+    engine.admit(!isValueNow);
+    const change = changeOf(found && !winnerIsTombstone(view.bytes, view.start), isValueNow);
+    const ref = engine.stage(key, view, incoming.length, view.from === FROM_ACTIVE);
+    copyBytes(incoming, 0, incoming.length, engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref));
+    const batch = engine.openBatch;
+    this.#publish(ref, key, view, change);
+    return batch;
+  }
+
+  #mergeWith(local: TorcRecord | undefined, incoming: TorcRecord): TorcRecord {
+    const merged = local === undefined ? incoming : mergeRecords(local, incoming);
+    if (this.#dropsSiblings && merged.siblings.length > 2) return { ...merged, siblings: merged.siblings.slice(0, 2) };
+    return merged;
+  }
+
+  #admit(key: EngineKey, next: NextVersion): void {
+    this.#requireSizes(key.end - key.start, next.valueEnd - next.valueStart, next.storedBytes);
+    if (this.running.isOn) this.running.requireRoom(next.valueEnd - next.valueStart);
+    if (!this.#hasRoom) this.#engine.admit(next.tombstone);
+  }
+
+  /** Whether a key and a value of these sizes may be written: throws a `Refusal`. See `NextVersion.storedBytes`. */
+  requireSizes(keyBytes: number, valueBytes: number, storedBytes = 0): void {
+    this.#requireSizes(keyBytes, valueBytes, storedBytes);
+    this.running.announce(keyBytes + valueBytes);
+  }
+
+  #requireSizes(keyBytes: number, valueBytes: number, storedBytes: number): void {
+    const limits = this.#limits;
+    if (keyBytes > limits.keyBytes) {
+      throw new Refusal('key-too-long', `a key has at most ${limits.keyBytes} bytes; nothing was written`);
+    }
+    if (valueBytes > limits.valueBytes && valueBytes > storedBytes) {
+      throw new Refusal('value-too-long', `a value has at most ${limits.valueBytes} bytes; nothing was written`);
+    }
+  }
+
+  /**
+   * Runs `work`, whose writes are all made in this turn: room is asked for before the first, with a `Refusal` when there is
+   * none, and not again between them. So none of them is refused for room alone.
+   */
+  withRoom<T>(work: () => T): T {
+    if (this.#hasRoom) return work();
+    this.#engine.admit(false);
+    this.#hasRoom = true;
+    try {
+      return work();
+    } finally {
+      this.#hasRoom = false;
+    }
+  }
+
+  #writeLong(key: EngineKey, next: NextVersion, options: WriteOptions): void {
+    const view = this.#view;
+    const before = this.record(key);
+    // Every version's stamp is above its place: so what is above all stamps is above all places.
+    const seen = { highest: highestKnown(before, options.context) };
+    // A durable write may have taken back what was found.
+    const local = this.#stamps.prepare(seen) ? this.record(key) : before;
+    const dot = { actor: this.#identity.actor, stamp: this.#stamps.next(seen) };
+    const place = orderStampIn(local, this.running.sentStamp, dot.stamp, options.context);
+    const record = writeRecord(local, next.version(place), dot, options);
+    const size = encodedBytes(record);
+    requireFewSiblings(record, size, this.#limits.siblings);
+    this.running.requireRoom(size);
+    const change = changeOf(isValue(local), isValue(record));
+    const ref = this.#engine.stage(key, view, size, false);
+    encodeRecordInto(record, this.#engine.memtable.bytesOf(ref), this.#engine.memtable.recordAt(ref));
+    this.#publish(ref, key, view, change);
+  }
+}
+
+/** The effect of a write on the number of values of its bucket. */
+export function changeOf(before: boolean, after: boolean): number {
+  if (before === after) return SAME_VALUES;
+  return after ? ADDS_VALUE : REMOVES_VALUE;
+}
+
+function isValue(record: TorcRecord | undefined): boolean {
+  const winner = record?.siblings[0];
+  return winner !== undefined && winner.tombstone !== true;
+}
+
+/** Throws a `Refusal` if the record has more than `maxSiblings` versions, or does not fit into a peer message. */
+export function requireFewSiblings(record: TorcRecord, recordBytes: number, maxSiblings: number): void {
+  if (distinctVersions(record.siblings).length > maxSiblings) {
+    throw new Refusal('too-many-siblings', `a key has at most ${maxSiblings} siblings: read, merge, write back`);
+  }
+  if (recordBytes > PEER_LIMITS.recordBytes) {
+    const text = `the siblings of a key have at most ${PEER_LIMITS.recordBytes} bytes together: read, merge, write back`;
+    throw new Refusal('too-many-siblings', text);
+  }
+}

@@ -1,0 +1,24 @@
+/** A stream that ends at the follower has to end at its leader, too. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Connection } from '@torc/base/ports/transport';
+import { Speaking } from '../../src/peers/speaking.ts';
+
+test('a connection that another one displaces is closed, so that its peer begins a new stream', () => {
+  const events: string[] = [];
+  const connection = (name: string): Connection => ({
+    kind: 'urgent',
+    peer: undefined,
+    queuedBytes: 0,
+    send: () => 'sent',
+    close: () => void events.push(`${name} closed`),
+  });
+  const [live, late] = [connection('live'), connection('late')];
+  const speaking = new Speaking((actor) => void events.push(`${actor} left`));
+  speaking.spoke(7, live);
+  speaking.spoke(7, live);
+  assert.equal(events.length, 0);
+  speaking.spoke(7, late);
+  speaking.ended(live);
+  assert.deepEqual(events, ['live closed', '7 left']);
+});

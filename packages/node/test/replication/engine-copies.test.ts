@@ -1,0 +1,177 @@
+/** Records of one engine put in place on another: as they are there, whatever is here, with the counts right and nothing old coming back. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { changesIn } from '@torc/cluster/replication/changes';
+import { pack } from '@torc/cluster/replication/codec/entries';
+import { asciiBytes } from '@torc/base/bytes';
+import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
+import { ChangeReader, ChangeWriter } from '../../src/replication/copies/change-list.ts';
+import { positionRange } from '../../src/store/ranges.ts';
+import { NextVersion } from '../../src/store/views.ts';
+import { at, CopiesWorld, partitionOf } from '../support/copies-world.ts';
+
+function keysIn(changes: Uint8Array | undefined): string[] {
+  const found: string[] = [];
+  if (changes === undefined) return ['still loading'];
+  for (const reader = new ChangeReader(changes); reader.next(); ) {
+    const key = String.fromCharCode(...changes.subarray(reader.keyStart + KEY_PREFIX_BYTES, reader.keyEnd));
+    if (!reader.isRange) found.push(reader.isAbsent ? `no ${key}` : key);
+  }
+  return found;
+}
+
+function keyList(key: string, db = 0): Uint8Array {
+  const bytes = asciiBytes(key);
+  const { position } = new EngineKey().aim(db, bytes, 0, bytes.length);
+  const engineKey = new Uint8Array(KEY_PREFIX_BYTES + bytes.length);
+  writeKeyPrefix(engineKey, 0, db, position);
+  engineKey.set(bytes, KEY_PREFIX_BYTES);
+  const writer = new ChangeWriter();
+  writer.absent(engineKey);
+  return writer.written;
+}
+
+test('what a command wrote is there elsewhere, value, count and all', async () => {
+  const [leader, follower] = [await new CopiesWorld(1).open(), await new CopiesWorld(2).open()];
+  leader.copies.begin();
+  assert.equal(leader.copies.written(), undefined);
+  const changes = leader.write('k', 'one');
+  assert.deepEqual(keysIn(changes), ['k']);
+  follower.copies.put(partitionOf('k'), changes, at(1));
+  assert.equal(follower.value('k'), 'one');
+  assert.equal(follower.count(), 1);
+  follower.copies.put(partitionOf('k'), leader.write('k', undefined), at(2));
+  assert.equal(follower.value('k'), undefined);
+  assert.equal(follower.count(), 0);
+});
+
+test('a level follower reads no record for a frame, and still counts right and shows nothing old', async (t) => {
+  const [leader, follower] = [await new CopiesWorld(1).open(), await new CopiesWorld(2).open()];
+  const write = (key: string, value?: string): void =>
+    follower.copies.putAll(pack([{ partition: partitionOf(key), changes: leader.write(key, value) }]));
+  const values = (): unknown[] => ['changed', 'deleted', 'revived', 'new'].map((key) => follower.value(key));
+  for (const key of ['changed', 'deleted', 'revived']) write(key, 'old');
+  write('revived');
+  await follower.flush();
+  await follower.restart();
+  assert.deepEqual(values(), ['old', 'old', undefined, undefined]);
+  const reads = t.mock.method(follower.parts.engine, 'readForWrite');
+  for (const key of ['changed', 'revived', 'new']) write(key, 'young');
+  write('deleted');
+  assert.equal(reads.mock.callCount(), 0);
+  await follower.flush();
+  follower.parts.engine.parts.memtables.letKeptGo();
+  assert.deepEqual(values(), ['young', undefined, 'young', 'young']);
+  assert.equal(follower.count(), 3);
+});
+
+test('a batch that is written in the middle of a command takes nothing away from what the command wrote', async () => {
+  const { copies, parts } = await new CopiesWorld().open();
+  const write = (key: string): void => {
+    const bytes = asciiBytes(key);
+    parts.keyspace.write(0, bytes, 0, bytes.length, new NextVersion().value(bytes, 0, bytes.length, 0));
+  };
+  parts.keyspace.prepare();
+  copies.begin();
+  write('a');
+  parts.engine.commitNow();
+  write('b');
+  assert.deepEqual(keysIn(changesIn(copies.written() ?? assert.fail())), ['a', 'b']);
+});
+
+test('the leader is right, also where its record is the older one', async () => {
+  const [leader, follower] = [await new CopiesWorld(1).open(), await new CopiesWorld(2).open()];
+  const older = leader.write('k', 'older');
+  await follower.scheduler.runFor(1000);
+  follower.write('k', 'newer');
+  await follower.flush();
+  follower.copies.put(partitionOf('k'), older, at(1));
+  assert.equal(follower.value('k'), 'older');
+  assert.equal(follower.count(), 1);
+});
+
+test('a key that the leader does not have is gone, and no version of it comes back from a table', async () => {
+  const follower = await new CopiesWorld(2).open();
+  follower.write('k', 'older');
+  await follower.flush();
+  follower.write('k', 'newer');
+  const leader = await new CopiesWorld(1).open();
+  const partition = partitionOf('k');
+  follower.copies.put(partition, leader.copies.valuesOf(partition, [keyList('k')]) ?? new Uint8Array(0), at(1));
+  assert.equal(follower.value('k'), undefined);
+  assert.equal(follower.count(), 0);
+  await follower.flush();
+  assert.equal(follower.value('k'), undefined);
+  await follower.restart();
+  assert.equal(follower.value('k'), undefined);
+  assert.equal(follower.count(), 0);
+  assert.deepEqual(
+    keysIn(follower.copies.valuesOf(partition, [keyList('k')])),
+    ['no k'],
+    'it is absent for the next one, too',
+  );
+  // Whatever is written later, however long ago its stamp is, wins.
+  assert.notEqual(follower.copies.merge(partition, leader.write('k', 'again')), 'had');
+  assert.equal(follower.value('k'), 'again');
+});
+
+test('pages of many ranges replace what is within them, and nothing between them', async () => {
+  const [leader, follower] = [await new CopiesWorld(1).open(), await new CopiesWorld(2).open()];
+  const partition = partitionOf('k0');
+  const keys = Array.from({ length: 3000 }, (_, i) => `k${i}`).filter((key) => partitionOf(key) === partition);
+  for (const [i, key] of keys.entries()) {
+    if (i % 3 > 0) leader.write(key, 'of the leader');
+    if (i % 5 > 0) follower.write(key, 'of the follower');
+    if (i === keys.length >> 1) for (const world of [leader, follower]) await world.flush();
+  }
+  const positionOfKey = (key: string): number => new EngineKey().aim(0, asciiBytes(key), 0, key.length).position;
+  const positions = new Set(keys.filter((_, i) => i % 7 > 1).map(positionOfKey));
+  const ranges = [...positions].sort((a, b) => a - b).map((position) => positionRange(0, position, position));
+  const wanted = keys.map((key) => (positions.has(positionOfKey(key)) ? leader : follower).value(key));
+  let pages = 0;
+  for (let from: Uint8Array | undefined; pages === 0 || from !== undefined; await leader.turn()) {
+    const page = leader.copies.page(partition, from, ranges);
+    if (page === undefined) continue;
+    follower.copies.put(partition, page.changes, at(pages));
+    [from, pages] = [page.next, pages + 1];
+  }
+  assert.ok(pages > 1, 'one page would show nothing of how they go on');
+  assert.deepEqual(
+    keys.map((key) => follower.value(key)),
+    wanted,
+  );
+});
+
+test('pages bring all buckets of a partition, and take away what is not in them', async () => {
+  const [leader, follower] = [await new CopiesWorld(1).open(), await new CopiesWorld(2).open()];
+  const partition = partitionOf('k0');
+  const value = 'v'.repeat(12_000);
+  for (let i = 0; i < 200; i += 1) leader.write(`k${i}`, value, i % 2);
+  await leader.flush();
+  leader.write('k0', 'changed');
+  for (let i = 0; i < 400; i += 3) follower.write(`k${i}`, 'of the follower', i % 2);
+  await follower.flush();
+  follower.write('surplus', 'v');
+  let pages = 0;
+  let from: Uint8Array | undefined;
+  do {
+    let page = leader.copies.page(partition, from);
+    while (page === undefined) {
+      await leader.turn();
+      page = leader.copies.page(partition, from);
+    }
+    follower.copies.put(partition, page.changes, at(pages));
+    from = page.next;
+    pages += 1;
+  } while (from !== undefined);
+  assert.ok(pages > 1, 'one page would show nothing of how they go on');
+  for (const db of [0, 1]) {
+    let count = 0;
+    for (let i = 0; i < 400; i += 1) {
+      if (partitionOf(`k${i}`, db) !== partition) continue;
+      assert.equal(follower.value(`k${i}`, db), leader.value(`k${i}`, db), `k${i} in ${db}`);
+      count += follower.value(`k${i}`, db) === undefined ? 0 : 1;
+    }
+    assert.ok(count > 10);
+  }
+});

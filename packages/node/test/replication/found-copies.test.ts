@@ -1,0 +1,309 @@
+/** What a start finds of partitions: how far their copies go, and what the log has of what nobody knows to be committed. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { KEY_PREFIX_BYTES } from '@torc/storage/key';
+import type { StreamMark } from '@torc/cluster/replication/marks';
+import { NOWHERE } from '@torc/cluster/replication/position';
+import { SimCompressor } from '@torc/sim/compressor';
+import { Crash } from '@torc/sim/crash';
+import { SimDisk } from '@torc/sim/disk/disk';
+import { logName, logNumbers } from '@torc/storage/commit-log/names';
+import { fsckDirectory } from '@torc/storage/inspect/fsck';
+import { TorcNode } from '../../src/node.ts';
+import { ChangeReader } from '../../src/replication/copies/change-list.ts';
+import { MarkRecords } from '../../src/replication/copies/mark-records.ts';
+import { RecordPutter } from '../../src/store/record-putter.ts';
+import { OPTIONS } from '../support/node-world.ts';
+import { at, CopiesWorld, following, partitionOf, streamOf } from '../support/copies-world.ts';
+
+/** Segments of a few frames. */
+const SMALL = { ...OPTIONS, engine: { ...OPTIONS.engine, segmentBytes: 2000 } };
+
+const PARTITION = partitionOf('k0');
+
+function keysOf(world: CopiesWorld): string[] {
+  const found = world.copies.found(PARTITION);
+  assert.ok(found !== undefined);
+  return found.backlog.flatMap(({ changes }) => {
+    const keys: string[] = [];
+    for (const reader = new ChangeReader(changes); reader.next(); )
+      keys.push(String.fromCharCode(...changes.subarray(reader.keyStart + KEY_PREFIX_BYTES, reader.keyEnd)));
+    return keys;
+  });
+}
+
+function segments(world: CopiesWorld): number {
+  return world.disk.list('').filter((name) => name.startsWith('log-')).length;
+}
+
+/** The number of records with archived keys. */
+function archived({ parts: { engine } }: CopiesWorld): number {
+  return new MarkRecords(engine, new RecordPutter(engine)).load().filter(({ kind }) => kind === 'tail').length;
+}
+
+/** Keys of one partition. */
+const KEYS = Array.from({ length: 400 }, (_, i) => `k${i}`).filter((key) => partitionOf(key) === PARTITION);
+
+const OTHER_KEY = ['a', 'b', 'c', 'd', 'e'].find((key) => partitionOf(key) !== PARTITION) as string;
+
+class Follower {
+  readonly world = new CopiesWorld(1);
+  readonly #leader = new CopiesWorld(2);
+  readonly stream: StreamMark = streamOf(2, 1, 0);
+
+  async join(options = SMALL): Promise<this> {
+    await this.world.open(options);
+    await this.#leader.open();
+    this.world.copies.put(PARTITION, new Uint8Array(0), at(1));
+    this.world.copies.markPartition(PARTITION, following(this.stream, at(1), NOWHERE));
+    this.world.copies.markStream(this.stream);
+    return this;
+  }
+
+  /** Frame `number` changes the key with this number, and says up to where all is committed. */
+  async take(number: number, committed: number): Promise<void> {
+    const { copies } = this.world;
+    copies.put(PARTITION, this.#leader.write(KEYS[number] as string, 'v'.repeat(100)), at(number));
+    Object.assign(this.stream, { number, committed });
+    copies.markStream(this.stream);
+    await this.world.turn();
+  }
+}
+
+test('a copy goes as far as its stream did, and knows what was not committed', async () => {
+  const follower = await new Follower().join();
+  for (let number = 2; number <= 9; number += 1) await follower.take(number, number - 2);
+  const world = await follower.world.restart('dropped', SMALL);
+  const copy = world.copies.found(PARTITION)?.mark.copy;
+  assert.deepEqual([copy?.state, copy?.at, copy?.commit, copy?.stream], ['whole', at(9), at(7), undefined]);
+  assert.deepEqual(keysOf(world), [KEYS[8], KEYS[9]]);
+  assert.equal(world.copies.found(1 - PARTITION), undefined);
+});
+
+test('what a crash takes back is no part of the position', async () => {
+  const follower = await new Follower().join();
+  for (let number = 2; number <= 5; number += 1) await follower.take(number, number - 1);
+  const { copies } = follower.world;
+  copies.put(PARTITION, copies.keysOf([]), at(6));
+  copies.markStream(streamOf(2, 6, 5));
+  const world = await follower.world.restart('dropped', SMALL);
+  assert.deepEqual(world.copies.found(PARTITION)?.mark.copy.at, at(5));
+});
+
+test('the keys that are not committed stay known when all of them stand in tables, over starts, too', async () => {
+  const follower = await new Follower().join();
+  for (let number = 2; number <= 100; number += 1) await follower.take(number, Math.min(number - 1, 60));
+  await follower.world.flush();
+  await follower.take(101, 60);
+  await follower.world.flush();
+  let { world } = follower;
+  for (let start = 0; start < 3; start += 1) {
+    world = await world.restart('dropped', SMALL);
+    const keys = keysOf(world);
+    assert.deepEqual(
+      KEYS.slice(61, 102).filter((key) => !keys.includes(key)),
+      [],
+      `start ${start}`,
+    );
+    assert.ok(keys.length < 60, 'all that was committed long before is not told');
+    await world.flush();
+  }
+});
+
+test('a full disk takes changes and their mark back together', async () => {
+  const follower = await new Follower().join();
+  const { world } = follower;
+  for (let number = 2; number <= 5; number += 1) await follower.take(number, number);
+  world.disk.capacityBytes = world.disk.usedBytes();
+  await follower.take(6, 6);
+  assert.equal(world.refused.length, 1);
+  world.disk.capacityBytes = Number.POSITIVE_INFINITY;
+  world.copies.refused();
+  assert.deepEqual(world.copies.found(PARTITION)?.mark.copy.at, at(5));
+  assert.equal(world.value(KEYS[6] as string), undefined);
+  assert.equal(world.count(), 4);
+});
+
+test('a directory with marks, hints and archived keys is in order', async () => {
+  const follower = await new Follower().join();
+  const { world } = follower;
+  world.copies.keepHint({
+    name: { node: 1, boot: 1, count: 1 },
+    partition: PARTITION,
+    stamp: 1000,
+    changes: (await new CopiesWorld(2).open()).write(KEYS[0] as string, 'v').slice(),
+  });
+  for (let number = 2; number <= 60; number += 1) await follower.take(number, 10);
+  await world.flush();
+  assert.ok(archived(world) > 3);
+  const check = (): void => {
+    const { errors, warnings } = fsckDirectory(world.disk, new SimCompressor());
+    assert.deepEqual([...errors, ...warnings], []);
+  };
+  check();
+  await world.restart('kept', SMALL);
+  check();
+  await world.scheduler.settle(new TorcNode(world.parts).close());
+  check();
+});
+
+test('a flush frees the log under a tail, and its archived keys go when they are committed', async () => {
+  const follower = await new Follower().join();
+  const { world } = follower;
+  for (let number = 2; number <= 100; number += 1) await follower.take(number, 10);
+  assert.ok(segments(world) > 5);
+  await world.flush();
+  assert.equal(logNumbers(world.disk.list(''))[0], world.parts.engine.parts.manifest.contents.logFloor);
+  const all = archived(world);
+  await follower.take(101, 50);
+  await world.flush();
+  assert.ok(archived(world) > 0 && archived(world) < all);
+  await follower.take(102, 102);
+  await world.flush();
+  assert.equal(archived(world), 0);
+  assert.deepEqual(keysOf(await world.restart('dropped', SMALL)), []);
+});
+
+test('a tail that is never committed does not make the log outgrow its limit', async () => {
+  const options = { ...SMALL, engine: { ...SMALL.engine, logBytes: 8000 } };
+  const follower = await new Follower().join(options);
+  const { world } = follower;
+  for (let number = 2; number <= 5; number += 1) await follower.take(number, 3);
+  for (let round = 0; round < 200; round += 1) {
+    world.write(OTHER_KEY, 'v'.repeat(1000));
+    await world.scheduler.runFor(20);
+    assert.ok(segments(world) <= 8, `${segments(world)} segments in round ${round}`);
+  }
+  assert.equal(archived(world), 1);
+  assert.deepEqual(keysOf(await world.restart('dropped', options)), [KEYS[4], KEYS[5]]);
+});
+
+test('a crash at any point of the archiving loses no key of the tail', async () => {
+  for (let operation = 1, isOver = false; !isOver; operation += 1) {
+    const follower = await new Follower().join();
+    const { world } = follower;
+    for (let number = 2; number <= 25; number += 1) await follower.take(number, 3);
+    const { clock, disk, scheduler } = world;
+    disk.onCrash(() => clock.kill());
+    disk.armCrash({ operation: disk.operations + operation, moment: 'before' });
+    try {
+      await scheduler.settle(disk.alive(world.parts.engine.flush()));
+      isOver = true;
+    } catch (error) {
+      if (!(error instanceof Crash)) throw error;
+    }
+    await world.restart(operation % 2 === 0 ? 'dropped' : 'kept', SMALL);
+    assert.deepEqual(keysOf(world).sort(), KEYS.slice(4, 26).sort(), `operation ${operation}`);
+  }
+});
+
+test('the log stays where a full disk refuses the archive', async () => {
+  const follower = await new Follower().join();
+  const { world } = follower;
+  for (let number = 2; number <= 60; number += 1) await follower.take(number, 3);
+  const image = world.disk.snapshot();
+  for (let freeBytes = 0; freeBytes < 16_000; freeBytes += 500) {
+    const full = new CopiesWorld(1);
+    full.disk = new SimDisk({ clock: full.clock, random: full.random.fork('copy') }, { image });
+    await full.open(SMALL);
+    full.disk.capacityBytes = full.disk.usedBytes() + freeBytes;
+    await full.flush();
+    full.disk.capacityBytes = Number.POSITIVE_INFINITY;
+    assert.deepEqual(keysOf(await full.restart('dropped', SMALL)).sort(), KEYS.slice(4, 61).sort(), `${freeBytes}`);
+  }
+});
+
+test('a flush does not write the marks of a refused batch', async () => {
+  const follower = await new Follower().join();
+  const { world } = follower;
+  for (let number = 2; number <= 5; number += 1) await follower.take(number, number);
+  world.disk.capacityBytes = world.disk.usedBytes();
+  await follower.take(6, 6);
+  world.disk.capacityBytes = Number.POSITIVE_INFINITY;
+  await world.flush();
+  assert.deepEqual((await world.restart('dropped', SMALL)).copies.found(PARTITION)?.mark.copy.at, at(5));
+});
+
+test('a tail is not taken for complete when a segment was damaged before it was archived', async () => {
+  const follower = await new Follower().join();
+  const { world } = follower;
+  for (let number = 2; number <= 60; number += 1) await follower.take(number, 3);
+  world.disk.flipBit(logName(3), 500, 0);
+  await world.flush();
+  assert.equal((await world.restart('dropped', SMALL)).copies.found(PARTITION)?.mark.copy.state, 'empty');
+});
+
+test('a command that writes nothing does not hold the log', async () => {
+  const world = await new CopiesWorld(1).open(SMALL);
+  const own = streamOf(1, 1, 1);
+  world.copies.markPartition(PARTITION, following(own, at(1), at(1)));
+  world.copies.markStream(own);
+  world.copies.begin();
+  world.copies.written();
+  const change = (await new CopiesWorld(2).open()).write(OTHER_KEY, 'v'.repeat(3000)).slice();
+  for (let round = 0; round < 3; round += 1) {
+    world.copies.put(1 - PARTITION, change, at(1));
+    await world.turn();
+  }
+  const { keptLog, log } = world.parts.engine;
+  assert.equal(keptLog.firstKept(log.end.number), log.end.number);
+});
+
+test('hints are found until they are forgotten', async () => {
+  const [world, other] = [await new CopiesWorld().open(), await new CopiesWorld(2).open()];
+  const hints = [1, 2, 3].map((count) => ({
+    name: { node: 1, boot: 1, count },
+    partition: PARTITION,
+    stamp: 1000 + count,
+    changes: other.write(KEYS[count] as string, 'v').slice(),
+  }));
+  for (const hint of hints) world.copies.keepHint(hint);
+  await world.turn();
+  world.copies.forgetHint({ node: 1, boot: 1, count: 2 });
+  await world.turn();
+  await world.restart();
+  assert.deepEqual(
+    world.copies.hints.map(({ name }) => name.count),
+    [1, 3],
+  );
+  assert.deepEqual(world.copies.hints[1], hints[2]);
+  assert.equal(world.count(), 0, 'no client sees them');
+});
+
+test('a partition that is held no more leaves the tables, and one that comes back stays', async () => {
+  const world = await new CopiesWorld().open();
+  const other = await new CopiesWorld(2).open();
+  const mark = following(undefined, at(1), at(1));
+  const [gone, back] = [PARTITION, 1 - PARTITION];
+  const keyOfBack = Array.from({ length: 40 }, (_, i) => `k${i}`).find((key) => partitionOf(key) === back) ?? '';
+  for (const partition of [gone, back]) world.copies.markPartition(partition, mark);
+  world.write('k0', 'v');
+  world.write(keyOfBack, 'v');
+  await world.flush();
+  world.copies.drop(gone);
+  world.copies.drop(back);
+  world.copies.markPartition(back, mark);
+  world.copies.put(back, other.write(keyOfBack, 'newer'), at(2));
+  await world.scheduler.runFor(10_000);
+  assert.equal(world.value('k0'), undefined);
+  assert.equal(world.value(keyOfBack), 'newer');
+  assert.equal(world.count(), 1);
+  await world.restart();
+  assert.deepEqual([world.copies.found(gone), world.copies.found(back)?.mark], [undefined, mark]);
+  assert.equal(world.count(), 1);
+});
+
+test('a drop that a crash ended goes on with the next start', async () => {
+  const world = await new CopiesWorld().open();
+  world.copies.markPartition(PARTITION, following(undefined, at(1), at(1)));
+  world.write('k0', 'v');
+  await world.flush();
+  world.copies.drop(PARTITION);
+  world.parts.engine.commitNow();
+  await world.restart();
+  assert.equal(world.count(), 1, 'the crash came first');
+  await world.scheduler.runFor(10_000);
+  assert.equal(world.count(), 0);
+  await world.restart();
+  assert.deepEqual([world.count(), world.value('k0'), world.copies.found(PARTITION)], [0, undefined, undefined]);
+});

@@ -1,0 +1,98 @@
+/** Pages of keys: whatever their size, all that stays is shown, also inside one large tag, from memory and from tables. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimRandom } from '@torc/sim/random';
+import type { KeyWalkEnd } from '../../src/store/key-walk.ts';
+import { NodeWorld } from '../support/node-world.ts';
+
+const LAST_POSITION = 0xffff_ffff;
+
+interface Walked {
+  readonly keys: string[];
+  readonly largest: number;
+}
+
+/** Goes on from page to page as SCAN does. */
+async function walkAll(world: NodeWorld, most: number, between: () => void = () => {}): Promise<Walked> {
+  const keys: string[] = [];
+  let largest = 0;
+  let from = 0;
+  let behind: Uint8Array | undefined;
+  for (let pages = 0; pages < 5000; pages += 1) {
+    let shown = 0;
+    const page = world.node.keys(0, { from, to: LAST_POSITION, behind, most }, ({ bytes, start, end }) => {
+      keys.push(Buffer.from(bytes.subarray(start, end)).toString('latin1'));
+      shown += 1;
+      return false;
+    });
+    const end: KeyWalkEnd = await world.scheduler.settle(page);
+    largest = Math.max(largest, shown);
+    if (end === undefined) return { keys, largest };
+    if ('place' in end) {
+      from = end.place.position;
+      behind = end.place.key;
+    } else {
+      from = end.nextPosition;
+      behind = undefined;
+    }
+    between();
+  }
+  throw new Error('a walk does not end');
+}
+
+async function filled(inTables: boolean): Promise<{ world: NodeWorld; keys: string[] }> {
+  const world = new NodeWorld(7);
+  await world.open();
+  const keys = ['', '\xff', '{large tag}', '__proto__'];
+  for (let n = 0; n < 500; n += 1) keys.push(`{large tag}${n}`);
+  for (let n = 0; n < 100; n += 1) keys.push(`key ${n}`);
+  for (const key of keys) world.write(Buffer.from(key, 'latin1'), 'v');
+  await world.turn();
+  if (inTables) await world.flush();
+  return { world, keys: keys.sort() };
+}
+
+for (const inTables of [false, true]) {
+  test(`pages of any size show every key once, from ${inTables ? 'tables' : 'memory'}`, async () => {
+    const { world, keys } = await filled(inTables);
+    for (const most of [1, 2, 10, 99, 100, 10_000, Infinity]) {
+      const { keys: shown, largest } = await walkAll(world, most);
+      assert.deepEqual([...shown].sort(), keys, `pages of ${most}`);
+      assert.ok(largest <= most + 64, `${largest} keys in a page of ${most}`);
+    }
+  });
+}
+
+test('a key that stays is shown once, whatever comes and goes between the pages', async () => {
+  const { world, keys } = await filled(true);
+  const random = new SimRandom(5);
+  const stay = keys.filter((_, at) => at % 3 !== 0);
+  const others = keys.filter((_, at) => at % 3 === 0).map((key) => Buffer.from(key, 'latin1'));
+  const { keys: shown } = await walkAll(world, 7, () => {
+    const key = random.pick(others);
+    if (random.chance(0.7)) world.remove(key);
+    else world.write(key, 'w');
+    world.write(`{large tag}new ${random.below(300)}`, 'x');
+    world.write(`new ${random.below(300)}`, 'x');
+  });
+  for (const key of stay) assert.equal(shown.filter((one) => one === key).length, 1, JSON.stringify(key));
+  assert.equal(new Set(shown).size, shown.length);
+});
+
+test('dead keys count for the size of a page: a page over nothing but deletes ends', async () => {
+  const { world, keys } = await filled(false);
+  for (const key of keys) world.remove(Buffer.from(key, 'latin1'));
+  await world.turn();
+  const page = world.node.keys(0, { from: 0, to: LAST_POSITION, most: 10 }, () => assert.fail('nothing is alive'));
+  assert.notEqual(await world.scheduler.settle(page), undefined);
+  assert.deepEqual((await walkAll(world, 10)).keys, []);
+});
+
+test('a visit that wants no more ends the page behind its key', async () => {
+  const { world } = await filled(false);
+  let shown = 0;
+  const page = world.node.keys(0, { from: 0, to: LAST_POSITION, most: Infinity }, () => (shown += 1) === 3);
+  const end = await world.scheduler.settle(page);
+  assert.equal(shown, 3);
+  assert.ok(end !== undefined && 'place' in end);
+});

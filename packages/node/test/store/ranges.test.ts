@@ -1,0 +1,49 @@
+/** Deleting a bucket, and the explanation of a read. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { asciiBytes } from '@torc/base/bytes';
+import type { TorcNode } from '../../src/node.ts';
+import { NodeWorld } from '../support/node-world.ts';
+
+async function filled(): Promise<{ world: NodeWorld; node: TorcNode }> {
+  const world = new NodeWorld();
+  const node = await world.open();
+  for (let n = 0; n < 40; n += 1) {
+    world.write(`{user:1}:cart:${String(n).padStart(2, '0')}`, `cart ${n}`);
+    world.write(`{user:1}:name:${n}`, `name ${n}`);
+    world.write(`{user:2}:cart:${n}`, `other ${n}`);
+    if (n === 20) await world.flush();
+  }
+  await world.turn();
+  return { world, node };
+}
+
+test('a bucket is deleted like keys are: counted and durable', async () => {
+  const { world, node } = await filled();
+  assert.equal(await world.scheduler.settle(node.deleteRange(1)), 0, 'another bucket');
+  assert.equal(await world.scheduler.settle(node.deleteRange(0)), 120);
+  await world.turn();
+  const again = await world.restart('dropped');
+  await world.scheduler.settle(again.scanValues(0, undefined, 1, () => assert.fail('a key is left')));
+  assert.equal(again.figures().keysByDb.get(0), 0);
+});
+
+test('an explanation names every place that was asked, and what it said', async () => {
+  const { world } = await filled();
+  // After a start nothing of the tables is in memory; what was not flushed is in the memtable again.
+  const node = await world.restart('dropped');
+  const lines = (key: string): string => {
+    const bytes = asciiBytes(key);
+    return node.explain(0, bytes, 0, bytes.length).join('\n');
+  };
+  const cold = lines('{user:1}:cart:05');
+  assert.match(cold, /^memtable: absent$/m);
+  assert.match(cold, /^table \d+ \(run 1\): whole$/m);
+  assert.match(cold, /^block of table \d+ at \d+: \d+ bytes from the disk/m);
+  assert.match(cold, /^winner: dot \(1, \d+\), 6 bytes$/m);
+  assert.match(cold, /^durable: yes$/m);
+  assert.match(cold, /^blocks: \d+ in memory, [1-9]\d* from the disk/m);
+  assert.match(lines('{user:1}:cart:30'), /^memtable: whole$/m);
+  assert.match(lines('{user:1}:nothing'), /^record: none$/m);
+  assert.match(lines('{user:1}:nothing'), /absent by its filter|outside its bounds|though its filter let it pass/);
+});
