@@ -113,8 +113,8 @@ const cases: readonly Case[] = [
   {
     rule: fileLength,
     path: pure,
-    sins: [long(401)],
-    nearMisses: [long(400)],
+    sins: [long(601)],
+    nearMisses: [long(600)],
   },
   {
     rule: functionLength,

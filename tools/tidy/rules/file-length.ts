@@ -1,8 +1,8 @@
-/** A file is one thing. Past this many lines it is probably two. */
+/** A file has one job. The limit only points out files that probably have two; it is no reason to cut off a fragment. */
 import type { Rule } from '../rule.ts';
 import { isTypeScript } from '../scope.ts';
 
-const maxLines = 400;
+const maxLines = 600;
 
 export const fileLength: Rule = {
   name: 'file-length',
@@ -13,6 +13,7 @@ export const fileLength: Rule = {
       .flatMap(({ path, text }) => {
         const lines = text.replace(/\n$/, '').split('\n').length;
         if (lines <= maxLines) return [];
-        return [{ path, line: 1, subject: 'file', message: `${lines} lines, more than ${maxLines}: carve out a part` }];
+        const message = `${lines} lines, more than ${maxLines}: split it if it has two jobs, else list it in allow.ts`;
+        return [{ path, line: 1, subject: 'file', message }];
       }),
 };
