@@ -1,7 +1,7 @@
 /** Hints on whole members: the cases that random runs meet seldom. */
 import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
-import { Execution, type Errand } from '@torc/node/routing/execution';
+import { Execution, type ForwardedRequest } from '@torc/node/routing/execution';
 import { recordAt } from '../../src/cluster/sim-runner.ts';
 import { LATEST, nodesOf, SIBLINGS, Story, valuesOf } from '../cluster/story.ts';
 
@@ -33,8 +33,8 @@ async function afterLateArrival(): Promise<readonly string[]> {
 test('a write that reaches its leader after it was answered as a hint replaces no later write', async (t) => {
   assert.deepEqual(await afterLateArrival(), ['later']);
   const execute = Reflect.get(Execution.prototype, 'execute');
-  t.mock.method(Execution.prototype, 'execute', function (this: Execution, errand: Errand, nowMs: number) {
-    execute.call(this, { ...errand, command: { ...errand.command, withinMs: Number.POSITIVE_INFINITY } }, nowMs);
+  t.mock.method(Execution.prototype, 'execute', function (this: Execution, request: ForwardedRequest, nowMs: number) {
+    execute.call(this, { ...request, command: { ...request.command, withinMs: Number.POSITIVE_INFINITY } }, nowMs);
   });
   assert.deepEqual(await afterLateArrival(), ['late'], 'a leader that begins commands at any time loses the write');
 });
