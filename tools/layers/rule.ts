@@ -10,8 +10,9 @@ import { isTypeScript } from '../tidy/scope.ts';
 import { layerNamed, packageName, testImports } from './allowed.ts';
 import { checkCircles } from './circles.ts';
 import { diagram, withDiagram } from './diagram.ts';
+import { checkFileCircles } from './file-circles.ts';
 import { lintConfig } from './lint-config.ts';
-import { layers, toleratedCircles, type Layer } from './table.ts';
+import { foldersWithLargeCircles, layers, toleratedCircles, type Layer } from './table.ts';
 
 const tablePath = 'tools/layers/table.ts';
 
@@ -36,6 +37,7 @@ export const layering: Rule = {
       }),
       ...checkOrder(),
       ...checkCircles(files, toleratedCircles),
+      ...checkFileCircles(files, foldersWithLargeCircles),
       ...checkGenerated(byPath, present),
     ];
   },

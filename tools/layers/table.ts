@@ -134,3 +134,12 @@ export const toleratedCircles: readonly FolderPair[] = [
   ['server/src/resp/connection', 'server/src/resp/ring'],
   ['server/src/resp/forwarding', 'server/src/resp/ring'],
 ];
+
+/** Folders below `packages` that still have import circles of more than three files (`file-circles.ts`). */
+export const foldersWithLargeCircles: readonly string[] = [
+  'cluster/src',
+  'commands/src',
+  'node/src',
+  'server/src/admin',
+  'server/src/resp',
+];

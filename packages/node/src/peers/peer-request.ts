@@ -1,5 +1,6 @@
 /** Requests between nodes before they are sent, and while their replies are waited for. */
-import type { PeerMessage, PeerRefusalCode, Reply, Request } from '@torc/wire/peer/messages';
+import type { Reply, Request } from '@torc/wire/peer/envelope';
+import type { PeerMessage, PeerRefusalCode } from '@torc/wire/peer/messages';
 import { Deadline, type Deadlines } from '../time/deadlines.ts';
 
 /** Why there is no reply. `unreachable`: nothing was sent. The others: it may have been carried out. */

@@ -13,7 +13,6 @@ import { tableName } from '../sstable/names.ts';
 import { Table } from '../sstable/table.ts';
 import { TableCursor } from '../sstable/table-cursor.ts';
 import { TableWriter } from '../sstable/table-writer.ts';
-import type { WorkerParts } from '../jobs.ts';
 import {
   decodeJob,
   encodeJob,
@@ -28,7 +27,7 @@ import { JobPace } from './job-pace.ts';
 import { NewerTables } from './newer-tables.ts';
 import { publishTables, temporaryTable } from './publish-table.ts';
 import { ReadAhead } from './read-ahead.ts';
-import { withKnown, type TableParts } from './table-parts.ts';
+import { withKnown, type TableParts, type WorkerParts } from './job-parts.ts';
 
 /** How much is merged between two looks at the control. */
 const PIECE_BYTES = 512 * 1024;

@@ -7,8 +7,7 @@ import { ENTRY_HEAD_BYTES, entryKeyBytes, entryKind, entryRecordBytes } from '..
 import { SplitOutput } from '../compaction/merge-tables.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { TableWriter } from '../sstable/table-writer.ts';
-import type { WorkerParts } from '../jobs.ts';
-import { withKnown, type TableParts } from './table-parts.ts';
+import { withKnown, type TableParts, type WorkerParts } from './job-parts.ts';
 import { decodeJob, encodeJob, type FlushJob, type FlushResult, type OutputFile } from './job-codec.ts';
 import { removeIfPossible } from '../remove-files.ts';
 import { JobPace } from './job-pace.ts';

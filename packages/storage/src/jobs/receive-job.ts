@@ -17,7 +17,7 @@ import { areAllStored, decodeSlice, type Slice } from './slice.ts';
 import { isInRanges } from '../version/version.ts';
 import { decodeJob, encodeJob, type OutputFile } from './job-codec.ts';
 import { publishTables, temporaryTable } from './publish-table.ts';
-import type { TableParts } from './table-parts.ts';
+import type { TableParts } from './job-parts.ts';
 
 /** A few of the largest blocks. A sender that keeps to the order of keys stays far below. */
 const MOST_HELD_BYTES = 256 * 1024 * 1024;

@@ -3,7 +3,6 @@
  * whether they supersede them. An entry is picked in proportion to its size, so the share of superseded samples
  * estimates the share of superseded bytes, whatever the mix of small and large values.
  */
-import type { JobPorts } from '../jobs.ts';
 import { BlockCursor } from '../sstable/block-cursor.ts';
 import { readBlockNow } from '../sstable/block-io.ts';
 import { tableName } from '../sstable/names.ts';
@@ -12,6 +11,7 @@ import { Table } from '../sstable/table.ts';
 import { isInRanges } from '../version/version.ts';
 import { decodeJob, encodeJob, type InputTable, type SampleJob, type SampleResult } from './job-codec.ts';
 import { JobPace } from './job-pace.ts';
+import type { JobPorts } from './job-parts.ts';
 import { NewerTables } from './newer-tables.ts';
 
 interface Entry {

@@ -6,9 +6,9 @@ import { DamageError } from '@torc/base/errors';
 import { TableCheck } from '../inspect/table-check.ts';
 import { tableName } from '../sstable/names.ts';
 import { Table } from '../sstable/table.ts';
-import type { JobPorts } from '../jobs.ts';
 import { decodeJob, encodeJob, type ScrubJob, type ScrubResult } from './job-codec.ts';
 import { JobPace } from './job-pace.ts';
+import type { JobPorts } from './job-parts.ts';
 
 /** How much is checked between two looks at the control. */
 const PIECE_BYTES = 128 * 1024;

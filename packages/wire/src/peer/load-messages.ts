@@ -1,5 +1,5 @@
 /** The messages about the load of members. Only nodes with the feature `load` get them. They never hold a key. */
-import type { Reply, Request, Sent } from './messages.ts';
+import type { Reply, Request, Sent } from './envelope.ts';
 
 export interface AskLoad extends Request {
   readonly kind: 'ask-load';

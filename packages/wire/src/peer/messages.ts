@@ -8,27 +8,11 @@
  * Every message carries the sender's stamp, to which the receiver advances, and every request how long its sender still
  * waits: as what is left and not as a time, because clocks differ.
  */
+import type { Reply, Request, Sent } from './envelope.ts';
 import type { LoadMessage } from './load-messages.ts';
 import type { Stock, Survey, Surveyed, TakeStock } from './move-messages.ts';
 import type { PutSlice, SliceTaken } from './transfer-messages.ts';
 import type { TreeMessage } from './tree-messages.ts';
-
-export interface Sent {
-  /** The sender's. */
-  readonly stamp: number;
-}
-
-export interface Request extends Sent {
-  /** Unique per sender and boot. */
-  readonly id: number;
-  /** What is left of the deadline: u32. */
-  readonly remainingMs: number;
-}
-
-export interface Reply extends Sent {
-  /** Of the request. */
-  readonly id: number;
-}
 
 /** Asks a replica for its record of a key. */
 export interface Fetch extends Request {

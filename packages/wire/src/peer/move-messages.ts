@@ -1,5 +1,5 @@
 /** The messages by which the node that moves replicas asks the members. */
-import type { Reply, Request } from './messages.ts';
+import type { Reply, Request } from './envelope.ts';
 
 /** In this order from 1 in the format. */
 export const ROOMS = ['enough', 'little', 'none'] as const;

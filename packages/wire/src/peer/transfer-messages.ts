@@ -1,5 +1,5 @@
 /** The messages that fill a replica with blocks of tables. Only nodes with the feature `tables` get them. */
-import type { Reply, Request } from './messages.ts';
+import type { Reply, Request } from './envelope.ts';
 import type { TreeSubject } from './tree-messages.ts';
 
 /** From a leader to a follower whose copy it replaces. */

@@ -1,5 +1,5 @@
 /** The messages by which a leader compares a partition with a follower. Only nodes with the feature `trees` get them. */
-import type { Reply, Request } from './messages.ts';
+import type { Reply, Request } from './envelope.ts';
 
 /** Which records are read, and how. */
 export interface TreeSubject {

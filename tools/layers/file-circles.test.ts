@@ -1,0 +1,35 @@
+/** Import circles between files: planted ones, and near misses. */
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import type { SourceFile } from '../tidy/rule.ts';
+import { checkFileCircles } from './file-circles.ts';
+import { layering } from './rule.ts';
+
+/** One file for each key, with a type import of each letter of its value. */
+function filesOf(imports: Record<string, string>, folder = 'src'): SourceFile[] {
+  return Object.entries(imports).map(([name, targets]) => ({
+    path: `packages/base/${folder}/${name}.ts`,
+    text: Array.from(targets, (target) => `import type { T } from './${target}.ts';`).join('\n'),
+  }));
+}
+
+it('the layering rule finds a planted circle of four files, and names only its members', () => {
+  const found = layering.check(filesOf({ x: 'a', a: 'b', b: 'c', c: 'dy', d: 'a', y: '' }));
+  const message = 'an import circle of 4 files (at most 3), with b.ts, c.ts, d.ts';
+  assert.deepEqual(
+    found.filter((finding) => finding.message.includes('import circle')),
+    [{ path: 'packages/base/src/a.ts', line: 1, message }],
+  );
+});
+
+it('small circles that share a file count as one', () => {
+  assert.equal(checkFileCircles(filesOf({ a: 'bcd', b: 'a', c: 'a', d: 'a' })).length, 1);
+  assert.equal(checkFileCircles(filesOf({ a: 'bd', b: 'c', c: 'a', d: 'c' })).length, 1);
+});
+
+it('a circle of three, a diamond, separate circles and tests pass', () => {
+  assert.deepEqual(checkFileCircles(filesOf({ a: 'b', b: 'c', c: 'a' })), []);
+  assert.deepEqual(checkFileCircles(filesOf({ a: 'bc', b: 'd', c: 'd', d: '' })), []);
+  assert.deepEqual(checkFileCircles(filesOf({ a: 'bcd', b: 'ad', c: 'd', d: 'c' })), []);
+  assert.deepEqual(checkFileCircles(filesOf({ a: 'b', b: 'c', c: 'd', d: 'a' }, 'test')), []);
+});
