@@ -4,9 +4,9 @@ import { randomInt } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
-import { FAULT_NAMES, FAULTS, type FaultName } from '../packages/server/test/nemesis/faults/faults.ts';
-import { reportLines } from '../packages/server/test/nemesis/report.ts';
-import { runNemesis } from '../packages/server/test/nemesis/run.ts';
+import { FAULT_NAMES, FAULTS, type FaultName } from '@torc/testkit/nemesis/faults/faults';
+import { reportLines } from '@torc/testkit/nemesis/report';
+import { runNemesis } from '@torc/testkit/nemesis/run';
 import { minutesOf, wholeNumber } from './sim/whole-number.ts';
 
 const help = `npm run nemesis -- [options]

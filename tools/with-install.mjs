@@ -42,9 +42,12 @@ function reasonToInstall() {
   for (const [path, want] of Object.entries(locked)) {
     if (!path.startsWith('node_modules/') && !path.includes('/node_modules/')) continue;
     const have = installed[path];
-    if (have === undefined) {
+    if (want.link) {
+      // A workspace package has no version to compare.
+      if (!existsSync(join(root, path))) return `${path} is locked and not linked`;
+    } else if (have === undefined) {
       if (!want.optional) return `${path} is locked and not installed`;
-    } else if (have.version !== want.version || have.integrity !== want.integrity || have.link !== want.link) {
+    } else if (have.version !== want.version || have.integrity !== want.integrity || have.link) {
       return `${path} is installed as ${have.version}, locked as ${want.version}`;
     }
   }

@@ -10,13 +10,13 @@ import { tokenize } from '../source/tokens.ts';
 
 const ALONE: ReadonlySet<string> = new Set(['node:child_process', 'node:v8']);
 
-/** `file`: a path in the checkout. Looks through what it imports, as far as that is tests. */
+/** `file`: a path in the checkout. Looks through what it imports, as far as that is tests or testkit. */
 export function needsOwnProcess(file: string, seen: Set<string> = new Set()): boolean {
   if (seen.has(file)) return false;
   seen.add(file);
   return importsOf(tokenize(readFileSync(join(root, file), 'utf8'))).some(({ specifier }) => {
     if (ALONE.has(specifier)) return true;
     const path = resolveImport(file, specifier);
-    return path !== undefined && /^packages\/\w+\/test\/.*\.ts$/.test(path) && needsOwnProcess(path, seen);
+    return path !== undefined && /^packages\/(testkit|\w+\/test)\/.*\.ts$/.test(path) && needsOwnProcess(path, seen);
   });
 }

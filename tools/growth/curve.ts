@@ -1,7 +1,7 @@
 /** A lone node grows to three and nine members and shrinks to three, with a steady while between the changes. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ChangingRing } from '../../packages/cli/test/growth/changing-ring.ts';
-import type { CheckedLoad } from '../../packages/cli/test/growth/checked-load.ts';
+import type { ChangingRing } from '@torc/testkit/processes/changing-ring';
+import type { CheckedLoad } from '@torc/testkit/load/checked-load';
 
 const STEADY_MS = 10_000;
 

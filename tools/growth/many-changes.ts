@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@torc/base/ports/random';
 import type { ChangeStatus } from '@torc/server/status';
-import type { ChangingRing, RingNode } from '../../packages/cli/test/growth/changing-ring.ts';
+import type { ChangingRing, RingNode } from '@torc/testkit/processes/changing-ring';
 
 const LEAST_MEMBERS = 3;
 const MOST_MEMBERS = 6;

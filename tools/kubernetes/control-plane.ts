@@ -13,7 +13,7 @@ import process from 'node:process';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { issue, makeAuthority } from '@torc/server/tls/authority';
-import { until } from '../../packages/server/test/support/until.ts';
+import { until } from '@torc/testkit/until';
 
 export const NAMESPACE = 'shop';
 /** The name by which pods reach the API server. */

@@ -13,7 +13,7 @@ import type { Store } from '@torc/client/api/store';
 import { connectWith } from '@torc/client/connect';
 import { MACHINE } from '@torc/client/socket';
 import { issue, makeAuthority } from '@torc/server/tls/authority';
-import { until } from '../../packages/server/test/support/until.ts';
+import { until } from '@torc/testkit/until';
 import { root } from '../root.ts';
 import { API_HOST, ControlPlane, NAMESPACE } from './control-plane.ts';
 import { Kubelet } from './kubelet.ts';

@@ -6,9 +6,9 @@ export function packageName(layer: string): string {
   return layer === 'torc' ? 'torc' : `@torc/${layer}`;
 }
 
-/** The layers that the tests of a package may import: itself, what its sources may, everything below, and its extras. */
+/** The layers that the tests of a package may import: itself, what its sources may, all below, its extras, testkit. */
 export function testImports(layer: Layer): readonly string[] {
-  return [...new Set([layer.name, ...layer.imports, ...below(layer), ...layer.testsMay])];
+  return [...new Set([layer.name, ...layer.imports, ...below(layer), ...layer.testsMay, 'testkit'])];
 }
 
 /** Everything that a package reaches through the packages that it imports. */

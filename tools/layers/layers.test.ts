@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { SourceFile } from '../tidy/rule.ts';
 import { diagram, emptyDocument, withDiagram } from './diagram.ts';
-import { lintConfig } from './lint-config.ts';
 import { layering } from './rule.ts';
 
 interface Package {
@@ -17,7 +16,6 @@ function checkout(...packages: readonly Package[]): readonly SourceFile[] {
   const names = packages.map(({ name }) => name);
   const document = withDiagram(emptyDocument, diagram(names)) ?? '';
   return [
-    { path: '.oxlintrc.json', text: JSON.stringify(lintConfig()) },
     { path: 'ARCHITECTURE.md', text: document },
     ...packages.flatMap(({ name, dependencies = [], references = dependencies, files = {} }) => [
       {
@@ -92,6 +90,22 @@ describe('planted sins', () => {
     seen(/leaves the package's src/, { name: 'storage', files });
   });
 
+  it('a test that reaches into another package', () => {
+    const server = (specifier: string): Package => ({
+      name: 'server',
+      files: { 'test/e2e/a.ts': `import '${specifier}';` },
+    });
+    seen(/another package's test folder/, server('../../../cli/test/a.ts'));
+    seen(/reaches into another package/, server('../../../base/src/a.ts'));
+    assert.deepEqual(messages(server('../../test/a.ts')), []);
+    assert.deepEqual(messages(server('../../src/a.ts')), []);
+  });
+
+  it('a tool that reaches into a test folder', () => {
+    const tool = { path: 'tools/a.ts', text: "import '../packages/base/test/a.ts';" };
+    assert.match(layering.check([...checkout(base), tool])[0]?.message ?? '', /another package's test folder/);
+  });
+
   it('a dependency that is missing, and one too many', () => {
     seen(/a dependency on base is missing/, { name: 'storage', references: ['base'], files: { 'src/a.ts': usesBase } });
     seen(/a dependency on base that src does not import/, { name: 'storage', dependencies: ['base'] });
@@ -106,16 +120,16 @@ describe('planted sins', () => {
     seen(/no row/, { name: 'extras' });
   });
 
-  it('a stale lint rule, and a stale diagram', () => {
+  it('a wrong name, and a stale diagram', () => {
     const files = checkout(base).map((file) => (file.path.endsWith('.json') ? { ...file, text: '{}' } : file));
     assert.match(layering.check(files)[0]?.message ?? '', /its name has to be/);
     const stale = layering.check([{ path: 'ARCHITECTURE.md', text: emptyDocument }]).map(({ path }) => path);
-    assert.deepEqual(stale, ['.oxlintrc.json', 'ARCHITECTURE.md']);
+    assert.deepEqual(stale, ['ARCHITECTURE.md']);
   });
 });
 
-it('tests may import the conformance suites, and sources may not', () => {
-  const text = "import { a } from '@torc/conformance/disk';";
+it('tests may import testkit, and sources may not', () => {
+  const text = "import { a } from '@torc/testkit/conformance/disk';";
   assert.deepEqual(messages({ name: 'server', files: { 'test/a.ts': text } }), []);
-  assert.match(messages({ name: 'server', files: { 'src/a.ts': text } })[0] ?? '', /server may not import conformance/);
+  assert.match(messages({ name: 'server', files: { 'src/a.ts': text } })[0] ?? '', /server may not import testkit/);
 });

@@ -1,12 +1,10 @@
-/** `npm run layers`: checks packages against the table. With --write it first generates what follows from the table. */
-import { execFileSync } from 'node:child_process';
+/** `npm run layers`: checks packages against the table. With --write it first draws the diagram. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { binFolder, root } from '../root.ts';
+import { root } from '../root.ts';
 import { loadFiles } from '../tidy/load.ts';
 import { diagram, emptyDocument, withDiagram } from './diagram.ts';
-import { lintConfig } from './lint-config.ts';
 import { existingLayers, layering } from './rule.ts';
 
 const { values } = parseArgs({ options: { write: { type: 'boolean', default: false } } });
@@ -17,10 +15,6 @@ process.stdout.write(`${diagram(existingLayers(loadFiles()))}\nlayers: ${finding
 process.exitCode = findings.length === 0 ? 0 : 1;
 
 function write(): void {
-  const lintPath = join(root, '.oxlintrc.json');
-  writeFileSync(lintPath, `${JSON.stringify(lintConfig(), null, 2)}\n`);
-  execFileSync(join(binFolder, 'biome'), ['format', '--write', lintPath], { cwd: root, stdio: 'ignore' });
-
   const documentPath = join(root, 'ARCHITECTURE.md');
   const document = existsSync(documentPath) ? readFileSync(documentPath, 'utf8') : emptyDocument;
   const drawn = withDiagram(document, diagram(existingLayers(loadFiles())));

@@ -1,9 +1,8 @@
 /**
  * The tidy rule that holds packages to the table: what their sources and tests import, what their package.json depends
- * on, what their tsconfig.json refers to, and what was generated from the table.
+ * on, what their tsconfig.json refers to, and the diagram in ARCHITECTURE.md.
  */
-import { isDeepStrictEqual } from 'node:util';
-import { importsOf } from '../source/imports.ts';
+import { importsOf, resolveImport } from '../source/imports.ts';
 import { tokenize } from '../source/tokens.ts';
 import type { Finding, Rule, SourceFile } from '../tidy/rule.ts';
 import { isTypeScript } from '../tidy/scope.ts';
@@ -11,7 +10,6 @@ import { layerNamed, packageName, testImports } from './allowed.ts';
 import { checkCircles } from './circles.ts';
 import { diagram, withDiagram } from './diagram.ts';
 import { checkFileCircles } from './file-circles.ts';
-import { lintConfig } from './lint-config.ts';
 import { foldersWithLargeCircles, layers, toleratedCircles, type Layer } from './table.ts';
 
 const tablePath = 'tools/layers/table.ts';
@@ -35,10 +33,11 @@ export const layering: Rule = {
         if (layer === undefined) return [{ path, line: 1, message: `the package has no row in ${tablePath}` }];
         return [...checkImports(layer, files), ...checkManifests(layer, files, byPath)];
       }),
+      ...files.filter((file) => isTypeScript(file)).flatMap((file) => checkForeignTests(file)),
       ...checkOrder(),
       ...checkCircles(files, toleratedCircles),
       ...checkFileCircles(files, foldersWithLargeCircles),
-      ...checkGenerated(byPath, present),
+      ...checkDiagram(byPath.get('ARCHITECTURE.md'), present),
     ];
   },
 };
@@ -73,7 +72,8 @@ function sinOf(
     const depth = path.split('/').length - 3;
     const up = specifier.split('/').filter((part) => part === '..').length;
     if (inSource && up >= depth) return `${specifier} leaves the package's src: import @torc/<package>/<file>`;
-    return /(^|\/)packages\//.test(specifier) ? `${specifier} reaches into another package` : undefined;
+    const owner = /^packages\/([^/]+)\/src\//.exec(resolveImport(path, specifier) ?? '')?.[1] ?? layer.name;
+    return owner === layer.name ? undefined : `${specifier} reaches into another package: import @torc/${owner}/<file>`;
   }
   const name = /^@torc\/([^/]+)/.exec(specifier)?.[1];
   if (name === undefined) {
@@ -81,6 +81,17 @@ function sinOf(
   }
   if (may.includes(name)) return undefined;
   return `${layer.name} may not import ${name}: ${tablePath} allows ${may.join(', ') || 'nothing'}`;
+}
+
+/** A test folder is private to its package. */
+function checkForeignTests({ path, text }: SourceFile): readonly Finding[] {
+  // Reading the imports of every file would take seconds.
+  if (!text.includes('/test/')) return [];
+  return importsOf(tokenize(text)).flatMap(({ specifier, line }) => {
+    const owner = /^(packages\/[^/]+\/)test\//.exec(resolveImport(path, specifier) ?? '')?.[1];
+    if (owner === undefined || path.startsWith(owner)) return [];
+    return [{ path, line, message: `${specifier} is in another package's test folder: move it to packages/testkit` }];
+  });
 }
 
 /** package.json and tsconfig.json name the packages that the sources import: those, and no others. */
@@ -99,7 +110,8 @@ function checkManifests(
   return [
     ...(manifest.name === name ? [] : [{ path: manifestPath, line: 1, message: `its name has to be ${name}` }]),
     ...differences(manifestPath, 'a dependency on', declared, used),
-    ...differences(projectPath, 'a reference to', referred, used),
+    // testkit is never built, so it has no project references.
+    ...(layer.name === 'testkit' ? [] : differences(projectPath, 'a reference to', referred, used)),
   ];
 }
 
@@ -127,17 +139,9 @@ function checkOrder(): readonly Finding[] {
   });
 }
 
-function checkGenerated(byPath: ReadonlyMap<string, SourceFile>, present: readonly string[]): readonly Finding[] {
-  const message = 'is not what the layer table says: npm run layers -- --write';
-  const lint = byPath.get('.oxlintrc.json');
-  const document = byPath.get('ARCHITECTURE.md');
-  const drawn = document === undefined ? undefined : withDiagram(document.text, diagram(present));
-  const found: Finding[] = [];
-  if (lint === undefined || !isDeepStrictEqual(JSON.parse(lint.text), lintConfig())) {
-    found.push({ path: '.oxlintrc.json', line: 1, message });
-  }
-  if (document === undefined || drawn !== document.text) found.push({ path: 'ARCHITECTURE.md', line: 1, message });
-  return found;
+function checkDiagram(document: SourceFile | undefined, present: readonly string[]): readonly Finding[] {
+  if (document !== undefined && withDiagram(document.text, diagram(present)) === document.text) return [];
+  return [{ path: 'ARCHITECTURE.md', line: 1, message: 'the diagram differs from the layer table: npm run docs' }];
 }
 
 function read(byPath: ReadonlyMap<string, SourceFile>, path: string): Manifest {

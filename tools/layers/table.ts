@@ -1,7 +1,6 @@
 /**
- * Who may import whom. This is the one place where it is written: the lint rule in .oxlintrc.json, the diagram in
- * ARCHITECTURE.md, each package.json and each tsconfig.json are generated from it or checked against it
- * (`npm run layers -- --write` writes, `npm run tidy` checks).
+ * Who may import whom. This is the one place where it is written: `npm run tidy` checks every import, package.json
+ * and tsconfig.json against it, and `npm run docs` draws the diagram in ARCHITECTURE.md from it.
  *
  * From top to bottom: a package imports only from rows below its own.
  */
@@ -12,7 +11,7 @@ export interface Layer {
   readonly about: string;
   /** The packages that its sources may import. A package that does not exist yet is allowed to be named. */
   readonly imports: readonly string[];
-  /** What its tests may import in addition. */
+  /** What its tests may import in addition. All tests may import `testkit`. */
   readonly testsMay: readonly string[];
   /** Of the pure house: no `node:` import, no npm package, no ambient time, randomness, timer or global. */
   readonly pure: boolean;
@@ -21,6 +20,14 @@ export interface Layer {
 }
 
 export const layers: readonly Layer[] = [
+  {
+    name: 'testkit',
+    about: 'conformance suites and test helpers; never shipped',
+    imports: ['server', 'client', 'sim', 'node', 'storage', 'base'],
+    testsMay: [],
+    pure: false,
+    entries: ['nemesis/faults/preload.ts'],
+  },
   {
     name: 'torc',
     about: 'the one package that people install: library and binary',
@@ -49,7 +56,7 @@ export const layers: readonly Layer[] = [
     name: 'server',
     about: 'sockets, files, signals, workers: the I/O shell',
     imports: ['node', 'storage', 'wire', 'base'],
-    testsMay: ['conformance', 'sim', 'client', 'cluster'],
+    testsMay: ['sim', 'client', 'cluster'],
     pure: false,
     entries: ['ports/executor-worker-entry.ts', 'engine-jobs.ts'],
   },
@@ -57,7 +64,7 @@ export const layers: readonly Layer[] = [
     name: 'sim',
     about: 'simulator, workloads, checkers',
     imports: ['node', 'client', 'cluster', 'storage', 'wire', 'base'],
-    testsMay: ['conformance'],
+    testsMay: [],
     pure: false,
     entries: [],
   },
@@ -97,16 +104,8 @@ export const layers: readonly Layer[] = [
     name: 'wire',
     about: 'bytes between processes',
     imports: ['base'],
-    testsMay: ['conformance', 'sim'],
+    testsMay: ['sim'],
     pure: true,
-    entries: [],
-  },
-  {
-    name: 'conformance',
-    about: 'a suite for each port; only tests import it',
-    imports: ['base'],
-    testsMay: [],
-    pure: false,
     entries: [],
   },
   {

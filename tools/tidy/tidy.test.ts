@@ -47,6 +47,7 @@ const cases: readonly Case[] = [
       'const r = Math.random();',
       "const r = Math['random']();",
       'const r = Math?.random();',
+      'const { random } = Math;',
       'globalThis.x = 1;',
       'setTimeout(f, 1);',
       'const b = Buffer.from(x);',

@@ -1,8 +1,8 @@
 /** A ring of three processes that a test starts and stops one by one, and lines for a shell that ask it. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { freeRow } from '../../server/test/support/free-ports.ts';
-import { Place, type RunningTorc } from './running-torc.ts';
+import { freeRow } from '@torc/testkit/processes/free-ports';
+import { Place, type RunningTorc } from '@torc/testkit/processes/running-torc';
 
 export interface MemberProcesses {
   readonly place: Place;

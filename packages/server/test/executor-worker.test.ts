@@ -67,7 +67,7 @@ test('a worker that ends fails its jobs, and is replaced', async () => {
 });
 
 test('a module may be named by its package', async () => {
-  const executor = new WorkerExecutor({ module: '@torc/conformance/executor-jobs', settings: {}, threads: 1 });
+  const executor = new WorkerExecutor({ module: '@torc/testkit/conformance/executor-jobs', settings: {}, threads: 1 });
   assert.deepEqual(await executor.run('reverse', Uint8Array.of(1, 2)), Uint8Array.of(2, 1));
   await executor.close();
 });
@@ -78,7 +78,7 @@ test('a module beside another has its extension, in the sources and in what is b
 });
 
 test('an error of a job is of the class that is known here, and knows no other thread', async () => {
-  const executor = new WorkerExecutor({ module: '@torc/conformance/executor-jobs', settings: {}, threads: 1 });
+  const executor = new WorkerExecutor({ module: '@torc/testkit/conformance/executor-jobs', settings: {}, threads: 1 });
   for (const [kind, type] of [
     ['throwDiskError', DiskError],
     ['throwDamageError', DamageError],

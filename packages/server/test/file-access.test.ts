@@ -9,9 +9,9 @@ import { writeAclFile } from '../src/acl/acl-file.ts';
 import { NO_USERS } from '../src/acl/settings-import.ts';
 import { writeUsersFile } from '../src/acl/users-file.ts';
 import { FsDisk } from '../src/ports/disk-fs.ts';
-import { torcOnly } from './support/launch.ts';
-import { TorcProcess } from './support/torc-process.ts';
-import { SecretFiles } from './support/user-talk.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { SecretFiles } from '@torc/testkit/clients/user-talk';
 
 const OTHER = { uid: 12_345, gid: 23_456 };
 const modeOf = (path: string): string => (statSync(path).mode & 0o777).toString(8);

@@ -12,11 +12,11 @@ import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, before, test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { requireKept } from './support/require-kept.ts';
-import { TorcProcess } from './support/torc-process.ts';
-import { until } from './support/until.ts';
-import { WriteLedger } from './support/write-ledger.ts';
-import { WriteLoad } from './support/write-load.ts';
+import { requireKept } from '@torc/testkit/load/require-kept';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { until } from '@torc/testkit/until';
+import { WriteLedger } from '@torc/testkit/load/write-ledger';
+import { WriteLoad } from '@torc/testkit/load/write-load';
 
 const rounds = 20;
 const mostAcknowledged = 4000;

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { TorcServer } from '../src/server.ts';
-import { RawClient } from './support/raw-client.ts';
+import { RawClient } from '@torc/testkit/clients/raw-client';
 
 test('where no hard link can be made a node starts, keeps what it is given, and starts again', async (context) => {
   const dataDirectory = fs.mkdtempSync(join(tmpdir(), 'torc-no-links-'));

@@ -1,14 +1,14 @@
 /** The simulated ports pass the suites that the real ones pass, the disk also when it is at its worst. */
 import { test } from 'node:test';
-import { CLOCK_CASES, type ClockBench } from '@torc/conformance/clock';
-import { COMPRESSOR_CASES } from '@torc/conformance/compressor';
-import { DISK_CASES } from '@torc/conformance/disk';
-import type { DiskBench } from '@torc/conformance/disk-bench';
-import { EXECUTOR_CASES } from '@torc/conformance/executor';
-import { createJobs } from '@torc/conformance/executor-jobs';
-import { PROBE_CASES } from '@torc/conformance/probe';
-import { RANDOM_CASES } from '@torc/conformance/random';
-import type { Case } from '@torc/conformance/suite';
+import { CLOCK_CASES, type ClockBench } from '@torc/testkit/conformance/clock';
+import { COMPRESSOR_CASES } from '@torc/testkit/conformance/compressor';
+import { DISK_CASES } from '@torc/testkit/conformance/disk';
+import type { DiskBench } from '@torc/testkit/conformance/disk-bench';
+import { EXECUTOR_CASES } from '@torc/testkit/conformance/executor';
+import { createJobs } from '@torc/testkit/conformance/executor-jobs';
+import { PROBE_CASES } from '@torc/testkit/conformance/probe';
+import { RANDOM_CASES } from '@torc/testkit/conformance/random';
+import type { Case } from '@torc/testkit/conformance/suite';
 import { SILENT_PROBE } from '@torc/base/ports/probe';
 import { SimClock } from '../src/clock.ts';
 import { SimCompressor } from '../src/compressor.ts';

@@ -8,11 +8,11 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SimRandom } from '@torc/sim/random';
 import { cluster, TorcError, type Cluster, type ClusterNode, type Level } from 'torc';
-import { plainMix } from '../../server/test/nemesis/mixes.ts';
-import { judgeHistories, OrderedLoad } from '../../server/test/nemesis/ordered-load.ts';
-import { SlotHistory, type Caller } from '../../server/test/nemesis/slot-history.ts';
-import type { Result, Words } from '../../server/test/nemesis/string-model.ts';
-import { until } from '../../server/test/support/until.ts';
+import { plainMix } from '@torc/testkit/nemesis/mixes';
+import { judgeHistories, OrderedLoad } from '@torc/testkit/nemesis/ordered-load';
+import { SlotHistory, type Caller } from '@torc/testkit/nemesis/slot-history';
+import type { Result, Words } from '@torc/testkit/nemesis/string-model';
+import { until } from '@torc/testkit/until';
 
 const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
 const LIMIT_MS = 60_000;

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { queryObjects } from 'node:v8';
 import { cluster, TorcError, UnknownOutcome, type Cluster, type ClusterOptions } from 'torc';
-import { until } from '../../server/test/support/until.ts';
+import { until } from '@torc/testkit/until';
 
 function has(code: TorcError['code']): (error: unknown) => boolean {
   return (error) => error instanceof TorcError && error.code === code;

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { env } from 'node:process';
 import { test } from 'node:test';
-import { TestAuthority } from '../../server/test/support/certificates.ts';
-import { freePorts } from '../../server/test/support/free-ports.ts';
-import { TorcProcess } from '../../server/test/support/torc-process.ts';
-import { SecretFiles } from '../../server/test/support/user-talk.ts';
+import { TestAuthority } from '@torc/testkit/processes/certificates';
+import { freePorts } from '@torc/testkit/processes/free-ports';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { SecretFiles } from '@torc/testkit/clients/user-talk';
 import { connect } from '../src/client.ts';
 
 test('a user with nothing but reads and writes of one prefix can use the library', async () => {

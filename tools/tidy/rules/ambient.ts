@@ -1,6 +1,6 @@
 /**
  * The pure house touches nothing outside its ports: no clock, no randomness, no timer, no process, no Node module.
- * The compiler and the linter say most of it too; this one also sees through a cast or a disabled lint line.
+ * The compiler says most of it too; this rule also sees through a cast.
  */
 import { ambientGlobals, ambientMembers } from '../../layers/ambient.ts';
 import { matchBrackets } from '../../source/brackets.ts';
@@ -27,6 +27,8 @@ function checkFile({ path, text }: SourceFile): readonly Finding[] {
     if (token.kind !== 'word') return;
     if (isAmbientMember(code, at)) {
       found.push({ path, line: token.line, message: `${memberName(code, at)} in the pure house: take a port` });
+    } else if (isOwnerAsValue(code, at)) {
+      found.push({ path, line: token.line, message: `${token.text} as a value in the pure house: name its member` });
     } else if (banned.has(token.text) && !isPropertyName(code, pairs, at)) {
       found.push({ path, line: token.line, message: `${token.text} in the pure house: take a port` });
     }
@@ -46,6 +48,11 @@ function isAmbientMember(code: readonly Token[], at: number): boolean {
       ((isDot(code[at + 1]) && code[at + 2]?.text === property) ||
         (code[at + 1]?.text === '[' && code[at + 2]?.text.slice(1, -1) === property)),
   );
+}
+
+/** `const { random } = Math` and `Math[name]` would hide which member is used. */
+function isOwnerAsValue(code: readonly Token[], at: number): boolean {
+  return ambientMembers.some(([object]) => code[at]?.text === object) && !isDot(code[at - 1]) && !isDot(code[at + 1]);
 }
 
 function memberName(code: readonly Token[], at: number): string {

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { existsSync, rmSync } from 'node:fs';
 import { finished } from 'node:stream/promises';
 import { after, test } from 'node:test';
-import { freeRow } from '../../../server/test/support/free-ports.ts';
-import { RawClient } from '../../../server/test/support/raw-client.ts';
-import { Place, type RunningTorc } from '../running-torc.ts';
+import { freeRow } from '@torc/testkit/processes/free-ports';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { Place, type RunningTorc } from '@torc/testkit/processes/running-torc';
 
 const place = new Place();
 after(() => place.remove());

@@ -6,11 +6,11 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DecisionRecord } from '@torc/server/autoscale/autoscale-settings';
 import { stopNode } from '@torc/server/autoscale/process-provider';
-import { freeRow } from '../../../server/test/support/free-ports.ts';
-import { RawClient } from '../../../server/test/support/raw-client.ts';
-import { statusOf, TorcRing } from '../../../server/test/support/torc-ring.ts';
-import { until } from '../../../server/test/support/until.ts';
-import { Place } from '../running-torc.ts';
+import { freeRow } from '@torc/testkit/processes/free-ports';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
+import { Place } from '@torc/testkit/processes/running-torc';
 
 const LIMIT_MS = 120_000;
 

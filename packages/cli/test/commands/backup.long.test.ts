@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { freeRow } from '../../../server/test/support/free-ports.ts';
-import { Place } from '../running-torc.ts';
+import { freeRow } from '@torc/testkit/processes/free-ports';
+import { Place } from '@torc/testkit/processes/running-torc';
 
 const page = readFileSync(new URL('../../../../docs/operating/backup.md', import.meta.url), 'utf8');
 const [backUp = '', restore = '', backUpMember = '', restoreMember = '', waitForAll = ''] = [

@@ -1,7 +1,7 @@
 /** `torc bench` against real nodes: it measures what people wait for, notices what is wrong, and stops when it is told to. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { Place, RunningTorc } from '../running-torc.ts';
+import { Place, RunningTorc } from '@torc/testkit/processes/running-torc';
 
 interface Result {
   readonly stopped: boolean;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { Place, type Ran } from '../running-torc.ts';
+import { Place, type Ran } from '@torc/testkit/processes/running-torc';
 
 const place = new Place();
 let port = 0;

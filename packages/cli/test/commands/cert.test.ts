@@ -4,7 +4,7 @@ import { chmodSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { loadCertificates } from '@torc/server/tls/certificates';
-import { Place } from '../running-torc.ts';
+import { Place } from '@torc/testkit/processes/running-torc';
 
 const place = new Place();
 const path = (name: string): string => join(place.folder, 'certs', name);

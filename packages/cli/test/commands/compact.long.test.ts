@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { memberProcesses } from '../member-processes.ts';
-import { Place } from '../running-torc.ts';
+import { Place } from '@torc/testkit/processes/running-torc';
 
 const MB = 1_000_000;
 

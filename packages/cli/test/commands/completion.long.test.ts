@@ -5,7 +5,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { torcProgram } from '../../src/program.ts';
-import { Place } from '../running-torc.ts';
+import { Place } from '@torc/testkit/processes/running-torc';
 
 function missing(shell: string): string | false {
   return spawnSync(shell, ['--version']).status === 0 ? false : `${shell} is not installed`;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { forgetKey } from '../../../server/test/support/forget-key.ts';
+import { forgetKey } from '@torc/testkit/processes/forget-key';
 import { memberProcesses } from '../member-processes.ts';
 
 test('they say what a node lacks, wait for it, and find and mend a lost record', { timeout: 480_000 }, async (t) => {

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { TestAuthority, tlsPortOf } from '../../../server/test/support/certificates.ts';
-import { freePorts } from '../../../server/test/support/free-ports.ts';
-import { TorcProcess } from '../../../server/test/support/torc-process.ts';
-import { Place } from '../running-torc.ts';
+import { TestAuthority, tlsPortOf } from '@torc/testkit/processes/certificates';
+import { freePorts } from '@torc/testkit/processes/free-ports';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { Place } from '@torc/testkit/processes/running-torc';
 
 describe('a node with users, on a plain port and one for TLS', () => {
   const place = new Place();

@@ -10,7 +10,7 @@ import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { logName } from '@torc/storage/commit-log/names';
-import { freeRow } from '../../../server/test/support/free-ports.ts';
+import { freeRow } from '@torc/testkit/processes/free-ports';
 
 const checkout = fileURLToPath(new URL('../../../../', import.meta.url));
 const NODES = ['n1', 'n2', 'n3'];

@@ -7,8 +7,8 @@ import { mkdirSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { torcProgram } from '../../src/program.ts';
-import { freeRow } from '../../../server/test/support/free-ports.ts';
-import { Place } from '../running-torc.ts';
+import { freeRow } from '@torc/testkit/processes/free-ports';
+import { Place } from '@torc/testkit/processes/running-torc';
 
 /** As `teach` prints them. */
 function examplesOf(help: string): string[] {

@@ -1,7 +1,7 @@
 /** The commands on keys against a node that is alone and against a ring of three processes, as a shell runs them. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { Place, type Ran } from '../running-torc.ts';
+import { Place, type Ran } from '@torc/testkit/processes/running-torc';
 
 const NODES = ['a node that is alone', 'a ring'] as const;
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freeRow } from '../../../server/test/support/free-ports.ts';
-import { Place, type RunningTorc } from '../running-torc.ts';
+import { freeRow } from '@torc/testkit/processes/free-ports';
+import { Place, type RunningTorc } from '@torc/testkit/processes/running-torc';
 
 interface RingJson {
   readonly classes: readonly { readonly seats: readonly (readonly number[])[] }[];

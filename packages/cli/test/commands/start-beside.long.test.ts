@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { freeRow } from '../../../server/test/support/free-ports.ts';
-import { Place } from '../running-torc.ts';
+import { freeRow } from '@torc/testkit/processes/free-ports';
+import { Place } from '@torc/testkit/processes/running-torc';
 
 describe('torc start, beside others', { timeout: 240_000 }, () => {
   const place = new Place();

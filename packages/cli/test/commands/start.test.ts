@@ -4,7 +4,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { ALL_SETTINGS } from '../../src/settings/start-settings.ts';
-import { Place } from '../running-torc.ts';
+import { Place } from '@torc/testkit/processes/running-torc';
 
 describe('torc start', { timeout: 600_000 }, () => {
   const place = new Place();

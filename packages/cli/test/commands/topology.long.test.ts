@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freeRow } from '../../../server/test/support/free-ports.ts';
-import { Place, type RunningTorc } from '../running-torc.ts';
+import { freeRow } from '@torc/testkit/processes/free-ports';
+import { Place, type RunningTorc } from '@torc/testkit/processes/running-torc';
 
 test('it lists changes, and replaces voters only when most are gone and it is told to', {
   timeout: 480_000,

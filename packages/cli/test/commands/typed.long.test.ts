@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import { packageVersion } from '../../src/version.ts';
-import { Place } from '../running-torc.ts';
+import { Place } from '@torc/testkit/processes/running-torc';
 
 describe('torc, as fingers type it', { timeout: 480_000 }, () => {
   const place = new Place();

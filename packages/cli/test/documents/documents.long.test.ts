@@ -7,8 +7,8 @@ import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { root } from '../../../../tools/root.ts';
-import { freeRow } from '../../../server/test/support/free-ports.ts';
-import { Place } from '../running-torc.ts';
+import { freeRow } from '@torc/testkit/processes/free-ports';
+import { Place } from '@torc/testkit/processes/running-torc';
 import { Serving } from './serving.ts';
 import { commandsOf, linesOf, printedBlocks, type PrintedBlock, type PrintedCommand } from './printed.ts';
 

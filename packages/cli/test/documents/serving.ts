@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import type { Place } from '../running-torc.ts';
+import type { Place } from '@torc/testkit/processes/running-torc';
 
 const LIMIT_MS = 120_000;
 

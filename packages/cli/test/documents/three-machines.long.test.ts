@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { root } from '../../../../tools/root.ts';
-import { Network, noHosts } from '../../../server/test/support/hosts.ts';
-import { redisCliMissing } from '../../../server/test/support/redis-cli.ts';
+import { Network, noHosts } from '@torc/testkit/processes/hosts';
+import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
 
 const HOSTS = ['db1', 'db2', 'db3'];
 

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Cluster } from 'ioredis';
 import type { ChangeStatus, TimedPlan } from '@torc/server/status';
-import { RawClient } from '../../../server/test/support/raw-client.ts';
-import { refusedStart } from '../../../server/test/support/refused-start.ts';
-import { textOf } from '../../../server/test/support/reply-reader.ts';
-import { joined } from '../../../server/test/support/torc-ring.ts';
-import { ChangingRing, says } from './changing-ring.ts';
-import { CheckedLoad } from './checked-load.ts';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { refusedStart } from '@torc/testkit/processes/refused-start';
+import { textOf } from '@torc/testkit/clients/reply-reader';
+import { joined } from '@torc/testkit/processes/torc-ring';
+import { ChangingRing, says } from '@torc/testkit/processes/changing-ring';
+import { CheckedLoad } from '@torc/testkit/load/checked-load';
 
 const KEYS = Array.from({ length: 64 }, (_, at) => `cluster:${at}`);
 

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Cluster } from 'ioredis';
-import { RawClient } from '../../../server/test/support/raw-client.ts';
-import { type Reply, textOf } from '../../../server/test/support/reply-reader.ts';
-import { statusOf } from '../../../server/test/support/torc-ring.ts';
-import { until } from '../../../server/test/support/until.ts';
-import { ChangingRing } from './changing-ring.ts';
-import { CheckedLoad } from './checked-load.ts';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { type Reply, textOf } from '@torc/testkit/clients/reply-reader';
+import { statusOf } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
+import { ChangingRing } from '@torc/testkit/processes/changing-ring';
+import { CheckedLoad } from '@torc/testkit/load/checked-load';
 
 const KEYS = Array.from({ length: 500 }, (_, at) => `kept:${at}`);
 

@@ -1,11 +1,11 @@
 /** A lone node becomes a ring while it serves. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RawClient } from '../../../server/test/support/raw-client.ts';
-import { textOf } from '../../../server/test/support/reply-reader.ts';
-import { joined, statusOf } from '../../../server/test/support/torc-ring.ts';
-import { ChangingRing } from './changing-ring.ts';
-import { CheckedLoad } from './checked-load.ts';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { textOf } from '@torc/testkit/clients/reply-reader';
+import { joined, statusOf } from '@torc/testkit/processes/torc-ring';
+import { ChangingRing } from '@torc/testkit/processes/changing-ring';
+import { CheckedLoad } from '@torc/testkit/load/checked-load';
 
 test('it keeps its data, its connections and its command line', { timeout: 480_000 }, async (t) => {
   await using ring = new ChangingRing();

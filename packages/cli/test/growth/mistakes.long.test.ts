@@ -6,10 +6,10 @@ import { parseMember } from '@torc/server/join/peer-list';
 import { candidateLine } from '@torc/server/join/questions';
 import { NodeCredentials } from '@torc/server/node-credentials';
 import { PeerPort } from '@torc/server/ports/transport-tcp';
-import { freeRow } from '../../../server/test/support/free-ports.ts';
-import { refusedStart } from '../../../server/test/support/refused-start.ts';
-import { statusOf } from '../../../server/test/support/torc-ring.ts';
-import { ChangingRing, type RingNode } from './changing-ring.ts';
+import { freeRow } from '@torc/testkit/processes/free-ports';
+import { refusedStart } from '@torc/testkit/processes/refused-start';
+import { statusOf } from '@torc/testkit/processes/torc-ring';
+import { ChangingRing, type RingNode } from '@torc/testkit/processes/changing-ring';
 
 const MIB = 1024 * 1024;
 

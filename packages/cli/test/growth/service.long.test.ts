@@ -1,8 +1,8 @@
 /** `torc quiesce` and `torc dc` on a ring of processes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ChangingRing } from './changing-ring.ts';
-import { CheckedLoad } from './checked-load.ts';
+import { ChangingRing } from '@torc/testkit/processes/changing-ring';
+import { CheckedLoad } from '@torc/testkit/load/checked-load';
 
 test('a member is quiesced and rebooted; a data centre is fenced, comes back, and is evacuated', {
   timeout: 480_000,

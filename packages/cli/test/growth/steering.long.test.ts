@@ -4,10 +4,10 @@ import { writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { TestAuthority } from '../../../server/test/support/certificates.ts';
-import { refusedStart } from '../../../server/test/support/refused-start.ts';
-import { joined, level, statusOf } from '../../../server/test/support/torc-ring.ts';
-import { ChangingRing } from './changing-ring.ts';
+import { TestAuthority } from '@torc/testkit/processes/certificates';
+import { refusedStart } from '@torc/testkit/processes/refused-start';
+import { joined, level, statusOf } from '@torc/testkit/processes/torc-ring';
+import { ChangingRing } from '@torc/testkit/processes/changing-ring';
 
 const LONG = { timeout: 480_000 };
 

@@ -6,10 +6,10 @@ import { partitionOf, positionOf } from '@torc/base/position';
 import type { Store } from '@torc/client/api/store';
 import { connectWith } from '@torc/client/connect';
 import { MACHINE } from '@torc/client/socket';
-import { statusOf, TorcRing } from '../../../server/test/support/torc-ring.ts';
-import { until } from '../../../server/test/support/until.ts';
+import { statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
 import type { RingHeat } from '../../src/heat/ring-heat.ts';
-import { Place } from '../running-torc.ts';
+import { Place } from '@torc/testkit/processes/running-torc';
 
 const LIMIT_MS = 120_000;
 

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { TestAuthority } from '../../../server/test/support/certificates.ts';
+import { TestAuthority } from '@torc/testkit/processes/certificates';
 import { settle } from '../../src/settings/settled.ts';
 import { SettingsError } from '../../src/settings/settings-error.ts';
 import { planStart } from '../../src/settings/start-plan.ts';
 import { ALL_SETTINGS } from '../../src/settings/start-settings.ts';
-import { Place } from '../running-torc.ts';
+import { Place } from '@torc/testkit/processes/running-torc';
 
 type Flags = Readonly<Record<string, string>>;
 

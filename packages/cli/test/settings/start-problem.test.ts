@@ -7,7 +7,7 @@ import process from 'node:process';
 import { after, test } from 'node:test';
 import { asDiskError } from '@torc/server/ports/disk-fs-file';
 import { startProblem } from '../../src/settings/start-problem.ts';
-import { Place } from '../running-torc.ts';
+import { Place } from '@torc/testkit/processes/running-torc';
 
 const place = new Place();
 after(() => place.remove());

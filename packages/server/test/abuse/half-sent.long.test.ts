@@ -4,13 +4,13 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { infoNumber } from '../support/info.ts';
-import { torcOnly } from '../support/launch.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { ErrorReply, type Reply } from '../support/reply-reader.ts';
-import { Resident } from '../support/resident.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { until } from '../support/until.ts';
+import { infoNumber } from '@torc/testkit/clients/info';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply, type Reply } from '@torc/testkit/clients/reply-reader';
+import { Resident } from '@torc/testkit/processes/resident';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { until } from '@torc/testkit/until';
 
 const MIB = 1024 * 1024;
 const SILENT = 30;

@@ -4,11 +4,11 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { torcOnly } from '../support/launch.ts';
-import { encode, RawClient } from '../support/raw-client.ts';
-import { ErrorReply, type Reply } from '../support/reply-reader.ts';
-import { joined, TorcRing } from '../support/torc-ring.ts';
-import { TorcProcess } from '../support/torc-process.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply, type Reply } from '@torc/testkit/clients/reply-reader';
+import { joined, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 const MIB = 1024 * 1024;
 /** So many are sent at a time, for as long as the node takes them. */

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { TestAuthority } from '../support/certificates.ts';
-import { freePorts } from '../support/free-ports.ts';
-import { HostProcess } from '../support/hosts.ts';
-import { torcOnly } from '../support/launch.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { joined } from '../support/torc-ring.ts';
+import { TestAuthority } from '@torc/testkit/processes/certificates';
+import { freePorts } from '@torc/testkit/processes/free-ports';
+import { HostProcess } from '@torc/testkit/processes/hosts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { joined } from '@torc/testkit/processes/torc-ring';
 
 const CROWD = 5000;
 /** One process with all of them would be slower than the node. */

@@ -8,14 +8,14 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { infoOf } from '../support/info.ts';
-import { torcOnly } from '../support/launch.ts';
-import { encode, RawClient } from '../support/raw-client.ts';
-import { Resident } from '../support/resident.ts';
-import { ErrorReply, textOf, type Reply } from '../support/reply-reader.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { TorcRing } from '../support/torc-ring.ts';
-import { until } from '../support/until.ts';
+import { infoOf } from '@torc/testkit/clients/info';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { Resident } from '@torc/testkit/processes/resident';
+import { ErrorReply, textOf, type Reply } from '@torc/testkit/clients/reply-reader';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
 
 const MIB = 1024 * 1024;
 const GREEDY = 20;

@@ -6,7 +6,7 @@ import { userRules } from '../../src/acl/user.ts';
 import { readPasswordFile } from '../../src/process/text-file.ts';
 import { catalogOf } from '../../src/resp/access/command-catalog.ts';
 import { COMMANDS } from '../../src/resp/commands/table.ts';
-import { SecretFiles } from '../support/user-talk.ts';
+import { SecretFiles } from '@torc/testkit/clients/user-talk';
 
 const catalog = catalogOf(COMMANDS);
 

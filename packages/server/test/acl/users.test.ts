@@ -9,7 +9,7 @@ import { Users } from '../../src/acl/users.ts';
 import { MemoryDisk } from '../../src/ports/disk-memory.ts';
 import { catalogOf } from '../../src/resp/access/command-catalog.ts';
 import { COMMANDS } from '../../src/resp/commands/table.ts';
-import { SecretFiles } from '../support/user-talk.ts';
+import { SecretFiles } from '@torc/testkit/clients/user-talk';
 
 const catalog = catalogOf(COMMANDS);
 let wallMs = 1000;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
 import type { ProvidedNode } from '@torc/node/autoscale/provider';
 import { KubernetesProvider, type KubernetesSettings } from '../../src/autoscale/kubernetes-provider.ts';
-import { TestAuthority } from '../support/certificates.ts';
+import { TestAuthority } from '@torc/testkit/processes/certificates';
 import { ScaleServer } from './scale-server.ts';
 
 const authority = await TestAuthority.make();

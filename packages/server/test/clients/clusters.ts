@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import type { ChangeStatus } from '../../src/status.ts';
 import { RedisProcess } from '../differential/redis-process.ts';
-import { freeRow } from '../support/free-ports.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { ErrorReply, type Reply, textOf } from '../support/reply-reader.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { level, TorcRing } from '../support/torc-ring.ts';
-import { until } from '../support/until.ts';
+import { freeRow } from '@torc/testkit/processes/free-ports';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply, type Reply, textOf } from '@torc/testkit/clients/reply-reader';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { level, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
 import { KEY_TAGS } from './cluster-probe.ts';
 
 const LIMIT_MS = 120_000;

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { installOnce } from '../support/install-once.ts';
+import { installOnce } from '@torc/testkit/install-once';
 
 const LIMIT_MS = 600_000;
 

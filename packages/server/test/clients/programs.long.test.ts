@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
-import { torcOnly } from '../support/launch.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { TorcRing } from '../support/torc-ring.ts';
-import { until, untilNumber } from '../support/until.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until, untilNumber } from '@torc/testkit/until';
 import { installed, type Installed } from './installed.ts';
 
 const LIMIT_MS = 120_000;

@@ -7,8 +7,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { COMMANDS } from '../../src/resp/commands/table.ts';
-import { againstRedis } from '../support/launch.ts';
-import { TorcProcess } from '../support/torc-process.ts';
+import { againstRedis } from '@torc/testkit/processes/launch';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { Coverage } from './coverage.ts';
 import { Line } from './pair.ts';
 import { RedisProcess, redisServerMissing } from './redis-process.ts';

@@ -8,7 +8,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { COMMANDS } from '../../src/resp/commands/table.ts';
-import { torcOnly } from '../support/launch.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
 import { LedNode } from '../support/led-node.ts';
 import { Coverage } from './coverage.ts';
 import { Line } from './pair.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { keyArguments } from '../../src/resp/table/command-keys.ts';
 import { COMMANDS } from '../../src/resp/commands/table.ts';
-import { encode } from '../support/raw-client.ts';
+import { encode } from '@torc/testkit/clients/raw-client';
 import { TreeReader, type ReplyTree } from './reply-tree.ts';
 
 export type Sent = readonly (string | Uint8Array)[];

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freeRow } from '../support/free-ports.ts';
+import { freeRow } from '@torc/testkit/processes/free-ports';
 
 const READY_MS = 60_000;
 const running = new Set<ChildProcess>();

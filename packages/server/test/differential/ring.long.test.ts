@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { COMMANDS } from '../../src/resp/commands/table.ts';
-import { torcOnly } from '../support/launch.ts';
-import { redisCliMissing } from '../support/redis-cli.ts';
-import { TorcRing } from '../support/torc-ring.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { Coverage } from './coverage.ts';
 import { Line } from './pair.ts';
 import { RedisProcess, redisServerMissing } from './redis-process.ts';

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connectWith } from '@torc/client/connect';
 import { MACHINE } from '@torc/client/socket';
-import { outcomeOf } from '../support/outcome-of.ts';
-import { TorcRing } from '../support/torc-ring.ts';
+import { outcomeOf } from '@torc/testkit/clients/outcome-of';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 for (const level of ['quorum', 'strict'] as const) {
   test(`4096 writes are under way and a delete at ${level} comes`, { timeout: 300_000 }, async () => {

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connectWith } from '@torc/client/connect';
 import { MACHINE } from '@torc/client/socket';
-import { outcomeOf } from '../support/outcome-of.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { TorcRing } from '../support/torc-ring.ts';
+import { outcomeOf } from '@torc/testkit/clients/outcome-of';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 test('calls go to other nodes when one has no room for another client', { timeout: 300_000 }, async () => {
   await using ring = await TorcRing.start(3, () => '', '--max-connections', '3');

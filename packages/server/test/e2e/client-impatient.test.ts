@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connectWith } from '@torc/client/connect';
 import { MACHINE } from '@torc/client/socket';
-import { outcomeOf } from '../support/outcome-of.ts';
-import { TorcProcess } from '../support/torc-process.ts';
+import { outcomeOf } from '@torc/testkit/clients/outcome-of';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 test('a read that gives up after 20 ms does not cost another caller his write', { timeout: 240_000 }, async () => {
   await using node = await TorcProcess.start();

@@ -6,12 +6,12 @@ import { latest } from '@torc/client/api/resolvers';
 import type { Store } from '@torc/client/api/store';
 import { connectWith, type ConnectOptions } from '@torc/client/connect';
 import { MACHINE } from '@torc/client/socket';
-import { torcOnly } from '../support/launch.ts';
-import { redisCliMissing } from '../support/redis-cli.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { TorcRing } from '../support/torc-ring.ts';
-import { Relay } from '../support/relay.ts';
-import { converse } from '../support/conversation.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { Relay } from '@torc/testkit/processes/relay';
+import { converse } from '@torc/testkit/clients/conversation';
 
 function has(code: TorcError['code']): (error: unknown) => boolean {
   return (error) => error instanceof TorcError && error.code === code;

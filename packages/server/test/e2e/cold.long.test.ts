@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { TorcServer } from '../../src/server.ts';
-import { infoOf } from '../support/info.ts';
-import { againstRedis } from '../support/launch.ts';
-import { encode, RawClient } from '../support/raw-client.ts';
-import { textOf } from '../support/reply-reader.ts';
+import { infoOf } from '@torc/testkit/clients/info';
+import { againstRedis } from '@torc/testkit/processes/launch';
+import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { textOf } from '@torc/testkit/clients/reply-reader';
 
 const KEYS = 20_000;
 const VALUE_BYTES = 1024;

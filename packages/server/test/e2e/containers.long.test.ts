@@ -4,9 +4,9 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { Container, noContainers } from '../support/container.ts';
-import { againstRedis } from '../support/launch.ts';
-import { RawClient } from '../support/raw-client.ts';
+import { Container, noContainers } from '@torc/testkit/processes/container';
+import { againstRedis } from '@torc/testkit/processes/launch';
+import { RawClient } from '@torc/testkit/clients/raw-client';
 
 const skip = againstRedis ? 'a promise of Torc, and the server under test is Redis' : noContainers;
 

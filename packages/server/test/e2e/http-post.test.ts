@@ -1,8 +1,8 @@
 /** A web page can have a browser post to any port of the machine that it is shown on. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RawClient } from '../support/raw-client.ts';
-import { TorcProcess } from '../support/torc-process.ts';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 test('lines that a web page posts are no commands', { timeout: 240_000 }, async () => {
   await using node = await TorcProcess.start();

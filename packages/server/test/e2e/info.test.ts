@@ -1,12 +1,12 @@
 /** INFO with Redis's field names: dashboards, exporters and clients read it before anything else. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { infoNumber, infoOf } from '../support/info.ts';
-import { torcOnly } from '../support/launch.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { untilNumber } from '../support/until.ts';
-import { say } from '../support/user-talk.ts';
+import { infoNumber, infoOf } from '@torc/testkit/clients/info';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { untilNumber } from '@torc/testkit/until';
+import { say } from '@torc/testkit/clients/user-talk';
 
 describe('INFO', () => {
   let torc: TorcProcess;

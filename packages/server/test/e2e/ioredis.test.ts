@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Redis, type RedisOptions } from 'ioredis';
-import { Relay } from '../support/relay.ts';
-import { torcOnly } from '../support/launch.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { until } from '../support/until.ts';
+import { Relay } from '@torc/testkit/processes/relay';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { until } from '@torc/testkit/until';
 
 describe('ioredis', () => {
   let torc: TorcProcess;

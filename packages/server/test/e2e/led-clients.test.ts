@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Cluster, Redis } from 'ioredis';
 import { createCluster } from 'redis';
-import { torcOnly } from '../support/launch.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
 import { partitionOfArc } from '@torc/cluster/ring/doubling';
 import { LedRing } from '../support/led-ring.ts';
 

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { Redis } from 'ioredis';
-import { torcOnly } from '../support/launch.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { level, TorcRing } from '../support/torc-ring.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { level, TorcRing } from '@torc/testkit/processes/torc-ring';
 
 const HIGH = ['--max-value-bytes', '16mb'];
 const LOWEST = '--max-value-bytes 1kb --memory 1mb --memtable 64kb --log-bytes 1mb'.split(' ');

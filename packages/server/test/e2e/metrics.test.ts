@@ -1,15 +1,15 @@
 /** What those see who watch over a node: metrics that Prometheus takes, health, readiness, and the lines of its log. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { infoNumber } from '../support/info.ts';
-import { torcOnly } from '../support/launch.ts';
-import { askMetricsServer, scrape, valueOf } from '../support/metrics.ts';
+import { infoNumber } from '@torc/testkit/clients/info';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { askMetricsServer, scrape, valueOf } from '@torc/testkit/processes/metrics';
 import { silentRises } from '../support/played-alerts.ts';
 import { promtool, promtoolMissing } from '../support/promtool.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { joined, TorcRing } from '../support/torc-ring.ts';
-import { until } from '../support/until.ts';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { joined, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
 
 const waitMs = 60_000;
 

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { createClient, RESP_TYPES } from 'redis';
-import { torcOnly } from '../support/launch.ts';
-import { Relay } from '../support/relay.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { until } from '../support/until.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { Relay } from '@torc/testkit/processes/relay';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { until } from '@torc/testkit/until';
 
 describe('node-redis', () => {
   let torc: TorcProcess;

@@ -1,10 +1,10 @@
 /** Clients that would use up the files that a process may have open: some are turned away, and the node goes on writing. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { againstRedis } from '../support/launch.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { ErrorReply } from '../support/reply-reader.ts';
-import { TorcProcess } from '../support/torc-process.ts';
+import { againstRedis } from '@torc/testkit/processes/launch';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply } from '@torc/testkit/clients/reply-reader';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 const LIMIT = 128;
 const skip = againstRedis

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LedRing } from '../support/led-ring.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { textOf } from '../support/reply-reader.ts';
-import { until } from '../support/until.ts';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { textOf } from '@torc/testkit/clients/reply-reader';
+import { until } from '@torc/testkit/until';
 
 const KEYS = 20;
 

@@ -1,10 +1,10 @@
 /** Replies of a ring's node that were there at once, behind one that is not. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encode, RawClient } from '../support/raw-client.ts';
-import { Resident } from '../support/resident.ts';
-import { infoNumber } from '../support/info.ts';
-import { TorcRing } from '../support/torc-ring.ts';
+import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { Resident } from '@torc/testkit/processes/resident';
+import { infoNumber } from '@torc/testkit/clients/info';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 const MIB = 1024 * 1024;
 

@@ -1,10 +1,10 @@
 /** The protocol as bytes on a socket: inline commands as typed into a terminal, pipelines, RESP3, keys of any bytes. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { converse } from '../support/conversation.ts';
-import { encode, RawClient } from '../support/raw-client.ts';
-import { ErrorReply, textOf, type Reply } from '../support/reply-reader.ts';
-import { TorcProcess } from '../support/torc-process.ts';
+import { converse } from '@torc/testkit/clients/conversation';
+import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply, textOf, type Reply } from '@torc/testkit/clients/reply-reader';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');
 

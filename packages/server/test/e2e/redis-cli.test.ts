@@ -1,10 +1,10 @@
 /** The first client that anybody tries: redis-cli, against a real node. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { cliLine, redisCli, redisCliMissing } from '../support/redis-cli.ts';
-import { torcOnly } from '../support/launch.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { until } from '../support/until.ts';
+import { cliLine, redisCli, redisCliMissing } from '@torc/testkit/clients/redis-cli';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { until } from '@torc/testkit/until';
 
 const everyByte = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
 

@@ -4,10 +4,10 @@ import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from 'node:chil
 import { once } from 'node:events';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { torcOnly } from '../support/launch.ts';
-import { redisPy } from '../support/redis-py.ts';
-import { level, TorcRing } from '../support/torc-ring.ts';
-import { until } from '../support/until.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { redisPy } from '@torc/testkit/clients/redis-py';
+import { level, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
 
 const LIMIT_MS = 60_000;
 const script = fileURLToPath(new URL('../fixtures/redis-py.py', import.meta.url));

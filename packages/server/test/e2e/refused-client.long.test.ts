@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { test } from 'node:test';
-import { RawClient } from '../support/raw-client.ts';
-import { TorcProcess } from '../support/torc-process.ts';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 test('a refused client that does not close does not keep the node from stopping', { timeout: 300_000 }, async () => {
   await using node = await TorcProcess.start('--max-connections', '1');

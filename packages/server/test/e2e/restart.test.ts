@@ -4,11 +4,11 @@ import { cp, mkdtemp, readdir, rm, stat, truncate } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { torcOnly } from '../support/launch.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { refusedStart } from '../support/refused-start.ts';
-import { textOf } from '../support/reply-reader.ts';
-import { TorcProcess } from '../support/torc-process.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { refusedStart } from '@torc/testkit/processes/refused-start';
+import { textOf } from '@torc/testkit/clients/reply-reader';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 describe('restart', () => {
   let torc: TorcProcess;

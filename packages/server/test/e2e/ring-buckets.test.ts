@@ -1,10 +1,10 @@
 /** Buckets of a ring that keep concurrent values side by side: `--bucket db1:siblings`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { torcOnly } from '../support/launch.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { textOf } from '../support/reply-reader.ts';
-import { joined, TorcRing } from '../support/torc-ring.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { textOf } from '@torc/testkit/clients/reply-reader';
+import { joined, TorcRing } from '@torc/testkit/processes/torc-ring';
 
 test('two values written from one context stay in a bucket of siblings, and in no other; a restart changes nothing', {
   skip: torcOnly,

@@ -1,11 +1,11 @@
 /** A ring of processes in which the clock of one is five seconds ahead: the others say so, and so does it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { torcOnly } from '../support/launch.ts';
-import { cliLine } from '../support/redis-cli.ts';
-import type { TorcProcess } from '../support/torc-process.ts';
-import { TorcRing } from '../support/torc-ring.ts';
-import { until } from '../support/until.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { cliLine } from '@torc/testkit/clients/redis-cli';
+import type { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
 
 const waitMs = 30_000;
 const AHEAD = 'if (process.argv.includes("n2")) { const now = Date.now; Date.now = () => now() + 5000; }';

@@ -5,12 +5,12 @@ import { Redis } from 'ioredis';
 import { keyArguments } from '../../src/resp/table/command-keys.ts';
 import { COMMANDS } from '../../src/resp/commands/table.ts';
 import { EXAMPLES, expectedOutput } from '../resp/command-examples.ts';
-import { torcOnly } from '../support/launch.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { redisCli, redisCliMissing } from '../support/redis-cli.ts';
-import { textOf } from '../support/reply-reader.ts';
-import { TorcRing } from '../support/torc-ring.ts';
-import { until } from '../support/until.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { redisCli, redisCliMissing } from '@torc/testkit/clients/redis-cli';
+import { textOf } from '@torc/testkit/clients/reply-reader';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
 
 const ELECTED_MS = 60_000;
 const KEYS = 200;

@@ -4,11 +4,11 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { torcOnly } from '../support/launch.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { redisCliMissing } from '../support/redis-cli.ts';
-import { textOf } from '../support/reply-reader.ts';
-import { TorcRing } from '../support/torc-ring.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
+import { textOf } from '@torc/testkit/clients/reply-reader';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 const KEYS = 40;
 /** n1 and n2 in the first, and so on. */

@@ -4,13 +4,13 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { freePorts } from '../support/free-ports.ts';
-import { torcOnly } from '../support/launch.ts';
-import { cliLine, redisCliMissing } from '../support/redis-cli.ts';
-import { refusedStart } from '../support/refused-start.ts';
-import { joined, level } from '../support/torc-ring.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { until } from '../support/until.ts';
+import { freePorts } from '@torc/testkit/processes/free-ports';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { cliLine, redisCliMissing } from '@torc/testkit/clients/redis-cli';
+import { refusedStart } from '@torc/testkit/processes/refused-start';
+import { joined, level } from '@torc/testkit/processes/torc-ring';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { until } from '@torc/testkit/until';
 
 const LIMIT_MS = 30_000;
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { encode, RawClient } from '../support/raw-client.ts';
-import { TorcRing } from '../support/torc-ring.ts';
+import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 test('a pipeline of large reads over a quiet ring is answered to its end', { timeout: 300_000 }, async () => {
   await using ring = await TorcRing.start(3);

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LEADER_OPTIONS } from '@torc/cluster/replication/protocol-context';
-import { torcOnly } from '../support/launch.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { ErrorReply } from '../support/reply-reader.ts';
-import { joined, level, TorcRing } from '../support/torc-ring.ts';
-import { until } from '../support/until.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply } from '@torc/testkit/clients/reply-reader';
+import { joined, level, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
 
 const ELECTED_MS = 60_000;
 const KEYS = 8;

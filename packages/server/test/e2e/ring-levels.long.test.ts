@@ -1,11 +1,11 @@
 /** Levels on a ring of processes: with all nodes, with a majority, and with one node of three. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { torcOnly } from '../support/launch.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { ErrorReply } from '../support/reply-reader.ts';
-import { joined, TorcRing } from '../support/torc-ring.ts';
-import { until } from '../support/until.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply } from '@torc/testkit/clients/reply-reader';
+import { joined, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
 
 const LIMIT_MS = 60_000;
 

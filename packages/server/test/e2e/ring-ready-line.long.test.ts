@@ -1,12 +1,12 @@
 /** The ready line of a member is a promise: a write that follows it is not refused because the ring is still starting. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { freeRow } from '../support/free-ports.ts';
-import { torcOnly } from '../support/launch.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { until } from '../support/until.ts';
-import { say } from '../support/user-talk.ts';
+import { freeRow } from '@torc/testkit/processes/free-ports';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { until } from '@torc/testkit/until';
+import { say } from '@torc/testkit/clients/user-talk';
 
 test('the first member of a new ring waits for the slower ones', { skip: torcOnly, timeout: 300_000 }, async () => {
   const first = await freeRow(2);

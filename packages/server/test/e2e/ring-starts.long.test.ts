@@ -4,15 +4,15 @@ import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { freePorts } from '../support/free-ports.ts';
-import { torcOnly } from '../support/launch.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { refusedStart } from '../support/refused-start.ts';
-import { textOf } from '../support/reply-reader.ts';
-import { cliLine, redisCliMissing } from '../support/redis-cli.ts';
-import { joined, level, TorcRing } from '../support/torc-ring.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { until } from '../support/until.ts';
+import { freePorts } from '@torc/testkit/processes/free-ports';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { refusedStart } from '@torc/testkit/processes/refused-start';
+import { textOf } from '@torc/testkit/clients/reply-reader';
+import { cliLine, redisCliMissing } from '@torc/testkit/clients/redis-cli';
+import { joined, level, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { until } from '@torc/testkit/until';
 
 const LIMIT_MS = 60_000;
 

@@ -4,13 +4,13 @@ import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../support/free-ports.ts';
-import { torcOnly } from '../support/launch.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { textOf } from '../support/reply-reader.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { joined, level, TorcRing } from '../support/torc-ring.ts';
-import { until } from '../support/until.ts';
+import { freePorts } from '@torc/testkit/processes/free-ports';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { textOf } from '@torc/testkit/clients/reply-reader';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { joined, level, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
 
 test('a paused member stops and says why when a copy has taken its place', { skip: torcOnly }, async (t) => {
   await using ring = await TorcRing.start(3);

@@ -1,10 +1,10 @@
 /** Users on a ring of processes: the same at every node, also at one that was down or is cut off. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { torcOnly } from '../support/launch.ts';
-import { joined, TorcRing } from '../support/torc-ring.ts';
-import { until } from '../support/until.ts';
-import { canLogIn, loggedIn, say, SecretFiles } from '../support/user-talk.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { joined, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
+import { canLogIn, loggedIn, say, SecretFiles } from '@torc/testkit/clients/user-talk';
 
 const LIMIT_MS = 60_000;
 const KEYS = Array.from({ length: 12 }, (_, at) => `app:${at}`);

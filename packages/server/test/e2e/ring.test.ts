@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
-import { converse } from '../support/conversation.ts';
-import { torcOnly } from '../support/launch.ts';
-import { cliLine, redisCliMissing } from '../support/redis-cli.ts';
-import { joined, TorcRing } from '../support/torc-ring.ts';
-import { until } from '../support/until.ts';
+import { converse } from '@torc/testkit/clients/conversation';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { cliLine, redisCliMissing } from '@torc/testkit/clients/redis-cli';
+import { joined, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
 
 const LIMIT_MS = 60_000;
 

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { encode, RawClient } from '../support/raw-client.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { TorcRing } from '../support/torc-ring.ts';
+import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 const COUNT = 10_000;
 const KEY = 'k'.repeat(1000);

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { TorcServer } from '../../src/server.ts';
-import { torcOnly } from '../support/launch.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { textOf } from '../support/reply-reader.ts';
-import { TorcProcess } from '../support/torc-process.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { textOf } from '@torc/testkit/clients/reply-reader';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 test('SHUTDOWN ends the process in order, with everything that was answered', async () => {
   await using torc = await TorcProcess.start();

@@ -5,11 +5,11 @@ import { once } from 'node:events';
 import { closeSync, existsSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { launchIn, torcOnly } from '../support/launch.ts';
-import { valueOf } from '../support/metrics.ts';
-import { RawClient } from '../support/raw-client.ts';
-import { until } from '../support/until.ts';
-import { SecretFiles } from '../support/user-talk.ts';
+import { launchIn, torcOnly } from '@torc/testkit/processes/launch';
+import { valueOf } from '@torc/testkit/processes/metrics';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { until } from '@torc/testkit/until';
+import { SecretFiles } from '@torc/testkit/clients/user-talk';
 
 const skip = torcOnly || (!existsSync('/dev/full') && 'there is no /dev/full');
 

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { torcOnly } from '../support/launch.ts';
-import { encode, RawClient } from '../support/raw-client.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { until } from '../support/until.ts';
-import { canLogIn, loggedIn, say, SecretFiles, textOf } from '../support/user-talk.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { until } from '@torc/testkit/until';
+import { canLogIn, loggedIn, say, SecretFiles, textOf } from '@torc/testkit/clients/user-talk';
 
 describe('a node with users', { skip: torcOnly }, () => {
   const files = new SecretFiles();

@@ -4,10 +4,10 @@ import { after, before, describe, test } from 'node:test';
 import { positionOf, slotOf } from '@torc/base/position';
 import type { HeatReport } from '../../src/resp/heat/heat-report.ts';
 import { LedRing } from '../support/led-ring.ts';
-import { encode, RawClient } from '../support/raw-client.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { until } from '../support/until.ts';
-import { loggedIn, say } from '../support/user-talk.ts';
+import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { until } from '@torc/testkit/until';
+import { loggedIn, say } from '@torc/testkit/clients/user-talk';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -1,7 +1,7 @@
 /** Which nodes become members: a separate authority for peers, and `--admit added`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Network, noHosts } from '../support/hosts.ts';
+import { Network, noHosts } from '@torc/testkit/processes/hosts';
 
 test('only a node of the authority for peers that an operator has added joins', { skip: noHosts }, async () => {
   await using network = await Network.of(['n1', 'n2', 'app']);

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { after, before, describe, test } from 'node:test';
-import { type Host, type HostProcess, Network, noHosts } from '../support/hosts.ts';
-import { redisCliMissing } from '../support/redis-cli.ts';
+import { type Host, type HostProcess, Network, noHosts } from '@torc/testkit/processes/hosts';
+import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
 
 const skip = noHosts || redisCliMissing;
 const PASSWORD = 'TORC_REQUIREPASS=sesame';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { type HostProcess, Network, noHosts } from '../support/hosts.ts';
-import { redisCliMissing } from '../support/redis-cli.ts';
-import { until } from '../support/until.ts';
+import { type HostProcess, Network, noHosts } from '@torc/testkit/processes/hosts';
+import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
+import { until } from '@torc/testkit/until';
 
 const skip = noHosts || redisCliMissing;
 

@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
-import { torcOnly } from '../support/launch.ts';
-import { reportLines } from './report.ts';
-import { runNemesis } from './run.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { reportLines } from '@torc/testkit/nemesis/report';
+import { runNemesis } from '@torc/testkit/nemesis/run';
 
 const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
 

@@ -6,14 +6,14 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SimRandom } from '@torc/sim/random';
-import { torcOnly } from '../support/launch.ts';
-import { RawClient } from '../support/raw-client.ts';
-import type { TorcProcess } from '../support/torc-process.ts';
-import { TorcRing } from '../support/torc-ring.ts';
-import { until } from '../support/until.ts';
-import { NemesisClient } from './client.ts';
-import { judgeHistories } from './ordered-load.ts';
-import { SlotHistory } from './slot-history.ts';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import type { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
+import { NemesisClient } from '@torc/testkit/nemesis/client';
+import { judgeHistories } from '@torc/testkit/nemesis/ordered-load';
+import { SlotHistory } from '@torc/testkit/nemesis/slot-history';
 
 /** Five, so that the node that is asked need not be a replica. */
 const NODES = 5;

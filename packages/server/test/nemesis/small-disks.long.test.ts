@@ -9,11 +9,11 @@ import { statfsSync } from 'node:fs';
 import process from 'node:process';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { RawClient } from '../support/raw-client.ts';
-import { ErrorReply } from '../support/reply-reader.ts';
-import { until } from '../support/until.ts';
-import { NemesisRing } from './faults/ring.ts';
-import { whyNoSmallDisk } from './faults/small-disk.ts';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply } from '@torc/testkit/clients/reply-reader';
+import { until } from '@torc/testkit/until';
+import { NemesisRing } from '@torc/testkit/nemesis/faults/ring';
+import { whyNoSmallDisk } from '@torc/testkit/nemesis/faults/small-disk';
 
 const MB = 1_000_000;
 const VALUE_BYTES = 10_000;

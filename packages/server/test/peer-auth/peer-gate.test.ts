@@ -3,15 +3,15 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { noise } from '@torc/conformance/suite';
+import { noise } from '@torc/testkit/conformance/suite';
 import { DialerHandshake } from '../../src/peer-auth/handshake.ts';
 import { type PeerAuthOptions, peerCredentials, type PeerCredentials } from '../../src/peer-auth/peer-credentials.ts';
 import { PeerDialer } from '../../src/peer-auth/peer-dialer.ts';
 import { SystemClock } from '../../src/ports/clock-system.ts';
 import { PeerPort, tcpTransport } from '../../src/ports/transport-tcp.ts';
 import { type CertificatePaths, loadCertificates } from '../../src/tls/certificates.ts';
-import { DAY_MS, TestAuthority } from '../support/certificates.ts';
-import { until } from '../support/until.ts';
+import { DAY_MS, TestAuthority } from '@torc/testkit/processes/certificates';
+import { until } from '@torc/testkit/until';
 import { identityOf } from '../transport/bench.ts';
 import { helloFrame, RawPeer } from '../transport/raw-peer.ts';
 

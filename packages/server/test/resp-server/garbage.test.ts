@@ -9,7 +9,7 @@ import process from 'node:process';
 import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { garbageFrame } from '../support/garbage.ts';
+import { garbageFrame } from '@torc/testkit/clients/garbage';
 import { RespWorld } from './resp-world.ts';
 import { PlainClient } from './plain-client.ts';
 

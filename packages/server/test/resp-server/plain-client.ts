@@ -1,5 +1,5 @@
 /** A client of the server without a ledger: sends any command, and keeps every reply as text. */
-import { ReplyReader, textOf } from '../support/reply-reader.ts';
+import { ReplyReader, textOf } from '@torc/testkit/clients/reply-reader';
 import type { RespWorld } from './resp-world.ts';
 import { FakeSocket } from './fake-socket.ts';
 

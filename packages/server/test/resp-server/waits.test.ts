@@ -14,7 +14,7 @@ import { arityFits } from '../../src/resp/dispatch.ts';
 import { Session } from '../../src/resp/session.ts';
 import { KEYS, makeCommand } from '../differential/arguments.ts';
 import { Seeded } from '../differential/random.ts';
-import { encode } from '../support/raw-client.ts';
+import { encode } from '@torc/testkit/clients/raw-client';
 import { RespWorld } from './resp-world.ts';
 
 /** Many made-up commands are wrong on purpose: they answer before they look at a key. */

@@ -1,5 +1,5 @@
 /** A client of the server: sends commands as bytes, and judges every reply at the moment it leaves the server. */
-import { ErrorReply, ReplyReader, textOf, type Reply } from '../support/reply-reader.ts';
+import { ErrorReply, ReplyReader, textOf, type Reply } from '@torc/testkit/clients/reply-reader';
 import { setOf, type ReplyLedger } from './reply-ledger.ts';
 import { FakeSocket } from './fake-socket.ts';
 

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { COMMANDS } from '../../src/resp/commands/table.ts';
 import { RedisProcess, redisServerMissing } from '../differential/redis-process.ts';
-import { againstRedis } from '../support/launch.ts';
-import { redisCli, redisCliMissing } from '../support/redis-cli.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { TorcRing } from '../support/torc-ring.ts';
+import { againstRedis } from '@torc/testkit/processes/launch';
+import { redisCli, redisCliMissing } from '@torc/testkit/clients/redis-cli';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { EXAMPLES, expectedOutput, type CommandExample } from './command-examples.ts';
 
 test('every command has an example that shows it, and no other has one', () => {

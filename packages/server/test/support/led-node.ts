@@ -9,7 +9,7 @@ import { RespServer } from '../../src/resp/resp-server.ts';
 import { respOptions, type ServeOptions } from '../../src/server.ts';
 import { MemoryNetwork } from '../../src/ports/transport-memory.ts';
 import { meddled, type MeddledLeaders } from './meddled-leaders.ts';
-import { until } from './until.ts';
+import { until } from '@torc/testkit/until';
 
 /** What the nodes of a ring have in common. */
 export class Beside {

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { valueOf } from './metrics.ts';
+import { valueOf } from '@torc/testkit/processes/metrics';
 import { promtool } from './promtool.ts';
 
 const rulesFile = fileURLToPath(new URL('../../../../packaging/prometheus/torc.rules.yml', import.meta.url));

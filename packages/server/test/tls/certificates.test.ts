@@ -8,7 +8,7 @@ import type { CredentialFiles } from '../../src/process/credential-files.ts';
 import { makeAuthority } from '../../src/tls/authority.ts';
 import { loadCertificates } from '../../src/tls/certificates.ts';
 import { daysLeft } from '../../src/tls/expiry.ts';
-import { DAY_MS, type IssuedFiles, TestAuthority } from '../support/certificates.ts';
+import { DAY_MS, type IssuedFiles, TestAuthority } from '@torc/testkit/processes/certificates';
 
 test('a byte-order mark, UTF-16, CRLF, text around the blocks and a key in the same file change nothing', async () => {
   using authority = await TestAuthority.make();

@@ -9,13 +9,13 @@ import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { Listeners } from '../../src/net/listen.ts';
 import { loadCertificates } from '../../src/tls/certificates.ts';
 import { TlsAcceptor } from '../../src/tls/tls-acceptor.ts';
-import { DAY_MS, TestAuthority, tlsPortOf, type IssuedFiles } from '../support/certificates.ts';
-import { freePorts } from '../support/free-ports.ts';
-import { torcOnly } from '../support/launch.ts';
-import { encode, RawClient } from '../support/raw-client.ts';
-import { textOf } from '../support/reply-reader.ts';
-import { TorcProcess } from '../support/torc-process.ts';
-import { until } from '../support/until.ts';
+import { DAY_MS, TestAuthority, tlsPortOf, type IssuedFiles } from '@torc/testkit/processes/certificates';
+import { freePorts } from '@torc/testkit/processes/free-ports';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { textOf } from '@torc/testkit/clients/reply-reader';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { until } from '@torc/testkit/until';
 
 const LIMIT_MS = 30_000;
 

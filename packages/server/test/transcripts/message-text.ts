@@ -12,7 +12,7 @@ import { decodeCommandMessage, type SentCommand } from '@torc/node/routing/comma
 import { KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { decodeMessage } from '@torc/wire/peer/codec';
 import { argsOf } from '../../src/resp/forwarding/body.ts';
-import { ReplyReader, textOf } from '../support/reply-reader.ts';
+import { ReplyReader, textOf } from '@torc/testkit/clients/reply-reader';
 
 const MOST_LISTED = 3;
 

@@ -21,7 +21,7 @@ import { ScanScope } from '../../src/resp/forwarding/scan-scope.ts';
 import { RespServer } from '../../src/resp/resp-server.ts';
 import type { RingHost, RingOptions } from '../../src/resp/ring/ring-host.ts';
 import { FakeSocket } from '../resp-server/fake-socket.ts';
-import { ErrorReply, type Reply, ReplyReader } from '../support/reply-reader.ts';
+import { ErrorReply, type Reply, ReplyReader } from '@torc/testkit/clients/reply-reader';
 import { messageLines, replyText } from './message-text.ts';
 import { tapped } from './tapped-transport.ts';
 

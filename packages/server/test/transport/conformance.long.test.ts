@@ -1,6 +1,6 @@
 /** Both real transports pass the suite that the simulated one passes: over sockets, and within one process. */
 import { describe, test } from 'node:test';
-import { TRANSPORT_CASES } from '@torc/conformance/transport';
+import { TRANSPORT_CASES } from '@torc/testkit/conformance/transport';
 import { memoryBench, tcpBench } from './bench.ts';
 
 // Side by side: most of a case is waiting.

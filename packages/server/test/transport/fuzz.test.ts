@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Connection } from '@torc/base/ports/transport';
-import { noise } from '@torc/conformance/suite';
+import { noise } from '@torc/testkit/conformance/suite';
 import { SimRandom } from '@torc/sim/random';
 import { BYE, MESSAGE, PROBE, type FrameKind } from '@torc/wire/frame/frame';
-import { until } from '../support/until.ts';
+import { until } from '@torc/testkit/until';
 import { identityOf } from './bench.ts';
 import { openPort } from './peer-port.ts';
 import { frameOf, helloFrame, RawPeer } from './raw-peer.ts';

@@ -6,7 +6,7 @@ import { BYE, HEADER_BYTES, HELLO, MESSAGE } from '@torc/wire/frame/frame';
 import { FRAME, FrameReader } from '@torc/wire/frame/frame-reader';
 import { decodeHello } from '@torc/wire/frame/hello';
 import { PeerPort } from '../../src/ports/transport-tcp.ts';
-import { until } from '../support/until.ts';
+import { until } from '@torc/testkit/until';
 import { identityOf, SMALL } from './bench.ts';
 import { openPort } from './peer-port.ts';
 import { frameOf, helloFrame, RawPeer } from './raw-peer.ts';

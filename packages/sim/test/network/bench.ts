@@ -1,6 +1,6 @@
 /** The transport suite's bench over a simulated network, and small worlds for the tests beside it. */
 import { printableText } from '@torc/base/bytes';
-import type { TransportBench } from '@torc/conformance/transport-bench';
+import type { TransportBench } from '@torc/testkit/conformance/transport-bench';
 import type { ConnectionHandler, PeerIdentity, Transport } from '@torc/base/ports/transport';
 import { SimClock } from '../../src/clock.ts';
 import { type LastingFault, SimNetwork } from '../../src/network/network.ts';

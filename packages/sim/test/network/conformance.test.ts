@@ -1,6 +1,6 @@
 /** The simulated transport passes the suite, and the promises hold at its worst, too. */
 import { test } from 'node:test';
-import { TRANSPORT_CASES } from '@torc/conformance/transport';
+import { TRANSPORT_CASES } from '@torc/testkit/conformance/transport';
 import { transportBench } from './bench.ts';
 
 const CRUEL_SEEDS = 8;

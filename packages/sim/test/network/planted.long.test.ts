@@ -1,9 +1,9 @@
 /** A suite that has never caught anything proves nothing: each planted bug fails some case, and a sound wrapper none. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { TransportBench } from '@torc/conformance/transport-bench';
-import { SuiteFailure } from '@torc/conformance/suite';
-import { TRANSPORT_CASES } from '@torc/conformance/transport';
+import type { TransportBench } from '@torc/testkit/conformance/transport-bench';
+import { SuiteFailure } from '@torc/testkit/conformance/suite';
+import { TRANSPORT_CASES } from '@torc/testkit/conformance/transport';
 import { transportBench } from './bench.ts';
 import { broken, type Plant, PLANTS } from './broken-transport.ts';
 

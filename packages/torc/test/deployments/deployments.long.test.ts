@@ -10,8 +10,8 @@ import { after, before, describe, test } from 'node:test';
 import { parse, parseAllDocuments } from 'yaml';
 import { root } from '../../../../tools/root.ts';
 import { findMachineNode } from '../../../../tools/smoke/machine-node.ts';
-import { type Host, Network, noHosts } from '../../../server/test/support/hosts.ts';
-import { until } from '../../../server/test/support/until.ts';
+import { type Host, Network, noHosts } from '@torc/testkit/processes/hosts';
+import { until } from '@torc/testkit/until';
 import { type Container, Image } from './image.ts';
 
 const LIMIT_MS = 60_000;

@@ -7,7 +7,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pack } from '../../../../tools/pack/stage.ts';
 import { root } from '../../../../tools/root.ts';
-import { type Host, HostProcess, type Network } from '../../../server/test/support/hosts.ts';
+import { type Host, HostProcess, type Network } from '@torc/testkit/processes/hosts';
 
 /** The user `node` of the base image. */
 const UID = 1000;

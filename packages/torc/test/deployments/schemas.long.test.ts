@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { root } from '../../../../tools/root.ts';
-import { installOnce } from '../../../server/test/support/install-once.ts';
+import { installOnce } from '@torc/testkit/install-once';
 
 const LIMIT_MS = 600_000;
 const folder = join(root, 'build', 'schemas');

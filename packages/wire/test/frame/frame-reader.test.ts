@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { writeU32 } from '@torc/base/bytes';
-import { noise } from '@torc/conformance/suite';
+import { noise } from '@torc/testkit/conformance/suite';
 import { SimRandom } from '@torc/sim/random';
 import { BYE, HEADER_BYTES, HELLO, MESSAGE, PROBE, type FrameKind, writeFrame } from '@torc/wire/frame/frame';
 import { BROKEN, FRAME, FrameReader, MORE } from '@torc/wire/frame/frame-reader';

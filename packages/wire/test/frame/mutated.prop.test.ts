@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { equalBytes, writeU32 } from '@torc/base/bytes';
-import { noise } from '@torc/conformance/suite';
+import { noise } from '@torc/testkit/conformance/suite';
 import { CodecError } from '@torc/base/errors';
 import { SimRandom } from '@torc/sim/random';
 import { BYE, HEADER_BYTES, HELLO, MESSAGE, PROBE, payloadLength, type FrameKind } from '@torc/wire/frame/frame';

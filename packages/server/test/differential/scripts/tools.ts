@@ -1,9 +1,9 @@
 /** The commands and figures that tools ask for: ROLE, MODULE LIST, MONITOR, SWAPDB, and the counts of INFO. */
 import assert from 'node:assert/strict';
-import { RawClient } from '../../support/raw-client.ts';
-import { infoNumber, infoOf } from '../../support/info.ts';
-import { until } from '../../support/until.ts';
-import { say } from '../../support/user-talk.ts';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { infoNumber, infoOf } from '@torc/testkit/clients/info';
+import { until } from '@torc/testkit/until';
+import { say } from '@torc/testkit/clients/user-talk';
 import { Judge, type Script } from '../script.ts';
 
 export const TOOLS: Script = {

@@ -1,0 +1,33 @@
+/**
+ * Python with redis-py, the client that most Python programs use, in a virtual environment of its own. It is made once, in `build`, from
+ * PyPI; the machine's own packages are left alone.
+ */
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { installOnce } from '../install-once.ts';
+
+const VERSION = '6.4.0';
+const LIMIT_MS = 240_000;
+
+export type RedisPy = { readonly python: string } | { readonly missing: string };
+
+/** The interpreter to run scripts with; or why there is none, for `{ skip }`. */
+export function redisPy(): RedisPy {
+  const folder = fileURLToPath(new URL(`../../../../build/redis-py-${VERSION}`, import.meta.url));
+  const python = join(folder, 'bin', 'python');
+  const missing = installOnce(folder, VERSION, () => {
+    const venv = run('python3', ['-m', 'venv', folder]);
+    if (venv !== undefined) return `python3 cannot make a virtual environment (Debian: python3-venv): ${venv}`;
+    const pip = run(python, ['-m', 'pip', 'install', '--quiet', '--disable-pip-version-check', `redis==${VERSION}`]);
+    return pip !== undefined && `redis-py ${VERSION} cannot be had from PyPI: ${pip}`;
+  });
+  return missing === false ? { python } : { missing };
+}
+
+/** The last line of what went wrong. */
+function run(file: string, args: readonly string[]): string | undefined {
+  const { status, error, stderr } = spawnSync(file, args, { encoding: 'utf8', timeout: LIMIT_MS });
+  if (status === 0) return undefined;
+  return error?.message ?? stderr.trim().split('\n').at(-1) ?? `exit code ${status}`;
+}

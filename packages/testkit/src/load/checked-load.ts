@@ -1,0 +1,159 @@
+/**
+ * Clients that write and read keys of their own at level strict, and try a failed request once more on another node.
+ *
+ * A key's values are rising numbers. A read has to give the last one that was acknowledged, or one whose outcome a
+ * failure has left open; `check` reads every key once more at the end.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { RawClient } from '../clients/raw-client.ts';
+import { ErrorReply, type Reply, textOf } from '../clients/reply-reader.ts';
+
+export interface LoadOptions {
+  /** Of the nodes that serve just now. */
+  readonly ports: () => readonly number[];
+  readonly clients: number;
+  /** Between two requests of a client. */
+  readonly thinkMs: number;
+  readonly valueBytes: number;
+}
+
+interface KeyState {
+  readonly key: string;
+  acknowledged: number;
+  /** Values that were sent, and may have been written. */
+  readonly open: Set<number>;
+}
+
+/** A client moves on after so many requests, so that new nodes get their share. */
+const REQUESTS_A_CONNECTION = 200;
+const NEW_KEY_SHARE = 0.1;
+const MOST_KEYS_A_CLIENT = 2000;
+
+export class CheckedLoad {
+  /** Wrong answers, and requests that failed twice. */
+  readonly violations: string[] = [];
+  /** Requests that failed once, by the first word of the error. */
+  readonly retried: Map<string, number> = new Map();
+  /** For each second since the start, how long its requests took in ms, retries included. */
+  readonly seconds: number[][] = [];
+  readonly beganMs: number = performance.now();
+  readonly #options: LoadOptions;
+  readonly #keys: KeyState[][];
+  readonly #running: Promise<unknown>;
+  #isStopped = false;
+  #lastValue = 0;
+
+  constructor(options: LoadOptions) {
+    this.#options = options;
+    this.#keys = Array.from({ length: options.clients }, () => []);
+    this.#running = Promise.all(this.#keys.map((keys, client) => this.#work(client, keys)));
+  }
+
+  get keys(): number {
+    return this.#keys.reduce((sum, keys) => sum + keys.length, 0);
+  }
+
+  get requests(): number {
+    return this.seconds.reduce((sum, { length }) => sum + length, 0);
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#running;
+  }
+
+  /** Stops, and reads every key. */
+  async check(): Promise<void> {
+    await this.stop();
+    const readAll = async (keys: readonly KeyState[]): Promise<void> => {
+      using line = new Line(this.#options.ports);
+      for (const state of keys) await this.#read(line, state);
+    };
+    await Promise.all(this.#keys.map(readAll));
+  }
+
+  async #work(client: number, keys: KeyState[]): Promise<void> {
+    const { ports, thinkMs } = this.#options;
+    using line = new Line(ports);
+    for (let count = 1; !this.#isStopped; count += 1) {
+      const isNew = keys.length === 0 || (keys.length < MOST_KEYS_A_CLIENT && Math.random() < NEW_KEY_SHARE);
+      if (isNew) keys.push({ key: `load:${client}:${keys.length}`, acknowledged: 0, open: new Set() });
+      const state = keys.at(isNew ? -1 : Math.floor(Math.random() * keys.length)) as KeyState;
+      const sentMs = performance.now();
+      await (isNew || count % 2 === 0 ? this.#write(line, state) : this.#read(line, state));
+      const nowMs = performance.now();
+      const second = Math.floor((nowMs - this.beganMs) / 1000);
+      while (this.seconds.length <= second) this.seconds.push([]);
+      this.seconds[second]?.push(nowMs - sentMs);
+      if (count % REQUESTS_A_CONNECTION === 0) line.hangUp();
+      if (thinkMs > 0) await sleep(thinkMs);
+    }
+  }
+
+  async #write(line: Line, state: KeyState): Promise<void> {
+    this.#lastValue += 1;
+    const value = this.#lastValue;
+    const words = ['SET', state.key, String(value).padEnd(this.#options.valueBytes)];
+    const reply = await this.#twice(line, words, () => state.open.add(value));
+    if (reply === 'OK') state.acknowledged = value;
+  }
+
+  async #read(line: Line, { key, acknowledged, open }: KeyState): Promise<void> {
+    const reply = await this.#twice(line, ['GET', key]);
+    const value = reply === null ? 0 : Number(reply && textOf(reply));
+    if (reply === undefined || value === acknowledged || open.has(value)) return;
+    this.violations.push(`${key} is ${value}, and ${acknowledged} was acknowledged`);
+  }
+
+  /** `undefined`: it failed twice. */
+  async #twice(line: Line, words: readonly string[], failed?: () => void): Promise<Reply | undefined> {
+    const first = await line.ask(words);
+    if (!(first instanceof Error)) return first;
+    failed?.();
+    const [code = ''] = first.message.split(' ');
+    this.retried.set(code, (this.retried.get(code) ?? 0) + 1);
+    const second = await line.ask(words);
+    if (!(second instanceof Error)) return second;
+    const atSecond = ((performance.now() - this.beganMs) / 1000).toFixed(1);
+    this.violations.push(`${atSecond} s: ${words[0]} ${words[1]} failed twice: ${first.message}; ${second.message}`);
+    return undefined;
+  }
+}
+
+/** A connection to any node, and to another one after a failure. */
+class Line implements Disposable {
+  readonly #ports: () => readonly number[];
+  #client: RawClient | undefined;
+  #port = 0;
+
+  constructor(ports: () => readonly number[]) {
+    this.#ports = ports;
+  }
+
+  async ask(words: readonly string[]): Promise<Reply | Error> {
+    const reply = await this.#send(words).catch((error: unknown) => new Error(`connection ${String(error)}`));
+    if (!(reply instanceof Error || reply instanceof ErrorReply)) return reply;
+    this.hangUp();
+    return new Error(`${reply.message} (port ${this.#port})`);
+  }
+
+  hangUp(): void {
+    this.#client?.socket.destroy();
+    this.#client = undefined;
+  }
+
+  [Symbol.dispose](): void {
+    this.hangUp();
+  }
+
+  async #send(words: readonly string[]): Promise<Reply> {
+    if (this.#client === undefined) {
+      const others = this.#ports().filter((port) => port !== this.#port);
+      this.#port = others[Math.floor(Math.random() * others.length)] ?? this.#port;
+      this.#client = await RawClient.connect(this.#port);
+      await this.#client.command('TORC.LEVEL', 'READ', 'strict', 'WRITE', 'strict');
+    }
+    if (this.#client.socket.destroyed) throw new Error('closed');
+    return this.#client.command(...words);
+  }
+}

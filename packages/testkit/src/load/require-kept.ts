@@ -1,0 +1,20 @@
+/** After a restart: every key holds what its ledger allows, its last acknowledged state or a later attempt. */
+import assert from 'node:assert/strict';
+import { RawClient } from '../clients/raw-client.ts';
+import { textOf } from '../clients/reply-reader.ts';
+import { describeViolation, type WriteLedger } from './write-ledger.ts';
+
+/** Fails with the first ten violations. `where` says which restart it was, and the seed. */
+export async function requireKept(ledger: WriteLedger, port: number, where: string): Promise<void> {
+  using client = await RawClient.connect(port);
+  const found = await Promise.all(ledger.keys.map(async (key) => ({ key, reply: await client.command('GET', key) })));
+  const violations = found.flatMap(({ key, reply }) => {
+    assert.ok(reply === null || Buffer.isBuffer(reply), `${where}: GET ${key} answered ${textOf(reply)}`);
+    return ledger.recover(key, reply === null ? null : reply.toString('latin1')) ?? [];
+  });
+  assert.deepEqual(
+    violations.slice(0, 10).map((violation) => describeViolation(violation)),
+    [],
+    where,
+  );
+}

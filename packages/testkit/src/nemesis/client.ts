@@ -1,0 +1,115 @@
+/**
+ * One client of the nemesis: a connection to some node, and to another when that one does not answer. An answer that does not
+ * come in time, or a connection that ends, leaves the outcome open.
+ */
+import type { Random } from '@torc/base/ports/random';
+import { encode, RawClient } from '../clients/raw-client.ts';
+import { ErrorReply, textOf, type Reply } from '../clients/reply-reader.ts';
+import type { Caller, Outcome } from './slot-history.ts';
+import type { Transaction } from './string-model.ts';
+
+/** Longer than the deadline of a request, so that a node that lives says itself what became of it. */
+const ANSWER_MS = 5000;
+
+/** Answers that say that nothing was written, and that faults explain. */
+const REJECTED = /^(UNAVAILABLE|TIMEOUT|STOPPED|SIBLINGS|DISKFULL|EXECABORT|LOADING|OOM) /;
+const UNKNOWN = /^UNKNOWN /;
+
+export type Answer =
+  | { readonly kind: 'answered'; readonly reply: Reply }
+  | { readonly kind: 'rejected' | 'unknown'; readonly code: string }
+  /** Not even sent. */
+  | { readonly kind: 'unreachable' }
+  /** What no server may answer. */
+  | { readonly kind: 'wrong'; readonly text: string };
+
+export class NemesisClient implements Caller, Disposable {
+  via = '';
+  /** The database of the next commands. */
+  db = 0;
+  readonly isStrict: boolean;
+  readonly #ports: readonly number[];
+  readonly #random: Random;
+  #connection: RawClient | undefined;
+
+  constructor(ports: readonly number[], random: Random, isStrict: boolean) {
+    this.#ports = ports;
+    this.#random = random;
+    this.isStrict = isStrict;
+  }
+
+  /** To another node, next time. */
+  close(): void {
+    this.#connection?.socket.destroy();
+    this.#connection = undefined;
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  /** Several commands go as one MULTI. */
+  async call(commands: Transaction): Promise<Outcome> {
+    // Without this all clients would end up at the nodes that were never in trouble.
+    if (this.#random.below(100) === 0) this.close();
+    const answer = await this.#send(commands.length > 1 ? [['MULTI'], ...commands, ['EXEC']] : commands);
+    if (answer.kind !== 'answered') return answer;
+    const replies = Array.isArray(answer.reply) ? answer.reply : [answer.reply];
+    if (replies.some((reply) => reply instanceof ErrorReply)) return { kind: 'wrong', text: JSON.stringify(replies) };
+    const results = replies.map((reply) => (reply === null || typeof reply === 'number' ? reply : textOf(reply)));
+    return { kind: 'answered', results };
+  }
+
+  /** `sending` is called in the moment in which the command leaves. */
+  ask(args: readonly string[], sending?: () => void): Promise<Answer> {
+    return this.#send([args], sending);
+  }
+
+  async #send(commands: Transaction, sending?: () => void): Promise<Answer> {
+    const connection = await this.#connected();
+    if (connection === undefined) return { kind: 'unreachable' };
+    sending?.();
+    const reply = await answerOf(connection, [['SELECT', String(this.db)], ...commands]);
+    if (reply instanceof Error) {
+      this.close();
+      return { kind: 'unknown', code: reply.message };
+    }
+    if (!(reply instanceof ErrorReply)) return { kind: 'answered', reply };
+    const [code = ''] = reply.message.split(' ');
+    if (UNKNOWN.test(reply.message)) return { kind: 'unknown', code };
+    if (REJECTED.test(reply.message)) return { kind: 'rejected', code };
+    return { kind: 'wrong', text: `${commands.flat().join(' ')}: ${reply.message}` };
+  }
+
+  async #connected(): Promise<RawClient | undefined> {
+    if (this.#connection !== undefined && !this.#connection.socket.destroyed) return this.#connection;
+    const port = this.#ports[this.#random.below(this.#ports.length)] as number;
+    let connection: RawClient | undefined;
+    try {
+      connection = await RawClient.connect(port);
+    } catch {
+      return undefined;
+    }
+    const level = this.isStrict ? 'strict' : 'quorum';
+    this.via = `:${port} ${level}`;
+    const reply = await answerOf(connection, [['TORC.LEVEL', 'READ', level, 'WRITE', level]]);
+    if (Array.isArray(reply)) return (this.#connection = connection);
+    connection.socket.destroy();
+    return undefined;
+  }
+}
+
+/** The reply to the last of the commands. */
+function answerOf(connection: RawClient, commands: Transaction): Promise<Reply | Error> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(() => {
+      resolve(new Error('no answer'));
+      connection.socket.destroy();
+    }, ANSWER_MS);
+    for (const words of commands.slice(0, -1)) connection.request(encode(words), () => undefined);
+    connection.request(encode(commands.at(-1) ?? []), (reply) => {
+      clearTimeout(timer);
+      resolve(reply instanceof Error ? new Error('connection lost') : reply);
+    });
+  });
+}

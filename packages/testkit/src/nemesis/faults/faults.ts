@@ -1,0 +1,240 @@
+/**
+ * The faults of the nemesis. Each strikes, lasts, heals, and answers whether it was seen to strike. All stay within the
+ * promises of docs/concepts/failover.md.
+ */
+import { randomBytes, randomInt } from 'node:crypto';
+import { cpSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Random } from '@torc/base/ports/random';
+import type { Status } from '@torc/server/status';
+import { until } from '../../until.ts';
+import { NemesisClient } from '../client.ts';
+import type { Machine } from './machine.ts';
+import type { NemesisRing } from './ring.ts';
+
+const LOOK_MS = 100;
+const GREETING_MS = 60_000;
+const WRITE_MS = 5000;
+const FILLER_KEYS = 8;
+const FILLER_BYTES = 256 * 1024;
+const HOUR_MS = 3_600_000;
+
+export interface Scene {
+  readonly ring: NemesisRing;
+  readonly victim: Machine;
+  /** The nodes that no other fault has, shuffled. */
+  readonly others: readonly Machine[];
+  readonly draw: Random;
+  readonly longestMs: number;
+  /** Waits so long, or until the fault has to end. Answers whether it may go on. */
+  readonly wait: (ms: number) => Promise<boolean>;
+  /** Adds a line to the log of the faults. */
+  readonly note: (text: string) => void;
+}
+
+export interface Fault {
+  readonly summary: string;
+  readonly needs?: 'proxies' | 'small disks';
+  /** No second fault strikes while it lasts. */
+  readonly isAlone?: boolean;
+  /** It lets stamps differ from the order of time, so that a hint may win or lose against that order. */
+  readonly reordersHints?: boolean;
+  readonly strike: (scene: Scene) => Promise<boolean>;
+}
+
+const LINK = { needs: 'proxies', reordersHints: true } as const;
+const DISK = { isAlone: true, reordersHints: true } as const;
+
+const TABLE = {
+  kill: { summary: 'kill -9, and a start within 4 s', strike: (scene) => restart(scene, 'SIGKILL') },
+  stop: { summary: 'a clean stop, and a start within 4 s', strike: (scene) => restart(scene, 'SIGTERM') },
+  stall: { summary: 'SIGSTOP for 1 to 60 s; one in four ends with kill -9', strike: stall },
+  'stall-in-write': { summary: 'the same, between a write to a file and its answer', strike: stallInWrite },
+  cut: { summary: 'one link, one node or two nodes are cut off for 1 to 20 s', ...LINK, strike: cut },
+  'one-way': { summary: 'the same, in one direction', ...LINK, strike: oneWay },
+  slow: { summary: 'the same links delay by 20 ms to 2 s', ...LINK, strike: slow },
+  'full-disk': { summary: 'no room on a disk for 1 to 10 s', needs: 'small disks', strike: fullDisk },
+  clock: { summary: 'a wall clock jumps by 1 s to 1 h, either way, and back', reordersHints: true, strike: clock },
+  'lost-disk': { summary: 'kill -9, and a start on an empty directory', ...DISK, strike: lostDisk },
+  'old-copy': { summary: 'kill -9, and a start on a copy from before the last start', ...DISK, strike: oldCopy },
+  'two-nodes': { summary: 'two nodes are killed or stalled in the same moment', isAlone: true, strike: twoNodes },
+  'rolling-restart': { summary: 'all nodes stop and start, one after the other', isAlone: true, strike: rolling },
+} satisfies Record<string, Fault>;
+
+export type FaultName = keyof typeof TABLE;
+
+export const FAULTS: Readonly<Record<FaultName, Fault>> = TABLE;
+export const FAULT_NAMES: readonly FaultName[] = Object.keys(TABLE) as FaultName[];
+
+async function restart({ victim, draw, wait }: Scene, signal: 'SIGKILL' | 'SIGTERM'): Promise<boolean> {
+  const hasStruck = await victim.end(signal);
+  await wait(draw.fraction() * 4000);
+  await victim.start();
+  return hasStruck;
+}
+
+async function stall(scene: Scene): Promise<boolean> {
+  return scene.victim.signal('SIGSTOP') && endStall(scene);
+}
+
+async function stallInWrite(scene: Scene): Promise<boolean> {
+  const { victim } = scene;
+  victim.armStall();
+  await watch(scene, WRITE_MS, () => !victim.isStallArmed);
+  return !victim.disarmStall() && endStall(scene);
+}
+
+async function endStall(scene: Scene): Promise<boolean> {
+  const { victim, draw, wait, note } = scene;
+  const [ms, isKilled] = [lasting(scene, 60_000), draw.below(4) === 0];
+  note(`${victim.name} stands still for up to ${ms} ms${isKilled ? ', and is killed then' : ''}`);
+  await wait(ms);
+  return isKilled ? restart(scene, 'SIGKILL') : victim.signal('SIGCONT');
+}
+
+function cut(scene: Scene): Promise<boolean> {
+  return hinder(scene, 'between', Infinity);
+}
+
+function oneWay(scene: Scene): Promise<boolean> {
+  return hinder(scene, scene.draw.below(2) === 0 ? 'from' : 'to', Infinity);
+}
+
+function slow(scene: Scene): Promise<boolean> {
+  return hinder(scene, 'between', logUniform(scene.draw, 20, 2000));
+}
+
+/** Half of these end with a reset of the connections, the others with the late arrival of all that was held. */
+async function hinder(scene: Scene, way: 'between' | 'from' | 'to', delayMs: number): Promise<boolean> {
+  const { ring, victim, others, draw, wait, note } = scene;
+  const shape = draw.below(4);
+  const near = shape === 0 && others.length > 2 ? [victim, ...others.slice(0, 1)] : [victim];
+  const far = shape === 1 ? others.slice(0, 1) : ring.machines.filter((machine) => !near.includes(machine));
+  const pairs = near.flatMap((one) => far.map((other) => [one.index, other.index] as const));
+  const wires = pairs.flatMap(([one, other]) => [
+    ...(way === 'to' ? [] : [ring.network.wire(one, other)]),
+    ...(way === 'from' ? [] : [ring.network.wire(other, one)]),
+  ]);
+  const hindered = (): number => wires.reduce((sum, wire) => sum + wire.hindered, 0);
+  const [before, ms, isReset] = [hindered(), lasting(scene, 20_000), draw.below(2) === 0];
+  const arrow = { between: '<->', from: '->', to: '<-' }[way];
+  const effect = delayMs === Infinity ? 'is cut' : `takes ${delayMs} ms`;
+  note(`${namesOf(near)} ${arrow} ${namesOf(far)} ${effect} for up to ${ms} ms${isReset ? ', and is reset then' : ''}`);
+  for (const wire of wires) wire.delayMs = delayMs;
+  await wait(ms);
+  if (isReset) for (const [one, other] of pairs) ring.network.reset(one, other);
+  for (const wire of wires) wire.delayMs = 0;
+  return hindered() > before;
+}
+
+/** The time counts from the moment in which the node notices. Large values use up the room that its files still have. */
+async function fullDisk(scene: Scene): Promise<boolean> {
+  const { victim, draw, note } = scene;
+  const [ms, takesReserve] = [lasting(scene, 10_000), draw.below(2) === 0];
+  victim.disk?.fill();
+  using client = new NemesisClient([victim.port], draw.fork('filler'), true);
+  const isFull = await watch(scene, 15_000, async () => {
+    await client.ask(['SET', `filler:${randomInt(FILLER_KEYS)}`, randomBytes(FILLER_BYTES).toString('base64')]);
+    return (await victim.status())?.engine.isDiskFull === true;
+  });
+  if (isFull) {
+    note(`${victim.name} has no room for up to ${ms} ms${takesReserve ? ', and loses its reserve' : ''}`);
+    await watch(scene, ms, () => {
+      if (takesReserve) victim.disk?.topUp();
+      return false;
+    });
+  }
+  victim.disk?.makeRoom();
+  return isFull;
+}
+
+async function clock(scene: Scene): Promise<boolean> {
+  const { victim, draw, wait, note } = scene;
+  const offsetMs = logUniform(draw, 1000, HOUR_MS) * (draw.below(2) === 0 ? 1 : -1);
+  const ms = lasting(scene, 10_000);
+  note(`the clock of ${victim.name} is off by ${offsetMs} ms for up to ${ms} ms`);
+  victim.setClock(offsetMs);
+  const isOff = await watch(scene, WRITE_MS, async () => {
+    const { timeMs = Number.NaN, clockAheadMs = 0 }: Partial<Status> = (await victim.status()) ?? {};
+    return Math.abs(timeMs - clockAheadMs - Date.now() - offsetMs) < Math.abs(offsetMs) / 2;
+  });
+  await wait(ms);
+  victim.setClock(0);
+  return isOff;
+}
+
+function lostDisk(scene: Scene): Promise<boolean> {
+  return replaceDisk(scene, undefined);
+}
+
+/** The copy is of a stopped node, and the peers note one more start before it comes back. */
+async function oldCopy(scene: Scene): Promise<boolean> {
+  const { victim, wait } = scene;
+  const copy = join(victim.folder, 'old-copy');
+  await victim.end('SIGTERM');
+  rmSync(copy, { recursive: true, force: true });
+  cpSync(victim.data, copy, { recursive: true });
+  await victim.start();
+  await wait(lasting(scene, 10_000));
+  return replaceDisk(scene, copy);
+}
+
+/**
+ * The ring converges first: an earlier disk has to be rebuilt, and a hint may be on this disk alone. Other faults may
+ * strike during the rebuild, but not before a peer has told the node, since stopped peers cannot.
+ */
+async function replaceDisk({ ring, victim, note }: Scene, copy: string | undefined): Promise<boolean> {
+  await ring.settle();
+  const epoch = (await victim.status())?.ring?.epoch ?? Infinity;
+  await victim.end('SIGKILL');
+  note(`${victim.name} gets ${copy === undefined ? 'an empty disk' : 'its old copy'}`);
+  rmSync(victim.data, { recursive: true });
+  if (copy !== undefined) cpSync(copy, victim.data, { recursive: true });
+  await victim.start();
+  return until(`the ring notices the disk of ${victim.name}`, GREETING_MS, async () => {
+    const now = (await victim.status())?.ring;
+    return (now?.standing === 'sound' && now.epoch > epoch) || undefined;
+  });
+}
+
+async function twoNodes(scene: Scene): Promise<boolean> {
+  const strikes = [scene.victim, ...scene.others.slice(0, 1)].map((victim) => {
+    const own = { ...scene, victim, draw: scene.draw.fork(victim.name), longestMs: Math.min(scene.longestMs, 10_000) };
+    if (own.draw.below(3) === 0) return stall(own);
+    scene.note(`${victim.name} is killed`);
+    return restart(own, 'SIGKILL');
+  });
+  return (await Promise.all(strikes)).every(Boolean);
+}
+
+/** As a hasty operator does it: the next node stops as soon as the last one serves. */
+async function rolling({ victim, others, wait }: Scene): Promise<boolean> {
+  for (const machine of [victim, ...others]) {
+    if (!(await wait(0))) return false;
+    await machine.end('SIGTERM');
+    await machine.start();
+  }
+  return true;
+}
+
+/** Whether `holds` comes true within so long. */
+async function watch({ wait }: Scene, ms: number, holds: () => boolean | Promise<boolean>): Promise<boolean> {
+  const untilMs = performance.now() + ms;
+  do {
+    if (await holds()) return true;
+  } while (performance.now() < untilMs && (await wait(LOOK_MS)));
+  return false;
+}
+
+function lasting({ draw, longestMs }: Scene, mostMs: number): number {
+  return logUniform(draw, 1000, Math.min(mostMs, longestMs));
+}
+
+/** Each order of magnitude is equally likely. */
+function logUniform(draw: Random, least: number, most: number): number {
+  return Math.round(least * (most / least) ** draw.fraction());
+}
+
+function namesOf(machines: readonly Machine[]): string {
+  return machines.map(({ name }) => name).join(',');
+}

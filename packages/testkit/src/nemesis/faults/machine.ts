@@ -1,0 +1,164 @@
+/**
+ * One node of the nemesis with all that it stands on: its process, its disk and its clock. Its folder holds `log` (of all
+ * its starts), `disk/data`, and the files that `preload.ts` obeys.
+ */
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, cpSync, existsSync, mkdirSync, renameSync, unlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { codeOf } from '@torc/server/process/error-code';
+import type { Status } from '@torc/server/status';
+import { launchIn } from '../../processes/launch.ts';
+import { RawClient } from '../../clients/raw-client.ts';
+import { until } from '../../until.ts';
+import type { Network } from './network.ts';
+import { SmallDisk } from './small-disk.ts';
+
+const READY_MS = 120_000;
+const EXIT_MS = 60_000;
+const KEPT_CHARS = 16 * 1024;
+const PRELOAD = new URL('preload.ts', import.meta.url).href;
+
+export interface MachineOptions {
+  /** From 0. */
+  readonly index: number;
+  readonly name: string;
+  readonly port: number;
+  readonly folder: string;
+  readonly flags: readonly string[];
+  readonly hasSmallDisk: boolean;
+}
+
+export class Machine {
+  readonly index: number;
+  readonly name: string;
+  readonly port: number;
+  readonly folder: string;
+  readonly data: string;
+  readonly disk: SmallDisk | undefined;
+  /** Each time that the process ended by itself, or did not stop cleanly. */
+  readonly crashes: string[] = [];
+  readonly #flags: readonly string[];
+  readonly #network: Network;
+  #child: ChildProcess | undefined;
+  #isEnding = false;
+
+  constructor(network: Network, { index, name, port, folder, flags, hasSmallDisk }: MachineOptions) {
+    this.index = index;
+    this.name = name;
+    this.port = port;
+    this.folder = folder;
+    this.data = join(folder, 'disk', 'data');
+    this.#flags = flags;
+    this.#network = network;
+    mkdirSync(join(folder, 'disk'), { recursive: true });
+    this.disk = hasSmallDisk ? new SmallDisk(join(folder, 'disk')) : undefined;
+    writeFileSync(join(folder, 'routes'), JSON.stringify(network.routesOf(index)));
+    this.setClock(0);
+  }
+
+  get isRunning(): boolean {
+    return this.#child !== undefined;
+  }
+
+  /** Resolves when the node serves. */
+  async start(): Promise<void> {
+    const { file, args, cwd, ready } = await launchIn(this.data, this.#flags);
+    // The cache spares each restart the compiling of the sources.
+    const env = {
+      NODE_COMPILE_CACHE: join(this.folder, '..', 'compiled'),
+      ...process.env,
+      NEMESIS_CONTROL: this.folder,
+    };
+    const child = spawn(file, ['--import', PRELOAD, ...args], { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
+    this.#child = child;
+    this.#isEnding = false;
+    let output = '';
+    let isReady = false;
+    const keep = (chunk: Buffer): void => {
+      appendFileSync(join(this.folder, 'log'), chunk);
+      output = output.slice(-KEPT_CHARS) + chunk.toString();
+      isReady ||= ready.test(output);
+    };
+    child.stdout.on('data', keep);
+    child.stderr.on('data', keep);
+    child.on('close', (code, signal) => {
+      this.#child = undefined;
+      this.#network.down(this.index);
+      const isClean = this.#isEnding && (code === 0 || signal === 'SIGKILL');
+      if (!isClean) this.crashes.push(`${this.name} ended with ${signal ?? code}: ${output.slice(-1500)}`);
+    });
+    await this.#network.up(this.index);
+    await until(`${this.name} is ready`, READY_MS, () => {
+      if (!this.isRunning) throw new Error(`${this.name} ended before it was ready: ${output.slice(-1500)}`);
+      return isReady || undefined;
+    });
+  }
+
+  /** False if the process had ended already. */
+  async end(signal: 'SIGKILL' | 'SIGTERM'): Promise<boolean> {
+    const child = this.#child;
+    if (child === undefined) return false;
+    this.#isEnding = true;
+    const timer = setTimeout(() => {
+      this.crashes.push(`${this.name} did not stop within ${EXIT_MS} ms`);
+      child.kill('SIGKILL');
+    }, EXIT_MS);
+    child.kill(signal);
+    await once(child, 'close');
+    clearTimeout(timer);
+    return true;
+  }
+
+  /** False if the process has ended. */
+  signal(signal: 'SIGSTOP' | 'SIGCONT' | 'SIGKILL'): boolean {
+    return this.#child?.kill(signal) ?? false;
+  }
+
+  setClock(offsetMs: number): void {
+    writeFileSync(join(this.folder, 'clock.new'), String(offsetMs));
+    renameSync(join(this.folder, 'clock.new'), join(this.folder, 'clock'));
+  }
+
+  /** Asks the node to stop itself in its next write. */
+  armStall(): void {
+    writeFileSync(join(this.folder, 'stall'), '');
+  }
+
+  get isStallArmed(): boolean {
+    return existsSync(join(this.folder, 'stall'));
+  }
+
+  /** False if the node has stalled. Only one of the two processes can remove the file. */
+  disarmStall(): boolean {
+    try {
+      unlinkSync(join(this.folder, 'stall'));
+      return true;
+    } catch (error) {
+      if (codeOf(error) !== 'ENOENT') throw error;
+      return false;
+    }
+  }
+
+  /** Undefined if the node does not answer with one. */
+  async status(): Promise<Status | undefined> {
+    try {
+      using client = await RawClient.connect(this.port);
+      const reply = await client.command('TORC.STATUS');
+      return Buffer.isBuffer(reply) ? (JSON.parse(reply.toString()) as Status) : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+
+  /** Ends the process and unmounts its disk. With `keepsData` the data are in `data` of the folder afterwards. */
+  async remove(keepsData: boolean): Promise<void> {
+    await this.end('SIGKILL');
+    if (keepsData && existsSync(this.data)) {
+      if (this.disk === undefined) renameSync(this.data, join(this.folder, 'data'));
+      else cpSync(this.data, join(this.folder, 'data'), { recursive: true });
+    }
+    this.disk?.[Symbol.dispose]();
+  }
+}

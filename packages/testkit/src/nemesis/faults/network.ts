@@ -1,0 +1,63 @@
+/** The links between the nodes of the nemesis: a proxy for each node that dials and each node that is dialed. */
+import { freeRow } from '../../processes/free-ports.ts';
+import { Proxy, Wire } from './proxy.ts';
+
+interface Route {
+  readonly from: number;
+  readonly to: number;
+  readonly target: number;
+  readonly proxy: Proxy;
+}
+
+/** Nodes are numbered from 0. */
+export class Network implements Disposable {
+  readonly #wires = new Map<string, Wire>();
+  readonly #routes: Route[] = [];
+
+  /** Without ports there are no proxies, and the nodes dial each other. */
+  static async between(peerPorts: readonly number[]): Promise<Network> {
+    const network = new Network();
+    for (const from of peerPorts.keys()) {
+      for (const [to, target] of peerPorts.entries()) {
+        if (to === from) continue;
+        const proxy = new Proxy({ own: await freeRow(1), target }, network.wire(from, to), network.wire(to, from));
+        network.#routes.push({ from, to, target, proxy });
+      }
+    }
+    return network;
+  }
+
+  wire(from: number, to: number): Wire {
+    const wire = this.#wires.get(`${from} ${to}`) ?? new Wire();
+    this.#wires.set(`${from} ${to}`, wire);
+    return wire;
+  }
+
+  /** The ports that a node dials, by the peer ports that it means. */
+  routesOf(node: number): Record<number, number> {
+    const own = this.#routes.filter(({ from }) => from === node);
+    return Object.fromEntries(own.map(({ target, proxy }) => [target, proxy.port]));
+  }
+
+  async up(node: number): Promise<void> {
+    await Promise.all(this.#routes.filter(({ to }) => to === node).map(({ proxy }) => proxy.listen()));
+  }
+
+  down(node: number): void {
+    for (const { to, proxy } of this.#routes) if (to === node) proxy.refuse();
+  }
+
+  /** Ends the connections between two nodes. */
+  reset(one: number, other: number): void {
+    for (const { from, to, proxy } of this.#routes) {
+      if ((from === one && to === other) || (from === other && to === one)) proxy.reset();
+    }
+  }
+
+  [Symbol.dispose](): void {
+    for (const { proxy } of this.#routes) {
+      proxy.refuse();
+      proxy.reset();
+    }
+  }
+}

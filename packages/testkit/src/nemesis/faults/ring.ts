@@ -1,0 +1,92 @@
+/** The machines of the nemesis, the network between them, and the commands that an operator would run on them. */
+import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
+import { fileURLToPath } from 'node:url';
+import { freePorts } from '../../processes/free-ports.ts';
+import { Machine } from './machine.ts';
+import { Network } from './network.ts';
+
+const CONVERGE_SECONDS = 120;
+const COMMAND_MS = 600_000;
+const TORC = fileURLToPath(new URL('../../../../cli/src/main.ts', import.meta.url));
+
+export interface RingOptions {
+  readonly nodes: number;
+  readonly hasProxies: boolean;
+  readonly hasSmallDisks: boolean;
+  /** Of `torc start`, for all nodes. */
+  readonly flags: readonly string[];
+}
+
+export interface CommandResult {
+  readonly isOk: boolean;
+  readonly seconds: number;
+  readonly output: string;
+}
+
+export class NemesisRing {
+  readonly folder: string = mkdtempSync(join(tmpdir(), 'torc-nemesis-'));
+  readonly machines: Machine[] = [];
+  network: Network = new Network();
+  /** For a run that ends early, as by Ctrl-C. */
+  readonly #abandon = (): void => {
+    for (const machine of this.machines) machine.signal('SIGKILL');
+    for (const { disk } of this.machines) disk?.[Symbol.dispose]();
+    rmSync(this.folder, { recursive: true, force: true, maxRetries: 3 });
+  };
+
+  /** Resolves when all replicas are level. `remove` has to follow, after a failure too. */
+  async start({ nodes, hasProxies, hasSmallDisks, flags }: RingOptions): Promise<void> {
+    process.once('exit', this.#abandon);
+    const [peerPorts, ports] = [await freePorts(nodes), await freePorts(nodes)];
+    const peers = ports.map((port, at) => `n${at + 1}=127.0.0.1:${peerPorts[at]}/resp=${port}`).join(',');
+    if (hasProxies) this.network = await Network.between(peerPorts);
+    for (const [index, port] of ports.entries()) {
+      const name = `n${index + 1}`;
+      const own = ['--bootstrap', '--node', name, '--peers', peers, '--port', String(port), ...flags];
+      const options = { index, name, port, folder: join(this.folder, name), flags: own, hasSmallDisk: hasSmallDisks };
+      this.machines.push(new Machine(this.network, options));
+    }
+    await Promise.all(this.machines.map((machine) => machine.start()));
+    await this.settle();
+  }
+
+  get ports(): readonly number[] {
+    return this.machines.map(({ port }) => port);
+  }
+
+  converge(): Promise<CommandResult> {
+    return this.#torc('converge', '--wait', '--timeout', String(CONVERGE_SECONDS));
+  }
+
+  verify(): Promise<CommandResult> {
+    return this.#torc('verify');
+  }
+
+  /** As `converge`, and rejects when the time is up. */
+  async settle(): Promise<void> {
+    const { isOk, output } = await this.converge();
+    if (!isOk) throw new Error(`torc converge --wait failed without a fault: ${output}`);
+  }
+
+  async remove(keepsData: boolean): Promise<void> {
+    await Promise.all(this.machines.map((machine) => machine.remove(keepsData)));
+    process.off('exit', this.#abandon);
+    this.network[Symbol.dispose]();
+    if (!keepsData) rmSync(this.folder, { recursive: true, force: true });
+  }
+
+  #torc(...words: readonly string[]): Promise<CommandResult> {
+    const args = ['--conditions=torc-src', TORC, ...words, '--port', String(this.ports[0])];
+    const beganMs = performance.now();
+    return new Promise((resolve) => {
+      execFile(process.execPath, args, { timeout: COMMAND_MS }, (error, stdout, stderr) => {
+        const seconds = Math.round((performance.now() - beganMs) / 100) / 10;
+        resolve({ isOk: error === null, seconds, output: (stdout || stderr).trim() });
+      });
+    });
+  }
+}

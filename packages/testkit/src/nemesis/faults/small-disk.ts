@@ -1,0 +1,65 @@
+/** A file system of its own under a node, which can be filled: a tmpfs, so that the kernel itself answers ENOSPC. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { closeSync, mkdtempSync, openSync, rmdirSync, rmSync, statfsSync, writeSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { codeOf } from '@torc/server/process/error-code';
+
+const MIB = 1024 * 1024;
+const ROOMY_BYTES = 2048 * MIB;
+/** The node may write on between the measuring and the shrinking. */
+const SLACK_BYTES = 16 * MIB;
+const ZEROS = new Uint8Array(MIB);
+
+/** The reason why this process cannot mount one, if there is one. */
+export function whyNoSmallDisk(): string | undefined {
+  const folder = mkdtempSync(join(tmpdir(), 'torc-mount-'));
+  const { status, error, stderr } = spawnSync('mount', ['-t', 'tmpfs', 'tmpfs', folder], { encoding: 'utf8' });
+  if (status === 0) execFileSync('umount', [folder]);
+  rmdirSync(folder);
+  if (status === 0) return undefined;
+  return `it needs Linux with user namespaces, or root (${error?.message ?? stderr.split('\n')[0]})`;
+}
+
+export class SmallDisk implements Disposable {
+  readonly #folder: string;
+  readonly #ballast: string;
+
+  constructor(folder: string) {
+    this.#folder = folder;
+    this.#ballast = join(folder, 'ballast');
+    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${ROOMY_BYTES}`, 'tmpfs', folder]);
+  }
+
+  fill(): void {
+    const { blocks, bfree, bsize } = statfsSync(this.#folder);
+    this.resize((blocks - bfree) * bsize + SLACK_BYTES);
+    this.topUp();
+  }
+
+  /** Takes the room that the node has made since, its reserve too. */
+  topUp(): void {
+    const ballast = openSync(this.#ballast, 'a');
+    try {
+      for (;;) writeSync(ballast, ZEROS);
+    } catch (error) {
+      if (codeOf(error) !== 'ENOSPC') throw error;
+    } finally {
+      closeSync(ballast);
+    }
+  }
+
+  makeRoom(): void {
+    rmSync(this.#ballast, { force: true });
+    this.resize(ROOMY_BYTES);
+  }
+
+  [Symbol.dispose](): void {
+    execFileSync('umount', ['--lazy', this.#folder]);
+  }
+
+  resize(bytes: number): void {
+    // The options of the first mount name users as seen from outside a namespace, and would be refused inside.
+    execFileSync('mount', ['--options-mode', 'ignore', '-o', `remount,size=${bytes}`, this.#folder]);
+  }
+}

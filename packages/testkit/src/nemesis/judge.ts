@@ -1,0 +1,83 @@
+/** The last reads of the nemesis: every key of the plain load on the healed ring, held against its history. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { RawClient } from '../clients/raw-client.ts';
+import { ErrorReply, textOf, type Reply } from '../clients/reply-reader.ts';
+import { CounterHistory } from './counter-history.ts';
+import { EXPIRING_DB, MAX_LIFETIME_MS, type NemesisKey, type NemesisLoad } from './load.ts';
+
+/** Connections that read side by side. */
+export const JUDGES = 32;
+const ATTEMPTS = 20;
+const SWEEP_TIMEOUT_MS = 60_000;
+
+export interface Verdict {
+  readonly keys: number;
+  /** Versions that were held, over all keys with siblings. */
+  readonly versions: number;
+}
+
+/** Reads every key at strict, and all siblings at all. Violations are added to those of the load. */
+export async function judgeKeys(ports: readonly number[], load: NemesisLoad): Promise<Verdict> {
+  const left = [...load.keys, ...load.counters];
+  const keys = left.length;
+  let versions = 0;
+  const lane = async (n: number): Promise<void> => {
+    using client = await RawClient.connect(ports[n % ports.length] as number);
+    for (let key = left.pop(); key !== undefined; key = left.pop()) {
+      if (key instanceof CounterHistory) await judgeCounter(client, load, key);
+      else {
+        const held = await judgeKey(client, load, key);
+        versions += held;
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: JUDGES }, (_, n) => lane(n)));
+  return { keys, versions };
+}
+
+/** Waits until every short-lived value has expired and the sweep has had time. Returns how many copies are still stored. */
+export async function countUnswept(ports: readonly number[]): Promise<number> {
+  await sleep(MAX_LIFETIME_MS);
+  for (const deadlineMs = performance.now() + SWEEP_TIMEOUT_MS; ; await sleep(500)) {
+    const counts = await Promise.all(ports.map((port) => storedKeys(port, EXPIRING_DB)));
+    const unswept = counts.reduce((sum, count) => sum + count, 0);
+    if (unswept === 0 || performance.now() > deadlineMs) return unswept;
+  }
+}
+
+async function storedKeys(port: number, db: number): Promise<number> {
+  using client = await RawClient.connect(port);
+  const keyspace = textOf(await surely(client, 'INFO', 'keyspace'));
+  return Number(new RegExp(`^db${db}:keys=(\\d+)`, 'm').exec(keyspace)?.[1] ?? 0);
+}
+
+async function judgeCounter(client: RawClient, load: NemesisLoad, counter: CounterHistory): Promise<void> {
+  const atEnd = counter.atEnd(Number(await valueOf(client, 0, counter.key)));
+  if (atEnd !== undefined) load.violations.push(atEnd);
+}
+
+async function judgeKey(client: RawClient, load: NemesisLoad, { kind, db, history }: NemesisKey): Promise<number> {
+  const atEnd = history.atEnd(await valueOf(client, db, history.key));
+  if (atEnd !== undefined) load.violations.push(atEnd);
+  if (kind !== 'siblings') return 0;
+  const siblings = (await surely(client, 'TORC.SIBLINGS', history.key, 'LEVEL', 'all')) as Reply[][];
+  load.violations.push(...history.versionsAtEnd(siblings.flatMap(([, held]) => (held === null ? [] : [textOf(held)]))));
+  return siblings.length;
+}
+
+async function valueOf(client: RawClient, db: number, key: string): Promise<string | null> {
+  await surely(client, 'SELECT', String(db));
+  const [, value = null] = (await surely(client, 'TORC.GET', key, 'LEVEL', 'strict')) as Reply[];
+  return value === null ? null : textOf(value);
+}
+
+/** Everything has healed: an error may be the last of the trouble, but does not stay. */
+async function surely(client: RawClient, ...args: readonly string[]): Promise<Reply> {
+  let reply = await client.command(...args);
+  for (let attempt = 1; reply instanceof ErrorReply && attempt < ATTEMPTS; attempt += 1) {
+    await sleep(250);
+    reply = await client.command(...args);
+  }
+  if (reply instanceof ErrorReply) throw new Error(`${args.join(' ')}: ${reply.message}`);
+  return reply;
+}

@@ -1,0 +1,274 @@
+/**
+ * The load of the nemesis: clients at strict and at quorum that contend for a few keys, which are given up for new ones after
+ * some hundred operations. Keys are set only; set and deleted; read for their context and put with it, sometimes with one
+ * that is no longer the newest; the same in a bucket that keeps siblings; or counted up. Beside them, keys of the kind
+ * `once` get a single value, and half of them a delete: there no later write hides a loss or a resurrection.
+ *
+ * Expiry has two kinds. An `expiring` key is written once and never read, so only the sweep can delete it. A `renewed` key
+ * gets a value that expires soon and then one that lasts a day, which the sweep has to leave alone.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Random } from '@torc/base/ports/random';
+import { textOf, type Reply } from '../clients/reply-reader.ts';
+import { NemesisClient, type Answer } from './client.ts';
+import { CounterHistory } from './counter-history.ts';
+import { KeyHistory, type Basis, type Violation, type Write } from './key-history.ts';
+
+const LIVE_KEYS = 48;
+const MOST_OPERATIONS = 400;
+const REST_MS = 100;
+const KINDS = ['set', 'delete', 'context', 'siblings', 'counter', 'once', 'expiring', 'renewed'] as const;
+/** A key of the kind `once` is deleted after about so many others were written: often in a later fault. */
+const DOOMED_KEYS = 200;
+
+export const SIBLINGS_DB = 1;
+/** Holds the `expiring` keys, and nothing else. */
+export const EXPIRING_DB = 2;
+export const MAX_LIFETIME_MS = 3000;
+
+export type KeyKind = (typeof KINDS)[number];
+
+export interface NemesisKey {
+  readonly kind: KeyKind;
+  readonly db: number;
+  readonly history: KeyHistory;
+}
+
+interface Slot {
+  /** A kind: each operation has a key of its own. */
+  readonly key: NemesisKey | CounterHistory | 'once' | 'expiring' | 'renewed';
+  operationsLeft: number;
+}
+
+export interface LoadOptions {
+  readonly ports: readonly number[];
+  readonly random: Random;
+  readonly clients: number;
+  /** On average, between two operations of a client. */
+  readonly thinkMs: number;
+  /** See `KeyHistory`. */
+  readonly reordersHints: boolean;
+}
+
+export class NemesisLoad {
+  /** All keys there ever were. */
+  readonly keys: NemesisKey[] = [];
+  readonly counters: CounterHistory[] = [];
+  readonly violations: Violation[] = [];
+  readonly complaints: string[] = [];
+  /** Answers by what was asked and what became of it: `write acknowledged`, `read rejected UNAVAILABLE`. */
+  readonly counts = new Map<string, number>();
+  /** The longest that anybody waited for an answer, and for an acknowledgement. */
+  slowestMs = 0;
+  /** Acknowledged writes whose reply said that they are hints. */
+  hints = 0;
+  /** Acknowledged writes of values that expire within seconds. */
+  expiring = 0;
+  readonly #options: LoadOptions;
+  readonly #live: Slot[] = [];
+  readonly #doomed: NemesisKey[] = [];
+  #events = 0;
+  #values = 0;
+  #isRunning = true;
+  #loops: Promise<void>[] = [];
+
+  constructor(options: LoadOptions) {
+    this.#options = options;
+    for (let slot = 0; slot < LIVE_KEYS; slot += 1) this.#live.push(this.#newSlot(slot));
+  }
+
+  begin(): void {
+    const { clients, ports, random } = this.#options;
+    this.#loops = Array.from({ length: clients }, (_, n) => {
+      const draw = random.fork(`client ${n}`);
+      return this.#loop(new NemesisClient(ports, draw.fork('ports'), n % 2 === 0), draw);
+    });
+  }
+
+  /** Sends nothing more; what is under way gets its answer, or none. */
+  async finish(): Promise<void> {
+    this.#isRunning = false;
+    await Promise.all(this.#loops);
+  }
+
+  count(what: string): number {
+    let sum = 0;
+    for (const [name, count] of this.counts) if (name.startsWith(what)) sum += count;
+    return sum;
+  }
+
+  async #loop(client: NemesisClient, draw: Random): Promise<void> {
+    while (this.#isRunning) {
+      const slot = draw.below(LIVE_KEYS);
+      const live = this.#live[slot] as Slot;
+      live.operationsLeft -= 1;
+      if (live.operationsLeft === 0) this.#live[slot] = this.#newSlot(slot);
+      const began = performance.now();
+      const isReached = await this.#operate(client, live, draw);
+      if (isReached) this.slowestMs = Math.max(this.slowestMs, performance.now() - began);
+      // Now and then to another node, though this one answers.
+      if (draw.below(200) === 0) client.close();
+      await sleep(isReached ? draw.fraction() * this.#options.thinkMs * 2 : REST_MS);
+    }
+    client.close();
+  }
+
+  #operate(client: NemesisClient, { key }: Slot, draw: Random): Promise<boolean> {
+    client.db = typeof key !== 'string' && 'db' in key ? key.db : 0;
+    if (key === 'once') return this.#once(client, draw);
+    if (key === 'expiring') return this.#expiring(client, draw);
+    if (key === 'renewed') return client.isStrict ? this.#renewed(client, draw) : this.#expiring(client, draw);
+    if (key instanceof CounterHistory) return this.#increment(client, key);
+    if (key.kind === 'context' || key.kind === 'siblings') return this.#replace(client, key, draw);
+    const kind = draw.fraction();
+    if (kind < 0.5) return this.#read(client, key);
+    if (key.kind === 'delete' && kind < 0.6) return this.#delete(client, key);
+    return this.#set(client, key, draw);
+  }
+
+  async #once(client: NemesisClient, draw: Random): Promise<boolean> {
+    if (client.isStrict && this.#doomed.length > DOOMED_KEYS) {
+      const [doomed] = this.#doomed.splice(draw.below(DOOMED_KEYS), 1);
+      return this.#delete(client, doomed as NemesisKey);
+    }
+    const key = this.#newKey('once');
+    const isReached = await this.#set(client, key, draw);
+    if (isReached && draw.below(2) === 0) this.#doomed.push(key);
+    return isReached;
+  }
+
+  async #expiring(client: NemesisClient, draw: Random): Promise<boolean> {
+    client.db = EXPIRING_DB;
+    const { kind } = await this.#setBriefly(client, `expiring:${this.#values}`, draw);
+    return kind !== 'unreachable';
+  }
+
+  /** The first value is not in the history: it is replaced at strict, or it has expired before the key is judged. */
+  async #renewed(client: NemesisClient, draw: Random): Promise<boolean> {
+    const { history } = this.#newKey('renewed');
+    const { kind } = await this.#setBriefly(client, history.key, draw);
+    if (kind !== 'answered') return kind !== 'unreachable';
+    await sleep(draw.fraction() * 20);
+    const value = this.#value(draw);
+    return this.#write(client, history, ['SET', history.key, value, 'EX', '86400'], value);
+  }
+
+  /** The expiry is by this process's clock, because that of a node may be an hour ahead. */
+  async #setBriefly(client: NemesisClient, key: string, draw: Random): Promise<Answer> {
+    const expiresAtMs = Date.now() + 100 + draw.below(MAX_LIFETIME_MS - 100);
+    const answer = await client.ask(['SET', key, this.#value(draw), 'PXAT', String(expiresAtMs)]);
+    if (this.#take('write', client, answer) !== undefined) this.expiring += 1;
+    return answer;
+  }
+
+  async #increment(client: NemesisClient, counter: CounterHistory): Promise<boolean> {
+    let before: number | undefined;
+    const answer = await client.ask(['INCR', counter.key], () => {
+      before = counter.sent();
+    });
+    if (before === undefined) return false;
+    const reply = this.#take('write', client, answer);
+    if (reply !== undefined) this.#note(counter.acknowledged(Number(reply), before));
+    else if (answer.kind === 'rejected') counter.rejected();
+    return true;
+  }
+
+  async #read(client: NemesisClient, { history }: NemesisKey): Promise<boolean> {
+    const mark = history.mark(client.isStrict);
+    const answer = await client.ask(['GET', history.key]);
+    const reply = this.#take('read', client, answer);
+    if (reply === undefined) return answer.kind !== 'unreachable';
+    this.#note(history.shown(reply === null ? null : textOf(reply), mark));
+    return true;
+  }
+
+  async #set(client: NemesisClient, { history }: NemesisKey, draw: Random): Promise<boolean> {
+    const value = this.#value(draw);
+    // Only the reply to TORC.PUT says whether a write at quorum went through a leader.
+    const isPlain = client.isStrict || draw.below(4) === 0;
+    const args = isPlain ? ['SET', history.key, value] : ['TORC.PUT', history.key, value, 'MET'];
+    return this.#write(client, history, args, value);
+  }
+
+  async #delete(client: NemesisClient, { history }: NemesisKey): Promise<boolean> {
+    return this.#write(client, history, ['DEL', history.key], null);
+  }
+
+  /** Reads a context, and most times writes with it, after a while in which others may have written. */
+  async #replace(client: NemesisClient, { history }: NemesisKey, draw: Random): Promise<boolean> {
+    const mark = history.mark(client.isStrict);
+    const answer = await client.ask(['TORC.GET', history.key]);
+    const reply = this.#take('read', client, answer);
+    if (!Array.isArray(reply)) return answer.kind !== 'unreachable';
+    const [context, ...values] = reply.map((item) => textOf(item));
+    this.#note(history.shown(values[0] ?? null, mark));
+    if (draw.fraction() < 0.3) return true;
+    await sleep(draw.below(4) === 0 ? draw.fraction() * 100 : 0);
+    const value = this.#value(draw);
+    const args = ['TORC.PUT', history.key, value, 'CONTEXT', context ?? '', 'MET'];
+    return this.#write(client, history, args, value, { values });
+  }
+
+  async #write(
+    client: NemesisClient,
+    history: KeyHistory,
+    args: readonly string[],
+    value: string | null,
+    basis?: Basis,
+  ): Promise<boolean> {
+    let write: Write | undefined;
+    const answer = await client.ask(args, () => {
+      write = history.sent(this.#event(), value, client.isStrict, basis);
+    });
+    if (write === undefined) return false;
+    const reply = this.#take('write', client, answer);
+    const met = Array.isArray(reply) ? textOf(reply.at(-1) ?? null) : undefined;
+    if (met === 'eventual') this.hints += 1;
+    if (reply === 0) history.foundNothing(write, this.#event());
+    else if (reply !== undefined) history.acknowledged(write, this.#event(), client.isStrict || met === 'linearizable');
+    else if (answer.kind === 'rejected') history.rejected(write);
+    else history.unknown(write);
+    return true;
+  }
+
+  /** Counts, and answers the reply if there is one. */
+  #take(what: 'read' | 'write', client: NemesisClient, answer: Answer): Reply | undefined {
+    const level = client.isStrict ? 'strict' : 'quorum';
+    if (answer.kind === 'wrong') this.complaints.push(answer.text);
+    const detail = 'code' in answer ? ` ${answer.code}` : '';
+    const name = answer.kind === 'unreachable' ? 'unreachable' : `${what} ${level} ${answer.kind}${detail}`;
+    this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
+    return answer.kind === 'answered' ? answer.reply : undefined;
+  }
+
+  #note(violation: Violation | undefined): void {
+    if (violation !== undefined) this.violations.push(violation);
+  }
+
+  /** Rises with every call. It is near the microseconds since 1970, so that histories can be read beside logs. */
+  #event(): number {
+    this.#events = Math.max(this.#events + 1, Math.round((performance.timeOrigin + performance.now()) * 1000));
+    return this.#events;
+  }
+
+  #value(draw: Random): string {
+    this.#values += 1;
+    return `v${this.#values}${'.'.repeat(draw.below(120))}`;
+  }
+
+  #newSlot(slot: number): Slot {
+    const kind = KINDS[slot % KINDS.length] as KeyKind;
+    if (kind === 'once' || kind === 'expiring' || kind === 'renewed') return { key: kind, operationsLeft: Infinity };
+    if (kind !== 'counter') return { key: this.#newKey(kind), operationsLeft: MOST_OPERATIONS };
+    const counter = new CounterHistory(`counter:${this.counters.length}`);
+    this.counters.push(counter);
+    return { key: counter, operationsLeft: MOST_OPERATIONS };
+  }
+
+  #newKey(kind: KeyKind): NemesisKey {
+    const history = new KeyHistory(`${kind}:${this.keys.length}`, this.#options.reordersHints);
+    const key = { kind, db: kind === 'siblings' ? SIBLINGS_DB : 0, history };
+    this.keys.push(key);
+    return key;
+  }
+}

@@ -1,0 +1,96 @@
+/** Clients that contend for a few slots with commands whose histories have to be linearizable. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Random } from '@torc/base/ports/random';
+import { until } from '../until.ts';
+import { SlotHistory, type Caller, type Disorder } from './slot-history.ts';
+import { isReadOnly, type Transaction } from './string-model.ts';
+
+const LIVE_SLOTS = 9;
+/** A slot is given up for a new one at these limits, which keep the search for an order short. */
+const MAX_CALLS = 200;
+const MAX_OPEN = 5;
+const REST_MS = 100;
+const HEAL_MS = 60_000;
+
+/** The transactions to choose from. `value` is unique; `lane` stays the same for a slot, and picks a kind of load. */
+export type Mix = (keys: readonly [string, string], value: string, lane: number) => readonly Transaction[];
+
+export class OrderedLoad {
+  readonly histories: SlotHistory[] = [];
+  /** Answered calls by command. */
+  readonly answered = new Map<string, number>();
+  unknown = 0;
+  readonly #live: SlotHistory[] = Array.from({ length: LIVE_SLOTS }, () => this.#newSlot());
+  readonly #loops: Promise<void>[] = [];
+  #values = 0;
+  #writes = 0;
+  #isRunning = true;
+
+  get answeredCalls(): number {
+    return [...this.answered.values()].reduce((sum, count) => sum + count, 0);
+  }
+
+  get acknowledgedWrites(): number {
+    return this.#writes;
+  }
+
+  /** Starts one more client, which rests `thinkMs` between two calls on average. */
+  add(caller: Caller, mix: Mix, random: Random, thinkMs: number): void {
+    this.#loops.push(this.#loop(caller, mix, random, thinkMs));
+  }
+
+  async finish(): Promise<void> {
+    this.#isRunning = false;
+    await Promise.all(this.#loops);
+  }
+
+  async #loop(caller: Caller, mix: Mix, random: Random, thinkMs: number): Promise<void> {
+    while (this.#isRunning) {
+      const lane = random.below(LIVE_SLOTS);
+      let history = this.#live[lane] as SlotHistory;
+      if (history.length >= MAX_CALLS || history.open >= MAX_OPEN) history = this.#live[lane] = this.#newSlot();
+      const choices = mix(history.keys, `v${++this.#values}`, lane);
+      const commands = choices[random.below(choices.length)] as Transaction;
+      const { kind } = await history.call(caller, commands);
+      const name = nameOf(commands);
+      if (kind === 'answered') this.answered.set(name, (this.answered.get(name) ?? 0) + 1);
+      if (kind === 'answered' && !isReadOnly(commands)) this.#writes += 1;
+      if (kind === 'unknown') this.unknown += 1;
+      await sleep(kind === 'answered' ? random.fraction() * thinkMs * 2 : REST_MS);
+    }
+  }
+
+  #newSlot(): SlotHistory {
+    const history = new SlotHistory(`slot${this.histories.length}`);
+    this.histories.push(history);
+    return history;
+  }
+}
+
+/** Ends each history with a read of its keys on the healed ring, so that a lost last write shows, and judges it. */
+export async function judgeHistories(
+  histories: readonly SlotHistory[],
+  ...readers: readonly Caller[]
+): Promise<Disorder[]> {
+  const unread = histories.values();
+  await Promise.all(
+    readers.map(async (reader) => {
+      for (const history of unread) await readKeys(history, reader);
+    }),
+  );
+  return histories.flatMap((history) => history.judge() ?? []);
+}
+
+async function readKeys(history: SlotHistory, reader: Caller): Promise<void> {
+  for (const key of history.keys) {
+    await until(`the healed ring answers GET ${key}`, HEAL_MS, async () => {
+      const { kind } = await history.call(reader, [['GET', key]]);
+      return kind === 'answered' || kind === 'wrong' ? true : undefined;
+    });
+  }
+}
+
+function nameOf([words = [], ...more]: Transaction): string {
+  if (more.length > 0) return 'MULTI';
+  return words.at(-1) === 'NX' ? 'SET NX' : (words[0] ?? '');
+}

@@ -1,0 +1,64 @@
+/** An authority in a folder that is gone after the test, with files as `torc cert` names them. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type CertificateRequest, issue, type KeyPair, makeAuthority } from '@torc/server/tls/authority';
+
+export const DAY_MS = 86_400_000;
+
+export interface IssuedFiles {
+  readonly certFile: string;
+  readonly keyFile: string;
+  readonly caFile: string;
+  /** For `torc start`. */
+  readonly flags: readonly string[];
+  /** For `tls.connect`. */
+  readonly pem: KeyPair & { readonly ca: string };
+}
+
+export class TestAuthority implements Disposable {
+  readonly folder: string = mkdtempSync(join(tmpdir(), 'torc-certs-'));
+  readonly caFile: string = join(this.folder, 'ca.crt');
+  readonly #pair: KeyPair;
+
+  private constructor(pair: KeyPair) {
+    this.#pair = pair;
+    writeFileSync(this.caFile, pair.cert);
+  }
+
+  static async make(): Promise<TestAuthority> {
+    return new TestAuthority(await makeAuthority(Date.now() + 1000.5 * DAY_MS));
+  }
+
+  get cert(): string {
+    return this.#pair.cert;
+  }
+
+  /** For the loopback addresses, and for 100 whole days, unless `more` says otherwise. */
+  node(name: string, more: Partial<CertificateRequest> = {}): Promise<IssuedFiles> {
+    return this.#issue({ role: 'node', name, hosts: ['localhost', '127.0.0.1', '::1'], ...more });
+  }
+
+  client(name: string, more: Partial<CertificateRequest> = {}): Promise<IssuedFiles> {
+    return this.#issue({ role: 'client', name, hosts: [], ...more });
+  }
+
+  [Symbol.dispose](): void {
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+
+  async #issue(request: Omit<CertificateRequest, 'endsMs'>): Promise<IssuedFiles> {
+    const { caFile, folder } = this;
+    const pair = await issue(this.#pair, { endsMs: Date.now() + 100.5 * DAY_MS, ...request });
+    const [certFile, keyFile] = [join(folder, `${request.name}.crt`), join(folder, `${request.name}.key`)];
+    writeFileSync(certFile, pair.cert);
+    writeFileSync(keyFile, pair.key);
+    const flags = ['--tls-cert-file', certFile, '--tls-key-file', keyFile, '--tls-ca-cert-file', caFile];
+    return { certFile, keyFile, caFile, flags, pem: { ...pair, ca: readFileSync(caFile, 'utf8') } };
+  }
+}
+
+/** The port of the line `torc tls`. */
+export function tlsPortOf({ output }: { readonly output: string }): number {
+  return Number(/^torc tls resp=\S+:(\d+)/m.exec(output)?.[1]);
+}

@@ -1,0 +1,56 @@
+/**
+ * Ports for servers that bind them seconds later, or are killed and bind them again. No other test takes them meanwhile:
+ *
+ * 1. They lie below 32768, where the system gives none to outgoing connections or to listeners on port 0.
+ * 2. A process owns a block of ports by listening on the first one, and gives each of the others out once.
+ */
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:net';
+import { PEER_PORT_OFFSET } from '@torc/server/join/peer-list';
+
+const FIRST_PORT = 12_000;
+const BLOCK_PORTS = 50;
+const BLOCKS = PEER_PORT_OFFSET / BLOCK_PORTS;
+
+let unused = { from: 0, to: 0 };
+
+/** The first of `count` free ports in a row. Their peer ports, 10,000 above, are free too. */
+export async function freeRow(count: number): Promise<number> {
+  for (;;) {
+    while (unused.from + count > unused.to) unused = await claimBlock();
+    const first = unused.from;
+    unused.from += count;
+    const ports = [...rowFrom(first, count), ...rowFrom(first + PEER_PORT_OFFSET, count)];
+    const probes = (await Promise.all(ports.map(listenOn))).filter((server) => server !== undefined);
+    await Promise.all(probes.map((server) => once(server.close(), 'close')));
+    if (probes.length === ports.length) return first;
+  }
+}
+
+/** As `freeRow`, with every port of the row. */
+export async function freePorts(count: number): Promise<number[]> {
+  return rowFrom(await freeRow(count), count);
+}
+
+function rowFrom(first: number, count: number): number[] {
+  return Array.from({ length: count }, (_, at) => first + at);
+}
+
+async function claimBlock(): Promise<typeof unused> {
+  for (let tries = 0; tries < BLOCKS; tries += 1) {
+    const port = FIRST_PORT + ((process.pid + tries) % BLOCKS) * BLOCK_PORTS;
+    const guard = await listenOn(port);
+    guard?.unref();
+    if (guard !== undefined) return { from: port + 1, to: port + BLOCK_PORTS };
+  }
+  throw new Error('no block of ports is free');
+}
+
+/** Undefined: the port is taken. */
+function listenOn(port: number): Promise<Server | undefined> {
+  const server = createServer((socket) => socket.destroy());
+  return new Promise((resolve) => {
+    server.once('error', () => resolve(undefined));
+    server.listen(port, '127.0.0.1', () => resolve(server));
+  });
+}

@@ -1,0 +1,204 @@
+/**
+ * Hosts for a test: network namespaces on a bridge that is in a namespace, too, so nothing reaches the machine's own
+ * network or is reached from it. Each has its host name, a folder, and the test's `/etc/hosts`.
+ *
+ * A namespace lives as long as a `cat` that reads from this process, so none outlives the test.
+ */
+import assert from 'node:assert/strict';
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { until } from '../until.ts';
+
+const LIMIT_MS = 90_000;
+const MAIN = fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url));
+const PROBE = 'ip link add name a0 type veth peer name b0 && ip link add name c0 type bridge && nft list ruleset';
+
+/** For `{ skip: noHosts }`: false where hosts can be made, the reason otherwise. */
+export const noHosts: string | false =
+  spawnSync('unshare', ['--net', '--mount', '--uts', 'sh', '-c', PROBE]).status !== 0 &&
+  'network namespaces cannot be made here: that needs root, ip and nft (Debian: iproute2, nftables)';
+
+const running = new Set<ChildProcess>();
+process.on('exit', () => {
+  for (const child of running) child.kill('SIGKILL');
+});
+
+/** A process on a host. */
+export class HostProcess {
+  output = '';
+  readonly child: ChildProcess;
+  /** The exit code. */
+  readonly ended: Promise<number | null>;
+
+  constructor(file: string, args: readonly string[], env: NodeJS.ProcessEnv = process.env) {
+    // So that it ends even when this process is killed.
+    const child = spawn('setpriv', ['--pdeathsig', 'KILL', file, ...args], { env });
+    this.child = child;
+    running.add(child);
+    for (const stream of [child.stdout, child.stderr])
+      stream.on('data', (chunk: Buffer) => (this.output += String(chunk)));
+    this.ended = once(child, 'close').then(() => (running.delete(child) ? child.exitCode : null));
+  }
+
+  async says(wanted: RegExp): Promise<void> {
+    const said = (): true | undefined => {
+      if (wanted.test(this.output)) return true;
+      return running.has(this.child) ? undefined : assert.fail('it has ended');
+    };
+    await until(wanted.source, LIMIT_MS, said).catch((error: unknown) =>
+      assert.fail(`${String(error)}\n${this.output}`),
+    );
+  }
+
+  stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | null> {
+    this.child.kill(signal);
+    return this.ended;
+  }
+}
+
+export class Host {
+  readonly name: string;
+  readonly folder: string;
+  /** The last part of its addresses, 192.0.2.N and 2001:db8::N. */
+  number: number;
+  readonly pid: number;
+  readonly #network: Network;
+
+  constructor(network: Network, name: string, number: number, pid: number) {
+    this.#network = network;
+    this.name = name;
+    this.folder = join(network.folder, name);
+    this.number = number;
+    this.pid = pid;
+    mkdirSync(this.folder);
+  }
+
+  /** Runs lines in bash, in the host's folder, where `torc` is a command. A single command takes the shell's place. */
+  begin(lines: string): HostProcess {
+    const env = { ...process.env, HOME: this.folder, PATH: `${this.#network.bin}:${process.env['PATH'] ?? ''}` };
+    const enter = ['--target', `${this.pid}`, '--net', '--mount', '--uts', 'env', `--chdir=${this.folder}`];
+    return this.#network.adopt(new HostProcess('nsenter', [...enter, 'bash', '--norc', '-ec', lines], env));
+  }
+
+  /** The output of lines that have to succeed. */
+  async sh(lines: string): Promise<string> {
+    const shell = this.begin(lines);
+    const late = setTimeout(() => shell.child.kill('SIGKILL'), LIMIT_MS);
+    assert.equal(await shell.ended.finally(() => clearTimeout(late)), 0, `${lines}\n${shell.output}`);
+    return shell.output.trim();
+  }
+
+  /** Runs the lines again and again until they succeed with the wanted output. */
+  async eventually(lines: string, wanted: RegExp): Promise<string> {
+    let last = '';
+    const holds = async (): Promise<string | undefined> => {
+      const shell = this.begin(lines);
+      const code = await shell.ended;
+      last = shell.output.trim();
+      return code === 0 && wanted.test(last) ? last : undefined;
+    };
+    return until(lines, LIMIT_MS, holds).catch((error: unknown) => assert.fail(`${String(error)}\n${last}`));
+  }
+
+  /** Takes other addresses; its name follows. */
+  async moveTo(number: number): Promise<void> {
+    this.number = number;
+    await this.sh(`ip address flush dev eth0
+      ip address add 192.0.2.${number}/24 dev eth0
+      ip address add 2001:db8::${number}/64 dev eth0 nodad`);
+    this.#network.publishNames();
+  }
+
+  /** Packets from and to these hosts vanish, until `heal`. */
+  async cutFrom(others: readonly Host[]): Promise<void> {
+    const addresses = `{ ${others.map(({ number }) => `192.0.2.${number}`).join(', ')} }`;
+    await this.sh(`nft 'add table ip cut
+      add chain ip cut in { type filter hook input priority 0; }; add rule ip cut in ip saddr ${addresses} drop
+      add chain ip cut out { type filter hook output priority 0; }; add rule ip cut out ip daddr ${addresses} drop'`);
+  }
+
+  async heal(): Promise<void> {
+    await this.sh('nft flush ruleset');
+  }
+}
+
+export class Network implements AsyncDisposable {
+  readonly folder: string = mkdtempSync(join(tmpdir(), 'torc-hosts-'));
+  /** First on each host's PATH. */
+  readonly bin: string = join(this.folder, 'bin');
+  readonly hostsFile: string = join(this.folder, 'hosts');
+  readonly #hosts: Host[] = [];
+  readonly #processes: HostProcess[] = [];
+  readonly #domain: string;
+  #bridgePid = 0;
+
+  private constructor(domain: string) {
+    this.#domain = domain;
+  }
+
+  /** Each host is known by its name, and by its name in the domain. */
+  static async of(names: readonly string[], domain: string = 'test'): Promise<Network> {
+    const network = new Network(domain);
+    mkdirSync(network.bin);
+    network.addCommand('torc', `exec '${process.execPath}' --conditions=torc-src '${MAIN}' "$@"`);
+    network.publishNames();
+    network.#bridgePid = await network.#hold('ip link add name bridge0 up type bridge');
+    for (const name of names) await network.#add(name);
+    return network;
+  }
+
+  host(name: string): Host {
+    return this.#hosts.find((host) => host.name === name) ?? assert.fail(`there is no host ${name}`);
+  }
+
+  addCommand(name: string, script: string): void {
+    writeFileSync(join(this.bin, name), `#!/bin/bash\n${script}\n`, { mode: 0o755 });
+  }
+
+  /** Limits what the bridge sends to a host, in the words of `tc`, as in `1mbit`; `undefined` lifts the limit. */
+  throttle({ pid }: Host, rate: string | undefined): void {
+    const [verb, rule] = rate === undefined ? ['delete', ''] : ['add', `tbf rate ${rate} burst 16k latency 400ms`];
+    this.#atBridge(`tc qdisc ${verb} dev v${pid} root ${rule}`);
+  }
+
+  publishNames(): void {
+    const lines = this.#hosts.map(({ name, number }) => `192.0.2.${number} ${name} ${name}.${this.#domain}\n`);
+    writeFileSync(this.hostsFile, `127.0.0.1 localhost\n${lines.join('')}`);
+  }
+
+  adopt(one: HostProcess): HostProcess {
+    this.#processes.push(one);
+    return one;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.#processes.map((one) => one.stop('SIGKILL')));
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+
+  async #add(name: string): Promise<void> {
+    const pid = await this.#hold(
+      `hostname ${name} && mount --bind '${this.hostsFile}' /etc/hosts && ip link set lo up`,
+    );
+    this.#atBridge(`ip link add name v${pid} up master bridge0 type veth peer name eth0 netns ${pid}`);
+    const host = new Host(this, name, this.#hosts.length + 1, pid);
+    this.#hosts.push(host);
+    await host.sh('ip link set eth0 up');
+    await host.moveTo(host.number);
+  }
+
+  async #hold(setUp: string): Promise<number> {
+    const script = `${setUp} && echo held && exec cat`;
+    const holder = this.adopt(new HostProcess('unshare', ['--net', '--mount', '--uts', 'sh', '-c', script]));
+    await holder.says(/^held$/m);
+    return holder.child.pid as number;
+  }
+
+  #atBridge(line: string): void {
+    execFileSync('nsenter', ['--target', `${this.#bridgePid}`, '--net', 'sh', '-c', line]);
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * Torc as people run it: `torc start` and `torc dev` as processes, and lines for a shell in which `torc` is a command. Whatever was
+ * started ends with the test.
+ */
+import assert from 'node:assert/strict';
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { freeRow } from './free-ports.ts';
+
+const main = fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url));
+const LIMIT_MS = 120_000;
+
+const started = new Set<ChildProcess>();
+process.on('exit', () => {
+  for (const child of started) child.kill('SIGKILL');
+});
+
+export interface Ran {
+  readonly code: number | null;
+  readonly out: Buffer;
+  readonly text: string;
+  readonly err: string;
+}
+
+/** A folder that is gone after the test, with `torc` as a command for shells that run in it. */
+export class Place {
+  readonly folder: string = mkdtempSync(join(tmpdir(), 'torc-cli-'));
+  readonly #running: RunningTorc[] = [];
+
+  constructor() {
+    const script = `#!/bin/sh\nexec '${process.execPath}' --conditions=torc-src '${main}' "$@"\n`;
+    writeFileSync(join(this.folder, 'torc'), script, { mode: 0o755 });
+  }
+
+  /** Runs a line as a shell does; commands in it ask the node on `port`. */
+  async sh(line: string, port: number = 1, environment: Readonly<Record<string, string>> = {}): Promise<Ran> {
+    const env = { ...this.environment(port), ...environment };
+    const child = spawn('bash', ['-c', line], { cwd: this.folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
+    started.add(child);
+    const [out, err]: Buffer[][] = [[], []];
+    child.stdout.on('data', (chunk: Buffer) => out?.push(chunk));
+    child.stderr.on('data', (chunk: Buffer) => err?.push(chunk));
+    const timer = setTimeout(() => child.kill('SIGKILL'), LIMIT_MS);
+    await once(child, 'close');
+    clearTimeout(timer);
+    started.delete(child);
+    const all = Buffer.concat(out ?? []);
+    return {
+      code: child.exitCode,
+      out: all,
+      text: all.toString('utf8'),
+      err: Buffer.concat(err ?? []).toString('utf8'),
+    };
+  }
+
+  /** The variables of a shell here: `torc` is a command, and asks the node on `port`. */
+  environment(port: number): NodeJS.ProcessEnv {
+    const PATH = `${this.folder}${delimiter}${process.env['PATH'] ?? ''}`;
+    return { ...process.env, PATH, TORC_PORT: String(port) };
+  }
+
+  /** Starts `torc ARGS` and waits until it has printed what is wanted. */
+  async start(wanted: RegExp, ...args: readonly string[]): Promise<RunningTorc> {
+    const running = new RunningTorc(this.folder, args);
+    this.#running.push(running);
+    await running.says(wanted);
+    return running;
+  }
+
+  /** A node that is alone; answers its port. */
+  async node(...args: readonly string[]): Promise<number> {
+    const ready = /^torc ready resp=\S+:(\d+)/m;
+    const data = join(this.folder, `node-${this.#running.length}`);
+    const running = await this.start(ready, 'start', '--port', '0', '--data', data, ...args);
+    return Number(ready.exec(running.output)?.[1]);
+  }
+
+  /** Three nodes that are one ring; answers the port of the first. */
+  async ring(): Promise<number> {
+    const port = await freeRow(3);
+    await this.start(/^torc cluster ready/m, 'dev', '--port', String(port), '--data', join(this.folder, 'ring'));
+    return port;
+  }
+
+  async remove(): Promise<void> {
+    await Promise.all(this.#running.map((running) => running.stop()));
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+}
+
+export class RunningTorc {
+  readonly child: ChildProcess;
+  /** The exit code, when it has ended by itself. */
+  readonly ended: Promise<number | null>;
+  output = '';
+
+  constructor(cwd: string, args: readonly string[]) {
+    const command = ['--conditions=torc-src', main, ...args];
+    this.child = spawn(process.execPath, command, { cwd, stdio: ['ignore', 'pipe', 'pipe'] });
+    started.add(this.child);
+    this.ended = once(this.child, 'exit').then(() => {
+      started.delete(this.child);
+      return this.child.exitCode;
+    });
+    for (const stream of [this.child.stdout, this.child.stderr]) {
+      stream?.on('data', (chunk: Buffer) => {
+        this.output += chunk.toString('utf8');
+      });
+    }
+  }
+
+  async says(wanted: RegExp): Promise<void> {
+    const deadline = performance.now() + LIMIT_MS;
+    while (!wanted.test(this.output)) {
+      assert.equal(this.child.exitCode, null, `it ended: ${this.output}`);
+      assert.ok(performance.now() < deadline, `${String(wanted)} not within ${LIMIT_MS} ms: ${this.output}`);
+      await sleep(20);
+    }
+  }
+
+  /** SIGTERM; the exit code. */
+  stop(): Promise<number | null> {
+    this.child.kill('SIGTERM');
+    return this.ended;
+  }
+}

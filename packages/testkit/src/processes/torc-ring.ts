@@ -1,0 +1,126 @@
+/** A ring of Torc processes on free ports of this machine: one that can be killed and started again in the middle. */
+import type { Status } from '@torc/server/status';
+import { freePorts } from './free-ports.ts';
+import { RawClient } from '../clients/raw-client.ts';
+import { cliLine } from '../clients/redis-cli.ts';
+import { TorcProcess } from './torc-process.ts';
+import { until } from '../until.ts';
+
+const joinLimitMs = 60_000;
+const levelLimitMs = 180_000;
+
+export class TorcRing implements AsyncDisposable {
+  readonly nodes: readonly TorcProcess[];
+  /** As `--peers` takes it. */
+  readonly list: string;
+
+  private constructor(nodes: readonly TorcProcess[], list: string) {
+    this.nodes = nodes;
+    this.list = list;
+  }
+
+  /**
+   * Starts so many nodes, n1 and on, side by side, and waits until each has met all others and leads its share. `attributes`: what stands behind the
+   * ports of a node in the list, `/dc=…` and so on. `more` are flags for all.
+   */
+  static async start(
+    count: number,
+    attributes: (number: number) => string = () => '',
+    ...more: readonly string[]
+  ): Promise<TorcRing> {
+    const ports = await freePorts(count * 2);
+    const names = Array.from({ length: count }, (_, i) => `n${i + 1}`);
+    const list = names
+      .map((name, i) => `${name}=127.0.0.1:${ports[i]}/resp=${ports[count + i]}${attributes(i + 1)}`)
+      .join(',');
+    const flags = (name: string, i: number): string[] => [
+      '--bootstrap',
+      '--node',
+      name,
+      '--peers',
+      list,
+      '--port',
+      String(ports[count + i]),
+      ...more,
+    ];
+    const nodes = await Promise.all(names.map((name, i) => TorcProcess.start(...flags(name, i))));
+    const ring = new TorcRing(nodes, list);
+    await Promise.all(nodes.map((node) => joined(node)));
+    return ring;
+  }
+
+  /** n1 is node 1. */
+  node(number: number): TorcProcess {
+    const node = this.nodes[number - 1];
+    if (node === undefined) throw new Error(`there is no node ${number}`);
+    return node;
+  }
+
+  get ports(): readonly number[] {
+    return this.nodes.map(({ port }) => port);
+  }
+
+  /** Waits until the node sees so many nodes that are up, itself included. */
+  async sees(number: number, up: number): Promise<void> {
+    await until(`node ${number} sees ${up} nodes`, joinLimitMs, async () => {
+      const info = await cliLine(this.node(number).port, 'cluster', 'info');
+      return info.includes(`torc_nodes_up:${up}\r\n`) ? true : undefined;
+    });
+  }
+
+  /** Waits until the nodes that run have noticed the end of the others, and elected leaders in their place. */
+  async failedOver(): Promise<void> {
+    const running = this.nodes.filter(({ isRunning }) => isRunning);
+    for (const node of running) await this.sees(this.nodes.indexOf(node) + 1, running.length);
+    await untilAll('every partition has a leader', running, ({ ring }) => ring?.leaders?.leaderless === 0);
+  }
+
+  /** Waits until every node knows that the preferred replicas lead: from then on no leader moves by itself. */
+  async balanced(): Promise<void> {
+    await untilAll('the preferred replicas lead', this.nodes, (status) => isLevel(status) && isBalanced(status));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.nodes.map((node) => node.remove()));
+  }
+}
+
+/** Waits until the process says that it has met all others. */
+export async function joined(node: TorcProcess): Promise<void> {
+  await until('the node has met all others', joinLimitMs, () => (/^torc joined/m.test(node.output) ? true : undefined));
+}
+
+/** Waits until every partition has a leader, and every replica is whole, level and counted. */
+export async function level(nodes: readonly TorcProcess[]): Promise<void> {
+  await untilAll('all replicas are level', nodes, isLevel);
+}
+
+export async function statusOf({ port }: TorcProcess): Promise<Status> {
+  using client = await RawClient.connect(port);
+  return JSON.parse(((await client.command('TORC.STATUS')) as Buffer).toString()) as Status;
+}
+
+async function untilAll(
+  what: string,
+  nodes: readonly TorcProcess[],
+  holds: (status: Status) => boolean,
+): Promise<void> {
+  await until(what, levelLimitMs, async () => (await Promise.all(nodes.map(statusOf))).every(holds) || undefined);
+}
+
+function isLevel({ engine, ring }: Status): boolean {
+  return (
+    engine.damagedRanges === 0 &&
+    ring?.standing === 'sound' &&
+    ring.leaders?.leaderless === 0 &&
+    Object.keys(ring.leaders.behind).length === 0 &&
+    ring.members.every(({ fillingSeats }) => fillingSeats === 0)
+  );
+}
+
+function isBalanced({ ring }: Status): boolean {
+  if (ring === undefined) return false;
+  return ring.classes.every(({ leaders, seats }) =>
+    seats.every((replicas, at) => !replicas.includes(ring.actor) || leaders?.[at] === replicas[0]),
+  );
+}

@@ -1,0 +1,102 @@
+/** The judge of linearizability fails the histories that it has to, and agrees with trying every permutation. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimRandom } from '@torc/sim/random';
+import { findOrder, type Call } from '../../src/nemesis/find-order.ts';
+import { strictMix, transaction } from '../../src/nemesis/mixes.ts';
+import { SlotHistory, type Outcome } from '../../src/nemesis/slot-history.ts';
+import { STRINGS, type Result, type Transaction } from '../../src/nemesis/string-model.ts';
+
+type History = readonly Call<Transaction>[];
+
+function done(sent: number, at: number, text: string, ...results: readonly Result[]): Call<Transaction> {
+  return { input: transaction(text), sent, answer: { at, output: JSON.stringify(results) } };
+}
+
+function open(sent: number, text: string): Call<Transaction> {
+  return { input: transaction(text), sent };
+}
+
+/** The last call of each is the wrong one. */
+const ILLEGAL: Readonly<Record<string, History>> = {
+  'a stale read': [done(1, 2, 'SET a x', 'OK'), done(3, 4, 'GET a', null)],
+  'a read that goes back': [open(1, 'SET a x'), done(2, 3, 'GET a', 'x'), done(4, 5, 'GET a', null)],
+  'a read of the future': [open(3, 'SET a x'), done(1, 2, 'GET a', 'x')],
+  'a lost increment': [done(1, 3, 'INCR a', 1), done(2, 4, 'INCR a', 1)],
+  'a doubled increment': [open(1, 'INCR a'), done(2, 3, 'INCR a', 3)],
+  'a doubled APPEND': [open(1, 'APPEND a x'), done(2, 3, 'GET a', 'xx')],
+  'a lock with two holders': [done(1, 3, 'SET a x NX', 'OK'), done(2, 4, 'SET a y NX', 'OK')],
+  'a value taken twice': [open(1, 'SET a x'), done(2, 4, 'GETDEL a', 'x'), done(3, 5, 'GETDEL a', 'x')],
+  'half a MULTI': [open(1, 'INCR a; INCR b'), done(2, 3, 'GET a', '1'), done(4, 5, 'GET b', null)],
+  'a second attempt above a later write': [
+    done(1, 6, 'SET a x', 'OK'),
+    done(2, 3, 'GET a', 'x'),
+    done(4, 5, 'SET a y', 'OK'),
+    done(7, 8, 'GET a', 'x'),
+  ],
+};
+
+for (const [name, history] of Object.entries(ILLEGAL)) {
+  test(`${name} is illegal`, () => {
+    assert.deepEqual(findOrder(STRINGS, history), { verdict: 'illegal', stuck: history.at(-1) });
+    assert.equal(findOrder(STRINGS, history.slice(0, -1)).verdict, 'legal');
+  });
+}
+
+test('a search that reaches its limit is undecided', () => {
+  const appends = [1, 2, 3, 4, 5].map((n) => open(n, `APPEND a ${n}`));
+  assert.equal(findOrder(STRINGS, [...appends, done(6, 7, 'GET a', '54321')], 10).verdict, 'undecided');
+});
+
+test('a write may show later if its outcome was unknown, and never if it was rejected', async () => {
+  for (const kind of ['unknown', 'rejected'] as const) {
+    const history = new SlotHistory('s');
+    const play = (text: string, outcome: Outcome): Promise<Outcome> =>
+      history.call({ via: 'n1', call: () => Promise.resolve(outcome) }, transaction(text));
+    await play('SET a x', { kind, code: '' });
+    await play('GET a', { kind: 'answered', results: [null] });
+    await play('GET a', { kind: 'answered', results: ['x'] });
+    assert.equal(
+      history.judge()?.text,
+      kind === 'unknown' ? undefined : 's: no order explains 5..6 n1: GET a -> ["x"]',
+    );
+  }
+});
+
+function permutations(calls: History): History[] {
+  if (calls.length === 0) return [[]];
+  return calls.flatMap((call, n) => permutations(calls.toSpliced(n, 1)).map((rest) => [call, ...rest]));
+}
+
+/** The definition itself. An open call that never takes effect is one that comes last. */
+function isLinearization(calls: History): boolean {
+  let state = STRINGS.initial;
+  return calls.every(({ input, answer }, n) => {
+    const next = STRINGS.step(state, input);
+    state = next.state;
+    if (answer === undefined) return true;
+    return answer.output === next.output && calls.slice(0, n).every(({ sent }) => sent < answer.at);
+  });
+}
+
+test('the search agrees with trying every permutation', () => {
+  const random = new SimRandom('orders');
+  const verdicts = { legal: 0, illegal: 0, undecided: 0 };
+  for (let round = 0; round < 400; round += 1) {
+    let state = STRINGS.initial;
+    // Replies of a run in order, at times that may contradict that order.
+    const history = Array.from({ length: 5 }, (_, n): Call<Transaction> => {
+      const choices = strictMix(['a', 'b'], `v${n}`, round);
+      const input = choices[random.below(choices.length)] as Transaction;
+      const next = STRINGS.step(state, input);
+      state = next.state;
+      const sent = random.fraction();
+      if (random.below(5) === 0) return { input, sent };
+      return { input, sent, answer: { at: sent + random.fraction() / 2, output: next.output } };
+    });
+    const { verdict } = findOrder(STRINGS, history);
+    assert.equal(verdict, permutations(history).some(isLinearization) ? 'legal' : 'illegal', JSON.stringify(history));
+    verdicts[verdict] += 1;
+  }
+  assert.ok(verdicts.legal > 80 && verdicts.illegal > 80, JSON.stringify(verdicts));
+});

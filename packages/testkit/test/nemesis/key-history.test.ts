@@ -1,0 +1,168 @@
+/** The judge of the nemesis sees each fault when it is planted, and keeps quiet about what is allowed. */
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { CounterHistory } from '../../src/nemesis/counter-history.ts';
+import { KeyHistory, type Write } from '../../src/nemesis/key-history.ts';
+
+let at = 0;
+const next = (): number => (at += 1);
+
+function put(history: KeyHistory, value: string | null, isStrict = true): Write {
+  const write = history.sent(next(), value, isStrict);
+  history.acknowledged(write, next());
+  return write;
+}
+
+describe('a key at the end', () => {
+  test('holds the last acknowledged value, or one that was under way beside it', () => {
+    const history = new KeyHistory('k');
+    put(history, 'a');
+    const b = history.sent(next(), 'b', true);
+    const c = history.sent(next(), 'c', true);
+    history.acknowledged(c, next());
+    history.acknowledged(b, next());
+    assert.equal(history.atEnd('b'), undefined);
+    assert.equal(history.atEnd('c'), undefined);
+    assert.equal(history.atEnd('a')?.fault, 'lost');
+    assert.equal(history.atEnd(null)?.fault, 'lost');
+  });
+
+  test('may hold what nobody knows the outcome of, then or later', () => {
+    const history = new KeyHistory('k');
+    history.unknown(history.sent(next(), 'u', true));
+    put(history, 'a');
+    assert.equal(history.atEnd('u'), undefined);
+    assert.equal(history.atEnd('a'), undefined);
+  });
+
+  test('does not hold what was rejected, or what nobody wrote', () => {
+    const history = new KeyHistory('k');
+    history.rejected(history.sent(next(), 'r', true));
+    assert.equal(history.atEnd('r')?.fault, 'forged');
+    assert.equal(history.atEnd('x')?.fault, 'forged');
+    assert.equal(history.atEnd(null), undefined);
+  });
+
+  test('stays deleted, and is not deleted by what was over before', () => {
+    const history = new KeyHistory('k');
+    put(history, 'a');
+    put(history, null);
+    assert.equal(history.atEnd(null), undefined);
+    assert.equal(history.atEnd('a')?.fault, 'risen');
+    assert.equal(history.shown('a', history.mark(true))?.fault, 'risen');
+    put(history, 'b');
+    assert.equal(history.atEnd(null)?.fault, 'lost');
+    history.rejected(history.sent(next(), null, true));
+    assert.equal(history.atEnd(null)?.fault, 'lost');
+    history.unknown(history.sent(next(), null, true));
+    assert.equal(history.atEnd(null), undefined);
+  });
+
+  test('holds what was shown, though its write was never acknowledged', () => {
+    const history = new KeyHistory('k');
+    put(history, 'a');
+    history.unknown(history.sent(next(), 'u', true));
+    assert.equal(history.shown('u', history.mark(true)), undefined);
+    assert.equal(history.atEnd('a')?.fault, 'lost');
+  });
+});
+
+describe('a read', () => {
+  test('at strict sees what was acknowledged at strict before it was sent, not what came later', () => {
+    const history = new KeyHistory('k');
+    put(history, 'a');
+    const early = history.mark(true);
+    put(history, 'b');
+    assert.equal(history.shown('a', early), undefined);
+    assert.equal(history.shown('a', history.mark(true))?.fault, 'stale');
+    assert.equal(history.shown(null, history.mark(true))?.fault, 'stale');
+    assert.equal(history.shown('x', history.mark(true))?.fault, 'forged');
+  });
+
+  test('does not go back behind what another was shown', () => {
+    const history = new KeyHistory('k');
+    put(history, 'a');
+    history.sent(next(), 'b', true);
+    assert.equal(history.shown('b', history.mark(true)), undefined);
+    assert.equal(history.shown('a', history.mark(true))?.fault, 'stale');
+  });
+
+  test('that misses what was acknowledged at quorum is behind, and not stale', () => {
+    const history = new KeyHistory('k');
+    put(history, 'a', false);
+    put(history, 'b', false);
+    assert.equal(history.shown('a', history.mark(true))?.fault, 'behind');
+    assert.equal(history.shown('a', history.mark(false))?.fault, 'behind');
+  });
+});
+
+describe('where faults move stamps', () => {
+  test('writes through a leader keep their order', () => {
+    const history = new KeyHistory('k', true);
+    put(history, 'a');
+    history.acknowledged(history.sent(next(), 'b', false), next(), true);
+    put(history, 'hint', false);
+    assert.equal(history.shown('a', history.mark(true))?.fault, 'stale');
+    assert.equal(history.atEnd('a')?.fault, 'lost');
+    assert.equal(history.atEnd('b')?.fault, 'reordered');
+    put(history, null);
+    assert.equal(history.atEnd('b')?.fault, 'risen');
+    assert.equal(history.atEnd('hint')?.fault, 'reordered');
+  });
+
+  test('a hint without a rival stays, and a delete that found nothing does not explain its absence', () => {
+    const history = new KeyHistory('k', true);
+    put(history, 'hint', false);
+    history.foundNothing(history.sent(next(), null, true), next());
+    assert.equal(history.atEnd('hint'), undefined);
+    assert.equal(history.atEnd(null)?.fault, 'lost');
+  });
+
+  test('a hint that a leader has deleted stays deleted', () => {
+    const history = new KeyHistory('k', true);
+    put(history, 'hint', false);
+    put(history, null);
+    assert.equal(history.atEnd(null), undefined);
+    assert.equal(history.atEnd('hint')?.fault, 'risen');
+  });
+});
+
+describe('a counter', () => {
+  test('counts each acknowledged INCR once, an unknown one at most once, and a rejected one never', () => {
+    const counter = new CounterHistory('c');
+    assert.equal(counter.acknowledged(1, counter.sent()), undefined);
+    counter.sent();
+    counter.sent();
+    counter.rejected();
+    const faults = [0, 1, 2, 3, Number.NaN].map((found) => counter.atEnd(found)?.fault);
+    assert.deepEqual(faults, ['lost', undefined, undefined, 'countedTwice', 'forged']);
+  });
+
+  test('gives no reply twice, and skips none', () => {
+    const counter = new CounterHistory('c');
+    const [first, second] = [counter.sent(), counter.sent()];
+    assert.equal(counter.acknowledged(1, first), undefined);
+    assert.equal(counter.acknowledged(1, second)?.fault, 'lost');
+    assert.equal(counter.acknowledged(4, counter.sent())?.fault, 'countedTwice');
+  });
+});
+
+describe('a key that is written with contexts', () => {
+  const none = { values: [] };
+
+  test('holds all acknowledged values that no other write had seen', () => {
+    const history = new KeyHistory('k');
+    const a = history.sent(next(), 'a', true, none);
+    const b = history.sent(next(), 'b', true, none);
+    history.acknowledged(a, next());
+    history.acknowledged(b, next());
+    assert.deepEqual(history.versionsAtEnd(['a', 'b']), []);
+    assert.match(history.versionsAtEnd(['b'])[0]?.text ?? '', /^a was acknowledged/);
+    const basis = { values: ['a'] };
+    const c = history.sent(next(), 'c', true, basis);
+    assert.deepEqual(history.versionsAtEnd(['b']), [], 'c may be there, had seen a, and nobody knows of it');
+    history.rejected(c);
+    assert.equal(history.versionsAtEnd(['b']).length, 1, 'a write that was rejected replaces nothing');
+    assert.equal(history.versionsAtEnd(['a', 'b', 'c'])[0]?.fault, 'forged');
+  });
+});

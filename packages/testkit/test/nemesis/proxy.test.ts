@@ -1,0 +1,39 @@
+/** The proxy of the nemesis holds one direction and not the other, and delivers late and in order. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect, createServer, type Socket } from 'node:net';
+import { test } from 'node:test';
+import { freePorts } from '../../src/processes/free-ports.ts';
+import { until } from '../../src/until.ts';
+import { Proxy, Wire } from '../../src/nemesis/faults/proxy.ts';
+
+const LIMIT_MS = 30_000;
+
+test('a cut wire holds bytes and the close until it heals, while the way back stays open', async (t) => {
+  const [own = 0, target = 0] = await freePorts(2);
+  const [forth, back] = [new Wire(), new Wire()];
+  const proxy = new Proxy({ own, target }, forth, back);
+  const server = createServer().listen(target, '127.0.0.1');
+  t.after(() => {
+    proxy.refuse();
+    proxy.reset();
+    server.close();
+  });
+  await Promise.all([once(server, 'listening'), proxy.listen()]);
+  const near = connect({ host: '127.0.0.1', port: own });
+  const [far] = (await once(server, 'connection')) as [Socket];
+  let arrived = '';
+  far.on('data', (chunk: Buffer) => (arrived += chunk.toString()));
+
+  forth.delayMs = Infinity;
+  near.write('one ');
+  await until('the proxy has the bytes', LIMIT_MS, () => forth.hindered > 0 || undefined);
+  near.end('two');
+  far.write('back');
+  assert.equal(String(await once(near, 'data')), 'back');
+  assert.deepEqual([arrived, far.readableEnded, back.hindered], ['', false, 0]);
+
+  forth.delayMs = 0;
+  await once(far, 'end');
+  assert.equal(arrived, 'one two');
+});
