@@ -86,41 +86,20 @@ export interface ConnectionHandler {
  */
 export type CloseReason = 'refused' | 'wrong-peer' | 'leaders-differ' | 'timed-out' | 'reset' | 'closed';
 
-/** Of a node whose partitions have leaders. It understands no request of one without, nor that one its frames. */
+/** The node's partitions have leaders. It cannot talk to a node without this feature. */
 export const LEADERS = 'leaders';
-
-/** Of a node that understands the message `gossip`. */
-export const GOSSIP = 'gossip';
-
-/** Of a node that compares partitions by Merkle trees. */
-export const TREES = 'trees';
-
-/** Of a node whose replicas can move, and that answers a `survey`. */
-export const MOVES = 'moves';
-
-/** Of a node that tells its load, and moves leaders by heat. */
-export const LOAD = 'load';
-
-/** Of a node that reads topologies whose members change, and answers `take-stock`. */
-export const MEMBERS = 'members';
-
-/** Of a node that votes on the topology, and reads agreed documents. */
-export const VOTES = 'votes';
-
-/** Of a node that takes the tables of a partition in slices. */
-export const TABLES = 'tables';
-
-/** Of a node to which forwarded commands name arcs, and not partitions. */
-export const ARCS = 'arcs';
 
 /** The node answers `ask-time`. */
 export const TIME = 'time';
 
-/** Of a node that has users, and exchanges them. It is announced beside `FEATURES`: an embedded node has none. */
+/** The node has users and exchanges them. Announced in addition to `FEATURES`, because an embedded node has none. */
 export const USERS = 'users';
 
+/** Every release with leaders has these. This one assumes them, but announces them because earlier releases check. */
+const BASELINE = ['gossip', 'trees', 'moves', 'load', 'members', 'votes', 'tables', 'arcs'];
+
 /** The features that a node announces. */
-export const FEATURES: readonly string[] = [LEADERS, GOSSIP, TREES, MOVES, LOAD, MEMBERS, VOTES, TABLES, ARCS, TIME];
+export const FEATURES: readonly string[] = [LEADERS, ...BASELINE, TIME];
 
 export function leadersDiffer(a: PeerIdentity, b: PeerIdentity): boolean {
   return a.features.includes(LEADERS) !== b.features.includes(LEADERS);

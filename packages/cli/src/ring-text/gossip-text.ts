@@ -6,7 +6,7 @@ type MemberStatus = NonNullable<Status['ring']>['members'][number];
 
 /** Names a member that is marked down, and says since when it has been silent. */
 export function silenceProblem({ node, gossip }: MemberStatus): string[] {
-  if (gossip?.gossips !== true || gossip.health !== 'down') return [];
+  if (gossip?.health !== 'down') return [];
   // The node that answers may have started after the member fell silent.
   const span = `${durationText(gossip.silentMs / 1000)} or more`;
   return [

@@ -38,7 +38,7 @@ export function statusText(view: ClusterView): string {
       EXCHANGES: own && (exchanges.join(', ') || 'none yet'),
       ...(hasTls && { CERTIFICATE: own && certificateCell(own) }),
       UP: own && durationText(own.uptimeSeconds),
-      GOSSIP: gossip?.gossips === true ? gossip.health : undefined,
+      GOSSIP: gossip?.health,
     };
   });
   const problems = problemsOf(view);

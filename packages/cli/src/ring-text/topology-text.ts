@@ -20,7 +20,6 @@ export function votersText(report: VotersReport): string {
     ['Voters', report.voters],
     ['No answer', report.silent],
     ['Lost their disks', report.doubtful],
-    ['Run an earlier release', report.outdated],
   ] as const;
   const lines = lists.flatMap(([title, names]) => (names.length === 0 ? [] : [`${title}: ${names.join(', ')}`]));
   return `${[...lines, verdictOf(report)].join('\n')}\n`;
@@ -30,8 +29,6 @@ function verdictOf({ verdict, silent, newVoters }: VotersReport): string {
   switch (verdict) {
     case 'needless':
       return 'Nothing to recover: enough voters answer to change the topology.';
-    case 'outdated':
-      return 'Members of an earlier release cannot vote. Upgrade them first.';
     case 'impossible':
       return 'No member that answers trusts its disk. Start every member, with an empty directory if its disk is gone.';
     case 'possible':

@@ -39,8 +39,6 @@ export interface GossipParts {
   readonly clock: Pick<Clock, 'monotonicMs' | 'wallMs'>;
   readonly random: Random;
   readonly probe: Probe;
-  /** False for a member whose release lacks gossip: it is neither pinged nor accused. */
-  gossips(actor: number): boolean;
   send(to: number, message: GossipMessage): void;
   /** The entry of another member has changed. */
   onChange(entry: Entry, before: Entry): void;
@@ -96,7 +94,7 @@ export class Gossip {
     if (this.#list.get(from) === undefined) return;
     const outdated = entries.filter((told) => this.#take(told, from)).map(({ actor }) => actor);
     if (type === 'ping') this.#send(from, 'ack', third, outdated);
-    if (type === 'report' || this.#list.get(third) === undefined || !this.#parts.gossips(third)) return;
+    if (type === 'report' || this.#list.get(third) === undefined) return;
     if (type === 'ack') this.#send(third, 'report', from, [from]);
     if (type === 'probe' && this.#helped < MOST_HELPED) {
       this.#helped += 1;
@@ -138,7 +136,7 @@ export class Gossip {
     for (const actor of this.#list.successors) {
       if (alive === WATCHED || watches.size === MOST_WATCHED) break;
       const { health } = this.#list.get(actor) as Entry;
-      if (health === 'down' || !this.#parts.gossips(actor)) continue;
+      if (health === 'down') continue;
       if (health === 'alive') alive += 1;
       watches.set(actor, this.#watches.get(actor) ?? new Watch(this.#awakeMs(), ROUND_MS));
     }
@@ -172,7 +170,7 @@ export class Gossip {
     for (let draw = 0; draw < Math.min(count * DRAWS, successors.length) && drawn.size < count; draw += 1) {
       const at = isSmall ? (first + draw) % successors.length : this.#parts.random.below(successors.length);
       const actor = successors[at] as number;
-      if (fits(this.#list.get(actor) as Entry) && this.#parts.gossips(actor)) drawn.add(actor);
+      if (fits(this.#list.get(actor) as Entry)) drawn.add(actor);
     }
     return [...drawn];
   }

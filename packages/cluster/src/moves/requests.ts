@@ -21,8 +21,8 @@ export type ChangeRequest =
   | { readonly kind: 'weight'; readonly node: string; readonly weight: number }
   | { readonly kind: 'rebalance' };
 
-/** `unknown`: no such node or change. `outdated`: a member's release. `unavailable`: another try may succeed. */
-export type RefusalCode = 'unknown' | 'invalid' | 'copies' | 'room' | 'outdated' | 'unavailable';
+/** `unknown`: no such node or change. `unavailable`: another try may succeed. */
+export type RefusalCode = 'unknown' | 'invalid' | 'copies' | 'room' | 'unavailable';
 
 /** The message says what would do instead. */
 export class ChangeRefusal extends TopologyError {

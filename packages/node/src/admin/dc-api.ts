@@ -1,6 +1,5 @@
 /** Data centres for `torc dc`: `docs/operating/data-centres.md`. The names of the fields are published, in its JSON. */
 import type { Clock } from '@torc/base/ports/clock';
-import { MEMBERS } from '@torc/base/ports/transport';
 import { planChange, replicaBytesOf, type Stock } from '@torc/cluster/moves/change-plan';
 import { type DcChange, dcChangeOf, type DcRequest, startDcChange } from '@torc/cluster/moves/dc-requests';
 import { ChangeRefusal } from '@torc/cluster/moves/requests';
@@ -113,12 +112,9 @@ export class DcApi {
   }
 
   async #look({ action }: DcRequest): Promise<Look> {
-    const { changes, mover, peers, ring } = this.#member;
-    const lacksFeature = (actor: number): boolean => actor !== ring.actor && !peers.hasFeature(actor, MEMBERS);
+    const { changes, mover, ring } = this.#member;
     const [voters, stocks] = await Promise.all([changes.plan(), mover.inquiries.takeStock([])]);
     if (voters === undefined) throw new ChangeRefusal('unavailable', 'the topology keeps changing: try again');
-    const old = ring.topology.members.find(({ actor }) => !voters.silent.includes(actor) && lacksFeature(actor));
-    if (old !== undefined) throw new ChangeRefusal('outdated', `${old.id} runs an earlier release: upgrade it first`);
     const unsound = [...voters.silent, ...voters.doubtful];
     return {
       stocks: new Map([...stocks].map(([actor, stock]) => [ring.member(actor)?.id ?? '', stock])),

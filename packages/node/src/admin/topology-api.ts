@@ -19,12 +19,12 @@ export interface TopologyHistory {
 
 export interface VotersReport {
   readonly epoch: number;
-  /** As in `VotersPlan`; `outdated`: it would leave running members behind that cannot read the new document. */
-  readonly verdict: VotersPlan['verdict'] | 'outdated';
+  readonly verdict: VotersPlan['verdict'];
   readonly voters: readonly string[];
-  /** The members that give no vote, without those of an earlier release. */
+  /** The members that give no vote. */
   readonly silent: readonly string[];
   readonly doubtful: readonly string[];
+  /** Always empty. The field is published. */
   readonly outdated: readonly string[];
   /** Empty unless a recovery is `possible`. */
   readonly newVoters: readonly string[];
@@ -49,17 +49,14 @@ export class TopologyApi {
     const { changes } = this.#member;
     const plan = await changes.plan();
     if (plan === undefined) return undefined;
-    const { base } = plan;
-    const { outdated } = changes;
-    const verdict = plan.verdict !== 'needless' && outdated.length > 0 ? 'outdated' : plan.verdict;
-    const silent = plan.silent.filter((actor) => !outdated.includes(actor));
+    const { base, silent, verdict } = plan;
     return {
       epoch: base.epoch,
       verdict,
       voters: namesOf(base, base.voters),
       silent: namesOf(base, silent),
       doubtful: namesOf(base, plan.doubtful),
-      outdated: namesOf(base, outdated),
+      outdated: [],
       newVoters: verdict === 'possible' ? namesOf(base, plan.voters) : [],
     };
   }
@@ -68,7 +65,7 @@ export class TopologyApi {
   async recover(gone: readonly string[]): Promise<boolean> {
     const { changes, ring } = this.#member;
     const actors = ring.topology.members.filter(({ id }) => gone.includes(id)).map(({ actor }) => actor);
-    return actors.length === new Set(gone).size && changes.outdated.length === 0 && changes.recover(actors);
+    return actors.length === new Set(gone).size && changes.recover(actors);
   }
 }
 

@@ -28,7 +28,7 @@ export interface AntiEntropyParts extends LeaderTreesParts {
   wake(): void;
 }
 
-/** How a follower compares with its leader. `unknown`: it is down, behind, damaged or of a release without trees. */
+/** How a follower compares with its leader. `unknown`: it is down, behind or damaged. */
 export type FollowerVerdict =
   | { readonly follower: number; readonly verdict: 'equal' | 'unknown' }
   | {

@@ -2,7 +2,6 @@
  * Tells a leader which ranges a follower lacks that was away for longer than the backlog goes back. Partitions wait in
  * line for each follower, and a few are compared at a time.
  */
-import { TREES } from '@torc/base/ports/transport';
 import type { Comparison } from '@torc/cluster/replication/changes';
 import { ALL_DIFFERS } from '@torc/cluster/replication/protocol-context';
 import { runAside } from '@torc/storage/run-aside';
@@ -39,7 +38,7 @@ export class CatchUp {
 
   /** Called from within the protocol's turn, so nothing is read or committed before this returns. */
   compare(partition: number, follower: number): Comparison {
-    if (!this.#parts.peers.hasFeature(follower, TREES) || this.#isSmall(partition)) return ALL_DIFFERS;
+    if (!this.#parts.peers.isConnected(follower) || this.#isSmall(partition)) return ALL_DIFFERS;
     const line = this.#lines.get(follower) ?? { waiting: new Map<number, Open>(), running: 0 };
     this.#lines.set(follower, line);
     // One that still waits belongs to a copy that broke off, and nobody looks at it again.

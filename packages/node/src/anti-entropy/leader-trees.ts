@@ -5,7 +5,6 @@
  * takes its snapshot, and sends the request behind those frames, all in one step.
  */
 import type { Random } from '@torc/base/ports/random';
-import { TREES } from '@torc/base/ports/transport';
 import { compareTerms } from '@torc/cluster/replication/term';
 import { Descent } from '@torc/cluster/merkle/descent';
 import { type KeyDifference, keyDifferences } from '@torc/cluster/merkle/key-differences';
@@ -90,9 +89,8 @@ export class LeaderTrees {
   }
 
   #begin(follower: number, ask: Ask & TreeSubject): Promise<PeerReply | NoReply> {
-    const isAble = this.#parts.peers.hasFeature(follower, TREES);
     const isLevel = this.#parts.leadership()?.care.levelFollowers(ask.partition).includes(follower) === true;
-    return isAble && isLevel === ask.isLevel ? this.#ask(follower, ask, READ_MS) : Promise.resolve('unreachable');
+    return isLevel === ask.isLevel ? this.#ask(follower, ask, READ_MS) : Promise.resolve('unreachable');
   }
 
   async #descend(

@@ -6,7 +6,6 @@
  * when the load or that node is gone.
  */
 import type { Timer } from '@torc/base/ports/clock';
-import { LOAD } from '@torc/base/ports/transport';
 import { NO_STEERING, SPREAD, spreadLeaders, type Steering } from '@torc/cluster/balancing/spread-leaders';
 import { runAside } from '@torc/storage/run-aside';
 import type { Steer } from '@torc/wire/peer/load-messages';
@@ -106,17 +105,12 @@ export class HeatBalancer {
     if (told.size === 0 && this.#steering.size === 0) return;
     const leaders = Array.from(told, ([partition, node]) => ({ partition, node }));
     this.received({ leaders });
-    for (const { actor } of ring.topology.members) {
-      if (peers.hasFeature(actor, LOAD)) peers.send(actor, { kind: 'steer', stamp: stamps.last, leaders });
-    }
+    for (const { actor } of ring.topology.members) peers.send(actor, { kind: 'steer', stamp: stamps.last, leaders });
   }
 
   #plan(loads: ReadonlyMap<number, MemberLoad>): Steering {
-    const { peers, ring } = this.#parts;
+    const { ring } = this.#parts;
     const { members } = ring.topology;
-    // A node that was not told would hand the partition back to its preferred replica, again and again.
-    const isUntold = (actor: number): boolean => peers.isConnected(actor) && !peers.hasFeature(actor, LOAD);
-    if (members.some(({ actor }) => isUntold(actor))) return NO_STEERING;
     if ([...loads.values()].some(({ refusesSteering }) => refusesSteering)) return NO_STEERING;
     // A member that leads nothing has a reason: it has just started, is about to stop, or its disk is full.
     const nodes = members.map(({ actor }) => actor).filter((actor) => (loads.get(actor)?.leads ?? 0) > 0);

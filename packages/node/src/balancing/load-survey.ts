@@ -2,7 +2,6 @@
 import { DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
-import { LOAD } from '@torc/base/ports/transport';
 import type { Engine } from '@torc/storage/engine';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { Load } from '@torc/wire/peer/load-messages';
@@ -49,11 +48,11 @@ export class LoadSurvey {
     return Promise.resolve(this.#own() ?? refused('stopped', 'this node does not serve clients'));
   }
 
-  /** Undefined: it does not answer in time, or runs a release that tells no load. */
+  /** Undefined if the member does not answer in time. */
   async of(actor: number): Promise<MemberLoad | undefined> {
     const { clock, peers, ring } = this.#parts;
     if (actor === ring.actor) return this.#own();
-    if (peers.isDown(actor) || !peers.hasFeature(actor, LOAD)) return undefined;
+    if (peers.isDown(actor)) return undefined;
     const answer = await peers.ask(actor, { kind: 'ask-load' }, clock.monotonicMs() + ANSWER_MS);
     return typeof answer !== 'string' && answer.kind === 'load' ? answer : undefined;
   }

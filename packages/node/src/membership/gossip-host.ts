@@ -26,7 +26,7 @@ export interface GossipHostParts {
 /** A member as gossip shows it. The names of the fields are published, in `torc status --json`. */
 export interface GossipStatus {
   readonly health: Health;
-  /** False: its release lacks gossip, and its health says only whether this node reaches it. */
+  /** Always true. The field is published. */
   readonly gossips: boolean;
   /** The names of the members that saw its heartbeat counter stand still. */
   readonly accusers: readonly string[];
@@ -54,13 +54,12 @@ export class GossipHost {
   #sentBytes = 0;
 
   constructor(parts: GossipHostParts) {
-    const { clock, peers, ring } = parts;
+    const { clock, ring } = parts;
     this.#parts = parts;
     this.#beganMs = clock.monotonicMs();
     this.#gossip = new Gossip({
       ...parts,
       actor: ring.actor,
-      gossips: (actor) => peers.gossips(actor),
       send: (to, message) => this.#send(to, message),
       onChange: (entry, before) => this.#changed(entry, before),
     });
@@ -86,13 +85,12 @@ export class GossipHost {
   }
 
   statusOf(actor: number): GossipStatus {
-    const { clock, peers, ring } = this.#parts;
+    const { clock, ring } = this.#parts;
     const isSelf = actor === ring.actor;
-    const gossips = isSelf || peers.gossips(actor);
-    const entry = (gossips ? this.#gossip.entryOf(actor) : undefined) ?? unheardEntry(actor);
+    const entry = this.#gossip.entryOf(actor) ?? unheardEntry(actor);
     return {
-      health: !gossips && peers.isDown(actor) ? 'down' : entry.health,
-      gossips,
+      health: entry.health,
+      gossips: true,
       accusers: entry.accusers.map((accuser) => ring.member(accuser)?.id ?? String(accuser)).sort(),
       incarnation: entry.incarnation,
       heartbeat: entry.counter,

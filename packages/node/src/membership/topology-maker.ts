@@ -1,10 +1,9 @@
 /**
  * Makes new topologies on a member: through the voters, or through the fixed authority until they have taken over.
  *
- * The authority hands over when every member announces that it can vote. Its last document has a format that earlier
- * releases cannot read, so a node that is downgraded afterwards can never act as the authority again.
+ * The authority hands over once it is connected to every member. Its last document has a format that releases
+ * without voters cannot read, so a node that is downgraded afterwards can never act as the authority again.
  */
-import { VOTES } from '@torc/base/ports/transport';
 import { decodeRequest, encodeReply } from '@torc/cluster/agreement/codec';
 import type { Vote } from '@torc/cluster/agreement/messages';
 import { Proposer } from '@torc/cluster/agreement/proposer';
@@ -59,13 +58,6 @@ export class TopologyMaker implements TopologyChanges {
     return recoveryStatus.state === 'sound' && this.makers[0] === ring.actor;
   }
 
-  /** The connected members that run a release without voters. */
-  get outdated(): readonly number[] {
-    const { ring, peers } = this.#parts;
-    const actors = ring.topology.members.map(({ actor }) => actor);
-    return actors.filter((actor) => peers.isConnected(actor) && !peers.hasFeature(actor, VOTES));
-  }
-
   propose(change: TopologyChange, deadlineMs: number): Promise<boolean> {
     if (!isAgreed(this.#parts.ring.topology)) return this.#authority.propose(change, deadlineMs);
     return this.#announced(() => this.#proposer.propose(change, deadlineMs));
@@ -112,7 +104,7 @@ export class TopologyMaker implements TopologyChanges {
   round(): void {
     const { clock, ring, peers } = this.#parts;
     if (isAgreed(ring.topology) || this.#isHandingOver || !this.isLeading) return;
-    const canVote = (actor: number): boolean => actor === ring.actor || peers.hasFeature(actor, VOTES);
+    const canVote = (actor: number): boolean => actor === ring.actor || peers.isConnected(actor);
     const isTime = ({ members }: Topology): boolean => members.every(({ actor }) => canVote(actor));
     if (!isTime(ring.topology)) return;
     const author = { by: ring.self?.id ?? '', wallMs: clock.wallMs() };

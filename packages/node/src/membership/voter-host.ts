@@ -3,7 +3,6 @@ import { DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
-import { VOTES } from '@torc/base/ports/transport';
 import { decodeReply, encodeRequest, encodeVote } from '@torc/cluster/agreement/codec';
 import type { AgreementHost, Trust } from '@torc/cluster/agreement/host';
 import type { AgreementReply, AgreementRequest, Vote } from '@torc/cluster/agreement/messages';
@@ -59,8 +58,6 @@ async function ask(
   request: AgreementRequest,
   deadlineMs: number,
 ): Promise<AgreementReply | undefined> {
-  // An earlier release would close the connection.
-  if (!peers.hasFeature(actor, VOTES)) return undefined;
   const reply = await peers.ask(actor, { kind: 'ask-voter', body: encodeRequest(request) }, deadlineMs);
   return typeof reply !== 'string' && reply.kind === 'voted' ? decoded(() => decodeReply(reply.body)) : undefined;
 }

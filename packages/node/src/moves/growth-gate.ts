@@ -2,7 +2,6 @@
  * Whether a ring may take the format that lets members change. Earlier releases cannot read it, so it is taken with the
  * first request that needs it, and a ring can be rolled back until then.
  */
-import { MEMBERS } from '@torc/base/ports/transport';
 import { ChangeRefusal } from '@torc/cluster/moves/requests';
 import { canGrow, GROWTH_FORMAT, isAgreed } from '@torc/cluster/topology/topology';
 import type { GossipHost } from '../membership/gossip-host.ts';
@@ -29,9 +28,6 @@ export async function requireGrowth(parts: GateParts, excused: readonly string[]
   for (const { actor, id } of topology.members) {
     const isUp = actor === ring.actor || (peers.isConnected(actor) && !peers.isDown(actor));
     if (!isUp && excused.includes(id)) continue;
-    if (isUp && actor !== ring.actor && !peers.hasFeature(actor, MEMBERS)) {
-      throw new ChangeRefusal('outdated', `${id} runs a release whose members are fixed: upgrade it first`);
-    }
     const isKnown = surveys === undefined && (gossip.statusOf(actor).facts?.formatNumber ?? 0) >= GROWTH_FORMAT;
     if (!isUp && !isKnown) {
       const why = `${id} does not answer, and the first change of a ring needs every member: start it, or replace it`;

@@ -1,6 +1,5 @@
-/** Asks all members at once, this one too. Those that are down, lack the feature or are late give no answer. */
+/** Asks all members at once, this one too. Those that are down or late give no answer. */
 import type { Clock } from '@torc/base/ports/clock';
-import { MEMBERS, MOVES } from '@torc/base/ports/transport';
 import type { Survey, Surveyed, TakeStock } from '@torc/wire/peer/move-messages';
 import type { Answer } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -49,12 +48,12 @@ export class Inquiries {
   }
 
   async survey(partitions: readonly number[]): Promise<Surveys> {
-    const answers = await this.#askAll({ kind: 'survey', partitions }, MOVES);
+    const answers = await this.#askAll({ kind: 'survey', partitions });
     return new Map(answers.flatMap(([actor, answer]) => (answer.kind === 'surveyed' ? [[actor, answer]] : [])));
   }
 
   async takeStock(partitions: readonly number[]): Promise<Stocks> {
-    const answers = await this.#askAll({ kind: 'take-stock', partitions }, MEMBERS);
+    const answers = await this.#askAll({ kind: 'take-stock', partitions });
     return new Map(answers.flatMap(([actor, answer]) => (answer.kind === 'stock' ? [[actor, answer]] : [])));
   }
 
@@ -68,12 +67,12 @@ export class Inquiries {
     }
   }
 
-  async #askAll(inquiry: Inquiry, feature: string): Promise<(readonly [number, Answer])[]> {
+  async #askAll(inquiry: Inquiry): Promise<(readonly [number, Answer])[]> {
     const { clock, peers, ring } = this.#parts;
     const deadlineMs = clock.monotonicMs() + WITHIN_MS;
     const answers: (readonly [number, Answer])[] = [];
     const ask = async (actor: number): Promise<void> => {
-      if (actor !== ring.actor && (peers.isDown(actor) || !peers.hasFeature(actor, feature))) return;
+      if (actor !== ring.actor && peers.isDown(actor)) return;
       const answer = await (actor === ring.actor ? this.serve(inquiry) : peers.ask(actor, inquiry, deadlineMs));
       if (typeof answer !== 'string') answers.push([actor, answer]);
     };

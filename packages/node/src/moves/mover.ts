@@ -7,7 +7,6 @@
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
-import { MOVES } from '@torc/base/ports/transport';
 import { hasEnds, nextEnd } from '@torc/cluster/moves/change-ends';
 import { hasSpares, type HomePlan, homePlanKey, homePlanOf } from '@torc/cluster/moves/home';
 import { type MoveFlaws, nextSteps, type Reports, type Situation, unsettled } from '@torc/cluster/moves/next-steps';
@@ -122,7 +121,7 @@ export class Mover {
     const { changes, clock, peers, ring, spareAfterMs } = this.#parts;
     const { members } = ring.topology;
     if (!isAgreed(ring.topology) || spareAfterMs === Number.POSITIVE_INFINITY) return;
-    if (!members.every(({ actor }) => actor === ring.actor || peers.hasFeature(actor, MOVES))) return;
+    if (!members.every(({ actor }) => actor === ring.actor || peers.isConnected(actor))) return;
     if (!hasSpares(this.#homePlanOf(ring.topology))) return;
     const answers = await this.inquiries.survey([]);
     if (this.#isClosed || !members.every(({ actor }) => answers.get(actor)?.hasOldCopies === false)) return;

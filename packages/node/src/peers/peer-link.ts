@@ -9,8 +9,6 @@ export interface Link {
   readonly address: string;
   connection: Connection | undefined;
   isOpen: boolean;
-  /** False: the peer ran a release without gossip when it was last reached. */
-  gossips: boolean;
   /** Something was sent in this round, or gossip doubts the peer: it is asked for a sign of life. */
   isWanted: boolean;
   backoffMs: number;
@@ -19,7 +17,7 @@ export interface Link {
 }
 
 export function closedLink(actor: number, address: string, backoffMs: number): Link {
-  const state = { connection: undefined, isOpen: false, gossips: true, isWanted: false, retry: undefined };
+  const state = { connection: undefined, isOpen: false, isWanted: false, retry: undefined };
   return { actor, address, backoffMs, waiting: new Map(), ...state };
 }
 

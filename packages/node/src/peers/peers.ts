@@ -4,11 +4,11 @@
  * Requests go out on the connection that this node opened; replies come back on it. What a peer asks comes in on the
  * connection that the peer opened. Nothing is retried here: a request whose connection is lost may have been carried out.
  *
- * A beat asks a peer for a sign of life. It goes only to peers that are in use, that owe an answer, or that lack gossip.
+ * A beat asks a peer for a sign of life. It goes only to peers that are in use or owe an answer.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Random } from '@torc/base/ports/random';
-import { type Connection, type ConnectionHandler, GOSSIP, type Transport } from '@torc/base/ports/transport';
+import type { Connection, ConnectionHandler, Transport } from '@torc/base/ports/transport';
 import { CodecError } from '@torc/base/errors';
 import type { SilenceDetector } from '@torc/cluster/failure/detector';
 import { ROUND_MS } from '@torc/cluster/gossip/gossip';
@@ -153,14 +153,10 @@ export class Peers {
     return this.#links.get(actor)?.connection?.peer?.features.includes(feature) === true;
   }
 
-  gossips(actor: number): boolean {
-    return this.#links.get(actor)?.gossips === true;
-  }
-
-  /** Sends gossip, but not to a release that would close the connection for it. */
+  /** Unlike `send`, this does not mark the peer as in use. */
   gossip(actor: number, body: Uint8Array, wantsAnswer: boolean): void {
     const link = this.#links.get(actor);
-    if (link?.connection === undefined || !link.isOpen || !link.gossips) return;
+    if (link?.connection === undefined || !link.isOpen) return;
     this.#send(link.connection, { kind: 'gossip', stamp: this.#parts.stamps.last, body });
     if (wantsAnswer) this.#asked(link);
   }
@@ -240,7 +236,6 @@ export class Peers {
       opened: () => {
         if (memberActor(this.#parts.ring.topology, connection.peer) !== link.actor) return connection.close();
         link.isOpen = true;
-        link.gossips = connection.peer?.features.includes(GOSSIP) === true;
         this.unlike.delete(link.actor);
         this.#heard(link.actor);
         this.#sendBeat(link);
@@ -374,7 +369,7 @@ export class Peers {
     this.#round = clock.setTimer(ROUND_MS, () => {
       this.#roundSoon();
       for (const link of this.#links.values()) {
-        if (!link.isOpen || !link.gossips || detector.owesAnswer(link.actor)) this.#sendBeat(link);
+        if (!link.isOpen || detector.owesAnswer(link.actor)) this.#sendBeat(link);
       }
       this.#parts.round();
       // A ping of gossip does for a beat.

@@ -6,7 +6,7 @@
  * 2. A node that has joined since this node's topology is asked for its own, and is heard on its next connection.
  */
 import type { Connection, ConnectionHandler, PeerIdentity } from '@torc/base/ports/transport';
-import { canGrow, memberNamed, type Topology } from '@torc/cluster/topology/topology';
+import { memberNamed, type Topology } from '@torc/cluster/topology/topology';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { RingView } from '../membership/ring-view.ts';
 import type { StampSource } from '../time/stamp-source.ts';
@@ -18,11 +18,10 @@ export function actorFeature(actor: number): string {
   return `${ACTOR}${actor}`;
 }
 
-/** Undefined: the peer is no member. Earlier releases announce no number, and are known by name while members are fixed. */
+/** Undefined unless the peer's name and actor number are those of one member. */
 export function memberActor(topology: Topology, peer: PeerIdentity | undefined): number | undefined {
   const actor = memberNamed(topology, peer?.node ?? '')?.actor;
-  const announced = announcedBy(peer);
-  return announced === actor || (announced === undefined && !canGrow(topology)) ? actor : undefined;
+  return announcedBy(peer) === actor ? actor : undefined;
 }
 
 export interface StrangerParts {

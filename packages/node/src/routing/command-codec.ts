@@ -23,7 +23,7 @@ export interface SentCommand {
   /** Counts how often it was sent: only the end of the last attempt is its end. */
   readonly attempt: number;
   readonly partition: number;
-  /** Travels in the place of the partition, to nodes that know arcs: they may count partitions otherwise. */
+  /** Sent in place of the partition, because the receiver may number partitions differently during a split. */
   readonly arc?: number;
   /** The stamp of the node that was asked, when it first sent the command to a leader that may have run it. */
   readonly firstSent: number;
@@ -76,7 +76,7 @@ export interface ResultsMessage {
   readonly results: readonly SentEnd[];
 }
 
-export function encodeCommands({ commands, life, sentMs }: CommandsMessage, knowsArcs = false): Uint8Array {
+export function encodeCommands({ commands, life, sentMs }: CommandsMessage): Uint8Array {
   let room = HEAD_BYTES;
   for (const { body } of commands) room += HEAD_BYTES + body.length;
   const writer = new ByteWriter(room);
@@ -91,7 +91,7 @@ export function encodeCommands({ commands, life, sentMs }: CommandsMessage, know
     writer.u8(levelNumber(level));
     writer.varint(count);
     writer.varint(attempt);
-    writer.varint(knowsArcs ? (arc ?? partition) : partition);
+    writer.varint(arc ?? partition);
     writer.varint(firstSent);
     writer.varint(withinMs);
     writer.varint(body.length);

@@ -1,6 +1,5 @@
 /** Commands and their ends between this node and others: gathered during a turn, and sent in few messages at its end. */
 import type { Clock } from '@torc/base/ports/clock';
-import { ARCS } from '@torc/base/ports/transport';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { Peers } from '../peers/peers.ts';
 import { encodeCommands, encodeResults, HEAD_BYTES, type SentCommand, type SentEnd } from './command-codec.ts';
@@ -11,7 +10,7 @@ const MESSAGE_BYTES = 512 * 1024;
 
 export interface ForwardingParts {
   readonly clock: Clock;
-  readonly peers: Pick<Peers, 'send' | 'sendBack' | 'hasFeature'>;
+  readonly peers: Pick<Peers, 'send' | 'sendBack'>;
   readonly stamps: Pick<StampSource, 'last'>;
   readonly life: number;
 }
@@ -62,7 +61,7 @@ export class Forwarding {
       this.#leaving.delete(to);
       const sentMs = Math.floor(this.clocks.at(to, sinceMs));
       const unsent = sendAll(commands, (some) => {
-        const body = encodeCommands({ type: 'commands', life, sentMs, commands: some }, peers.hasFeature(to, ARCS));
+        const body = encodeCommands({ type: 'commands', life, sentMs, commands: some });
         return peers.send(to, { kind: 'run', stamp: stamps.last, body });
       });
       if (unsent.length > 0) onUnsent(to, unsent);

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { PeerIdentity } from '@torc/base/ports/transport';
-import { withHomePlan } from '@torc/cluster/moves/home';
 import { firstTopology } from '../../src/membership/first-topology.ts';
 import { actorFeature, memberActor } from '../../src/peers/strangers.ts';
 
@@ -14,10 +13,6 @@ function peer(node: string, ...features: string[]): PeerIdentity {
 test('a peer is a member by its name and its actor number', () => {
   assert.equal(memberActor(FIXED, peer('n1', actorFeature(1))), 1);
   assert.equal(memberActor(FIXED, peer('n1', actorFeature(2))), undefined);
+  assert.equal(memberActor(FIXED, peer('n1')), undefined);
   assert.equal(memberActor(FIXED, peer('n2', actorFeature(1))), undefined);
-});
-
-test('an earlier release is a member by its name, until members may change', () => {
-  assert.equal(memberActor(FIXED, peer('n1')), 1);
-  assert.equal(memberActor(withHomePlan(FIXED), peer('n1')), undefined);
 });

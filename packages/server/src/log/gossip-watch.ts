@@ -17,7 +17,7 @@ export class GossipWatch {
     if (denials > this.#denials) this.#log.emit('accusation-denied', { denials });
     this.#denials = denials;
     for (const { actor, node: peer, gossip } of members) {
-      if (gossip?.gossips !== true) continue;
+      if (gossip === undefined) continue;
       const { accusers, health, silentMs } = gossip;
       const spell = this.#down.get(actor) ?? new Spell();
       this.#down.set(actor, spell);

@@ -18,8 +18,6 @@ export interface FillOptions {
   readonly planted?: readonly PlantedBug[];
   /** How often a member crashes while tables are under way. */
   readonly crashes?: number;
-  /** Features that the filled member lacks, like an earlier release. */
-  readonly lacks?: readonly string[];
 }
 
 export interface FillResult {
@@ -27,12 +25,7 @@ export interface FillResult {
   readonly reached: ReadonlyMap<string, number>;
 }
 
-export async function runFilledReplica({
-  crashes = 0,
-  lacks = [],
-  planted = [],
-  seed,
-}: FillOptions): Promise<FillResult> {
+export async function runFilledReplica({ crashes = 0, planted = [], seed }: FillOptions): Promise<FillResult> {
   const random = new SimRandom(seed).fork('filled replica');
   const violations: string[] = [];
   const always = ['small-ranges-go-as-tables'];
@@ -54,7 +47,6 @@ export async function runFilledReplica({
     await world.settle(change(key));
     if (at % 100 === 99) for (const { running } of [first, second]) await world.settle(running.node.engine.flush());
   }
-  filled.lacks = lacks;
   filled.loseDisk();
   const load = { isOver: false };
   const clients = Array.from({ length: 3 }, async () => {

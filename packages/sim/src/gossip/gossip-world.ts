@@ -83,7 +83,6 @@ export class GossipWorld {
       clock: { monotonicMs: () => this.nowMs, wallMs: () => this.nowMs + node.wallOffsetMs },
       random: this.random.fork(`node ${actor} at ${this.nowMs}`),
       probe: this.#probe,
-      gossips: () => true,
       send: (to, message) => this.#send(node, this.node(to), message),
       onChange: (entry, before) => {
         if (entry.health !== before.health) this.onHealth(actor, entry);

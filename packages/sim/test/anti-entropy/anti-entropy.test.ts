@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes, printableText } from '@torc/base/bytes';
-import { TREES } from '@torc/base/ports/transport';
 import { encodeRecord } from '@torc/base/record/codec';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { FollowerVerdict } from '@torc/node/anti-entropy/anti-entropy';
@@ -12,7 +11,7 @@ import { EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { runReturningFollower } from '../../src/bugs/returning-follower.ts';
 import { recordAt } from '../../src/cluster/sim-runner.ts';
 import { LATEST, type Story } from '../cluster/story.ts';
-import { assertHeld, damage, isLevel, rangeOfKey, start, startRing, underLoad, writeAll } from '../recovery/ring.ts';
+import { assertHeld, damage, isLevel, rangeOfKey, startRing, underLoad } from '../recovery/ring.ts';
 
 const KEY = 'key-7';
 
@@ -146,27 +145,6 @@ test('a follower that is down, or whose block is damaged, is never called equal'
   assert.equal((await check(ring, 'verify'))[follower], 'equal');
   story.sim(follower).crash('process');
   assert.equal((await check(ring, 'verify'))[follower], 'unknown');
-});
-
-test('a follower whose release lacks trees is sent none of their messages, and is copied whole', async (t) => {
-  const ring = await ringOf('older release');
-  const { story, follower, leader } = ring;
-  const { network } = story.world;
-  const open = network.open.bind(network);
-  t.mock.method(network, 'open', (options: Parameters<typeof open>[0]) => {
-    const features = options.identity.features.filter((feature) => feature !== TREES);
-    return open({ ...options, identity: { ...options.identity, features } });
-  });
-  story.sim(follower).crash('process');
-  const large = 'b'.repeat(10_000);
-  await writeAll(story, leader, large);
-  await start(story, follower);
-  const served = t.mock.method(story.node(follower).leaders.antiEntropy.follower, 'serve');
-  await story.until(() => isLevel(story));
-  assertHeld(story, follower, large);
-  assert.equal(story.probe.counts.get('leader: a follower is copied'), 1);
-  assert.equal((await check({ ...ring, leader: story.leader(KEY) as string }, 'verify'))[follower], 'unknown');
-  assert.equal(served.mock.callCount(), 0);
 });
 
 test('a follower does not compare its partition', async () => {

@@ -1,7 +1,6 @@
 /** Members come and go in a simulated ring. The checkers of epochs and placements watch every step. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MEMBERS } from '@torc/base/ports/transport';
 import { decodeTopology } from '@torc/cluster/topology/codec';
 import { memberOf } from '@torc/cluster/topology/topology';
 import { GrowthApi } from '@torc/node/admin/growth-api';
@@ -220,14 +219,4 @@ test('a member that was down while all that it knew were replaced learns the top
   await story.world.settle(sleeper.start());
   await story.until(() => isWhole(sleeper.member) && sleeper.running.ring.epoch === story.world.topology.epoch);
   await settles(story, 'a3 b c d');
-});
-
-test('beside a release with fixed members the topology keeps its format', async () => {
-  const story = await ringOf(3, { lacks: [MEMBERS] });
-  const answer = await at(story, 'a1', (growth) => growth.apply({ kind: 'add', node: joiner('b') }));
-  assert.deepEqual(answer, {
-    refused: 'outdated',
-    message: 'a2 runs a release whose members are fixed: upgrade it first',
-  });
-  assert.equal(story.world.topology.formatNumber, 2);
 });

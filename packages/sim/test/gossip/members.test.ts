@@ -1,11 +1,11 @@
-/** Gossip on whole members: its verdicts, what it costs, and members of a release that lacks it. */
+/** Gossip on whole members: its verdicts and its cost. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { type Connection, GOSSIP } from '@torc/base/ports/transport';
+import type { Connection } from '@torc/base/ports/transport';
 import { decodeMessage } from '@torc/wire/peer/codec';
 import { SimConnection } from '../../src/network/connection.ts';
 import type { Story } from '../cluster/story.ts';
-import { assertRead, isLevel, start, startRing, writeAll } from '../recovery/ring.ts';
+import { start, startRing, writeAll } from '../recovery/ring.ts';
 
 function healthOf(story: Story, at: string, id: string): string {
   return story.node(at).gossip.statusOf(story.sim(id).actor).health;
@@ -61,25 +61,4 @@ test('an idle ring of twelve sends no beats, and each node learns of a silent me
   story.cutOff('a12');
   const others = story.world.members.slice(0, -1);
   await story.until(() => others.every(({ running }) => running.peers.isDown(12)), 3500);
-});
-
-test('a member whose release lacks gossip is sent none, and is held alive exactly while it answers', async (t) => {
-  const story = await startRing('older release');
-  const { network } = story.world;
-  const open = network.open.bind(network);
-  story.sim('a3').crash('process');
-  t.mock.method(network, 'open', (options: Parameters<typeof open>[0]) => {
-    const features = options.identity.features.filter((feature) => feature !== GOSSIP);
-    return open({ ...options, identity: { ...options.identity, features } });
-  });
-  await start(story, 'a3');
-  t.mock.method(story.node('a3').gossip, 'round', () => {});
-  const sent = tap(t);
-  await story.until(() => isLevel(story));
-  await story.world.pass(15_000);
-  await assertRead(story, 'a3', 'a');
-  assert.ok(sent.includes('a3 beat') && !sent.includes('a3 gossip'));
-  assert.deepEqual([healthOf(story, 'a1', 'a3'), story.node('a1').peers.isDown(3)], ['alive', false]);
-  story.cutOff('a3');
-  await story.until(() => healthOf(story, 'a1', 'a3') === 'down', 1100);
 });

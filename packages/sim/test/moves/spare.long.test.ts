@@ -1,7 +1,6 @@
 /** Stories of spares that take the replicas of a member that is away, and give them back. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { MOVES } from '@torc/base/ports/transport';
 import { moveStatus } from '@torc/node/admin/move-status';
 import { compactAll } from '../../src/cluster/compact-all.ts';
 import { unhealed } from '../../src/cluster/healed.ts';
@@ -177,24 +176,6 @@ describe('a spare', () => {
       await ring.healed();
       assert.equal(ring.story.probe.counts.get('moves: add'), undefined, ids.join());
     }
-  });
-
-  it('takes nothing while a member runs a release whose replicas cannot move', async () => {
-    const members = nodesOf('a', 4).map((member) => ({ ...member, rack: 'r' }));
-    const story = await Story.start({
-      seed: 'older',
-      members,
-      copies: 3,
-      partitionBits: 2,
-      spareAfterMs: WAIT_MS,
-      absent: ['a3'],
-    });
-    story.sim('a3').lacks = [MOVES];
-    await story.world.settle(story.sim('a3').start());
-    await story.world.pass(3000);
-    story.sim('a4').crash('process');
-    await story.world.pass(15_000);
-    assert.equal(story.probe.counts.get('moves: add'), undefined);
   });
 
   it('takes nothing before every member was there once', async () => {

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { TABLES } from '@torc/base/ports/transport';
 import { runFilledReplica } from '../../src/bugs/filled-replica.ts';
 
 test('an empty replica is filled with tables while clients write, and needs no comparison', async () => {
@@ -16,10 +15,4 @@ test('a fill goes on after crashes of either side', async () => {
     assert.deepEqual(violations, [], `seed ${seed}`);
     assert.ok(reached.has('range-imported'), `seed ${seed}`);
   }
-});
-
-test('a release that takes no tables is filled with records', async () => {
-  const { reached, violations } = await runFilledReplica({ seed: 1, lacks: [TABLES] });
-  assert.deepEqual(violations, []);
-  assert.equal(reached.get('range-imported'), undefined);
 });

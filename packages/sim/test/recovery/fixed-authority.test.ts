@@ -1,20 +1,22 @@
-/** A ring is upgraded node by node from a release whose first voter, a1, changes the topology alone. */
+/** Until the voters take over, the first voter, a1, changes the topology alone. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import { VOTES } from '@torc/base/ports/transport';
+import { test, type TestContext } from 'node:test';
 import { isAgreed } from '@torc/cluster/topology/topology';
+import { TopologyMaker } from '@torc/node/membership/topology-maker';
 import type { Story } from '../cluster/story.ts';
 import { assertHeld, assertRead, isLevel, replaceDisks, restart, start, startRing } from './ring.ts';
 
-const EARLIER = { hasFixedAuthority: true, lacks: [VOTES] };
 const FIVE = ['a1', 'a2', 'a3', 'a4', 'a5'];
 
-async function upgrade(story: Story, ...ids: readonly string[]): Promise<void> {
-  for (const id of ids) {
-    story.sim(id).lacks = [];
-    story.sim(id).crash('process');
-    await start(story, id);
-  }
+/** A ring whose authority does not hand over before `allowHandOver` is called. */
+async function ringWithAuthority(
+  t: TestContext,
+  seed: string,
+  nodes = 3,
+): Promise<{ story: Story; allowHandOver: () => void }> {
+  const { mock } = t.mock.method(TopologyMaker.prototype, 'round', () => {});
+  const story = await startRing(seed, { hasFixedAuthority: true, nodes, copies: nodes });
+  return { story, allowHandOver: () => mock.restore() };
 }
 
 function agreeing({ world }: Story): string[] {
@@ -27,10 +29,10 @@ function numbersAt(story: Story, id: string): number[] {
   return story.node(id).ring.topology.classes.flatMap(({ placements }) => placements.map(({ number }) => number));
 }
 
-test('the authority rebuilds disks until the last member is upgraded, and then hands over', async () => {
-  const story = await startRing('upgrade', EARLIER);
+test('the authority rebuilds disks, and then hands over', async (t) => {
+  const { story, allowHandOver } = await ringWithAuthority(t, 'upgrade');
   for (const id of ['a2', 'a1']) {
-    await upgrade(story, id);
+    await restart(story, id);
     await story.until(() => isLevel(story));
     await replaceDisks(story, id);
     await story.until(() => isLevel(story));
@@ -39,7 +41,7 @@ test('the authority rebuilds disks until the last member is upgraded, and then h
   await story.world.pass(3000);
   assert.deepEqual(agreeing(story), []);
   const numbers = numbersAt(story, 'a1');
-  await upgrade(story, 'a3');
+  allowHandOver();
   await story.until(() => agreeing(story).length === 3);
   assert.deepEqual(numbersAt(story, 'a3'), numbers, 'no partition needs an election for it');
   assert.deepEqual(
@@ -51,23 +53,23 @@ test('the authority rebuilds disks until the last member is upgraded, and then h
   await assertRead(story, 'a1', 'a');
 });
 
-test('upgraded voters make no document while the earlier authority is down', async () => {
-  const story = await startRing('authority down', { ...EARLIER, nodes: 5, copies: 5 });
+test('the voters make no document while the authority is down', async (t) => {
+  const { story, allowHandOver } = await ringWithAuthority(t, 'authority down', 5);
   const { epoch } = story.node('a2').ring;
   story.sim('a1').crash('process');
-  await upgrade(story, 'a2', 'a3', 'a4', 'a5');
+  allowHandOver();
   await replaceDisks(story, 'a5');
   await story.world.pass(5000);
   assert.deepEqual([story.node('a2').ring.epoch, story.node('a5').recoveryStatus.state], [epoch, 'suspect']);
-  await upgrade(story, 'a1');
+  await start(story, 'a1');
   await story.until(() => isLevel(story) && agreeing(story).length === 5);
   assertHeld(story, 'a5', 'a');
 });
 
-test('an operator replaces an earlier authority that is gone for good', async () => {
-  const story = await startRing('authority gone', EARLIER);
+test('an operator replaces an authority that is gone for good', async (t) => {
+  const { story, allowHandOver } = await ringWithAuthority(t, 'authority gone');
   story.sim('a1').crash('process');
-  await upgrade(story, 'a2', 'a3');
+  allowHandOver();
   await story.until(() => ['a2', 'a3'].every((id) => story.node(id).recoveryStatus.state === 'sound'));
   assert.equal(await story.world.settle(story.node('a2').changes.recover([1])), true);
   await story.until(() => agreeing(story).length === 2);
@@ -75,14 +77,12 @@ test('an operator replaces an earlier authority that is gone for good', async ()
   await assertRead(story, 'a3', 'a');
 });
 
-test('an authority that lost its disk waits for the one member that heard of its hand-over', async () => {
-  const story = await startRing('half handed over', { ...EARLIER, nodes: 5, copies: 5 });
+test('an authority that lost its disk waits for the one member that heard of its hand-over', async (t) => {
+  const { story, allowHandOver } = await ringWithAuthority(t, 'half handed over', 5);
   const { epoch } = story.node('a1').ring;
-  await upgrade(story, 'a1', 'a2', 'a3', 'a4');
-  await restart(story, 'a1');
   let cut: { heal(): void } | undefined;
   story.node('a1').ring.onChange(() => void (cut ??= story.cutOff('a1', 'a2')));
-  await upgrade(story, 'a5');
+  allowHandOver();
   await story.until(() => agreeing(story).length === 2);
   for (const id of FIVE) story.sim(id).crash('process');
   cut?.heal();
@@ -95,8 +95,8 @@ test('an authority that lost its disk waits for the one member that heard of its
   assert.deepEqual(agreeing(story), FIVE);
 });
 
-test('an authority that lost its disk gives no number again that only its disk had', async () => {
-  const story = await startRing('twice', EARLIER);
+test('an authority that lost its disk gives no number again that only its disk had', async (t) => {
+  const { story } = await ringWithAuthority(t, 'twice');
   const { epoch } = story.node('a1').ring;
   let cut: { heal(): void } | undefined;
   story.node('a1').ring.onChange(() => void (cut ??= story.cutOff('a1')));

@@ -3,7 +3,6 @@
  * is read from one snapshot, bucket by bucket, and its slices are paced as `catch-up`.
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
-import { TABLES } from '@torc/base/ports/transport';
 import type { Transfer, TransferOrder } from '@torc/cluster/replication/changes';
 import { bucketAt, type KeyRange } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
@@ -60,7 +59,7 @@ export class TableSender {
 
   suit(follower: number): boolean {
     const { node, peers } = this.#parts;
-    return peers.hasFeature(follower, TABLES) && node.engine.parts.shelf.liveBytes >= this.#sizes.leastBytes;
+    return peers.isConnected(follower) && node.engine.parts.shelf.liveBytes >= this.#sizes.leastBytes;
   }
 
   /** Called from within the protocol's turn, so nothing is read or committed before this returns. */
