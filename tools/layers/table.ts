@@ -45,14 +45,6 @@ export const layers: readonly Layer[] = [
     entries: ['main.ts'],
   },
   {
-    name: 'dashboard',
-    about: 'what people see',
-    imports: ['client', 'wire'],
-    testsMay: ['server', 'base'],
-    pure: false,
-    entries: ['main.ts'],
-  },
-  {
     name: 'server',
     about: 'sockets, files, signals, workers: the I/O shell',
     imports: ['node', 'storage', 'wire', 'base'],

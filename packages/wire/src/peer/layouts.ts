@@ -82,7 +82,7 @@ const reached = list(struct<ReachedPlacement>({ partition: u32, placement: u32 }
 /** No `struct`, since the flag of the topology stands apart from it, in front of the text. */
 function refusal(): Field<Body<'refused'>> {
   type Head = Omit<Body<'refused'>, 'topology'> & { readonly hasTopology: boolean };
-  const head = struct<Head>({ ...reply, code: oneOf(PEER_REFUSAL_CODES, 'refusal code'), hasTopology: flag, text });
+  const head = struct<Head>({ ...reply, code: oneOf(PEER_REFUSAL_CODES, 'refusal code', 2), hasTopology: flag, text });
   return {
     bytes: ({ topology, ...rest }) =>
       head.bytes({ ...rest, hasTopology: false }) + (topology === undefined ? 0 : document.bytes(topology)),

@@ -53,10 +53,8 @@ export interface ListedKeys extends Reply {
   readonly keys: readonly Uint8Array[];
 }
 
-/** In this order from 1 in the format: a new code goes to the end. */
+/** Numbered from 2 in this order, so a new code goes to the end. Code 1 is reserved. */
 export const PEER_REFUSAL_CODES = [
-  /** The request named an older placement than the receiver's, which is attached. */
-  'placement-changed',
   /** The request named a newer placement, or a bucket that the receiver does not know yet. */
   'placement-unknown',
   /** The receiver holds no replica of the partition. */

@@ -27,7 +27,7 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
   refused: {
     kind: 'refused',
     ...reply,
-    code: 'placement-changed',
+    code: 'placement-unknown',
     text: 'the placement is 4',
     topology: asciiBytes('document'),
   },
