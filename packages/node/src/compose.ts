@@ -6,6 +6,7 @@
  * node is the only replica of every partition and always leads: a durable batch is committed. Such a node can be given
  * a membership later, while it serves.
  */
+import type { NodeListener, NodeParts } from './node-parts.ts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from './options.ts';
 import { assert } from '@torc/base/assert';
 import { DiskError, Refusal } from '@torc/base/errors';
@@ -26,7 +27,7 @@ import { ExpirySweep } from './expiry/expiry-sweep.ts';
 import { Expirer } from './store/expirer.ts';
 import { resetMarks } from './replication/copies/reset-marks.ts';
 import { Keyspace } from './store/keyspace.ts';
-import { TorcNode, type NodeListener, type NodeParts } from './node.ts';
+import { TorcNode } from './node.ts';
 import { Pacer } from './pacing/pacer.ts';
 import { ExpiryClock, saveExpiryTime } from './time/expiry-clock.ts';
 import { sleep } from './time/sleep.ts';

@@ -4,7 +4,7 @@ import { pid } from 'node:process';
 import { SILENT_PROBE } from '@torc/base/ports/probe';
 import type { NodePorts } from '@torc/node/compose';
 import { SupersededError } from '@torc/node/membership/start-check';
-import type { NodeListener } from '@torc/node/node';
+import type { NodeListener } from '@torc/node/node-parts';
 import { DEFAULT_NODE_OPTIONS, MAX_VALUE_BYTES, type NodeOptions } from '@torc/node/options';
 import type { EngineOptions } from '@torc/storage/options';
 import type { RecoveryReport } from '@torc/storage/recovery';

@@ -12,7 +12,7 @@ import { isForgettable } from '@torc/storage/compaction/forget-rule';
 import type { KeyRange } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import type { NodeParts } from '../node.ts';
+import type { NodeParts } from '../node-parts.ts';
 import { SLICE_MS } from '../pacing/pacer.ts';
 import type { WorkKind } from '../pacing/shares.ts';
 import { hullOf, isBelow } from '../store/ranges.ts';

@@ -10,7 +10,7 @@ import { Descent } from '@torc/cluster/merkle/descent';
 import { type KeyDifference, keyDifferences } from '@torc/cluster/merkle/key-differences';
 import type { MerkleTree } from '@torc/cluster/merkle/tree';
 import type { TreeSubject } from '@torc/wire/peer/tree-messages';
-import type { NodeParts } from '../node.ts';
+import type { NodeParts } from '../node-parts.ts';
 import type { Ask, NoReply, PeerReply } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { Digests } from './digests.ts';

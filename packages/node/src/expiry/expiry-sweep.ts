@@ -11,7 +11,7 @@ import { EngineKey } from '@torc/storage/key';
 import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
 import { runAside } from '@torc/storage/run-aside';
-import type { NodeParts } from '../node.ts';
+import type { NodeParts } from '../node-parts.ts';
 import { SLICE_MS } from '../pacing/pacer.ts';
 import { sleep } from '../time/sleep.ts';
 import { type ExpiryScope, standaloneScope } from './expiry-scope.ts';

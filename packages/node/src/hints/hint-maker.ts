@@ -17,8 +17,8 @@ import { PRUNE_ABOVE_ENTRIES } from '@torc/base/record/prune';
 import type { TorcRecord } from '@torc/base/record/record';
 import { highestKnown, writeRecord } from '@torc/base/record/write';
 import type { EngineKey } from '@torc/storage/key';
+import type { NodeParts } from '../node-parts.ts';
 import { textOfKey } from '../replication/copies/hint-records.ts';
-import type { NodeParts } from '../node.ts';
 import { requireFewSiblings } from '../store/record-store.ts';
 import type { NextVersion } from '../store/views.ts';
 

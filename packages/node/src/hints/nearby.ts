@@ -4,8 +4,8 @@ import { runAside } from '@torc/storage/run-aside';
 import type { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
+import type { NodeParts } from '../node-parts.ts';
 import type { HintRecords } from '../replication/copies/hint-records.ts';
-import type { NodeParts } from '../node.ts';
 import { NOBODY } from '../store/record-putter.ts';
 import type { Gathered } from './gathered.ts';
 

@@ -5,8 +5,8 @@
 import type { VersionVector } from '@torc/base/record/version-vector';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { EngineKey } from '@torc/storage/key';
+import type { NodeParts } from '../node-parts.ts';
 import type { Records } from '../store/keyspace.ts';
-import type { NodeParts } from '../node.ts';
 import type { NextVersion, ReadView } from '../store/views.ts';
 import { type Gathered, listOf } from './gathered.ts';
 import type { HintedWrite } from './hint-maker.ts';

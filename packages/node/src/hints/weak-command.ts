@@ -13,6 +13,7 @@ import type { Hints } from '@torc/cluster/hints/hints';
 import type { CommandName } from '@torc/cluster/replication/messages';
 import { isMet, type WeakDemand } from '@torc/cluster/quorum/demand';
 import type { EngineKey } from '@torc/storage/key';
+import type { NodeParts } from '../node-parts.ts';
 import { Keyspace } from '../store/keyspace.ts';
 import {
   type CommandResult,
@@ -21,7 +22,6 @@ import {
   type RequestOutcome,
   unknownOutcome,
 } from '../request.ts';
-import type { NodeParts } from '../node.ts';
 import { rejected } from '../outcome.ts';
 import { Gathered, listOf } from './gathered.ts';
 import type { HintMaker } from './hint-maker.ts';

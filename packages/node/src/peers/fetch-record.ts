@@ -2,14 +2,19 @@
 import { DamageError, DiskError } from '@torc/base/errors';
 import { encodeRecord } from '@torc/base/record/codec';
 import { EngineKey } from '@torc/storage/key';
-import type { TorcNode } from '../node.ts';
+import type { NodeParts } from '../node-parts.ts';
 import { refused, type Answer } from './peer-request.ts';
 
-export async function fetchRecord(node: TorcNode, bucket: number, key: Uint8Array): Promise<Answer> {
+/** The part of `TorcNode` that a fetch uses. */
+interface FetchedNode extends Pick<NodeParts, 'buckets' | 'engine' | 'keyspace'> {
+  load(keys: readonly EngineKey[]): Promise<void>;
+}
+
+export async function fetchRecord(node: FetchedNode, bucket: number, key: Uint8Array): Promise<Answer> {
   if (!node.buckets.some(({ db }) => db === bucket)) return refused('placement-unknown', 'there is no such bucket');
   try {
     await node.load([new EngineKey().aim(bucket, key, 0, key.length)]);
-    const record = node.withLoaded(() => node.keyspace.record(bucket, key, 0, key.length));
+    const record = node.engine.withLoaded(() => node.keyspace.record(bucket, key, 0, key.length));
     return record === undefined ? { kind: 'fetched' } : { kind: 'fetched', record: encodeRecord(record) };
   } catch (error) {
     if (error instanceof DamageError) return refused('damaged', error.message);

@@ -15,7 +15,7 @@ import type { CommandName, Hint } from '@torc/cluster/replication/messages';
 import type { Position } from '@torc/cluster/replication/position';
 import { EMPTY_COPY } from '@torc/cluster/replication/replica';
 import { copyKeys } from '@torc/storage/commit-log/entry-keys';
-import type { NodeParts } from '../node.ts';
+import type { NodeParts } from '../node-parts.ts';
 import { RecordPutter } from '../store/record-putter.ts';
 import { keyList, keysIn } from './copies/change-list.ts';
 import { DroppedPartitions } from './copies/dropped-partitions.ts';

@@ -16,7 +16,7 @@ import type { Facts } from '@torc/cluster/gossip/messages';
 import type { Leadership } from '@torc/cluster/leadership';
 import type { ForgetRule } from '@torc/storage/compaction/forget-rule';
 import { runAside } from '@torc/storage/run-aside';
-import type { NodeParts } from '../node.ts';
+import type { NodeParts } from '../node-parts.ts';
 import { saveExpiryTime } from '../time/expiry-clock.ts';
 
 /** A step costs a few syncs on each node, so there are ten in a grace period, within these bounds. */

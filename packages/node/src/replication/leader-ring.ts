@@ -21,7 +21,7 @@ import { NO_OVERVIEW, type Overview } from '@torc/cluster/replication/overview';
 import type { Term } from '@torc/cluster/replication/term';
 import type { Level } from '@torc/base/level';
 import { AntiEntropy, type AntiEntropyParts } from '../anti-entropy/anti-entropy.ts';
-import type { NodeParts } from '../node.ts';
+import type { NodeParts } from '../node-parts.ts';
 import type { Deadlines } from '../time/deadlines.ts';
 import { rejected, type Rejected } from '../outcome.ts';
 import { decoded } from '../peers/decoded.ts';

@@ -7,9 +7,9 @@
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import { arcOf } from '@torc/cluster/ring/doubling';
+import type { Engine } from '@torc/storage/engine';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { LeaderRing } from '../replication/leader-ring.ts';
-import type { TorcNode } from '../node.ts';
 import { positionRange } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 import { refused, type Answer, type Ask } from '../peers/peer-request.ts';
@@ -31,10 +31,17 @@ const NOT_HERE = refused('not-replica', 'this node does not answer for the parti
 
 export type KeysAsk = Extract<Ask, { kind: 'list-keys' }>;
 
+/** The part of `TorcNode` that a scan uses. */
+interface ScannedNode {
+  readonly engine: Engine;
+  isLive(walk: RecordWalk): boolean;
+  whileOpen<T>(work: Promise<T>): Promise<T>;
+}
+
 export interface ScanParts {
   readonly clock: Clock;
   readonly ring: RingView;
-  readonly node: TorcNode;
+  readonly node: ScannedNode;
   readonly leaders: LeaderRing;
   readonly cursors: Cursors;
 }
@@ -118,7 +125,7 @@ async function walkPage({ clock, cursors, node }: ScanParts, ask: KeysAsk, deadl
         records += 1;
         if (records % PAUSE_EVERY !== 0) continue;
         if (page.length > 2 * PEER_LIMITS.pageEntries) return refused('too-busy', 'too many keys share a cursor');
-        await node.pause();
+        await node.engine.pause();
         if (clock.monotonicMs() >= deadlineMs) return refused('expired', 'the deadline has passed');
       }
     }

@@ -5,7 +5,7 @@
 import { siblingCount, winnerIsTombstone } from '@torc/base/record/single';
 import { EngineKey, type KeyRange } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
-import type { NodeParts } from '../node.ts';
+import type { NodeParts } from '../node-parts.ts';
 import { RecordWalk } from './record-walk.ts';
 import { NextVersion, ReadView } from './views.ts';
 

@@ -13,7 +13,8 @@ import { Scheduler } from '@torc/sim/scheduler';
 import { EngineKey } from '@torc/storage/key';
 import { storageJobs } from '@torc/storage/jobs';
 import { compose } from '../../src/compose.ts';
-import type { NodeListener, TorcNode } from '../../src/node.ts';
+import type { NodeListener } from '../../src/node-parts.ts';
+import type { TorcNode } from '../../src/node.ts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '../../src/options.ts';
 import { NextVersion, ReadView } from '../../src/store/views.ts';
 

@@ -3,7 +3,8 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Socket } from 'node:net';
-import type { NodeListener, TorcNode } from '@torc/node/node';
+import type { TorcNode } from '@torc/node/node';
+import type { NodeListener } from '@torc/node/node-parts';
 import type { CommandRunner } from '@torc/node/request';
 import type { RespLimits } from '@torc/wire/resp/limits';
 import { diskUse } from '../directory/disk-use.ts';

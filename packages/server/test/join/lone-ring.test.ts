@@ -6,7 +6,7 @@ import { compose, type NodePorts } from '@torc/node/compose';
 import type { Member, Membership } from '@torc/node/member';
 import { enrol } from '@torc/node/membership/enrol';
 import { readIdentity } from '@torc/node/membership/identity-file';
-import type { NodeListener } from '@torc/node/node';
+import type { NodeListener } from '@torc/node/node-parts';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { SimClock } from '@torc/sim/clock';
 import { SimDisk } from '@torc/sim/disk/disk';

@@ -1,6 +1,7 @@
 /** The real server and the real node in a simulated world: virtual time, one simulated disk, sockets without a network. */
 import { compose, type NodePorts } from '@torc/node/compose';
-import type { NodeListener, TorcNode } from '@torc/node/node';
+import type { TorcNode } from '@torc/node/node';
+import type { NodeListener } from '@torc/node/node-parts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { SimClock } from '@torc/sim/clock';

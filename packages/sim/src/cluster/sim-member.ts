@@ -3,8 +3,8 @@
  */
 import { assert } from '@torc/base/assert';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
+import type { NodeListener } from '@torc/node/node-parts';
 import type { NodeOptions } from '@torc/node/options';
-import type { NodeListener } from '@torc/node/node';
 import { compose } from '@torc/node/compose';
 import type { Member, Membership } from '@torc/node/member';
 import type { Topology } from '@torc/cluster/topology/topology';

@@ -4,7 +4,8 @@ import { TorcError } from '@torc/client/api/errors';
 import { errorOf, unknownOf } from '@torc/client/driver/answers';
 import type { Channel, Request } from '@torc/client/driver/channel';
 import type { NodePorts } from '@torc/node/compose';
-import type { NodeListener, TorcNode } from '@torc/node/node';
+import type { TorcNode } from '@torc/node/node';
+import type { NodeListener } from '@torc/node/node-parts';
 import { EmbeddedServer } from '@torc/server/resp/embedded-server';
 import { failureOf } from './failures.ts';
 

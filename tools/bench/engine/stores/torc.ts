@@ -6,7 +6,8 @@
  */
 import { SILENT_PROBE } from '@torc/base/ports/probe';
 import { compose } from '@torc/node/compose';
-import type { NodeListener, ScanPlace, TorcNode } from '@torc/node/node';
+import type { ScanPlace, TorcNode } from '@torc/node/node';
+import type { NodeListener } from '@torc/node/node-parts';
 import { NextVersion, ReadView } from '@torc/node/store/views';
 import { SystemClock } from '@torc/server/ports/clock-system';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';

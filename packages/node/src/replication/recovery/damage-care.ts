@@ -12,7 +12,7 @@ import type { Leadership } from '@torc/cluster/leadership';
 import type { KeyRange } from '@torc/storage/key';
 import { runAside } from '@torc/storage/run-aside';
 import { damagedRanges, giveUpDamage, markDamage } from '@torc/storage/care/damage';
-import type { NodeParts } from '../../node.ts';
+import type { NodeParts } from '../../node-parts.ts';
 import { bucketRange, overlap } from '../../store/ranges.ts';
 import { LEADER_BUCKET } from '../copies/mark-records.ts';
 import type { EngineCopies } from '../engine-copies.ts';

@@ -3,7 +3,7 @@ import { Refusal } from '@torc/base/errors';
 import { DISK_FULL, type Hint, type HintMessage, type Message, STOPPING } from '@torc/cluster/replication/messages';
 import type { Leadership } from '@torc/cluster/leadership';
 import type { RecoveryStep, ReplicaReport } from '@torc/cluster/replication/recovery-plan';
-import type { NodeParts } from '../../node.ts';
+import type { NodeParts } from '../../node-parts.ts';
 import { SKEW_MS } from '../../peers/receive-message.ts';
 import type { RecoveryStatus } from '../../store/recovery-status.ts';
 import { placedHint } from '../copies/hint-records.ts';

@@ -13,7 +13,7 @@ import { isEmptyRange, RangeImport } from '@torc/storage/transfer/range-import';
 import { SliceRooms } from '@torc/storage/transfer/slice-rooms';
 import type { PutSlice } from '@torc/wire/peer/transfer-messages';
 import type { ReplicaParts } from '../../anti-entropy/replica-parts.ts';
-import type { NodeParts } from '../../node.ts';
+import type { NodeParts } from '../../node-parts.ts';
 import { type Answer, refused } from '../../peers/peer-request.ts';
 
 /** Ranges that arrive at a time, from all leaders together: each takes about 2 MiB. */

@@ -8,7 +8,7 @@ import { bucketAt, type KeyRange } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { runAside } from '@torc/storage/run-aside';
 import { hasTableBytes, RangeExport } from '@torc/storage/transfer/range-export';
-import type { NodeParts } from '../../node.ts';
+import type { NodeParts } from '../../node-parts.ts';
 import type { Peers } from '../../peers/peers.ts';
 import type { Partitions } from '../partitions.ts';
 

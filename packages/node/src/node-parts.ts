@@ -1,0 +1,44 @@
+/** The local parts of a node, which exist with or without a ring. `compose.ts` builds them. */
+import type { Clock } from '@torc/base/ports/clock';
+import type { Probe } from '@torc/base/ports/probe';
+import type { Engine } from '@torc/storage/engine';
+import type { Bucket } from './bucket.ts';
+import type { ExpirySweep } from './expiry/expiry-sweep.ts';
+import type { NodeLimits } from './options.ts';
+import type { Pacer } from './pacing/pacer.ts';
+import type { Expirer } from './store/expirer.ts';
+import type { Keyspace } from './store/keyspace.ts';
+import type { RecordStore } from './store/record-store.ts';
+import type { ExpiryClock } from './time/expiry-clock.ts';
+import type { StampSource } from './time/stamp-source.ts';
+
+/** The engine's events about batches, delivered after the node has handled them. */
+export interface NodeListener {
+  durable(batch: number): void;
+  refused(batch: number): void;
+  stopped(error: Error): void;
+  /** On a ring: unanswered writes in batches above this one may be undone. */
+  abandoned?(above: number): void;
+}
+
+export interface NodeIdentity {
+  /** Assigned once and never reused. It is the first half of every dot that this node creates. */
+  readonly actor: number;
+  /** The number of this start. */
+  readonly boot: number;
+}
+
+export interface NodeParts {
+  readonly ports: { readonly clock: Clock; readonly probe: Probe };
+  readonly clock: ExpiryClock;
+  readonly engine: Engine;
+  readonly pacer: Pacer;
+  readonly recordStore: RecordStore;
+  readonly expirer: Expirer;
+  readonly sweep: ExpirySweep;
+  readonly stamps: StampSource;
+  readonly keyspace: Keyspace;
+  readonly identity: NodeIdentity;
+  readonly limits: NodeLimits;
+  readonly buckets: readonly Bucket[];
+}
