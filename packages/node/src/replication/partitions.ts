@@ -7,7 +7,6 @@ import { partitionOf } from '@torc/base/position';
 import { arcOf, partitionOfArc, wantedBits } from '@torc/cluster/ring/doubling';
 import { CLASS_SHIFT } from '@torc/cluster/ring/partition-map';
 import { standInsOf } from '@torc/cluster/topology/stand-ins';
-import { PartitionNumbers } from '@torc/cluster/topology/partition-numbers';
 import type { Placement, Topology } from '@torc/cluster/topology/topology';
 import { bucketAt, type KeyRange } from '@torc/storage/key';
 import { positionRange } from '../store/ranges.ts';
@@ -23,18 +22,27 @@ export interface PartitionName {
   readonly index: number;
 }
 
-export class Partitions extends PartitionNumbers {
+export class Partitions {
   /** There are 2^this in each class. */
   readonly bits: number;
   readonly #arcBits: number;
+  /** By bucket: the number of the first partition of its class. */
+  readonly #firsts: number[] = [];
   readonly #topology: Topology;
   readonly #standIns = new Map<number, readonly number[]>();
 
   constructor(topology: Topology) {
-    super(topology);
+    const firsts = new Map(topology.classes.map(({ name }, i) => [name, i * PER_CLASS]));
+    for (const { db, placementClass } of topology.buckets) this.#firsts[db] = firsts.get(placementClass) ?? 0;
     this.bits = topology.partitionBits;
     this.#arcBits = wantedBits(topology);
     this.#topology = topology;
+  }
+
+  /** The partition of a key. Undefined if there is no such bucket. */
+  at(db: number, position: number): number | undefined {
+    const first = this.#firsts[db];
+    return first === undefined ? undefined : first + partitionOf(position, this.bits);
   }
 
   /** The arc of a key (`@torc/cluster/ring/doubling`). Undefined: there is no such bucket. */

@@ -7,15 +7,15 @@
  */
 import type { Level } from '@torc/base/level';
 import type { Leadership } from '@torc/cluster/leadership';
-import type { PartitionNumbers } from '@torc/cluster/topology/partition-numbers';
 import type { Engine } from '@torc/storage/engine';
+import type { Partitions } from '../replication/partitions.ts';
 import type { RunningCommand } from '../store/running-command.ts';
 import type { RequestCounts } from './request-counts.ts';
 
 export interface LocalParts {
   readonly engine: Engine;
   readonly running: RunningCommand;
-  readonly placing: { readonly partitions: PartitionNumbers };
+  readonly placing: { readonly partitions: Partitions };
   /** By partition: commands that wait for a leader. */
   readonly held: ReadonlyMap<number, unknown>;
   readonly counts: RequestCounts;
