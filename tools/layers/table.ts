@@ -114,9 +114,6 @@ export type FolderPair = readonly [string, string];
 
 /** Folders below `packages` that may import each other (`circles.ts`): six pairs at most. */
 export const toleratedCircles: readonly FolderPair[] = [
-  // The leader's shell owns the router, which runs commands on the leader's copies.
-  ['node/src/replication', 'node/src/routing'],
-  ['node/src/balancing', 'node/src/routing'],
   // The topology names the peers, and travels over their connections.
   ['node/src/membership', 'node/src/peers'],
   // Commands on all keys ask leaders; a forwarded transaction runs commands.
@@ -130,7 +127,6 @@ export const toleratedCircles: readonly FolderPair[] = [
 export const foldersWithLargeCircles: readonly string[] = [
   'cluster/src',
   'commands/src',
-  'node/src',
   'server/src/admin',
   'server/src/resp',
 ];

@@ -107,9 +107,9 @@ function throughLeaders(
 ): NodeListener {
   return {
     stopped: (error) => listener.stopped(error),
-    durable: (batch) => (role.isAlone ? listener.durable(batch) : leaders()?.durable(batch)),
+    durable: (batch) => (role.isAlone ? listener.durable(batch) : leaders()?.onDurable(batch)),
     refused: (batch) => {
-      leaders()?.refused();
+      leaders()?.onRefused();
       if (!role.isAlone) listener.abandoned?.(batch - 1);
       listener.refused(batch);
     },

@@ -1,24 +1,26 @@
-/** The replication of a node that is a member of a ring: its peers, the topology, leaders and followers. */
+/** Composes the parts that a node needs as a member of a ring: peers, topology, replication, routing and balancing. */
 import type { Disk } from '@torc/base/ports/disk';
 import type { Random } from '@torc/base/ports/random';
 import { FEATURES, type PeerIdentity, type Transport, USERS } from '@torc/base/ports/transport';
 import { SilenceDetector } from '@torc/cluster/failure/detector';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { StartName } from '@torc/wire/peer/messages';
+import { HeatBalancer } from './balancing/heat-balancer.ts';
+import { LeaderAffinity } from './balancing/leader-affinity.ts';
 import { LeaderScope } from './expiry/leader-scope.ts';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
-import { MemberHeat } from './balancing/member-heat.ts';
 import type { NodeListener, NodeParts } from './node-parts.ts';
+import { serveFetches } from './peers/fetch-record.ts';
 import { HorizonKeeper } from './replication/horizon-keeper.ts';
 import { SplitProposer } from './membership/split-proposer.ts';
 import { LeaderRing } from './replication/leader-ring.ts';
-import type { LeaderPlacement, WithoutMajority } from './request.ts';
+import type { LeaderPlacement, WithoutMajority, CommandRunner } from './request.ts';
+import { Router } from './routing/router.ts';
 import type { RecordStore } from './store/record-store.ts';
 import type { StampSource } from './time/stamp-source.ts';
 import type { TorcNode } from './node.ts';
 import { Deadlines } from './time/deadlines.ts';
 import { SKEW_MS } from './peers/receive-message.ts';
-import { peerListener } from './peer-listener.ts';
 import { Peers } from './peers/peers.ts';
 import { actorFeature } from './peers/strangers.ts';
 import { RingView } from './membership/ring-view.ts';
@@ -43,20 +45,20 @@ export interface Membership {
   readonly actor: number;
   /** The newest topology that is known at the start. */
   readonly topology: Topology;
-  /** The number of this start is at least this: where it is also kept beside the engine. */
+  /** A lower bound for the number of this start, if that is also stored outside the engine. */
   readonly boot?: number;
   /** The version of the program, which gossip tells the other members. */
   readonly release?: string;
   readonly hintPolicy?: HintPolicy | undefined;
   readonly withoutMajority?: WithoutMajority | undefined;
   readonly leaderPlacement?: LeaderPlacement | undefined;
-  /** So long a member is down before spares take its replicas. Infinite: they never do. */
+  /** Time that a member must be down before spares take its replicas. Infinity disables spares. */
   readonly spareAfterMs?: number | undefined;
-  /** Partitions double while there are fewer for each member: 16 at most, and without it. */
+  /** Partitions are split while there are fewer than this for each member. Default and maximum: 16. */
   readonly partitionsPerMember?: number | undefined;
-  /** So long it stays when it leaves and has no replica left, for its clients to go elsewhere. */
+  /** Time that a leaving member stays after its last replica has gone, so that its clients can move. */
   readonly drainMs?: number | undefined;
-  /** Of a node that clients log in to: kept the same as the other members'. */
+  /** The users, if clients log in to this node. They are kept in sync with the other members. */
   readonly users?: UsersReplica;
   /** Opens the connections of this start. The node closes them. */
   transport(identity: PeerIdentity): Transport;
@@ -74,11 +76,13 @@ export interface Member {
   readonly heard: HeardStarts;
   /** This is the first start of a directory that was restored from a backup. */
   readonly isRestored: boolean;
-  /** Begins when a server gives it a runner for commands. */
   readonly leaders: LeaderRing;
+  readonly router: Router;
   readonly scans: RingScan;
   readonly mover: Mover;
-  readonly heat: MemberHeat;
+  readonly heat: HeatBalancer;
+  /** From now on this member votes, leads and follows. `runner` executes the commands that reach it. */
+  begin(runner: CommandRunner): void;
   /** Hands its partitions over and ends its connections: the first step of `TorcNode.close`. */
   leave(): Promise<void>;
 }
@@ -94,28 +98,21 @@ interface Opened {
   readonly disk: Disk;
 }
 
-/** Begins to look for the node's peers. */
+/** Builds the parts of a member, each of which registers its own peer handlers, and connects to the peers. */
 export function joinRing(opened: Opened, membership: Membership): Member {
-  const { node, parts, files, start, listener, random } = opened;
+  const { node, parts, files, start, listener, random, disk } = opened;
   const { recordStore, stamps } = parts;
   const { clock, probe } = parts.ports;
+  const { withoutMajority = 'serve', leaderPlacement = 'follow-clients' } = membership;
+  const policy = membership.hintPolicy ?? DEFAULT_HINT_POLICY;
   const ring = ringView(parts, files);
   const detector = new SilenceDetector();
   const recoveryStatus = recoveryStatusOf(opened, ring, detector);
-  const { boot, life } = start;
-  const { clusterId } = ring.topology;
-  const name = ring.self?.id ?? '';
-  const transport = membership.transport({
-    clusterId,
-    node: name,
-    boot,
-    formatNumber: FORMAT_NUMBER,
-    features: [...FEATURES, actorFeature(ring.actor), ...(membership.users === undefined ? [] : [USERS])],
-  });
+  const transport = membership.transport(peerIdentity(ring, start, membership));
   const peerPorts = { clock, random: random.fork('peers'), transport };
   const deadlines = new Deadlines(clock);
-  const peers = new Peers(peerPorts, { ring, stamps, detector, deadlines, boot, ...peerListener(() => listening) });
-  const shared = { clock, probe, ring, peers, deadlines, recoveryStatus };
+  const peers = new Peers(peerPorts, { ring, stamps, detector, deadlines, boot: start.boot });
+  const shared = { clock, probe, node: parts, ring, peers, deadlines, recoveryStatus, leaderPlacement };
   const changes = new TopologyMaker({ ...shared, ...files, stamps, start, random: random.fork('votes') });
   const requests = new PlacementRequests({ clock, ring, peers, changes });
   const forgotDots = forgetting(stamps, recordStore);
@@ -125,25 +122,26 @@ export function joinRing(opened: Opened, membership: Membership): Member {
     listener.stopped(error);
   };
   const startCheck = new StartCheck({ ...shared, ...files, requests, start, forgotDots, forgetCopies, onSuperseded });
-  const { withoutMajority = 'serve', leaderPlacement = 'follow-clients' } = membership;
-  const policy = membership.hintPolicy ?? DEFAULT_HINT_POLICY;
-  const agreed = (batch: number): void => listener.durable(batch);
-  const abandoned = (above: number): void => listener.abandoned?.(above);
-  const leading = { requests, life, withoutMajority, leaderPlacement, policy, agreed, abandoned };
-  const leaders = new LeaderRing({ ...shared, ...leading, random: random.fork('trees') }, parts);
-  const cursors = new Cursors(clusterId);
-  const { gossip, horizon } = gossipOf(opened, { ring, peers, leaders }, policy, membership.release);
-  const others = (): number[] => ring.topology.members.map(({ actor }) => actor).filter((one) => one !== ring.actor);
+  const onCommitted = (batch: number): void => listener.durable(batch);
+  const onAbandoned = (above: number): void => listener.abandoned?.(above);
+  const leaders = new LeaderRing({ ...shared, requests, onCommitted, onAbandoned, random: random.fork('trees') });
+  const affinity = new LeaderAffinity(shared);
+  const router = new Router({ ...shared, leaders, affinity, life: start.life, withoutMajority, policy });
+  const core = { ring, peers, changes, recoveryStatus, leaders, router };
+  const { gossip, horizon } = gossipOf(opened, core, policy, membership.release);
+  const others = (): number[] => ring.others;
   const users = membership.users && new UsersExchange({ clock, peers, others, replica: membership.users });
-  const mover = moverOf(opened, { ring, peers, changes, gossip, leaders }, membership);
-  const heat = new MemberHeat({ ...parts, ...shared, disk: opened.disk, changes, gossip, leaders, leaderPlacement });
-  const splitProposer = new SplitProposer({ ...shared, changes, perMember: membership.partitionsPerMember });
-  const serving = { heat, splitProposer, gossip, mover, users, changes, startCheck, leaders };
-  const listening = { ...shared, ...serving, stamps, node, cursors };
-  parts.sweep.use(new LeaderScope({ ...shared, leaders }));
-  peers.begin();
-  startCheck.begin();
-  mover.begin();
+  const mover = moverOf(opened, { ...core, gossip }, membership);
+  const heat = new HeatBalancer({ ...parts, ...shared, ...core, disk, gossip, affinity });
+  const scans = new RingScan({ ...core, clock, node, cursors: new Cursors(ring.topology.clusterId) });
+  new SplitProposer({ ...shared, changes, perMember: membership.partitionsPerMember }).begin();
+  serveFetches(peers.handlers, node);
+  parts.sweep.use(new LeaderScope({ ...core, clock, expiryClock: parts.clock }));
+  for (const part of [peers, startCheck, mover]) part.begin();
+  const begin = (runner: CommandRunner): void => {
+    router.begin(runner);
+    leaders.begin();
+  };
   const leave = async (): Promise<void> => {
     mover.close();
     await leaders.recovery.handOver();
@@ -151,9 +149,13 @@ export function joinRing(opened: Opened, membership: Membership): Member {
     await transport.close();
     leaders.noteStop();
   };
-  const scans = new RingScan(listening);
-  const own = { scans, heat, horizon, users, heard: files.heard, isRestored: files.restored !== undefined, leave };
-  return { ...own, node, ring, changes, peers, gossip, recoveryStatus, leaders, mover };
+  const isRestored = files.restored !== undefined;
+  return { ...core, node, gossip, horizon, users, mover, heat, scans, heard: files.heard, isRestored, begin, leave };
+}
+
+function peerIdentity({ actor, self, topology }: RingView, { boot }: StartName, { users }: Membership): PeerIdentity {
+  const features = [...FEATURES, actorFeature(actor), ...(users === undefined ? [] : [USERS])];
+  return { clusterId: topology.clusterId, node: self?.id ?? '', boot, formatNumber: FORMAT_NUMBER, features };
 }
 
 function moverOf(
@@ -167,7 +169,7 @@ function moverOf(
 /** Gossip, and the horizon that rests on it. */
 function gossipOf(
   { parts, start, random, disk }: Opened,
-  { ring, peers, leaders }: Pick<Member, 'ring' | 'peers' | 'leaders'>,
+  { ring, peers, leaders, router }: Pick<Member, 'ring' | 'peers' | 'leaders' | 'router'>,
   policy: HintPolicy,
   release: string | undefined,
 ): Pick<Member, 'gossip' | 'horizon'> {
@@ -176,15 +178,14 @@ function gossipOf(
     node: parts,
     graceMs: policy.tombstoneGraceMs,
     leadership: () => leaders.trusted,
-    oldestUnanswered: () => leaders.router.oldestSent,
+    oldestUnanswered: () => router.oldestSent,
     others: () =>
-      ring.topology.members
-        .filter(({ actor }) => actor !== ring.actor)
-        .map(({ actor }) => gossip.statusOf(actor).facts)
+      ring.others
+        .map((actor) => gossip.statusOf(actor).facts)
         // A newer topology may have a member whose promise is missing here.
         .map((facts) => (facts !== undefined && facts.epoch > ring.epoch ? { ...facts, oldestStamp: 0 } : facts)),
   });
-  const facts = new OwnFacts({ clock, disk, ring, leaders, horizon, formatNumber: FORMAT_NUMBER, release });
+  const facts = new OwnFacts({ clock, disk, ring, leaders, router, horizon, formatNumber: FORMAT_NUMBER, release });
   const ports = { clock, probe, random: random.fork('gossip'), stamps: parts.stamps };
   const gossip: GossipHost = new GossipHost({ ...ports, ring, peers, boot: start.boot, facts: () => facts.read() });
   return { gossip, horizon };
@@ -195,7 +196,7 @@ function recoveryStatusOf({ parts, files, start }: Opened, ring: RingView, detec
   const status = new RecoveryStatus({
     probe,
     hasMet: () => files.starts.hasMet,
-    others: () => ring.topology.members.map(({ actor }) => actor).filter((other) => other !== ring.actor),
+    others: () => ring.others,
     isDown: (other) => detector.isDown(other, clock.monotonicMs()),
   });
   if (start.boot > 1 && (files.isMarked || parts.engine.recovery.gaps.length > 0)) status.suspect('marked');
@@ -204,8 +205,8 @@ function recoveryStatusOf({ parts, files, start }: Opened, ring: RingView, detec
 }
 
 /**
- * Dots that this node gave may be unknown to its disk, and to its ceiling of stamps. So the ceiling is durable above all of them before the
- * node is sound again: the next start begins there, and would otherwise extend an interval over what was forgotten.
+ * A disk that went back in time may not know dots that this node issued. Before the node is sound again, the stamp
+ * ceiling must be durable above all of them, or the next start would extend an interval over the forgotten dots.
  */
 function forgetting(stamps: StampSource, recordStore: RecordStore): () => boolean {
   let hasLeapt = false;

@@ -6,6 +6,7 @@ import type { Facts } from '@torc/cluster/gossip/messages';
 import type { HorizonKeeper } from './replication/horizon-keeper.ts';
 import type { LeaderRing } from './replication/leader-ring.ts';
 import type { RingView } from './membership/ring-view.ts';
+import type { Router } from './routing/router.ts';
 
 /** Load and free space are measured so often. */
 const MEASURE_MS = 5000;
@@ -15,6 +16,7 @@ export interface OwnFactsParts {
   readonly disk: Disk;
   readonly ring: RingView;
   readonly leaders: LeaderRing;
+  readonly router: Router;
   readonly horizon: HorizonKeeper;
   readonly formatNumber: number;
   readonly release: string | undefined;
@@ -47,7 +49,7 @@ export class OwnFacts {
   }
 
   #measure(nowMs: number): void {
-    const { read, write } = this.#parts.leaders.counts.routes;
+    const { read, write } = this.#parts.router.counts.routes;
     const commands = [...Object.values(read), ...Object.values(write)].reduce((sum, count) => sum + count, 0);
     this.#commandsPerSecond = Math.round((1000 * (commands - this.#commands)) / (nowMs - this.#measuredMs));
     this.#commands = commands;

@@ -5,8 +5,6 @@ import type { Level } from '@torc/base/level';
 import type { EngineKey } from '@torc/storage/key';
 import type { Keyspace } from './store/keyspace.ts';
 import type { Rejected } from './outcome.ts';
-import type { LocalCommands } from './routing/local-commands.ts';
-import type { Recovery } from './replication/recovery/recovery.ts';
 
 export { LEADER_PLACEMENTS, type LeaderPlacement } from '@torc/cluster/balancing/gathering';
 
@@ -69,10 +67,23 @@ export interface CommandRunner {
   plainKeys(body: Uint8Array): readonly EngineKey[] | undefined;
 }
 
+/** The fast path: a command that runs at once on its client's connection. */
+export interface LocalApi {
+  /** Whether the command that began last reads this node's copy. Its reply then waits for no commit. */
+  readonly readsCopy: boolean;
+  /** Whether a command on the key at this position may run here now. If so, `end` or `cancel` follows in this turn. */
+  begin(db: number, position: number, writes: boolean, level: Level): boolean;
+  /**
+   * The command has run, and its reply may be sent when its batch is committed. Returns false if it changed nothing and
+   * must be confirmed by a majority after all. `askedMs` is the monotonic clock at any time since the command arrived.
+   */
+  end(askedMs: number): boolean;
+  /** The command did nothing, because a key has to be loaded first. */
+  cancel(): void;
+}
+
 /** What a server asks of a node whose partitions have leaders. */
 export interface LeaderApi {
-  /** For `torc recover`. */
-  readonly recovery?: Pick<Recovery, 'reports' | 'recover'>;
   /** Undefined: there is no such bucket. */
   partitionAt(db: number, position: number): number | undefined;
   /** As `partitionAt`, of the part of the ring that a command names: keys of one arc stay together when partitions double. */
@@ -82,7 +93,7 @@ export interface LeaderApi {
   /** The node that leads more than its share for now, because nearly all clients ask there. */
   readonly gatheredAt?: number | undefined;
   /** For commands that need not go by way of `run`. */
-  readonly local: Pick<LocalCommands, 'begin' | 'end' | 'cancel' | 'readsCopy'>;
+  readonly local: LocalApi;
   /** The actor of the node that leads a partition, as far as this node knows. */
   leaderOf(partition: number): number | undefined;
 }

@@ -33,7 +33,7 @@ export class RingSide {
   constructor(member: Member, peers: PeerSide, runtime: NodeRuntime, options: ServeOptions) {
     const { log } = runtime;
     const { clock } = runtime.ports;
-    const { node, leaders } = member;
+    const { node, router: leaders } = member;
     const { keyScope = 'ring', multiOverSlots = 'each', redirect = 'off' } = options;
     const ring = new RingApi(member, clock);
     const mayJoin = (name: string): boolean => options.admit !== 'added' || this.#autoscaler?.expects(name) === true;

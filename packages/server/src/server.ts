@@ -166,7 +166,7 @@ export class TorcServer {
       const resp = new RespServer(node, ports.clock, { ...serving, access, ...(ring && { ringHost: ring.host }) });
       access.onAuthenticated = (address) => resp.ports.authenticated(address);
       runtime.server = resp;
-      node.member?.leaders.begin(resp.runner);
+      node.member?.begin(resp.runner);
       await access.users.join(node.member?.users);
       await resp.listen();
       taken.push(resp);
@@ -252,7 +252,7 @@ export class TorcServer {
       const member = begin();
       const side = new RingSide(member, peers, runtime, options);
       resp.enterRing(side.host);
-      member.leaders.begin(resp.runner);
+      member.begin(resp.runner);
       runtime.log.emit('ring-founded', { name: peering.node, peerPort: peering.address.peerPort });
       this.#serveAs(side);
       await users.join(member.users);

@@ -75,7 +75,7 @@ export class CopyCounts {
   #query(arc: number, level: number, deadlineMs: number): Promise<RequestOutcome> {
     const endMs = Math.min(deadlineMs, this.#clock.monotonicMs() + QUERY_MS);
     return new Promise((resolve) =>
-      this.#member.leaders.run({ arc, body: NO_BYTES, writes: false, level }, endMs, resolve),
+      this.#member.router.run({ arc, body: NO_BYTES, writes: false, level }, endMs, resolve),
     );
   }
 }

@@ -37,16 +37,16 @@ export async function explainOnRing(
     placement.replicas.map((replica) => heldAt(member, location, replica, key, deadlineMs)),
   );
   const replicas = placement.replicas.map((replica, at) => replicaLine(member, replica, at, held[at] as string));
-  const { leaders } = member;
-  const led = leaders.partitionAt(bucket, position) ?? 0;
+  const { leaders, router } = member;
+  const led = leaders.partitions.at(bucket, position) ?? 0;
   // A node without a replica learns the leader by asking.
-  if (!leaders.hasCopy(led)) await confirmLeader(leaders, led, deadlineMs);
-  const leader = leaders.leaderOf(led) ?? leaders.routeTo(led);
-  const term = leaders.termOf(led);
+  if (!leaders.hasCopy(led)) await confirmLeader(member, led, deadlineMs);
+  const leader = router.leaderOf(led) ?? router.routes.to(led);
+  const term = leaders.leadership?.termOf(led);
   const termText = term === undefined ? '' : `, term ${term.placement}.${term.count}`;
   const leaderLine =
     leader === undefined ? 'leader: this node knows of none' : `leader: ${nameOf(member, leader)}${termText}`;
-  const impossible = leaders.impossible(led, level);
+  const impossible = router.routes.impossible(led, level);
   const read =
     impossible === undefined
       ? ledReadLines(member, location, level, leader, held)

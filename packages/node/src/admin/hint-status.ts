@@ -12,9 +12,9 @@ export interface WaitingHints {
   readonly oldestMs: number;
 }
 
-export function waitingHints({ leaders, ring }: Pick<Member, 'leaders' | 'ring'>): WaitingHints[] {
-  const byLeader = groupBy(leaders.heldHints, ({ partition }) => {
-    const leader = leaders.routeTo(partition);
+export function waitingHints({ leaders, ring, router }: Pick<Member, 'leaders' | 'ring' | 'router'>): WaitingHints[] {
+  const byLeader = groupBy(leaders.hints.held, ({ partition }) => {
+    const leader = router.routes.to(partition);
     return leader === undefined ? null : (ring.member(leader)?.id ?? null);
   });
   return [...byLeader].map(([leader, held]) => ({

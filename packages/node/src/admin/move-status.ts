@@ -12,7 +12,12 @@ export interface MoveStatus {
   readonly ledAwayFromHome: number;
 }
 
-export function moveStatus({ leaders, mover, ring }: Pick<Member, 'leaders' | 'mover' | 'ring'>): MoveStatus {
+export function moveStatus({
+  leaders,
+  mover,
+  ring,
+  router,
+}: Pick<Member, 'leaders' | 'mover' | 'ring' | 'router'>): MoveStatus {
   const { homePlan } = mover;
   const { buckets, classes } = ring.topology;
   const [displaced, spares] = [new Map<string, number>(), new Map<string, number>()];
@@ -23,12 +28,12 @@ export function moveStatus({ leaders, mover, ring }: Pick<Member, 'leaders' | 'm
   let [underWay, ledAwayFromHome] = [0, 0];
   for (const { name, placements } of classes) {
     const db = buckets.find(({ placementClass }) => placementClass === name)?.db;
-    const first = db === undefined ? undefined : leaders.partitionAt(db, 0);
+    const first = db === undefined ? undefined : leaders.partitions.at(db, 0);
     for (const [partition, home] of homePlan?.get(name)?.replicas.entries() ?? []) {
       const replicas = placements[partition]?.replicas ?? [];
       if (replicas.every(({ actor }) => home.includes(actor))) continue;
       if (replicas.length > home.length) underWay += 1;
-      if (first !== undefined && leaders.leaderOf(first + partition) === ring.actor) ledAwayFromHome += 1;
+      if (first !== undefined && router.leaderOf(first + partition) === ring.actor) ledAwayFromHome += 1;
       for (const { actor } of replicas) if (!home.includes(actor)) count(spares, actor);
       for (const actor of home)
         if (!replicas.some((one) => one.actor === actor && one.counted)) count(displaced, actor);

@@ -5,17 +5,17 @@ import { canElect } from '../peers/reachable.ts';
 
 /** Whether its peers accept its disk, and commands can go to a leader in every partition that can have one. */
 export function canServe(member: Member): boolean {
-  const { leaders, peers, recoveryStatus } = member;
+  const { peers, recoveryStatus, router } = member;
   if (recoveryStatus.state !== 'sound') return false;
   // Without a majority a node serves from copies and hints, unless its peers run a release without leaders.
   return everyPartition(member, (partition, replicas) =>
-    canElect(member, replicas) ? leaders.routeTo(partition) !== undefined : peers.unlike.size === 0,
+    canElect(member, replicas) ? router.routes.to(partition) !== undefined : peers.unlike.size === 0,
   );
 }
 
 /** Whether the commands of every partition go to its preferred replica. */
 export function isBalanced(member: Member): boolean {
-  return everyPartition(member, (partition, [first]) => member.leaders.routeTo(partition) === first?.actor);
+  return everyPartition(member, (partition, [first]) => member.router.routes.to(partition) === first?.actor);
 }
 
 /** Whether it can serve, is connected to these members, and has brought them level wherever it leads. */
@@ -33,7 +33,7 @@ function everyPartition(
   const { buckets, classes } = ring.topology;
   return classes.every(({ name, placements }) => {
     const bucket = buckets.find(({ placementClass }) => placementClass === name);
-    const first = bucket === undefined ? undefined : leaders.partitionAt(bucket.db, 0);
+    const first = bucket === undefined ? undefined : leaders.partitions.at(bucket.db, 0);
     return first === undefined || placements.every(({ replicas }, at) => holds(first + at, replicas));
   });
 }

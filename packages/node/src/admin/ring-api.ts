@@ -10,6 +10,7 @@ import type { Member } from '../member.ts';
 import type { GossipFigures } from '../membership/gossip-host.ts';
 import type { Rejected } from '../outcome.ts';
 import type { LinkFigures } from '../peers/peer-link.ts';
+import type { Recovery } from '../replication/recovery/recovery.ts';
 import { CopyCounts } from './copy-counts.ts';
 import { DcApi } from './dc-api.ts';
 import { GrowthApi } from './growth-api.ts';
@@ -128,6 +129,11 @@ export class RingApi {
     return this.#member.leaders.antiEntropy.repairAll();
   }
 
+  /** For `torc recover`. */
+  get recovery(): Pick<Recovery, 'reports' | 'recover'> {
+    return this.#member.leaders.recovery;
+  }
+
   /** Database numbers. */
   get buckets(): readonly number[] {
     return this.#member.ring.topology.buckets.map(({ db }) => db);
@@ -163,7 +169,7 @@ export class RingApi {
 
   /** The member that is to lead a partition because of its heat. */
   steeredTo(partition: number): string | undefined {
-    const actor = this.#member.heat.steering.steering.get(partition);
+    const actor = this.#member.heat.steering.get(partition);
     return actor === undefined ? undefined : this.nameOf(actor);
   }
 
@@ -207,12 +213,12 @@ export class RingApi {
 
   /** Whether plain commands are served from copies and hints while a partition has no majority. */
   get servesWithoutMajority(): boolean {
-    return this.#member.leaders.withoutMajority === 'serve';
+    return this.#member.router.withoutMajority === 'serve';
   }
 
   /** Whether this node has taken writes that scans miss until a majority is back. */
   get hasStrandedHints(): boolean {
-    return this.#member.leaders.router.hasStrandedHints;
+    return this.#member.router.hasStrandedHints;
   }
 
   /** Everything that people may want to see of the ring. */
@@ -222,18 +228,18 @@ export class RingApi {
 
   /** What is counted and measured of the ring here: for metrics and logs, which ask often. */
   figures(): RingFigures {
-    const { leaders, peers, ring, recoveryStatus } = this.#member;
+    const { leaders, peers, recoveryStatus, ring, router } = this.#member;
     return {
       members: memberStatuses(this.#member),
       recoveryStatus: recoveryStatus.state,
       epoch: ring.epoch,
-      exchanges: leaders.joins,
-      requests: leaders.counts,
+      exchanges: leaders.counts.catchUps,
+      requests: router.counts,
       hints: waitingHints(this.#member),
       horizonMs: this.#member.horizon.forgetsBeforeMs,
       links: peers.links(),
       gossip: this.#member.gossip.figures(),
-      leaders: leaderStatus(this.#member, leaders),
+      leaders: leaderStatus(this.#member),
       comparisons: leaders.antiEntropy.figures,
       moves: moveStatus(this.#member),
       changes: this.growth.list(),

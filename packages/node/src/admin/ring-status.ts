@@ -5,7 +5,6 @@
  */
 import { type DcOut, dcsOutOf, quiescedOf } from '@torc/cluster/topology/out-of-service';
 import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
-import type { LeaderRing } from '../replication/leader-ring.ts';
 import type { Member } from '../member.ts';
 import type { GossipStatus } from '../membership/gossip-host.ts';
 import { type WaitingHints, waitingHints } from './hint-status.ts';
@@ -91,13 +90,13 @@ export interface RingStatus {
 }
 
 export function ringStatus(member: Member): RingStatus {
-  const { leaders, ring, recoveryStatus } = member;
+  const { leaders, recoveryStatus, ring, router } = member;
   const { buckets, clusterId, epoch, classes, partitionBits } = ring.topology;
   const leadersOf = (placementClass: string, partitions: number): readonly number[] | undefined => {
     const db = buckets.find((bucket) => bucket.placementClass === placementClass)?.db;
     if (db === undefined) return undefined;
-    const first = leaders.partitionAt(db, 0) ?? 0;
-    return Array.from({ length: partitions }, (_, partition) => leaders.leaderOf(first + partition) ?? 0);
+    const first = leaders.partitions.at(db, 0) ?? 0;
+    return Array.from({ length: partitions }, (_, partition) => router.leaderOf(first + partition) ?? 0);
   };
   return {
     clusterId,
@@ -112,8 +111,8 @@ export function ringStatus(member: Member): RingStatus {
       const seats = placed.map((one) => one.replicas.map(({ actor, rebuilding }) => (rebuilding ? -actor : actor)));
       return { name, copies, seats, ...(led === undefined ? {} : { leaders: led }) };
     }),
-    exchanges: Object.fromEntries(leaders.joins),
-    leaders: leaderStatus(member, leaders),
+    exchanges: Object.fromEntries(leaders.counts.catchUps),
+    leaders: leaderStatus(member),
     hints: waitingHints(member),
     horizonMs: member.horizon.forgetsBeforeMs,
     moves: moveStatus(member),
@@ -129,10 +128,8 @@ function withServiceStates({ node, ring }: Member, members: readonly MemberStatu
   });
 }
 
-export function leaderStatus(
-  { ring }: Pick<Member, 'ring'>,
-  { antiEntropy, hintCount, overview, router, terms }: LeaderRing,
-): LeaderStatus {
+export function leaderStatus({ leaders, ring, router }: Member): LeaderStatus {
+  const { antiEntropy, hintCount, overview } = leaders;
   const { behind, follows, frames, leaderless, leads, missed } = overview;
   const named = (counts: ReadonlyMap<number, number>): Record<string, number> =>
     Object.fromEntries([...counts].map(([actor, count]) => [ring.member(actor)?.id ?? String(actor), count]));
@@ -144,7 +141,7 @@ export function leaderStatus(
     missed: named(missed),
     differing: named(antiEntropy.differences.counts),
     frames,
-    terms,
+    terms: leaders.counts.terms,
     hints: hintCount,
     sloppyCommands: router.sloppyCommands,
   };

@@ -1,5 +1,5 @@
 /**
- * Spreads leaders by heat: the clock and the messages around `@torc/cluster/heat/spread-leaders`.
+ * Spreads leaders by heat: the clock and the messages around `@torc/cluster/balancing/spread-leaders`.
  *
  * The node that leads the topology asks the members for their heat while gossip shows load, and tells all of them which
  * partitions are to be led elsewhere. That holds for three rounds and is kept nowhere, so leaders return by themselves
@@ -13,35 +13,37 @@ import { Partitions } from '../replication/partitions.ts';
 import type { GossipHost } from '../membership/gossip-host.ts';
 import type { TopologyChanges } from '../membership/topology-changes.ts';
 import type { StampSource } from '../time/stamp-source.ts';
-import { type LoadParts, type LoadSurvey, type MemberLoad, ringHeat } from './load-survey.ts';
+import { type LoadParts, type LoadSource, LoadSurvey, type MemberLoad, ringHeat } from './load-survey.ts';
 
 /** Published in `docs/operating/limits.md`. */
 const ROUND_MS = 5000;
 const HOLDS_ROUNDS = 3;
 
-/** Clients learn of new leaders within so long. Until then their commands are forwarded, and must not draw the leaders back. */
+/** Time for clients to learn of new leaders. Commands forwarded meanwhile must not pull the leaders back. */
 const CLIENTS_LEARN_MS = 8000;
 
 export interface HeatBalancerParts extends LoadParts {
   readonly stamps: StampSource;
   readonly gossip: Pick<GossipHost, 'statusOf'>;
   readonly changes: TopologyChanges;
-  readonly survey: LoadSurvey;
 }
 
 export class HeatBalancer {
+  readonly survey: LoadSurvey;
   readonly #parts: HeatBalancerParts;
   #steering: Steering = NO_STEERING;
   #roundsLeft = 0;
-  /** The last round wanted to move leaders, too: a burst moves none. */
+  /** Whether the previous round also wanted to move leaders. A single burst moves none. */
   #wasUneven = false;
   #timer: Timer | undefined;
   #isClosed = false;
 
   constructor(parts: HeatBalancerParts) {
     this.#parts = parts;
+    this.survey = new LoadSurvey(parts);
+    parts.peers.handlers.onMessage('steer', (_from, message) => this.#onSteer(message));
     let bits = parts.ring.topology.partitionBits;
-    // Partitions that have doubled are numbered anew.
+    // A split renumbers the partitions.
     parts.ring.onChange(() => {
       if (bits !== parts.ring.topology.partitionBits) this.#use(NO_STEERING);
       bits = parts.ring.topology.partitionBits;
@@ -53,10 +55,22 @@ export class HeatBalancer {
     return this.#steering;
   }
 
-  begin(): void {
+  /** Until a server calls this, the member reports no load and ignores steering. */
+  begin(source: LoadSource): void {
+    this.survey.source = source;
+    this.#scheduleRound();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.survey.source?.loop.close();
+  }
+
+  #scheduleRound(): void {
     const { changes, clock } = this.#parts;
     this.#timer = clock.setTimer(ROUND_MS, () => {
-      this.begin();
+      this.#scheduleRound();
       this.#roundsLeft -= 1;
       if (this.#roundsLeft < 0) this.#use(NO_STEERING);
       if (changes.isLeading && this.#hasLoad()) void runAside(clock, this.#round());
@@ -64,20 +78,15 @@ export class HeatBalancer {
     });
   }
 
-  received({ leaders }: Pick<Steer, 'leaders'>): void {
+  #onSteer({ leaders }: Pick<Steer, 'leaders'>): void {
     if (this.#timer === undefined || this.#parts.leaderPlacement === 'spread') return;
     this.#roundsLeft = HOLDS_ROUNDS;
     this.#use(new Map(leaders.map(({ partition, node }) => [partition, node])));
   }
 
-  close(): void {
-    this.#isClosed = true;
-    this.#timer?.cancel();
-  }
-
   #use(steering: Steering): void {
-    const { clock, leaders } = this.#parts;
-    if (this.#movesAny(steering)) leaders.router.gathering.pause(clock.monotonicMs() + CLIENTS_LEARN_MS);
+    const { affinity, clock, leaders } = this.#parts;
+    if (this.#movesAny(steering)) affinity.pause(clock.monotonicMs() + CLIENTS_LEARN_MS);
     this.#steering = steering;
     if (leaders.trusted !== undefined) leaders.trusted.handOvers.steering = steering;
   }
@@ -87,24 +96,24 @@ export class HeatBalancer {
   }
 
   #hasLoad(): boolean {
-    const { clock, gossip, ring, survey } = this.#parts;
-    const others = ring.topology.members.filter(({ actor }) => actor !== ring.actor);
-    const own = survey.source?.meter.commandsPerSecond(clock.monotonicMs()) ?? 0;
-    const all = others.reduce((sum, { actor }) => sum + (gossip.statusOf(actor).facts?.commandsPerSecond ?? 0), own);
+    const { clock, gossip, ring } = this.#parts;
+    const { others } = ring;
+    const own = this.survey.source?.meter.commandsPerSecond(clock.monotonicMs()) ?? 0;
+    const all = others.reduce((sum, actor) => sum + (gossip.statusOf(actor).facts?.commandsPerSecond ?? 0), own);
     return others.length > 0 && all >= SPREAD.leastHeat / 2;
   }
 
   async #round(): Promise<void> {
-    const { peers, ring, stamps, survey } = this.#parts;
-    const loads = await survey.all();
+    const { peers, ring, stamps } = this.#parts;
+    const loads = await this.survey.all();
     if (this.#isClosed) return;
     const steering = this.#plan(loads);
     const wasUneven = this.#wasUneven;
     this.#wasUneven = this.#movesAny(steering);
-    const told = this.#wasUneven && !wasUneven ? this.#steering : steering;
-    if (told.size === 0 && this.#steering.size === 0) return;
-    const leaders = Array.from(told, ([partition, node]) => ({ partition, node }));
-    this.received({ leaders });
+    const announced = this.#wasUneven && !wasUneven ? this.#steering : steering;
+    if (announced.size === 0 && this.#steering.size === 0) return;
+    const leaders = Array.from(announced, ([partition, node]) => ({ partition, node }));
+    this.#onSteer({ leaders });
     for (const { actor } of ring.topology.members) peers.send(actor, { kind: 'steer', stamp: stamps.last, leaders });
   }
 

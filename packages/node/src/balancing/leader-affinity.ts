@@ -1,4 +1,7 @@
-/** Tells the hand-overs of a node where its partitions should be led: by the clients, and by what an operator said. */
+/**
+ * Moves leaders towards the clients, and away from members that are out of service. Each node decides from its own
+ * counts, without messages, and passes the result to its hand-overs (`@torc/cluster/balancing/hand-overs`).
+ */
 import { Gathering, type LeaderPlacement } from '@torc/cluster/balancing/gathering';
 import type { Leadership } from '@torc/cluster/leadership';
 import { WritingDc } from '@torc/cluster/balancing/writing-dc';
@@ -6,54 +9,67 @@ import { avoidedOf } from '@torc/cluster/topology/out-of-service';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Clock } from '@torc/base/ports/clock';
 import type { RingView } from '../membership/ring-view.ts';
-import type { RequestCounts } from '../routing/request-counts.ts';
 
-/** How often it is looked whether the time of a quiesced member has run out. */
-const LOOK_MS = 1000;
+/** Interval between checks whether a member's quiesce period has ended. */
+const CHECK_MS = 1000;
 
 export interface LeaderAffinityParts {
   readonly clock: Clock;
   readonly ring: Pick<RingView, 'actor' | 'dcOf' | 'topology'>;
-  readonly counts: RequestCounts;
   readonly leaderPlacement: LeaderPlacement;
 }
 
+/** The commands of this node's clients since the start: those that ran here, and those that were forwarded. */
+interface ClientCounts {
+  readonly routes: Readonly<Record<'read' | 'write', { readonly here: number; readonly forwarded: number }>>;
+}
+
 export class LeaderAffinity {
-  readonly gathering: Gathering;
+  readonly #gathering: Gathering;
   readonly #parts: LeaderAffinityParts;
   readonly #writing: WritingDc;
-  #looked: { readonly topology: Topology; readonly leadership: Leadership; readonly atMs: number } | undefined;
+  #lastCheck: { readonly topology: Topology; readonly leadership: Leadership; readonly atMs: number } | undefined;
   #ownWrites = 0;
 
   constructor(parts: LeaderAffinityParts) {
     const { ring } = parts;
     this.#parts = parts;
-    this.gathering = new Gathering(ring.actor);
+    this.#gathering = new Gathering(ring.actor);
     this.#writing = new WritingDc(ring.dcOf(ring.actor));
   }
 
-  /** A peer sent commands here. */
+  /** The node that leads more than its share because nearly all clients are connected to it. */
+  get gatheredAt(): number | undefined {
+    return this.#gathering.at;
+  }
+
+  /** Makes no new decision about clients before this time. */
+  pause(untilMs: number): void {
+    this.#gathering.pause(untilMs);
+  }
+
+  /** Counts commands that a peer forwarded to this node. */
   served(peer: number, commands: number, writes: number): void {
-    this.gathering.served(peer, commands);
+    this.#gathering.served(peer, commands);
     this.#writing.wrote(this.#parts.ring.dcOf(peer), writes);
   }
 
-  tick(leadership: Leadership, leadsAny: boolean, nowMs: number): void {
-    const { counts, leaderPlacement } = this.#parts;
+  tick(leadership: Leadership, counts: ClientCounts, leadsAny: boolean, nowMs: number): void {
+    const { leaderPlacement } = this.#parts;
     this.#avoid(leadership, nowMs);
-    if (leaderPlacement === 'spread' || !this.gathering.isDue(nowMs)) return;
+    if (leaderPlacement === 'spread' || !this.#gathering.isDue(nowMs)) return;
     const { read, write } = counts.routes;
     const forwarded = read.forwarded + write.forwarded;
-    this.gathering.review(nowMs, { own: read.here + write.here + forwarded, forwarded }, leadsAny);
-    leadership.handOvers.favourite = this.gathering.favourite;
+    this.#gathering.review(nowMs, { own: read.here + write.here + forwarded, forwarded }, leadsAny);
+    leadership.handOvers.favourite = this.#gathering.favourite;
     leadership.handOvers.near = this.#writingNodes(leadership, write.here);
   }
 
   #avoid(leadership: Leadership, nowMs: number): void {
     const { clock, ring } = this.#parts;
-    const last = this.#looked;
-    if (last?.topology === ring.topology && last.leadership === leadership && nowMs < last.atMs + LOOK_MS) return;
-    this.#looked = { topology: ring.topology, leadership, atMs: nowMs };
+    const last = this.#lastCheck;
+    if (last?.topology === ring.topology && last.leadership === leadership && nowMs < last.atMs + CHECK_MS) return;
+    this.#lastCheck = { topology: ring.topology, leadership, atMs: nowMs };
     leadership.care.avoid(avoidedOf(ring.topology, clock.wallMs()));
   }
 

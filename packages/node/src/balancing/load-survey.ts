@@ -1,4 +1,4 @@
-/** The load of this member for those that ask, and the load of all members for this one. */
+/** Reports this member's load to peers, and collects the load of all members. */
 import { DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
@@ -8,12 +8,15 @@ import type { Load } from '@torc/wire/peer/load-messages';
 import type { LeaderRing } from '../replication/leader-ring.ts';
 import type { LeaderPlacement } from '../request.ts';
 import type { RingView } from '../membership/ring-view.ts';
-import { type Answer, refused } from '../peers/peer-request.ts';
+import { refused } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { HeatMeter } from './heat-meter.ts';
+import type { LeaderAffinity } from './leader-affinity.ts';
 import { partitionHeat } from './partition-heat.ts';
 
 const ANSWER_MS = 2000;
+
+const NOT_SERVING = refused('stopped', 'this node does not serve clients');
 
 export type MemberLoad = Omit<Load, 'id' | 'stamp'>;
 
@@ -21,7 +24,7 @@ export type MemberLoad = Omit<Load, 'id' | 'stamp'>;
 export interface LoadSource {
   readonly meter: HeatMeter;
   readonly canAutoscale: boolean;
-  /** `share`: of the last seconds, in which the event loop was busy. */
+  /** `share` is the fraction of the last seconds in which the event loop was busy. */
   readonly loop: { readonly share: number; close(): void };
 }
 
@@ -32,20 +35,18 @@ export interface LoadParts {
   readonly ring: RingView;
   readonly peers: Peers;
   readonly leaders: LeaderRing;
+  readonly affinity: LeaderAffinity;
   readonly leaderPlacement: LeaderPlacement;
 }
 
 export class LoadSurvey {
-  /** Without it this member tells no load. */
+  /** This member reports no load until it is set. */
   source: LoadSource | undefined;
   readonly #parts: LoadParts;
 
   constructor(parts: LoadParts) {
     this.#parts = parts;
-  }
-
-  serve(): Promise<Answer> {
-    return Promise.resolve(this.#own() ?? refused('stopped', 'this node does not serve clients'));
+    parts.peers.handlers.onRequest('ask-load', () => this.#own() ?? NOT_SERVING);
   }
 
   /** Undefined if the member does not answer in time. */
@@ -66,11 +67,11 @@ export class LoadSurvey {
 
   #own(): MemberLoad | undefined {
     if (this.source === undefined) return undefined;
-    const { clock, engine, leaderPlacement, leaders, ring } = this.#parts;
+    const { affinity, clock, engine, leaderPlacement, leaders, ring } = this.#parts;
     const { canAutoscale, meter } = this.source;
     const nowMs = clock.monotonicMs();
     const { behind, leaderless, leads } = leaders.overview;
-    const partitions = partitionHeat(meter.slots(nowMs), leaders)
+    const partitions = partitionHeat(meter.slots(nowMs), { partitionAt: (db, at) => leaders.partitions.at(db, at) })
       .map(({ partition, read, write }) => ({ partition, heat: u32(read + write) }))
       .filter(({ heat }) => heat > 0);
     return {
@@ -83,13 +84,13 @@ export class LoadSurvey {
       freeBytes: this.#freeBytes(),
       leads,
       lagging: [...behind.values()].reduce((sum, count) => sum + count, leaders.trusted === undefined ? 1 : leaderless),
-      refusesSteering: leaderPlacement === 'spread' || leaders.gatheredAt !== undefined,
+      refusesSteering: leaderPlacement === 'spread' || affinity.gatheredAt !== undefined,
       canAutoscale,
       partitions: partitions.slice(0, PEER_LIMITS.replicas),
     };
   }
 
-  /** A disk that fails is not a full one: more nodes would not mend it. */
+  /** A failing disk does not count as full, because adding nodes would not fix it. */
   #freeBytes(): number {
     try {
       return Math.min(this.#parts.disk.freeBytes(), Number.MAX_SAFE_INTEGER);

@@ -11,6 +11,8 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { LeaderRing } from '../replication/leader-ring.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import type { Peers } from '../peers/peers.ts';
+import type { Router } from '../routing/router.ts';
+import type { ExpiryClock } from '../time/expiry-clock.ts';
 import type { ExpiryScope } from './expiry-scope.ts';
 
 /** With two, one peer whose clock is behind does not hold up the sweep. */
@@ -21,9 +23,11 @@ const POSITIONS = 2 ** 32;
 
 export interface LeaderScopeParts {
   readonly clock: Clock;
+  readonly expiryClock: ExpiryClock;
   readonly ring: RingView;
   readonly peers: Peers;
   readonly leaders: LeaderRing;
+  readonly router: Router;
 }
 
 export class LeaderScope implements ExpiryScope {
@@ -35,6 +39,7 @@ export class LeaderScope implements ExpiryScope {
 
   constructor(parts: LeaderScopeParts) {
     this.#parts = parts;
+    parts.peers.handlers.onRequest('ask-time', () => ({ kind: 'time', wallMs: parts.expiryClock.wallMs() }));
   }
 
   refresh(): readonly KeyRange[] {
@@ -50,13 +55,13 @@ export class LeaderScope implements ExpiryScope {
     const db = Math.floor(firstPrefix / POSITIONS);
     if (db !== Math.floor(lastPrefix / POSITIONS)) return true;
     const { leaders } = this.#parts;
-    const first = leaders.partitionAt(db, firstPrefix % POSITIONS);
-    return first !== leaders.partitionAt(db, lastPrefix % POSITIONS) || (first !== undefined && this.#led.has(first));
+    const first = leaders.partitions.at(db, firstPrefix % POSITIONS);
+    return first !== leaders.partitions.at(db, lastPrefix % POSITIONS) || (first !== undefined && this.#led.has(first));
   }
 
   async confirmTime(ownMs: number): Promise<number> {
     const { clock, peers, ring } = this.#parts;
-    const others = ring.topology.members.map(({ actor }) => actor).filter((actor) => actor !== ring.actor);
+    const { others } = ring;
     if (others.length === 0) return ownMs;
     const asked = others.filter((actor) => peers.hasFeature(actor, TIME) && !peers.isDown(actor)).slice(0, PEERS_ASKED);
     const deadlineMs = clock.monotonicMs() + ASK_TIMEOUT_MS;
@@ -66,10 +71,10 @@ export class LeaderScope implements ExpiryScope {
   }
 
   expire(key: EngineKey, cutoffMs: number): boolean {
-    const { leaders } = this.#parts;
-    const partition = leaders.partitionAt(key.bucket, key.position);
+    const { leaders, router } = this.#parts;
+    const partition = leaders.partitions.at(key.bucket, key.position);
     if (partition === undefined) return true;
-    const outcome = leaders.router.expire(partition, key, cutoffMs);
+    const outcome = router.expire(partition, key, cutoffMs);
     // The index has reported this key for good, so the partition is rewound if this node leads it again.
     if (outcome === 'not-leader') this.#led.delete(partition);
     return outcome !== 'refused';

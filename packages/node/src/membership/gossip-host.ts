@@ -54,7 +54,7 @@ export class GossipHost {
   #sentBytes = 0;
 
   constructor(parts: GossipHostParts) {
-    const { clock, ring } = parts;
+    const { clock, peers, ring } = parts;
     this.#parts = parts;
     this.#beganMs = clock.monotonicMs();
     this.#gossip = new Gossip({
@@ -66,22 +66,8 @@ export class GossipHost {
     const meetMembers = (): void => this.#gossip.setMembers(ring.topology.members.map(({ actor }) => actor));
     meetMembers();
     ring.onChange(meetMembers);
-  }
-
-  round(): void {
-    this.#gossip.round(this.#parts.facts());
-  }
-
-  /** False: that was no gossip. */
-  received(from: number, body: Uint8Array): boolean {
-    const { peers, ring, stamps } = this.#parts;
-    const message = decoded(() => decodeGossip(body));
-    if (message === undefined) return false;
-    this.#gossip.receive(from, message);
-    if ((message.entries[0]?.facts.epoch ?? 0) > ring.epoch) {
-      peers.send(from, { kind: 'want-topology', stamp: stamps.last, epoch: ring.epoch });
-    }
-    return true;
+    peers.handlers.onMessage('gossip', (from, { body }) => this.#receive(from, body));
+    peers.handlers.onRound(() => this.#gossip.round(parts.facts()));
   }
 
   statusOf(actor: number): GossipStatus {
@@ -102,6 +88,17 @@ export class GossipHost {
   figures(): GossipFigures {
     const { denials, stretch } = this.#gossip;
     return { sentBytes: this.#sentBytes, denials, stretch };
+  }
+
+  #receive(from: number, body: Uint8Array): boolean {
+    const { peers, ring, stamps } = this.#parts;
+    const message = decoded(() => decodeGossip(body));
+    if (message === undefined) return false;
+    this.#gossip.receive(from, message);
+    if ((message.entries[0]?.facts.epoch ?? 0) > ring.epoch) {
+      peers.send(from, { kind: 'want-topology', stamp: stamps.last, epoch: ring.epoch });
+    }
+    return true;
   }
 
   #send(to: number, message: GossipMessage): void {

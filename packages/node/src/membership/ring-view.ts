@@ -61,6 +61,11 @@ export class RingView {
     return memberOf(this.#topology, this.actor);
   }
 
+  /** The actors of all other members. */
+  get others(): number[] {
+    return this.#topology.members.map(({ actor }) => actor).filter((actor) => actor !== this.actor);
+  }
+
   /** This node leaves and has no replica left, or it has left. */
   get isDraining(): boolean {
     return this.#isDraining;

@@ -17,7 +17,7 @@ export interface SplitProposerParts {
   readonly clock: Clock;
   readonly probe: Probe;
   readonly ring: RingView;
-  readonly peers: Pick<Peers, 'isDown'>;
+  readonly peers: Pick<Peers, 'handlers' | 'isDown'>;
   readonly changes: TopologyChanges;
   /** Fewer than the usual 16, for simulations. */
   readonly perMember: number | undefined;
@@ -32,8 +32,11 @@ export class SplitProposer {
     this.#parts = parts;
   }
 
-  /** Once a round of gossip. */
-  round(): void {
+  begin(): void {
+    this.#parts.peers.handlers.onRound(() => this.#round());
+  }
+
+  #round(): void {
     const { changes, clock, perMember, ring } = this.#parts;
     const [bits, nowMs] = [wantedBits(ring.topology, perMember), clock.monotonicMs()];
     if (this.#wanted?.bits !== bits) this.#wanted = { bits, sinceMs: nowMs };

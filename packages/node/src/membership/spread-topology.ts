@@ -1,7 +1,6 @@
 /** Spreads a newer topology: beats and gossip name the epoch, and a node that is behind asks for the document. */
 import type { Clock } from '@torc/base/ports/clock';
 import { runAside } from '@torc/storage/run-aside';
-import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { RingView } from './ring-view.ts';
@@ -12,20 +11,20 @@ export function announceTopology(ring: RingView, peers: Peers, stamps: StampSour
   for (const { actor } of ring.topology.members) peers.send(actor, message);
 }
 
-/** Does what a message that is neither a request nor a reply asks for. */
-export function spreadTopology(
-  clock: Clock,
-  ring: RingView,
-  peers: Peers,
-  stamps: StampSource,
-  from: number,
-  message: PeerMessage,
-): void {
-  if (message.kind === 'beat' && message.epoch > ring.epoch) {
-    peers.send(from, { kind: 'want-topology', stamp: stamps.last, epoch: ring.epoch });
-  } else if (message.kind === 'want-topology' && message.epoch < ring.epoch) {
-    peers.send(from, { kind: 'topology', stamp: stamps.last, document: ring.bytes });
-  } else if (message.kind === 'topology') {
-    void runAside(clock, ring.adoptBytes(message.document));
-  }
+interface ExchangeParts {
+  readonly clock: Clock;
+  readonly ring: RingView;
+  readonly peers: Peers;
+  readonly stamps: StampSource;
+}
+
+/** Registers the handlers that request, send and adopt newer documents. */
+export function exchangeTopologies({ clock, peers, ring, stamps }: ExchangeParts): void {
+  peers.handlers.onMessage('beat', (from, { epoch }) => {
+    if (epoch > ring.epoch) peers.send(from, { kind: 'want-topology', stamp: stamps.last, epoch: ring.epoch });
+  });
+  peers.handlers.onMessage('want-topology', (from, { epoch }) => {
+    if (epoch < ring.epoch) peers.send(from, { kind: 'topology', stamp: stamps.last, document: ring.bytes });
+  });
+  peers.handlers.onMessage('topology', (_from, { document }) => void runAside(clock, ring.adoptBytes(document)));
 }

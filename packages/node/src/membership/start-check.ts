@@ -74,7 +74,10 @@ export class StartCheck {
   #isClosed = false;
 
   constructor(parts: StartCheckParts) {
+    const { handlers } = parts.peers;
     this.#parts = parts;
+    handlers.onRequest('greet', (from, request) => this.#serve(from, request));
+    handlers.on('reached', (peer) => this.#onReached(peer));
   }
 
   begin(): void {
@@ -86,7 +89,7 @@ export class StartCheck {
   }
 
   /** A peer is reached, for the first time or again: it may have another disk by now, which knows nothing of this start. */
-  reached(actor: number): void {
+  #onReached(actor: number): void {
     this.#reached.set(actor, (this.#reached.get(actor) ?? 0) + 1);
     this.#greeted.delete(actor);
     this.#greetOnce(actor);
@@ -102,7 +105,7 @@ export class StartCheck {
   }
 
   /** Checks a peer's start against the last one known here. */
-  async serve(from: number, { boot, life, after }: Greet): Promise<Answer> {
+  async #serve(from: number, { boot, life, after }: Greet): Promise<Answer> {
     const { heard, ring } = this.#parts;
     try {
       const knows = await heard.record(from, { boot, life }, after);
@@ -169,9 +172,7 @@ export class StartCheck {
     clock.setTimer(LOOK_MS, () => {
       if (this.#isClosed) return;
       recoveryStatus.look();
-      for (const { actor } of ring.topology.members) {
-        if (actor !== ring.actor && peers.isConnected(actor)) this.#greetOnce(actor);
-      }
+      for (const actor of ring.others) if (peers.isConnected(actor)) this.#greetOnce(actor);
       if (recoveryStatus.isSuspect && !this.#isClearing) {
         this.#isClearing = true;
         void runAside(

@@ -18,7 +18,7 @@ import { decoded } from '../peers/decoded.ts';
 import { refused, type Answer } from '../peers/peer-request.ts';
 import { FixedAuthority, type AuthorityParts } from './authority.ts';
 import { isLoss, requestedEdits, type ReplicasRequest } from './requested-edits.ts';
-import { announceTopology } from './spread-topology.ts';
+import { announceTopology, exchangeTopologies } from './spread-topology.ts';
 import type { TopologyChange, TopologyChanges } from './topology-changes.ts';
 import { voterHost, type VoterHostParts } from './voter-host.ts';
 
@@ -43,6 +43,11 @@ export class TopologyMaker implements TopologyChanges {
     this.#authority = new FixedAuthority(parts);
     this.#voter = new Voter(host, parts.vote);
     this.#proposer = new Proposer(host, this.#voter);
+    const { handlers } = parts.peers;
+    handlers.onRequest('change-replicas', (from, request, deadlineMs) => this.serve(from, request, deadlineMs));
+    handlers.onRequest('ask-voter', (from, { body }) => this.#vote(from, body));
+    handlers.onRound(() => this.round());
+    exchangeTopologies(parts);
   }
 
   /** The members to ask for a change, in this order. All prefer the same one, so that leaders rarely compete. */
@@ -72,7 +77,6 @@ export class TopologyMaker implements TopologyChanges {
     return this.#announced(() => this.#proposer.recover(gone, this.#parts.clock.monotonicMs() + WITHIN_MS));
   }
 
-  /** Serves `change-replicas`. */
   async serve(from: number, request: ReplicasRequest, deadlineMs: number): Promise<Answer> {
     const { ring } = this.#parts;
     const change: TopologyChange = (now) => {
@@ -91,8 +95,7 @@ export class TopologyMaker implements TopologyChanges {
     }
   }
 
-  /** Serves `ask-voter`. */
-  async vote(from: number, body: Uint8Array): Promise<Answer> {
+  async #vote(from: number, body: Uint8Array): Promise<Answer> {
     const request = decoded(() => decodeRequest(body));
     if (request === undefined) return refused('bad-message', 'that is no request to a voter');
     const reply = await this.#voter.serve(from, request);

@@ -30,7 +30,7 @@ export interface UsersReplica {
 
 export interface UsersExchangeParts {
   readonly clock: Clock;
-  readonly peers: Pick<Peers, 'ask' | 'hasFeature'>;
+  readonly peers: Pick<Peers, 'ask' | 'handlers' | 'hasFeature'>;
   /** The actors of the other members. */
   readonly others: () => readonly number[];
   readonly replica: UsersReplica;
@@ -48,7 +48,11 @@ export class UsersExchange {
   #isClosed = false;
 
   constructor(parts: UsersExchangeParts) {
+    const { handlers } = parts.peers;
     this.#parts = parts;
+    handlers.onRequest('merge-users', (from, { document }) => this.#serve(from, document));
+    handlers.on('reached', (peer) => this.#onReached(peer));
+    handlers.on('lost', (peer) => this.#noteTried(peer));
   }
 
   /** For a node that starts: settles when it has heard every peer that is up, or after `CATCH_UP_MS`. */
@@ -70,28 +74,24 @@ export class UsersExchange {
     await Promise.all(this.#behind().map((actor) => this.#exchange(actor)));
   }
 
+  close(): void {
+    this.#isClosed = true;
+    this.#retry?.cancel();
+  }
+
   /** The peer may have another disk than before, or news. */
-  reached(actor: number): void {
+  #onReached(actor: number): void {
     this.#confirmed.delete(actor);
     if (this.#parts.peers.hasFeature(actor, USERS)) void runAside(this.#parts.clock, this.#exchange(actor));
     else this.#noteTried(actor);
   }
 
-  lost(actor: number): void {
-    this.#noteTried(actor);
-  }
-
-  async serve(from: number, document: Uint8Array): Promise<Answer> {
+  async #serve(from: number, document: Uint8Array): Promise<Answer> {
     const problem = await this.#take(from, document);
     if (problem !== undefined)
       return refused(problem instanceof DiskError ? 'disk-full' : 'bad-message', problem.message);
     const { bytes } = this.#parts.replica;
     return isSame(bytes, document) ? { kind: 'users-merged' } : { kind: 'users-merged', document: bytes };
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    this.#retry?.cancel();
   }
 
   #noteTried(actor: number): void {

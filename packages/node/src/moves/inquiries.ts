@@ -30,13 +30,15 @@ export class Inquiries {
   #drainedMs = Number.POSITIVE_INFINITY;
 
   constructor(parts: InquiriesParts) {
-    const { clock, drainMs, ring } = parts;
+    const { clock, drainMs, peers, ring } = parts;
     this.#parts = parts;
     const look = (): void => {
       this.#drainedMs = ring.isDraining ? Math.min(this.#drainedMs, clock.monotonicMs() + drainMs) : Infinity;
     };
     look();
     ring.onChange(look);
+    peers.handlers.onRequest('survey', (_from, request) => this.serve(request));
+    peers.handlers.onRequest('take-stock', (_from, request) => this.serve(request));
   }
 
   serve({ kind, partitions }: Inquiry): Promise<Answer> {

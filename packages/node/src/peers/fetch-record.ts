@@ -3,11 +3,16 @@ import { DamageError, DiskError } from '@torc/base/errors';
 import { encodeRecord } from '@torc/base/record/codec';
 import { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
+import type { PeerHandlers } from './peer-handlers.ts';
 import { refused, type Answer } from './peer-request.ts';
 
 /** The part of `TorcNode` that a fetch uses. */
 interface FetchedNode extends Pick<NodeParts, 'buckets' | 'engine' | 'keyspace'> {
   load(keys: readonly EngineKey[]): Promise<void>;
+}
+
+export function serveFetches(handlers: PeerHandlers, node: FetchedNode): void {
+  handlers.onRequest('fetch', (_from, { bucket, key }) => fetchRecord(node, bucket, key));
 }
 
 export async function fetchRecord(node: FetchedNode, bucket: number, key: Uint8Array): Promise<Answer> {

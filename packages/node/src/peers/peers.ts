@@ -17,6 +17,7 @@ import { encodeMessageInto, LEAD_BODY_AT, messageBytes } from '@torc/wire/peer/c
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { Deadlines } from '../time/deadlines.ts';
+import { PeerHandlers } from './peer-handlers.ts';
 import { receiveMessage } from './receive-message.ts';
 import { closedLink, figuresOf, type Link, type LinkFigures } from './peer-link.ts';
 import {
@@ -51,7 +52,7 @@ export interface PeersPorts {
   readonly transport: Transport;
 }
 
-export interface PeersParts extends PeerListener {
+export interface PeersParts {
   readonly ring: RingView;
   readonly stamps: StampSource;
   readonly detector: SilenceDetector;
@@ -59,23 +60,8 @@ export interface PeersParts extends PeerListener {
   readonly boot: number;
 }
 
-/** Who hears of peers. */
-export interface PeerListener {
-  /** Carries out what a peer asks. Rejects only when the node is going down. */
-  serve(from: number, request: PeerRequest, deadlineMs: number): Promise<Answer>;
-  /** What is neither a request nor a reply. False: it was none, and its connection is closed. */
-  onMessage(from: number, message: PeerMessage): boolean;
-  /** This node reaches a peer, now or again. */
-  reached(actor: number): void;
-  /** The connection for requests is gone. */
-  lost(actor: number): void;
-  /** The connection is gone on which the peer sent what is answered with `sendBack`. */
-  left(actor: number): void;
-  /** A round of gossip is due. */
-  round(): void;
-}
-
 export class Peers {
+  readonly handlers: PeerHandlers = new PeerHandlers();
   readonly #ports: PeersPorts;
   readonly #parts: PeersParts;
   readonly #links = new Map<number, Link>();
@@ -93,7 +79,7 @@ export class Peers {
   constructor(ports: PeersPorts, parts: PeersParts) {
     this.#ports = ports;
     this.#parts = parts;
-    this.speaking = new Speaking((actor) => parts.left(actor));
+    this.speaking = new Speaking((actor) => this.handlers.emit('left', actor));
     parts.ring.onChange(() => this.#meetMembers());
   }
 
@@ -220,7 +206,7 @@ export class Peers {
       this.#greeted.delete(actor);
       this.#drop(link, 'lost');
       this.speaking.of(actor)?.close();
-      this.#parts.lost(actor);
+      this.handlers.emit('lost', actor);
     }
     for (const [actor, address] of members) {
       if (this.#links.has(actor)) continue;
@@ -239,7 +225,7 @@ export class Peers {
         this.unlike.delete(link.actor);
         this.#heard(link.actor);
         this.#sendBeat(link);
-        this.#parts.reached(link.actor);
+        this.handlers.emit('reached', link.actor);
       },
       received: (bytes, start, end) => this.#received(link, bytes, start, end),
       drained: () => {},
@@ -250,7 +236,7 @@ export class Peers {
         if (reason === 'refused') this.#parts.detector.refused(link.actor, clock.monotonicMs());
         this.#drop(link, 'lost');
         this.#connectLater(link);
-        this.#parts.lost(link.actor);
+        this.handlers.emit('lost', link.actor);
       },
     });
     link.connection = connection;
@@ -291,14 +277,18 @@ export class Peers {
     // Not when it opens: a peer that takes connections and ends them would be dialled without a pause.
     link.backoffMs = FIRST_BACKOFF_MS;
     if ('id' in message && !('remainingMs' in message)) link.waiting.get(message.id)?.resolve(message);
-    else if (!this.#parts.onMessage(link.actor, message)) link.connection?.close();
+    else if (!this.handlers.deliver(link.actor, message)) link.connection?.close();
   }
 
   #incoming(connection: Connection): ConnectionHandler {
     const { ring } = this.#parts;
     const from = memberActor(ring.topology, connection.peer);
     if (from === undefined)
-      return strangerHandler(connection, this.#parts, (said) => void this.#send(connection, said));
+      return strangerHandler(
+        connection,
+        { ...this.#parts, handlers: this.handlers },
+        (said) => void this.#send(connection, said),
+      );
     return {
       opened: () => this.#dialBack(from),
       received: (bytes, start, end) => {
@@ -312,7 +302,7 @@ export class Peers {
         if (message.kind === 'beat') this.#send(connection, this.#ownBeat());
         if (message.kind === 'lead' || message.kind === 'run') this.speaking.spoke(from, connection);
         if ('remainingMs' in message) this.#serve(from, connection, message);
-        else if (!this.#parts.onMessage(from, message)) connection.close();
+        else if (!this.handlers.deliver(from, message)) connection.close();
       },
       drained: () => {},
       closed: () => this.speaking.ended(connection),
@@ -333,7 +323,7 @@ export class Peers {
       if (said.kind === 'greeted' && said.knows === undefined) this.#accepted(from, connection);
       this.#answer(connection, request, said);
     };
-    void runAside(clock, this.#parts.serve(from, request, deadlineMs).then(answer));
+    void runAside(clock, this.handlers.serve(from, request, deadlineMs).then(answer));
   }
 
   /** An earlier process of the same member may still run. Without its connection it greets again, and learns of this one. */
@@ -371,7 +361,7 @@ export class Peers {
       for (const link of this.#links.values()) {
         if (!link.isOpen || detector.owesAnswer(link.actor)) this.#sendBeat(link);
       }
-      this.#parts.round();
+      this.handlers.round();
       // A ping of gossip does for a beat.
       for (const link of this.#links.values()) {
         if (link.isWanted && !detector.owesAnswer(link.actor)) this.#sendBeat(link);

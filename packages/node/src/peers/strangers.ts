@@ -10,6 +10,7 @@ import { memberNamed, type Topology } from '@torc/cluster/topology/topology';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { RingView } from '../membership/ring-view.ts';
 import type { StampSource } from '../time/stamp-source.ts';
+import type { PeerHandlers } from './peer-handlers.ts';
 import { receiveMessage } from './receive-message.ts';
 
 const ACTOR = 'actor=';
@@ -27,7 +28,7 @@ export function memberActor(topology: Topology, peer: PeerIdentity | undefined):
 export interface StrangerParts {
   readonly ring: RingView;
   readonly stamps: StampSource;
-  onMessage(from: number, message: PeerMessage): boolean;
+  readonly handlers: PeerHandlers;
 }
 
 /** For a connection that no member has opened. */
@@ -47,7 +48,7 @@ export function strangerHandler(
     },
     received: (bytes, start, end) => {
       const message = receiveMessage(bytes, start, end, stamps);
-      if (message?.kind === 'topology') parts.onMessage(actor, message);
+      if (message?.kind === 'topology') parts.handlers.deliver(actor, message);
       if (message === undefined || message.kind === 'topology' || actor < ring.topology.nextActor) connection.close();
     },
     drained: () => {},

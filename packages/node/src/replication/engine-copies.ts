@@ -124,7 +124,7 @@ export class EngineCopies implements Copies {
   }
 
   /** Partitions have doubled: the marks of each become those of its halves, in the open batch. */
-  doubled(): void {
+  onSplit(): void {
     this.#marks.split();
     this.#tail = undefined;
     this.#dropped.clear();

@@ -1,10 +1,12 @@
 /**
- * A node of a ring whose partitions have leaders: the protocol of `@torc/cluster/leadership` with the node's engine, clock and connections.
+ * Runs the replication protocol (`@torc/cluster/leadership`) on this node's engine, clock and connections. Its states are
+ * in `lifecycle.ts`. It knows nothing about commands: the router observes it.
  *
- * 1. Frames leave on the connection that this node opened, and their acknowledgements come back on it. When it ends, so does the stream.
- * 2. The turn of the protocol ends with the turn of the event loop, and before each batch of the log: so a batch has what was changed together with
- *    where that stands.
- * 3. A partition begins when nobody has anything against this start: an empty disk in the place of a lost one must not vote.
+ * 1. Frames leave on the connection that this node opened, and are acknowledged on it. A stream ends with its connection.
+ * 2. The protocol is flushed at the end of each turn of the event loop, and before each batch of the commit log. So a
+ *    batch holds changes together with their log positions.
+ * 3. Partitions are placed only after the peers have accepted this start: an empty disk that replaces a lost one must
+ *    not vote.
  */
 import { assert } from '@torc/base/assert';
 import type { Clock, Timer } from '@torc/base/ports/clock';
@@ -12,435 +14,379 @@ import type { Probe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
 import type { Comparison } from '@torc/cluster/replication/changes';
 import { decodeLeader, encodeLeader } from '@torc/cluster/replication/codec/codec';
+import type { Notice } from '@torc/cluster/replication/outbox';
 import { LEADER_OPTIONS, type PacedWork } from '@torc/cluster/replication/protocol-context';
-import type { LeaderPlacement } from '@torc/cluster/balancing/gathering';
-import type { HeldHints } from '@torc/cluster/hints/hints';
 import { Leadership } from '@torc/cluster/leadership';
 import type { Message } from '@torc/cluster/replication/messages';
 import { NO_OVERVIEW, type Overview } from '@torc/cluster/replication/overview';
-import type { Term } from '@torc/cluster/replication/term';
-import type { Level } from '@torc/base/level';
 import { AntiEntropy, type AntiEntropyParts } from '../anti-entropy/anti-entropy.ts';
 import type { NodeParts } from '../node-parts.ts';
-import type { Deadlines } from '../time/deadlines.ts';
-import { rejected, type Rejected } from '../outcome.ts';
 import { decoded } from '../peers/decoded.ts';
 import { LEAD_ROOM, type Peers } from '../peers/peers.ts';
-import type { RequestCounts } from '../routing/request-counts.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import type { PlacementRequests } from '../membership/placement-requests.ts';
 import type { RecoveryStatus } from '../store/recovery-status.ts';
-import { Router, type RouterParts } from '../routing/router.ts';
 import { placedHint } from './copies/hint-records.ts';
 import { EngineCopies } from './engine-copies.ts';
 import { FrameBatches } from './frame-batches.ts';
-import type { CommandRunner, LeaderApi, RoutedRequest, RequestOutcome, WithoutMajority } from '../request.ts';
+import { Lifecycle } from './lifecycle.ts';
 import type { Partitions } from './partitions.ts';
 import { Placing } from './placing.ts';
 import { Recovery } from './recovery/recovery.ts';
-import { WaitingStreams } from './recovery/waiting-streams.ts';
 import { Transfers, type TransfersParts } from './transfer/transfers.ts';
 
-/** How often it is looked whose leases and patience have run out. */
+/** Interval between checks of leases and timeouts. */
 const TICK_MS = 10;
 /** Several steps of a failover wait for a tick, so ticks come faster for a while after a leader's connection ended. */
 const FAILOVER = { tickMs: 2, forMs: 250 };
 
-/** After a refused batch the disk has so long to find room, and a peer's full queue to drain. */
-const AGAIN_MS = 100;
+/** Delay before a retry, after the disk or a peer's send queue was full. */
+const RETRY_MS = 100;
 
-/** A lost disk counts its starts anew, but under a higher epoch. Streams are named by both, so the newer name is higher. */
+/** A stream id combines epoch and boot. A replaced disk counts boots from 1, but in a later epoch, so ids still rise. */
 const BOOTS_PER_EPOCH = 2 ** 20;
 
 export interface LeaderRingParts {
+  readonly node: NodeParts;
   readonly clock: Clock;
   readonly probe: Probe;
   readonly random: Random;
   readonly ring: RingView;
   readonly peers: Peers;
-  readonly deadlines: Deadlines;
   readonly recoveryStatus: RecoveryStatus;
   readonly requests: PlacementRequests;
-  /** Names this start. */
-  readonly life: number;
-  readonly withoutMajority: WithoutMajority;
-  readonly leaderPlacement: LeaderPlacement;
-  readonly policy: RouterParts['policy'];
-  /** Everything up to this batch may be answered: a majority has it. */
-  agreed(batch: number): void;
-  /** What stands above this batch and is not answered may be undone: this node has stopped leading. */
-  abandoned(above: number): void;
+  /** A majority has all batches up to this one, so their writes may be answered. */
+  onCommitted(batch: number): void;
+  /** This node has stopped leading: unanswered writes in batches above this one may be undone. */
+  onAbandoned(above: number): void;
 }
 
-export class LeaderRing implements LeaderApi {
-  readonly #parts: LeaderRingParts;
-  readonly #node: NodeParts;
-  #leadership: Leadership;
-  readonly #copies: EngineCopies;
-  readonly #frames: FrameBatches;
-  readonly router: Router;
-  readonly local: Router['local'];
-  /** How often this node began to lead a partition. */
-  terms = 0;
-  /** How often replicas here came level with a leader, by outcome. */
-  readonly joins: Map<string, number> = new Map();
+/** The layer above replication, which runs commands on it. */
+export interface ReplicationObserver {
+  /** Whether any command waits for a leader, for followers, or behind hints. */
+  readonly holdsCommands: boolean;
+  /** A replication message has arrived from the peer. */
+  onActivity(peer: number): void;
+  onNotice(notice: Notice, nowMs: number): void;
+  onTick(nowMs: number): void;
+  onTurnEnd(nowMs: number): void;
+  /** `LeaderRing.leadership` has become undefined. */
+  onRollBack(): void;
+  /** `LeaderRing.leadership` is a new instance. It gives no notices about commands that waited for the old one. */
+  onRestart(): void;
+  /** Partitions have been split and renumbered. */
+  onSplit(): void;
+}
+
+export class LeaderRing {
+  readonly copies: EngineCopies;
+  readonly frames: FrameBatches;
   readonly recovery: Recovery;
   readonly antiEntropy: AntiEntropy;
   readonly transfers: Transfers;
-  readonly #streams: WaitingStreams;
-  /** What was told last. */
-  #agreedBatch = 0;
-  #runner: CommandRunner | undefined;
-  /** How often the protocol began anew because the disk took something back. */
-  #begunAgain = 0;
-  /** It did, and what is in memory says more than the disk has. */
-  #isBehindDisk = false;
+  /** Since the start: the terms that this node has led, and the catch-ups of its replicas by outcome. */
+  readonly counts: { terms: number; readonly catchUps: Map<string, number> } = { terms: 0, catchUps: new Map() };
+  readonly #parts: LeaderRingParts;
+  readonly #lifecycle = new Lifecycle();
   readonly #placing: Placing;
+  /** By peer: the earliest time at which its stream may begin. The peer must also have accepted this node's disk. */
+  readonly #pendingStreams = new Map<number, number>();
+  /** Stale after a rollback. Anything that acts on it goes through `leadership`. */
+  #protocol: Leadership;
+  #observer: ReplicationObserver | undefined;
+  #restarts = 0;
+  #committedBatch = 0;
   #timer: Timer | undefined;
-  #hurryUntilMs = 0;
-  #isTurnSet = false;
-  #isClosed = false;
-  readonly #turnEnd = (): void => {
-    if (this.#isTurnSet) this.#endTurn();
+  #fastTicksUntilMs = 0;
+  #isTurnEndScheduled = false;
+  readonly #onTurnEnd = (): void => {
+    if (this.#isTurnEndScheduled) this.#endTurn();
   };
 
-  constructor(parts: LeaderRingParts, node: NodeParts) {
+  constructor(parts: LeaderRingParts) {
+    const { node, peers, recoveryStatus, ring } = parts;
     const { engine } = node;
+    const partitions = (): Partitions => this.partitions;
     this.#parts = parts;
-    this.#node = node;
-    this.#placing = new Placing({
-      ...parts,
-      engine,
-      double: (doublings, renumber) => this.#double(doublings, renumber),
-    });
-    parts.ring.onChange(() => this.#turnSoon());
-    this.#streams = new WaitingStreams(parts);
-    parts.recoveryStatus.onDoubt(() => this.#beginAgain());
-    this.#copies = new EngineCopies(node, () => this.#placing.partitions);
-    this.#frames = new FrameBatches(engine.durableBatch);
-    this.recovery = new Recovery({
-      ...parts,
-      node,
-      copies: this.#copies,
-      placing: this.#placing,
-      leadership: () => this.#leadership,
-      isBehindDisk: () => this.#isBehindDisk,
-    });
-    this.antiEntropy = new AntiEntropy(this.#replicaParts());
-    this.transfers = new Transfers(this.#replicaParts());
-    this.#leadership = this.#makeLeadership();
-    this.#copies.onMerged = (number) => this.#frames.wrote(engine.openBatch, number);
-    this.router = new Router({
-      ...parts,
-      node,
-      copies: this.#copies,
-      frames: this.#frames,
-      placing: this.#placing,
-      hasCopy: (partition) => this.hasCopy(partition),
-      runner: () => {
-        assert(this.#runner !== undefined, 'no command runs before the protocol has begun');
-        return this.#runner;
-      },
-      partitions: () => this.#placing.partitions,
-      leadership: () => (this.#isBehindDisk ? undefined : this.#leadership),
-      wake: () => this.#turnSoon(),
-    });
-    this.local = this.router.local;
-    this.local.use(this.#leadership);
+    this.#placing = new Placing({ ...parts, engine, split: (times, renumber) => this.#split(times, renumber) });
+    this.copies = new EngineCopies(node, partitions);
+    this.frames = new FrameBatches(engine.durableBatch);
+    this.copies.onMerged = (number) => this.frames.wrote(engine.openBatch, number);
+    const placed = { ...parts, copies: this.copies, placing: this.#placing, partitions };
+    this.recovery = new Recovery({ ...placed, leadership: () => this.leadership });
+    const background: AntiEntropyParts & TransfersParts = {
+      ...placed,
+      leadership: () => this.#active,
+      isUnsteady: (partition) => this.recovery.damage.has(partition) || this.copies.isDropping(partition),
+      wake: () => this.wake(),
+    };
+    this.antiEntropy = new AntiEntropy(background);
+    this.transfers = new Transfers(background);
+    this.#protocol = this.#createProtocol();
+    ring.onChange(() => this.wake());
+    recoveryStatus.onDoubt(() => this.#restart());
+    peers.handlers.onMessage('lead', (from, { body }) => this.#receive(from, body));
+    peers.handlers.on('reached', (peer) => this.#onReached(peer));
+    peers.handlers.on('lost', (peer) => this.#onLost(peer));
+    peers.handlers.on('left', (peer) => this.#onLeft(peer));
   }
 
-  get counts(): RequestCounts {
-    return this.router.counts;
+  /** The protocol. Undefined between a rollback and the next restart. */
+  get leadership(): Leadership | undefined {
+    return this.#lifecycle.matchesDisk ? this.#protocol : undefined;
   }
 
-  get withoutMajority(): WithoutMajority {
-    return this.#parts.withoutMajority;
-  }
-
-  get gatheredAt(): number | undefined {
-    return this.router.gathering.at;
-  }
-
-  get hintCount(): number {
-    return this.#copies.hinted.count;
-  }
-
-  get heldHints(): readonly HeldHints[] {
-    return this.#leadership.hints.held;
-  }
-
-  /** The protocol, while it knows all partitions and its knowledge is that of a disk which this node trusts. */
+  /** The protocol, once the peers have accepted this disk and all partitions are placed, and until `close`. */
   get trusted(): Leadership | undefined {
-    const isSound = this.#parts.recoveryStatus.state === 'sound' && !this.#isBehindDisk && !this.#isClosed;
-    return isSound && this.#leadership.isPlaced ? this.#leadership : undefined;
+    return this.#parts.recoveryStatus.state === 'sound' && this.#protocol.isPlaced ? this.#active : undefined;
   }
 
-  /** From now on this node votes, leads and follows. `runner` carries commands out. */
-  begin(runner: CommandRunner): void {
-    const { engine } = this.#node;
-    this.#runner = runner;
-    engine.pending.waitFor(this.#frames);
-    engine.beforeBatch(() => this.#sendFrames());
-    this.#tick();
-    this.antiEntropy.begin();
-  }
-
-  partitionAt(db: number, position: number): number | undefined {
-    return this.#placing.partitions.at(db, position);
-  }
-
-  arcAt(db: number, position: number): number | undefined {
-    return this.#placing.partitions.arcAt(db, position);
-  }
-
-  /** The partitions as they are numbered here. For a moment the topology may have twice as many. */
+  /** The partitions as they are numbered here. During a split the topology may briefly have twice as many. */
   get partitions(): Partitions {
     return this.#placing.partitions;
   }
 
-  leaderOf(partition: number): number | undefined {
-    return this.router.routes.leaderOf(partition);
-  }
-
-  /** Where a command of the partition can go now. */
-  routeTo(partition: number): number | undefined {
-    return this.router.routes.to(partition);
-  }
-
-  /** Why the replicas of a partition can never satisfy a level. */
-  impossible(partition: number, level: Level): Rejected | undefined {
-    const demand = this.router.routes.demandOf(partition, level);
-    return 'impossible' in demand ? rejected('level-impossible', demand.impossible) : undefined;
-  }
-
-  termOf(partition: number): Term | undefined {
-    return this.#isBehindDisk ? undefined : this.#leadership.termOf(partition);
-  }
-
   get overview(): Overview {
-    return this.#isBehindDisk ? NO_OVERVIEW : this.#leadership.overview;
+    return this.leadership?.overview ?? NO_OVERVIEW;
   }
 
+  get hintCount(): number {
+    return this.copies.hinted.count;
+  }
+
+  /** For reports. After a rollback these are the hints from before it. */
+  get hints(): Pick<Leadership['hints'], 'has' | 'held'> {
+    return this.#protocol.hints;
+  }
+
+  /** Whether this node has a complete and undamaged copy of the partition. */
   hasCopy(partition: number): boolean {
-    return !this.#isBehindDisk && this.#leadership.hasCopy(partition) && !this.recovery.damage.has(partition);
+    return this.leadership?.hasCopy(partition) === true && !this.recovery.damage.has(partition);
   }
 
-  hasHints(partition: number): boolean {
-    return this.#leadership.hints.has(partition);
+  observe(observer: ReplicationObserver): void {
+    assert(this.#observer === undefined, 'replication has one observer');
+    this.#observer = observer;
   }
 
-  run(command: RoutedRequest, deadlineMs: number, ended: (outcome: RequestOutcome) => void): void {
-    this.router.run(command, deadlineMs, ended);
+  /** From now on this node votes, leads and follows. */
+  begin(): void {
+    const { engine } = this.#parts.node;
+    if (!this.#lifecycle.apply('begin')) return;
+    engine.pending.waitFor(this.frames);
+    engine.beforeBatch(() => this.#flush());
+    this.#restartLater();
+    this.#tick();
+    this.antiEntropy.begin();
   }
 
-  durable(batch: number): void {
-    this.#frames.durable(batch);
-    this.#agree();
+  /** Schedules a flush of the protocol for the end of this turn. */
+  wake(): void {
+    if (this.#isTurnEndScheduled || this.#lifecycle.isClosed) return;
+    this.#isTurnEndScheduled = true;
+    this.#parts.clock.onTurnEnd(this.#onTurnEnd);
+  }
+
+  onDurable(batch: number): void {
+    const { clock } = this.#parts;
+    this.frames.durable(batch);
+    this.#reportCommitted();
     // Commands that arrived during the sync run first, so that the acknowledgement rides on their frame.
-    this.#parts.clock.onTurnEnd(() => {
-      if (this.#isBehindDisk || this.#isClosed) return;
-      this.#leadership.durable(batch, this.#parts.clock.monotonicMs());
+    clock.onTurnEnd(() => {
+      const leadership = this.#active;
+      if (leadership === undefined) return;
+      leadership.durable(batch, clock.monotonicMs());
       this.#endTurn();
     });
   }
 
-  /** The disk had no room for a batch. The log took it back, and with it what the protocol had written down. */
-  refused(): void {
-    if (this.#isBehindDisk) return;
-    this.#isBehindDisk = true;
-    if (this.#isClosed) return;
-    this.#node.recordStore.running.isHalted = true;
-    this.local.use(undefined);
-    this.#parts.clock.setTimer(AGAIN_MS, () => this.#beginAgain());
-  }
-
-  /** This node reaches a peer, now or again. */
-  reached(node: number): void {
-    this.#streams.add(node, this.#parts.clock.monotonicMs());
-  }
-
-  lost(node: number): void {
-    this.#leadership.streamEnded(node, this.#parts.clock.monotonicMs());
-    this.router.lost(node, this.#parts.clock.monotonicMs());
-    this.#turnSoon();
-  }
-
-  left(node: number): void {
-    const nowMs = this.#parts.clock.monotonicMs();
-    this.#hurryUntilMs = nowMs + FAILOVER.forMs;
-    // It would mark its copies with positions that the disk has taken back.
-    if (!this.#isBehindDisk) this.#leadership.leaderGone(node, nowMs);
-    this.router.left(node);
-    this.#turnSoon();
-  }
-
-  /** False: that was no message about leaders. */
-  received(from: number, body: Uint8Array): boolean {
-    const message = decoded(() => decodeLeader(body));
-    if (message === undefined) return false;
-    this.router.heard(from);
-    if (this.#isBehindDisk) return true;
-    const isTaken = this.recovery.receive(from, message);
-    this.#turnSoon();
-    return isTaken;
-  }
-
-  /** Commands of another node, or what became of this node's. */
-  onMessage(from: number, body: Uint8Array): boolean {
-    this.#turnSoon();
-    const receive = (): boolean => {
-      this.router.receive(from, body, this.#parts.clock.monotonicMs());
-      return true;
-    };
-    return decoded(receive) === true;
+  /** The disk had no room for a batch, and the commit log has rolled it back. */
+  onRefused(): void {
+    if (!this.#lifecycle.apply('rollBack') || this.#lifecycle.isClosed) return;
+    this.#parts.node.recordStore.running.isHalted = true;
+    this.#observer?.onRollBack();
+    this.#restartLater();
   }
 
   close(): void {
-    this.#isClosed = true;
+    this.#lifecycle.apply('close');
     this.#timer?.cancel();
     this.antiEntropy.close();
     this.transfers.close();
   }
 
-  /** The last step of a clean stop, when no frame can come any more. */
+  /** Records a clean stop on disk. Call it last, when no more frames can arrive. */
   noteStop(): void {
-    if (!this.#isBehindDisk) this.#copies.noteStop(this.#leadership.care.quietSpans);
+    if (this.#lifecycle.state === 'closed') this.copies.noteStop(this.#protocol.care.quietSpans);
   }
 
-  #replicaParts(): AntiEntropyParts & TransfersParts {
-    return {
-      ...this.#parts,
-      node: this.#node,
-      partitions: () => this.#placing.partitions,
-      leadership: () => (this.#isBehindDisk || this.#isClosed ? undefined : this.#leadership),
-      isUnsteady: (partition) => this.recovery.damage.has(partition) || this.#copies.isDropping(partition),
-      wake: () => this.#turnSoon(),
-    };
+  get #active(): Leadership | undefined {
+    return this.#lifecycle.isClosed ? undefined : this.leadership;
   }
 
-  #makeLeadership(): Leadership {
-    const { clock, probe } = this.#parts;
-    const { identity, stamps } = this.#node;
+  #createProtocol(): Leadership {
+    const { clock, node, probe, ring } = this.#parts;
+    const { catchUps } = this.counts;
     const parts = {
-      node: identity.actor,
-      boot: this.#parts.ring.epoch * BOOTS_PER_EPOCH + identity.boot,
+      node: node.identity.actor,
+      boot: ring.epoch * BOOTS_PER_EPOCH + node.identity.boot,
       isDamaged: (partition: number): boolean => this.recovery.damage.has(partition),
-      onJoin: (outcome: string): void => void this.joins.set(outcome, (this.joins.get(outcome) ?? 0) + 1),
+      onJoin: (outcome: string): void => void catchUps.set(outcome, (catchUps.get(outcome) ?? 0) + 1),
       compare: (partition: number, follower: number): Comparison => this.antiEntropy.compare(partition, follower),
-      pace: (kind: PacedWork, work: () => void): boolean => this.#node.pacer.attempt(kind, work),
-      holdsCommands: (): boolean => this.router.holdsCommands,
+      pace: (kind: PacedWork, work: () => void): boolean => node.pacer.attempt(kind, work),
+      holdsCommands: (): boolean => this.#observer?.holdsCommands === true,
       tables: this.transfers,
-      copies: this.#copies,
+      copies: this.copies,
       options: LEADER_OPTIONS,
       probe,
-      stamp: (): number => stamps.highest + 1,
+      stamp: (): number => node.stamps.highest + 1,
       nowMs: clock.monotonicMs(),
-      begunAgain: this.#begunAgain,
+      begunAgain: this.#restarts,
     };
-    return new Leadership(parts, this.#copies.hints);
+    return new Leadership(parts, this.copies.hints);
   }
 
-  /** As after a start: with what the disk has, and with new streams in both directions. */
-  #beginAgain(): void {
-    if (this.#isClosed || this.#runner === undefined) return;
-    const { peers, ring } = this.#parts;
-    this.#begunAgain += 1;
-    this.#copies.refused();
-    this.#parts.abandoned(this.#agreedBatch);
-    this.#frames.clear();
-    this.#leadership = this.#makeLeadership();
-    this.#placing.again();
-    this.#isBehindDisk = false;
-    this.local.use(this.#leadership);
+  #restartLater(): void {
+    if (this.#lifecycle.state === 'rolled-back') this.#parts.clock.setTimer(RETRY_MS, () => this.#restart());
+  }
+
+  /** Rebuilds the protocol from the disk, as a start does, with new streams in both directions. */
+  #restart(): void {
+    if (!this.#lifecycle.allows('restart')) return;
+    const { clock, peers, ring } = this.#parts;
+    this.#restarts += 1;
+    this.copies.refused();
+    this.#parts.onAbandoned(this.#committedBatch);
+    this.frames.clear();
+    this.#protocol = this.#createProtocol();
+    this.#placing.reset();
+    // Not earlier: the listener above may run commands, which must not see the stale protocol.
+    this.#lifecycle.apply('restart');
     peers.speaking.cut();
-    for (const { actor } of ring.topology.members) if (peers.isConnected(actor)) this.reached(actor);
-    this.#streams.begin(this.#leadership, this.#parts.clock.monotonicMs());
-    this.#placing.place(this.#leadership, this.#copies);
-    this.router.leaveAll();
-    this.#turnSoon();
+    for (const peer of ring.others) if (peers.isConnected(peer)) this.#onReached(peer);
+    this.#beginStreams(this.#protocol, clock.monotonicMs());
+    this.#placing.place(this.#protocol, this.copies);
+    this.#observer?.onRestart();
+    this.wake();
   }
 
-  /** Everything that is kept by partition changes over in one step. */
-  #double(doublings: number, renumber: () => void): void {
-    const split = (): void => {
+  /** Renumbers everything that is kept by partition, in one step. */
+  #split(times: number, renumber: () => void): void {
+    const renumberAll = (): void => {
       renumber();
-      this.#copies.doubled();
+      this.copies.onSplit();
     };
-    this.#leadership.halving.double(doublings, split, this.#parts.clock.monotonicMs());
-    this.#leadership.hints.regroup((hint) => placedHint(hint, this.partitions));
-    this.recovery.damage.doubled();
-    this.router.doubled();
+    this.#protocol.halving.double(times, renumberAll, this.#parts.clock.monotonicMs());
+    this.#protocol.hints.regroup((hint) => placedHint(hint, this.partitions));
+    this.recovery.damage.onSplit();
+    this.#observer?.onSplit();
     this.#parts.probe.reached('doubling: replicas split');
+  }
+
+  #onReached(peer: number): void {
+    this.#pendingStreams.set(peer, this.#parts.clock.monotonicMs());
+  }
+
+  #onLost(peer: number): void {
+    this.#protocol.streamEnded(peer, this.#parts.clock.monotonicMs());
+    this.wake();
+  }
+
+  #onLeft(peer: number): void {
+    const nowMs = this.#parts.clock.monotonicMs();
+    this.#fastTicksUntilMs = nowMs + FAILOVER.forMs;
+    this.leadership?.leaderGone(peer, nowMs);
+    this.wake();
+  }
+
+  /** Returns false if the connection must be closed. */
+  #receive(from: number, body: Uint8Array): boolean {
+    const message = decoded(() => decodeLeader(body));
+    if (message === undefined) return false;
+    this.#observer?.onActivity(from);
+    const { leadership } = this;
+    // The restart closes this connection, and the peer sends everything again.
+    if (leadership === undefined) return true;
+    const isAccepted = this.recovery.receive(leadership, from, message);
+    this.wake();
+    return isAccepted;
+  }
+
+  #beginStreams(leadership: Leadership, nowMs: number): void {
+    const { peers, recoveryStatus } = this.#parts;
+    for (const [peer, dueMs] of this.#pendingStreams) {
+      if (nowMs < dueMs || !recoveryStatus.isAcceptedBy(peer)) continue;
+      this.#pendingStreams.delete(peer);
+      if (peers.isConnected(peer)) leadership.connected(peer);
+    }
   }
 
   #tick(): void {
     const { clock } = this.#parts;
+    const { leadership } = this;
     const nowMs = clock.monotonicMs();
-    if (!this.#isBehindDisk) {
-      this.#placing.place(this.#leadership, this.#copies);
-      this.#streams.begin(this.#leadership, nowMs);
-      this.#leadership.tick(nowMs);
+    if (leadership !== undefined) {
+      this.#placing.place(leadership, this.copies);
+      this.#beginStreams(leadership, nowMs);
+      leadership.tick(nowMs);
       this.recovery.tick(nowMs);
     }
-    this.router.tick(nowMs);
-    this.#turnSoon();
-    this.#timer = clock.setTimer(nowMs < this.#hurryUntilMs ? FAILOVER.tickMs : TICK_MS, () => this.#tick());
-  }
-
-  #turnSoon(): void {
-    if (this.#isTurnSet || this.#isClosed) return;
-    this.#isTurnSet = true;
-    this.#parts.clock.onTurnEnd(this.#turnEnd);
+    this.#observer?.onTick(nowMs);
+    this.wake();
+    this.#timer = clock.setTimer(nowMs < this.#fastTicksUntilMs ? FAILOVER.tickMs : TICK_MS, () => this.#tick());
   }
 
   #endTurn(): void {
-    this.#isTurnSet = false;
-    if (this.#isClosed) return;
-    if (!this.#isBehindDisk) this.#leadership.hints.deliver();
-    this.#sendFrames();
-    // The commit that a new placement waits for may have come just now, and commands are held meanwhile.
-    if (!this.#isBehindDisk && this.#placing.isWaiting) {
-      this.#placing.place(this.#leadership, this.#copies);
-      this.#sendFrames();
+    this.#isTurnEndScheduled = false;
+    if (this.#lifecycle.isClosed) return;
+    this.leadership?.hints.deliver();
+    this.#flush();
+    const { leadership } = this;
+    // A new placement may have been waiting for a commit of this turn, and commands are held until it is in force.
+    if (leadership !== undefined && this.#placing.isWaiting) {
+      this.#placing.place(leadership, this.copies);
+      this.#flush();
     }
     const nowMs = this.#parts.clock.monotonicMs();
-    for (const notice of this.#leadership.takeNotices()) {
-      if (notice.type === 'serves') this.terms += 1;
-      this.router.notice(notice, nowMs);
+    // Notices from before a rollback are still true.
+    for (const notice of this.#protocol.takeNotices()) {
+      if (notice.type === 'serves') this.counts.terms += 1;
+      this.#observer?.onNotice(notice, nowMs);
     }
-    this.router.endTurn(nowMs);
+    this.#observer?.onTurnEnd(nowMs);
   }
 
-  #sendFrames(): void {
-    if (this.#isBehindDisk) return;
-    const leadership = this.#leadership;
+  /** Sends the protocol's pending messages, and reports what it has committed. */
+  #flush(): void {
+    const { leadership } = this;
+    if (leadership === undefined) return;
     leadership.flush(this.#parts.clock.monotonicMs());
-    for (const { to, message } of leadership.takeMessages()) this.#send(to, message);
-    // First: what was given up is not counted any more, and would seem to be committed.
-    if (leadership.takeAbandoned()) this.#parts.abandoned(this.#agreedBatch);
-    this.#frames.committed(leadership.committed);
-    this.#agree();
+    for (const { to, message } of leadership.takeMessages()) this.#send(leadership, to, message);
+    // This comes first: abandoned frames no longer hold `committed` back, and would seem to be committed.
+    if (leadership.takeAbandoned()) this.#parts.onAbandoned(this.#committedBatch);
+    this.frames.committed(leadership.committed);
+    this.#reportCommitted();
   }
 
-  #agree(): void {
-    const { agreedBatch } = this.#frames;
-    if (agreedBatch <= this.#agreedBatch) return;
-    this.#agreedBatch = agreedBatch;
-    this.#node.pacer.committed(agreedBatch);
-    this.#parts.agreed(agreedBatch);
+  #reportCommitted(): void {
+    const { agreedBatch } = this.frames;
+    if (agreedBatch <= this.#committedBatch) return;
+    this.#committedBatch = agreedBatch;
+    this.#parts.node.pacer.committed(agreedBatch);
+    this.#parts.onCommitted(agreedBatch);
   }
 
-  #send(to: number, message: Message): void {
-    const { peers } = this.#parts;
-    // A later, smaller frame of a stream that ended just now might fit the queue, behind a hole.
-    if (message.type === 'frame' && this.#streams.has(to)) return;
-    const lead = { kind: 'lead', stamp: this.#node.stamps.last, body: encodeLeader(message, LEAD_ROOM) } as const;
+  #send(leadership: Leadership, to: number, message: Message): void {
+    const { clock, node, peers } = this.#parts;
+    // The stream has just ended. A later, smaller frame might fit the queue, and would arrive after a gap.
+    if (message.type === 'frame' && this.#pendingStreams.has(to)) return;
+    const lead = { kind: 'lead', stamp: node.stamps.last, body: encodeLeader(message, LEAD_ROOM) } as const;
     if (message.type === 'ack') peers.sendBack(to, lead);
-    // A stream has no hole: where a frame does not fit the queue, a new one begins.
     else if (!peers.send(to, lead) && message.type === 'frame' && peers.isConnected(to)) {
-      const nowMs = this.#parts.clock.monotonicMs();
-      this.#leadership.streamEnded(to, nowMs);
-      this.#streams.add(to, nowMs + AGAIN_MS);
+      // A stream has no gaps, so a frame that does not fit the queue ends it.
+      const nowMs = clock.monotonicMs();
+      leadership.streamEnded(to, nowMs);
+      this.#pendingStreams.set(to, nowMs + RETRY_MS);
     }
   }
 }

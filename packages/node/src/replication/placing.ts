@@ -24,7 +24,7 @@ export interface PlacingParts {
   readonly recoveryStatus: RecoveryStatus;
   readonly engine: Engine;
   /** Partitions double so many times. `renumber` puts the new numbers in force here, and is to be called once. */
-  double(doublings: number, renumber: () => void): void;
+  split(times: number, renumber: () => void): void;
 }
 
 const UNMARKED: Found = { mark: { promised: NO_TERM, copy: OLD_COPY }, backlog: [] };
@@ -58,7 +58,7 @@ export class Placing {
   }
 
   /** The next `place` gives all partitions to a protocol that knows none. */
-  again(): void {
+  reset(): void {
     this.#placed = undefined;
     this.#old = undefined;
     this.#numbers.clear();
@@ -116,7 +116,7 @@ export class Placing {
     this.#doublesAtMs = undefined;
     this.#numbers.clear();
     this.#draining.clear();
-    this.#parts.double(doublings, renumber);
+    this.#parts.split(doublings, renumber);
   }
 
   #waitsToDouble(leadership: Leadership): boolean {

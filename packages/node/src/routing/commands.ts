@@ -172,7 +172,7 @@ export class Commands {
   }
 
   /** Partitions have other numbers from now on. */
-  doubled(partitionOf: (arc: number) => number | undefined): void {
+  onSplit(partitionOf: (arc: number) => number | undefined): void {
     const held = [...this.held.values()].flat();
     this.held.clear();
     this.#behindHints.clear();

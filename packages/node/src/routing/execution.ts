@@ -153,7 +153,7 @@ export class Execution {
   }
 
   /** Partitions have other numbers from now on: commands that have not begun go back to their senders. */
-  doubled(): void {
+  onSplit(): void {
     const loading = [...this.#loading.values()];
     this.#loading.clear();
     for (const request of loading) request.onEnd(request.command, endWithout('elsewhere'));

@@ -2,30 +2,29 @@
  * Commands that a member runs at once on its client's connection, as a lone node does: those of keys that it leads, and
  * reads of its own copy where the level allows old values. This is all that a ring adds to the path of such a command.
  *
- * Such a command has no name, so it cannot be sent again or become a hint. It therefore begins only while followers
+ * Such a command has no request id, so it cannot be sent again or become a hint. It therefore begins only while followers
  * answer, and while no earlier command or hint of its partition waits.
  */
 import type { Level } from '@torc/base/level';
 import type { Leadership } from '@torc/cluster/leadership';
 import type { Engine } from '@torc/storage/engine';
-import type { Partitions } from '../replication/partitions.ts';
+import type { LeaderRing } from '../replication/leader-ring.ts';
+import type { LocalApi } from '../request.ts';
 import type { RunningCommand } from '../store/running-command.ts';
 import type { RequestCounts } from './request-counts.ts';
 
 export interface LocalParts {
   readonly engine: Engine;
   readonly running: RunningCommand;
-  readonly placing: { readonly partitions: Partitions };
+  readonly leaders: Pick<LeaderRing, 'hasCopy' | 'partitions'>;
   /** By partition: commands that wait for a leader. */
   readonly held: ReadonlyMap<number, unknown>;
   readonly counts: RequestCounts;
-  hasCopy(partition: number): boolean;
   /** Changes in this batch leave with this frame. */
   onFrame(batch: number, number: number): void;
 }
 
-export class LocalCommands {
-  /** The command that began last reads this node's copy, and its reply waits for no commit. */
+export class LocalCommands implements LocalApi {
   readsCopy = false;
   readonly #parts: LocalParts;
   #leadership: Leadership | undefined;
@@ -40,24 +39,23 @@ export class LocalCommands {
     this.#parts = parts;
   }
 
-  /** Undefined: the protocol knows more than the disk has, and nothing runs until it begins anew. */
+  /** Undefined after a rollback: no command runs until the protocol restarts. */
   use(leadership: Leadership | undefined): void {
     this.#leadership = leadership;
     this.#number = 0;
   }
 
-  /** Whether a command on the key at this position runs here and now. Then `end` or `cancel` follows in this turn. */
   begin(db: number, position: number, writes: boolean, level: Level): boolean {
-    const { held, placing, running } = this.#parts;
+    const { held, leaders, running } = this.#parts;
     const leadership = this.#leadership;
-    const partition = placing.partitions.at(db, position);
+    const partition = leaders.partitions.at(db, position);
     if (leadership === undefined || partition === undefined) return false;
     this.#partition = partition;
     this.#isStrict = level === 'strict';
     this.readsCopy = false;
     if (level !== 'quorum') {
       if (writes ? !this.#isStrict : level !== 'one' && level !== 'local_one' && level !== 1) return false;
-      this.readsCopy = !writes && this.#parts.hasCopy(partition) && !leadership.hints.has(partition);
+      this.readsCopy = !writes && leaders.hasCopy(partition) && !leadership.hints.has(partition);
       if (this.readsCopy) return true;
     }
     if (!leadership.isFollowed(partition) || (held.size > 0 && held.has(partition))) return false;
@@ -66,14 +64,10 @@ export class LocalCommands {
     return true;
   }
 
-  /**
-   * The command has run, and its reply may leave when its batch is committed. False: it changed nothing, and has to go
-   * by way of a majority after all. `askedMs`: the monotonic clock at any time since the command arrived.
-   */
   end(askedMs: number): boolean {
     const { counts, engine, running } = this.#parts;
     // A copy in which the read met damage is none any more.
-    if (this.readsCopy) return this.#parts.hasCopy(this.#partition);
+    if (this.readsCopy) return this.#parts.leaders.hasCopy(this.#partition);
     const changes = running.end();
     if (changes === undefined) {
       if (this.#isStrict || running.expired !== undefined) return false;
@@ -92,7 +86,6 @@ export class LocalCommands {
     return true;
   }
 
-  /** The command did nothing: something has to be loaded first. */
   cancel(): void {
     if (!this.readsCopy) this.#parts.running.end();
   }

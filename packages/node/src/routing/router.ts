@@ -1,8 +1,8 @@
 /**
- * Where commands run: on a client's own connection where this node leads their keys, at another leader, or beside the
- * leader. Both ends of forwarding meet here.
+ * Decides where a command runs: on its client's connection if this node leads its keys, at another leader, or without a
+ * leader from copies and hints. It holds both ends of forwarding, and is what a server sees of the ring's leaders.
  */
-import type { Gathering, LeaderPlacement } from '@torc/cluster/balancing/gathering';
+import { assert } from '@torc/base/assert';
 import type { Leadership } from '@torc/cluster/leadership';
 import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { Notice } from '@torc/cluster/replication/outbox';
@@ -14,9 +14,9 @@ import type { HintPolicy } from '../hints/hint-policy.ts';
 import { Nearby } from '../hints/nearby.ts';
 import { WeakCommand, type WeakHost } from '../hints/weak-command.ts';
 import type { NodeParts } from '../node-parts.ts';
-import type { EngineCopies } from '../replication/engine-copies.ts';
-import type { FrameBatches } from '../replication/frame-batches.ts';
-import type { CommandRunner, RoutedRequest, RequestOutcome, WithoutMajority } from '../request.ts';
+import { decoded } from '../peers/decoded.ts';
+import type { LeaderRing, ReplicationObserver } from '../replication/leader-ring.ts';
+import type { CommandRunner, RoutedRequest, RequestOutcome, WithoutMajority, LeaderApi } from '../request.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import { rejected } from '../outcome.ts';
 import type { Deadlines } from '../time/deadlines.ts';
@@ -30,29 +30,29 @@ import { Execution, endWithout, type ForwardedRequest, type ExpireOutcome } from
 import { type CommandsMessage, decodeCommandMessage, type SentCommand } from './command-codec.ts';
 import { Commands, DOUBLED } from './commands.ts';
 import { Forwarding } from './forwarding.ts';
-import { LeaderAffinity } from '../balancing/leader-affinity.ts';
-import { LocalCommands, type LocalParts } from './local-commands.ts';
+import type { LeaderAffinity } from '../balancing/leader-affinity.ts';
+import { LocalCommands } from './local-commands.ts';
 import { Routes } from './routes.ts';
 
-export interface RouterParts extends Pick<LocalParts, 'placing' | 'hasCopy'> {
+export interface RouterParts {
   readonly node: NodeParts;
   readonly ring: RingView;
   readonly peers: Peers;
   readonly deadlines: Deadlines;
   readonly recoveryStatus: RecoveryStatus;
-  readonly copies: EngineCopies;
-  readonly frames: FrameBatches;
-  /** Names this start. The number of starts would not do: it begins anew with a lost disk. */
+  readonly leaders: LeaderRing;
+  readonly affinity: LeaderAffinity;
+  /** Identifies this start. The boot number would not do, because it starts from 1 again on a new disk. */
   readonly life: number;
   readonly withoutMajority: WithoutMajority;
-  readonly leaderPlacement: LeaderPlacement;
   readonly policy: HintPolicy;
+}
+
+/** What the router's own parts are built from. */
+interface Shared extends RouterParts, Pick<LeaderRing, 'copies' | 'frames' | 'wake'> {
   runner(): CommandRunner;
   partitions(): Partitions;
-  /** Undefined: its knowledge is void for now. */
   leadership(): Leadership | undefined;
-  /** `endTurn` is to be called at the end of this turn. */
-  wake(): void;
 }
 
 /** The connection on which a peer's commands come. */
@@ -61,7 +61,7 @@ interface Caller {
   readonly onEnd: ForwardedRequest['onEnd'];
 }
 
-/** Of a command whose arc spans several partitions: no node leads it, so it goes back to its sender. */
+/** Stands for an arc that spans several partitions. No node leads it, so its command returns to the sender. */
 const NO_PARTITION = -1;
 
 const FETCH = {
@@ -74,36 +74,35 @@ const FETCH = {
   isFetch: true,
 } as const;
 
-/** Its sender knows that the receiver has no copy, and wants its hints. */
+/** A fetch from a node that is known to have no copy, and answers with its hints. */
 const STAND_IN_FETCH = { ...FETCH, level: 'quorum' } as const;
 
-export class Router {
+export class Router implements LeaderApi, ReplicationObserver {
   readonly routes: Routes;
-  readonly gathering: Gathering;
   readonly local: LocalCommands;
-  /** Commands of clients; one that several leaders had a part of is several. */
+  /** A client's command that was split among several leaders counts once for each. */
   readonly counts: RequestCounts = new RequestCounts();
-  /** Commands that wanted a leader, and were served without. */
+  /** Commands that needed a leader but were served without one. */
   sloppyCommands = 0;
-  readonly #parts: RouterParts;
-  readonly #affinity: LeaderAffinity;
+  readonly #parts: Shared;
   readonly #commands: Commands;
   readonly #execution: Execution;
   readonly #forwarding: Forwarding;
   readonly #weakHost: WeakHost;
   readonly #callers = new Map<number, Caller>();
+  #runner: CommandRunner | undefined;
   readonly #partitionOf = (named: number): number =>
     isArc(named) ? (this.#parts.partitions().ofArc(named) ?? NO_PARTITION) : named;
 
-  constructor(parts: RouterParts) {
+  constructor(given: RouterParts) {
+    const { leaders, peers } = given;
+    const parts = this.#share(given);
     const { identity, ports, stamps } = parts.node;
     const { clock } = ports;
     const [routes, node] = [new Routes(parts), identity.actor];
     const onEnd: ForwardedRequest['onEnd'] = (command, end) => this.#commands.took(node, command, end);
     this.#parts = parts;
     this.routes = routes;
-    this.#affinity = new LeaderAffinity({ ...parts, clock, counts: this.counts });
-    this.gathering = this.#affinity.gathering;
     this.#execution = new Execution({ ...parts, routes });
     this.#forwarding = new Forwarding({ ...parts, clock, stamps });
     this.#weakHost = this.#makeWeakHost();
@@ -130,23 +129,34 @@ export class Router {
     this.local = new LocalCommands({
       engine: parts.node.engine,
       running: parts.node.recordStore.running,
-      placing: parts.placing,
+      leaders,
       held: this.#commands.held,
       counts: this.counts,
-      hasCopy: (partition) => parts.hasCopy(partition),
       onFrame: (batch, number) => {
         parts.frames.wrote(batch, number);
         parts.wake();
       },
     });
+    this.local.use(leaders.leadership);
+    leaders.observe(this);
+    peers.handlers.onMessage('run', (from, { body }) => this.#receive(from, body));
+    peers.handlers.on('lost', (peer) => this.#onLost(peer));
+    peers.handlers.on('left', (peer) => this.#onLeft(peer));
   }
 
-  /** Commands of this node's clients that have no answer yet, but for those that ran on their own connection. */
+  get withoutMajority(): WithoutMajority {
+    return this.#parts.withoutMajority;
+  }
+
+  get gatheredAt(): number | undefined {
+    return this.#parts.affinity.gatheredAt;
+  }
+
+  /** Unanswered commands of this node's clients, except those that ran on their own connection. */
   get open(): number {
     return this.#commands.open;
   }
 
-  /** Whether commands wait here: for a leader, for followers, or behind hints. */
   get holdsCommands(): boolean {
     return this.#commands.held.size > 0;
   }
@@ -159,6 +169,23 @@ export class Router {
   get hasStrandedHints(): boolean {
     const partitions = [...(this.#parts.leadership()?.hints.partitions ?? [])];
     return partitions.some((partition) => !this.routes.hasMajority(partition));
+  }
+
+  /** `runner` executes the commands that reach this node. */
+  begin(runner: CommandRunner): void {
+    this.#runner = runner;
+  }
+
+  partitionAt(db: number, position: number): number | undefined {
+    return this.#parts.leaders.partitions.at(db, position);
+  }
+
+  arcAt(db: number, position: number): number | undefined {
+    return this.#parts.leaders.partitions.arcAt(db, position);
+  }
+
+  leaderOf(partition: number): number | undefined {
+    return this.routes.leaderOf(partition);
   }
 
   run(command: RoutedRequest, deadlineMs: number, onEnd: (outcome: RequestOutcome) => void): void {
@@ -175,45 +202,11 @@ export class Router {
     return this.#execution.expire(partition, key, cutoffMs);
   }
 
-  /** A peer said something, whatever it was. */
-  heard(node: number): void {
-    this.#commands.heard(node);
+  onActivity(peer: number): void {
+    this.#commands.heard(peer);
   }
 
-  /** Commands of another node, or the ends of this node's. Throws a `CodecError`. */
-  receive(from: number, body: Uint8Array, nowMs: number): void {
-    const message = decodeCommandMessage(body, this.#partitionOf);
-    this.#commands.heard(from);
-    if (message.type === 'commands') return this.#serve(from, message, nowMs);
-    this.#forwarding.clocks.heard(from, message.nowMs, nowMs);
-    for (const end of message.results) this.#commands.took(from, end, end);
-  }
-
-  /** The connection for this node's commands is gone. */
-  lost(node: number, nowMs: number): void {
-    this.routes.look(nowMs);
-    this.#forwarding.lost(node);
-    this.#commands.lost(node);
-  }
-
-  /** The connection on which a peer's commands came is gone. */
-  left(node: number): void {
-    this.#callers.delete(node);
-    this.#forwarding.left(node);
-  }
-
-  /** The protocol begins anew, and gives no notice of the commands that waited for it. */
-  leaveAll(): void {
-    this.#execution.leaveAll();
-  }
-
-  /** Partitions have other numbers from now on. */
-  doubled(): void {
-    this.#commands.doubled((arc) => this.#parts.partitions().ofArc(arc));
-    this.#execution.doubled();
-  }
-
-  notice(notice: Notice, nowMs: number): void {
+  onNotice(notice: Notice, nowMs: number): void {
     if (notice.type === 'committed') this.#execution.committed(notice.token);
     else if (notice.type === 'unknown') this.#execution.left(notice.token);
     else if (notice.type === 'left') this.#execution.steppedDown(notice.partition);
@@ -223,23 +216,82 @@ export class Router {
     }
   }
 
-  tick(nowMs: number): void {
+  onTick(nowMs: number): void {
+    const { affinity, leaders } = this.#parts;
     this.routes.look(nowMs);
     this.#commands.tick(nowMs);
-    const leadership = this.#parts.leadership();
-    if (leadership !== undefined) this.#affinity.tick(leadership, this.#execution.servesAny, nowMs);
+    const { leadership } = leaders;
+    if (leadership !== undefined) affinity.tick(leadership, this.counts, this.#execution.servesAny, nowMs);
   }
 
-  endTurn(nowMs: number): void {
+  onTurnEnd(nowMs: number): void {
     this.#execution.endTurn(nowMs);
     this.#commands.endTurn(nowMs);
     this.#forwarding.flush((to, commands) => this.#commands.unsent(to, commands));
   }
 
+  onRollBack(): void {
+    this.local.use(undefined);
+  }
+
+  onRestart(): void {
+    this.local.use(this.#parts.leaders.leadership);
+    this.#execution.leaveAll();
+  }
+
+  onSplit(): void {
+    this.#commands.onSplit((arc) => this.#parts.partitions().ofArc(arc));
+    this.#execution.onSplit();
+  }
+
+  #share(parts: RouterParts): Shared {
+    const { leaders } = parts;
+    return {
+      ...parts,
+      copies: leaders.copies,
+      frames: leaders.frames,
+      runner: () => {
+        assert(this.#runner !== undefined, 'no command runs before the router has begun');
+        return this.#runner;
+      },
+      partitions: () => leaders.partitions,
+      leadership: () => leaders.leadership,
+      wake: () => leaders.wake(),
+    };
+  }
+
+  /** Handles a peer's commands, or the results of this node's. Returns false if the message is malformed. */
+  #receive(from: number, body: Uint8Array): boolean {
+    this.#parts.wake();
+    const nowMs = this.#parts.node.ports.clock.monotonicMs();
+    const receive = (): boolean => {
+      const message = decodeCommandMessage(body, this.#partitionOf);
+      this.#commands.heard(from);
+      if (message.type === 'commands') this.#serve(from, message, nowMs);
+      else {
+        this.#forwarding.clocks.heard(from, message.nowMs, nowMs);
+        for (const end of message.results) this.#commands.took(from, end, end);
+      }
+      return true;
+    };
+    return decoded(receive) === true;
+  }
+
+  #onLost(peer: number): void {
+    this.routes.look(this.#parts.node.ports.clock.monotonicMs());
+    this.#forwarding.lost(peer);
+    this.#commands.lost(peer);
+  }
+
+  #onLeft(peer: number): void {
+    this.#callers.delete(peer);
+    this.#forwarding.left(peer);
+  }
+
   #serve(from: number, { commands, life, sentMs }: CommandsMessage, nowMs: number): void {
     const { onEnd, sinceMs } = this.#callerOf(from, nowMs);
     const writes = commands.reduce((count, command) => count + Number(command.writes), 0);
-    this.#affinity.served(from, commands.length, writes);
+    this.#parts.affinity.served(from, commands.length, writes);
     for (const command of commands) {
       const { count, partition } = command;
       if (command.isFetch) {
@@ -249,19 +301,19 @@ export class Router {
       // The sender may have no replica, and then cannot ask for votes itself.
       const leader = this.routes.leaderOf(partition);
       if (leader !== undefined && !this.routes.isReachable(leader)) this.#parts.leadership()?.suspect(partition, nowMs);
-      // It may come late on an earlier connection, and have been sent again on this one.
+      // The command predates this connection, so its sender may have retried it elsewhere.
       if (sentMs < sinceMs) {
         onEnd(command, endWithout('elsewhere', leader));
         continue;
       }
-      // Names are trusted by their stamps: the command must not run below the one that it was sent with.
+      // Request ids are expired by stamp, so the command must not run below the stamp that it was sent with.
       this.#parts.node.stamps.adopt(command.firstSent, SKEW_MS);
       if (command.body.length > 0) this.counts.routed(command.writes ? 'write' : 'read', 'for-peer');
       this.#execution.execute({ command, id: { node: from, boot: life, count }, sentMs, onEnd }, nowMs);
     }
   }
 
-  /** Ends go back on the connection of their commands only: after a restart the same counts name other commands. */
+  /** A result returns only on the connection of its command, because a restarted peer reuses request counts. */
   #callerOf(node: number, nowMs: number): Caller {
     const known = this.#callers.get(node);
     if (known !== undefined) return known;
@@ -294,7 +346,7 @@ export class Router {
     if (this.#weakHost.hints() === undefined) return 'later';
     const keys = this.#parts.runner().plainKeys(command.body);
     const sentStamp = request.mayHaveWritten ? request.firstSent : 0;
-    // Beside the version that a leader made of it, the write would be a second sibling.
+    // If a leader has already run the write, a hint would add a second sibling.
     if (keys === undefined || (sentStamp > 0 && keys.some((key) => this.#weakHost.maker.keepsSiblings(key))))
       return 'never';
     if (demand.isFallback) this.sloppyCommands += 1;
@@ -312,7 +364,7 @@ export class Router {
   #makeWeakHost(): WeakHost {
     const parts = this.#parts;
     const { copies, node, recoveryStatus } = parts;
-    // A disk that may be an old one shows nothing, and gives no dots.
+    // A disk that may be an old copy serves no reads and creates no dots.
     const trusted = (): Leadership | undefined => (recoveryStatus.state === 'sound' ? parts.leadership() : undefined);
     const hasCopy = ({ bucket, position }: EngineKey): boolean =>
       trusted()?.hasCopy(parts.partitions().at(bucket, position) ?? NO_PARTITION) === true;

@@ -73,6 +73,12 @@ export class Routes {
     return demand;
   }
 
+  /** The rejection of a level that the partition's replicas can never satisfy. */
+  impossible(partition: number, level: Level): Rejected | undefined {
+    const demand = this.demandOf(partition, level);
+    return 'impossible' in demand ? rejected('level-impossible', demand.impossible) : undefined;
+  }
+
   /** Node `from` does not run the partition's commands. It names the leader, or 0: then the next replica is tried. */
   heard(partition: number, leader: number, from: number): void {
     const { actor } = this.#parts.ring;

@@ -10,6 +10,7 @@ import { arcOf } from '@torc/cluster/ring/doubling';
 import type { Engine } from '@torc/storage/engine';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { LeaderRing } from '../replication/leader-ring.ts';
+import type { Router } from '../routing/router.ts';
 import { positionRange } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 import { refused, type Answer, type Ask } from '../peers/peer-request.ts';
@@ -43,23 +44,24 @@ export interface ScanParts {
   readonly ring: RingView;
   readonly node: ScannedNode;
   readonly leaders: LeaderRing;
+  readonly router: Router;
   readonly cursors: Cursors;
 }
 
 export async function listKeys(parts: ScanParts, ask: KeysAsk, deadlineMs: number): Promise<Answer> {
-  const { leaders, ring } = parts;
+  const { leaders, ring, router } = parts;
   const partitions = partitionsOf(parts, ask);
   const isHere = (partition: number): boolean =>
-    ask.fromCopy ? leaders.hasCopy(partition) : leaders.routeTo(partition) === ring.actor;
+    ask.fromCopy ? leaders.hasCopy(partition) : router.routes.to(partition) === ring.actor;
   if (partitions.length === 0 || !partitions.every(isHere)) return NOT_HERE;
-  const terms = (): string => JSON.stringify(partitions.map((partition) => leaders.termOf(partition)));
+  const terms = (): string => JSON.stringify(partitions.map((partition) => leaders.leadership?.termOf(partition)));
   const before = terms();
   try {
     const answer = await parts.node.whileOpen(walkPage(parts, ask, deadlineMs));
     if (ask.fromCopy || answer.kind !== 'listed-keys') return answer;
-    const last = leaders.partitionAt(ask.bucket, Math.floor(((answer.next || END) - 1) / PLACES)) ?? Infinity;
+    const last = leaders.partitions.at(ask.bucket, Math.floor(((answer.next || END) - 1) / PLACES)) ?? Infinity;
     const walked = partitions.filter((partition) => partition <= last);
-    const confirmed = await Promise.all(walked.map((partition) => confirmLeader(leaders, partition, deadlineMs)));
+    const confirmed = await Promise.all(walked.map((partition) => confirmLeader(parts, partition, deadlineMs)));
     return confirmed.every(Boolean) && terms() === before ? answer : NOT_HERE;
   } catch (error) {
     if (error instanceof DamageError) return refused('damaged', error.message);
@@ -69,18 +71,22 @@ export async function listKeys(parts: ScanParts, ask: KeysAsk, deadlineMs: numbe
 }
 
 /** Sends an empty strict read. Like any command it finds the leader, and has a silent one replaced. */
-export function confirmLeader(leaders: LeaderRing, partition: number, deadlineMs: number): Promise<boolean> {
+export function confirmLeader(
+  { leaders, router }: Pick<ScanParts, 'leaders' | 'router'>,
+  partition: number,
+  deadlineMs: number,
+): Promise<boolean> {
   const read = {
     arc: arcOf(partition, leaders.partitions.bits),
     body: new Uint8Array(0),
     writes: false,
     level: 'strict',
   } as const;
-  return new Promise((resolve) => leaders.run(read, deadlineMs, ({ outcome }) => resolve(outcome === 'answered')));
+  return new Promise((resolve) => router.run(read, deadlineMs, ({ outcome }) => resolve(outcome === 'answered')));
 }
 
 export async function confirmLeaders(parts: ScanParts, ask: KeysAsk, deadlineMs: number): Promise<boolean> {
-  const confirmed = partitionsOf(parts, ask).map((partition) => confirmLeader(parts.leaders, partition, deadlineMs));
+  const confirmed = partitionsOf(parts, ask).map((partition) => confirmLeader(parts, partition, deadlineMs));
   return (await Promise.all(confirmed)).every(Boolean);
 }
 
@@ -88,7 +94,7 @@ function partitionsOf({ leaders }: ScanParts, { bucket, ranges }: KeysAsk): numb
   const partitions: number[] = [];
   for (const { from, to } of ranges) {
     for (let at = from; at <= to; at = lastPositionOf(at, leaders.partitions.bits) + 1) {
-      const partition = leaders.partitionAt(bucket, at);
+      const partition = leaders.partitions.at(bucket, at);
       if (partition !== undefined) partitions.push(partition);
     }
   }

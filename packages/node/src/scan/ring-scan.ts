@@ -69,15 +69,16 @@ export class RingScan {
 
   constructor(parts: ScanParts & { readonly peers: Peers }) {
     this.#parts = parts;
+    parts.peers.handlers.onRequest('list-keys', (_from, request, deadlineMs) => listKeys(parts, request, deadlineMs));
   }
 
   async page(operation: ScanOperation): Promise<ScannedKeys | Rejected> {
     let { cursor } = operation;
     if (!Number.isSafeInteger(cursor) || cursor < 0) return rejected('bad-cursor', 'no scan gave this cursor');
-    const { leaders } = this.#parts;
-    const partition = leaders.partitionAt(operation.bucket, Math.floor(cursor / PLACES));
+    const { leaders, router } = this.#parts;
+    const partition = leaders.partitions.at(operation.bucket, Math.floor(cursor / PLACES));
     if (partition === undefined) return noBucket(operation.bucket);
-    const impossible = leaders.impossible(partition, operation.level);
+    const impossible = router.routes.impossible(partition, operation.level);
     if (impossible !== undefined) return impossible;
     const count = Math.min(Math.max(Math.floor(operation.count), 1), PEER_LIMITS.pageEntries);
     const keys: Uint8Array[] = [];
@@ -151,17 +152,17 @@ export class RingScan {
 
   /** The leader; or, where the level allows a copy, this node first and another replica with each attempt. */
   #sourceOf({ bucket, level }: ScanOperation, position: number, attempt: number): Source {
-    const { leaders, ring } = this.#parts;
-    const partition = leaders.partitionAt(bucket, position) ?? 0;
+    const { leaders, ring, router } = this.#parts;
+    const partition = leaders.partitions.at(bucket, position) ?? 0;
     const replicas = ring.locateAt(bucket, position)?.placement.replicas ?? [];
-    const demand = leaders.router.routes.demandOf(partition, level);
+    const demand = router.routes.demandOf(partition, level);
     const weak = 'impossible' in demand ? undefined : demand.weak;
-    const mayFallBack = weak !== undefined && leaders.withoutMajority !== 'refuse';
+    const mayFallBack = weak !== undefined && router.withoutMajority !== 'refuse';
     const isOne = weak?.count === 1 && !weak.isFallback;
     // Only the leader merges the hints of this node.
-    const isHinted = leaders.hasHints(partition) && leaders.routeTo(partition) !== undefined;
+    const isHinted = leaders.hints.has(partition) && router.routes.to(partition) !== undefined;
     const fromCopy = canElect(this.#parts, replicas) ? isOne && !isHinted : isOne || mayFallBack;
-    if (!fromCopy) return { actor: leaders.routeTo(partition) ?? NOBODY, fromCopy };
+    if (!fromCopy) return { actor: router.routes.to(partition) ?? NOBODY, fromCopy };
     const others = reachableReplicas(this.#parts, replicas).filter((actor) => actor !== ring.actor);
     const copies = leaders.hasCopy(partition) ? [ring.actor, ...others] : others;
     return { actor: copies[attempt % copies.length] ?? NOBODY, fromCopy };

@@ -58,7 +58,7 @@ export class EmbeddedServer {
       ring: new RingApi(member, clock),
       placeOf: () => undefined,
       listed: [],
-      leaders: member.leaders,
+      leaders: member.router,
     };
     this.#resp = new RespServer(node, clock, {
       host: '',
@@ -76,7 +76,7 @@ export class EmbeddedServer {
       memoryBytes: 0,
       ...(ringHost && { ringHost }),
     });
-    member?.leaders.begin(this.#resp.runner);
+    member?.begin(this.#resp.runner);
   }
 
   /**

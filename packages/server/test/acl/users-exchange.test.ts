@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DiskError } from '@torc/base/errors';
 import { UsersExchange, type UsersExchangeParts } from '@torc/node/membership/users-exchange';
+import { PeerHandlers } from '@torc/node/peers/peer-handlers';
 import type { PeerReply } from '@torc/node/peers/peer-request';
 import { sleep } from '@torc/node/time/sleep';
 import { SimClock } from '@torc/sim/clock';
@@ -24,6 +25,7 @@ const ACTORS = [0, 1, 2, 3, 4];
 interface Running {
   readonly users: Users;
   readonly exchange: UsersExchange;
+  readonly handlers: PeerHandlers;
 }
 
 class World {
@@ -67,21 +69,26 @@ class World {
       stored: this.disks[actor],
       write,
     });
+    const handlers = new PeerHandlers();
     const exchange = new UsersExchange({
       clock: this.#neverRetries ? withoutTimers(this.clock) : this.clock,
-      peers: { hasFeature: (to) => this.#links.has(`${actor}${to}`), ask: (to, ask) => this.#ask(actor, to, ask) },
+      peers: {
+        handlers,
+        hasFeature: (to) => this.#links.has(`${actor}${to}`),
+        ask: (to, ask) => this.#ask(actor, to, ask),
+      },
       others: () => ACTORS.filter((other) => other !== actor),
       replica: users,
     });
     void users.join(exchange);
-    this.nodes[actor] = { users, exchange };
+    this.nodes[actor] = { users, exchange, handlers };
   }
 
   link(a: number, b: number, isUp: boolean): void {
     if (a === b || this.#links.has(`${a}${b}`) === isUp) return;
     for (const name of [`${a}${b}`, `${b}${a}`]) this.#links[isUp ? 'add' : 'delete'](name);
-    this.node(a).exchange[isUp ? 'reached' : 'lost'](b);
-    this.node(b).exchange[isUp ? 'reached' : 'lost'](a);
+    this.node(a).handlers.emit(isUp ? 'reached' : 'lost', b);
+    this.node(b).handlers.emit(isUp ? 'reached' : 'lost', a);
   }
 
   async #ask(
@@ -97,7 +104,7 @@ class World {
       return this.node(to) === peer && this.#links.has(`${from}${to}`) && !this.random.chance(this.troublePercent);
     };
     if (!(await arrives())) return 'lost';
-    const answer = await peer.exchange.serve(from, ask.document);
+    const answer = await peer.handlers.serve(from, { ...ask, id: 1, stamp: 0, remainingMs: 0 }, 0);
     return (await arrives()) ? { ...answer, id: 0, stamp: 0 } : 'lost';
   }
 }
@@ -160,7 +167,7 @@ test('a node that starts has caught up when it has heard each peer that is up', 
   world.troublePercent = 0;
   await world.scheduler.settle(world.node(1).users.setUser('u', ['on']));
   const beganMs = world.clock.monotonicMs();
-  for (const actor of [2, 3, 4]) world.node(0).exchange.lost(actor);
+  for (const actor of [2, 3, 4]) world.node(0).handlers.emit('lost', actor);
   world.link(0, 1, true);
   await world.scheduler.settle(world.node(0).exchange.caughtUp());
   assert.ok(world.node(0).users.find('u') !== undefined && world.clock.monotonicMs() - beganMs < 1000);

@@ -108,9 +108,9 @@ class World {
       ring: new RingApi(member, this.#clock),
       placeOf: () => undefined,
       listed: [],
-      leaders: member.leaders,
+      leaders: member.router,
     });
-    member.leaders.begin(server.runner);
+    member.begin(server.runner);
   }
 
   #count(server: RespServer): void {

@@ -59,7 +59,7 @@ export class LedNode implements AsyncDisposable {
       transport: (own) => network.open({ clock, address: name, identity: own }),
     });
     assert(member !== undefined);
-    const leaders = meddled(member.leaders, actor);
+    const leaders = meddled(member.router, actor);
     const ringHost = {
       ring: new RingApi(member, clock),
       placeOf: (node: string) => places.get(node),
@@ -69,7 +69,7 @@ export class LedNode implements AsyncDisposable {
     const serving = { ...options, host: '127.0.0.1', port: 0, maxConnections: 1000, version: '0.1.0' };
     const server = new RespServer(member.node, clock, { ...respOptions(serving, setting), ringHost });
     setting.server = server;
-    member.leaders.begin(server.runner);
+    member.begin(server.runner);
     const port = await server.listen();
     places.set(name, { host: '127.0.0.1', respPort: port, peerPort: 0 });
     await until('every partition has a leader', 60_000, () => ringHost.ring.isJoined || undefined);

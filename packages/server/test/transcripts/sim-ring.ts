@@ -253,12 +253,12 @@ function serve(node: TorcNode, { clock }: NodePorts, { keyScope = 'ring' }: SimR
   const { member } = node;
   assert(member !== undefined);
   const ring = new RingApi(member, clock);
-  const scanScope = keyScope === 'node' ? new ScanScope({ leaders: member.leaders, ring }, clock) : undefined;
+  const scanScope = keyScope === 'node' ? new ScanScope({ leaders: member.router, ring }, clock) : undefined;
   const ringHost: RingHost = {
     ring,
     placeOf: (host) => ({ host, respPort: 7379, peerPort: 17379, tlsPort: 7380 }),
     listed: [],
-    leaders: member.leaders,
+    leaders: member.router,
     keyScope,
     scanScope,
   };
@@ -278,7 +278,7 @@ function serve(node: TorcNode, { clock }: NodePorts, { keyScope = 'ring' }: SimR
     memoryBytes: OPTIONS.engine.memoryBytes,
     ringHost,
   });
-  member.leaders.begin(server.runner);
+  member.begin(server.runner);
   scanScope?.begin();
   return server;
 }

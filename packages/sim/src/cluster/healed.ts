@@ -18,7 +18,7 @@ export function unhealed(world: ClusterWorld, keys: readonly BucketKey[]): reado
   const ofNodes = world.members.flatMap(({ id, member }) => {
     if (member === undefined) return [`${id} does not start`];
     // An idle leader does not notice a silent follower, so the figures below may look sound before a link is back.
-    const away = world.members.find(({ actor }) => !member.leaders.router.routes.isReachable(actor));
+    const away = world.members.find(({ actor }) => !member.router.routes.isReachable(actor));
     if (away !== undefined) return [`${id} does not reach ${away.id}`];
     const accused = world.members.find(({ actor }) => member.gossip.statusOf(actor).health !== 'alive');
     if (accused !== undefined) return [`gossip at ${id} does not hold ${accused.id} alive`];

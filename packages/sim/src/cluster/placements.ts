@@ -56,7 +56,7 @@ export class Placements {
     const isNext = topology.epoch === this.#newest.epoch + 1;
     const previous = this.#newest;
     this.#newest = topology;
-    if (doublings > 0) this.#doubled(before, doublings, isNext);
+    if (doublings > 0) this.#onSplit(before, doublings, isNext);
     this.#allow(previous, topology);
     for (const [partition, now] of placementsOf(topology)) {
       const last = before.get(partition) as Placement;
@@ -104,7 +104,7 @@ export class Placements {
   }
 
   /** Rule 6. All terms end with a doubling, as with a move. */
-  #doubled(before: ReadonlyMap<number, Placement>, doublings: number, isNext: boolean): void {
+  #onSplit(before: ReadonlyMap<number, Placement>, doublings: number, isNext: boolean): void {
     this.#partitions = new Partitions(this.#newest);
     this.#first = halved(this.#first, doublings);
     this.#movedMs = new Map([...before.keys()].map((partition) => [partition, this.#world.nowMs()]));

@@ -188,8 +188,8 @@ export class SimMember {
       this.#options.adopted(member.ring.topology);
       member.ring.onChange((newer) => this.#options.adopted(newer));
       const runner = new SimRunner(member.node);
-      server = new SimServer(member.leaders, runner, ports.clock);
-      member.leaders.begin(runner);
+      server = new SimServer(member.router, runner, ports.clock);
+      member.begin(runner);
       if (life === this.#lives && disk.crashed === undefined) [this.#member, this.#server] = [member, server];
     } catch (error) {
       this.#explain(error);

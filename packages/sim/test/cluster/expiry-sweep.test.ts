@@ -37,7 +37,7 @@ test('keys that nobody reads are deleted from every replica, each by its leader 
 test('a new leader deletes the keys that it skipped as a follower', async () => {
   const story = await filled(5000);
   // This node leads, but never sweeps.
-  story.node('a1').leaders.router.expire = () => 'done';
+  story.node('a1').router.expire = () => 'done';
   await story.world.pass(8000);
   const left = KEYS.filter((key) => story.leader(key) === 'a1').length;
   assert.ok(left > 0);

@@ -108,7 +108,7 @@ export class Story {
   leader(key: string, db = LATEST): string | undefined {
     const position = positionOf(asciiBytes(key), 0, key.length);
     return this.world.members.find(
-      ({ actor, member }) => member?.leaders.leaderOf(member.leaders.partitionAt(db, position) ?? 0) === actor,
+      ({ actor, member }) => member?.router.leaderOf(member.leaders.partitions.at(db, position) ?? 0) === actor,
     )?.id;
   }
 

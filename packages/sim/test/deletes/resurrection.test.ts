@@ -48,7 +48,7 @@ test('a silent member keeps every tombstone, though it has no replica of the key
 test('trap: a replica forgets no expired value by itself, so the counts of values stay equal', async () => {
   const story = await ringWithTombstone('expired', 3, 0);
   // Without the sweep the expired value stays, as it does while the leader cannot confirm the time.
-  for (const { running } of story.world.members) running.leaders.router.expire = () => 'done';
+  for (const { running } of story.world.members) running.router.expire = () => 'done';
   await story.write('a1', 'brief', 'value', 'all', { expiresAtMs: story.sim('a1').clock.wallMs() + 100 });
   assert.equal(await recordsAfter(story, 4000, 'brief'), 3);
   await story.write('a1', 'brief', 'again', 'all');

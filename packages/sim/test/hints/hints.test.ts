@@ -79,7 +79,7 @@ test('a hint replaces an earlier write through its node, also under a leader who
   story.sim(leader).clock.jumpWall(3_600_000);
   await story.write(leader, 'k', 'ahead', 'all');
   // The copy of the asked node lags, so the hint cannot learn the earlier write's stamp from it.
-  const deaf = mock.method(story.node(asked).leaders, 'received', () => true);
+  const deaf = mock.method(story.node(asked).leaders.recovery, 'receive', () => true);
   await story.write(leader, 'k', 'between', 'strict');
   assert.equal((await story.write(asked, 'k', 'earlier', 'strict')).outcome, 'applied');
   assert.equal((await story.write(asked, 'k', 'later', 'one')).isWeak, true);

@@ -20,10 +20,10 @@ test('leaders gather at the only node with clients, and spread when other nodes 
     await story.until(() => leadsOf(story).join() === '0,8,0', 5000);
     await story.world.pass(11_000);
     assert.deepEqual(leadsOf(story), [0, 8, 0], 'they do not return to the preferred replicas meanwhile');
-    for (const id of ['a1', 'a2', 'a3']) assert.equal(story.node(id).leaders.gatheredAt, story.sim('a2').actor);
+    for (const id of ['a1', 'a2', 'a3']) assert.equal(story.node(id).router.gatheredAt, story.sim('a2').actor);
   };
   assert.ok((await underLoad(story, ['a2'], gather, 8)) < 100, 'no command waits as long as for an election');
   await underLoad(story, ['a1', 'a3'], () => story.until(() => leadsOf(story).join() === spread, 2500));
-  await story.until(() => ['a1', 'a2', 'a3'].every((id) => story.node(id).leaders.gatheredAt === undefined), 12_000);
+  await story.until(() => ['a1', 'a2', 'a3'].every((id) => story.node(id).router.gatheredAt === undefined), 12_000);
   await assertRead(story, 'a1', 'a');
 });

@@ -111,11 +111,11 @@ for (const isBehind of [false, true]) {
     const [leader = '', , away = ''] = story.replicas('key-0');
     story.sim(away).crash('process');
     if (isBehind) await writeAll(story, leader, 'b');
-    const term = story.node(leader).leaders.termOf(0);
+    const term = story.node(leader).leaders.leadership?.termOf(0);
     // Its questions arrive, and the leader's stream to it is late.
-    t.mock.method(story.node(leader).leaders, 'reached', () => {});
+    t.mock.method(story.node(leader).leaders.leadership ?? assert.fail(), 'connected', () => {});
     await start(story, away);
     await story.world.pass(3000);
-    assert.deepEqual(story.node(leader).leaders.termOf(0), term);
+    assert.deepEqual(story.node(leader).leaders.leadership?.termOf(0), term);
   });
 }

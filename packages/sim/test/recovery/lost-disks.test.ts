@@ -47,7 +47,7 @@ test('a lost disk is rebuilt under one new placement number, and no request fail
     numbersAt(story, 'a1'),
     before.map((number) => number + 1),
   );
-  assert.equal(story.node('a3').leaders.joins.get('complete'), 4);
+  assert.equal(story.node('a3').leaders.counts.catchUps.get('complete'), 4);
 });
 
 test('a node with a new disk never reads a key as absent', async () => {

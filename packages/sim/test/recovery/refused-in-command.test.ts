@@ -9,10 +9,10 @@ test('a command writes nothing behind a refused batch, since no frame would have
   await story.world.pass(2000);
   await story.write('a1', 'k', 'v', 'all');
   const leader = story.leader('k') as string;
-  const { leaders, node } = story.node(leader);
-  assert.ok(leaders.local.begin(0, 0, true, 'quorum'));
-  leaders.refused();
+  const { leaders, node, router } = story.node(leader);
+  assert.ok(router.local.begin(0, 0, true, 'quorum'));
+  leaders.onRefused();
   assert.throws(() => node.withLoaded(() => node.keyspace.remove(0, asciiBytes('k'), 0, 1)), { code: 'disk-full' });
-  assert.equal(leaders.local.end(0), false, 'the command goes to the next leader');
+  assert.equal(router.local.end(0), false, 'the command goes to the next leader');
   assert.deepEqual(story.held(leader, 'k'), ['v']);
 });

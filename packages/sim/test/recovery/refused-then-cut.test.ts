@@ -1,6 +1,7 @@
 /** Between a refused batch and the new beginning of the protocol, memory says more than the disk has. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LeaderRing } from '@torc/node/replication/leader-ring';
 import { nodesOf, Story } from '../cluster/story.ts';
 
 test('a follower whose connection ends just after its disk refused a frame is given that write again', async () => {
@@ -21,4 +22,18 @@ test('a follower whose connection ends just after its disk refused a frame is gi
   world.network.reset([follower.host]);
   await world.pass(3000);
   assert.deepEqual(story.held(follower.id, 'k'), [value]);
+});
+
+test('a node whose disk refused a batch before replication began recovers when it begins', async (t) => {
+  const story = await Story.start({ seed: 'early', members: nodesOf('a', 3), copies: 3 });
+  story.sim('a3').crash('process');
+  const { mock } = t.mock.method(LeaderRing.prototype, 'begin', () => {});
+  await story.world.settle(story.sim('a3').start());
+  mock.restore();
+  const { leaders } = story.node('a3');
+  leaders.onRefused();
+  await story.world.pass(1000);
+  assert.equal(leaders.leadership, undefined);
+  leaders.begin();
+  await story.until(() => leaders.hasCopy(0));
 });

@@ -62,7 +62,7 @@ async function assertEqualReplicas(story: Story): Promise<void> {
 }
 
 function termsAt(story: Story, id: string): Term[] {
-  return PARTITIONS.map((partition) => story.node(id).leaders.termOf(partition) as Term);
+  return PARTITIONS.map((partition) => story.node(id).leaders.leadership?.termOf(partition) as Term);
 }
 
 for (const seed of [1, 2, 3]) {

@@ -13,7 +13,7 @@ for (const syncMs of [100, 300]) {
     for (const id of others) story.sim(id).disk.faults.set({ nowMs: syncMs / 2, laterMs: [syncMs, syncMs] });
     story.sim(leader).crash('process');
     await story.world.pass(10_000);
-    const terms = (): number[] => others.map((id) => story.node(id).leaders.terms);
+    const terms = (): number[] => others.map((id) => story.node(id).leaders.counts.terms);
     const before = terms();
     for (const id of others) assert.equal((await story.write(id, 'k', id, 'strict')).outcome, 'applied');
     assert.deepEqual(terms(), before);

@@ -25,7 +25,7 @@ export interface DamageCareParts {
   readonly node: NodeParts;
   readonly copies: EngineCopies;
   partitions(): Partitions;
-  leadership(): Leadership;
+  leadership(): Leadership | undefined;
 }
 
 export class DamageCare {
@@ -49,15 +49,14 @@ export class DamageCare {
   }
 
   /** Partitions have other numbers from now on. */
-  doubled(): void {
+  onSplit(): void {
     this.#partitionsOf = new WeakMap();
     this.#look();
   }
 
-  tick(nowMs: number): void {
+  tick({ care }: Leadership, nowMs: number): void {
     if (this.#isGivingUp || (this.#damaged.size === 0 && nowMs < this.#dueMs)) return;
     this.#look();
-    const { care } = this.#parts.leadership();
     const kept = new Set([...this.#damaged].filter((partition) => !care.discardIfLed(partition)));
     if (nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + LOOK_MS;
@@ -101,7 +100,7 @@ export class DamageCare {
       void runAside(ports.clock, marked);
       for (const partition of this.#partitionsIn(range) ?? []) {
         this.#damaged.add(partition);
-        this.#parts.leadership().handOvers.onDamage(partition);
+        this.#parts.leadership()?.handOvers.onDamage(partition);
       }
     } catch (failure) {
       // The next read meets it again.

@@ -6,8 +6,10 @@ import type { RecoveryStep, ReplicaReport } from '@torc/cluster/replication/reco
 import type { NodeParts } from '../../node-parts.ts';
 import { SKEW_MS } from '../../peers/receive-message.ts';
 import type { RecoveryStatus } from '../../store/recovery-status.ts';
+import { sleep } from '../../time/sleep.ts';
 import { placedHint } from '../copies/hint-records.ts';
 import type { EngineCopies } from '../engine-copies.ts';
+import type { Partitions } from '../partitions.ts';
 import type { Placing } from '../placing.ts';
 import { DamageCare } from './damage-care.ts';
 import { RebuildFlags, type RebuildFlagsParts } from './rebuild-flags.ts';
@@ -21,9 +23,9 @@ export interface RecoveryParts extends RebuildFlagsParts {
   readonly node: NodeParts;
   readonly copies: EngineCopies;
   readonly placing: Placing;
-  leadership(): Leadership;
-  /** The disk has taken a batch back, and the protocol has not begun anew yet. */
-  isBehindDisk(): boolean;
+  partitions(): Partitions;
+  /** Undefined between a rollback and the next restart. */
+  leadership(): Leadership | undefined;
 }
 
 /** A replica of this node, for `torc recover`. */
@@ -41,11 +43,7 @@ export class Recovery {
   constructor(parts: RecoveryParts) {
     this.#parts = parts;
     this.#flags = new RebuildFlags(parts);
-    this.damage = new DamageCare({
-      ...parts,
-      partitions: () => parts.placing.partitions,
-      leadership: () => parts.leadership(),
-    });
+    this.damage = new DamageCare(parts);
   }
 
   get #condition(): number {
@@ -55,17 +53,19 @@ export class Recovery {
   tick(nowMs: number): void {
     const { copies, placing, ring, recoveryStatus } = this.#parts;
     if (placing.lacksMarks(copies)) recoveryStatus.suspect('marks');
-    const { care, handOvers } = this.#parts.leadership();
+    // Read only now, because a suspicion restarts the protocol.
+    const leadership = this.#parts.leadership();
+    if (leadership === undefined) return;
+    const { care, handOvers } = leadership;
     care.setCondition(ring.actor, this.#condition);
     handOvers.tick();
     this.#flags.tick(care, placing.partitions, nowMs);
-    this.damage.tick(nowMs);
+    this.damage.tick(leadership, nowMs);
   }
 
   /** Gives a message to the protocol, if this node may take it. False: its stream has to end, since it has no holes. */
-  receive(from: number, message: Message): boolean {
+  receive(leadership: Leadership, from: number, message: Message): boolean {
     const { clock, copies, node, placing, recoveryStatus } = this.#parts;
-    const leadership = this.#parts.leadership();
     // This peer may know that the disk is an old copy.
     if (recoveryStatus.state === 'sound' && !recoveryStatus.isAcceptedBy(from)) return message.type !== 'frame';
     if (message.type === 'frame' && node.engine.isOverrun) return false;
@@ -83,7 +83,7 @@ export class Recovery {
   /** This disk is not the one that the ring knew: its copies become empty. False: it has to be tried again. */
   forgetCopies(): boolean {
     const { copies, placing } = this.#parts;
-    if (this.#parts.isBehindDisk()) return false;
+    if (this.#parts.leadership() === undefined) return false;
     placing.forget(copies);
     if (!copies.commit()) return false;
     if (copies.areMarksLost) copies.refused();
@@ -98,12 +98,14 @@ export class Recovery {
     const untilMs = clock.monotonicMs() + HAND_OVER_MS;
     this.#isStopping = true;
     try {
-      while (!this.#parts.isBehindDisk() && clock.monotonicMs() < untilMs) {
-        const { care, handOvers } = this.#parts.leadership();
+      while (clock.monotonicMs() < untilMs) {
+        const leadership = this.#parts.leadership();
+        if (leadership === undefined) return;
+        const { care, handOvers } = leadership;
         node.engine.log.requireRunning();
         care.setCondition(ring.actor, this.#condition);
         if (handOvers.isDone) return;
-        await new Promise<void>((resolve) => void clock.setTimer(LOOK_MS, resolve));
+        await sleep(clock, LOOK_MS);
       }
     } catch (error) {
       // A log that has stopped cannot note a hand-over.
@@ -114,10 +116,9 @@ export class Recovery {
   /** All replicas that count here; none while the node does not trust its disk. */
   reports(): NamedReport[] {
     const { partitions } = this.#parts.placing;
-    if (this.#parts.isBehindDisk()) return [];
     return [...partitions.all()].flatMap(({ partition }) => {
       if (!partitions.countedOf(partition).includes(this.#parts.ring.actor)) return [];
-      const report = this.#parts.leadership().care.reportOf(partition);
+      const report = this.#parts.leadership()?.care.reportOf(partition);
       const { placementClass, index } = partitions.nameOf(partition);
       return report === undefined ? [] : [{ placementClass, partition: index, ...report }];
     });
@@ -127,10 +128,10 @@ export class Recovery {
   recover(step: RecoveryStep, placementClass: string, indexes: readonly number[]): number {
     const { copies, placing, ring } = this.#parts;
     const bits = ring.topology.partitionBits;
-    if (this.#parts.isBehindDisk()) return 0;
+    if (this.#parts.leadership() === undefined) return 0;
     const taken = indexes.filter((index) => {
       const partition = index < 2 ** bits ? placing.partitions.numberOf({ placementClass, bits, index }) : undefined;
-      return partition !== undefined && this.#parts.leadership().care.recover(partition, step);
+      return partition !== undefined && this.#parts.leadership()?.care.recover(partition, step) === true;
     });
     return copies.commit() ? taken.length : 0;
   }

@@ -15,6 +15,7 @@ export class Transfers implements Tables {
     this.#parts = parts;
     this.sender = new TableSender(parts);
     this.receiver = new TableReceiver(parts);
+    parts.peers.handlers.onRequest('put-slice', (from, request) => this.receiver.serve(from, request));
   }
 
   suit(follower: number): boolean {

@@ -16,7 +16,7 @@ export const torcRecover: Row = {
   syntax: '[step class partitions]',
   run(session): void {
     const { args, host, reply } = session;
-    const recovery = host?.leaders.recovery;
+    const recovery = host?.ring.recovery;
     if (recovery === undefined) return ringOnly(session);
     if (args.count === 1) return reply.verbatim(JSON.stringify(recovery.reports()));
     const step = args.count === 4 ? stepNamed(session.text(1, MOST_CHARS)) : undefined;

@@ -1,0 +1,71 @@
+/**
+ * Dispatches peer messages and connection events. Each part of a member registers its own handlers when it is
+ * constructed, before `Peers.begin` opens the first connection.
+ */
+import { assert } from '@torc/base/assert';
+import type { PeerMessage } from '@torc/wire/peer/messages';
+import { type Answer, type PeerReply, type PeerRequest, refused } from './peer-request.ts';
+
+/** A message that is neither a request nor a reply. */
+type OneWayMessage = Exclude<PeerMessage, PeerRequest | PeerReply>;
+
+/** Rejects only when the node is shutting down. */
+type RequestHandler<R> = (from: number, request: R, deadlineMs: number) => Answer | Promise<Answer>;
+
+/** Returning false closes the connection, for example because the message is malformed. */
+type MessageHandler<M> = (from: number, message: M) => boolean | void;
+
+/**
+ * - `reached`: this node's connection to the peer has opened.
+ * - `lost`: that connection has closed.
+ * - `left`: the connection on which the peer sent frames and commands has closed.
+ */
+type ConnectionEvent = 'reached' | 'lost' | 'left';
+
+export class PeerHandlers {
+  readonly #requests = new Map<string, RequestHandler<PeerRequest>>();
+  readonly #messages = new Map<string, MessageHandler<PeerMessage>>();
+  readonly #events: Record<ConnectionEvent, ((peer: number) => void)[]> = { reached: [], lost: [], left: [] };
+  readonly #rounds: (() => void)[] = [];
+
+  onRequest<K extends PeerRequest['kind']>(kind: K, handler: RequestHandler<Extract<PeerRequest, { kind: K }>>): void {
+    assert(!this.#requests.has(kind), 'a kind of request has one handler');
+    this.#requests.set(kind, handler as RequestHandler<PeerRequest>);
+  }
+
+  onMessage<K extends OneWayMessage['kind']>(
+    kind: K,
+    handler: MessageHandler<Extract<OneWayMessage, { kind: K }>>,
+  ): void {
+    assert(!this.#messages.has(kind), 'a kind of message has one handler');
+    this.#messages.set(kind, handler as MessageHandler<PeerMessage>);
+  }
+
+  /** Listeners run in the order of their registration. */
+  on(event: ConnectionEvent, listener: (peer: number) => void): void {
+    this.#events[event].push(listener);
+  }
+
+  /** The listener runs once in each round of gossip. */
+  onRound(listener: () => void): void {
+    this.#rounds.push(listener);
+  }
+
+  serve(from: number, request: PeerRequest, deadlineMs: number): Promise<Answer> {
+    const answer = this.#requests.get(request.kind)?.(from, request, deadlineMs);
+    return Promise.resolve(answer ?? refused('bad-message', `this node does not serve ${request.kind}`));
+  }
+
+  /** Returns false if the connection must be closed. A message without a handler is ignored. */
+  deliver(from: number, message: PeerMessage): boolean {
+    return this.#messages.get(message.kind)?.(from, message) !== false;
+  }
+
+  emit(event: ConnectionEvent, peer: number): void {
+    for (const listener of this.#events[event]) listener(peer);
+  }
+
+  round(): void {
+    for (const listener of this.#rounds) listener();
+  }
+}
