@@ -17,26 +17,26 @@ import { assert } from '@torc/base/assert';
 import { HandOvers } from './balancing/hand-overs.ts';
 import { CatchUpSender } from './replication/catch-up/catch-up-sender.ts';
 import type { ChangeRange } from './replication/changes.ts';
-import { Context, type ContextParts } from './replication/protocol-context.ts';
+import { ProtocolContext, type ProtocolParts } from './replication/protocol-context.ts';
 import { Backlog, type BacklogEntry } from './replication/backlog.ts';
-import { type Earlier, NO_REPLY } from './replication/request-log.ts';
+import { type RequestOutcome, NO_REPLY } from './replication/request-log.ts';
 import { Elections } from './replication/election/elections.ts';
-import { Following } from './replication/follower/follower.ts';
-import { Halving } from './replication/partition-split.ts';
+import { Follower } from './replication/follower/follower.ts';
+import { PartitionSplit } from './replication/partition-split.ts';
 import { Hints } from './hints/hints.ts';
-import { Leading } from './replication/leader/leader.ts';
-import type { Led } from './replication/leader/leader-state.ts';
+import { Leader } from './replication/leader/leader.ts';
+import type { LeaderState } from './replication/leader/leader-state.ts';
 import { horizonOf, type PartitionMark, type QuietSpan } from './replication/marks.ts';
-import type { CommandName, Hint, KeptReply, Message } from './replication/messages.ts';
-import { type Notice, plainAck, type Sent } from './replication/outbox.ts';
+import type { RequestId, Hint, KeptReply, Message } from './replication/messages.ts';
+import { type Notice, ackOf, type Sent } from './replication/outbox.ts';
 import { type Overview, overviewOf } from './replication/overview.ts';
 import { NOWHERE } from './replication/position.ts';
 import { type Placement, Replica } from './replication/replica.ts';
-import { ReplicaCare } from './replication/replica-maintenance.ts';
+import { ReplicaMaintenance } from './replication/replica-maintenance.ts';
 import { compareTerms, type Term } from './replication/term.ts';
 
 /** What a start finds of a partition. */
-export interface Found {
+export interface StoredPartition {
   /** With the stream's mark as the disk has it. */
   readonly mark: PartitionMark;
   /** All changes after `mark.copy.commit`, in the order of the log. */
@@ -47,8 +47,8 @@ export interface Found {
   readonly base?: number;
 }
 
-export interface EarlierCommand {
-  readonly was: Earlier['was'];
+export interface EarlierRequest {
+  readonly was: RequestOutcome['was'];
   readonly number: number;
   readonly reply: KeptReply;
 }
@@ -57,45 +57,45 @@ export interface EarlierCommand {
 const TRIM_MS = 1000;
 
 export class Leadership {
-  readonly care: ReplicaCare;
+  readonly maintenance: ReplicaMaintenance;
   readonly handOvers: HandOvers;
-  readonly halving: Halving;
+  readonly split: PartitionSplit;
   readonly hints: Hints;
-  readonly #context: Context;
-  readonly #leading: Leading;
-  readonly #following: Following;
+  readonly #context: ProtocolContext;
+  readonly #leader: Leader;
+  readonly #follower: Follower;
   readonly #elections: Elections;
   #trimMs = 0;
 
   /** `hints`: what a start finds of them. */
-  constructor(parts: ContextParts, hints: readonly Hint[]) {
-    const context = new Context(parts);
+  constructor(parts: ProtocolParts, hints: readonly Hint[]) {
+    const context = new ProtocolContext(parts);
     this.#context = context;
-    this.#leading = new Leading(context, (leading) => new CatchUpSender(context, leading));
-    this.#following = new Following(context, this.#leading, (replica, released) =>
-      this.#elections.claim(replica, released),
+    this.#leader = new Leader(context, (leader) => new CatchUpSender(context, leader));
+    this.#follower = new Follower(context, this.#leader, (replica, released) =>
+      this.#elections.startElection(replica, released),
     );
-    this.#elections = new Elections(context, this.#leading, this.#following);
-    this.handOvers = new HandOvers(context, this.#leading);
-    this.care = new ReplicaCare(context, this.#leading, this.#following, () => this.handOvers.wake());
-    this.halving = new Halving(context, this.#leading, this.care);
-    this.hints = new Hints(context, this.#leading, hints);
+    this.#elections = new Elections(context, this.#leader, this.#follower);
+    this.handOvers = new HandOvers(context, this.#leader);
+    this.maintenance = new ReplicaMaintenance(context, this.#leader, this.#follower, () => this.handOvers.wake());
+    this.split = new PartitionSplit(context, this.#leader, this.maintenance);
+    this.hints = new Hints(context, this.#leader, hints);
   }
 
   /**
    * The replicas of a partition changed, or are heard of for the first time. `found` is what the disk has; `new` is a partition without any data yet,
    * and without either the copy is empty until a leader has filled it.
    */
-  place(partition: number, placement: Placement, found: Found | 'new' | undefined, nowMs: number): void {
+  place(partition: number, placement: Placement, found: StoredPartition | 'new' | undefined, nowMs: number): void {
     this.#context.nowMs = nowMs;
     const { copies, node, placements, replicas } = this.#context;
     const known = replicas.get(partition);
     if ((placements.get(partition)?.number ?? -1) >= placement.number) return;
     placements.set(partition, placement);
-    const state = known?.role.state;
-    const goesOn = known !== undefined && (this.halving.takeResigned(known) || state === 'leads' || state === 'claims');
+    const kind = known?.role.kind;
+    const goesOn = known !== undefined && (this.split.takeResigned(known) || kind === 'leader' || kind === 'candidate');
     if (known !== undefined) {
-      this.#leading.stepDown(known, this.#heirUnder(partition, placement));
+      this.#leader.stepDown(known, this.#heirUnder(partition, placement));
       this.#context.stopFollowing(known, this.#context.options.leaseMs);
     }
     if (!placement.replicas.some((replica) => replica.node === node)) {
@@ -108,12 +108,12 @@ export class Leadership {
     replicas.set(partition, replica);
     if (known === undefined) this.#begin(replica, found);
     // The node that led goes on at once, since those who gave it a lease may vote for it. So does its successor.
-    if (goesOn) this.#elections.claim(replica, undefined);
-    this.#elections.placed(replica);
+    if (goesOn) this.#elections.startElection(replica, undefined);
+    this.#elections.onPlacement(replica);
   }
 
   connected(node: number): void {
-    this.#leading.connected(node);
+    this.#leader.connected(node);
   }
 
   /** Neither node hears the other. */
@@ -125,27 +125,27 @@ export class Leadership {
   /** What this node sent last may not have arrived. */
   streamEnded(node: number, nowMs: number): void {
     this.#context.nowMs = nowMs;
-    this.#leading.disconnected(node);
+    this.#leader.disconnected(node);
   }
 
   /** Nothing more comes on the connection on which this node's frames came. */
   leaderGone(node: number, nowMs: number): void {
     this.#context.nowMs = nowMs;
-    this.#following.disconnected(node);
+    this.#follower.disconnected(node);
   }
 
   /** The node that leads a partition of which this one has a replica, as far as it knows. */
   leaderOf(partition: number): number | undefined {
     const role = this.#context.replicas.get(partition)?.role;
-    if (role?.state === 'leads') return this.#context.node;
-    return role?.state === 'follows' ? role.incoming.from : undefined;
+    if (role?.kind === 'leader') return this.#context.node;
+    return role?.kind === 'follower' ? role.incoming.from : undefined;
   }
 
   /** In which term that node leads it. */
   termOf(partition: number): Term | undefined {
     const role = this.#context.replicas.get(partition)?.role;
-    if (role?.state === 'leads') return role.led.term;
-    return role?.state === 'follows' ? role.term : undefined;
+    if (role?.kind === 'leader') return role.state.term;
+    return role?.kind === 'follower' ? role.term : undefined;
   }
 
   get overview(): Overview {
@@ -166,7 +166,7 @@ export class Leadership {
 
   /** Everything up to this frame is committed, in all partitions that this node leads. */
   get committed(): number {
-    return this.#context.row.committed;
+    return this.#context.ownStream.committed;
   }
 
   receive(from: number, message: Message, nowMs: number): void {
@@ -176,8 +176,8 @@ export class Leadership {
 
   tick(nowMs: number): void {
     this.#context.nowMs = nowMs;
-    const stalledMs = this.#context.patience.tick(nowMs);
-    this.#leading.tick(stalledMs);
+    const stalledMs = this.#context.timeouts.tick(nowMs);
+    this.#leader.tick(stalledMs);
     this.#elections.tick(stalledMs);
     this.hints.tick();
     this.#context.outbox.repeatAcks(nowMs);
@@ -195,7 +195,7 @@ export class Leadership {
     const nodes = new Set<number>();
     this.hints.keep(hint, disks > 1 ? others : [], (holder) => {
       if (nodes.add(holder).size < disks || !nodes.has(node)) return;
-      this.hints.release(hint.name);
+      this.hints.release(hint.id);
       outbox.notify({ type: 'committed', token });
     });
   }
@@ -219,8 +219,8 @@ export class Leadership {
 
   durable(batch: number, nowMs: number): void {
     this.#context.nowMs = nowMs;
-    this.#leading.durable(batch);
-    this.#following.durable(batch);
+    this.#leader.durable(batch);
+    this.#follower.durable(batch);
     const { node, outbox } = this.#context;
     for (const message of outbox.release(batch, node)) this.#take(node, message);
   }
@@ -229,7 +229,7 @@ export class Leadership {
   suspect(partition: number, nowMs: number): void {
     this.#context.nowMs = nowMs;
     const replica = this.#context.replicas.get(partition);
-    if (replica?.role.state === 'follows') this.#elections.ask(replica);
+    if (replica?.role.kind === 'follower') this.#elections.startPreVote(replica);
   }
 
   /** Whether commands run here now. Otherwise they are held, or forwarded to the leader. */
@@ -239,30 +239,30 @@ export class Leadership {
 
   /** As `canRun`, and a majority has answered lately. */
   isFollowed(partition: number): boolean {
-    const led = this.#ledAt(partition);
-    if (led?.runsCommands !== true) return false;
-    const { nowMs, options, patience } = this.#context;
-    const confirmedMs = led.group?.confirmedMs ?? Number.NEGATIVE_INFINITY;
-    return nowMs - confirmedMs < options.leaseMs + patience.extraMs;
+    const state = this.#ledAt(partition);
+    if (state?.runsCommands !== true) return false;
+    const { nowMs, options, timeouts } = this.#context;
+    const confirmedMs = state.group?.confirmedMs ?? Number.NEGATIVE_INFINITY;
+    return nowMs - confirmedMs < options.leaseMs + timeouts.extraMs;
   }
 
   /**
    * A command changed records of a partition. Gives the number of its frame. `reply`, for a command that has a name: the next leader gives it back where this
    * one dies first, unless it is too large.
    */
-  wrote(partition: number, changes: ChangeRange, name?: CommandName, reply?: KeptReply): number {
-    return this.#leading.wrote(this.#mustLead(partition), changes, name, reply);
+  wrote(partition: number, changes: ChangeRange, id?: RequestId, reply?: KeptReply): number {
+    return this.#leader.append(this.#mustLead(partition), changes, id, reply);
   }
 
   /**
    * What became of a forwarded command that is sent again: `new`, so it can run; `done`, and `number` is the frame to wait for before `reply` may be given, if
    * it has been kept; or `lost`, when nobody can tell any more, and its outcome stays unknown.
    */
-  earlier(partition: number, name: CommandName, firstSent: number): EarlierCommand {
+  earlier(partition: number, id: RequestId, firstSent: number): EarlierRequest {
     const { replica, term } = this.#mustLead(partition);
-    const found = this.#context.flaws.commandsForgotten
+    const found = this.#context.flaws.requestsForgotten
       ? ({ was: 'new' } as const)
-      : replica.commands.find(name, firstSent);
+      : replica.requests.find(id, firstSent);
     // What earlier terms did is committed since this node serves.
     if (found.was !== 'done') return { was: found.was, number: 0, reply: NO_REPLY };
     const { at, reply, was } = found;
@@ -271,7 +271,7 @@ export class Leadership {
 
   /** Asks for a notice with this token when the frame is committed. */
   whenWritten(partition: number, number: number, token: number): void {
-    this.#leading.wait(this.#mustLead(partition), number, token);
+    this.#leader.wait(this.#mustLead(partition), number, token);
   }
 
   /**
@@ -280,15 +280,17 @@ export class Leadership {
    */
   whenRead(partition: number, number: number, token: number, isStrict: boolean, nowMs: number): void {
     this.#context.nowMs = nowMs;
-    const led = this.#mustLead(partition);
-    const isSure = this.#context.flaws.readsUnconfirmed || (!isStrict && this.#leading.hasLease(led, nowMs));
-    this.#leading.wait(led, isSure ? number : Math.max(number, this.#leading.confirm(led)), token);
+    const state = this.#mustLead(partition);
+    const isSure = this.#context.flaws.readsUnconfirmed || (!isStrict && this.#leader.hasLease(state, nowMs));
+    this.#leader.wait(state, isSure ? number : Math.max(number, this.#leader.confirm(state)), token);
   }
 
   /** Whether commands run here, and leases say that this node led at `askedMs`: any time since the read arrived. */
   isSure(partition: number, askedMs: number): boolean {
-    const led = this.#ledAt(partition);
-    return led?.runsCommands === true && (this.#leading.hasLease(led, askedMs) || this.#context.flaws.readsUnconfirmed);
+    const state = this.#ledAt(partition);
+    return (
+      state?.runsCommands === true && (this.#leader.hasLease(state, askedMs) || this.#context.flaws.readsUnconfirmed)
+    );
   }
 
   /** The last frame that changed a partition that is led here, or that began its term. */
@@ -298,25 +300,25 @@ export class Leadership {
 
   /** The nodes that are known to have a committed frame of a partition that is led here; without a number, all that is committed. */
   replicasWith(partition: number, number: number = Number.POSITIVE_INFINITY): readonly number[] {
-    const led = this.#ledAt(partition);
-    return led === undefined ? [] : this.#leading.replicasWith(led, number);
+    const state = this.#ledAt(partition);
+    return state === undefined ? [] : this.#leader.replicasWith(state, number);
   }
 
   /** Whether, since this was asked last, this node stopped leading somewhere with changes that a majority is not known to have. */
   takeAbandoned(): boolean {
-    return this.#leading.takeAbandoned();
+    return this.#leader.takeAbandoned();
   }
 
   /** Lets another replica lead, as soon as everything here is committed. */
   handOver(partition: number, successor: number): void {
-    const led = this.#ledAt(partition);
-    if (led !== undefined) this.#leading.handOver(led, successor);
+    const state = this.#ledAt(partition);
+    if (state !== undefined) this.#leader.handOver(state, successor);
   }
 
   /** The turn ends. */
   flush(nowMs: number): void {
     this.#context.nowMs = nowMs;
-    this.#leading.flush();
+    this.#leader.flush();
     this.#context.outbox.sendAcks(nowMs + this.#context.options.leaseMs / 2);
     this.#context.outbox.seal(this.#context.copies.batch);
   }
@@ -332,14 +334,14 @@ export class Leadership {
   #take(from: number, message: Message): void {
     switch (message.type) {
       case 'frame':
-        if (message.receipt !== undefined) this.#leading.acked(from, plainAck(message.receipt));
-        return this.#following.take(from, message);
+        if (message.receipt !== undefined) this.#leader.onAck(from, ackOf(message.receipt));
+        return this.#follower.onFrame(from, message);
       case 'ack':
-        return this.#leading.acked(from, message);
+        return this.#leader.onAck(from, message);
       case 'ballot':
-        return this.#elections.take(from, message);
+        return this.#elections.onBallot(from, message);
       case 'hints':
-        return this.hints.take(from, message);
+        return this.hints.onMessage(from, message);
     }
   }
 
@@ -347,29 +349,29 @@ export class Leadership {
   #heirUnder(partition: number, { replicas }: Placement): number | undefined {
     const counted = replicas.filter(({ counts }) => counts).map(({ node }) => node);
     if (counted.includes(this.#context.node)) return undefined;
-    return counted.find((node) => this.#leading.streamTo(node)?.isLevel(partition));
+    return counted.find((node) => this.#leader.streamTo(node)?.isCaughtUp(partition));
   }
 
-  #begin(replica: Replica, found: Found | 'new' | undefined): void {
+  #begin(replica: Replica, found: StoredPartition | 'new' | undefined): void {
     const { copies, graceEndMs, node, options } = this.#context;
     if (found === 'new') replica.copy = { state: 'whole', at: NOWHERE, commit: NOWHERE, horizon: 0, stream: undefined };
     else if (found !== undefined) replica.restore(found.mark, found.backlog, found.quiet);
     replica.base = found === 'new' || found?.base === undefined ? 0 : found.base;
     this.#context.mayLackLeaders = true;
     replica.role = {
-      state: 'alone',
+      kind: 'leaderless',
       dueMs: Math.max(graceEndMs, this.#context.nowMs) + options.leaseMs * replica.rank(node),
     };
     copies.markPartition(replica.partition, replica.mark);
   }
 
-  #ledAt(partition: number): Led | undefined {
-    return this.#leading.byPartition.get(partition);
+  #ledAt(partition: number): LeaderState | undefined {
+    return this.#leader.byPartition.get(partition);
   }
 
-  #mustLead(partition: number): Led {
-    const led = this.#ledAt(partition);
-    assert(led !== undefined, 'commands run where the partition is led');
-    return led;
+  #mustLead(partition: number): LeaderState {
+    const state = this.#ledAt(partition);
+    assert(state !== undefined, 'commands run where the partition is led');
+    return state;
   }
 }

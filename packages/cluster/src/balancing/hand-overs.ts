@@ -9,16 +9,16 @@
  *    (`writing-dc.ts`). A node that an operator has taken out of service comes last.
  * 4. A successor first acknowledges a fresh frame, since an idle leader cannot tell a silent follower from a level one.
  */
-import type { Context } from '../replication/protocol-context.ts';
-import type { Leading } from '../replication/leader/leader.ts';
-import type { Led } from '../replication/leader/leader-state.ts';
+import type { ProtocolContext } from '../replication/protocol-context.ts';
+import type { Leader } from '../replication/leader/leader.ts';
+import type { LeaderState } from '../replication/leader/leader-state.ts';
 import { DISK_FULL, STOPPING } from '../replication/messages.ts';
-import type { Outgoing } from '../replication/leader/outgoing-stream.ts';
+import type { OutgoingStream } from '../replication/leader/outgoing-stream.ts';
 import type { Replica } from '../replication/replica.ts';
 
 const LOOK_MS = 100;
 /** How long a preferred replica is level before it leads again, and how many partitions return at one look. */
-const LEVEL_MS = 10_000;
+const CAUGHT_UP_MS = 10_000;
 const MOST_RETURNED = 64;
 /** How long a successor has to answer, and the pause before a leader that has to go tries again. */
 const ANSWER_MS = 400;
@@ -41,29 +41,29 @@ export class HandOvers {
   steering: ReadonlyMap<number, number> = new Map();
   /** The nodes of the data centre that writes, if there is one; the host sets them. */
   near: ReadonlySet<number> | undefined;
-  readonly #context: Context;
-  readonly #leading: Leading;
-  readonly #attempts = new Map<Led, Attempt>();
-  readonly #triedMs = new WeakMap<Led, number>();
+  readonly #context: ProtocolContext;
+  readonly #leader: Leader;
+  readonly #attempts = new Map<LeaderState, Attempt>();
+  readonly #triedMs = new WeakMap<LeaderState, number>();
   /** A stream that breaks is replaced, so the same stream means the follower has stayed. */
-  readonly #preferred = new WeakMap<Led, { readonly stream: Outgoing; readonly sinceMs: number }>();
+  readonly #preferred = new WeakMap<LeaderState, { readonly stream: OutgoingStream; readonly sinceMs: number }>();
   /** What a stopping node has given away, and to which node. */
   readonly #given = new Map<Replica, number>();
   #dueMs = 0;
 
-  constructor(context: Context, leading: Leading) {
+  constructor(context: ProtocolContext, leader: Leader) {
     this.#context = context;
-    this.#leading = leading;
+    this.#leader = leader;
   }
 
   /** Whether a stopping node has nothing more to wait for: others lead, or nobody can take over. */
   get isDone(): boolean {
     for (const replica of this.#context.replicas.values()) {
       const { role } = replica;
-      if (role.state === 'leads' && this.#successors(role.led).length > 0) return false;
+      if (role.kind === 'leader' && this.#successors(role.state).length > 0) return false;
       const successor = this.#given.get(replica);
-      if (role.state !== 'alone' || successor === undefined) continue;
-      if (this.#leading.streamTo(successor) !== undefined && !this.#has(successor, STOPPING)) return false;
+      if (role.kind !== 'leaderless' || successor === undefined) continue;
+      if (this.#leader.streamTo(successor) !== undefined && !this.#has(successor, STOPPING)) return false;
     }
     return true;
   }
@@ -76,81 +76,81 @@ export class HandOvers {
   /** Damage was met just now. Commands wait for the next leader, if there can be one. */
   onDamage(partition: number): void {
     const role = this.#context.replicas.get(partition)?.role;
-    if (role?.state === 'leads' && this.#isDue(role.led)) role.led.isLeaving = true;
+    if (role?.kind === 'leader' && this.#isDue(role.state)) role.state.isLeaving = true;
     this.wake();
   }
 
   tick(): void {
     const { nowMs, replicas } = this.#context;
-    for (const [led, attempt] of this.#attempts) this.#goOn(led, attempt);
+    for (const [state, attempt] of this.#attempts) this.#goOn(state, attempt);
     if (nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + LOOK_MS;
     for (const { role } of replicas.values()) {
-      if (role.state !== 'leads' || this.#attempts.has(role.led)) continue;
-      const { led } = role;
-      const isDue = this.#isDue(led);
-      led.isLeaving = isDue && this.#mustGo(led);
-      if (!isDue || (!led.isLeaving && this.#attempts.size >= MOST_RETURNED)) continue;
-      this.#triedMs.set(led, nowMs);
-      this.#preferred.delete(led);
-      this.#attempts.set(led, { number: this.#leading.confirm(led), untilMs: nowMs + ANSWER_MS });
+      if (role.kind !== 'leader' || this.#attempts.has(role.state)) continue;
+      const { state } = role;
+      const isDue = this.#isDue(state);
+      state.isLeaving = isDue && this.#mustGo(state);
+      if (!isDue || (!state.isLeaving && this.#attempts.size >= MOST_RETURNED)) continue;
+      this.#triedMs.set(state, nowMs);
+      this.#preferred.delete(state);
+      this.#attempts.set(state, { number: this.#leader.confirm(state), untilMs: nowMs + ANSWER_MS });
     }
   }
 
-  #goOn(led: Led, { number, untilMs }: Attempt): void {
-    const { node, nowMs, patience } = this.#context;
-    const successors = this.#successors(led);
+  #goOn(state: LeaderState, { number, untilMs }: Attempt): void {
+    const { node, nowMs, timeouts } = this.#context;
+    const successors = this.#successors(state);
     const successor = successors.find(({ acked }) => acked >= number);
-    if (successor === undefined && successors.length > 0 && nowMs < untilMs + patience.extraMs) return;
-    this.#attempts.delete(led);
-    led.isLeaving = false;
+    if (successor === undefined && successors.length > 0 && nowMs < untilMs + timeouts.extraMs) return;
+    this.#attempts.delete(state);
+    state.isLeaving = false;
     // Only a successor that failed to answer is a reason to pause.
-    if (successors.length === 0) this.#triedMs.delete(led);
+    if (successors.length === 0) this.#triedMs.delete(state);
     if (successor === undefined) return;
-    if (this.#has(node, STOPPING)) this.#given.set(led.replica, successor.to);
-    this.#leading.handOver(led, successor.to);
+    if (this.#has(node, STOPPING)) this.#given.set(state.replica, successor.to);
+    this.#leader.handOver(state, successor.to);
   }
 
-  #isDue(led: Led): boolean {
+  #isDue(state: LeaderState): boolean {
     const { node, nowMs } = this.#context;
-    const [stream] = this.#successors(led);
-    if (stream === undefined) this.#preferred.delete(led);
-    if (stream === undefined || !led.serves || led.successor !== undefined) return false;
-    const triedMs = this.#triedMs.get(led);
-    if (this.#mustGo(led)) return triedMs === undefined || nowMs - triedMs >= AGAIN_MS || this.#has(node, STOPPING);
-    const favourite = this.#favouriteOf(led);
+    const [stream] = this.#successors(state);
+    if (stream === undefined) this.#preferred.delete(state);
+    if (stream === undefined || !state.serves || state.successor !== undefined) return false;
+    const triedMs = this.#triedMs.get(state);
+    if (this.#mustGo(state)) return triedMs === undefined || nowMs - triedMs >= AGAIN_MS || this.#has(node, STOPPING);
+    const favourite = this.#favouriteOf(state);
     const isBetter = this.#distance(stream.to) < this.#distance(node);
     if (isBetter || stream.to === favourite) return triedMs === undefined || nowMs - triedMs >= AGAIN_MS;
     // The nodes of a new ring start one after the other, so its first leaders are a matter of chance.
-    const isFirstLeader = led.replica.copy.commit.term.count === 0;
-    if (isFirstLeader && triedMs === undefined && led.replica.rank(stream.to) === 0) return true;
-    const known = this.#preferred.get(led);
-    if (known?.stream === stream) return nowMs - known.sinceMs >= LEVEL_MS && favourite !== node;
-    this.#preferred.set(led, { stream, sinceMs: nowMs });
+    const isFirstLeader = state.replica.copy.commit.term.count === 0;
+    if (isFirstLeader && triedMs === undefined && state.replica.rank(stream.to) === 0) return true;
+    const known = this.#preferred.get(state);
+    if (known?.stream === stream) return nowMs - known.sinceMs >= CAUGHT_UP_MS && favourite !== node;
+    this.#preferred.set(state, { stream, sinceMs: nowMs });
     return false;
   }
 
-  #favouriteOf({ partition }: Led): number | undefined {
+  #favouriteOf({ partition }: LeaderState): number | undefined {
     return this.favourite ?? this.steering.get(partition);
   }
 
-  #mustGo(led: Led): boolean {
+  #mustGo(state: LeaderState): boolean {
     const { isDamaged, node } = this.#context;
-    return this.#has(node, STOPPING) || isDamaged(led.partition) || !this.#suits(led, node);
+    return this.#has(node, STOPPING) || isDamaged(state.partition) || !this.#suits(state, node);
   }
 
   /** Level followers that are to lead rather than this node, the best first. */
-  #successors(led: Led): Outgoing[] {
+  #successors(state: LeaderState): OutgoingStream[] {
     const { isDamaged, node } = this.#context;
-    const { group, partition, replica } = led;
-    const favourite = this.#favouriteOf(led);
+    const { group, partition, replica } = state;
+    const favourite = this.#favouriteOf(state);
     const rank = (other: number): number =>
       this.#distance(other) + (other === favourite && other !== node ? -1 : replica.rank(other));
-    if (!this.#mustGo(led) && rank(node) === 0 && (favourite ?? node) === node) return [];
+    if (!this.#mustGo(state) && rank(node) === 0 && (favourite ?? node) === node) return [];
     const staying = (group?.followers ?? []).filter(({ to }) => !this.#has(to, STOPPING));
     staying.sort((a, b) => rank(a.to) - rank(b.to));
-    const suited = staying.filter(({ to }) => this.#suits(led, to));
-    if (!this.#mustGo(led)) return suited.filter(({ to }) => rank(to) < rank(node)).slice(0, 1);
+    const suited = staying.filter(({ to }) => this.#suits(state, to));
+    if (!this.#mustGo(state)) return suited.filter(({ to }) => rank(to) < rank(node)).slice(0, 1);
     return suited.length === 0 && (this.#has(node, STOPPING) || isDamaged(partition)) ? staying : suited;
   }
 
@@ -161,11 +161,11 @@ export class HandOvers {
   }
 
   /** Rule 2. */
-  #suits({ group, replica }: Led, candidate: number): boolean {
+  #suits({ group, replica }: LeaderState, candidate: number): boolean {
     const { conditions, node } = this.#context;
     if (conditions.size === 0) return true;
-    const level = [node, ...(group?.followers ?? []).map(({ to }) => to)];
-    const withRoom = level.filter((one) => !this.#has(one, DISK_FULL));
+    const caughtUp = [node, ...(group?.followers ?? []).map(({ to }) => to)];
+    const withRoom = caughtUp.filter((one) => !this.#has(one, DISK_FULL));
     return withRoom.includes(candidate) === withRoom.length >= replica.majority;
   }
 

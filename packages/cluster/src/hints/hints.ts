@@ -14,11 +14,11 @@
  */
 import { STAMPS_PER_MS } from '@torc/base/record/dot';
 import { rangeOf } from '../replication/changes.ts';
-import { nameText } from '../replication/request-log.ts';
-import type { Context } from '../replication/protocol-context.ts';
-import type { Leading } from '../replication/leader/leader.ts';
+import { requestIdText } from '../replication/request-log.ts';
+import type { ProtocolContext } from '../replication/protocol-context.ts';
+import type { Leader } from '../replication/leader/leader.ts';
 import { horizonOf, positionOf } from '../replication/marks.ts';
-import type { CommandName, Hint, HintMessage, Taken } from '../replication/messages.ts';
+import type { RequestId, Hint, HintMessage, Taken } from '../replication/messages.ts';
 import { sizeOf } from '../replication/codec/message-size.ts';
 import { comparePositions, NOWHERE, type Position } from '../replication/position.ts';
 
@@ -64,8 +64,8 @@ class Queue {
 export class Hints {
   /** By the node that gave them: hints that were merged here since the host cleared this. */
   readonly merged: Map<number, number> = new Map();
-  readonly #context: Context;
-  readonly #leading: Leading;
+  readonly #context: ProtocolContext;
+  readonly #leader: Leader;
   readonly #held = new Map<string, Held>();
   readonly #queues = new Map<number, Queue>();
   /** Partitions in which something can go on. */
@@ -79,9 +79,9 @@ export class Hints {
   #newestMs: number = Number.NEGATIVE_INFINITY;
 
   /** `hints`: those that a start finds. */
-  constructor(context: Context, leading: Leading, hints: readonly Hint[]) {
+  constructor(context: ProtocolContext, leader: Leader, hints: readonly Hint[]) {
     this.#context = context;
-    this.#leading = leading;
+    this.#leader = leader;
     this.#startStamp = context.stamp();
     this.#saidAtStamp = this.#startStamp;
     // The disk has them in no order, and the first of a queue gives its age.
@@ -98,13 +98,13 @@ export class Hints {
   keep(hint: Hint, others: readonly number[], onKept: (node: number) => void): void {
     const { node, outbox } = this.#context;
     this.#hold(hint);
-    this.#onKept.set(nameText(hint.name), onKept);
-    outbox.hints(node).kept.push(hint.name);
+    this.#onKept.set(requestIdText(hint.id), onKept);
+    outbox.hints(node).kept.push(hint.id);
     for (const other of others) outbox.hints(other).keep.push(hint);
   }
 
-  release(name: CommandName): void {
-    this.#onKept.delete(nameText(name));
+  release(id: RequestId): void {
+    this.#onKept.delete(requestIdText(id));
   }
 
   /** The partitions of which hints are held. */
@@ -149,25 +149,25 @@ export class Hints {
   smallestStamp(unanswered: number | undefined): number {
     const { flaws, horizon, replicas } = this.#context;
     // An old copy may have anything.
-    for (const { copy } of replicas.values()) if (copy.state === 'old') return horizon.say(0);
+    for (const { copy } of replicas.values()) if (copy.state === 'old') return horizon.announce(0);
     let smallest = Math.min(this.#saidAtStamp, unanswered ?? Number.POSITIVE_INFINITY);
     for (const { hint } of this.#held.values())
       if (!flaws.horizonWithoutHints) smallest = Math.min(smallest, hint.stamp);
     this.#saidAtStamp = this.#context.stamp();
-    return horizon.say(smallest);
+    return horizon.announce(smallest);
   }
 
-  take(from: number, { keep, kept, give, taken }: HintMessage): void {
+  onMessage(from: number, { keep, kept, give, taken }: HintMessage): void {
     const { horizon, outbox } = this.#context;
     for (const hint of keep) {
       const isTooOld = hint.stamp < Math.max(horizon.own, this.#startStamp);
-      if (isTooOld && !this.#held.has(nameText(hint.name))) continue;
+      if (isTooOld && !this.#held.has(requestIdText(hint.id))) continue;
       this.#hold(hint);
-      outbox.hints(from).kept.push(hint.name);
+      outbox.hints(from).kept.push(hint.id);
     }
-    for (const name of kept) this.#onKept.get(nameText(name))?.(from);
+    for (const id of kept) this.#onKept.get(requestIdText(id))?.(from);
     for (const hint of give) this.#merge(from, hint);
-    for (const each of taken) this.#took(each);
+    for (const each of taken) this.#onTaken(each);
   }
 
   /** Partitions have doubled: `placed` gives each hint its new one. */
@@ -203,7 +203,7 @@ export class Hints {
         this.#due.delete(partition);
         const queue = this.#queues.get(partition);
         if (queue === undefined) return;
-        this.#letGo(partition, queue);
+        this.#dropDelivered(partition, queue);
         if (queue.open.size > 0) roomBytes -= this.#give(partition, queue, roomBytes);
         else if (queue.taken.size === 0) this.#queues.delete(partition);
       };
@@ -216,8 +216,8 @@ export class Hints {
   #give(partition: number, queue: Queue, roomBytes: number): number {
     const { node, nowMs, options, outbox, replicas } = this.#context;
     const role = replicas.get(partition)?.role;
-    if (role?.state === 'alone' || role?.state === 'claims') return 0;
-    const to = role?.state === 'follows' ? role.incoming.from : role === undefined ? undefined : node;
+    if (role?.kind === 'leaderless' || role?.kind === 'candidate') return 0;
+    const to = role?.kind === 'follower' ? role.incoming.from : role === undefined ? undefined : node;
     if (queue.givenTo !== to || nowMs >= queue.againMs) {
       if (this.#context.flaws.hintsDroppedAtError && queue.givenTo === to) this.#dropOldest(queue);
       // A leader that did not answer gets one hint at a time until it does.
@@ -243,11 +243,11 @@ export class Hints {
 
   /** Only as a planted bug. */
   #dropOldest({ open: [oldest] }: Queue): void {
-    if (oldest !== undefined) this.#took({ name: oldest.hint.name, at: NOWHERE });
+    if (oldest !== undefined) this.#onTaken({ id: oldest.hint.id, at: NOWHERE });
   }
 
-  #took({ name, at }: Taken): void {
-    const held = this.#held.get(nameText(name));
+  #onTaken({ id, at }: Taken): void {
+    const held = this.#held.get(requestIdText(id));
     const queue = held && this.#queues.get(held.hint.partition);
     if (held === undefined || queue === undefined || !queue.open.has(held)) return;
     const [oldest] = queue.open;
@@ -260,7 +260,7 @@ export class Hints {
 
   #hold(hint: Hint): void {
     this.#newestMs = this.#context.nowMs;
-    if (!this.#held.has(nameText(hint.name))) this.#enqueue(hint, 0);
+    if (!this.#held.has(requestIdText(hint.id))) this.#enqueue(hint, 0);
     // Also one that is here already: so the batch that the answer waits for has it.
     this.#context.copies.keepHint(hint);
   }
@@ -272,7 +272,7 @@ export class Hints {
   #enqueue(hint: Hint, ageMs: number): void {
     this.#serial += 1;
     const held = { hint, serial: this.#serial, sinceMs: this.#context.nowMs - ageMs };
-    this.#held.set(nameText(hint.name), held);
+    this.#held.set(requestIdText(hint.id), held);
     this.#queueFor(hint).open.add(held);
   }
 
@@ -287,28 +287,28 @@ export class Hints {
 
   #merge(from: number, hint: Hint): void {
     const { copies, replicas } = this.#context;
-    const { partition, name } = hint;
+    const { partition, id } = hint;
     const role = replicas.get(partition)?.role;
-    if (role?.state !== 'leads' || !role.led.serves || role.led.isHolding) return;
-    const { led } = role;
+    if (role?.kind !== 'leader' || !role.state.serves || role.state.isHolding) return;
+    const { state } = role;
     // Below the horizon it was delivered long ago, and what replaced it may be forgotten.
-    const horizon = this.#context.flaws.horizonIgnored ? 0 : horizonOf(led.replica.copy);
-    const isIn = hint.stamp < horizon || led.replica.commands.find(name, 0).was === 'done';
-    const changes = isIn ? 'had' : copies.merge(partition, hint.changes, this.#leading.nextNumber(), horizon);
+    const horizon = this.#context.flaws.horizonIgnored ? 0 : horizonOf(state.replica.copy);
+    const isIn = hint.stamp < horizon || state.replica.requests.find(id, 0).was === 'done';
+    const changes = isIn ? 'had' : copies.merge(partition, hint.changes, this.#leader.nextNumber(), horizon);
     if (changes === 'loading') return;
     if (!isIn) this.merged.set(from, (this.merged.get(from) ?? 0) + 1);
     // The write that replaced it may not be committed yet.
-    const number = changes === 'had' ? led.touched : this.#leading.wrote(led, rangeOf(changes), name);
+    const number = changes === 'had' ? state.touched : this.#leader.append(state, rangeOf(changes), id);
     const say = (): void => {
-      const taken: Taken = { name, at: { term: led.term, number } };
-      if (from === this.#context.node) this.#took(taken);
+      const taken: Taken = { id, at: { term: state.term, number } };
+      if (from === this.#context.node) this.#onTaken(taken);
       else this.#context.outbox.hints(from).taken.push(taken);
     };
     if (this.#context.flaws.hintsTakenEarly) say();
-    else this.#leading.wait(led, number, say);
+    else this.#leader.wait(state, number, say);
   }
 
-  #letGo(partition: number, queue: Queue): void {
+  #dropDelivered(partition: number, queue: Queue): void {
     const { taken } = queue;
     const { copies, flaws, replicas } = this.#context;
     const copy = replicas.get(partition)?.copy;
@@ -316,8 +316,8 @@ export class Hints {
       if (copy !== undefined && comparePositions(positionOf(copy), at) < 0 && !flaws.hintsLetGoEarly) return;
       taken.delete(held);
       queue.bytes -= held.hint.changes.length;
-      this.#held.delete(nameText(held.hint.name));
-      copies.forgetHint(held.hint.name);
+      this.#held.delete(requestIdText(held.hint.id));
+      copies.forgetHint(held.hint.id);
     }
   }
 }

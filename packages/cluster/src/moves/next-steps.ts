@@ -35,7 +35,7 @@ export type Room = 'enough' | 'little' | 'none';
 export interface Served {
   readonly placement: number;
   /** The leader, and the followers that have joined it, counted or not. */
-  readonly level: readonly number[];
+  readonly caughtUp: readonly number[];
 }
 
 export interface Reports {
@@ -84,7 +84,7 @@ interface Unsettled {
   readonly hasSurplus: boolean;
 }
 
-type Reported = Unsettled & Pick<Served, 'level'>;
+type Reported = Unsettled & Pick<Served, 'caughtUp'>;
 
 /** The partitions that may have a step to take, those with a move under way first: their leaders' reports are needed. */
 export function unsettled(situation: Situation): PartitionAt[] {
@@ -105,7 +105,7 @@ export function nextSteps(situation: Situation, reports: Reports): ReplicaEdit[]
       if (served?.placement === one.placement.number) edits.push({ ...one.at, kind: 'elected' });
     } else if (dead !== undefined) edits.push({ ...one.at, kind: 'drop', from: dead });
     else if (served?.placement === one.placement.number || situation.flaws?.stepsUnserved === true)
-      reported.push({ ...one, level: served?.level ?? [] });
+      reported.push({ ...one, caughtUp: served?.caughtUp ?? [] });
   }
   edits.push(...reported.filter(isMoving).flatMap((one) => goOn(one, outlook, reports)));
   // A move without a leader copies nothing, and takes no other's turn.
@@ -219,17 +219,17 @@ function deadOfPair({ at, placement }: Unsettled, { dead }: Outlook, reports: Re
 
 /** The step of a partition in which a move is under way. */
 function goOn(one: Reported, outlook: Outlook, { rooms }: Reports): ReplicaEdit[] {
-  const { actors, added, at, home, level } = one;
+  const { actors, added, at, home, caughtUp } = one;
   // An idle leader does not notice a silent follower.
-  const isLevel = (actor: number): boolean => level.includes(actor) && rooms.has(actor);
+  const isCaughtUp = (actor: number): boolean => caughtUp.includes(actor) && rooms.has(actor);
   const surplus = one.hasSurplus ? surplusOf(one, actors, outlook) : undefined;
   const drop = (from: number): ReplicaEdit[] => [{ ...at, kind: 'drop', from }];
   if (added === undefined)
-    return surplus !== undefined && (!isLevel(surplus) || actors.every(isLevel)) ? drop(surplus) : [];
+    return surplus !== undefined && (!isCaughtUp(surplus) || actors.every(isCaughtUp)) ? drop(surplus) : [];
   const isUnwanted =
     surplus === undefined ? isAway(one, added, outlook) || !one.classHome.nodeOf.has(added) : added === surplus;
   if (isUnwanted || rooms.get(added) === 'none') return drop(added);
-  if (!isLevel(added) && outlook.flaws?.countsUnfilled !== true) return [];
+  if (!isCaughtUp(added) && outlook.flaws?.countsUnfilled !== true) return [];
   const order = [...home.filter((actor) => actors.includes(actor)), ...actors.filter((actor) => !home.includes(actor))];
   return [
     { ...at, kind: 'filled', actor: added },
@@ -261,8 +261,8 @@ function surplusOf(one: Reported, actors: readonly number[], outlook: Outlook): 
 }
 
 /** A leader that has the replica level knows better than the failure detector of another node. */
-function isAway({ level }: Reported, actor: number, { away }: Outlook): boolean {
-  return away.has(actor) && !level.includes(actor);
+function isAway({ caughtUp }: Reported, actor: number, { away }: Outlook): boolean {
+  return away.has(actor) && !caughtUp.includes(actor);
 }
 
 /** A member whose home the partition is, or else the spare with the fewest replicas for its weight. */

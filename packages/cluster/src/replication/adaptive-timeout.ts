@@ -14,7 +14,7 @@ const MOST_EXTRA_MS = 2000;
 /** A delay counts for half as much after so long. */
 const HALVED_MS = 2000;
 
-export class Patience {
+export class AdaptiveTimeout {
   #extraMs = 0;
   #tickedMs: number | undefined;
 

@@ -113,12 +113,12 @@ export class Backlog {
   }
 
   add({ term, number }: Position, changes: Changes): void {
-    this.goOnIn(term);
+    this.beginTerm(term);
     this.addRange(number, wordsOf(changes), 0, changes.length);
   }
 
   /** Names the term of the next entries. */
-  goOnIn(term: Term): void {
+  beginTerm(term: Term): void {
     const last = this.#chunks.at(-1);
     const order = last === undefined ? -1 : compareTerms(last.term, term);
     assert(order <= 0, 'a backlog grows at its end');
@@ -171,7 +171,7 @@ export class Backlog {
   }
 
   /** The changes after a commit were replaced by what the leader has. */
-  rejoin(commit: Position, at: Position, changes: Changes): void {
+  replaceAfter(commit: Position, at: Position, changes: Changes): void {
     for (const chunk of this.#chunks) {
       for (const start of chunk.startsAfter(commit).reverse()) {
         this.#shrink(chunk, readU32(chunk.bytes, start + SIZE_AT));
@@ -180,7 +180,7 @@ export class Backlog {
       }
     }
     this.#chunks = this.#chunks.filter(({ start, end }) => start < end);
-    this.goOnIn(at.term);
+    this.beginTerm(at.term);
     if (changes.length > 0) this.add(at, changes);
   }
 

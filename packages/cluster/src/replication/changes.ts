@@ -4,7 +4,7 @@
 import { wordsOf } from '@torc/base/bytes';
 import type { Entries } from './codec/entries.ts';
 import type { PartitionMark, StreamMark } from './marks.ts';
-import type { CommandName, Hint } from './messages.ts';
+import type { RequestId, Hint } from './messages.ts';
 import type { Position } from './position.ts';
 import type { Term } from './term.ts';
 
@@ -119,7 +119,7 @@ export interface Copies {
   markPartition(partition: number, mark: PartitionMark): void;
   markStream(mark: StreamMark): void;
   keepHint(hint: Hint): void;
-  forgetHint(name: CommandName): void;
+  forgetHint(id: RequestId): void;
   /**
    * Merges a hint's record with the one that is here. Gives what it changed; `had`: what is here is as new or newer; `loading`: to be tried again. A
    * change leaves with frame `number`: a read of the key has to wait for that, as for what a command wrote.

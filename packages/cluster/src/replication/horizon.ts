@@ -15,7 +15,7 @@ export class Horizon {
     return Math.min(this.#own, this.#others);
   }
 
-  say(stamp: number): number {
+  announce(stamp: number): number {
     this.#own = Math.max(this.#own, stamp);
     return this.#own;
   }

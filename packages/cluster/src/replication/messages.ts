@@ -10,12 +10,12 @@ import type { CopyState, StreamName } from './marks.ts';
 import type { Position } from './position.ts';
 import type { Term } from './term.ts';
 
-export interface Claim {
+export interface VoteRequest {
   readonly partition: number;
   readonly term: Term;
   readonly position: Position;
   /** Whether the node would vote; nothing is promised. */
-  readonly asks: boolean;
+  readonly isPreVote: boolean;
   /** The leader of this term handed over: the leases that it had mean nothing any more. */
   readonly released: Term | undefined;
 }
@@ -33,7 +33,7 @@ export interface Inventory {
 export interface Vote {
   readonly partition: number;
   readonly term: Term;
-  readonly asked: boolean;
+  readonly isPreVote: boolean;
   /** With a promise only. */
   readonly inventory: Inventory | undefined;
 }
@@ -42,13 +42,13 @@ export interface Vote {
  * `term`: a higher one is promised. `ahead`: the voter's copy goes further, and it claims now. `lease`: a leader may still count on the
  * voter. `placement`: one of the two knows newer replicas. `cannot`: the voter has no vote.
  */
-export type Reason = 'term' | 'ahead' | 'lease' | 'placement' | 'cannot';
+export type RefusalReason = 'term' | 'ahead' | 'lease' | 'placement' | 'cannot';
 
-export interface Refusal {
+export interface VoteRefusal {
   readonly partition: number;
   /** Of the claim. */
   readonly term: Term;
-  readonly reason: Reason;
+  readonly reason: RefusalReason;
   /** The highest term that the voter knows. */
   readonly promised: Term;
   /** The newest placement that the voter knows. */
@@ -58,7 +58,7 @@ export interface Refusal {
 }
 
 /** Of a command that one node forwarded to another. It keeps its name when it is sent again. */
-export interface CommandName {
+export interface RequestId {
   readonly node: number;
   readonly boot: number;
   readonly count: number;
@@ -67,22 +67,22 @@ export interface CommandName {
 /** What a command answered, as its leader wrote it. Empty: it is not kept, since it is large, or can be known without being told. */
 export type KeptReply = Uint8Array;
 
-export interface NamedCommand {
-  readonly name: CommandName;
+export interface LoggedRequest {
+  readonly id: RequestId;
   readonly reply: KeptReply;
   /** Of the leader that carried it out, or a later one. */
   readonly stamp: number;
 }
 
-export interface Join {
+export interface CatchUp {
   readonly partition: number;
   readonly term: Term;
   /** All that the follower lacked up to this commit of its own, and the keys of its tail as the leader has them. */
   readonly since: Position;
   readonly changes: Changes;
   /** What the leader knows to have been carried out after `since`, and from which stamp on it knows all. */
-  readonly commands: readonly NamedCommand[];
-  readonly commandsSince: number;
+  readonly requests: readonly LoggedRequest[];
+  readonly requestsSince: number;
 }
 
 /** A part of a copy that is replaced as a whole. A `Join` ends it. */
@@ -97,28 +97,28 @@ export interface Piece {
 }
 
 /** "What do you have?": the follower promises the term, and then its inventory stays true. */
-export interface Question {
+export interface PartitionTerm {
   readonly partition: number;
   readonly term: Term;
 }
 
 /** What a leader asks: for an inventory, or for the records of an old copy. */
-export interface Inquiry extends Question {
+export interface ProbeRequest extends PartitionTerm {
   /** The records from this key on are to come, or from the beginning where it has no bytes. Undefined: the inventory. */
   readonly from: Uint8Array | undefined;
 }
 
 /** A page of an old copy. */
-export interface Offer extends Question {
+export interface Offer extends PartitionTerm {
   readonly changes: Changes;
   /** Where the next page begins; undefined: this was the last. */
   readonly next: Uint8Array | undefined;
 }
 
 /** A forwarded command whose changes are among the entries of the same frame. */
-export interface FrameCommand {
+export interface FrameRequest {
   readonly partition: number;
-  readonly name: CommandName;
+  readonly id: RequestId;
   /** For the node that forwarded it, if this leader dies before it answers. */
   readonly reply: KeptReply;
 }
@@ -138,12 +138,12 @@ export interface Frame {
   /** Partitions that the sender has stopped leading. Comes before everything else in the frame. */
   readonly left: readonly number[];
   readonly entries: Entries;
-  readonly commands: readonly FrameCommand[];
-  readonly questions: readonly Inquiry[];
+  readonly requests: readonly FrameRequest[];
+  readonly probes: readonly ProbeRequest[];
   readonly pieces: readonly Piece[];
-  readonly joins: readonly Join[];
+  readonly catchUps: readonly CatchUp[];
   /** Partitions that the receiver is to lead; the sender has stopped. */
-  readonly yours: readonly Question[];
+  readonly handOvers: readonly PartitionTerm[];
   /** Old copies, of which everything is committed: they are whole with this frame, or are replaced from it on. */
   readonly settled: readonly number[];
   /** For the stream in the other direction: an acknowledgement that has nothing more to say. */
@@ -162,8 +162,8 @@ export interface Ack {
   /** `sentMs` of the newest frame. */
   readonly echoMs: number;
   /** Partitions of this stream that the sender does not follow, and what it promised there. */
-  readonly apart: readonly Question[];
-  readonly inventories: readonly { readonly partition: number; readonly term: Term; readonly has: Inventory }[];
+  readonly rejected: readonly PartitionTerm[];
+  readonly inventories: readonly { readonly partition: number; readonly term: Term; readonly inventory: Inventory }[];
   readonly offers: readonly Offer[];
   /** Of the sender: `DISK_FULL`, `STOPPING`, or 0. */
   readonly condition: number;
@@ -173,15 +173,15 @@ export type Receipt = Pick<Ack, 'stream' | 'number' | 'echoMs'>;
 
 export interface Ballot {
   readonly type: 'ballot';
-  readonly claims: readonly Claim[];
+  readonly voteRequests: readonly VoteRequest[];
   readonly votes: readonly Vote[];
-  readonly refusals: readonly Refusal[];
+  readonly refusals: readonly VoteRefusal[];
 }
 
 /** A write that was taken without the leader. */
 export interface Hint {
   /** Of its command: whichever way it reaches the leader first, it is carried out once. */
-  readonly name: CommandName;
+  readonly id: RequestId;
   readonly partition: number;
   /** Of the write. */
   readonly stamp: number;
@@ -191,7 +191,7 @@ export interface Hint {
 
 /** The leader has committed a hint, or something newer, at this position. */
 export interface Taken {
-  readonly name: CommandName;
+  readonly id: RequestId;
   readonly at: Position;
 }
 
@@ -200,7 +200,7 @@ export interface HintMessage {
   readonly type: 'hints';
   /** For the receiver's disk, and what is on the sender's. */
   readonly keep: readonly Hint[];
-  readonly kept: readonly CommandName[];
+  readonly kept: readonly RequestId[];
   /** For a leader, and what it has. */
   readonly give: readonly Hint[];
   readonly taken: readonly Taken[];

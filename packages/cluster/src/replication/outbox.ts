@@ -2,8 +2,8 @@
  * What leaves this node, and what becomes of commands. Claims and votes of one call are one message to each peer. A message that rests on something that is
  * not durable yet waits for its batch.
  */
-import type { Ack, Claim, CommandName, Hint, Message, Receipt, Refusal, Taken, Vote } from './messages.ts';
-import { split } from './codec/message-size.ts';
+import type { Ack, VoteRequest, RequestId, Hint, Message, Receipt, VoteRefusal, Taken, Vote } from './messages.ts';
+import { splitMessage } from './codec/message-size.ts';
 import type { Term } from './term.ts';
 
 export interface Sent {
@@ -20,19 +20,19 @@ export type Notice =
   | { readonly type: 'serves'; readonly partition: number; readonly term: Term }
   | { readonly type: 'left'; readonly partition: number }
   /** A follower has everything, and its acknowledgements can count. */
-  | { readonly type: 'level'; readonly partition: number; readonly node: number }
+  | { readonly type: 'caught-up'; readonly partition: number; readonly node: number }
   /** A peer knows a newer placement than this node, or an older one. */
   | { readonly type: 'placement'; readonly partition: number; readonly node: number };
 
 interface MutableBallot {
-  readonly claims: Claim[];
+  readonly voteRequests: VoteRequest[];
   readonly votes: Vote[];
-  readonly refusals: Refusal[];
+  readonly refusals: VoteRefusal[];
 }
 
 interface MutableHints {
   readonly keep: Hint[];
-  readonly kept: CommandName[];
+  readonly kept: RequestId[];
   readonly give: Hint[];
   readonly taken: Taken[];
 }
@@ -74,9 +74,9 @@ export class Outbox {
   sendAcks(repeatMs: number): void {
     for (let sent = this.#acks.shift(); sent !== undefined; sent = this.#acks.shift()) {
       const { to, message: ack } = sent;
-      const isPlain = ack.apart.length + ack.inventories.length + ack.offers.length + ack.condition === 0;
+      const isReceipt = ack.rejected.length + ack.inventories.length + ack.offers.length + ack.condition === 0;
       const carrier = this.#sent.find((other) => other.to === to && other.message.type === 'frame')?.message;
-      if (isPlain && carrier?.type === 'frame') {
+      if (isReceipt && carrier?.type === 'frame') {
         carrier.receipt = ack;
         this.#ridden.set(to, { ack, repeatMs: this.#ridden.get(to)?.repeatMs ?? repeatMs });
       } else {
@@ -99,15 +99,15 @@ export class Outbox {
   }
 
   /** Leaves when the promise that stands behind it is durable; a question promises nothing. */
-  claim(to: number, claim: Claim): void {
-    ballotOf(claim.asks ? this.#now : this.#later, to).claims.push(claim);
+  requestVote(to: number, request: VoteRequest): void {
+    ballotOf(request.isPreVote ? this.#now : this.#later, to).voteRequests.push(request);
   }
 
   vote(to: number, vote: Vote): void {
-    ballotOf(vote.asked ? this.#now : this.#later, to).votes.push(vote);
+    ballotOf(vote.isPreVote ? this.#now : this.#later, to).votes.push(vote);
   }
 
-  refuse(to: number, refusal: Refusal): void {
+  refuse(to: number, refusal: VoteRefusal): void {
     ballotOf(this.#now, to).refusals.push(refusal);
   }
 
@@ -126,13 +126,14 @@ export class Outbox {
     if (this.#now.size + this.#later.size + this.#hints.size === 0) return;
     const most = this.#messageBytes;
     for (const [to, ballot] of this.#now)
-      for (const part of split(ballot, most)) this.#sent.push({ to, message: { type: 'ballot', ...part } });
+      for (const part of splitMessage(ballot, most)) this.#sent.push({ to, message: { type: 'ballot', ...part } });
     for (const [to, ballot] of this.#later)
-      for (const part of split(ballot, most)) this.#held.push({ batch, to, message: { type: 'ballot', ...part } });
+      for (const part of splitMessage(ballot, most))
+        this.#held.push({ batch, to, message: { type: 'ballot', ...part } });
     for (const [to, { kept, ...others }] of this.#hints) {
       const none = { type: 'hints', keep: [], give: [], taken: [] } as const;
-      for (const part of split({ kept }, most)) this.#held.push({ batch, to, message: { ...none, ...part } });
-      for (const part of split(others, most)) this.#sent.push({ to, message: { ...none, kept: [], ...part } });
+      for (const part of splitMessage({ kept }, most)) this.#held.push({ batch, to, message: { ...none, ...part } });
+      for (const part of splitMessage(others, most)) this.#sent.push({ to, message: { ...none, kept: [], ...part } });
     }
     this.#now.clear();
     this.#later.clear();
@@ -162,14 +163,14 @@ export class Outbox {
   }
 }
 
-export function plainAck({ stream, number, echoMs }: Receipt): Ack {
-  return { type: 'ack', stream, number, echoMs, apart: [], inventories: [], offers: [], condition: 0 };
+export function ackOf({ stream, number, echoMs }: Receipt): Ack {
+  return { type: 'ack', stream, number, echoMs, rejected: [], inventories: [], offers: [], condition: 0 };
 }
 
 function ballotOf(ballots: Map<number, MutableBallot>, to: number): MutableBallot {
   let ballot = ballots.get(to);
   if (ballot === undefined) {
-    ballot = { claims: [], votes: [], refusals: [] };
+    ballot = { voteRequests: [], votes: [], refusals: [] };
     ballots.set(to, ballot);
   }
   return ballot;

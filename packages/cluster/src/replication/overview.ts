@@ -1,5 +1,5 @@
 /** What a node leads and follows, as figures for people. */
-import type { Context } from './protocol-context.ts';
+import type { ProtocolContext } from './protocol-context.ts';
 
 export interface Overview {
   /** Partitions that this node leads, and runs commands of. */
@@ -24,16 +24,16 @@ export const NO_OVERVIEW: Overview = {
   frames: { last: 0, replicated: 0 },
 };
 
-export function overviewOf({ replicas, row }: Pick<Context, 'replicas' | 'row'>): Overview {
-  let [leads, follows, leaderless, replicated] = [0, 0, 0, row.number];
+export function overviewOf({ replicas, ownStream }: Pick<ProtocolContext, 'replicas' | 'ownStream'>): Overview {
+  let [leads, follows, leaderless, replicated] = [0, 0, 0, ownStream.number];
   const [behind, missed] = [new Map<number, number>(), new Map<number, number>()];
   for (const { role } of replicas.values()) {
-    if (role.state === 'follows') follows += 1;
-    if (role.state !== 'leads') {
-      leaderless += role.state === 'follows' ? 0 : 1;
+    if (role.kind === 'follower') follows += 1;
+    if (role.kind !== 'leader') {
+      leaderless += role.kind === 'follower' ? 0 : 1;
       continue;
     }
-    const { absentSince, group, serves, touched, writes } = role.led;
+    const { absentSince, group, serves, touched, writes } = role.state;
     if (serves) leads += 1;
     else leaderless += 1;
     for (const [node, since] of absentSince) {
@@ -44,5 +44,5 @@ export function overviewOf({ replicas, row }: Pick<Context, 'replicas' | 'row'>)
       if (acked < touched) replicated = Math.min(replicated, acked);
     }
   }
-  return { leads, follows, leaderless, behind, missed, frames: { last: row.number, replicated } };
+  return { leads, follows, leaderless, behind, missed, frames: { last: ownStream.number, replicated } };
 }

@@ -9,23 +9,23 @@
  * 4. The node that resigned claims both halves at once.
  */
 import { partsOf } from '../ring/doubling.ts';
-import type { Context } from './protocol-context.ts';
-import type { Leading } from './leader/leader.ts';
+import type { ProtocolContext } from './protocol-context.ts';
+import type { Leader } from './leader/leader.ts';
 import { type Placement, Replica } from './replica.ts';
-import type { ReplicaCare } from './replica-maintenance.ts';
+import type { ReplicaMaintenance } from './replica-maintenance.ts';
 
 const NOT_PLACED: Placement = { number: 0, replicas: [] };
 
-export class Halving {
-  readonly #context: Context;
-  readonly #leading: Leading;
-  readonly #care: ReplicaCare;
+export class PartitionSplit {
+  readonly #context: ProtocolContext;
+  readonly #leader: Leader;
+  readonly #maintenance: ReplicaMaintenance;
   readonly #resigned = new WeakSet<Replica>();
 
-  constructor(context: Context, leading: Leading, care: ReplicaCare) {
+  constructor(context: ProtocolContext, leader: Leader, maintenance: ReplicaMaintenance) {
     this.#context = context;
-    this.#leading = leading;
-    this.#care = care;
+    this.#leader = leader;
+    this.#maintenance = maintenance;
   }
 
   /** Rule 3. True: no command would be cut off by a doubling now. */
@@ -33,7 +33,7 @@ export class Halving {
     this.#context.nowMs = nowMs;
     let isQuiet = true;
     for (const replica of this.#context.replicas.values()) {
-      if (this.#care.drain(replica.partition)) this.#resign(replica);
+      if (this.#maintenance.drain(replica.partition)) this.#resign(replica);
       else isQuiet = false;
     }
     return isQuiet;
@@ -43,7 +43,7 @@ export class Halving {
    * `renumber` is called once all copies stand still: from then on `Copies` has the marks of the halves, and knows them
    * by their numbers. The halves take part in nothing until the host has placed them.
    */
-  double(doublings: number, renumber: () => void, nowMs: number): void {
+  apply(doublings: number, renumber: () => void, nowMs: number): void {
     const context = this.#context;
     const [replicas, placements] = [[...context.replicas.values()], [...context.placements]];
     context.nowMs = nowMs;
@@ -58,9 +58,9 @@ export class Halving {
       for (const partition of partsOf(whole, doublings)) context.placements.set(partition, placement);
     }
     for (const whole of replicas) {
-      whole.commands.keepNewest(context.options.commandNames >> doublings);
+      whole.requests.keepNewest(context.options.commandNames >> doublings);
       for (const partition of partsOf(whole.partition, doublings)) {
-        context.replicas.set(partition, this.#halfOf(whole, partition));
+        context.replicas.set(partition, this.#childOf(whole, partition));
       }
     }
   }
@@ -71,18 +71,18 @@ export class Halving {
   }
 
   #resign(replica: Replica): void {
-    if (replica.role.state !== 'leads') return;
+    if (replica.role.kind !== 'leader') return;
     this.#resigned.add(replica);
-    this.#leading.stepDown(replica);
+    this.#leader.stepDown(replica);
   }
 
-  #halfOf(whole: Replica, partition: number): Replica {
-    const half = new Replica(partition, NOT_PLACED, whole.commands.since, whole.backlog.copy());
+  #childOf(whole: Replica, partition: number): Replica {
+    const half = new Replica(partition, NOT_PLACED, whole.requests.since, whole.backlog.copy());
     half.promised = whole.promised;
-    half.highest = whole.highest;
+    half.highestSeen = whole.highestSeen;
     half.copy = whole.copy;
     half.lease = whole.lease;
-    half.commands.copyFrom(whole.commands);
+    half.requests.copyFrom(whole.requests);
     if (this.#resigned.has(whole)) this.#resigned.add(half);
     return half;
   }

@@ -5,11 +5,11 @@ import type { Probe } from '@torc/base/ports/probe';
 import type { Comparison, Copies, Tables } from './changes.ts';
 import { type Flaws, flawsOf } from './flaws.ts';
 import { Horizon } from './horizon.ts';
-import { Incoming } from './follower/incoming-stream.ts';
+import { IncomingStream } from './follower/incoming-stream.ts';
 import { LEADER_LIMITS } from './codec/limits.ts';
 import { type StreamMark, stopped } from './marks.ts';
 import { Outbox } from './outbox.ts';
-import { Patience } from './adaptive-timeout.ts';
+import { AdaptiveTimeout } from './adaptive-timeout.ts';
 import type { Placement, Replica } from './replica.ts';
 
 export interface LeaderOptions {
@@ -38,7 +38,7 @@ export const LEADER_OPTIONS: LeaderOptions = {
 
 export type PacedWork = 'catch-up' | 'hints';
 
-export interface ContextParts {
+export interface ProtocolParts {
   readonly node: number;
   readonly boot: number;
   readonly copies: Copies;
@@ -50,7 +50,7 @@ export interface ContextParts {
   /** How often the protocol has begun anew in this start of the node, because the disk took something back. */
   readonly begunAgain?: number;
   /** A replica here has come level with a leader, with or without a change; or its copying broke off. */
-  readonly onJoin?: (outcome: 'equal' | 'complete' | 'aborted') => void;
+  readonly onCatchUp?: (outcome: 'equal' | 'complete' | 'aborted') => void;
   /** Whether the copy here has a damaged block that is not given up yet. */
   readonly isDamaged?: (partition: number) => boolean;
   /** Begins to compare the copy here with one that is being replaced by it. Without this all of it is sent. */
@@ -81,7 +81,7 @@ function atOnce(_kind: PacedWork, work: () => void): boolean {
   return true;
 }
 
-export class Context {
+export class ProtocolContext {
   readonly node: number;
   /** Above that of every earlier start of this node, on whichever disk. */
   readonly boot: number;
@@ -89,7 +89,7 @@ export class Context {
   readonly options: LeaderOptions;
   readonly probe: Probe;
   readonly stamp: () => number;
-  readonly onJoin: ContextParts['onJoin'];
+  readonly onCatchUp: ProtocolParts['onCatchUp'];
   readonly isDamaged: (partition: number) => boolean;
   readonly compare: (partition: number, follower: number) => Comparison;
   readonly pace: (kind: PacedWork, work: () => void) => boolean;
@@ -104,10 +104,10 @@ export class Context {
   /** Of all partitions, also of those without a replica here. */
   readonly placements: Map<number, Placement> = new Map();
   readonly outbox: Outbox;
-  readonly patience: Patience = new Patience();
+  readonly timeouts: AdaptiveTimeout = new AdaptiveTimeout();
   readonly horizon: Horizon = new Horizon();
   /** The frames of this node: one row of numbers for all partitions and followers. */
-  readonly row: StreamMark;
+  readonly ownStream: StreamMark;
   /** This node's monotonic clock, as of the call that runs. */
   nowMs = 0;
   /** False: every replica here leads or follows, so a tick need not look for elections that are due. */
@@ -118,8 +118,8 @@ export class Context {
   /** Streams that began before, at most. */
   readonly streamsBefore: number;
 
-  constructor(parts: ContextParts) {
-    const { node, boot, copies, options, probe, stamp, nowMs, onJoin, isDamaged, compare, begunAgain = 0 } = parts;
+  constructor(parts: ProtocolParts) {
+    const { node, boot, copies, options, probe, stamp, nowMs, onCatchUp, isDamaged, compare, begunAgain = 0 } = parts;
     this.compare = compare ?? (() => ALL_DIFFERS);
     this.tables = parts.tables ?? NO_TABLES;
     this.pace = parts.pace ?? atOnce;
@@ -131,13 +131,13 @@ export class Context {
     this.outbox = new Outbox(options.messageBytes);
     this.probe = probe;
     this.stamp = stamp;
-    this.onJoin = onJoin;
+    this.onCatchUp = onCatchUp;
     this.isDamaged = isDamaged ?? (() => false);
     this.flaws = flawsOf(probe);
     this.nowMs = nowMs;
     this.graceEndMs = nowMs + options.leaseMs;
     this.streamsBefore = begunAgain * STREAMS_EACH;
-    this.row = new Incoming(node, { boot, count: this.streamsBefore }).mark;
+    this.ownStream = new IncomingStream(node, { boot, count: this.streamsBefore }).mark;
   }
 
   /** Who has a replica of a partition, this node left out. */
@@ -147,18 +147,18 @@ export class Context {
   }
 
   /** How long a step of an election may take. It doubles with each that failed: the other nodes may be the slow ones. */
-  electionMs({ promises }: Replica): number {
-    const doublings = Math.min(Math.max(promises - 1, 0), MOST_DOUBLINGS);
-    return Math.max(2 * this.options.leaseMs * 2 ** doublings, this.patience.extraMs);
+  electionMs({ electionAttempts }: Replica): number {
+    const doublings = Math.min(Math.max(electionAttempts - 1, 0), MOST_DOUBLINGS);
+    return Math.max(2 * this.options.leaseMs * 2 ** doublings, this.timeouts.extraMs);
   }
 
   /** The copy stays as it is until the next leader changes it. */
   stopFollowing(replica: Replica, waitMs: number): void {
-    if (replica.role.state === 'follows') replica.role.incoming.apart.add(replica.partition);
-    if (replica.role.state === 'follows' && replica.role.copying !== undefined) this.onJoin?.('aborted');
+    if (replica.role.kind === 'follower') replica.role.incoming.rejected.add(replica.partition);
+    if (replica.role.kind === 'follower' && replica.role.copying !== undefined) this.onCatchUp?.('aborted');
     if (!this.flaws.positionRises) replica.copy = stopped(replica.copy);
     this.mayLackLeaders = true;
-    replica.role = { state: 'alone', dueMs: this.nowMs + waitMs };
+    replica.role = { kind: 'leaderless', dueMs: this.nowMs + waitMs };
     this.copies.markPartition(replica.partition, replica.mark);
   }
 }

@@ -1,9 +1,9 @@
 /** What the host asks of single replicas, and does to them, when disks are lost, damaged or full. */
 import { Backlog } from './backlog.ts';
 import { isCommitted } from './leader/commits.ts';
-import type { Context } from './protocol-context.ts';
-import type { Following } from './follower/follower.ts';
-import type { Leading } from './leader/leader.ts';
+import type { ProtocolContext } from './protocol-context.ts';
+import type { Follower } from './follower/follower.ts';
+import type { Leader } from './leader/leader.ts';
 import { type CopyState, positionOf, type QuietSpan } from './marks.ts';
 import type { Repair } from './leader/outgoing-stream.ts';
 import { NOWHERE } from './position.ts';
@@ -13,17 +13,17 @@ import { compareTerms, type Term } from './term.ts';
 /** Replicas that merge what is left wait so long before an election, until the operator's word has reached them all. */
 const MERGE_AFTER_MS = 2000;
 
-export class ReplicaCare {
-  readonly #context: Context;
-  readonly #leading: Leading;
-  readonly #following: Following;
+export class ReplicaMaintenance {
+  readonly #context: ProtocolContext;
+  readonly #leader: Leader;
+  readonly #follower: Follower;
   readonly #onCondition: () => void;
 
-  constructor(context: Context, leading: Leading, following: Following, onCondition: () => void) {
+  constructor(context: ProtocolContext, leader: Leader, follower: Follower, onCondition: () => void) {
     this.#onCondition = onCondition;
     this.#context = context;
-    this.#leading = leading;
-    this.#following = following;
+    this.#leader = leader;
+    this.#follower = follower;
   }
 
   /** Undefined: no replica of the partition is placed here. */
@@ -38,7 +38,7 @@ export class ReplicaCare {
     if (condition === 0) conditions.delete(node);
     else conditions.set(node, condition);
     this.#onCondition();
-    if (node === this.#context.node) this.#following.acknowledgeAgain();
+    if (node === this.#context.node) this.#follower.acknowledgeAgain();
   }
 
   /** These nodes are to lead only where no other can. */
@@ -52,10 +52,10 @@ export class ReplicaCare {
    */
   drain(partition: number): boolean {
     const role = this.#context.replicas.get(partition)?.role;
-    if (role?.state !== 'leads') return role?.state !== 'follows';
-    const { led } = role;
-    led.isDraining = true;
-    return !led.serves || (led.waits.length === 0 && isCommitted(led, led.touched));
+    if (role?.kind !== 'leader') return role?.kind !== 'follower';
+    const { state } = role;
+    state.isDraining = true;
+    return !state.serves || (state.waits.length === 0 && isCommitted(state, state.touched));
   }
 
   /**
@@ -64,7 +64,7 @@ export class ReplicaCare {
    */
   discardIfLed(partition: number): boolean {
     const replica = this.#context.replicas.get(partition);
-    if (replica?.role.state === 'follows' || replica?.copy.state === 'old') this.discard(partition);
+    if (replica?.role.kind === 'follower' || replica?.copy.state === 'old') this.discard(partition);
     return replica !== undefined && replica.copy.state !== 'whole';
   }
 
@@ -73,28 +73,28 @@ export class ReplicaCare {
     const { copies, replicas } = this.#context;
     const replica = replicas.get(partition);
     if (replica === undefined) return;
-    this.#leading.stepDown(replica);
+    this.#leader.stepDown(replica);
     this.#context.stopFollowing(replica, 0);
     const { state } = replica.copy;
     // An old copy has no position that could stand for what it acknowledged.
     replica.copy = { ...replica.copy, state: state === 'whole' ? 'damaged' : state === 'old' ? 'empty' : state };
     copies.markPartition(partition, replica.mark);
-    this.#following.acknowledgeAgain();
+    this.#follower.acknowledgeAgain();
   }
 
   /** The followers that have every frame of a partition which is led here, or will have without another step. */
-  levelFollowers(partition: number): number[] {
-    return this.#leading.byPartition.get(partition)?.group?.followers.map(({ to }) => to) ?? [];
+  caughtUpFollowers(partition: number): number[] {
+    return this.#leader.byPartition.get(partition)?.group?.followers.map(({ to }) => to) ?? [];
   }
 
   /** Of a partition that is served here: the placement of its term, and the replicas that are level, counted or not. */
-  servedOf(partition: number): { readonly placement: number; readonly level: readonly number[] } | undefined {
-    const led = this.#leading.byPartition.get(partition);
-    if (led?.serves !== true) return undefined;
-    const level = led.replica.placement.replicas
+  servedOf(partition: number): { readonly placement: number; readonly caughtUp: readonly number[] } | undefined {
+    const state = this.#leader.byPartition.get(partition);
+    if (state?.serves !== true) return undefined;
+    const caughtUp = state.replica.placement.replicas
       .map(({ node }) => node)
-      .filter((node) => node === this.#context.node || this.#leading.streamTo(node)?.isLevel(partition) === true);
-    return { placement: led.term.placement, level };
+      .filter((node) => node === this.#context.node || this.#leader.streamTo(node)?.isCaughtUp(partition) === true);
+    return { placement: state.term.placement, caughtUp };
   }
 
   /** By partition that has other replicas: what a stop notes for the next start. */
@@ -112,22 +112,22 @@ export class ReplicaCare {
   }
 
   /** How the replica here follows the leader of this term; undefined: it does not. */
-  following(partition: number, term: Term): 'joined' | 'copying' | undefined {
+  following(partition: number, term: Term): 'replicating' | 'copying' | undefined {
     const role = this.#context.replicas.get(partition)?.role;
-    if (role?.state !== 'follows' || compareTerms(role.term, term) !== 0) return undefined;
-    return role.copying === undefined ? 'joined' : 'copying';
+    if (role?.kind !== 'follower' || compareTerms(role.term, term) !== 0) return undefined;
+    return role.copying === undefined ? 'replicating' : 'copying';
   }
 
   /** Whether the leader of this term replaces the copy here since this frame, and nothing rests on its records. */
   takesTables(partition: number, term: Term, frame: number): boolean {
     const replica = this.#context.replicas.get(partition);
-    if (replica?.role.state !== 'follows' || compareTerms(replica.role.term, term) !== 0) return false;
+    if (replica?.role.kind !== 'follower' || compareTerms(replica.role.term, term) !== 0) return false;
     return replica.role.copying?.firstFrame === frame && ['empty', 'behind'].includes(replica.copy.state);
   }
 
   /** A level follower has other records than its leader here. */
   repair(partition: number, follower: number, how: Repair): void {
-    this.#leading.diverged(partition, follower, how);
+    this.#leader.diverged(partition, follower, how);
   }
 
   reportOf(partition: number): ReplicaReport | undefined {
@@ -147,7 +147,7 @@ export class ReplicaCare {
       return true;
     }
     const { state, horizon } = replica.copy;
-    if (state === 'whole' || state === 'old' || replica.role.state !== 'alone') return false;
+    if (state === 'whole' || state === 'old' || replica.role.kind !== 'leaderless') return false;
     replica.copy = {
       state: step === 'merge' ? 'old' : 'behind',
       at: NOWHERE,

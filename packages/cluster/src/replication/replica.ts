@@ -14,14 +14,14 @@
  */
 import type { Backlog, BacklogEntry } from './backlog.ts';
 import type { Changes, Keys } from './changes.ts';
-import { CommandNames } from './request-log.ts';
+import { RequestLog } from './request-log.ts';
 import type { LeaderOptions } from './protocol-context.ts';
 import { commitOf, type Copy, type PartitionMark, type QuietSpan, stopped } from './marks.ts';
-import type { FrameCommand, Inventory } from './messages.ts';
+import type { FrameRequest, Inventory } from './messages.ts';
 import { comparePositions, NOWHERE, type Position } from './position.ts';
 import { compareTerms, NO_TERM, type Term } from './term.ts';
-import type { Incoming } from './follower/incoming-stream.ts';
-import type { Led } from './leader/leader-state.ts';
+import type { IncomingStream } from './follower/incoming-stream.ts';
+import type { LeaderState } from './leader/leader-state.ts';
 
 /** Who holds the partition, in order of preference. */
 export interface Placement {
@@ -32,12 +32,12 @@ export interface Placement {
 }
 
 export type Role =
-  | { readonly state: 'alone'; dueMs: number }
-  | { readonly state: 'claims'; readonly term: Term; readonly votes: Map<number, Inventory>; dueMs: number }
-  | { readonly state: 'leads'; readonly led: Led }
+  | { readonly kind: 'leaderless'; dueMs: number }
+  | { readonly kind: 'candidate'; readonly term: Term; readonly votes: Map<number, Inventory>; dueMs: number }
+  | { readonly kind: 'leader'; readonly state: LeaderState }
   | {
-      readonly state: 'follows';
-      readonly incoming: Incoming;
+      readonly kind: 'follower';
+      readonly incoming: IncomingStream;
       readonly term: Term;
       readonly copying: Copying | undefined;
     };
@@ -69,23 +69,23 @@ export class Replica {
   base = 0;
   /** Replaced only while the replica neither leads nor has joined a leader. */
   backlog: Backlog;
-  readonly commands: CommandNames;
-  #role: Role = { state: 'alone', dueMs: Number.POSITIVE_INFINITY };
+  readonly requests: RequestLog;
+  #role: Role = { kind: 'leaderless', dueMs: Number.POSITIVE_INFINITY };
   /** Would a majority vote for this node? Nothing is promised yet, and the node goes on with its role meanwhile. */
-  poll: { readonly term: Term; readonly votes: Set<number> } | undefined;
+  preVote: { readonly term: Term; readonly votes: Set<number> } | undefined;
   /** It should not lead, and has let the other replicas try first. */
   hasYielded = false;
   /** Terms that it promised since it last served, or followed a leader. */
-  promises = 0;
+  electionAttempts = 0;
   /** The highest term that was heard of. */
-  highest: Term = NO_TERM;
+  highestSeen: Term = NO_TERM;
   /** The stream whose leader may still count on this node's vote. */
-  lease: Incoming | undefined;
+  lease: IncomingStream | undefined;
 
   /** `stamp`: before it this node, which has just started, knows of no command. */
   constructor(partition: number, placement: Placement, stamp: number, backlog: Backlog) {
     this.backlog = backlog;
-    this.commands = new CommandNames(stamp);
+    this.requests = new RequestLog(stamp);
     this.partition = partition;
     this.placement = placement;
   }
@@ -95,19 +95,19 @@ export class Replica {
   }
 
   set role(role: Role) {
-    if (this.#role.state === 'follows') this.#role.incoming.joined.set(this.partition, undefined);
+    if (this.#role.kind === 'follower') this.#role.incoming.replicating.set(this.partition, undefined);
     this.#role = role;
-    if (role.state === 'leads') this.backlog.goOnIn(role.led.term);
-    if (role.state !== 'follows' || role.copying !== undefined) return;
-    this.backlog.goOnIn(role.term);
-    role.incoming.joined.set(this.partition, this.backlog);
+    if (role.kind === 'leader') this.backlog.beginTerm(role.state.term);
+    if (role.kind !== 'follower' || role.copying !== undefined) return;
+    this.backlog.beginTerm(role.term);
+    role.incoming.replicating.set(this.partition, this.backlog);
   }
 
   restore(mark: PartitionMark, backlog: readonly BacklogEntry[], quiet?: QuietSpan): void {
     const { commit, state } = mark.copy;
     const isQuiet = state === 'whole' && quiet !== undefined && comparePositions(commit, quiet.upTo) <= 0;
     this.promised = mark.promised;
-    this.highest = mark.promised;
+    this.highestSeen = mark.promised;
     this.copy = stopped(mark.copy);
     this.backlog.begin(isQuiet && comparePositions(quiet.from, commit) < 0 ? quiet.from : commit);
     for (const { at, changes } of backlog) this.backlog.add(at, changes);
@@ -124,8 +124,8 @@ export class Replica {
   }
 
   /** A term of replicas that this node does not know yet says nothing about the next one here. */
-  heard(term: Term): void {
-    if (term.placement <= this.placement.number && compareTerms(term, this.highest) > 0) this.highest = term;
+  observeTerm(term: Term): void {
+    if (term.placement <= this.placement.number && compareTerms(term, this.highestSeen) > 0) this.highestSeen = term;
   }
 
   /** What was taken since the last known commit may have to be undone. */
@@ -149,7 +149,7 @@ export class Replica {
   }
 
   /** How many votes elect a leader. */
-  get electorate(): number {
+  get votesNeeded(): number {
     const { isUnanimous, replicas } = this.placement;
     return isUnanimous === true ? replicas.filter(({ counts }) => counts).length : this.majority;
   }
@@ -160,13 +160,13 @@ export class Replica {
   }
 
   /** A forwarded command ran. The oldest names and replies make room for it. */
-  remember({ name, reply }: FrameCommand, at: Position, stamp: number, options: LeaderOptions): void {
-    this.commands.add(name, at, stamp, reply);
-    this.commands.trim(options.commandNames, options.replyBytes);
+  logRequest({ id, reply }: FrameRequest, at: Position, stamp: number, options: LeaderOptions): void {
+    this.requests.add(id, at, stamp, reply);
+    this.requests.trim(options.commandNames, options.replyBytes);
   }
 
   /** How many replicas are to lead before this node, the one that led last left out. */
-  turn(node: number): number {
+  electionOrder(node: number): number {
     const others = this.placement.replicas.filter((replica) => replica.counts && replica.node !== this.lease?.from);
     return Math.max(
       0,

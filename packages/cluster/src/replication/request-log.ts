@@ -10,7 +10,7 @@
  * 5. A node keeps up to a million names, so they are rows of numbers: as objects they made collections pause it.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
-import type { CommandName, KeptReply, NamedCommand } from './messages.ts';
+import type { RequestId, KeptReply, LoggedRequest } from './messages.ts';
 import { comparePositions, type Position } from './position.ts';
 import type { Term } from './term.ts';
 
@@ -22,11 +22,11 @@ const FIELDS = 6;
 const NO_ROWS = new Float64Array(0);
 
 /** `new`: it was never carried out. `done`: at this position, and with this reply. `lost`: nobody can tell any more. */
-export type Earlier =
+export type RequestOutcome =
   | { readonly was: 'new' | 'lost' }
   | { readonly was: 'done'; readonly at: Position; readonly reply: KeptReply };
 
-export class CommandNames {
+export class RequestLog {
   #rows = NO_ROWS;
   #count = 0;
   /** The first row of each term. */
@@ -52,7 +52,7 @@ export class CommandNames {
     return this.#replies.end - this.#replyAt(this.#firstReply);
   }
 
-  add({ node, boot, count }: CommandName, { term, number }: Position, stamp: number, reply: KeptReply): void {
+  add({ node, boot, count }: RequestId, { term, number }: Position, stamp: number, reply: KeptReply): void {
     const at = this.#count * FIELDS;
     if (at === this.#rows.length) {
       const larger = new Float64Array((this.#count + (this.#count >> 2) + 16) * FIELDS);
@@ -73,17 +73,17 @@ export class CommandNames {
   }
 
   /** The commands that ran after a position. */
-  after(position: Position): NamedCommand[] {
-    const commands: NamedCommand[] = [];
+  after(position: Position): LoggedRequest[] {
+    const requests: LoggedRequest[] = [];
     for (let row = this.#firstAfter(position); row < this.#count; row += 1) {
-      const name = { node: this.#field(row, NODE), boot: this.#field(row, BOOT), count: this.#field(row, COUNT) };
-      commands.push({ name, stamp: this.#field(row, STAMP), reply: this.#replyOf(row) });
+      const id = { node: this.#field(row, NODE), boot: this.#field(row, BOOT), count: this.#field(row, COUNT) };
+      requests.push({ id, stamp: this.#field(row, STAMP), reply: this.#replyOf(row) });
     }
-    return commands;
+    return requests;
   }
 
   /** The leader's commands take the place of those after a commit. `since`: that of the leader. */
-  rejoin(commit: Position, at: Position, commands: readonly NamedCommand[], since: number): void {
+  replaceAfter(commit: Position, at: Position, requests: readonly LoggedRequest[], since: number): void {
     const kept = this.#firstAfter(commit);
     const endBytes = this.#replyAt(kept);
     this.#replies.end = Math.max(endBytes, 0);
@@ -91,11 +91,11 @@ export class CommandNames {
     this.#count = kept;
     this.#firstReply = Math.min(this.#firstReply, kept);
     this.#terms = this.#terms.filter(({ row }) => row < kept);
-    for (const { name, stamp, reply } of commands) this.add(name, at, stamp, reply);
+    for (const { id, stamp, reply } of requests) this.add(id, at, stamp, reply);
     this.#since = Math.max(this.#since, since);
   }
 
-  find({ node, boot, count }: CommandName, firstSent: number): Earlier {
+  find({ node, boot, count }: RequestId, firstSent: number): RequestOutcome {
     const rows = this.#rows;
     const last = count > (this.#highest.get(boot) ?? -1) ? -1 : this.#count - 1;
     for (let row = last, at = row * FIELDS; row >= 0; row -= 1, at -= FIELDS) {
@@ -123,7 +123,7 @@ export class CommandNames {
   }
 
   /** This one is empty, and gets all that another has. */
-  copyFrom(other: CommandNames): void {
+  copyFrom(other: RequestLog): void {
     this.#rows = other.#rows.slice(0, other.#count * FIELDS);
     this.#count = other.#count;
     this.#terms = [...other.#terms];
@@ -166,6 +166,6 @@ export class CommandNames {
   }
 }
 
-export function nameText({ node, boot, count }: CommandName): string {
+export function requestIdText({ node, boot, count }: RequestId): string {
   return `${node}.${boot}.${count}`;
 }

@@ -18,7 +18,7 @@ interface Facts {
   readonly fresh?: readonly number[];
   readonly behind?: readonly number[];
   /** Level by the word of the leaders, though down. */
-  readonly level?: readonly number[];
+  readonly caughtUp?: readonly number[];
   readonly rooms?: Readonly<Record<number, Room>>;
   /** Leaders serve under so many placements before the present one. */
   readonly lag?: number;
@@ -68,7 +68,7 @@ class Ring {
     down = [],
     fresh = [],
     behind = [],
-    level = [],
+    caughtUp = [],
     rooms = {},
     lag = 0,
     served = false,
@@ -89,11 +89,11 @@ class Ring {
       served: (_, partition) => {
         const { number, replicas } = placements[partition] as Placement;
         const joined = replicas.filter(
-          ({ actor }) => (up.includes(actor) && !behind.includes(actor)) || level.includes(actor),
+          ({ actor }) => (up.includes(actor) && !behind.includes(actor)) || caughtUp.includes(actor),
         );
         const counted = (list: Placement['replicas']): number => list.filter((one) => one.counted).length;
         if (!asked.has(partition) || (!served && 2 * counted(joined) <= counted(replicas))) return undefined;
-        return { placement: number - lag, level: joined.map(({ actor }) => actor) };
+        return { placement: number - lag, caughtUp: joined.map(({ actor }) => actor) };
       },
     });
     if (edits.length > 0) this.topology = changeReplicas(topology, edits);
@@ -141,7 +141,7 @@ describe('the steps of a replica that moves', () => {
     const ring = new Ring(4);
     const [a, b, c, s] = ring.cast;
     assert.deepEqual(ring.run({ away: [a], behind: [s] }), [`${a} ${b} ${c} (${s})`]);
-    assert.deepEqual(ring.run({ away: [a], down: [s], level: [s] }), []);
+    assert.deepEqual(ring.run({ away: [a], down: [s], caughtUp: [s] }), []);
   });
 
   it('undoes a move when the absent member is back before the spare is filled', () => {
@@ -184,7 +184,7 @@ describe('the steps of a replica that moves', () => {
   it('leaves a replica that its leader has level, whatever the failure detector says', () => {
     const ring = new Ring(4);
     const away = ring.cast.slice(0, 1);
-    assert.deepEqual(ring.run({ away, level: away }), []);
+    assert.deepEqual(ring.run({ away, caughtUp: away }), []);
   });
 
   it('takes no spare while more than a third of the members is down', () => {

@@ -49,7 +49,7 @@ function stepped(topology: Topology): { next: Topology | undefined; adds: number
       rooms: new Map([...up].map((actor) => [actor, 'enough'])),
       served: (name, partition) => {
         const { number = 0, replicas = [] } = classOf(topology, name).placements[partition] ?? {};
-        return { placement: number, level: replicas.map(({ actor }) => actor) };
+        return { placement: number, caughtUp: replicas.map(({ actor }) => actor) };
       },
     },
   );

@@ -53,14 +53,14 @@ test('changes are copied, and come back as they were across chunks and terms', (
   }
   assert.deepEqual(backlog.after(at(2, 250)), all.slice(250));
   backlog.trim(at(2, 230), 0);
-  backlog.rejoin(at(2, 390), at(4, 1), change(5));
+  backlog.replaceAfter(at(2, 390), at(4, 1), change(5));
   assert.deepEqual(backlog.after(at(1, 0)), [...all.slice(230, 390), change(5)]);
 });
 
 test('a join takes the place of what was never committed', () => {
   const backlog = new Backlog(WHOLE, at(1, 0));
   for (let number = 1; number <= 3; number += 1) backlog.add(at(1, number), change(number));
-  backlog.rejoin(at(1, 1), at(2, 7), change(50));
+  backlog.replaceAfter(at(1, 1), at(2, 7), change(50));
   assert.deepEqual(
     backlog.after(at(1, 0)).map((part) => part.length),
     [1, 50],

@@ -4,18 +4,18 @@ import { test } from 'node:test';
 import { rangeOf } from '../../src/replication/changes.ts';
 import { unpack } from '../../src/replication/codec/entries.ts';
 import { type Ack, type Frame, STOPPING } from '../../src/replication/messages.ts';
-import { Outbox, plainAck } from '../../src/replication/outbox.ts';
-import { Outgoing } from '../../src/replication/leader/outgoing-stream.ts';
+import { Outbox, ackOf as receiptAck } from '../../src/replication/outbox.ts';
+import { OutgoingStream } from '../../src/replication/leader/outgoing-stream.ts';
 import { NO_TERM } from '../../src/replication/term.ts';
 
 const STREAM = { boot: 1, count: 1 };
 const HEAD = { number: 1, committed: 0, sentMs: 0, stamp: 0, horizon: 0 };
 
-const ackOf = (number: number): Ack => plainAck({ stream: STREAM, number, echoMs: 0 });
+const ackOf = (number: number): Ack => receiptAck({ stream: STREAM, number, echoMs: 0 });
 
 /** The messages of a turn with a frame for `frameTo`, and an acknowledgement for node 2. */
 function turn(outbox: Outbox, frameTo: number, ack: Ack, repeatMs: number): string[] {
-  const stream = new Outgoing(frameTo, STREAM);
+  const stream = new OutgoingStream(frameTo, STREAM);
   stream.isWanted = true;
   outbox.acknowledge(2, ack);
   outbox.send(frameTo, stream.frame(HEAD) as Frame);
@@ -34,9 +34,9 @@ test('a plain acknowledgement rides, and the newest is repeated when the oldest 
 });
 
 test('one that says more, or finds no frame, goes by itself, and no older one follows it', () => {
-  const apart = [{ partition: 1, term: NO_TERM }];
+  const rejected = [{ partition: 1, term: NO_TERM }];
   for (const [frameTo, more] of [
-    [2, { apart }],
+    [2, { rejected }],
     [2, { condition: STOPPING }],
     [3, {}],
   ] as const) {
@@ -49,7 +49,7 @@ test('one that says more, or finds no frame, goes by itself, and no older one fo
 });
 
 test('a partition that is left goes out of the frame that gathers, and not out of an earlier one of the turn', () => {
-  const stream = new Outgoing(2, STREAM);
+  const stream = new OutgoingStream(2, STREAM);
   const entries = [1, 2, 1, 3].map((partition, n) => ({ partition, changes: new Uint8Array(90 * n + 1).fill(n) }));
   const frames = [9, 1].map((left) => {
     for (const { partition, changes } of entries) stream.addEntry(partition, rangeOf(changes));

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Commits } from '../../src/replication/leader/commits.ts';
-import { Led } from '../../src/replication/leader/leader-state.ts';
-import { Outgoing } from '../../src/replication/leader/outgoing-stream.ts';
+import { LeaderState } from '../../src/replication/leader/leader-state.ts';
+import { OutgoingStream } from '../../src/replication/leader/outgoing-stream.ts';
 import { overviewOf } from '../../src/replication/overview.ts';
 import { Backlog } from '../../src/replication/backlog.ts';
 import { NOWHERE } from '../../src/replication/position.ts';
@@ -21,27 +21,27 @@ function replicaOf(partition: number): Replica {
 }
 
 /** Led by this node; only these followers are level. */
-function ledWith(partition: number, serves: boolean, ...level: readonly number[]): Replica {
+function ledWith(partition: number, serves: boolean, ...caughtUp: readonly number[]): Replica {
   const replica = replicaOf(partition);
-  const led = new Led(replica, TERM, 1, 0);
-  led.serves = serves;
-  replica.role = { state: 'leads', led };
-  const streams = level.map((to) => new Outgoing(to, { boot: 1, count: to }));
+  const state = new LeaderState(replica, TERM, 1, 0);
+  state.serves = serves;
+  replica.role = { kind: 'leader', state };
+  const streams = caughtUp.map((to) => new OutgoingStream(to, { boot: 1, count: to }));
   for (const stream of streams) {
-    stream.enter(partition, { at: 'joined', number: 1 });
+    stream.setProgress(partition, { phase: 'replicating', number: 1 });
     stream.ack(1, 0);
   }
-  new Commits().regroup(led, streams, 1);
-  led.noteAbsences(1);
-  led.writes = 10;
-  led.touched = 5;
+  new Commits().regroup(state, streams, 1);
+  state.noteAbsences(1);
+  state.writes = 10;
+  state.touched = 5;
   return replica;
 }
 
 test('a leader counts from when it serves, and tells which followers are behind', () => {
   const replicas = [ledWith(1, true, 2, 3), ledWith(2, true, 2), ledWith(3, false), replicaOf(4)];
-  const row = { from: 1, name: { boot: 1, count: 0 }, number: 6, committed: 0, horizon: 0 };
-  const overview = overviewOf({ row, replicas: new Map(replicas.map((one) => [one.partition, one])) });
+  const ownStream = { from: 1, name: { boot: 1, count: 0 }, number: 6, committed: 0, horizon: 0 };
+  const overview = overviewOf({ ownStream, replicas: new Map(replicas.map((one) => [one.partition, one])) });
   assert.deepEqual(overview, {
     leads: 2,
     follows: 0,

@@ -1,7 +1,7 @@
 /** A command that is sent again runs once, and nobody guesses. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CommandNames, NO_REPLY } from '../../src/replication/request-log.ts';
+import { RequestLog, NO_REPLY } from '../../src/replication/request-log.ts';
 import type { Position } from '../../src/replication/position.ts';
 
 const name = (count: number): { node: number; boot: number; count: number } => ({ node: 1, boot: 1, count });
@@ -9,50 +9,50 @@ const ONE = Uint8Array.of(1);
 const at = (count: number, number: number): Position => ({ term: { placement: 1, count, node: 1 }, number });
 
 test('what was carried out is found, and what was not can run', () => {
-  const commands = new CommandNames(100);
-  commands.add(name(1), at(1, 5), 130, ONE);
-  assert.deepEqual(commands.find(name(1), 120), { was: 'done', at: at(1, 5), reply: ONE });
-  assert.deepEqual(commands.find(name(2), 120), { was: 'new' });
+  const requests = new RequestLog(100);
+  requests.add(name(1), at(1, 5), 130, ONE);
+  assert.deepEqual(requests.find(name(1), 120), { was: 'done', at: at(1, 5), reply: ONE });
+  assert.deepEqual(requests.find(name(2), 120), { was: 'new' });
 });
 
 test('what was first sent before this node started is lost: names are not written down', () => {
-  assert.deepEqual(new CommandNames(100).find(name(1), 90), { was: 'lost' });
+  assert.deepEqual(new RequestLog(100).find(name(1), 90), { was: 'lost' });
 });
 
 test('what was never committed can run again once a join has replaced it', () => {
-  const commands = new CommandNames(0);
-  for (let number = 1; number <= 3; number += 1) commands.add(name(number), at(1, number), number, ONE);
+  const requests = new RequestLog(0);
+  for (let number = 1; number <= 3; number += 1) requests.add(name(number), at(1, number), number, ONE);
   const message = Uint8Array.of(9, 2, 9);
-  commands.rejoin(at(1, 1), at(2, 9), [{ name: name(7), stamp: 4, reply: message.subarray(1, 2) }], 0);
-  assert.equal(commands.find(name(1), 1).was, 'done');
-  assert.equal(commands.find(name(2), 1).was, 'new');
-  const found = commands.find(name(7), 1);
+  requests.replaceAfter(at(1, 1), at(2, 9), [{ id: name(7), stamp: 4, reply: message.subarray(1, 2) }], 0);
+  assert.equal(requests.find(name(1), 1).was, 'done');
+  assert.equal(requests.find(name(2), 1).was, 'new');
+  const found = requests.find(name(7), 1);
   assert.deepEqual(found, { was: 'done', at: at(2, 9), reply: Uint8Array.of(2) });
   assert.equal(found.was === 'done' && found.reply.buffer === message.buffer, false, 'the message can go');
-  assert.equal(commands.replyBytes, 2);
+  assert.equal(requests.replyBytes, 2);
 });
 
 test('the oldest names go, and with them the word about that time', () => {
-  const commands = new CommandNames(0);
-  for (let count = 1; count <= 130; count += 1) commands.add(name(count), at(1, count), count * 10, NO_REPLY);
-  commands.trim(100, 0);
-  assert.equal(commands.since, 300);
-  assert.equal(commands.find(name(5), 45).was, 'lost');
-  assert.equal(commands.find(name(500), 301).was, 'new');
+  const requests = new RequestLog(0);
+  for (let count = 1; count <= 130; count += 1) requests.add(name(count), at(1, count), count * 10, NO_REPLY);
+  requests.trim(100, 0);
+  assert.equal(requests.since, 300);
+  assert.equal(requests.find(name(5), 45).was, 'lost');
+  assert.equal(requests.find(name(500), 301).was, 'new');
 });
 
 test('the oldest replies go before their names: what nobody waits for is not asked for', () => {
-  const commands = new CommandNames(0);
+  const requests = new RequestLog(0);
   for (let count = 1; count <= 10; count += 1)
-    commands.add(name(count), at(1, count), count, new Uint8Array(20).fill(count));
-  commands.trim(100, 60);
-  assert.equal(commands.replyBytes, 60);
+    requests.add(name(count), at(1, count), count, new Uint8Array(20).fill(count));
+  requests.trim(100, 60);
+  assert.equal(requests.replyBytes, 60);
   const replyOf = (count: number): unknown => {
-    const found = commands.find(name(count), 0);
+    const found = requests.find(name(count), 0);
     return found.was === 'done' ? found.reply[0] : found.was;
   };
   assert.deepEqual([1, 7, 8, 10].map(replyOf), [undefined, undefined, 8, 10]);
-  commands.add(name(11), at(1, 11), 11, new Uint8Array(20).fill(11));
-  commands.trim(100, 60);
+  requests.add(name(11), at(1, 11), 11, new Uint8Array(20).fill(11));
+  requests.trim(100, 60);
   assert.deepEqual([8, 9, 11].map(replyOf), [undefined, 9, 11]);
 });

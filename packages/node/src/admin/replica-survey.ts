@@ -23,16 +23,16 @@ export async function surveyReplicasOf({ mover, ring }: Member, actor: number): 
   for (let at = 0; at < held.length; at += PEER_LIMITS.replicas) {
     const batch = held.slice(at, at + PEER_LIMITS.replicas);
     const surveys = await mover.inquiries.survey(batch);
-    const reports = new Map<number, { readonly leader: number; readonly level: readonly number[] }>();
+    const reports = new Map<number, { readonly leader: number; readonly caughtUp: readonly number[] }>();
     for (const [leader, { served }] of surveys) {
-      for (const { partition, level } of served) reports.set(partition, { leader, level });
+      for (const { partition, caughtUp } of served) reports.set(partition, { leader, caughtUp });
     }
     for (const partition of batch) {
-      const { leader, level = [] } = reports.get(partition) ?? {};
+      const { leader, caughtUp = [] } = reports.get(partition) ?? {};
       const counted = partitions.countedOf(partition);
       // An idle leader does not notice a silent follower, so a replica has to answer, too.
       const up = counted.filter((one) => surveys.has(one));
-      surveyed.push({ counted, up, caughtUp: up.filter((one) => level.includes(one)), leader });
+      surveyed.push({ counted, up, caughtUp: up.filter((one) => caughtUp.includes(one)), leader });
     }
   }
   return surveyed;

@@ -8,7 +8,7 @@ import type { Timer } from '@torc/base/ports/clock';
 import type { Comparison } from '@torc/cluster/replication/changes';
 import type { KeyDifference } from '@torc/cluster/merkle/key-differences';
 import { runAside } from '@torc/storage/run-aside';
-import { CatchUp } from './catch-up.ts';
+import { CatchUpComparer } from './catch-up.ts';
 import { Digests } from './digests.ts';
 import { FollowerTrees } from './follower-trees.ts';
 import { KnownDifferences } from './known-differences.ts';
@@ -56,7 +56,7 @@ export class AntiEntropy {
   readonly #parts: AntiEntropyParts;
   readonly #digests: Digests;
   readonly #trees: LeaderTrees;
-  readonly #catchUp: CatchUp;
+  readonly #catchUp: CatchUpComparer;
   /** Counts the steps of the round. It begins anywhere, so that a node that restarts often still gets around. */
   #step: number;
   readonly #comparesOften: boolean;
@@ -69,7 +69,7 @@ export class AntiEntropy {
     this.differences = new KnownDifferences(parts.node.identity.actor, () => parts.partitions());
     this.follower = new FollowerTrees(parts, this.#digests, (partition) => this.differences.forget(partition));
     this.#trees = new LeaderTrees(parts, this.#digests);
-    this.#catchUp = new CatchUp(parts, this.#trees, () => parts.wake());
+    this.#catchUp = new CatchUpComparer(parts, this.#trees, () => parts.wake());
     this.#comparesOften = parts.node.ports.probe.cruel('trees-compared-often');
     this.#step = parts.random.uint32();
     for (const kind of ['build-tree', 'open-tree', 'digest-keys'] as const) {
@@ -112,7 +112,7 @@ export class AntiEntropy {
     if (aim === 'repair' && first !== undefined) {
       // A follower that is outvoted may have missed a delete whose tombstone is gone: a merge would undo that delete.
       const isOutvoted = verdicts.filter(({ verdict }) => verdict === 'equal').length + 1 > (verdicts.length + 1) / 2;
-      this.#parts.leadership()?.care.repair(partition, first.follower, isOutvoted ? 'replace' : 'merge');
+      this.#parts.leadership()?.maintenance.repair(partition, first.follower, isOutvoted ? 'replace' : 'merge');
       this.#parts.wake();
       this.#confirmRepair(partition, first.follower);
     }
@@ -145,7 +145,10 @@ export class AntiEntropy {
       this.#confirmations.delete(partition);
       const leadership = this.#parts.leadership();
       if (!this.differences.has(partition)) return;
-      if (leadership?.canRun(partition) === true && leadership.care.levelFollowers(partition).includes(follower))
+      if (
+        leadership?.canRun(partition) === true &&
+        leadership.maintenance.caughtUpFollowers(partition).includes(follower)
+      )
         void runAside(clock, this.check(partition, 'verify', 'background'));
       else this.#confirmRepair(partition, follower);
     };

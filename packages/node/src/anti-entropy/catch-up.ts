@@ -24,7 +24,7 @@ interface Line {
   running: number;
 }
 
-export class CatchUp {
+export class CatchUpComparer {
   readonly #parts: LeaderTreesParts;
   readonly #trees: LeaderTrees;
   readonly #onDone: () => void;

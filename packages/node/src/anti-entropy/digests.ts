@@ -30,7 +30,7 @@ const LISTED_BYTES = 1024 * 1024;
 export interface Reading extends DigestKey {
   /** Tombstones with smaller stamps are left out, since each replica forgets them when it compacts. */
   readonly horizon: number;
-  readonly isLevel: boolean;
+  readonly isCaughtUp: boolean;
   readonly isUrgent: boolean;
 }
 
@@ -126,7 +126,7 @@ export class Digests {
   }
 }
 
-function kindOf({ isLevel, isUrgent }: Reading): WorkKind {
-  if (!isLevel) return 'catch-up';
+function kindOf({ isCaughtUp, isUrgent }: Reading): WorkKind {
+  if (!isCaughtUp) return 'catch-up';
   return isUrgent ? 'repair' : 'daily-repair';
 }

@@ -43,7 +43,7 @@ export class FollowerTrees {
     if (tree === undefined) return UNREADABLE;
     // The disk may have refused the batch that the snapshot waited for.
     if (!this.#follows(request)) return NOT_FOLLOWING;
-    if (request.isLevel) this.#onCompared(partition);
+    if (request.isCaughtUp) this.#onCompared(partition);
     const kept = this.#kept.get(from) ?? new Map<number, MerkleTree>();
     this.#kept.set(from, kept.set(key0, tree));
     for (const oldest of kept.keys()) if (kept.size > MOST_KEPT) kept.delete(oldest);
@@ -64,10 +64,10 @@ export class FollowerTrees {
     return this.#follows(request) ? { kind: 'key-digests', ...listed } : NOT_FOLLOWING;
   }
 
-  #follows({ partition, term, isLevel, horizon }: BuildTree | DigestKeys): boolean {
+  #follows({ partition, term, isCaughtUp, horizon }: BuildTree | DigestKeys): boolean {
     const leadership = this.#parts.leadership();
-    if (leadership?.care.following(partition, term) !== (isLevel ? 'joined' : 'copying')) return false;
+    if (leadership?.maintenance.following(partition, term) !== (isCaughtUp ? 'replicating' : 'copying')) return false;
     // With a higher horizon this replica may have forgotten records that the leader counts.
-    return !this.#parts.isUnsteady(partition) && (!isLevel || leadership.horizonOf(partition) <= horizon);
+    return !this.#parts.isUnsteady(partition) && (!isCaughtUp || leadership.horizonOf(partition) <= horizon);
   }
 }

@@ -81,16 +81,17 @@ export class LeaderTrees {
     const leadership = this.#parts.leadership();
     const term = leadership?.termOf(partition);
     if (term?.node !== node.identity.actor || this.#parts.isUnsteady(partition)) return undefined;
-    const isLevel = purpose !== 'copy';
+    const isCaughtUp = purpose !== 'copy';
     // A copy gets all that the leader has. A level follower may have forgotten other tombstones than the leader.
-    const horizon = isLevel ? (leadership?.horizonOf(partition) ?? 0) : 0;
+    const horizon = isCaughtUp ? (leadership?.horizonOf(partition) ?? 0) : 0;
     const isUrgent = purpose !== 'background';
-    return { partition, term, isLevel, isUrgent, horizon, key0: random.uint32(), key1: random.uint32() };
+    return { partition, term, isCaughtUp, isUrgent, horizon, key0: random.uint32(), key1: random.uint32() };
   }
 
   #begin(follower: number, ask: Ask & TreeSubject): Promise<PeerReply | NoReply> {
-    const isLevel = this.#parts.leadership()?.care.levelFollowers(ask.partition).includes(follower) === true;
-    return isLevel === ask.isLevel ? this.#ask(follower, ask, READ_MS) : Promise.resolve('unreachable');
+    const isCaughtUp =
+      this.#parts.leadership()?.maintenance.caughtUpFollowers(ask.partition).includes(follower) === true;
+    return isCaughtUp === ask.isCaughtUp ? this.#ask(follower, ask, READ_MS) : Promise.resolve('unreachable');
   }
 
   async #descend(

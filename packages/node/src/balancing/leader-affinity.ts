@@ -70,7 +70,7 @@ export class LeaderAffinity {
     const last = this.#lastCheck;
     if (last?.topology === ring.topology && last.leadership === leadership && nowMs < last.atMs + CHECK_MS) return;
     this.#lastCheck = { topology: ring.topology, leadership, atMs: nowMs };
-    leadership.care.avoid(avoidedOf(ring.topology, clock.wallMs()));
+    leadership.maintenance.avoid(avoidedOf(ring.topology, clock.wallMs()));
   }
 
   #writingNodes({ hints }: Leadership, ownWrites: number): ReadonlySet<number> | undefined {

@@ -10,7 +10,7 @@
  */
 import { assert } from '@torc/base/assert';
 import type { Hints } from '@torc/cluster/hints/hints';
-import type { CommandName } from '@torc/cluster/replication/messages';
+import type { RequestId } from '@torc/cluster/replication/messages';
 import { isMet, type WeakDemand } from '@torc/cluster/quorum/demand';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
@@ -44,7 +44,7 @@ export interface WeakHost {
   /** Undefined: this node may not keep hints now. */
   hints(): Hints | undefined;
   isReachable(node: number): boolean;
-  nextId(): CommandName;
+  nextId(): RequestId;
   standInsOf(partition: number): readonly number[];
   /** Asks a replica for records, or a stand-in for hints; its answer comes to `fetched`. */
   fetch(node: number, count: number, arc: number, keys: Uint8Array, isStandIn: boolean): void;
@@ -56,7 +56,7 @@ export interface WeakAsk {
   readonly command: RoutedRequest;
   /** Of the command, as of now. */
   partition(): number;
-  readonly id: CommandName;
+  readonly id: RequestId;
   readonly keys: readonly EngineKey[];
   readonly demand: WeakDemand;
   /** The stamp with which a write was sent to a leader that may have run it; 0: none has. */
@@ -75,7 +75,7 @@ export class WeakCommand {
   #sinceMs = 0;
   /** No write of the command is ordered below this stamp, so the horizon does not pass any of them. */
   #stamp = 0;
-  #kept: { readonly hints: Hints; readonly ids: CommandName[]; readonly result: CommandResult } | undefined;
+  #kept: { readonly hints: Hints; readonly ids: RequestId[]; readonly result: CommandResult } | undefined;
 
   constructor(host: WeakHost, ask: WeakAsk) {
     this.#host = host;
@@ -210,7 +210,7 @@ export class WeakCommand {
     this.#done = [];
     this.#await('keeps', this.#isEnough([this.#self]) ? [] : this.#reachable());
     for (const [at, changes] of written.entries()) {
-      const hint = { name: ids[at] as CommandName, partition: this.#ask.partition(), stamp: this.#stamp, changes };
+      const hint = { id: ids[at] as RequestId, partition: this.#ask.partition(), stamp: this.#stamp, changes };
       hints.keep(hint, this.#awaited, onKept);
     }
   }

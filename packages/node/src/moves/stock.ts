@@ -15,10 +15,10 @@ export interface StockParts extends SurveyParts {
 /** `hasDrained`: it has been draining for long enough. */
 export function answerStock(parts: StockParts, partitions: readonly number[], hasDrained: boolean): Answer {
   const { engine, leaders } = parts;
-  const care = leaders.trusted?.care;
-  if (care === undefined) return refused('rebuilding', 'this node does not trust its disk yet');
+  const maintenance = leaders.trusted?.maintenance;
+  if (maintenance === undefined) return refused('rebuilding', 'this node does not trust its disk yet');
   const reached = partitions.flatMap((partition) => {
-    const report = care.reportOf(partition);
+    const report = maintenance.reportOf(partition);
     return report?.state === 'whole' ? [{ partition, placement: report.position.term.placement }] : [];
   });
   const storedBytes = engine.parts.shelf.liveBytes + engine.parts.memtables.usedBytes;

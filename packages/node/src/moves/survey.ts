@@ -14,13 +14,13 @@ export interface SurveyParts {
 }
 
 export function answerSurvey(parts: SurveyParts, partitions: readonly number[]): Answer {
-  const care = parts.leaders.trusted?.care;
-  if (care === undefined) return refused('rebuilding', 'this node does not trust its disk yet');
+  const maintenance = parts.leaders.trusted?.maintenance;
+  if (maintenance === undefined) return refused('rebuilding', 'this node does not trust its disk yet');
   const served = partitions.flatMap((partition) => {
-    const report = care.servedOf(partition);
+    const report = maintenance.servedOf(partition);
     return report === undefined ? [] : [{ partition, ...report }];
   });
-  return { kind: 'surveyed', room: roomOf(parts), hasOldCopies: care.hasOldCopies, served };
+  return { kind: 'surveyed', room: roomOf(parts), hasOldCopies: maintenance.hasOldCopies, served };
 }
 
 function roomOf({ disk, engine }: SurveyParts): Room {

@@ -9,9 +9,9 @@
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { ChangeRange, Changes, Copies, Keys, Page, Range } from '@torc/cluster/replication/changes';
 import { type Entries, unpack } from '@torc/cluster/replication/codec/entries';
-import type { Found } from '@torc/cluster/leadership';
+import type { StoredPartition } from '@torc/cluster/leadership';
 import type { PartitionMark, QuietSpan, StreamMark } from '@torc/cluster/replication/marks';
-import type { CommandName, Hint } from '@torc/cluster/replication/messages';
+import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import type { Position } from '@torc/cluster/replication/position';
 import { EMPTY_COPY } from '@torc/cluster/replication/replica';
 import { copyKeys } from '@torc/storage/commit-log/entry-keys';
@@ -108,7 +108,7 @@ export class EngineCopies implements Copies {
   }
 
   /** What a start finds of a partition; undefined: nothing is written down of it. */
-  found(partition: number): Found | undefined {
+  found(partition: number): StoredPartition | undefined {
     const mark = this.#marks.found(partition);
     if (mark === undefined) return undefined;
     this.#tail ??= this.#readTail();
@@ -212,7 +212,7 @@ export class EngineCopies implements Copies {
     this.#hints.keep(hint);
   }
 
-  forgetHint(name: CommandName): void {
+  forgetHint(name: RequestId): void {
     this.#hints.forget(name);
   }
 

@@ -217,7 +217,7 @@ export class LeaderRing {
 
   /** Records a clean stop on disk. Call it last, when no more frames can arrive. */
   noteStop(): void {
-    if (this.#lifecycle.state === 'closed') this.copies.noteStop(this.#protocol.care.quietSpans);
+    if (this.#lifecycle.state === 'closed') this.copies.noteStop(this.#protocol.maintenance.quietSpans);
   }
 
   get #active(): Leadership | undefined {
@@ -276,7 +276,7 @@ export class LeaderRing {
       renumber();
       this.copies.onSplit();
     };
-    this.#protocol.halving.double(times, renumberAll, this.#parts.clock.monotonicMs());
+    this.#protocol.split.apply(times, renumberAll, this.#parts.clock.monotonicMs());
     this.#protocol.hints.regroup((hint) => placedHint(hint, this.partitions));
     this.recovery.damage.onSplit();
     this.#observer?.onSplit();

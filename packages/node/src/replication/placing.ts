@@ -6,7 +6,7 @@
  */
 import { DiskError, Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
-import type { Found, Leadership } from '@torc/cluster/leadership';
+import type { StoredPartition, Leadership } from '@torc/cluster/leadership';
 import { EMPTY_COPY, OLD_COPY, type Placement } from '@torc/cluster/replication/replica';
 import { NO_TERM } from '@torc/cluster/replication/term';
 import { isUnanimous, type Topology } from '@torc/cluster/topology/topology';
@@ -27,7 +27,7 @@ export interface PlacingParts {
   split(times: number, renumber: () => void): void;
 }
 
-const UNMARKED: Found = { mark: { promised: NO_TERM, copy: OLD_COPY }, backlog: [] };
+const UNMARKED: StoredPartition = { mark: { promised: NO_TERM, copy: OLD_COPY }, backlog: [] };
 
 /** A new placement number waits at most so long for the commands that run under the old one. */
 const DRAIN_MS = 500;
@@ -98,7 +98,7 @@ export class Placing {
       // Records that are written while their range is being dropped would be counted wrongly.
       const comesBack = !copies.holds(partition) && placement.replicas.some(({ node }) => node === ring.actor);
       if (comesBack && copies.isDropping(partition)) continue;
-      if (!leadership.care.drain(partition) && nowMs < untilMs) continue;
+      if (!leadership.maintenance.drain(partition) && nowMs < untilMs) continue;
       this.#draining.delete(partition);
       leadership.place(partition, placement, undefined, nowMs);
     }
@@ -124,7 +124,7 @@ export class Placing {
     if (ring.topology.partitionBits === this.partitions.bits) return false;
     const nowMs = clock.monotonicMs();
     this.#doublesAtMs ??= nowMs + DRAIN_MS;
-    return !leadership.halving.resign(nowMs) && nowMs < this.#doublesAtMs;
+    return !leadership.split.resign(nowMs) && nowMs < this.#doublesAtMs;
   }
 
   #placeNewest(leadership: Leadership, copies: EngineCopies): void {
@@ -159,7 +159,7 @@ export class Placing {
     this.#old = undefined;
   }
 
-  #based(partition: number, found: Found | undefined): Found | undefined {
+  #based(partition: number, found: StoredPartition | undefined): StoredPartition | undefined {
     const base = found?.mark.copy.state === 'old' ? this.#old?.records?.baseOf(partition) : undefined;
     return found === undefined || base === undefined ? found : { ...found, base };
   }

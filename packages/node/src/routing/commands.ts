@@ -11,7 +11,7 @@
 import type { Clock } from '@torc/base/ports/clock';
 import type { Hints } from '@torc/cluster/hints/hints';
 import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
-import type { CommandName } from '@torc/cluster/replication/messages';
+import type { RequestId } from '@torc/cluster/replication/messages';
 import type { WeakCommand } from '../hints/weak-command.ts';
 import { isCopyCount, type RoutedRequest, type RequestOutcome, unknownOutcome } from '../request.ts';
 import type { Deadlines } from '../time/deadlines.ts';
@@ -83,7 +83,7 @@ export class Commands {
     return this.held.size > 0 && this.held.has(partition);
   }
 
-  nextId(): CommandName {
+  nextId(): RequestId {
     this.#count += 1;
     return { node: this.#parts.node, boot: this.#parts.life, count: this.#count };
   }

@@ -10,9 +10,9 @@
  *    under the next leader's clock.
  */
 import type { ChangeRange } from '@torc/cluster/replication/changes';
-import { nameText } from '@torc/cluster/replication/request-log';
+import { requestIdText } from '@torc/cluster/replication/request-log';
 import type { Leadership } from '@torc/cluster/leadership';
-import type { CommandName } from '@torc/cluster/replication/messages';
+import type { RequestId } from '@torc/cluster/replication/messages';
 import { isConfirmed, isMet, type Quorum } from '@torc/cluster/quorum/demand';
 import { runAside } from '@torc/storage/run-aside';
 import type { EngineKey } from '@torc/storage/key';
@@ -27,7 +27,7 @@ import { SerialMap } from './serial-map.ts';
 /** A command where it is to run. */
 export interface ForwardedRequest {
   readonly command: SentCommand;
-  readonly id: CommandName;
+  readonly id: RequestId;
   /** A time that this node's monotonic clock had passed when the command was sent. */
   readonly sentMs: number;
   /** Called once, unless the node goes down or the sender's time is up. */
@@ -100,7 +100,7 @@ export class Execution {
     const { command, sentMs } = request;
     const { partition } = command;
     const leadership = this.#parts.leadership();
-    if (this.#loading.size > 0) this.#loading.delete(nameText(request.id));
+    if (this.#loading.size > 0) this.#loading.delete(requestIdText(request.id));
     const sinceMs = this.#servedSinceMs.get(partition) ?? Number.POSITIVE_INFINITY;
     const isInTime = sentMs >= sinceMs && nowMs <= sentMs + command.withinMs;
     if (leadership?.canRun(partition) !== true || !isInTime || !this.#parts.routes.hasMajority(partition)) {
@@ -222,7 +222,7 @@ export class Execution {
 
   #executeAfter(loaded: Promise<void>, request: ForwardedRequest): void {
     const { clock } = this.#parts.node.ports;
-    const id = nameText(request.id);
+    const id = requestIdText(request.id);
     this.#loading.set(id, request);
     const execute = (): void => {
       if (this.#loading.get(id) !== request) return;

@@ -1,5 +1,5 @@
 /** A command that this node was asked for, from then until its answer. */
-import type { CommandName } from '@torc/cluster/replication/messages';
+import type { RequestId } from '@torc/cluster/replication/messages';
 import type { Demand } from '@torc/cluster/quorum/demand';
 import type { WeakCommand } from '../hints/weak-command.ts';
 import type { RoutedRequest, RequestOutcome } from '../request.ts';
@@ -14,7 +14,7 @@ export class PendingRequest extends Deadline {
   readonly command: RoutedRequest;
   /** That its arc lies in. It changes when partitions double. */
   partition: number;
-  readonly id: CommandName;
+  readonly id: RequestId;
   readonly demand: Demand;
   /** By `Silence.awakeMs`. */
   readonly receivedMs: number;

@@ -128,7 +128,7 @@ test('a directory with marks, hints and archived keys is in order', async () => 
   const follower = await new Follower().join();
   const { world } = follower;
   world.copies.keepHint({
-    name: { node: 1, boot: 1, count: 1 },
+    id: { node: 1, boot: 1, count: 1 },
     partition: PARTITION,
     stamp: 1000,
     changes: (await new CopiesWorld(2).open()).write(KEYS[0] as string, 'v').slice(),
@@ -252,7 +252,7 @@ test('a command that writes nothing does not hold the log', async () => {
 test('hints are found until they are forgotten', async () => {
   const [world, other] = [await new CopiesWorld().open(), await new CopiesWorld(2).open()];
   const hints = [1, 2, 3].map((count) => ({
-    name: { node: 1, boot: 1, count },
+    id: { node: 1, boot: 1, count },
     partition: PARTITION,
     stamp: 1000 + count,
     changes: other.write(KEYS[count] as string, 'v').slice(),
@@ -263,7 +263,7 @@ test('hints are found until they are forgotten', async () => {
   await world.turn();
   await world.restart();
   assert.deepEqual(
-    world.copies.hints.map(({ name }) => name.count),
+    world.copies.hints.map(({ id }) => id.count),
     [1, 3],
   );
   assert.deepEqual(world.copies.hints[1], hints[2]);

@@ -38,6 +38,6 @@ test('a follower with a tail, a damaged copy and a hint are found as they were w
   });
   assert.deepEqual(
     copies.hints.map(({ changes, ...hint }) => ({ ...hint, hasValue: Buffer.from(changes).includes('hinted') })),
-    [{ name: { node: 1, boot: 4_000_000_000, count: 9 }, stamp: 1000, partition, hasValue: true }],
+    [{ id: { node: 1, boot: 4_000_000_000, count: 9 }, stamp: 1000, partition, hasValue: true }],
   );
 });

@@ -63,25 +63,27 @@ function leaderLines(message: Message): readonly string[] {
   if (message.type === 'frame') return [frameText(message)];
   if (message.type === 'ballot') return ballotLines(message);
   if (message.type === 'hints') return hintLines(message);
-  return [[`ack #${message.number}`, ...message.inventories.map(({ has }) => inventoryText(has))].join('; ')];
+  return [
+    [`ack #${message.number}`, ...message.inventories.map(({ inventory: has }) => inventoryText(has))].join('; '),
+  ];
 }
 
 function frameText(frame: Frame): string {
   return [
     `frame #${frame.number}, committed to #${frame.committed}`,
     ...unpack(frame.entries).map(({ changes }) => changesText(changes)),
-    ...frame.commands.filter(({ reply }) => reply.length > 0).map(({ reply }) => `its reply is ${replyText(reply)}`),
-    ...frame.questions.map(() => 'how far is your copy?'),
+    ...frame.requests.filter(({ reply }) => reply.length > 0).map(({ reply }) => `its reply is ${replyText(reply)}`),
+    ...frame.probes.map(() => 'how far is your copy?'),
     ...frame.pieces.map(({ changes, isFirst }) => (isFirst ? 'a copy begins' : `piece ${changesText(changes)}`)),
-    ...frame.joins.map(({ changes }) => `join ${changesText(changes)}`),
+    ...frame.catchUps.map(({ changes }) => `join ${changesText(changes)}`),
   ].join('; ');
 }
 
-function ballotLines({ claims, votes, refusals }: Ballot): readonly string[] {
+function ballotLines({ voteRequests: voteRequests, votes, refusals }: Ballot): readonly string[] {
   return [
-    ...claims.map(
-      ({ asks, term, position }) =>
-        `${asks ? 'pre-vote' : 'vote'} for me in ${termText(term)}? I have ${positionText(position)}`,
+    ...voteRequests.map(
+      ({ isPreVote: isPreVote, term, position }) =>
+        `${isPreVote ? 'pre-vote' : 'vote'} for me in ${termText(term)}? I have ${positionText(position)}`,
     ),
     ...votes.map(({ inventory }) => (inventory === undefined ? 'yes' : `yes; ${inventoryText(inventory)}`)),
     ...refusals.map(({ reason }) => `no: ${reason}`),

@@ -171,7 +171,9 @@ export class Placements {
     const sim = this.#world.members().find((member) => member.actor === actor);
     if (sim === undefined || sim.lostAtMs >= (this.#movedMs.get(partition) ?? 0)) return undefined;
     const leaders = sim.member?.leaders;
-    return leaders?.partitions.bits === this.#partitions.bits ? leaders.trusted?.care.reportOf(partition) : undefined;
+    return leaders?.partitions.bits === this.#partitions.bits
+      ? leaders.trusted?.maintenance.reportOf(partition)
+      : undefined;
   }
 }
 

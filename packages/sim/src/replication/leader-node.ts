@@ -3,9 +3,9 @@
  */
 import { decodeLeader, encodeLeader } from '@torc/cluster/replication/codec/codec';
 import { rangeOf } from '@torc/cluster/replication/changes';
-import { type EarlierCommand, type Found, Leadership } from '@torc/cluster/leadership';
+import { type EarlierRequest, type StoredPartition, Leadership } from '@torc/cluster/leadership';
 import { LEADER_OPTIONS, type LeaderOptions } from '@torc/cluster/replication/protocol-context';
-import type { CommandName, Message } from '@torc/cluster/replication/messages';
+import type { RequestId, Message } from '@torc/cluster/replication/messages';
 import type { Notice, Sent } from '@torc/cluster/replication/outbox';
 import { OLD_COPY, type Placement } from '@torc/cluster/replication/replica';
 import { NO_TERM } from '@torc/cluster/replication/term';
@@ -36,7 +36,7 @@ export interface Forwarded {
   readonly key: string;
   readonly request: Request;
   readonly isStrict: boolean;
-  readonly name: CommandName;
+  readonly name: RequestId;
   readonly firstSent: number;
 }
 
@@ -98,7 +98,7 @@ export class LeaderNode {
   }
 
   /** A replica that counts and has no mark is from before there were leaders. */
-  #found(partition: number, counts: boolean): Found | undefined {
+  #found(partition: number, counts: boolean): StoredPartition | undefined {
     const unmarked = { mark: { promised: NO_TERM, copy: OLD_COPY }, backlog: [] };
     const found = this.store.found(partition) ?? (this.#isOld && counts ? unmarked : undefined);
     return found?.mark.copy.state === 'old' ? { ...found, base: this.store.baseOf(partition) } : found;
@@ -145,7 +145,7 @@ export class LeaderNode {
     const written = valueAfter(request, 'anything')?.written ?? null;
     const token = this.#token({ operation, reply: { outcome: 'unknown' } });
     const changes = this.store.recordOf(partition, key, [written, firstSent]);
-    const hint = { name, partition, stamp: firstSent, changes };
+    const hint = { id: name, partition, stamp: firstSent, changes };
     this.leadership.keepHint(hint, disks, others, token);
   }
 
@@ -159,7 +159,7 @@ export class LeaderNode {
   }
 
   /** It was carried out. For a plain write there is only one answer; of another one it came with the change. */
-  #again({ operation, partition, request }: Forwarded, { was, number, reply: kept }: EarlierCommand): void {
+  #again({ operation, partition, request }: Forwarded, { was, number, reply: kept }: EarlierRequest): void {
     const reply = isPlain(request) ? APPLIED : replyIn(kept);
     if (was !== 'done' || reply === undefined) this.#ended.push({ operation, reply: undefined });
     else this.leadership.whenWritten(partition, number, this.#token({ operation, reply }));

@@ -337,7 +337,7 @@ export class LeaderRun {
       this.#trace(`${this.#nowMs} n${node.node} leads p${partition} in ${term.placement}.${term.count}`);
       this.#served[partition] = Math.max(this.#served[partition] as number, term.placement);
     }
-    if (notice.type === 'level') {
+    if (notice.type === 'caught-up') {
       const { partition, node: follower } = notice;
       const { number, replicas } = this.#placements[partition] as Placement;
       if (this.#lost.node === follower) this.#lost.partitions.delete(partition);

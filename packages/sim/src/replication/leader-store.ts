@@ -3,7 +3,7 @@
  * nothing else; `engine-store.ts` is the engine of a node.
  */
 import type { Changes, Copies } from '@torc/cluster/replication/changes';
-import type { Found } from '@torc/cluster/leadership';
+import type { StoredPartition } from '@torc/cluster/leadership';
 import type { Hint } from '@torc/cluster/replication/messages';
 
 /** In order: a page replaces what stands between its keys. */
@@ -17,7 +17,7 @@ export interface LeaderStore extends Copies {
   readonly hints: readonly Hint[];
   /** The last frame of this node that touched a key, by `partition/key`. */
   readonly touched: Map<string, number>;
-  found(partition: number): Found | undefined;
+  found(partition: number): StoredPartition | undefined;
   versionOf(partition: number, key: string): Version | undefined;
   /** A write from before there were leaders. */
   plant(partition: number, key: string, version: Version): void;

@@ -4,9 +4,9 @@
  */
 import type { Changes, KeyRoom, Keys, Page } from '@torc/cluster/replication/changes';
 import { type Entries, unpack } from '@torc/cluster/replication/codec/entries';
-import type { Found } from '@torc/cluster/leadership';
+import type { StoredPartition } from '@torc/cluster/leadership';
 import { horizonOf, type PartitionMark, type StreamMark } from '@torc/cluster/replication/marks';
-import type { CommandName, Hint } from '@torc/cluster/replication/messages';
+import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import { comparePositions, type Position } from '@torc/cluster/replication/position';
 import { copyWords } from '@torc/base/bytes';
 import { hash32 } from '@torc/base/hash';
@@ -81,10 +81,10 @@ export class SmallStore implements LeaderStore {
   }
 
   keepHint(hint: Hint): void {
-    this.#do((image) => image.hints.set(nameText(hint.name), hint));
+    this.#do((image) => image.hints.set(nameText(hint.id), hint));
   }
 
-  forgetHint(name: CommandName): void {
+  forgetHint(name: RequestId): void {
     this.#do((image) => image.hints.delete(nameText(name)));
   }
 
@@ -193,7 +193,7 @@ export class SmallStore implements LeaderStore {
     return next;
   }
 
-  found(partition: number): Found | undefined {
+  found(partition: number): StoredPartition | undefined {
     const stored = this.#disk.partitions.get(partition);
     if (stored?.mark === undefined) return undefined;
     const { promised, copy } = stored.mark;
@@ -239,7 +239,7 @@ function putAll(image: Image, partition: number, changes: Changes): void {
   }
 }
 
-function nameText({ node, count }: CommandName): string {
+function nameText({ node, count }: RequestId): string {
   return `${node}.${count}`;
 }
 

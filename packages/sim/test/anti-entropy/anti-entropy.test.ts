@@ -11,7 +11,7 @@ import { EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { runReturningFollower } from '../../src/bugs/returning-follower.ts';
 import { recordAt } from '../../src/cluster/sim-runner.ts';
 import { LATEST, type Story } from '../cluster/story.ts';
-import { assertHeld, damage, isLevel, rangeOfKey, startRing, underLoad } from '../recovery/ring.ts';
+import { assertHeld, damage, isCaughtUp, rangeOfKey, startRing, underLoad } from '../recovery/ring.ts';
 
 const KEY = 'key-7';
 
@@ -54,7 +54,7 @@ function textOf(one: FollowerVerdict): string {
 
 async function repair(ring: Ring): Promise<void> {
   await check(ring, 'repair');
-  await ring.story.until(() => isLevel(ring.story));
+  await ring.story.until(() => isCaughtUp(ring.story));
   await ring.story.world.pass(100);
   assert.deepEqual(Object.values(await check(ring, 'verify')), ['equal', 'equal']);
 }
@@ -70,7 +70,7 @@ test('a key that a follower lost is named, left alone by a verification, and bro
   assert.deepEqual(Object.values(await check(ring, 'verify')).sort(), ['equal', `${KEY}: follower`]);
   await story.world.pass(2000);
   assert.deepEqual(story.held(follower, KEY), []);
-  await underLoad(story, [ring.leader], () => check(ring, 'repair').then(() => story.until(() => isLevel(story))));
+  await underLoad(story, [ring.leader], () => check(ring, 'repair').then(() => story.until(() => isCaughtUp(story))));
   assertHeld(story, follower, 'a');
 });
 
@@ -98,7 +98,7 @@ test('a difference stays in the status when another node takes over as leader', 
   tamper(story, follower, undefined);
   await check(ring, 'verify');
   story.node(leader).leaders.trusted?.handOver(0, story.sim(next).actor);
-  await story.until(() => story.leader(KEY) === next && isLevel(story));
+  await story.until(() => story.leader(KEY) === next && isCaughtUp(story));
   assert.deepEqual(reported(ring), [{ [follower]: 1 }]);
   await repair({ ...ring, leader: next });
   assert.deepEqual(reported(ring), []);
@@ -140,7 +140,7 @@ test('a follower that is down, or whose block is damaged, is never called equal'
   const { story, follower } = ring;
   await damage(story, follower, rangeOfKey(KEY));
   assert.equal((await check(ring, 'verify'))[follower], 'unknown');
-  await story.until(() => !story.node(follower).leaders.recovery.damage.has(0) && isLevel(story));
+  await story.until(() => !story.node(follower).leaders.recovery.damage.has(0) && isCaughtUp(story));
   await story.world.pass(2000);
   assert.equal((await check(ring, 'verify'))[follower], 'equal');
   story.sim(follower).crash('process');

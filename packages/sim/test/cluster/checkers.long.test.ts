@@ -88,7 +88,7 @@ const BUGS: readonly Bug[] = [
     name: 'no election begins',
     verdict: /without a leader$/,
     levels: ['one'],
-    plant: (mock) => mock.method(Elections.prototype, 'claim', nothing),
+    plant: (mock) => mock.method(Elections.prototype, 'startElection', nothing),
   },
 ];
 

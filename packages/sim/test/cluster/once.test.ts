@@ -1,7 +1,7 @@
 /** Moments that random faults seldom hit. Each story passes its checker, and fails it with a planted bug. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { CommandNames } from '@torc/cluster/replication/request-log';
+import { RequestLog } from '@torc/cluster/replication/request-log';
 import { HintMaker } from '@torc/node/hints/hint-maker';
 import { RunningCommand } from '@torc/node/store/running-command';
 import { Routes } from '@torc/node/routing/routes';
@@ -43,7 +43,7 @@ async function play(script: (stage: Stage) => Promise<void>): Promise<readonly C
 }
 
 function forgetNames({ mock }: TestContext): void {
-  mock.method(CommandNames.prototype, 'find', () => ({ was: 'new' }));
+  mock.method(RequestLog.prototype, 'find', () => ({ was: 'new' }));
 }
 
 function sentTwice(write: Partial<Intent>): Promise<readonly Call[]> {

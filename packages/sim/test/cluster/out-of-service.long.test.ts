@@ -6,7 +6,7 @@ import { Replica } from '@torc/cluster/replication/replica';
 import { DcApi } from '@torc/node/admin/dc-api';
 import { GrowthApi } from '@torc/node/admin/growth-api';
 import { QuiesceApi } from '@torc/node/admin/quiesce-api';
-import { assertRead, isLevel, KEYS, leadsOf, start, startRing, underLoad, writeAll } from '../recovery/ring.ts';
+import { assertRead, isCaughtUp, KEYS, leadsOf, start, startRing, underLoad, writeAll } from '../recovery/ring.ts';
 import { nodesOf, type Story, valuesOf } from './story.ts';
 
 function apisAt(story: Story, id: string): { dcs: DcApi; quiesce: QuiesceApi; growth: GrowthApi } {
@@ -48,7 +48,7 @@ async function failBack(story: Story, at: string, dc: string, ...ids: readonly s
   await story.world.pass(5000);
   await granted(story, apisAt(story, at).dcs.apply({ action: 'failback', dc }));
   await done(story, at);
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
 }
 
 test('a quiesced member leads nothing, reboots without a wait or a spare, and leads again afterwards', async () => {
@@ -134,7 +134,7 @@ test('a fence of half the replicas loses no write, though only one survivor has 
 });
 
 test('planted: after a fence a majority of the survivors elects, and writes are lost', async (t) => {
-  t.mock.getter(Replica.prototype, 'electorate', function (this: Replica) {
+  t.mock.getter(Replica.prototype, 'votesNeeded', function (this: Replica) {
     return this.majority;
   });
   const story = await fenceHalf();

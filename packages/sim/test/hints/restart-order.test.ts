@@ -1,7 +1,7 @@
 /** With clocks that agree, the later of two writes on different sides of a partition wins, also right after a restart. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { assertRead, isLevel, KEYS, start, startRing, writeAll } from '../recovery/ring.ts';
+import { assertRead, isCaughtUp, KEYS, start, startRing, writeAll } from '../recovery/ring.ts';
 
 const CASES = [
   { restarts: 1, gapMs: 2000 },
@@ -27,7 +27,7 @@ for (const { restarts, gapMs } of CASES) {
     await story.world.pass(gapMs);
     await story.world.settle(Promise.all(KEYS.map((key) => story.writing('a3', key, 'later', 'one'))));
     cut.heal();
-    await story.until(() => isLevel(story) && story.node('a3').leaders.hintCount === 0);
+    await story.until(() => isCaughtUp(story) && story.node('a3').leaders.hintCount === 0);
     await assertRead(story, 'a1', 'later');
   });
 }

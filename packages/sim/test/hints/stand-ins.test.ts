@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodesOf, Story, valuesOf } from '../cluster/story.ts';
-import { isLevel, start } from '../recovery/ring.ts';
+import { isCaughtUp, start } from '../recovery/ring.ts';
 
 const KEY = 'key';
 
 /** Six nodes, of which so many replicas of the key are dead. */
 async function ringWithout(dead: number): Promise<{ story: Story; replicas: readonly string[]; others: string[] }> {
   const story = await Story.start({ seed: 'stand-ins', members: nodesOf('a', 6), copies: 3, partitionBits: 3 });
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
   const replicas = story.replicas(KEY);
   for (const id of replicas.slice(0, dead)) story.sim(id).crash('process');
   await story.world.pass(2000);
@@ -27,7 +27,7 @@ test('a write at quorum with one replica left is on two disks, and survives the 
   assert.equal(holdersOf(story).length, 2);
   story.sim(last).loseDisk();
   await start(story, ...replicas);
-  await story.until(() => isLevel(story) && holdersOf(story).length === 0);
+  await story.until(() => isCaughtUp(story) && holdersOf(story).length === 0);
   assert.deepEqual(valuesOf(await story.read(last, KEY, 'strict')), ['v']);
 });
 

@@ -11,7 +11,7 @@ import {
   assertHeld,
   assertRead,
   damage,
-  isLevel,
+  isCaughtUp,
   KEYS,
   rangeOfKey,
   replaceDisks,
@@ -23,14 +23,14 @@ import {
 
 const KEY = 'key-7';
 
-async function mended(story: Story, ...ids: readonly string[]): Promise<void> {
-  const isMended = (id: string): boolean =>
+async function repaired(story: Story, ...ids: readonly string[]): Promise<void> {
+  const isRepaired = (id: string): boolean =>
     damagedRanges(story.node(id).node.engine).length === 0 &&
     story
       .node(id)
       .leaders.recovery.reports()
       .every(({ state }) => state === 'whole');
-  await story.until(() => story.probe.counts.has('damage-given-up') && ids.every(isMended));
+  await story.until(() => story.probe.counts.has('damage-given-up') && ids.every(isRepaired));
 }
 
 for (const copies of [3, 2]) {
@@ -41,9 +41,9 @@ for (const copies of [3, 2]) {
       await damage(story, leader, rangeOfKey(KEY));
       assert.deepEqual(valuesOf(await story.read(asked === 'the leader' ? leader : follower, KEY, 'quorum')), ['a']);
       assert.notEqual(story.leader(KEY), leader);
-      await mended(story, leader);
+      await repaired(story, leader);
       assertHeld(story, leader, 'a');
-      await story.until(() => isLevel(story) && story.leader(KEY) === leader);
+      await story.until(() => isCaughtUp(story) && story.leader(KEY) === leader);
     });
   }
 }
@@ -58,7 +58,7 @@ test('a follower takes a write over a damaged record, and is rebuilt while the f
   assert.deepEqual(story.held(follower, KEY), ['a']);
   // A follower reads nothing for a write. Reads of the block's other keys find the damage.
   for (const key of KEYS) assert.deepEqual(valuesOf(await story.read(follower, key, 'one')), ['a']);
-  await mended(story, follower);
+  await repaired(story, follower);
   assertHeld(story, follower, 'a');
   await writeAll(story, 'a2', 'b');
 });
@@ -81,7 +81,7 @@ test('both followers are damaged, and the leader restarts: all are rebuilt', asy
   for (const id of followers) assert.throws(() => story.held(id, KEY), DamageError);
   await story.world.pass(15);
   await restart(story, leader);
-  await mended(story, ...followers);
+  await repaired(story, ...followers);
   for (const id of followers) assertHeld(story, id, 'a');
 });
 
@@ -99,7 +99,7 @@ test('a damaged replica gives no vote to one that lacks what it had acknowledged
   await story.world.pass(2000);
   assert.equal((await story.read(away, KEY, 'strict')).outcome, 'rejected');
   story.world.network.heal();
-  await mended(story, damaged);
+  await repaired(story, damaged);
   await assertRead(story, away, 'b');
 });
 
@@ -108,7 +108,7 @@ test('a leader that meets damage while it rebuilds a lost disk hands over', asyn
   const [leader = '', , lost = ''] = story.replicas(KEY);
   await damage(story, leader, rangeOfKey(KEY));
   await replaceDisks(story, lost);
-  await mended(story, leader, lost);
+  await repaired(story, leader, lost);
   for (const id of [leader, lost]) assertHeld(story, id, 'a');
 });
 
@@ -117,7 +117,7 @@ test('a follower with many damaged blocks that nobody has read is rebuilt all th
   const follower = story.replicas(KEY)[1] as string;
   await damage(story, follower, bucketRange(LATEST));
   assert.throws(() => story.held(follower, KEY), DamageError);
-  await mended(story, follower);
+  await repaired(story, follower);
   assertHeld(story, follower, 'a');
 });
 
@@ -134,7 +134,7 @@ test('damaged marks are written anew by a running node', async () => {
       return false;
     }
   });
-  await mended(story, 'a2');
+  await repaired(story, 'a2');
   const before = story.node('a2').leaders.recovery.reports();
   story.cutOff('a2');
   await story.world.settle(story.sim('a2').stop());

@@ -8,7 +8,7 @@ import {
   assertHeld,
   assertRead,
   damage,
-  isLevel,
+  isCaughtUp,
   KEYS,
   rangeOfKey,
   replaceDisks,
@@ -37,7 +37,7 @@ test('one copy outlives a restart; after a lost disk its partitions are empty an
   await restart(story, 'a2');
   await assertRead(story, 'a1', 'a');
   await replaceDisks(story, 'a2');
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
   for (const key of KEYS) {
     assert.deepEqual(valuesOf(await story.read('a1', key, 'strict')), story.replicas(key)[0] === 'a2' ? [] : ['a']);
   }
@@ -50,7 +50,7 @@ test('two copies need both for a write, and each rebuilds the other', async () =
   assert.notEqual((await story.write('a1', 'other', 'b', 'strict')).outcome, 'applied');
   for (const id of ['a2', 'a1']) {
     await replaceDisks(story, id);
-    await story.until(() => isLevel(story));
+    await story.until(() => isCaughtUp(story));
     assertHeld(story, id, 'a');
   }
 });
@@ -65,7 +65,7 @@ test('three of five disks are lost: after the operator agrees, the better of the
   await replaceDisks(story, ...lost);
   await start(story, behind, ahead);
   assert.equal(await recover(story), 'vote');
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
   for (const id of story.replicas('key-0')) assertHeld(story, id, 'b');
 });
 
@@ -91,6 +91,6 @@ test('no sound copy is left: after the operator agrees, the replicas merge what 
   assert.ok(left.size > Math.max(first.length, second.length), 'each has keys that the other has lost');
   await story.world.pass(1000);
   assert.deepEqual([await recover(story), await recover(story)], ['discard', 'merge']);
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
   for (const key of left) assert.deepEqual(valuesOf(await story.read('a1', key, 'strict')), ['a'], key);
 });

@@ -4,7 +4,7 @@ import { test, type TestContext } from 'node:test';
 import { isAgreed } from '@torc/cluster/topology/topology';
 import { TopologyMaker } from '@torc/node/membership/topology-maker';
 import type { Story } from '../cluster/story.ts';
-import { assertHeld, assertRead, isLevel, replaceDisks, restart, start, startRing } from './ring.ts';
+import { assertHeld, assertRead, isCaughtUp, replaceDisks, restart, start, startRing } from './ring.ts';
 
 const FIVE = ['a1', 'a2', 'a3', 'a4', 'a5'];
 
@@ -33,9 +33,9 @@ test('the authority rebuilds disks, and then hands over', async (t) => {
   const { story, allowHandOver } = await ringWithAuthority(t, 'upgrade');
   for (const id of ['a2', 'a1']) {
     await restart(story, id);
-    await story.until(() => isLevel(story));
+    await story.until(() => isCaughtUp(story));
     await replaceDisks(story, id);
-    await story.until(() => isLevel(story));
+    await story.until(() => isCaughtUp(story));
     assertHeld(story, id, 'a');
   }
   await story.world.pass(3000);
@@ -49,7 +49,7 @@ test('the authority rebuilds disks, and then hands over', async (t) => {
     [['a1', 'the voters take over']],
   );
   await replaceDisks(story, 'a1');
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
   await assertRead(story, 'a1', 'a');
 });
 
@@ -62,7 +62,7 @@ test('the voters make no document while the authority is down', async (t) => {
   await story.world.pass(5000);
   assert.deepEqual([story.node('a2').ring.epoch, story.node('a5').recoveryStatus.state], [epoch, 'suspect']);
   await start(story, 'a1');
-  await story.until(() => isLevel(story) && agreeing(story).length === 5);
+  await story.until(() => isCaughtUp(story) && agreeing(story).length === 5);
   assertHeld(story, 'a5', 'a');
 });
 
@@ -91,7 +91,7 @@ test('an authority that lost its disk waits for the one member that heard of its
   await story.world.pass(5000);
   assert.deepEqual([story.node('a1').ring.epoch, story.node('a1').recoveryStatus.state], [epoch, 'suspect']);
   await start(story, 'a2');
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
   assert.deepEqual(agreeing(story), FIVE);
 });
 

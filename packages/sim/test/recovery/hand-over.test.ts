@@ -1,9 +1,9 @@
 /** Leaders move on purpose, and clients hardly notice. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Leading } from '@torc/cluster/replication/leader/leader';
+import { Leader } from '@torc/cluster/replication/leader/leader';
 import { nodesOf, Story } from '../cluster/story.ts';
-import { assertRead, isLevel, KEYS, leadsOf, restart, start, startRing, underLoad, writeAll } from './ring.ts';
+import { assertRead, isCaughtUp, KEYS, leadsOf, restart, start, startRing, underLoad, writeAll } from './ring.ts';
 
 /** An election after a crash takes a lease, 100 ms, at least. */
 const LEASE_MS = 100;
@@ -22,7 +22,7 @@ test('a new ring is led by its preferred replicas, also when one of them starts 
   await start(story, 'a1', 'a2');
   await story.until(() => KEYS.every((key) => story.leader(key) !== undefined));
   await start(story, 'a3');
-  await story.until(() => isLevel(story) && story.node('a3').leaders.overview.follows > 0);
+  await story.until(() => isCaughtUp(story) && story.node('a3').leaders.overview.follows > 0);
   await story.until(isSpread, 500);
 });
 
@@ -75,7 +75,7 @@ test('partitions return 64 at a time', async (t) => {
   const full = t.mock.getter(story.node('a1').node.engine, 'isFull', () => true);
   await story.until(() => leadsOf(story)[0] === 256);
   full.mock.restore();
-  const { mock } = t.mock.method(Leading.prototype, 'handOver');
+  const { mock } = t.mock.method(Leader.prototype, 'handOver');
   await story.until(() => mock.callCount() > 0);
   await story.world.pass(50);
   assert.equal(mock.callCount(), 64);
@@ -88,10 +88,10 @@ for (const moment of ['handOver', 'stepDown'] as const) {
     const [preferred = '', ...others] = story.replicas('key-0');
     await stopMs(story, preferred);
     await start(story, preferred);
-    await story.until(() => isLevel(story));
+    await story.until(() => isCaughtUp(story));
     await story.world.pass(9800);
-    const real: (...args: never[]) => void = Reflect.get(Leading.prototype, moment);
-    const { mock } = t.mock.method(Leading.prototype, moment, function (this: Leading, ...args: never[]) {
+    const real: (...args: never[]) => void = Reflect.get(Leader.prototype, moment);
+    const { mock } = t.mock.method(Leader.prototype, moment, function (this: Leader, ...args: never[]) {
       if (mock.callCount() === 0) story.sim(preferred).crash('dropped');
       // The leader has not noticed the end of the stream when it hands over, or has just noticed it.
       if (moment === 'handOver') this.disconnected(story.sim(preferred).actor);

@@ -6,7 +6,7 @@ import { type Story, valuesOf } from '../cluster/story.ts';
 import {
   assertHeld,
   assertRead,
-  isLevel,
+  isCaughtUp,
   KEYS,
   replaceDisks,
   restart,
@@ -40,7 +40,7 @@ test('a lost disk is rebuilt under one new placement number, and no request fail
   await underLoad(story, ['a1', 'a2'], async () => {
     await start(story, 'a3');
     await story.until(() => story.node('a2').ring.isRebuildingAnywhere);
-    await story.until(() => isLevel(story));
+    await story.until(() => isCaughtUp(story));
   });
   assertHeld(story, 'a3', 'a');
   assert.deepEqual(
@@ -53,7 +53,7 @@ test('a lost disk is rebuilt under one new placement number, and no request fail
 test('a node with a new disk never reads a key as absent', async () => {
   const story = await startRing('absent');
   await replaceDisks(story, 'a3');
-  for (let n = 0; !isLevel(story); n += 1) {
+  for (let n = 0; !isCaughtUp(story); n += 1) {
     assert.deepEqual(valuesOf(await story.read('a3', KEYS[n % KEYS.length] as string, 'one')), ['a']);
     await story.world.pass(5);
   }
@@ -70,7 +70,7 @@ for (const how of ['lost', 'an old copy']) {
     await story.until(() => story.node('a3').recoveryStatus.isCleared);
     assert.equal((await story.read('a1', 'key-0', 'strict')).outcome, 'rejected');
     await start(story, 'a2');
-    await story.until(() => isLevel(story));
+    await story.until(() => isCaughtUp(story));
     for (const id of ['a1', 'a2', 'a3']) assertHeld(story, id, 'b');
   });
 }
@@ -88,7 +88,7 @@ test('an old copy that began alone is found out before it votes', async () => {
   assert.equal(story.node('a3').leaders.hasCopy(0), false);
   assert.equal((await story.read('a1', 'key-0', 'strict')).outcome, 'rejected');
   await start(story, 'a2');
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
   await assertRead(story, 'a3', 'b');
 });
 
@@ -120,7 +120,7 @@ test('keys that were deleted since an old copy was taken stay deleted', async ()
   await writeAll(story, 'a1', undefined);
   story.sim('a3').restoreDisk(copy);
   await start(story, 'a3');
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
   for (const key of KEYS) assert.deepEqual(story.held('a3', key), []);
 });
 
@@ -130,7 +130,7 @@ test('a start that lost nothing changes no placement', async () => {
   for (const how of ['process', 'random', 'dropped'] as const) {
     story.sim('a3').crash(how);
     await start(story, 'a3');
-    await story.until(() => isLevel(story));
+    await story.until(() => isCaughtUp(story));
   }
   assert.equal(story.node('a1').ring.epoch, epoch);
 });
@@ -140,7 +140,7 @@ test('all disks are replaced one after the other, and rebuilt nodes lead', async
   for (const id of ['a3', 'a2', 'a3', 'a1']) {
     await restart(story, id);
     await replaceDisks(story, id);
-    await story.until(() => isLevel(story));
+    await story.until(() => isCaughtUp(story));
     assertHeld(story, id, 'a');
   }
   story.sim('a2').crash('process');
@@ -156,7 +156,7 @@ test('a lost disk waits for a majority of voters without writing files, and is n
   assert.equal(story.node('a3').recoveryStatus.state, 'suspect');
   assert.ok(created.mock.callCount() <= 6, `${created.mock.callCount()} files`);
   await start(story, 'a1');
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
   await restart(story, 'a3');
   assert.equal(story.node('a3').recoveryStatus.doubts, 0);
 });
@@ -172,7 +172,7 @@ for (const [beforeHours, afterHours] of [
     story.sim('a3').clock.jumpWall((afterHours - beforeHours) * 3_600_000);
     await replaceDisks(story, 'a3');
     await writeAll(story, 'a3', 'new');
-    await story.until(() => isLevel(story));
+    await story.until(() => isCaughtUp(story));
     assertHeld(story, 'a3', 'new');
   });
 }
@@ -185,6 +185,6 @@ test('no placement number is given without a majority of the voters', async () =
   await story.world.pass(5000);
   assert.deepEqual([story.node('a1').ring.epoch, story.node('a2').recoveryStatus.state], [epoch, 'suspect']);
   cut.heal();
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
   assertHeld(story, 'a2', 'a');
 });

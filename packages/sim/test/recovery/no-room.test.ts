@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { type Story, valuesOf } from '../cluster/story.ts';
-import { assertHeld, assertRead, isLevel, leadsOf, startRing, underLoad, writeAll } from './ring.ts';
+import { assertHeld, assertRead, isCaughtUp, leadsOf, startRing, underLoad, writeAll } from './ring.ts';
 
 const MIB = 1024 * 1024;
 
@@ -55,7 +55,7 @@ for (const [at, role] of ['leader', 'follower'].entries()) {
     await writeAll(story, other, 'f');
     assert.deepEqual(valuesOf(await story.read(full, 'key-0', 'strict')), ['f']);
     story.sim(full).disk.capacityBytes = Number.POSITIVE_INFINITY;
-    await story.until(() => !story.node(full).node.engine.isFull && isLevel(story));
+    await story.until(() => !story.node(full).node.engine.isFull && isCaughtUp(story));
     assertHeld(story, full, 'f');
   });
 }
@@ -78,6 +78,6 @@ test('a follower whose memory is full takes no more frames, and catches up later
   await writeAll(story, leader, 'b');
   assertHeld(story, follower, 'a');
   mock.restore();
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
   assertHeld(story, follower, 'b');
 });

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { compareTerms, type Term } from '@torc/cluster/replication/term';
 import { readSmallFile } from '@torc/node/membership/small-file';
 import type { Story } from '../cluster/story.ts';
-import { assertHeld, assertRead, isLevel, KEYS, start, startRing, writeAll } from './ring.ts';
+import { assertHeld, assertRead, isCaughtUp, KEYS, start, startRing, writeAll } from './ring.ts';
 
 const ALL = ['a1', 'a2', 'a3'];
 const PARTITIONS = [0, 1, 2, 3];
@@ -49,7 +49,7 @@ async function restoredRing(seed: string, between: (story: Story) => Promise<voi
 }
 
 async function assertEqualReplicas(story: Story): Promise<void> {
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
   await story.world.pass(500);
   for (const partition of PARTITIONS) {
     const checks = ALL.map((id) => story.node(id).leaders.antiEntropy.check(partition, 'verify', 'urgent'));
@@ -105,7 +105,7 @@ test('a restored ring reuses no term, though leaders changed between the backups
     for (const id of ALL) {
       await ring.world.settle(ring.sim(id).stop());
       await start(ring, id);
-      await ring.until(() => isLevel(ring));
+      await ring.until(() => isCaughtUp(ring));
     }
     await writeAll(ring, 'a1', 'b');
     before = termsAt(ring, 'a3');
@@ -161,7 +161,7 @@ test('a power failure at any disk operation of the first start does not hide the
     await story.until(() => story.leader('key-0') !== undefined);
     await story.world.pass(500);
     await start(story, 'a3');
-    await story.until(() => isLevel(story));
+    await story.until(() => isCaughtUp(story));
     assertHeld(story, 'a1', 'b');
   }
 });

@@ -19,7 +19,7 @@ interface RingShape extends Partial<StoryShape> {
 export async function startRing(seed: string, { nodes = 3, ...shape }: RingShape = {}): Promise<Story> {
   const story = await Story.start({ seed, members: nodesOf('a', nodes), copies: 3, partitionBits: 2, ...shape });
   await writeAll(story, 'a1', 'a');
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
   await story.world.pass(100);
   return story;
 }
@@ -40,7 +40,7 @@ export function assertHeld(story: Story, id: string, value: string): void {
 }
 
 /** All nodes run, all partitions have leaders, and no replica is behind or shown as being rebuilt. */
-export function isLevel({ world }: Story): boolean {
+export function isCaughtUp({ world }: Story): boolean {
   return world.members.every(({ member }) => {
     if (member?.recoveryStatus.state !== 'sound' || member.ring.isRebuildingAnywhere) return false;
     return member.leaders.overview.leaderless === 0 && member.leaders.overview.behind.size === 0;
@@ -58,7 +58,7 @@ export async function start(story: Story, ...ids: readonly string[]): Promise<vo
 export async function restart(story: Story, id: string): Promise<void> {
   story.sim(id).crash('process');
   await start(story, id);
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
 }
 
 export async function replaceDisks(story: Story, ...ids: readonly string[]): Promise<void> {

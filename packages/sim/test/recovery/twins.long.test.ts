@@ -8,7 +8,7 @@ import { SimClock } from '../../src/clock.ts';
 import { type DiskImage, SimDisk } from '../../src/disk/disk.ts';
 import { enginePorts } from '../../src/runs/engine-setting.ts';
 import type { Story } from '../cluster/story.ts';
-import { assertRead, isLevel, restart, startRing, writeAll } from './ring.ts';
+import { assertRead, isCaughtUp, restart, startRing, writeAll } from './ring.ts';
 
 interface Twin {
   readonly member: Member;
@@ -78,5 +78,5 @@ test('no member stops because it reconnects, or because a peer restarts or goes 
   story.sim('a2').restoreDisk(old);
   await story.world.settle(story.sim('a2').start());
   await story.world.pass(5000);
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
 });

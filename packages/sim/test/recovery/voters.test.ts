@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { LEAP } from '@torc/cluster/agreement/proposer';
 import { changeMember } from '@torc/cluster/topology/edits';
 import type { Story } from '../cluster/story.ts';
-import { assertHeld, assertRead, isLevel, replaceDisks, start, startRing } from './ring.ts';
+import { assertHeld, assertRead, isCaughtUp, replaceDisks, start, startRing } from './ring.ts';
 
 function reweigh(story: Story, at: string, weight: number): Promise<boolean> {
   const deadlineMs = story.sim(at).clock.monotonicMs() + 5000;
@@ -63,7 +63,7 @@ test('a voter with a lost disk makes no majority with one that missed a change',
   assert.equal(await reweigh(story, 'a1', 8), false);
   assert.equal(story.node('a3').recoveryStatus.state, 'suspect');
   await start(story, 'a2');
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
   assert.equal(story.node('a3').ring.member(1)?.weight, 7);
 });
 
@@ -89,7 +89,7 @@ test('the only voter of two members loses its disk, and gives no epoch again tha
   for (const weight of [7, 8, 9]) assert.equal(await reweigh(story, 'a1', weight), true);
   await replaceDisks(story, 'a1');
   await start(story, 'a2');
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
   assert.ok(story.node('a2').ring.epoch > epoch + LEAP);
   assert.match(story.node('a2').ring.topology.history?.[0]?.text ?? '', /^most voters lost their disks; a1 rebuilds/);
   await assertRead(story, 'a1', 'a');
@@ -124,6 +124,6 @@ test('an operator replaces a majority of voters that is gone, and no fewer', asy
   await story.until(() => story.node('a4').changes.isLeading && story.node('a4').ring.epoch > LEAP);
   assert.equal(await reweigh(story, 'a4', 8), true);
   await start(story, 'a1', 'a2', 'a3');
-  await story.until(() => isLevel(story) && story.node('a1').ring.member(1)?.weight === 8);
+  await story.until(() => isCaughtUp(story) && story.node('a1').ring.member(1)?.weight === 8);
   await assertRead(story, 'a1', 'a');
 });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Story } from '../cluster/story.ts';
-import { assertHeld, assertRead, isLevel, start, startRing, writeAll } from './ring.ts';
+import { assertHeld, assertRead, isCaughtUp, start, startRing, writeAll } from './ring.ts';
 
 const ALL = ['a1', 'a2', 'a3'];
 
@@ -16,7 +16,7 @@ async function stop(story: Story, ...ids: readonly string[]): Promise<void> {
 
 async function startAll(story: Story): Promise<void> {
   await start(story, ...ALL);
-  await story.until(() => isLevel(story));
+  await story.until(() => isCaughtUp(story));
   await story.world.pass(100);
 }
 

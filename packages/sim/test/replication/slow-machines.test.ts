@@ -1,7 +1,7 @@
 /** A ring on slow disks or stalling machines is slow, but it elects leaders and keeps them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Patience } from '@torc/cluster/replication/adaptive-timeout';
+import { AdaptiveTimeout } from '@torc/cluster/replication/adaptive-timeout';
 import { nodesOf, Story } from '../cluster/story.ts';
 
 for (const syncMs of [100, 300]) {
@@ -21,11 +21,11 @@ for (const syncMs of [100, 300]) {
 }
 
 test('patience grows with a stall, within a limit, and fades', () => {
-  const patience = new Patience();
-  for (const nowMs of [0, 10, 20]) assert.equal(patience.tick(nowMs), 0);
-  assert.equal(patience.extraMs, 0);
-  assert.ok(patience.tick(60_000) > 59_000);
-  assert.equal(patience.extraMs, 2000);
-  for (let nowMs = 60_000; nowMs < 90_000; nowMs += 10) patience.tick(nowMs);
-  assert.equal(patience.extraMs, 0);
+  const timeouts = new AdaptiveTimeout();
+  for (const nowMs of [0, 10, 20]) assert.equal(timeouts.tick(nowMs), 0);
+  assert.equal(timeouts.extraMs, 0);
+  assert.ok(timeouts.tick(60_000) > 59_000);
+  assert.equal(timeouts.extraMs, 2000);
+  for (let nowMs = 60_000; nowMs < 90_000; nowMs += 10) timeouts.tick(nowMs);
+  assert.equal(timeouts.extraMs, 0);
 });

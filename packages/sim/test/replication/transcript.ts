@@ -98,16 +98,16 @@ export class Transcript {
 
 function describe(message: Message): string[] {
   if (message.type === 'ack') {
-    const { apart, inventories, number } = message;
-    const named = apart.length === 0 ? '' : ', apart';
-    return [`ack #${number}${named}${inventories.map(({ has }) => `, has ${inventory(has)}`).join('')}`];
+    const { rejected, inventories, number } = message;
+    const named = rejected.length === 0 ? '' : ', apart';
+    return [`ack #${number}${named}${inventories.map(({ inventory: has }) => `, has ${inventory(has)}`).join('')}`];
   }
   if (message.type === 'hints') return [`hints: ${message.give.length} given, ${message.taken.length} taken`];
   if (message.type === 'ballot') {
     return [
-      ...message.claims.map(
-        (claim) =>
-          `${claim.asks ? 'would you vote for' : 'vote for'} ${term(claim.term)}? I have ${position(claim.position)}`,
+      ...message.voteRequests.map(
+        (request) =>
+          `${request.isPreVote ? 'would you vote for' : 'vote for'} ${term(request.term)}? I have ${position(request.position)}`,
       ),
       ...message.votes.map((vote) =>
         vote.inventory === undefined
@@ -119,10 +119,10 @@ function describe(message: Message): string[] {
   }
   const parts = [
     ...unpack(message.entries).map(({ changes }) => text(changes)),
-    ...message.questions.map(() => 'what do you have?'),
-    ...message.joins.map(({ changes, since }) => `join, since ${position(since)}: ${text(changes)}`),
+    ...message.probes.map(() => 'what do you have?'),
+    ...message.catchUps.map(({ changes, since }) => `join, since ${position(since)}: ${text(changes)}`),
     ...message.left.map(() => 'left'),
-    ...message.yours.map(() => 'yours'),
+    ...message.handOvers.map(() => 'yours'),
   ];
   return [`frame #${message.number}, committed to #${message.committed}${parts.map((part) => `; ${part}`).join('')}`];
 }

@@ -77,7 +77,7 @@ export class TorcRing implements AsyncDisposable {
 
   /** Waits until every node knows that the preferred replicas lead: from then on no leader moves by itself. */
   async balanced(): Promise<void> {
-    await untilAll('the preferred replicas lead', this.nodes, (status) => isLevel(status) && isBalanced(status));
+    await untilAll('the preferred replicas lead', this.nodes, (status) => isCaughtUp(status) && isBalanced(status));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -92,7 +92,7 @@ export async function joined(node: TorcProcess): Promise<void> {
 
 /** Waits until every partition has a leader, and every replica is whole, level and counted. */
 export async function level(nodes: readonly TorcProcess[]): Promise<void> {
-  await untilAll('all replicas are level', nodes, isLevel);
+  await untilAll('all replicas are level', nodes, isCaughtUp);
 }
 
 export async function statusOf({ port }: TorcProcess): Promise<Status> {
@@ -108,7 +108,7 @@ async function untilAll(
   await until(what, levelLimitMs, async () => (await Promise.all(nodes.map(statusOf))).every(holds) || undefined);
 }
 
-function isLevel({ engine, ring }: Status): boolean {
+function isCaughtUp({ engine, ring }: Status): boolean {
   return (
     engine.damagedRanges === 0 &&
     ring?.standing === 'sound' &&

@@ -47,7 +47,7 @@ const term = struct<TreeSubject['term']>({ placement: u53, count: u53, node: u53
 const subject = {
   partition: u32,
   term,
-  isLevel: flag,
+  isCaughtUp: flag,
   isUrgent: flag,
   horizon: u53,
   key0: u32,
@@ -60,7 +60,7 @@ const digests = list(
   'pageEntries',
 );
 const served = list(
-  struct<ServedPartition>({ partition: u32, placement: u32, level: list(u32, 'replicas') }),
+  struct<ServedPartition>({ partition: u32, placement: u32, caughtUp: list(u32, 'replicas') }),
   'replicas',
 );
 const load = {

@@ -17,7 +17,7 @@ export interface ServedPartition {
   /** The placement number of its term: u32. */
   readonly placement: number;
   /** The sender, and the followers that have joined it: u32 each. */
-  readonly level: readonly number[];
+  readonly caughtUp: readonly number[];
 }
 
 export interface Surveyed extends Reply {

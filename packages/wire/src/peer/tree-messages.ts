@@ -8,7 +8,7 @@ export interface TreeSubject {
   /** In which the sender leads it: u53 each. */
   readonly term: { readonly placement: number; readonly count: number; readonly node: number };
   /** The receiver has joined; otherwise its copy is being replaced. */
-  readonly isLevel: boolean;
+  readonly isCaughtUp: boolean;
   readonly isUrgent: boolean;
   /** Tombstones with smaller stamps are left out: u53. */
   readonly horizon: number;

@@ -43,7 +43,7 @@ const ranges = fc
 const subject = {
   partition: u32,
   term: fields({ placement: u53, count: u53, node: u53 }),
-  isLevel: fc.boolean(),
+  isCaughtUp: fc.boolean(),
   isUrgent: fc.boolean(),
   horizon: u53,
   key0: u32,
@@ -118,7 +118,7 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     ...reply,
     room: fc.constantFrom('enough' as const, 'little' as const, 'none' as const),
     hasOldCopies: fc.boolean(),
-    served: few(fields({ partition: u32, placement: u32, level: few(u32) })),
+    served: few(fields({ partition: u32, placement: u32, caughtUp: few(u32) })),
   }),
   'ask-time': fields({ kind: only('ask-time'), ...request }),
   time: fields({ kind: only('time'), ...reply, wallMs: u53 }),

@@ -13,7 +13,7 @@ const RECORD = asciiBytes('record');
 const subject = {
   partition: 201,
   term: { placement: 1, count: 4, node: 2 },
-  isLevel: true,
+  isCaughtUp: true,
   isUrgent: false,
   horizon: 0,
   key0: 0x0a0b0c0d,
@@ -91,7 +91,7 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     ...reply,
     room: 'enough',
     hasOldCopies: false,
-    served: [{ partition: 201, placement: 4, level: [1, 2] }],
+    served: [{ partition: 201, placement: 4, caughtUp: [1, 2] }],
   },
   'ask-time': { kind: 'ask-time', ...request },
   time: { kind: 'time', ...reply, wallMs: 1_735_689_600_000 },

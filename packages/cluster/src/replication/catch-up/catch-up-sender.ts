@@ -18,15 +18,15 @@
  */
 import { type Changes, rangeOf } from '../changes.ts';
 import { isCommitted } from '../leader/commits.ts';
-import { ALL_DIFFERS, type Context } from '../protocol-context.ts';
-import type { Led } from '../leader/leader-state.ts';
-import type { CatchUpDriver, Leading } from '../leader/leader.ts';
+import { ALL_DIFFERS, type ProtocolContext } from '../protocol-context.ts';
+import type { LeaderState } from '../leader/leader-state.ts';
+import type { CatchUpDriver, Leader } from '../leader/leader.ts';
 import type { Offer } from '../messages.ts';
 import { OldCopies } from './old-copies.ts';
 import { commitOf, type CopyState } from '../marks.ts';
-import type { Outgoing, Stage } from '../leader/outgoing-stream.ts';
+import type { OutgoingStream, Progress } from '../leader/outgoing-stream.ts';
 import type { Position } from '../position.ts';
-import { Transferring } from './transfer-tracker.ts';
+import { TransferTracker } from './transfer-tracker.ts';
 
 const NOTHING = new Uint8Array(0);
 
@@ -35,7 +35,7 @@ const NOTHING = new Uint8Array(0);
  * with them, and a queue that overflows ends the stream and begins every copy anew.
  */
 const PIECES_BYTES: number = 1024 * 1024;
-const JOINS_BYTES: number = 4 * 1024 * 1024;
+const CATCH_UPS_BYTES: number = 4 * 1024 * 1024;
 
 /** With so much for one follower, the other partitions wait for the next turn: reading it takes a few ms. */
 const TURN_BYTES: number = 64 * 1024;
@@ -47,187 +47,215 @@ const MOST_LOADING = 4;
 const LATE_VOTER_MS = 500;
 
 /** Whether the next step reads records. */
-function reads(stream: Outgoing, stage: Stage): boolean {
-  return stage.at === 'known' || (stage.at === 'copied' && stream.acked >= stage.number);
+function reads(stream: OutgoingStream, progress: Progress): boolean {
+  return progress.phase === 'catching-up' || (progress.phase === 'sending-pieces' && stream.acked >= progress.number);
 }
 
-function hasMajority({ group, replica, serves }: Led): boolean {
+function hasMajority({ group, replica, serves }: LeaderState): boolean {
   return serves && (group?.followers.length ?? 0) + 1 >= replica.majority;
 }
 
 export class CatchUpSender implements CatchUpDriver {
-  readonly #unacknowledged = new WeakMap<Outgoing, { readonly number: number; readonly sizeBytes: number }[]>();
-  readonly #context: Context;
+  readonly #unacknowledged = new WeakMap<OutgoingStream, { readonly number: number; readonly sizeBytes: number }[]>();
+  readonly #context: ProtocolContext;
   readonly #oldCopies: OldCopies;
-  readonly #leading: Leading;
+  readonly #leader: Leader;
 
-  constructor(context: Context, leading: Leading) {
+  constructor(context: ProtocolContext, leader: Leader) {
     this.#context = context;
-    this.#leading = leading;
-    this.#oldCopies = new OldCopies(context, leading);
+    this.#leader = leader;
+    this.#oldCopies = new OldCopies(context, leader);
   }
 
-  onOffer(stream: Outgoing, led: Led, offer: Offer): void {
-    this.#oldCopies.took(stream, led, offer);
+  onOffer(stream: OutgoingStream, state: LeaderState, offer: Offer): void {
+    this.#oldCopies.onOffer(stream, state, offer);
   }
 
-  onServing(led: Led, streams: Iterable<Outgoing>): void {
-    this.#oldCopies.settle(led, streams);
+  onServing(state: LeaderState, streams: Iterable<OutgoingStream>): void {
+    this.#oldCopies.settle(state, streams);
   }
 
   /** Puts into the next frame what brings the follower's partitions further. */
-  advance(stream: Outgoing): void {
+  advance(stream: OutgoingStream): void {
     const half = this.#context.options.messageBytes / 2;
-    const { unfinished } = stream;
-    if (unfinished.length === 0) return;
-    if (stream.sizeBytes > half) this.#leading.sendFrame();
+    const { lagging } = stream;
+    if (lagging.length === 0) return;
+    if (stream.sizeBytes > half) this.#leader.sendFrame();
     const sent = (this.#unacknowledged.get(stream) ?? []).filter(({ number }) => number > stream.acked);
     this.#unacknowledged.set(stream, sent);
     let sentBytes = sent.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
     let [loading, turnBytes] = [0, 0];
-    for (const partition of unfinished) {
+    for (const partition of lagging) {
       const before = stream.sizeBytes;
       // The others follow with the next turns.
       if (before > half) return;
       const role = this.#context.replicas.get(partition)?.role;
-      const stage = stream.stageOf(partition);
-      if (role?.state !== 'leads' || stage === undefined) continue;
-      if (stage.at === 'tables') {
-        this.#tables(stream, role.led, stage);
+      const progress = stream.progressOf(partition);
+      if (role?.kind !== 'leader' || progress === undefined) continue;
+      if (progress.phase === 'sending-tables') {
+        this.#sendTables(stream, role.state, progress);
         continue;
       }
-      const isPiece = stage.at === 'copied' && !stage.isLast;
-      if (isPiece && stage.comparison !== undefined && stage.comparison.differing === undefined) {
+      const isPiece = progress.phase === 'sending-pieces' && !progress.isLast;
+      if (isPiece && progress.comparison !== undefined && progress.comparison.differing === undefined) {
         // The comparison has a deadline, and ends with its connection.
-        role.led.progressMs = this.#context.nowMs;
+        role.state.progressMs = this.#context.nowMs;
         continue;
       }
-      const mayLoad = isPiece || (stage.at === 'known' && hasMajority(role.led));
-      const isFull = sentBytes > (isPiece ? PIECES_BYTES : JOINS_BYTES) || (mayLoad && loading >= MOST_LOADING);
-      if (isFull || turnBytes > TURN_BYTES || !this.#attempt(stream, role.led, stage)) {
-        role.led.progressMs = Math.max(role.led.progressMs, stream.ackedSentMs);
+      const mayLoad = isPiece || (progress.phase === 'catching-up' && hasMajority(role.state));
+      const isFull = sentBytes > (isPiece ? PIECES_BYTES : CATCH_UPS_BYTES) || (mayLoad && loading >= MOST_LOADING);
+      if (isFull || turnBytes > TURN_BYTES || !this.#attempt(stream, role.state, progress)) {
+        role.state.progressMs = Math.max(role.state.progressMs, stream.ackedSentMs);
         continue;
       }
-      const isHeldUp = mayLoad && reads(stream, stage) && stream.stageOf(partition) === stage;
+      const isHeldUp = mayLoad && reads(stream, progress) && stream.progressOf(partition) === progress;
       if (isHeldUp && !this.#context.isDamaged(partition)) loading += 1;
       const sizeBytes = stream.sizeBytes - before;
       if (sizeBytes <= 0) continue;
-      sent.push({ number: this.#context.row.number, sizeBytes });
+      sent.push({ number: this.#context.ownStream.number, sizeBytes });
       sentBytes += sizeBytes;
       turnBytes += sizeBytes;
     }
   }
 
   /** False: the step has to wait for its share of the node's time. */
-  #attempt(stream: Outgoing, led: Led, stage: Stage): boolean {
+  #attempt(stream: OutgoingStream, state: LeaderState, progress: Progress): boolean {
     const isLateVoter =
-      stage.at === 'known' &&
-      this.#context.nowMs - led.beganMs < LATE_VOTER_MS &&
-      led.backlog.reaches(stage.has.commit);
-    if (reads(stream, stage) && hasMajority(led) && !isLateVoter)
-      return this.#context.pace('catch-up', () => this.#step(stream, led, stage));
-    this.#step(stream, led, stage);
+      progress.phase === 'catching-up' &&
+      this.#context.nowMs - state.beganMs < LATE_VOTER_MS &&
+      state.backlog.reaches(progress.inventory.commit);
+    if (reads(stream, progress) && hasMajority(state) && !isLateVoter)
+      return this.#context.pace('catch-up', () => this.#step(stream, state, progress));
+    this.#step(stream, state, progress);
     return true;
   }
 
-  #step(stream: Outgoing, led: Led, stage: Stage): void {
-    const { partition, term } = led;
-    if (stage.at === 'unknown') {
-      if (this.#context.nowMs < stage.fromMs) return;
-      stream.addQuestion({ partition, term, from: undefined });
-      stream.enter(partition, { at: 'asked' });
-    } else if (stage.at === 'offers') {
-      this.#oldCopies.ask(stream, led, stage);
-    } else if (stage.at === 'known') {
-      this.#known(stream, led, stage);
-    } else if (stage.at === 'copied' && stream.acked >= stage.number) {
-      this.#copied(stream, led, stage);
+  #step(stream: OutgoingStream, state: LeaderState, progress: Progress): void {
+    const { partition, term } = state;
+    if (progress.phase === 'needs-probe') {
+      if (this.#context.nowMs < progress.fromMs) return;
+      stream.addProbe({ partition, term, from: undefined });
+      stream.setProgress(partition, { phase: 'probing' });
+    } else if (progress.phase === 'gathering') {
+      this.#oldCopies.requestPage(stream, state, progress);
+    } else if (progress.phase === 'catching-up') {
+      this.#chooseMethod(stream, state, progress);
+    } else if (progress.phase === 'sending-pieces' && stream.acked >= progress.number) {
+      this.#sendPieces(stream, state, progress);
     }
   }
 
-  #known(stream: Outgoing, led: Led, stage: Extract<Stage, { at: 'known' }>): void {
+  #chooseMethod(
+    stream: OutgoingStream,
+    state: LeaderState,
+    progress: Extract<Progress, { phase: 'catching-up' }>,
+  ): void {
     const { flaws, nowMs, options, probe } = this.#context;
-    const { copy, has, isGathered = false } = stage;
-    const { backlog } = led.replica;
-    const isOld = has.state === 'old';
-    const isAlike = isOld && this.#oldCopies.isAlike(led.replica, has);
-    const repair = has.state === 'whole' ? stream.diverged.get(led.partition) : undefined;
-    if (((isOld && !isAlike) || repair === 'merge') && !isGathered) return this.#oldCopies.begin(stream, led, has);
+    const { copy, inventory, isGathered = false } = progress;
+    const { backlog } = state.replica;
+    const isOld = inventory.state === 'old';
+    const isAlike = isOld && this.#oldCopies.isAlike(state.replica, inventory);
+    const repair = inventory.state === 'whole' ? stream.diverged.get(state.partition) : undefined;
+    if (((isOld && !isAlike) || repair === 'merge') && !isGathered)
+      return this.#oldCopies.begin(stream, state, inventory);
     if (
       copy === undefined &&
       repair === undefined &&
-      (isAlike || has.state === 'whole') &&
-      backlog.reaches(has.commit)
+      (isAlike || inventory.state === 'whole') &&
+      backlog.reaches(inventory.commit)
     ) {
       const { copies } = this.#context;
-      const keys = copies.keysOf(flaws.joinWithoutBacklog ? [] : backlog.after(has.commit));
-      const changes = copies.valuesOf(led.partition, flaws.joinWithoutTail ? [keys] : [keys, has.tail]);
+      const keys = copies.keysOf(flaws.catchUpWithoutBacklog ? [] : backlog.after(inventory.commit));
+      const changes = copies.valuesOf(state.partition, flaws.catchUpWithoutTail ? [keys] : [keys, inventory.tail]);
       if (changes === undefined) return;
-      if (changes.length <= options.messageBytes) return this.#join(stream, led, has.commit, changes, isOld);
+      if (changes.length <= options.messageBytes)
+        return this.#sendCatchUp(stream, state, inventory.commit, changes, isOld);
       probe.reached('leader: a join is too large');
     }
     // The follower's copy would be replaced by a part of this one.
-    if (this.#context.isDamaged(led.partition)) return;
-    const { touched, untilMs } = copy ?? { touched: led.touched, untilMs: nowMs + options.leaseMs };
+    if (this.#context.isDamaged(state.partition)) return;
+    const { touched, untilMs } = copy ?? { touched: state.touched, untilMs: nowMs + options.leaseMs };
     // What replaces the records of an old copy has them: nothing is lost if it breaks off.
-    const isMerge = isOld && led.replica.copy.state === 'old';
-    const inPlace = isMerge || (led.serves && isCommitted(led, touched));
-    if (!inPlace && (nowMs < untilMs || (isOld && led.serves)))
-      return stream.enter(led.partition, { ...stage, copy: { touched, untilMs } });
+    const isMerge = isOld && state.replica.copy.state === 'old';
+    const inPlace = isMerge || (state.serves && isCommitted(state, touched));
+    if (!inPlace && (nowMs < untilMs || (isOld && state.serves)))
+      return stream.setProgress(state.partition, { ...progress, copy: { touched, untilMs } });
     probe.reached('leader: a follower is copied');
-    if (isOld && inPlace && !isMerge) stream.addSettled(led.partition);
-    this.#begin(stream, led, inPlace, has.state);
+    if (isOld && inPlace && !isMerge) stream.addSettled(state.partition);
+    this.#beginFullCopy(stream, state, inPlace, inventory.state);
   }
 
-  #begin(stream: Outgoing, { partition, replica, term }: Led, inPlace: boolean, state: CopyState): void {
+  #beginFullCopy(
+    stream: OutgoingStream,
+    { partition, replica, term }: LeaderState,
+    inPlace: boolean,
+    state: CopyState,
+  ): void {
     stream.diverged.delete(partition);
     stream.addPiece({ partition, term, changes: NOTHING, isFirst: true, inPlace });
-    const number = this.#leading.openFrame();
+    const number = this.#leader.openFrame();
     const isOld = state === 'old';
     const isEmpty = state === 'empty';
     if ((isEmpty || state === 'behind') && !stream.byRecords.delete(partition) && this.#context.tables.suit(stream.to))
-      return stream.enter(partition, { at: 'tables', number, inPlace, transferring: undefined });
+      return stream.setProgress(partition, { phase: 'sending-tables', number, inPlace, tracker: undefined });
     const tail = this.#context.copies.eachKey(replica.tail());
     const comparison = isOld || isEmpty ? ALL_DIFFERS : undefined;
-    stream.enter(partition, { at: 'copied', tail, comparison, from: undefined, isLast: false, inPlace, isOld, number });
+    stream.setProgress(partition, {
+      phase: 'sending-pieces',
+      tail,
+      comparison,
+      from: undefined,
+      isLast: false,
+      inPlace,
+      isOld,
+      number,
+    });
   }
 
-  #tables(stream: Outgoing, led: Led, stage: Extract<Stage, { at: 'tables' }>): void {
-    const { partition, term } = led;
-    const { inPlace, number } = stage;
+  #sendTables(
+    stream: OutgoingStream,
+    state: LeaderState,
+    progress: Extract<Progress, { phase: 'sending-tables' }>,
+  ): void {
+    const { partition, term } = state;
+    const { inPlace, number } = progress;
     // The transfer has a deadline, and ends with its connection.
-    led.progressMs = this.#context.nowMs;
+    state.progressMs = this.#context.nowMs;
     if (stream.acked < number) return;
-    if (stage.transferring === undefined) {
-      const isWanted = (): boolean => !stream.isOver && stream.stageOf(partition) === begun;
+    if (progress.tracker === undefined) {
+      const isWanted = (): boolean => !stream.isOver && stream.progressOf(partition) === begun;
       const transfer = this.#context.tables.send({ partition, follower: stream.to, term, frame: number, isWanted });
-      const begun: Stage = { ...stage, transferring: new Transferring(this.#context, led, transfer) };
-      return stream.enter(partition, begun);
+      const begun: Progress = { ...progress, tracker: new TransferTracker(this.#context, state, transfer) };
+      return stream.setProgress(partition, begun);
     }
-    const remainder = stage.transferring.look();
+    const remainder = progress.tracker.poll();
     if (remainder === undefined) return;
     if (remainder === 'failed') {
       // From the question on: the follower may still be about to put the tables in place, and then takes no piece.
       stream.byRecords.add(partition);
-      return stream.enter(partition, { at: 'unknown', fromMs: 0 });
+      return stream.setProgress(partition, { phase: 'needs-probe', fromMs: 0 });
     }
     const pieces = { from: undefined, isLast: false, inPlace, isOld: false, number };
-    stream.enter(partition, { at: 'copied', ...remainder, ...pieces });
+    stream.setProgress(partition, { phase: 'sending-pieces', ...remainder, ...pieces });
   }
 
-  #copied(stream: Outgoing, led: Led, stage: Extract<Stage, { at: 'copied' }>): void {
+  #sendPieces(
+    stream: OutgoingStream,
+    state: LeaderState,
+    progress: Extract<Progress, { phase: 'sending-pieces' }>,
+  ): void {
     const { copies, options } = this.#context;
-    const { partition, replica, term } = led;
-    const { inPlace, isOld, tail } = stage;
+    const { partition, replica, term } = state;
+    const { inPlace, isOld, tail } = progress;
     // A damaged copy cannot be read to its end. Without a majority its leader steps down, and a sound one may lead.
     if (this.#context.isDamaged(partition)) return;
-    led.progressMs = this.#context.nowMs;
-    if (stage.isLast) {
+    state.progressMs = this.#context.nowMs;
+    if (progress.isLast) {
       const since = commitOf(replica.copy);
       const recent = copies.valuesOf(partition, [copies.keysOf(replica.backlog.after(since))]);
       if (recent === undefined) return;
       // The follower has it. Once more, and it need not look for it among all that came.
-      return this.#join(stream, led, since, recent.length > options.messageBytes ? NOTHING : recent, isOld);
+      return this.#sendCatchUp(stream, state, since, recent.length > options.messageBytes ? NOTHING : recent, isOld);
     }
     if (tail.length > 0) {
       // One record fits any frame. Its key stays in the tail while the record is being loaded.
@@ -238,37 +266,43 @@ export class CatchUpSender implements CatchUpDriver {
         tail.pop();
         if (changes.length === 0) continue;
         stream.addEntry(partition, rangeOf(changes));
-        stream.enter(partition, { ...stage, number: this.#leading.openFrame() });
+        stream.setProgress(partition, { ...progress, number: this.#leader.openFrame() });
       }
       return;
     }
-    if (stage.comparison === undefined)
-      return stream.enter(partition, { ...stage, comparison: this.#context.compare(partition, stream.to) });
-    const { differing } = stage.comparison;
+    if (progress.comparison === undefined)
+      return stream.setProgress(partition, { ...progress, comparison: this.#context.compare(partition, stream.to) });
+    const { differing } = progress.comparison;
     if (differing === undefined) return;
-    const page = copies.page(partition, stage.from, differing === 'all' ? undefined : differing);
+    const page = copies.page(partition, progress.from, differing === 'all' ? undefined : differing);
     if (page === undefined) return;
     stream.addPiece({ partition, term, changes: page.changes, isFirst: false, inPlace });
-    stream.enter(partition, {
-      ...stage,
+    stream.setProgress(partition, {
+      ...progress,
       from: page.next,
       isLast: page.next === undefined,
-      number: this.#leading.openFrame(),
+      number: this.#leader.openFrame(),
     });
   }
 
-  #join(stream: Outgoing, { partition, replica, term }: Led, since: Position, changes: Changes, isOld: boolean): void {
-    const { commands } = replica;
-    if (stream.sizeBytes + changes.length > this.#context.options.messageBytes) this.#leading.sendFrame();
+  #sendCatchUp(
+    stream: OutgoingStream,
+    { partition, replica, term }: LeaderState,
+    since: Position,
+    changes: Changes,
+    isOld: boolean,
+  ): void {
+    const { requests } = replica;
+    if (stream.sizeBytes + changes.length > this.#context.options.messageBytes) this.#leader.sendFrame();
     if (isOld && replica.copy.state !== 'old') stream.addSettled(partition);
-    stream.addJoin({
+    stream.addCatchUp({
       partition,
       term,
       since,
       changes,
-      commands: commands.after(since),
-      commandsSince: commands.since,
+      requests: requests.after(since),
+      requestsSince: requests.since,
     });
-    stream.enter(partition, { at: 'joined', number: this.#leading.openFrame() });
+    stream.setProgress(partition, { phase: 'replicating', number: this.#leader.openFrame() });
   }
 }

@@ -8,15 +8,15 @@
  *    the latest with the first change that a command made. So what an old copy offers is never a write that was undone elsewhere.
  */
 import { rangeOf } from '../changes.ts';
-import type { Context } from '../protocol-context.ts';
-import type { Led } from '../leader/leader-state.ts';
-import type { Leading } from '../leader/leader.ts';
+import type { ProtocolContext } from '../protocol-context.ts';
+import type { LeaderState } from '../leader/leader-state.ts';
+import type { Leader } from '../leader/leader.ts';
 import type { Inventory, Offer } from '../messages.ts';
-import type { Outgoing, Stage } from '../leader/outgoing-stream.ts';
+import type { OutgoingStream, Progress } from '../leader/outgoing-stream.ts';
 import type { Replica } from '../replica.ts';
 import { compareTerms } from '../term.ts';
 
-type Offering = Extract<Stage, { at: 'offers' }>;
+type Offering = Extract<Progress, { phase: 'gathering' }>;
 
 /** Pages that one follower is asked for at a time: each has about 256 KiB. */
 const MOST_PAGES = 8;
@@ -24,62 +24,62 @@ const MOST_PAGES = 8;
 const FROM_BEGINNING = new Uint8Array(0);
 
 export class OldCopies {
-  readonly #context: Context;
-  readonly #leading: Leading;
+  readonly #context: ProtocolContext;
+  readonly #leader: Leader;
 
-  constructor(context: Context, leading: Leading) {
+  constructor(context: ProtocolContext, leader: Leader) {
     this.#context = context;
-    this.#leading = leading;
+    this.#leader = leader;
   }
 
   /** Whether a follower's copy differs from this one only by what the two backlogs have. */
-  isAlike({ base }: Replica, has: Inventory): boolean {
-    return this.#context.flaws.oldCopiesAlike || (has.base !== 0 && has.base === base);
+  isAlike({ base }: Replica, inventory: Inventory): boolean {
+    return this.#context.flaws.oldCopiesAlike || (inventory.base !== 0 && inventory.base === base);
   }
 
-  begin(stream: Outgoing, { partition }: Led, has: Inventory): void {
+  begin(stream: OutgoingStream, { partition }: LeaderState, inventory: Inventory): void {
     if (this.#context.flaws.oldCopiesNotGathered)
-      return stream.enter(partition, { at: 'known', has, isGathered: true });
-    stream.enter(partition, { at: 'offers', has, from: FROM_BEGINNING, number: 0, againMs: 0 });
+      return stream.setProgress(partition, { phase: 'catching-up', inventory, isGathered: true });
+    stream.setProgress(partition, { phase: 'gathering', inventory, from: FROM_BEGINNING, number: 0, againMs: 0 });
   }
 
   /** Asks for the next page. */
-  ask(stream: Outgoing, led: Led, stage: Offering): void {
+  requestPage(stream: OutgoingStream, state: LeaderState, progress: Offering): void {
     const { nowMs, options } = this.#context;
-    const { partition, term } = led;
-    const isAsked = stage.number > 0;
-    if (nowMs < stage.againMs || (isAsked && stream.acked < stage.number)) return;
+    const { partition, term } = state;
+    const isAsked = progress.number > 0;
+    if (nowMs < progress.againMs || (isAsked && stream.acked < progress.number)) return;
     const againMs = nowMs + options.leaseMs / 4;
     if (isAsked || pagesAsked(stream) < MOST_PAGES) {
-      stream.addQuestion({ partition, term, from: stage.from });
-      stream.enter(partition, { ...stage, number: this.#leading.openFrame(), againMs });
+      stream.addProbe({ partition, term, from: progress.from });
+      stream.setProgress(partition, { ...progress, number: this.#leader.openFrame(), againMs });
       return;
     }
     // Others come first. Until then the follower hears that there is a leader, and looks for no other.
-    stream.addQuestion({ partition, term, from: undefined });
-    stream.enter(partition, { ...stage, againMs });
-    if (stream.ackedSentMs > nowMs - options.stuckMs) led.progressMs = nowMs;
+    stream.addProbe({ partition, term, from: undefined });
+    stream.setProgress(partition, { ...progress, againMs });
+    if (stream.ackedSentMs > nowMs - options.stuckMs) state.progressMs = nowMs;
   }
 
-  took(stream: Outgoing, led: Led, { term, changes, next }: Offer): void {
+  onOffer(stream: OutgoingStream, state: LeaderState, { term, changes, next }: Offer): void {
     const { copies, nowMs, probe } = this.#context;
-    const { partition } = led;
-    const stage = stream.stageOf(partition);
-    if (stage?.at !== 'offers' || compareTerms(led.term, term) !== 0) return;
+    const { partition } = state;
+    const progress = stream.progressOf(partition);
+    if (progress?.phase !== 'gathering' || compareTerms(state.term, term) !== 0) return;
     const isAll = copies.gather(partition, changes, (change) => {
       probe.reached('leader: an old copy had more');
-      return this.#leading.wrote(led, rangeOf(change));
+      return this.#leader.append(state, rangeOf(change));
     });
     // It is asked for again.
     if (!isAll) return;
-    led.progressMs = nowMs;
-    if (next !== undefined) return stream.enter(partition, { ...stage, from: next, number: 0, againMs: 0 });
-    led.gathered = led.touched;
-    stream.enter(partition, { at: 'known', has: stage.has, isGathered: true });
+    state.progressMs = nowMs;
+    if (next !== undefined) return stream.setProgress(partition, { ...progress, from: next, number: 0, againMs: 0 });
+    state.gathered = state.touched;
+    stream.setProgress(partition, { phase: 'catching-up', inventory: progress.inventory, isGathered: true });
   }
 
   /** The leader serves: a majority has all that was gathered. */
-  settle({ partition, replica }: Led, streams: Iterable<Outgoing>): void {
+  settle({ partition, replica }: LeaderState, streams: Iterable<OutgoingStream>): void {
     if (replica.copy.state !== 'old') return;
     replica.copy = { ...replica.copy, state: 'whole' };
     this.#context.copies.markPartition(partition, replica.mark);
@@ -87,11 +87,11 @@ export class OldCopies {
   }
 }
 
-function pagesAsked(stream: Outgoing): number {
+function pagesAsked(stream: OutgoingStream): number {
   let asked = 0;
-  for (const partition of stream.unfinished) {
-    const stage = stream.stageOf(partition);
-    if (stage?.at === 'offers' && stage.number > 0) asked += 1;
+  for (const partition of stream.lagging) {
+    const progress = stream.progressOf(partition);
+    if (progress?.phase === 'gathering' && progress.number > 0) asked += 1;
   }
   return asked;
 }

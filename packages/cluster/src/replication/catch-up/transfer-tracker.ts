@@ -8,8 +8,8 @@
  * 3. Where too many keys have changed for that, the two copies are compared instead.
  */
 import type { Keys, Transfer } from '../changes.ts';
-import type { Context } from '../protocol-context.ts';
-import type { Led } from '../leader/leader-state.ts';
+import type { ProtocolContext } from '../protocol-context.ts';
+import type { LeaderState } from '../leader/leader-state.ts';
 import type { Remainder } from '../leader/outgoing-stream.ts';
 import { commitOf } from '../marks.ts';
 import type { Position } from '../position.ts';
@@ -17,9 +17,9 @@ import type { Position } from '../position.ts';
 /** Making each key of them a list of its own takes one turn. */
 const MOST_KEYS_BYTES = 1024 * 1024;
 
-export class Transferring {
-  readonly #context: Context;
-  readonly #led: Led;
+export class TransferTracker {
+  readonly #context: ProtocolContext;
+  readonly #state: LeaderState;
   readonly #transfer: Transfer;
   /** Undefined: some are missing. */
   #keys: Keys[] | undefined = [];
@@ -27,27 +27,27 @@ export class Transferring {
   /** The keys of later changes are not noted yet. */
   #noted: Position;
 
-  constructor(context: Context, led: Led, transfer: Transfer) {
+  constructor(context: ProtocolContext, state: LeaderState, transfer: Transfer) {
     this.#context = context;
-    this.#led = led;
+    this.#state = state;
     this.#transfer = transfer;
-    this.#noted = commitOf(led.replica.copy);
+    this.#noted = commitOf(state.replica.copy);
   }
 
   /** At the end of each turn. Undefined: the transfer is under way. */
-  look(): Remainder | 'failed' | undefined {
+  poll(): Remainder | 'failed' | undefined {
     const { copies, probe } = this.#context;
     const { hasBegun, left } = this.#transfer;
     if (hasBegun) this.#note();
-    else this.#noted = commitOf(this.#led.replica.copy);
+    else this.#noted = commitOf(this.#state.replica.copy);
     if (left === undefined || left === 'failed') return left;
     if (this.#keys === undefined) probe.reached('leader: too much changed beside a transfer');
-    const tail = copies.eachKey([...(this.#keys ?? []), ...this.#led.replica.tail()]);
+    const tail = copies.eachKey([...(this.#keys ?? []), ...this.#state.replica.tail()]);
     return { tail, comparison: this.#keys === undefined ? undefined : { differing: left } };
   }
 
   #note(): void {
-    const { backlog, term, touched } = this.#led;
+    const { backlog, term, touched } = this.#state;
     if (!backlog.reaches(this.#noted) || this.#keysBytes > MOST_KEYS_BYTES) this.#keys = undefined;
     if (this.#keys === undefined || this.#context.flaws.transferMissesChanges) return;
     for (const keys of backlog.after(this.#noted)) {

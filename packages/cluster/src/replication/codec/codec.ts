@@ -74,15 +74,15 @@ function writeFrame(writer: ItemWriter, frame: Frame): void {
   writer.varint(frame.committed);
   writer.f64(frame.sentMs);
   writer.varint(frame.stamp);
-  writer.list(frame.left, items.writeLeft);
+  writer.list(frame.left, items.writePartition);
   writer.entries(frame.entries);
-  writer.list(frame.questions, items.writeInquiry);
+  writer.list(frame.probes, items.writeProbe);
   writer.list(frame.pieces, items.writePiece);
-  writer.list(frame.joins, items.writeJoin);
-  writer.list(frame.yours, items.writeQuestion);
+  writer.list(frame.catchUps, items.writeCatchUp);
+  writer.list(frame.handOvers, items.writePartitionTerm);
   writer.number(frame.horizon);
-  writer.list(frame.settled, items.writeLeft);
-  writer.list(frame.commands, items.writeFrameCommand);
+  writer.list(frame.settled, items.writePartition);
+  writer.list(frame.requests, items.writeFrameRequest);
   if (writer.flag(frame.receipt !== undefined)) writeReceipt(writer, frame.receipt as Receipt);
 }
 
@@ -94,15 +94,15 @@ function readFrame(reader: ItemReader): Frame {
     committed: reader.varint(),
     sentMs: reader.timeMs(),
     stamp: reader.varint(),
-    left: reader.list(items.readLeft),
+    left: reader.list(items.readPartition),
     entries: reader.entries(),
-    questions: reader.list(items.readInquiry),
+    probes: reader.list(items.readProbe),
     pieces: reader.list(items.readPiece),
-    joins: reader.list(items.readJoin),
-    yours: reader.list(items.readQuestion),
+    catchUps: reader.list(items.readCatchUp),
+    handOvers: reader.list(items.readPartitionTerm),
     horizon: reader.number(),
-    settled: reader.list(items.readLeft),
-    commands: reader.list(items.readFrameCommand),
+    settled: reader.list(items.readPartition),
+    requests: reader.list(items.readFrameRequest),
     receipt: reader.flag() ? readReceipt(reader) : undefined,
   };
 }
@@ -119,8 +119,8 @@ function readReceipt(reader: ItemReader): Receipt {
 
 function writeAck(writer: ItemWriter, ack: Ack): void {
   writeReceipt(writer, ack);
-  writer.list(ack.apart, items.writeQuestion);
-  writer.list(ack.inventories, items.writeHeld);
+  writer.list(ack.rejected, items.writePartitionTerm);
+  writer.list(ack.inventories, items.writeProbeReply);
   writer.list(ack.offers, items.writeOffer);
   writer.number(ack.condition);
 }
@@ -132,15 +132,15 @@ function readAck(reader: ItemReader): Ack {
     stream,
     number,
     echoMs,
-    apart: reader.list(items.readQuestion),
-    inventories: reader.list(items.readHeld),
+    rejected: reader.list(items.readPartitionTerm),
+    inventories: reader.list(items.readProbeReply),
     offers: reader.list(items.readOffer),
     condition: reader.number(),
   };
 }
 
 function writeBallot(writer: ItemWriter, ballot: Ballot): void {
-  writer.list(ballot.claims, items.writeClaim);
+  writer.list(ballot.voteRequests, items.writeVoteRequest);
   writer.list(ballot.votes, items.writeVote);
   writer.list(ballot.refusals, items.writeRefusal);
 }
@@ -148,7 +148,7 @@ function writeBallot(writer: ItemWriter, ballot: Ballot): void {
 function readBallot(reader: ItemReader): Ballot {
   return {
     type: 'ballot',
-    claims: reader.list(items.readClaim),
+    voteRequests: reader.list(items.readVoteRequest),
     votes: reader.list(items.readVote),
     refusals: reader.list(items.readRefusal),
   };
@@ -156,7 +156,7 @@ function readBallot(reader: ItemReader): Ballot {
 
 function writeHints(writer: ItemWriter, hints: HintMessage): void {
   writer.list(hints.keep, items.writeHint);
-  writer.list(hints.kept, items.writeName);
+  writer.list(hints.kept, items.writeRequestId);
   writer.list(hints.give, items.writeHint);
   writer.list(hints.taken, items.writeTaken);
 }
@@ -165,7 +165,7 @@ function readHints(reader: ItemReader): HintMessage {
   return {
     type: 'hints',
     keep: reader.list(items.readHint),
-    kept: reader.list(items.readName),
+    kept: reader.list(items.readRequestId),
     give: reader.list(items.readHint),
     taken: reader.list(items.readTaken),
   };

@@ -9,71 +9,71 @@ import { LEADER_LIMITS as LIMITS } from './limits.ts';
 import type { CopyState } from '../marks.ts';
 import type {
   Ack,
-  Claim,
-  CommandName,
-  FrameCommand,
+  VoteRequest,
+  RequestId,
+  FrameRequest,
   Hint,
-  Inquiry,
+  ProbeRequest,
   Inventory,
-  Join,
+  CatchUp,
   KeptReply,
-  NamedCommand,
+  LoggedRequest,
   Offer,
   Piece,
-  Question,
-  Reason,
-  Refusal,
+  PartitionTerm,
+  RefusalReason,
+  VoteRefusal,
   Taken,
   Vote,
 } from '../messages.ts';
 import { compareTerms, NO_TERM, type Term } from '../term.ts';
 
 /** What a follower has, in answer to a question. */
-type Held = Ack['inventories'][number];
+type ProbeReply = Ack['inventories'][number];
 
 /** In this order from 0 in the protocol. */
 const STATES: readonly [CopyState, ...CopyState[]] = ['whole', 'behind', 'empty', 'old', 'damaged'];
-const REASONS: readonly [Reason, ...Reason[]] = ['term', 'ahead', 'lease', 'placement', 'cannot'];
+const REASONS: readonly [RefusalReason, ...RefusalReason[]] = ['term', 'ahead', 'lease', 'placement', 'cannot'];
 
-export function writeClaim(writer: ItemWriter, claim: Claim, before: Claim | undefined): void {
-  writeQuestion(writer, claim, before);
-  writer.position(claim.position, before?.position);
-  writer.flag(claim.asks);
-  writer.term(claim.released, before?.released);
+export function writeVoteRequest(writer: ItemWriter, request: VoteRequest, before: VoteRequest | undefined): void {
+  writePartitionTerm(writer, request, before);
+  writer.position(request.position, before?.position);
+  writer.flag(request.isPreVote);
+  writer.term(request.released, before?.released);
 }
 
-export function readClaim(reader: ItemReader, before: Claim | undefined): Claim {
+export function readVoteRequest(reader: ItemReader, before: VoteRequest | undefined): VoteRequest {
   return {
-    ...readQuestion(reader, before),
+    ...readPartitionTerm(reader, before),
     position: reader.position(before?.position),
-    asks: reader.flag(),
+    isPreVote: reader.flag(),
     released: someTerm(reader.term(before?.released)),
   };
 }
 
 export function writeVote(writer: ItemWriter, vote: Vote, before: Vote | undefined): void {
-  assert(vote.asked === (vote.inventory === undefined), 'a vote says what the voter has if it is a promise');
-  writeQuestion(writer, vote, before);
+  assert(vote.isPreVote === (vote.inventory === undefined), 'a vote says what the voter has if it is a promise');
+  writePartitionTerm(writer, vote, before);
   if (writer.flag(vote.inventory !== undefined)) writeInventory(writer, vote.inventory as Inventory, before?.inventory);
 }
 
 export function readVote(reader: ItemReader, before: Vote | undefined): Vote {
-  const { partition, term } = readQuestion(reader, before);
+  const { partition, term } = readPartitionTerm(reader, before);
   const inventory = reader.flag() ? readInventory(reader, before?.inventory) : undefined;
-  return { partition, term, asked: inventory === undefined, inventory };
+  return { partition, term, isPreVote: inventory === undefined, inventory };
 }
 
-export function writeRefusal(writer: ItemWriter, refusal: Refusal, before: Refusal | undefined): void {
-  writeQuestion(writer, refusal, before);
+export function writeRefusal(writer: ItemWriter, refusal: VoteRefusal, before: VoteRefusal | undefined): void {
+  writePartitionTerm(writer, refusal, before);
   writer.oneOf(REASONS, refusal.reason, before?.reason);
   writer.term(refusal.promised, before?.promised);
   writer.number(refusal.placement, before?.placement);
   writer.durationMs(refusal.waitMs, before?.waitMs);
 }
 
-export function readRefusal(reader: ItemReader, before: Refusal | undefined): Refusal {
+export function readRefusal(reader: ItemReader, before: VoteRefusal | undefined): VoteRefusal {
   return {
-    ...readQuestion(reader, before),
+    ...readPartitionTerm(reader, before),
     reason: reader.oneOf(REASONS, before?.reason),
     promised: reader.term(before?.promised),
     placement: reader.number(before?.placement),
@@ -81,52 +81,52 @@ export function readRefusal(reader: ItemReader, before: Refusal | undefined): Re
   };
 }
 
-export function writeFrameCommand(writer: ItemWriter, command: FrameCommand, before: FrameCommand | undefined): void {
-  writer.partition(command.partition, before?.partition);
-  writeName(writer, command.name, before?.name);
-  writer.blob(command.reply);
+export function writeFrameRequest(writer: ItemWriter, request: FrameRequest, before: FrameRequest | undefined): void {
+  writer.partition(request.partition, before?.partition);
+  writeRequestId(writer, request.id, before?.id);
+  writer.blob(request.reply);
 }
 
-export function readFrameCommand(reader: ItemReader, before: FrameCommand | undefined): FrameCommand {
+export function readFrameRequest(reader: ItemReader, before: FrameRequest | undefined): FrameRequest {
   const partition = reader.partition(before?.partition);
-  return { partition, name: readName(reader, before?.name), reply: readReply(reader) };
+  return { partition, id: readRequestId(reader, before?.id), reply: readReply(reader) };
 }
 
-export function writeQuestion(writer: ItemWriter, question: Question, before: Question | undefined): void {
-  writer.partition(question.partition, before?.partition);
-  writer.term(question.term, before?.term);
+export function writePartitionTerm(writer: ItemWriter, probe: PartitionTerm, before: PartitionTerm | undefined): void {
+  writer.partition(probe.partition, before?.partition);
+  writer.term(probe.term, before?.term);
 }
 
-export function readQuestion(reader: ItemReader, before: Question | undefined): Question {
+export function readPartitionTerm(reader: ItemReader, before: PartitionTerm | undefined): PartitionTerm {
   return {
     partition: reader.partition(before?.partition),
     term: reader.term(before?.term),
   };
 }
 
-export function writeInquiry(writer: ItemWriter, inquiry: Inquiry, before: Inquiry | undefined): void {
-  writeQuestion(writer, inquiry, before);
-  if (writer.flag(inquiry.from !== undefined)) writer.blob(inquiry.from as Uint8Array);
+export function writeProbe(writer: ItemWriter, probe: ProbeRequest, before: ProbeRequest | undefined): void {
+  writePartitionTerm(writer, probe, before);
+  if (writer.flag(probe.from !== undefined)) writer.blob(probe.from as Uint8Array);
 }
 
-export function readInquiry(reader: ItemReader, before: Inquiry | undefined): Inquiry {
-  const question = readQuestion(reader, before);
-  return { ...question, from: reader.flag() ? reader.blob() : undefined };
+export function readProbe(reader: ItemReader, before: ProbeRequest | undefined): ProbeRequest {
+  const probe = readPartitionTerm(reader, before);
+  return { ...probe, from: reader.flag() ? reader.blob() : undefined };
 }
 
 export function writeOffer(writer: ItemWriter, offer: Offer, before: Offer | undefined): void {
-  writeQuestion(writer, offer, before);
+  writePartitionTerm(writer, offer, before);
   writer.blob(offer.changes);
   if (writer.flag(offer.next !== undefined)) writer.blob(offer.next as Uint8Array);
 }
 
 export function readOffer(reader: ItemReader, before: Offer | undefined): Offer {
-  const question = readQuestion(reader, before);
-  return { ...question, changes: reader.blob(), next: reader.flag() ? reader.blob() : undefined };
+  const probe = readPartitionTerm(reader, before);
+  return { ...probe, changes: reader.blob(), next: reader.flag() ? reader.blob() : undefined };
 }
 
 export function writePiece(writer: ItemWriter, piece: Piece, before: Piece | undefined): void {
-  writeQuestion(writer, piece, before);
+  writePartitionTerm(writer, piece, before);
   writer.blob(piece.changes);
   writer.flag(piece.isFirst);
   writer.flag(piece.inPlace);
@@ -134,40 +134,40 @@ export function writePiece(writer: ItemWriter, piece: Piece, before: Piece | und
 
 export function readPiece(reader: ItemReader, before: Piece | undefined): Piece {
   return {
-    ...readQuestion(reader, before),
+    ...readPartitionTerm(reader, before),
     changes: reader.blob(),
     isFirst: reader.flag(),
     inPlace: reader.flag(),
   };
 }
 
-export function writeJoin(writer: ItemWriter, join: Join, before: Join | undefined): void {
-  writeQuestion(writer, join, before);
-  writer.position(join.since, before?.since);
-  writer.blob(join.changes);
-  writer.number(join.commandsSince, before?.commandsSince);
-  writer.list(join.commands, writeCommand);
+export function writeCatchUp(writer: ItemWriter, catchUp: CatchUp, before: CatchUp | undefined): void {
+  writePartitionTerm(writer, catchUp, before);
+  writer.position(catchUp.since, before?.since);
+  writer.blob(catchUp.changes);
+  writer.number(catchUp.requestsSince, before?.requestsSince);
+  writer.list(catchUp.requests, writeLoggedRequest);
 }
 
-export function readJoin(reader: ItemReader, before: Join | undefined): Join {
+export function readCatchUp(reader: ItemReader, before: CatchUp | undefined): CatchUp {
   return {
-    ...readQuestion(reader, before),
+    ...readPartitionTerm(reader, before),
     since: reader.position(before?.since),
     changes: reader.blob(),
-    commandsSince: reader.number(before?.commandsSince),
-    commands: reader.list(readCommand),
+    requestsSince: reader.number(before?.requestsSince),
+    requests: reader.list(readLoggedRequest),
   };
 }
 
-function writeCommand(writer: ItemWriter, command: NamedCommand, before: NamedCommand | undefined): void {
-  writeName(writer, command.name, before?.name);
-  writer.number(command.stamp, before?.stamp);
-  writer.blob(command.reply);
+function writeLoggedRequest(writer: ItemWriter, request: LoggedRequest, before: LoggedRequest | undefined): void {
+  writeRequestId(writer, request.id, before?.id);
+  writer.number(request.stamp, before?.stamp);
+  writer.blob(request.reply);
 }
 
-function readCommand(reader: ItemReader, before: NamedCommand | undefined): NamedCommand {
-  const name = readName(reader, before?.name);
-  return { name, stamp: reader.number(before?.stamp), reply: readReply(reader) };
+function readLoggedRequest(reader: ItemReader, before: LoggedRequest | undefined): LoggedRequest {
+  const id = readRequestId(reader, before?.id);
+  return { id, stamp: reader.number(before?.stamp), reply: readReply(reader) };
 }
 
 function readReply(reader: ItemReader): KeptReply {
@@ -178,7 +178,7 @@ function readReply(reader: ItemReader): KeptReply {
 
 export function writeHint(writer: ItemWriter, hint: Hint, before: Hint | undefined): void {
   writer.partition(hint.partition, before?.partition);
-  writeName(writer, hint.name, before?.name);
+  writeRequestId(writer, hint.id, before?.id);
   writer.number(hint.stamp, before?.stamp);
   writer.blob(hint.changes);
 }
@@ -186,29 +186,29 @@ export function writeHint(writer: ItemWriter, hint: Hint, before: Hint | undefin
 export function readHint(reader: ItemReader, before: Hint | undefined): Hint {
   return {
     partition: reader.partition(before?.partition),
-    name: readName(reader, before?.name),
+    id: readRequestId(reader, before?.id),
     stamp: reader.number(before?.stamp),
     changes: reader.blob(),
   };
 }
 
 export function writeTaken(writer: ItemWriter, taken: Taken, before: Taken | undefined): void {
-  writeName(writer, taken.name, before?.name);
+  writeRequestId(writer, taken.id, before?.id);
   writer.position(taken.at, before?.at);
 }
 
 export function readTaken(reader: ItemReader, before: Taken | undefined): Taken {
-  return { name: readName(reader, before?.name), at: reader.position(before?.at) };
+  return { id: readRequestId(reader, before?.id), at: reader.position(before?.at) };
 }
 
 /** Three fields. Commands of one node are counted, so the next one mostly says nothing of itself. */
-export function writeName(writer: ItemWriter, name: CommandName, before: CommandName | undefined): void {
-  writer.number(name.node, before?.node);
-  writer.number(name.boot, before?.boot);
-  writer.number(name.count, following(before));
+export function writeRequestId(writer: ItemWriter, id: RequestId, before: RequestId | undefined): void {
+  writer.number(id.node, before?.node);
+  writer.number(id.boot, before?.boot);
+  writer.number(id.count, following(before));
 }
 
-export function readName(reader: ItemReader, before: CommandName | undefined): CommandName {
+export function readRequestId(reader: ItemReader, before: RequestId | undefined): RequestId {
   return {
     node: reader.number(before?.node),
     boot: reader.number(before?.boot),
@@ -216,19 +216,19 @@ export function readName(reader: ItemReader, before: CommandName | undefined): C
   };
 }
 
-function following(before: CommandName | undefined): number {
+function following(before: RequestId | undefined): number {
   return before === undefined || before.count === Number.MAX_SAFE_INTEGER ? 0 : before.count + 1;
 }
 
-export function writeHeld(writer: ItemWriter, held: Held, before: Held | undefined): void {
-  writeQuestion(writer, held, before);
-  writeInventory(writer, held.has, before?.has);
+export function writeProbeReply(writer: ItemWriter, reply: ProbeReply, before: ProbeReply | undefined): void {
+  writePartitionTerm(writer, reply, before);
+  writeInventory(writer, reply.inventory, before?.inventory);
 }
 
-export function readHeld(reader: ItemReader, before: Held | undefined): Held {
+export function readProbeReply(reader: ItemReader, before: ProbeReply | undefined): ProbeReply {
   return {
-    ...readQuestion(reader, before),
-    has: readInventory(reader, before?.has),
+    ...readPartitionTerm(reader, before),
+    inventory: readInventory(reader, before?.inventory),
   };
 }
 
@@ -249,11 +249,11 @@ function readInventory(reader: ItemReader, before: Inventory | undefined): Inven
 }
 
 /** A partition that a node leads no more. */
-export function writeLeft(writer: ItemWriter, partition: number, before: number | undefined): void {
+export function writePartition(writer: ItemWriter, partition: number, before: number | undefined): void {
   writer.partition(partition, before);
 }
 
-export function readLeft(reader: ItemReader, before: number | undefined): number {
+export function readPartition(reader: ItemReader, before: number | undefined): number {
   return reader.partition(before);
 }
 

@@ -3,7 +3,7 @@
  * the next one.
  */
 import type { Changes, Keys } from '../changes.ts';
-import type { KeptReply, NamedCommand } from '../messages.ts';
+import type { KeptReply, LoggedRequest } from '../messages.ts';
 
 /** An item of a list has a few bytes, and takes so many once it is decoded. */
 export const ITEM_BYTES = 100;
@@ -11,15 +11,14 @@ export const ITEM_BYTES = 100;
 interface Item {
   readonly changes?: Changes;
   readonly reply?: KeptReply;
-  readonly commands?: readonly NamedCommand[];
+  readonly requests?: readonly LoggedRequest[];
   readonly inventory?: { readonly tail: Keys } | undefined;
-  readonly has?: { readonly tail: Keys };
 }
 
-export function sizeOf({ changes, commands, inventory, has, reply }: Item): number {
+export function sizeOf({ changes, requests, inventory, reply }: Item): number {
   let bytes = ITEM_BYTES + (changes?.length ?? 0) + (reply?.length ?? 0);
-  if (commands !== undefined) for (const command of commands) bytes += ITEM_BYTES + command.reply.length;
-  return bytes + (inventory?.tail.length ?? 0) + (has?.tail.length ?? 0);
+  if (requests !== undefined) for (const request of requests) bytes += ITEM_BYTES + request.reply.length;
+  return bytes + (inventory?.tail.length ?? 0);
 }
 
 /** At most so many bytes each, but one item at least. */
@@ -39,7 +38,7 @@ function* portions<T extends object>(items: readonly T[], mostBytes: number): Ge
 }
 
 /** The lists of a message together, where they fit; otherwise each by itself. Gives nothing for lists that are all empty. */
-export function* split<T extends { readonly [name in keyof T]: readonly object[] }>(
+export function* splitMessage<T extends { readonly [name in keyof T]: readonly object[] }>(
   lists: T,
   mostBytes: number,
 ): Generator<T> {

@@ -9,42 +9,49 @@
  * 6. An idle leader has no leases, and a node that returns must not depose it. Asked for a vote, the leader sends a frame,
  *    and its followers wait for that frame before they say yes.
  */
-import type { Context } from '../protocol-context.ts';
-import type { Following } from '../follower/follower.ts';
-import type { Incoming } from '../follower/incoming-stream.ts';
-import type { Leading } from '../leader/leader.ts';
+import type { ProtocolContext } from '../protocol-context.ts';
+import type { Follower } from '../follower/follower.ts';
+import type { IncomingStream } from '../follower/incoming-stream.ts';
+import type { Leader } from '../leader/leader.ts';
 import { positionOf } from '../marks.ts';
-import { type Ballot, type Claim, type Reason, type Refusal, STOPPING, type Vote } from '../messages.ts';
+import {
+  type Ballot,
+  type VoteRequest,
+  type RefusalReason,
+  type VoteRefusal,
+  STOPPING,
+  type Vote,
+} from '../messages.ts';
 import { comparePositions } from '../position.ts';
 import type { Replica } from '../replica.ts';
 import { compareTerms, type Term, termAfter } from '../term.ts';
 
 export class Elections {
-  readonly #context: Context;
-  readonly #leading: Leading;
-  readonly #following: Following;
+  readonly #context: ProtocolContext;
+  readonly #leader: Leader;
+  readonly #follower: Follower;
   /** Leaders that another replica has doubted: the lease that they had then, and until when they may renew it. */
-  readonly #doubted = new WeakMap<Incoming, { readonly leaseEndMs: number; readonly untilMs: number }>();
+  readonly #doubted = new WeakMap<IncomingStream, { readonly leaseEndMs: number; readonly untilMs: number }>();
   /** The last claim or question of each partition that came before its placement did. */
-  readonly #early = new Map<number, { readonly from: number; readonly claim: Claim }>();
+  readonly #early = new Map<number, { readonly from: number; readonly startElection: VoteRequest }>();
 
-  constructor(context: Context, leading: Leading, following: Following) {
+  constructor(context: ProtocolContext, leader: Leader, follower: Follower) {
     this.#context = context;
-    this.#leading = leading;
-    this.#following = following;
+    this.#leader = leader;
+    this.#follower = follower;
   }
 
-  take(from: number, ballot: Ballot): void {
-    for (const claim of ballot.claims) this.#judge(from, claim);
-    for (const vote of ballot.votes) this.#count(from, vote);
-    for (const refusal of ballot.refusals) this.#refused(from, refusal);
+  onBallot(from: number, ballot: Ballot): void {
+    for (const request of ballot.voteRequests) this.#onVoteRequest(from, request);
+    for (const vote of ballot.votes) this.#onVote(from, vote);
+    for (const refusal of ballot.refusals) this.#onRefusal(from, refusal);
   }
 
   /** The replica has a new placement. A claim that was too early for it is answered now, as if it had been slow. */
-  placed({ partition, placement }: Replica): void {
+  onPlacement({ partition, placement }: Replica): void {
     const early = this.#early.get(partition);
     this.#early.delete(partition);
-    if (early?.claim.term.placement === placement.number) this.#judge(early.from, early.claim);
+    if (early?.startElection.term.placement === placement.number) this.#onVoteRequest(early.from, early.startElection);
   }
 
   /** `stalledMs`: so long this node stood still. Answers may be waiting to be read. */
@@ -53,169 +60,175 @@ export class Elections {
     this.#context.mayLackLeaders = false;
     for (const replica of this.#context.replicas.values()) {
       const { role } = replica;
-      if (role.state === 'leads' || role.state === 'follows') continue;
+      if (role.kind === 'leader' || role.kind === 'follower') continue;
       this.#context.mayLackLeaders = true;
       if (this.#context.nowMs - stalledMs < role.dueMs) continue;
       const { leaseMs } = this.#context.options;
       const dueMs = this.#context.nowMs + leaseMs * (2 + replica.rank(this.#context.node));
-      replica.role = { state: 'alone', dueMs };
+      replica.role = { kind: 'leaderless', dueMs };
       // A full, quiesced or damaged replica leads only if no other does.
       const { avoided, conditions, isDamaged, node } = this.#context;
       const isUnwanted = conditions.has(node) || avoided.has(node) || isDamaged(replica.partition);
       const isUnfit = replica.majority > 1 && isUnwanted;
       replica.hasYielded = isUnfit && !replica.hasYielded;
-      if (!replica.hasYielded) this.ask(replica);
+      if (!replica.hasYielded) this.startPreVote(replica);
     }
   }
 
   /** Would a majority vote for this node? Also asked while a leader is followed that has fallen silent. */
-  ask(replica: Replica): void {
+  startPreVote(replica: Replica): void {
     const { node, nowMs } = this.#context;
     const waitMs = this.#leaseLeftMs(replica, node);
     if (!this.#isEligible(replica)) return;
     if (waitMs > 0) {
       // Each further replica waits one lease longer, so that two rarely claim at once.
-      const turnMs = this.#context.options.leaseMs * replica.turn(node);
-      if (replica.role.state === 'alone') replica.role.dueMs = nowMs + waitMs + turnMs;
+      const turnMs = this.#context.options.leaseMs * replica.electionOrder(node);
+      if (replica.role.kind === 'leaderless') replica.role.dueMs = nowMs + waitMs + turnMs;
       return;
     }
-    if (replica.electorate === 1) return this.claim(replica, undefined);
+    if (replica.votesNeeded === 1) return this.startElection(replica, undefined);
     const term = this.#nextTerm(replica);
-    replica.poll = { term, votes: new Set([node]) };
-    this.#send(replica, term, true, undefined);
+    replica.preVote = { term, votes: new Set([node]) };
+    this.#requestVotes(replica, term, true, undefined);
   }
 
   /** `released`: the leader of this term has stopped, and wants this node to lead. */
-  claim(replica: Replica, released: Term | undefined): void {
+  startElection(replica: Replica, released: Term | undefined): void {
     const { leaseMs } = this.#context.options;
-    replica.poll = undefined;
+    replica.preVote = undefined;
     if (!this.#isEligible(replica)) return;
     const term = this.#nextTerm(replica);
-    this.#following.promise(replica, term);
+    this.#follower.promise(replica, term);
     const dueMs = this.#context.nowMs + this.#context.electionMs(replica) + leaseMs * replica.rank(this.#context.node);
-    replica.role = { state: 'claims', term, votes: new Map(), dueMs };
-    this.#send(replica, term, false, released);
+    replica.role = { kind: 'candidate', term, votes: new Map(), dueMs };
+    this.#requestVotes(replica, term, false, released);
   }
 
-  #send(replica: Replica, term: Term, asks: boolean, released: Term | undefined): void {
+  #requestVotes(replica: Replica, term: Term, isPreVote: boolean, released: Term | undefined): void {
     const { node, outbox } = this.#context;
-    const claim: Claim = { partition: replica.partition, term, position: positionOf(replica.copy), asks, released };
+    const request: VoteRequest = {
+      partition: replica.partition,
+      term,
+      position: positionOf(replica.copy),
+      isPreVote,
+      released,
+    };
     for (const { node: other, counts } of replica.placement.replicas)
-      if (counts && other !== node) outbox.claim(other, claim);
+      if (counts && other !== node) outbox.requestVote(other, request);
     // Its own vote counts when its own promise is durable.
-    if (!asks) outbox.vote(node, this.#voteFor(replica, claim));
+    if (!isPreVote) outbox.vote(node, this.#voteFor(replica, request));
   }
 
-  #judge(from: number, claim: Claim): void {
+  #onVoteRequest(from: number, request: VoteRequest): void {
     const { outbox, probe, replicas } = this.#context;
-    const { partition, term, asks } = claim;
+    const { partition, term, isPreVote } = request;
     const replica = replicas.get(partition);
-    if (!asks) replica?.heard(term);
-    const loyalMs = asks && replica?.placement.number === term.placement ? this.#awaitLeader(replica, from) : 0;
-    const reason = loyalMs > 0 ? 'lease' : this.#objection(from, claim, replica);
+    if (!isPreVote) replica?.observeTerm(term);
+    const stickyMs = isPreVote && replica?.placement.number === term.placement ? this.#stickinessMs(replica, from) : 0;
+    const reason = stickyMs > 0 ? 'lease' : this.#refusalReason(from, request, replica);
     if (replica !== undefined && reason === undefined) {
-      if (!asks) this.#following.promise(replica, term);
-      outbox.vote(from, this.#voteFor(replica, claim));
+      if (!isPreVote) this.#follower.promise(replica, term);
+      outbox.vote(from, this.#voteFor(replica, request));
       return;
     }
-    const refusal: Refusal = {
+    const refusal: VoteRefusal = {
       partition,
       term,
       reason: reason ?? 'cannot',
       promised: replica?.promised ?? term,
       placement: replica?.placement.number ?? 0,
-      waitMs: replica === undefined ? 0 : Math.max(loyalMs, this.#leaseLeftMs(replica, from)),
+      waitMs: replica === undefined ? 0 : Math.max(stickyMs, this.#leaseLeftMs(replica, from)),
     };
     outbox.refuse(from, refusal);
-    if (term.placement > refusal.placement) this.#early.set(partition, { from, claim });
+    if (term.placement > refusal.placement) this.#early.set(partition, { from, startElection: request });
     if (replica === undefined || reason !== 'ahead') return;
     probe.reached('leader: a voter was ahead');
-    if (replica.role.state === 'alone') replica.role.dueMs = this.#context.nowMs;
+    if (replica.role.kind === 'leaderless') replica.role.dueMs = this.#context.nowMs;
     // Its leader may be gone without a word, and the claimant cannot take over.
-    else if (replica.role.state === 'follows') this.ask(replica);
+    else if (replica.role.kind === 'follower') this.startPreVote(replica);
   }
 
   /** Rule 6: how much longer the present leader has to show that it leads. */
-  #awaitLeader({ poll, role }: Replica, claimant: number): number {
-    const { flaws, nowMs, options, patience } = this.#context;
+  #stickinessMs({ preVote, role }: Replica, candidate: number): number {
+    const { flaws, nowMs, options, timeouts } = this.#context;
     if (flaws.leaseIgnored) return 0;
-    if (role.state === 'leads') {
+    if (role.kind === 'leader') {
       // If no majority acknowledges the frame, the leader steps down.
-      if (role.led.waits.length === 0) this.#leading.wait(role.led, this.#leading.confirm(role.led), () => {});
+      if (role.state.waits.length === 0) this.#leader.wait(role.state, this.#leader.confirm(role.state), () => {});
       return options.leaseMs;
     }
-    if (role.state !== 'follows' || role.incoming.from === claimant || poll !== undefined) return 0;
+    if (role.kind !== 'follower' || role.incoming.from === candidate || preVote !== undefined) return 0;
     const { leaseEndMs } = role.incoming;
     if (nowMs < leaseEndMs) return leaseEndMs - nowMs;
     let doubt = this.#doubted.get(role.incoming);
-    if (doubt?.leaseEndMs !== leaseEndMs) doubt = { leaseEndMs, untilMs: nowMs + options.leaseMs + patience.extraMs };
+    if (doubt?.leaseEndMs !== leaseEndMs) doubt = { leaseEndMs, untilMs: nowMs + options.leaseMs + timeouts.extraMs };
     this.#doubted.set(role.incoming, doubt);
     return Math.max(doubt.untilMs - nowMs, 0);
   }
 
   /** Why this node does not vote for a claim. */
-  #objection(from: number, claim: Claim, replica: Replica | undefined): Reason | undefined {
+  #refusalReason(from: number, request: VoteRequest, replica: Replica | undefined): RefusalReason | undefined {
     const { flaws, node } = this.#context;
-    if (replica === undefined || replica.placement.number !== claim.term.placement) return 'placement';
+    if (replica === undefined || replica.placement.number !== request.term.placement) return 'placement';
     const { state } = replica.copy;
     const isPair = replica.placement.replicas.filter(({ counts }) => counts).length === 2;
     if (!replica.counts(node) || (state === 'empty' && !isPair && !flaws.lostDiskVotes)) return 'cannot';
     if (replica.placement.isUnanimous === true && state === 'empty') return 'cannot';
-    if (compareTerms(claim.term, replica.promised) <= 0) return 'term';
-    const isReleased = claim.released !== undefined && compareTerms(claim.released, replica.promised) === 0;
+    if (compareTerms(request.term, replica.promised) <= 0) return 'term';
+    const isReleased = request.released !== undefined && compareTerms(request.released, replica.promised) === 0;
     if (!isReleased && this.#leaseLeftMs(replica, from) > 0) return 'lease';
     if (isPair && state === 'damaged' && replica.placement.isUnanimous !== true) return undefined;
-    if (comparePositions(claim.position, positionOf(replica.copy)) < 0 && !flaws.worseCopyLeads) return 'ahead';
+    if (comparePositions(request.position, positionOf(replica.copy)) < 0 && !flaws.worseCopyLeads) return 'ahead';
     return undefined;
   }
 
-  #voteFor(replica: Replica, { partition, term, asks }: Claim): Vote {
-    return { partition, term, asked: asks, inventory: asks ? undefined : this.#following.inventoryOf(replica) };
+  #voteFor(replica: Replica, { partition, term, isPreVote }: VoteRequest): Vote {
+    return { partition, term, isPreVote, inventory: isPreVote ? undefined : this.#follower.inventoryOf(replica) };
   }
 
-  #count(from: number, { partition, term, asked, inventory }: Vote): void {
+  #onVote(from: number, { partition, term, isPreVote, inventory }: Vote): void {
     const replica = this.#context.replicas.get(partition);
     if (replica === undefined) return;
-    const { poll, role } = replica;
-    if (asked) {
-      if (poll === undefined || compareTerms(poll.term, term) !== 0) return;
-      poll.votes.add(from);
-      if (poll.votes.size >= replica.electorate) this.claim(replica, undefined);
+    const { preVote, role } = replica;
+    if (isPreVote) {
+      if (preVote === undefined || compareTerms(preVote.term, term) !== 0) return;
+      preVote.votes.add(from);
+      if (preVote.votes.size >= replica.votesNeeded) this.startElection(replica, undefined);
       return;
     }
-    if (inventory === undefined || role.state !== 'claims' || compareTerms(role.term, term) !== 0) return;
+    if (inventory === undefined || role.kind !== 'candidate' || compareTerms(role.term, term) !== 0) return;
     role.votes.set(from, inventory);
-    if (role.votes.size >= replica.electorate && role.votes.has(this.#context.node)) {
-      this.#leading.begin(replica, term, role.votes);
+    if (role.votes.size >= replica.votesNeeded && role.votes.has(this.#context.node)) {
+      this.#leader.becomeLeader(replica, term, role.votes);
     }
   }
 
-  #refused(from: number, { partition, term, reason, promised, placement, waitMs }: Refusal): void {
+  #onRefusal(from: number, { partition, term, reason, promised, placement, waitMs }: VoteRefusal): void {
     const { nowMs, options, outbox, replicas } = this.#context;
     const replica = replicas.get(partition);
     if (replica === undefined) return;
     if (reason === 'placement' || placement > replica.placement.number) {
       outbox.notify({ type: 'placement', partition, node: from });
     }
-    replica.heard(promised);
+    replica.observeTerm(promised);
     const { role } = replica;
-    const asked = role.state === 'claims' ? role.term : replica.poll?.term;
-    if (role.state === 'leads' || role.state === 'follows') return;
-    if (asked === undefined || compareTerms(asked, term) !== 0) return;
+    const pending = role.kind === 'candidate' ? role.term : replica.preVote?.term;
+    if (role.kind === 'leader' || role.kind === 'follower') return;
+    if (pending === undefined || compareTerms(pending, term) !== 0) return;
     // Each in the order of preference waits a little longer, so that two rarely claim at once.
-    const turnMs = (options.leaseMs / 4) * (1 + replica.rank(this.#context.node)) + this.#context.patience.extraMs / 2;
+    const turnMs = (options.leaseMs / 4) * (1 + replica.rank(this.#context.node)) + this.#context.timeouts.extraMs / 2;
     if (reason === 'lease') role.dueMs = Math.min(role.dueMs, nowMs + waitMs + 1);
     // A voter that lacks the placement answers when it has it. A new claim would make that vote worthless.
     else if (reason === 'term') role.dueMs = Math.min(role.dueMs, nowMs + turnMs);
   }
 
   /** How long a leader other than this claimant may still count on this node. */
-  #leaseLeftMs({ lease, role }: Replica, claimant: number): number {
+  #leaseLeftMs({ lease, role }: Replica, candidate: number): number {
     const { flaws, graceEndMs, nowMs, options } = this.#context;
     if (flaws.leaseIgnored) return 0;
     // A leader that is asked while a majority follows it goes on leading.
-    const ownMs = role.state === 'leads' ? Math.min(this.#leading.leaseEndMs(role.led) - nowMs, options.leaseMs) : 0;
-    const leaseMs = lease === undefined || lease.from === claimant ? 0 : lease.leaseEndMs - nowMs;
+    const ownMs = role.kind === 'leader' ? Math.min(this.#leader.leaseEndMs(role.state) - nowMs, options.leaseMs) : 0;
+    const leaseMs = lease === undefined || lease.from === candidate ? 0 : lease.leaseEndMs - nowMs;
     return Math.max(ownMs, leaseMs, graceEndMs - nowMs, 0);
   }
 
@@ -226,7 +239,7 @@ export class Elections {
     return isWhole && placement.replicas.some((replica) => replica.node === node && replica.counts);
   }
 
-  #nextTerm({ highest, placement }: Replica): Term {
-    return termAfter(highest, placement.number, this.#context.node);
+  #nextTerm({ highestSeen, placement }: Replica): Term {
+    return termAfter(highestSeen, placement.number, this.#context.node);
   }
 }

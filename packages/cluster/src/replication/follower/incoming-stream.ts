@@ -4,8 +4,8 @@
 import { PartitionMap } from '../../ring/partition-map.ts';
 import type { Backlog } from '../backlog.ts';
 import type { StreamMark, StreamName } from '../marks.ts';
-import type { Ack, Inventory, Offer, Question } from '../messages.ts';
-import { split } from '../codec/message-size.ts';
+import type { Ack, Inventory, Offer, PartitionTerm } from '../messages.ts';
+import { splitMessage } from '../codec/message-size.ts';
 import type { Term } from '../term.ts';
 
 interface Due {
@@ -14,19 +14,19 @@ interface Due {
   readonly echoMs: number;
 }
 
-export class Incoming {
+export class IncomingStream {
   readonly from: number;
   readonly mark: StreamMark;
   /** Until then, by this node's clock, the leader may count on its vote. */
   leaseEndMs = 0;
   /** Partitions of this stream that are not followed: every acknowledgement names them, until the leader has drawn the consequence. */
-  readonly apart: Set<number> = new Set();
+  readonly rejected: Set<number> = new Set();
   /** The backlogs of the replicas that follow this stream and have joined it. `Replica.role` keeps it up to date. */
-  readonly joined: PartitionMap<Backlog> = new PartitionMap();
+  readonly replicating: PartitionMap<Backlog> = new PartitionMap();
   #echoMs = 0;
   readonly #due: Due[] = [];
   readonly #offers: { readonly batch: number; readonly offer: Offer }[] = [];
-  readonly #inventories: { batch: number; partition: number; term: Term; has: Inventory }[] = [];
+  readonly #inventories: { batch: number; partition: number; term: Term; inventory: Inventory }[] = [];
 
   constructor(from: number, name: StreamName) {
     this.from = from;
@@ -34,18 +34,18 @@ export class Incoming {
   }
 
   /** A frame is to be acknowledged when this batch is durable. */
-  owe(batch: number, number: number, echoMs: number): void {
+  scheduleAck(batch: number, number: number, echoMs: number): void {
     this.#due.push({ batch, number, echoMs });
     this.#echoMs = echoMs;
   }
 
   /** The last frame is to be acknowledged once more. */
-  oweAgain(batch: number): void {
-    this.owe(batch, this.mark.number, this.#echoMs);
+  repeatAck(batch: number): void {
+    this.scheduleAck(batch, this.mark.number, this.#echoMs);
   }
 
-  reportInventory(batch: number, partition: number, term: Term, has: Inventory): void {
-    this.#inventories.push({ batch, partition, term, has });
+  reportInventory(batch: number, partition: number, term: Term, inventory: Inventory): void {
+    this.#inventories.push({ batch, partition, term, inventory });
   }
 
   reportOffer(batch: number, offer: Offer): void {
@@ -56,26 +56,30 @@ export class Incoming {
   acks(durable: number, promisedIn: (partition: number) => Term, mostBytes: number, condition: number): Ack[] {
     const last = takeUntil(this.#due, durable).at(-1);
     if (last === undefined) return [];
-    const apart: Question[] = [];
-    for (const partition of this.apart) apart.push({ partition, term: promisedIn(partition) });
+    const rejected: PartitionTerm[] = [];
+    for (const partition of this.rejected) rejected.push({ partition, term: promisedIn(partition) });
     const { number, echoMs } = last;
     const ack: Ack = {
       type: 'ack',
       stream: this.mark.name,
       number,
       echoMs,
-      apart,
+      rejected,
       inventories: [],
       offers: [],
       condition,
     };
     if (this.#inventories.length + this.#offers.length === 0) return [ack];
     const reports = {
-      inventories: takeUntil(this.#inventories, durable).map(({ partition, term, has }) => ({ partition, term, has })),
+      inventories: takeUntil(this.#inventories, durable).map(({ partition, term, inventory }) => ({
+        partition,
+        term,
+        inventory,
+      })),
       offers: takeUntil(this.#offers, durable).map(({ offer }) => offer),
     };
     if (reports.inventories.length === 0 && reports.offers.length === 0) return [ack];
-    const parts = [...split(reports, mostBytes)];
+    const parts = [...splitMessage(reports, mostBytes)];
     return parts.map((part) => ({ ...ack, ...part }));
   }
 }

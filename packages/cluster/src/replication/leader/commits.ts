@@ -9,16 +9,16 @@
  */
 import { assert } from '@torc/base/assert';
 import type { Flaws } from '../flaws.ts';
-import type { Led } from './leader-state.ts';
-import type { Outgoing } from './outgoing-stream.ts';
+import type { LeaderState } from './leader-state.ts';
+import type { OutgoingStream } from './outgoing-stream.ts';
 
 export class Group {
   readonly key: string;
-  readonly followers: readonly Outgoing[];
+  readonly followers: readonly OutgoingStream[];
   readonly majority: number;
-  readonly partitions: Set<Led> = new Set();
+  readonly partitions: Set<LeaderState> = new Set();
   /** Those of them for which the next commit matters. */
-  readonly busy: Set<Led> = new Set();
+  readonly busy: Set<LeaderState> = new Set();
   committed = 0;
   /** When `committed` last rose. */
   advancedMs = 0;
@@ -26,7 +26,7 @@ export class Group {
   /** At this time or later a majority promised to vote for nobody else. */
   confirmedMs: number = Number.NEGATIVE_INFINITY;
 
-  constructor(key: string, followers: readonly Outgoing[], majority: number) {
+  constructor(key: string, followers: readonly OutgoingStream[], majority: number) {
     this.key = key;
     this.followers = followers;
     this.majority = majority;
@@ -71,44 +71,44 @@ export class Commits {
   }
 
   /** Puts a partition where it belongs after the followers that are level there changed. */
-  regroup(led: Led, streams: Iterable<Outgoing>, ownSynced: number): void {
-    const { replica } = led;
-    const { countsBeforeJoin = false, countsRemoved = false } = this.#flaws;
+  regroup(state: LeaderState, streams: Iterable<OutgoingStream>, ownSynced: number): void {
+    const { replica } = state;
+    const { countsBeforeCatchUp = false, countsRemoved = false } = this.#flaws;
     // A node whose replica was dropped still acknowledges the frames of other partitions.
-    const level = [...streams].filter((stream) =>
+    const caughtUp = [...streams].filter((stream) =>
       replica.counts(stream.to)
-        ? countsBeforeJoin || stream.isLevel(replica.partition)
+        ? countsBeforeCatchUp || stream.isCaughtUp(replica.partition)
         : countsRemoved && !replica.holds(stream.to),
     );
-    level.sort((a, b) => a.to - b.to);
-    const key = `${replica.majority}:${level.map(({ to, name }) => `${to}.${name.count}`).join()}`;
-    if (led.group?.key === key) return;
-    this.remove(led);
+    caughtUp.sort((a, b) => a.to - b.to);
+    const key = `${replica.majority}:${caughtUp.map(({ to, name }) => `${to}.${name.count}`).join()}`;
+    if (state.group?.key === key) return;
+    this.remove(state);
     let group = this.#groups.get(key);
     if (group === undefined) {
-      group = new Group(key, level, replica.majority);
+      group = new Group(key, caughtUp, replica.majority);
       group.committed = group.count(ownSynced);
       this.#groups.set(key, group);
     }
-    group.partitions.add(led);
-    if (led.isBusy) group.busy.add(led);
-    group.touched = Math.max(group.touched, led.touched);
-    led.group = group;
+    group.partitions.add(state);
+    if (state.isBusy) group.busy.add(state);
+    group.touched = Math.max(group.touched, state.touched);
+    state.group = group;
   }
 
-  remove(led: Led): void {
-    const { group } = led;
+  remove(state: LeaderState): void {
+    const { group } = state;
     if (group === undefined) return;
-    group.partitions.delete(led);
-    group.busy.delete(led);
+    group.partitions.delete(state);
+    group.busy.delete(state);
     if (group.partitions.size === 0) this.#groups.delete(group.key);
-    led.group = undefined;
-    if (led.touched < group.touched) return;
+    state.group = undefined;
+    if (state.touched < group.touched) return;
     // Its last write must not hold up `upTo`: the others may be idle, and would never notice a silent follower.
     group.touched = 0;
     for (const { touched } of group.partitions) {
       group.touched = Math.max(group.touched, touched);
-      if (touched === led.touched) break;
+      if (touched === state.touched) break;
     }
   }
 
@@ -142,7 +142,7 @@ export class Commits {
 }
 
 /** Whether a frame of this partition is on the disks of a majority. */
-export function isCommitted({ first, group }: Led, number: number): boolean {
+export function isCommitted({ first, group }: LeaderState, number: number): boolean {
   assert(group !== undefined, 'a partition that is led is in a group');
   return group.committed >= Math.max(first, number);
 }

@@ -12,7 +12,7 @@ export interface Wait {
   readonly token: number | (() => void);
 }
 
-export class Led {
+export class LeaderState {
   readonly replica: Replica;
   /** Of the replica; at hand here, since each write needs them. */
   readonly partition: number;

@@ -9,7 +9,7 @@ import { PartitionMap } from '../../ring/partition-map.ts';
 import type { ChangeRange, Comparison, Keys } from '../changes.ts';
 import { EntriesWriter } from '../codec/entries.ts';
 import type { StreamName } from '../marks.ts';
-import type { Frame, FrameCommand, Inquiry, Inventory, Join, Piece, Question } from '../messages.ts';
+import type { Frame, FrameRequest, ProbeRequest, Inventory, CatchUp, Piece, PartitionTerm } from '../messages.ts';
 import { ITEM_BYTES, sizeOf } from '../codec/message-size.ts';
 import type { Term } from '../term.ts';
 
@@ -19,13 +19,13 @@ export interface Remainder {
   readonly comparison: Comparison | undefined;
 }
 
-export type Stage =
-  | { readonly at: 'unknown'; readonly fromMs: number }
-  | { readonly at: 'asked' }
+export type Progress =
+  | { readonly phase: 'needs-probe'; readonly fromMs: number }
+  | { readonly phase: 'probing' }
   /** An old copy: the leader gathers what it lacks of it, page by page. */
   | {
-      readonly at: 'offers';
-      readonly has: Inventory;
+      readonly phase: 'gathering';
+      readonly inventory: Inventory;
       /** Where the next page begins. */
       readonly from: Uint8Array;
       /** Of the frame that asks for it; 0: none does yet. */
@@ -34,23 +34,23 @@ export type Stage =
       readonly againMs: number;
     }
   | {
-      readonly at: 'known';
-      readonly has: Inventory;
+      readonly phase: 'catching-up';
+      readonly inventory: Inventory;
       /** The leader has all that an old copy had. */
       readonly isGathered?: boolean;
       /** It has to be copied: the last frame here when that was found, and until when a majority without the follower may still get it. */
       readonly copy?: { readonly touched: number; readonly untilMs: number };
     }
   | {
-      readonly at: 'tables';
+      readonly phase: 'sending-tables';
       /** Of the first piece. */
       readonly number: number;
       readonly inPlace: boolean;
       /** Undefined until that piece is acknowledged. */
-      readonly transferring: { look(): Remainder | 'failed' | undefined } | undefined;
+      readonly tracker: { poll(): Remainder | 'failed' | undefined } | undefined;
     }
   | {
-      readonly at: 'copied';
+      readonly phase: 'sending-pieces';
       /** Keys that were not known to be committed when it began: their records are sent once more, before the pieces. */
       readonly tail: Keys[];
       /** Says which ranges the pieces have. Undefined: it begins when the follower takes this partition's changes. */
@@ -64,14 +64,14 @@ export type Stage =
       /** Of the last piece: the next one waits until that is acknowledged. */
       readonly number: number;
     }
-  | { readonly at: 'joined'; readonly number: number };
+  | { readonly phase: 'replicating'; readonly number: number };
 
 /** `merge`: the leader takes what only the follower has, before it replaces the follower's copy. */
 export type Repair = 'merge' | 'replace';
 
 const NONE: readonly never[] = [];
 
-export class Outgoing {
+export class OutgoingStream {
   readonly to: number;
   readonly name: StreamName;
   acked = 0;
@@ -87,23 +87,23 @@ export class Outgoing {
   readonly byRecords: Set<number> = new Set();
   /** A newer stream has taken its place, or its connection is gone. */
   isOver = false;
-  readonly #stages = new Map<number, Stage>();
+  readonly #progress = new Map<number, Progress>();
   /** Partitions that are not joined yet. */
-  readonly #unfinished = new Set<number>();
+  readonly #lagging = new Set<number>();
   /** Partitions whose join is not acknowledged yet. */
-  readonly #joining = new Set<number>();
+  readonly #unconfirmed = new Set<number>();
   readonly #carried = new PartitionMap<boolean>();
-  saidCommitted = 0;
-  #saidHorizon = 0;
+  sentCommit = 0;
+  #sentHorizon = 0;
   /** Of what has gathered since the last frame. */
   #sizeBytes = 0;
   readonly #entries = new EntriesWriter();
-  #commands: FrameCommand[] = [];
-  #questions: Inquiry[] = [];
+  #requests: FrameRequest[] = [];
+  #probes: ProbeRequest[] = [];
   #pieces: Piece[] = [];
-  #joins: Join[] = [];
+  #catchUps: CatchUp[] = [];
   readonly #left: number[] = [];
-  readonly #yours: Question[] = [];
+  readonly #handOvers: PartitionTerm[] = [];
   #settled: number[] = [];
 
   constructor(to: number, name: StreamName) {
@@ -112,58 +112,58 @@ export class Outgoing {
   }
 
   get partitions(): Iterable<number> {
-    return this.#stages.keys();
+    return this.#progress.keys();
   }
 
-  get unfinished(): readonly number[] {
-    return this.#unfinished.size === 0 ? NONE : [...this.#unfinished];
+  get lagging(): readonly number[] {
+    return this.#lagging.size === 0 ? NONE : [...this.#lagging];
   }
 
-  stageOf(partition: number): Stage | undefined {
-    return this.#stages.get(partition);
+  progressOf(partition: number): Progress | undefined {
+    return this.#progress.get(partition);
   }
 
-  enter(partition: number, stage: Stage): void {
-    this.#stages.set(partition, stage);
-    this.#carried.set(partition, stage.at === 'joined' || stage.at === 'copied');
-    if (stage.at === 'joined') {
-      this.#unfinished.delete(partition);
-      this.#joining.add(partition);
+  setProgress(partition: number, progress: Progress): void {
+    this.#progress.set(partition, progress);
+    this.#carried.set(partition, progress.phase === 'replicating' || progress.phase === 'sending-pieces');
+    if (progress.phase === 'replicating') {
+      this.#lagging.delete(partition);
+      this.#unconfirmed.add(partition);
     } else {
-      this.#joining.delete(partition);
-      this.#unfinished.add(partition);
+      this.#unconfirmed.delete(partition);
+      this.#lagging.add(partition);
     }
   }
 
   /** The partition begins anew, as one of `diverged`. False: it is not level, so its copy is being mended anyway. */
   diverge(partition: number, repair: Repair): boolean {
-    if (!this.isLevel(partition)) return false;
+    if (!this.isCaughtUp(partition)) return false;
     this.diverged.set(partition, repair);
-    this.enter(partition, { at: 'unknown', fromMs: 0 });
+    this.setProgress(partition, { phase: 'needs-probe', fromMs: 0 });
     return true;
   }
 
   /** The partition is led no more. False: it never was on this stream. */
   leave(partition: number): boolean {
-    this.#unfinished.delete(partition);
-    this.#joining.delete(partition);
+    this.#lagging.delete(partition);
+    this.#unconfirmed.delete(partition);
     this.#carried.set(partition, false);
     this.diverged.delete(partition);
     this.byRecords.delete(partition);
     const isOf = (item: { readonly partition: number }): boolean => item.partition !== partition;
     this.#entries.remove(partition);
-    this.#commands = this.#commands.filter(isOf);
-    this.#questions = this.#questions.filter(isOf);
+    this.#requests = this.#requests.filter(isOf);
+    this.#probes = this.#probes.filter(isOf);
     this.#pieces = this.#pieces.filter(isOf);
-    this.#joins = this.#joins.filter(isOf);
+    this.#catchUps = this.#catchUps.filter(isOf);
     this.#settled = this.#settled.filter((settled) => settled !== partition);
-    return this.#stages.delete(partition);
+    return this.#progress.delete(partition);
   }
 
   /** Whether what it acknowledges counts in this partition. */
-  isLevel(partition: number): boolean {
-    const stage = this.#stages.get(partition);
-    return stage?.at === 'joined' && stage.number <= this.acked;
+  isCaughtUp(partition: number): boolean {
+    const progress = this.#progress.get(partition);
+    return progress?.phase === 'replicating' && progress.number <= this.acked;
   }
 
   /** Whether changes of this partition travel on it. */
@@ -175,22 +175,22 @@ export class Outgoing {
   ack(number: number, sentMs: number): readonly number[] {
     this.acked = Math.max(this.acked, number);
     this.ackedSentMs = Math.max(this.ackedSentMs, sentMs);
-    if (this.#joining.size === 0) return NONE;
-    const level = [...this.#joining].filter((partition) => this.isLevel(partition));
-    for (const partition of level) this.#joining.delete(partition);
-    return level;
+    if (this.#unconfirmed.size === 0) return NONE;
+    const caughtUp = [...this.#unconfirmed].filter((partition) => this.isCaughtUp(partition));
+    for (const partition of caughtUp) this.#unconfirmed.delete(partition);
+    return caughtUp;
   }
 
   get sizeBytes(): number {
     return this.#sizeBytes;
   }
 
-  addEntry(partition: number, changes: ChangeRange, command?: FrameCommand): void {
+  addEntry(partition: number, changes: ChangeRange, request?: FrameRequest): void {
     this.#sizeBytes += ITEM_BYTES + changes.end - changes.start;
     this.#entries.add(partition, changes);
-    if (command === undefined) return;
-    this.#sizeBytes += ITEM_BYTES + command.reply.length;
-    this.#commands.push(command);
+    if (request === undefined) return;
+    this.#sizeBytes += ITEM_BYTES + request.reply.length;
+    this.#requests.push(request);
   }
 
   /** The turn's last frame has left. Its bytes stay as they are until the next entry. */
@@ -198,8 +198,8 @@ export class Outgoing {
     this.#entries.rewind();
   }
 
-  addQuestion(question: Inquiry): void {
-    this.#questions.push(question);
+  addProbe(probe: ProbeRequest): void {
+    this.#probes.push(probe);
   }
 
   addPiece(piece: Piece): void {
@@ -207,9 +207,9 @@ export class Outgoing {
     this.#pieces.push(piece);
   }
 
-  addJoin(join: Join): void {
-    this.#sizeBytes += sizeOf(join);
-    this.#joins.push(join);
+  addCatchUp(catchUp: CatchUp): void {
+    this.#sizeBytes += sizeOf(catchUp);
+    this.#catchUps.push(catchUp);
   }
 
   /** Everything that the old copy at the other end had is committed. */
@@ -220,13 +220,13 @@ export class Outgoing {
   /** This node leads the partition no more; the receiver shall, where it is said so. */
   addLeft(partition: number, handedOver: Term | undefined): void {
     if (handedOver === undefined) this.#left.push(partition);
-    else this.#yours.push({ partition, term: handedOver });
+    else this.#handOvers.push({ partition, term: handedOver });
   }
 
   /** What has gathered since the last frame; undefined: nothing. */
   frame(head: Pick<Frame, 'number' | 'committed' | 'sentMs' | 'stamp' | 'horizon'>): Frame | undefined {
-    const notes = this.#questions.length + this.#left.length + this.#yours.length + this.#settled.length;
-    const carried = this.#pieces.length + this.#joins.length;
+    const notes = this.#probes.length + this.#left.length + this.#handOvers.length + this.#settled.length;
+    const carried = this.#pieces.length + this.#catchUps.length;
     if (!this.isWanted && this.#entries.isEmpty && notes + carried === 0) return undefined;
     const frame: Frame = {
       type: 'frame',
@@ -237,20 +237,20 @@ export class Outgoing {
       stamp: head.stamp,
       left: drain(this.#left),
       entries: this.#entries.take(),
-      questions: drain(this.#questions),
+      probes: drain(this.#probes),
       pieces: drain(this.#pieces),
-      joins: drain(this.#joins),
-      yours: drain(this.#yours),
-      horizon: head.horizon > this.#saidHorizon ? head.horizon : 0,
+      catchUps: drain(this.#catchUps),
+      handOvers: drain(this.#handOvers),
+      horizon: head.horizon > this.#sentHorizon ? head.horizon : 0,
       settled: drain(this.#settled),
-      commands: drain(this.#commands),
+      requests: drain(this.#requests),
       receipt: undefined,
     };
     this.isWanted = false;
     this.sentMs = head.sentMs;
     this.#sizeBytes = 0;
-    this.saidCommitted = head.committed;
-    this.#saidHorizon = head.horizon;
+    this.sentCommit = head.committed;
+    this.#sentHorizon = head.horizon;
     return frame;
   }
 }

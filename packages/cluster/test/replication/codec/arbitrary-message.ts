@@ -4,19 +4,19 @@ import { pack } from '../../../src/replication/codec/entries.ts';
 import type {
   Ack,
   Ballot,
-  Claim,
-  CommandName,
+  VoteRequest,
+  RequestId,
   Frame,
   Hint,
   HintMessage,
-  Inquiry,
+  ProbeRequest,
   Inventory,
-  Join,
+  CatchUp,
   Message,
   Offer,
   Piece,
-  Question,
-  Refusal,
+  PartitionTerm,
+  VoteRefusal,
   Taken,
   Vote,
 } from '../../../src/replication/messages.ts';
@@ -56,13 +56,13 @@ const inventory: fc.Arbitrary<Inventory> = record({
   base: number,
 });
 
-const claim: fc.Arbitrary<Claim> = record({ partition, term, position, asks: fc.boolean(), released });
+const request: fc.Arbitrary<VoteRequest> = record({ partition, term, position, isPreVote: fc.boolean(), released });
 
 const vote: fc.Arbitrary<Vote> = record({ partition, term, inventory: fc.option(inventory, { nil: undefined }) }).map(
-  (drawn) => ({ ...drawn, asked: drawn.inventory === undefined }),
+  (drawn) => ({ ...drawn, isPreVote: drawn.inventory === undefined }),
 );
 
-const refusal: fc.Arbitrary<Refusal> = record({
+const refusal: fc.Arbitrary<VoteRefusal> = record({
   partition,
   term,
   reason: fc.constantFrom('term', 'ahead', 'lease', 'placement', 'cannot'),
@@ -71,22 +71,22 @@ const refusal: fc.Arbitrary<Refusal> = record({
   waitMs: timeMs,
 });
 
-const question: fc.Arbitrary<Question> = record({ partition, term });
+const partitionTerm: fc.Arbitrary<PartitionTerm> = record({ partition, term });
 const someBytes: fc.Arbitrary<Uint8Array | undefined> = fc.option(bytes, { nil: undefined });
-const inquiry: fc.Arbitrary<Inquiry> = record({ partition, term, from: someBytes });
+const probe: fc.Arbitrary<ProbeRequest> = record({ partition, term, from: someBytes });
 const offer: fc.Arbitrary<Offer> = record({ partition, term, changes: bytes, next: someBytes });
-const name: fc.Arbitrary<CommandName> = record({ node: number, boot: number, count: number });
+const id: fc.Arbitrary<RequestId> = record({ node: number, boot: number, count: number });
 const entries = fc.array(record({ partition: fc.nat(), changes: bytes })).map(pack);
-const join: fc.Arbitrary<Join> = record({
+const catchUp: fc.Arbitrary<CatchUp> = record({
   partition,
   term,
   since: position,
   changes: bytes,
-  commands: fc.array(record({ name, stamp: number, reply: bytes }), { maxLength: 5 }),
-  commandsSince: number,
+  requests: fc.array(record({ id, stamp: number, reply: bytes }), { maxLength: 5 }),
+  requestsSince: number,
 });
-const hint: fc.Arbitrary<Hint> = record({ name, partition, stamp: number, changes: bytes });
-const taken: fc.Arbitrary<Taken> = record({ name, at: position });
+const hint: fc.Arbitrary<Hint> = record({ id, partition, stamp: number, changes: bytes });
+const taken: fc.Arbitrary<Taken> = record({ id, at: position });
 const piece: fc.Arbitrary<Piece> = record({
   partition,
   term,
@@ -104,14 +104,14 @@ const frame: fc.Arbitrary<Frame> = record({
   stamp: number,
   left: fc.array(partition),
   entries,
-  commands: fc.array(record({ partition, name, reply: bytes })),
+  requests: fc.array(record({ partition, id, reply: bytes })),
   receipt: fc.option(record({ stream: record({ boot: number, count: number }), number, echoMs: timeMs }), {
     nil: undefined,
   }),
-  questions: fc.array(inquiry),
+  probes: fc.array(probe),
   pieces: fc.array(piece),
-  joins: fc.array(join),
-  yours: fc.array(question),
+  catchUps: fc.array(catchUp),
+  handOvers: fc.array(partitionTerm),
   horizon: number,
   settled: fc.array(partition),
 });
@@ -122,14 +122,14 @@ const ack: fc.Arbitrary<Ack> = record({
   number,
   echoMs: timeMs,
   condition: fc.nat(3),
-  apart: fc.array(question),
-  inventories: fc.array(record({ partition, term, has: inventory })),
+  rejected: fc.array(partitionTerm),
+  inventories: fc.array(record({ partition, term, inventory })),
   offers: fc.array(offer),
 });
 
 const ballot: fc.Arbitrary<Ballot> = record({
   type: fc.constant('ballot'),
-  claims: fc.array(claim),
+  voteRequests: fc.array(request),
   votes: fc.array(vote),
   refusals: fc.array(refusal),
 });
@@ -137,7 +137,7 @@ const ballot: fc.Arbitrary<Ballot> = record({
 const hints: fc.Arbitrary<HintMessage> = record({
   type: fc.constant('hints'),
   keep: fc.array(hint),
-  kept: fc.array(name),
+  kept: fc.array(id),
   give: fc.array(hint),
   taken: fc.array(taken),
 });

@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { decodeLeader, encodeLeader } from '../../../src/replication/codec/codec.ts';
 import { NO_ENTRIES, pack } from '../../../src/replication/codec/entries.ts';
 import { LEADER_LIMITS as LIMITS } from '../../../src/replication/codec/limits.ts';
-import type { Ballot, Claim, Frame, Message } from '../../../src/replication/messages.ts';
+import type { Ballot, VoteRequest, Frame, Message } from '../../../src/replication/messages.ts';
 import { message } from './arbitrary-message.ts';
 
 const FRAME: Frame = {
@@ -18,12 +18,12 @@ const FRAME: Frame = {
   sentMs: 123_456_789.125,
   left: [],
   entries: NO_ENTRIES,
-  commands: [],
+  requests: [],
   receipt: undefined,
-  questions: [],
+  probes: [],
   pieces: [],
-  joins: [],
-  yours: [],
+  catchUps: [],
+  handOvers: [],
   horizon: 0,
   settled: [],
 };
@@ -38,8 +38,8 @@ function decoded(bytes: Uint8Array): Message | undefined {
   }
 }
 
-function ballotOf(claims: readonly Claim[]): Ballot {
-  return { type: 'ballot', claims, votes: [], refusals: [] };
+function ballotOf(voteRequests: readonly VoteRequest[]): Ballot {
+  return { type: 'ballot', voteRequests, votes: [], refusals: [] };
 }
 
 test('a message comes back as it was', () => {
@@ -108,8 +108,8 @@ test('a quiet frame has 30 bytes, an entry eight beside its changes, and 256 cla
   const entries = pack(Array.from({ length: 100 }, (_, at) => ({ partition: at * 37, changes: new Uint8Array(200) })));
   assert.equal(encodeLeader({ ...FRAME, entries }).length, 30 + 1 + 100 * (8 + 200));
   const last = { placement: 3, count: 7, node: 2 };
-  const claim = { term: { placement: 3, count: 8, node: 1 }, position: { term: last, number: 8_123_456 } };
-  const rest = { ...claim, asks: false, released: undefined };
+  const request = { term: { placement: 3, count: 8, node: 1 }, position: { term: last, number: 8_123_456 } };
+  const rest = { ...request, isPreVote: false, released: undefined };
   const scattered = Array.from({ length: 256 }, (_, at) => ({ partition: at * 3, ...rest }));
   assert.equal(encodeLeader(ballotOf(scattered)).length, 739);
   const adjacent = scattered.map((one, partition) => ({ ...one, partition }));

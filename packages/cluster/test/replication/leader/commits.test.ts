@@ -3,43 +3,43 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Backlog } from '../../../src/replication/backlog.ts';
 import { Commits, isCommitted } from '../../../src/replication/leader/commits.ts';
-import { Led } from '../../../src/replication/leader/leader-state.ts';
-import { Outgoing } from '../../../src/replication/leader/outgoing-stream.ts';
+import { LeaderState } from '../../../src/replication/leader/leader-state.ts';
+import { OutgoingStream } from '../../../src/replication/leader/outgoing-stream.ts';
 import { NOWHERE } from '../../../src/replication/position.ts';
 import { Replica } from '../../../src/replication/replica.ts';
 
 const TERM = { placement: 1, count: 1, node: 1 };
 
-function ledAt(partition: number, first: number): Led {
+function ledAt(partition: number, first: number): LeaderState {
   const replicas = [1, 2, 3].map((node) => ({ node, counts: true }));
   const backlog = new Backlog({ copyKeys: () => 0 }, NOWHERE);
-  return new Led(new Replica(partition, { number: 1, replicas }, 0, backlog), TERM, first, 0);
+  return new LeaderState(new Replica(partition, { number: 1, replicas }, 0, backlog), TERM, first, 0);
 }
 
-function streams(...numbers: number[]): Outgoing[] {
-  return numbers.map((to) => new Outgoing(to, { boot: 1, count: to }));
+function streams(...numbers: number[]): OutgoingStream[] {
+  return numbers.map((to) => new OutgoingStream(to, { boot: 1, count: to }));
 }
 
-function join(stream: Outgoing, partition: number, number: number): void {
-  stream.enter(partition, { at: 'joined', number });
+function join(stream: OutgoingStream, partition: number, number: number): void {
+  stream.setProgress(partition, { phase: 'replicating', number });
 }
 
 test('two disks of three are a majority, and a follower counts from its join on', () => {
   const commits = new Commits();
-  const [second, third] = streams(2, 3) as [Outgoing, Outgoing];
-  const led = ledAt(7, 1);
+  const [second, third] = streams(2, 3) as [OutgoingStream, OutgoingStream];
+  const state = ledAt(7, 1);
   join(second, 7, 5);
-  commits.regroup(led, [second, third], 4);
+  commits.regroup(state, [second, third], 4);
   second.ack(4, 0);
   third.ack(9, 0);
-  commits.regroup(led, [second, third], 4);
-  assert.equal(isCommitted(led, 1), false, 'neither of them has joined');
+  commits.regroup(state, [second, third], 4);
+  assert.equal(isCommitted(state, 1), false, 'neither of them has joined');
   second.ack(5, 0);
-  commits.regroup(led, [second, third], 4);
-  assert.equal(isCommitted(led, 4), true);
-  assert.equal(isCommitted(led, 5), false, "this node's own disk is one of the two");
+  commits.regroup(state, [second, third], 4);
+  assert.equal(isCommitted(state, 4), true);
+  assert.equal(isCommitted(state, 5), false, "this node's own disk is one of the two");
   assert.equal(commits.advance(5).length, 1);
-  assert.equal(isCommitted(led, 5), true);
+  assert.equal(isCommitted(state, 5), true);
 });
 
 test('one number says what is committed in all partitions, and never falls', () => {
@@ -48,9 +48,9 @@ test('one number says what is committed in all partitions, and never falls', () 
   const quiet = ledAt(1, 1);
   const busy = ledAt(2, 1);
   for (const stream of all) join(stream, 1, 1);
-  join(all[0] as Outgoing, 2, 1);
+  join(all[0] as OutgoingStream, 2, 1);
   for (const stream of all) stream.ack(1, 0);
-  for (const led of [quiet, busy]) commits.regroup(led, all, 10);
+  for (const state of [quiet, busy]) commits.regroup(state, all, 10);
   assert.equal(commits.upTo(10), 10, 'nothing was written since');
   busy.touched = 11;
   (busy.group as { touched: number }).touched = 11;
@@ -63,13 +63,13 @@ test('one number says what is committed in all partitions, and never falls', () 
 
 test('a partition that is led no more does not hold up the idle ones with the same silent follower', () => {
   const commits = new Commits();
-  const [silent] = streams(2) as [Outgoing];
+  const [silent] = streams(2) as [OutgoingStream];
   const [idle, left, waiting] = [ledAt(1, 1), ledAt(2, 1), ledAt(3, 1)];
   for (const partition of [1, 2, 3]) join(silent, partition, 1);
   silent.ack(1, 0);
   left.touched = 4;
   waiting.touched = 3;
-  for (const led of [idle, left, waiting]) commits.regroup(led, [silent], 9);
+  for (const state of [idle, left, waiting]) commits.regroup(state, [silent], 9);
   commits.remove(left);
   assert.equal(commits.upTo(9), 1);
   commits.remove(waiting);

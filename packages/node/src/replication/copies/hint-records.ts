@@ -2,8 +2,8 @@
 import { decodeRecord } from '@torc/base/record/codec';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
-import { nameText } from '@torc/cluster/replication/request-log';
-import type { CommandName, Hint } from '@torc/cluster/replication/messages';
+import { requestIdText } from '@torc/cluster/replication/request-log';
+import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import { ENTRY_HEADER_BYTES } from '@torc/storage/commit-log/entry';
 import { EngineKey } from '@torc/storage/key';
 import type { Partitions } from '../partitions.ts';
@@ -56,14 +56,14 @@ export class HintRecords {
 
   /** Also one that is here already: the batch that is open has it then. */
   keep(hint: Hint): void {
-    const { place } = this.#kept.get(nameText(hint.name)) ?? this.#add(hint, this.#records.place('hint'));
+    const { place } = this.#kept.get(requestIdText(hint.id)) ?? this.#add(hint, this.#records.place('hint'));
     this.#records.put(place, (writer) => writeHint(writer, hint));
   }
 
-  forget(name: CommandName): void {
-    const kept = this.#kept.get(nameText(name));
+  forget(id: RequestId): void {
+    const kept = this.#kept.get(requestIdText(id));
     if (kept === undefined) return;
-    this.#kept.delete(nameText(name));
+    this.#kept.delete(requestIdText(id));
     this.#memoryBytes -= OVERHEAD_BYTES + kept.hint.changes.length;
     const ofKey = this.#byKey.get(textOfKey(kept.key));
     if (ofKey !== undefined && ofKey.hints > 1) ofKey.hints -= 1;
@@ -80,7 +80,7 @@ export class HintRecords {
     const text = textOfKey(kept.key);
     const before = this.#byKey.get(text) ?? { record, hints: 0 };
     this.#byKey.set(text, { record: mergeRecords(before.record, record), hints: before.hints + 1 });
-    this.#kept.set(nameText(hint.name), kept);
+    this.#kept.set(requestIdText(hint.id), kept);
     this.#memoryBytes += OVERHEAD_BYTES + changes.length;
     return kept;
   }

@@ -6,7 +6,7 @@
 import { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
 import type { CopyState, PartitionMark, QuietSpan, StreamMark, StreamName } from '@torc/cluster/replication/marks';
-import type { CommandName, Hint } from '@torc/cluster/replication/messages';
+import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import type { Position } from '@torc/cluster/replication/position';
 import type { Term } from '@torc/cluster/replication/term';
 
@@ -79,8 +79,8 @@ export function readQuiet(bytes: Uint8Array): QuietSpan {
   return ended(reader, { from: readPosition(reader), upTo: readPosition(reader) });
 }
 
-export function writeHint(writer: ByteWriter, { name, stamp, changes }: StoredHint): void {
-  for (const number of [name.node, name.boot, name.count]) writer.varint(number);
+export function writeHint(writer: ByteWriter, { id, stamp, changes }: StoredHint): void {
+  for (const number of [id.node, id.boot, id.count]) writer.varint(number);
   writer.varint(stamp);
   writer.varint(changes.length);
   writer.raw(changes);
@@ -88,9 +88,9 @@ export function writeHint(writer: ByteWriter, { name, stamp, changes }: StoredHi
 
 export function readHint(bytes: Uint8Array): StoredHint {
   const reader: ByteReader = new ByteReader('a hint', bytes);
-  const name: CommandName = { node: reader.varint(), boot: reader.varint(), count: reader.varint() };
+  const id: RequestId = { node: reader.varint(), boot: reader.varint(), count: reader.varint() };
   const stamp = reader.varint();
-  return ended(reader, { name, stamp, changes: reader.raw(reader.varint()) });
+  return ended(reader, { id, stamp, changes: reader.raw(reader.varint()) });
 }
 
 function writeTerm(writer: ByteWriter, { placement, count, node }: Term): void {

@@ -32,12 +32,12 @@ export class PartitionRecords {
   }
 
   /**
-   * False: a range that they replace has a damaged block, and only some of them are in place. `isLevel`: they come from
+   * False: a range that they replace has a damaged block, and only some of them are in place. `isCaughtUp`: they come from
    * the log of a copy that had the same records, and say what they replace, so no table is read.
    */
-  put(changes: Changes, isLevel = false): boolean {
+  put(changes: Changes, isCaughtUp = false): boolean {
     try {
-      this.#engine.withLoaded(() => this.#put(changes, isLevel));
+      this.#engine.withLoaded(() => this.#put(changes, isCaughtUp));
       return true;
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
@@ -45,8 +45,8 @@ export class PartitionRecords {
     }
   }
 
-  #put(changes: Changes, isLevel: boolean): void {
-    if (!isLevel) this.#clear(changes);
+  #put(changes: Changes, isCaughtUp: boolean): void {
+    if (!isCaughtUp) this.#clear(changes);
     const reader = new ChangeReader(changes);
     const scout = new ChangeReader(changes);
     for (let count = this.#fetch(scout); count > 0; count = this.#fetch(scout)) {
@@ -55,7 +55,7 @@ export class PartitionRecords {
         const key = this.#ahead[i] as EngineKey;
         if (reader.isRange) continue;
         if (reader.isAbsent) this.#putter.putAbsent(key);
-        else this.#putter.put(key, changes, keyEnd, end, isLevel ? reader.change : undefined);
+        else this.#putter.put(key, changes, keyEnd, end, isCaughtUp ? reader.change : undefined);
       }
     }
   }

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
-import type { ReplicaCare } from '@torc/cluster/replication/replica-maintenance';
+import type { ReplicaMaintenance } from '@torc/cluster/replication/replica-maintenance';
 import { runAside } from '@torc/storage/run-aside';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { ChangeReplicas, ReplicaName } from '@torc/wire/peer/messages';
@@ -30,14 +30,14 @@ export class RebuildFlags {
     this.#parts = parts;
   }
 
-  tick(care: ReplicaCare, partitions: Partitions, nowMs: number): void {
+  tick(maintenance: ReplicaMaintenance, partitions: Partitions, nowMs: number): void {
     if (nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + LOOK_MS;
     const { clock, ring } = this.#parts;
     const wrong: Record<ChangeReplicas['change'], ReplicaName[]> = { rebuilding: [], filled: [] };
     for (const { partition, placement } of partitions.all()) {
       const own = placement.replicas.find(({ actor }) => actor === ring.actor);
-      const state = care.stateOf(partition);
+      const state = maintenance.stateOf(partition);
       // An added replica is counted by the word of its leader.
       if (own?.counted !== true || state === undefined || state === 'old' || own.rebuilding === (state !== 'whole'))
         continue;

@@ -56,10 +56,10 @@ export class Recovery {
     // Read only now, because a suspicion restarts the protocol.
     const leadership = this.#parts.leadership();
     if (leadership === undefined) return;
-    const { care, handOvers } = leadership;
-    care.setCondition(ring.actor, this.#condition);
+    const { maintenance, handOvers } = leadership;
+    maintenance.setCondition(ring.actor, this.#condition);
     handOvers.tick();
-    this.#flags.tick(care, placing.partitions, nowMs);
+    this.#flags.tick(maintenance, placing.partitions, nowMs);
     this.damage.tick(leadership, nowMs);
   }
 
@@ -70,12 +70,12 @@ export class Recovery {
     if (recoveryStatus.state === 'sound' && !recoveryStatus.isAcceptedBy(from)) return message.type !== 'frame';
     if (message.type === 'frame' && node.engine.isOverrun) return false;
     if (message.type === 'ballot') placing.place(leadership, copies);
-    if (message.type === 'frame' && message.entries.index.length + message.joins.length > 0)
+    if (message.type === 'frame' && message.entries.index.length + message.catchUps.length > 0)
       node.stamps.cover(message.stamp - 1, SKEW_MS);
     leadership.receive(from, message.type === 'hints' ? this.#placed(message) : message, clock.monotonicMs());
-    if (message.type === 'ack') leadership.care.setCondition(from, message.condition);
+    if (message.type === 'ack') leadership.maintenance.setCondition(from, message.condition);
     for (let spoiled = copies.spoiled.pop(); spoiled !== undefined; spoiled = copies.spoiled.pop()) {
-      leadership.care.discard(spoiled);
+      leadership.maintenance.discard(spoiled);
     }
     return true;
   }
@@ -101,9 +101,9 @@ export class Recovery {
       while (clock.monotonicMs() < untilMs) {
         const leadership = this.#parts.leadership();
         if (leadership === undefined) return;
-        const { care, handOvers } = leadership;
+        const { maintenance, handOvers } = leadership;
         node.engine.log.requireRunning();
-        care.setCondition(ring.actor, this.#condition);
+        maintenance.setCondition(ring.actor, this.#condition);
         if (handOvers.isDone) return;
         await sleep(clock, LOOK_MS);
       }
@@ -118,7 +118,7 @@ export class Recovery {
     const { partitions } = this.#parts.placing;
     return [...partitions.all()].flatMap(({ partition }) => {
       if (!partitions.countedOf(partition).includes(this.#parts.ring.actor)) return [];
-      const report = this.#parts.leadership()?.care.reportOf(partition);
+      const report = this.#parts.leadership()?.maintenance.reportOf(partition);
       const { placementClass, index } = partitions.nameOf(partition);
       return report === undefined ? [] : [{ placementClass, partition: index, ...report }];
     });
@@ -131,7 +131,7 @@ export class Recovery {
     if (this.#parts.leadership() === undefined) return 0;
     const taken = indexes.filter((index) => {
       const partition = index < 2 ** bits ? placing.partitions.numberOf({ placementClass, bits, index }) : undefined;
-      return partition !== undefined && this.#parts.leadership()?.care.recover(partition, step) === true;
+      return partition !== undefined && this.#parts.leadership()?.maintenance.recover(partition, step) === true;
     });
     return copies.commit() ? taken.length : 0;
   }

@@ -118,8 +118,8 @@ export class TableReceiver {
   }
 
   #waitsFor({ frame, partition, term }: PutSlice): boolean {
-    const care = this.#parts.leadership()?.care;
-    return care?.takesTables(partition, term, frame) === true && !this.#parts.isUnsteady(partition);
+    const maintenance = this.#parts.leadership()?.maintenance;
+    return maintenance?.takesTables(partition, term, frame) === true && !this.#parts.isUnsteady(partition);
   }
 }
 
