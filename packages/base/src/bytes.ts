@@ -181,6 +181,24 @@ export function asciiBytes(text: string): Uint8Array {
   return bytes;
 }
 
+/** A string with one character for each byte. */
+export function latin1Text(bytes: Uint8Array, start = 0, end: number = bytes.length): string {
+  let text = '';
+  for (let at = start; at < end; at += TEXT_CHUNK_BYTES) {
+    const chunk = bytes.subarray(at, Math.min(end, at + TEXT_CHUNK_BYTES));
+    text += Reflect.apply(String.fromCharCode, undefined, chunk) as string;
+  }
+  return text;
+}
+
+/** Keeps the arguments of one call well within the stack. */
+const TEXT_CHUNK_BYTES = 8192;
+
+/** The inverse of `latin1Text`. */
+export function latin1Bytes(text: string): Uint8Array {
+  return Uint8Array.from(text, (char) => char.charCodeAt(0));
+}
+
 /** For messages only: printable ASCII as it is, the rest as `\xNN`. */
 export function printableText(bytes: Uint8Array, start = 0, end: number = bytes.length): string {
   let text = '';

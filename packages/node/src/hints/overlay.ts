@@ -6,14 +6,14 @@ import type { VersionVector } from '@torc/base/record/version-vector';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
-import type { Records } from '../store/keyspace.ts';
+import type { PendingRecords } from '../store/keyspace.ts';
 import type { NextVersion, ReadView } from '../store/views.ts';
 import { type Gathered, listOf } from './gathered.ts';
 import type { HintedWrite } from './hint-maker.ts';
 
 type Make = (write: Pick<HintedWrite, 'key' | 'next' | 'context' | 'base'>) => TorcRecord;
 
-export class Overlay implements Records {
+export class Overlay implements PendingRecords {
   readonly mayBeStale = true;
   /** One list of changes for each write. */
   readonly written: Uint8Array[] = [];
@@ -32,11 +32,7 @@ export class Overlay implements Records {
   }
 
   read(key: EngineKey, into: ReadView): boolean {
-    const [winner] = this.#node.recordStore.live(key.bucket, this.record(key));
-    into.pendingBatch = 0;
-    into.live = winner !== undefined;
-    if (winner !== undefined) into.show(winner);
-    return into.live;
+    return into.show(this.#node.recordStore.live(key.bucket, this.record(key))[0]);
   }
 
   stampOf(key: EngineKey): number {
@@ -61,10 +57,21 @@ export class Overlay implements Records {
     this.#node.recordStore.requireSizes(keyBytes, valueBytes, storedBytes);
   }
 
-  /** Nothing takes room before the command has ended. */
-  withRoom<T>(work: () => T): T {
-    return work();
+  /** It is a write set already: its owner applies `written`. */
+  writeSet(): this {
+    return this;
   }
+
+  get size(): number {
+    return this.written.length;
+  }
+
+  /** Only a failed command is truncated, and nothing reads the gathered records after it. */
+  truncate(size: number): void {
+    this.written.length = size;
+  }
+
+  apply(): void {}
 
   prepare(): void {
     this.#node.recordStore.prepare();

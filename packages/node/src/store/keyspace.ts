@@ -24,15 +24,25 @@ export interface Change {
 }
 
 type Reads = 'read' | 'stampOf' | 'record';
-type Writes = 'prepare' | 'requireSizes' | 'withRoom' | 'write' | 'writeSeen' | 'lastStamp';
+type Writes = 'prepare' | 'requireSizes' | 'write' | 'writeSeen' | 'lastStamp';
 
 export interface Records extends Pick<RecordStore, Reads | Writes>, Partial<Pick<RecordStore, 'fetch' | 'forget'>> {
   /** A key that is absent here may have a value elsewhere. */
   readonly mayBeStale: boolean;
+  writeSet(): PendingRecords;
+}
+
+/** Records whose writes can still be dropped. */
+export interface PendingRecords extends Records {
+  readonly size: number;
+  truncate(size: number): void;
+  apply(): void;
 }
 
 export class Keyspace {
-  readonly #recordStore: Records;
+  /** A write set while `atomically` runs. */
+  #records: Records;
+  #writeSet: PendingRecords | undefined;
   readonly #key = new EngineKey();
   readonly #next = new NextVersion();
   readonly #view = new ReadView();
@@ -41,8 +51,8 @@ export class Keyspace {
   #foreseenCount = 0;
   #nextForeseen = 0;
 
-  constructor(recordStore: Records) {
-    this.#recordStore = recordStore;
+  constructor(records: Records) {
+    this.#records = records;
   }
 
   /**
@@ -55,18 +65,18 @@ export class Keyspace {
     }
     this.#foreseenCount = count;
     this.#nextForeseen = 0;
-    this.#recordStore.fetch?.(this.#foreseen, count);
+    this.#records.fetch?.(this.#foreseen, count);
   }
 
   /** Whether the command runs beside the leader, on copies and hints. */
   get mayBeStale(): boolean {
-    return this.#recordStore.mayBeStale;
+    return this.#records.mayBeStale;
   }
 
   /** The bytes that were told of may change. */
   forget(): void {
     this.#foreseenCount = 0;
-    this.#recordStore.forget?.();
+    this.#records.forget?.();
   }
 
   /** A key that was foreseen is not hashed again. */
@@ -85,34 +95,34 @@ export class Keyspace {
 
   /** Comes before the writes of one command: what may have to wait for the disk does so here, not between two keys. */
   prepare(): void {
-    this.#recordStore.prepare();
+    this.#records.prepare();
   }
 
   /** Reads the first value that the bucket answers. `into` points into the engine: use it before the next call. */
   read(db: number, bytes: Uint8Array, start: number, end: number, into: ReadView): boolean {
-    return this.#recordStore.read(this.#aim(db, bytes, start, end), into);
+    return this.#records.read(this.#aim(db, bytes, start, end), into);
   }
 
   /** Which version of the key there is, as a number: another one after every write. 0: none, not even a deleted one. */
   stampOf(db: number, bytes: Uint8Array, start: number, end: number): number {
-    return this.#recordStore.stampOf(this.#aim(db, bytes, start, end));
+    return this.#records.stampOf(this.#aim(db, bytes, start, end));
   }
 
   /** All siblings with their version vector, copied out: what a context is made from. */
   record(db: number, bytes: Uint8Array, start: number, end: number): TorcRecord | undefined {
-    return this.#recordStore.record(this.#aim(db, bytes, start, end));
+    return this.#records.record(this.#aim(db, bytes, start, end));
   }
 
   /** The stamp of the newest write, right after it. */
   get lastStamp(): number {
-    return this.#recordStore.lastStamp;
+    return this.#records.lastStamp;
   }
 
   /** A write; blind without a `context`. Throws a `Refusal`. */
   write(db: number, bytes: Uint8Array, start: number, end: number, next: NextVersion, context?: VersionVector): void {
     const key = this.#aim(db, bytes, start, end);
-    if (context === undefined) this.#recordStore.write(key, next);
-    else this.#recordStore.writeSeen(key, next, context);
+    if (context === undefined) this.#records.write(key, next);
+    else this.#records.writeSeen(key, next, context);
   }
 
   /**
@@ -121,24 +131,43 @@ export class Keyspace {
    */
   update(db: number, bytes: Uint8Array, start: number, end: number, change: Change, seen: ReadView): boolean {
     const key = this.#aim(db, bytes, start, end);
-    this.#recordStore.read(key, seen);
+    this.#records.read(key, seen);
     if (change.decide(seen, this.#next) === KEEP) return false;
-    this.#recordStore.write(key, this.#next);
+    this.#records.write(key, this.#next);
     return true;
   }
 
-  /** Whether a key and a value of these sizes may be written: throws a `Refusal`. For checks before the first of several. */
+  /** Throws a `Refusal` if a key or a value is too long: for checks before a value is built. */
   requireSizes(keyBytes: number, valueBytes: number, storedBytes = 0): void {
-    this.#recordStore.requireSizes(keyBytes, valueBytes, storedBytes);
+    this.#records.requireSizes(keyBytes, valueBytes, storedBytes);
   }
 
   /**
-   * Runs `work`, the reads and writes of one operation over several keys: all or nothing, where it checks before it writes.
-   * It runs in one turn; `prepare` came first, so all its writes are in one batch, which becomes durable
-   * as a whole; and room is asked for here, once. The caller must have read every key, and checked every size.
+   * Runs `work` on a write set, which is applied when it returns and dropped when it throws. A nested call is a
+   * savepoint: it drops only its own writes, and applies nothing. Returns whether `work` left any writes.
    */
-  together<T>(work: () => T): T {
-    return this.#recordStore.withRoom(work);
+  atomically(work: () => void): boolean {
+    const [outer, outerSet] = [this.#records, this.#writeSet];
+    const writeSet = outer.writeSet();
+    const savepoint = writeSet.size;
+    this.#records = this.#writeSet = writeSet;
+    try {
+      work();
+      const hasWrites = writeSet.size > savepoint;
+      if (outerSet === undefined) writeSet.apply();
+      return hasWrites;
+    } catch (error) {
+      writeSet.truncate(savepoint);
+      throw error;
+    } finally {
+      this.#records = outer;
+      this.#writeSet = outerSet;
+    }
+  }
+
+  /** Applies the pending writes early, for a command that reads the engine and would not see them otherwise. */
+  applyPending(): void {
+    this.#writeSet?.apply();
   }
 
   /**
@@ -147,8 +176,8 @@ export class Keyspace {
    */
   remove(db: number, bytes: Uint8Array, start: number, end: number, seen: ReadView = this.#view): boolean {
     const key = this.#aim(db, bytes, start, end);
-    const isLive = this.#recordStore.read(key, seen);
-    if (isLive || this.#recordStore.mayBeStale) this.#recordStore.write(key, this.#next.deletion());
+    const isLive = this.#records.read(key, seen);
+    if (isLive || this.#records.mayBeStale) this.#records.write(key, this.#next.deletion());
     return isLive;
   }
 }

@@ -35,11 +35,11 @@ import {
   writeNames,
   type BlindVersion,
 } from '@torc/base/record/single';
-import { highestKnown, orderStampFor, writeRecord, type WriteOptions } from '@torc/base/record/write';
+import { highestKnown, orderStampFor, writeRecord } from '@torc/base/record/write';
 import { cutCopy } from '@torc/base/slab';
 import type { Engine } from '@torc/storage/engine';
-import { ADDS_VALUE, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log/entry';
-import type { EngineKey } from '@torc/storage/key';
+import { ADDS_VALUE, ENTRY_HEADER_BYTES, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log/entry';
+import { type EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { FROM_ACTIVE, RecordView } from '@torc/storage/read/record-view';
 import { distinctVersions, liveSiblings } from '@torc/base/record/fate';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
@@ -49,6 +49,7 @@ import { RunningCommand } from './running-command.ts';
 import { orderStampIn } from './order-stamp.ts';
 import type { StampSource } from '../time/stamp-source.ts';
 import { type NextVersion, type ReadView, ValueCopier } from './views.ts';
+import { WriteSet, type WriteTotals } from './write-set.ts';
 import type { Bucket } from '../bucket.ts';
 
 export interface RecordStoreIdentity {
@@ -67,6 +68,9 @@ export interface RecordStoreParts {
   /** The planted bug: a merge of three siblings keeps two. */
   readonly dropsSiblings?: boolean;
 }
+
+/** Upper bound of what a blind write adds to the bytes before a record's value: a header, an interval, an order stamp. */
+const GROWTH_BYTES = 64;
 
 export class RecordStore {
   #identity: RecordStoreIdentity;
@@ -128,7 +132,7 @@ export class RecordStore {
     if (winnerIsTombstone(bytes, start)) return this.#readBehindWinner(key, into);
     const words = view.from === FROM_ACTIVE ? this.#engine.memtable.wordsOf(view.ref) : undefined;
     const expiresAtMs = words === undefined ? winnerExpiresAtMs(bytes, start) : winnerExpiresIn(words, start);
-    if (expiresAtMs !== 0 && expiresAtMs <= this.#clock.wallMs()) {
+    if (this.hasExpired(expiresAtMs)) {
       this.running.foundExpired(key);
       return this.#readBehindWinner(key, into);
     }
@@ -145,10 +149,12 @@ export class RecordStore {
   #readBehindWinner({ bucket }: EngineKey, into: ReadView): boolean {
     const { bytes, start, end } = this.#view;
     if (siblingCount(bytes, start) === 1) return false;
-    const [first] = this.live(bucket, decodeRecord(bytes, start, end));
-    if (first !== undefined) into.show(first);
-    into.live = first !== undefined;
-    return into.live;
+    return into.show(this.live(bucket, decodeRecord(bytes, start, end))[0], into.pendingBatch);
+  }
+
+  /** `expiresAtMs`: 0 means never. */
+  hasExpired(expiresAtMs: number): boolean {
+    return expiresAtMs !== 0 && expiresAtMs <= this.#clock.wallMs();
   }
 
   /** The values that the bucket answers of a record now, newest first. */
@@ -238,7 +244,7 @@ export class RecordStore {
     const oldAt = found ? old.start : -1;
     const { actor, lineageFloor } = this.#identity;
     const intervals = blindIntervals(old.bytes, oldAt, actor, lineageFloor);
-    if (intervals < 0) return this.#writeLong(key, next, { lineageFloor });
+    if (intervals < 0) return this.#writeLong(key, next);
     const version = this.#aim(next, oldAt);
     const change = changeOf(found && !winnerIsTombstone(old.bytes, oldAt), !next.tombstone);
     const ref = engine.stage(key, old, blindRecordBytes(intervals, version), false);
@@ -278,7 +284,7 @@ export class RecordStore {
   /** A write by a client that had seen `context`: it supersedes that and leaves the rest. */
   writeSeen(key: EngineKey, next: NextVersion, context: VersionVector): void {
     this.#admit(key, next);
-    this.#writeLong(key, next, { lineageFloor: this.#identity.lineageFloor, context });
+    this.#writeLong(key, next, context);
   }
 
   /**
@@ -327,19 +333,43 @@ export class RecordStore {
     return merged;
   }
 
+  /** Opens a write set on these records. */
+  writeSet(): WriteSet {
+    return new WriteSet(this);
+  }
+
+  /** Checks a write that a write set will apply after the `pending` ones. Throws a `Refusal` or `NEEDS_LOAD`. */
+  admit(key: EngineKey, next: NextVersion, pending: WriteTotals): WriteTotals {
+    this.#admit(key, next);
+    const old = this.#view;
+    const oldAt = this.#engine.readForWrite(key, old) ? old.start : -1;
+    const headBytes = GROWTH_BYTES + (oldAt < 0 ? 0 : winnerValueAt(old.bytes, oldAt) - oldAt);
+    const recordBytes = headBytes + (next.id?.length ?? 0) + next.valueEnd - next.valueStart;
+    const logBytes = pending.logBytes + ENTRY_HEADER_BYTES + KEY_PREFIX_BYTES + key.end - key.start + recordBytes;
+    this.running.requireRoom(logBytes);
+    return { logBytes, highest: Math.max(pending.highest, highestStampAt(old.bytes, oldAt)) };
+  }
+
+  /** Follows `admit` for a write whose record is built already: its siblings take room, too. */
+  admitRecord(record: TorcRecord, next: NextVersion, admitted: WriteTotals): WriteTotals {
+    const logBytes = admitted.logBytes + encodedBytes(record) - (next.valueEnd - next.valueStart);
+    this.running.requireRoom(logBytes);
+    return { ...admitted, logBytes };
+  }
+
+  /** Makes sure that the next writes need no sync for their stamps, so they share one batch. Throws a `Refusal`. */
+  reserveStamps(seen: WriteTotals, count: number): void {
+    this.#stamps.reserve(seen, count);
+  }
+
   #admit(key: EngineKey, next: NextVersion): void {
-    this.#requireSizes(key.end - key.start, next.valueEnd - next.valueStart, next.storedBytes);
+    this.requireSizes(key.end - key.start, next.valueEnd - next.valueStart, next.storedBytes);
     if (this.running.isOn) this.running.requireRoom(next.valueEnd - next.valueStart);
     if (!this.#hasRoom) this.#engine.admit(next.tombstone);
   }
 
-  /** Whether a key and a value of these sizes may be written: throws a `Refusal`. See `NextVersion.storedBytes`. */
+  /** Throws a `Refusal` if a key or a value is too long. See `NextVersion.storedBytes`. */
   requireSizes(keyBytes: number, valueBytes: number, storedBytes = 0): void {
-    this.#requireSizes(keyBytes, valueBytes, storedBytes);
-    this.running.announce(keyBytes + valueBytes);
-  }
-
-  #requireSizes(keyBytes: number, valueBytes: number, storedBytes: number): void {
     const limits = this.#limits;
     if (keyBytes > limits.keyBytes) {
       throw new Refusal('key-too-long', `a key has at most ${limits.keyBytes} bytes; nothing was written`);
@@ -349,38 +379,51 @@ export class RecordStore {
     }
   }
 
-  /**
-   * Runs `work`, whose writes are all made in this turn: room is asked for before the first, with a `Refusal` when there is
-   * none, and not again between them. So none of them is refused for room alone.
-   */
-  withRoom<T>(work: () => T): T {
-    if (this.#hasRoom) return work();
-    this.#engine.admit(false);
+  /** Runs writes whose room was checked beforehand: they are not refused for room, and their reads block. */
+  withRoom(work: () => void): void {
     this.#hasRoom = true;
     try {
-      return work();
+      this.#engine.withLoaded(work);
     } finally {
       this.#hasRoom = false;
     }
   }
 
-  #writeLong(key: EngineKey, next: NextVersion, options: WriteOptions): void {
-    const view = this.#view;
+  #writeLong(key: EngineKey, next: NextVersion, context?: VersionVector): void {
     const before = this.record(key);
-    // Every version's stamp is above its place: so what is above all stamps is above all places.
-    const seen = { highest: highestKnown(before, options.context) };
-    // A durable write may have taken back what was found.
-    const local = this.#stamps.prepare(seen) ? this.record(key) : before;
-    const dot = { actor: this.#identity.actor, stamp: this.#stamps.next(seen) };
-    const place = orderStampIn(local, this.running.sentStamp, dot.stamp, options.context);
-    const record = writeRecord(local, next.version(place), dot, options);
+    // A sync for the stamp may have taken back the record that was read.
+    const isSynced = this.#stamps.prepare({ highest: highestKnown(before, context) });
+    this.put(key, this.draft(isSynced ? this.record(key) : before, next, context));
+  }
+
+  /** The record that a write makes of `local`, with a new stamp; nothing is stored. Throws a `Refusal`. */
+  draft(local: TorcRecord | undefined, next: NextVersion, context?: VersionVector): TorcRecord {
+    const { actor, lineageFloor } = this.#identity;
+    // A version's stamp is above its order stamp, so a stamp above all stamps is above all order stamps.
+    const seen = { highest: highestKnown(local, context) };
+    this.#stamps.prepare(seen);
+    const dot = { actor, stamp: this.#stamps.next(seen) };
+    const version = next.version(orderStampIn(local, this.running.sentStamp, dot.stamp, context));
+    const record = writeRecord(
+      local,
+      version,
+      dot,
+      context === undefined ? { lineageFloor } : { lineageFloor, context },
+    );
+    requireFewSiblings(record, encodedBytes(record), this.#limits.siblings);
+    return record;
+  }
+
+  /** Stores the result of `draft`. */
+  put(key: EngineKey, record: TorcRecord): void {
+    const engine = this.#engine;
+    const old = this.#view;
     const size = encodedBytes(record);
-    requireFewSiblings(record, size, this.#limits.siblings);
     this.running.requireRoom(size);
-    const change = changeOf(isValue(local), isValue(record));
-    const ref = this.#engine.stage(key, view, size, false);
-    encodeRecordInto(record, this.#engine.memtable.bytesOf(ref), this.#engine.memtable.recordAt(ref));
-    this.#publish(ref, key, view, change);
+    const wasValue = engine.readForWrite(key, old) && !winnerIsTombstone(old.bytes, old.start);
+    const ref = engine.stage(key, old, size, false);
+    encodeRecordInto(record, engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref));
+    this.#publish(ref, key, old, changeOf(wasValue, isValue(record)));
   }
 }
 

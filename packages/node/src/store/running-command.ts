@@ -10,9 +10,6 @@ import { ENTRY_HEADER_BYTES, ENTRY_WHOLE } from '@torc/storage/commit-log/entry'
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey, FIRST_SYSTEM_BUCKET, KEY_PREFIX_BYTES } from '@torc/storage/key';
 
-/** A record takes about so much in the log beside its key and value. */
-const RECORD_BYTES = 256;
-
 /** The rest of an entry's room is for a version vector that is longer than that. */
 const MOST_BYTES: number = LEADER_LIMITS.changesBytes - 512 * 1024;
 
@@ -34,7 +31,6 @@ export class RunningCommand {
   /** The changes, where they are not one range. */
   #copied: ByteWriter | undefined;
   #writtenBytes = 0;
-  #announcedBytes = 0;
 
   constructor(engine: Engine) {
     this.#engine = engine;
@@ -54,7 +50,6 @@ export class RunningCommand {
     this.#batch = this.#engine.openBatch;
     this.#fromBytes = this.#engine.openBytes;
     this.#writtenBytes = 0;
-    this.#announcedBytes = 0;
   }
 
   /**
@@ -79,25 +74,16 @@ export class RunningCommand {
     this.expired.push(new EngineKey().aim(bucket, bytes.slice(start, end), 0, end - start));
   }
 
-  /** One of several writes that are checked before the first is made. Throws a `Refusal`. */
-  announce(bytes: number): void {
-    if (!this.isOn) return;
-    this.#announcedBytes += bytes + RECORD_BYTES;
-    this.requireRoom(this.#announcedBytes);
-  }
-
   /** All changes of a command travel in one frame. Throws a `Refusal`. */
   requireRoom(bytes: number): void {
     if (this.isOn && this.isHalted) throw new Refusal('disk-full', 'the disk is full: nothing was written');
     if (!this.isOn || this.#writtenBytes + bytes <= MOST_BYTES) return;
-    this.#announcedBytes = 0;
     const text = `on a ring one command or transaction changes at most ${MOST_BYTES} bytes; nothing was written`;
     throw new Refusal('value-too-long', text);
   }
 
   wrote(bytes: number): void {
     this.#writtenBytes += ENTRY_HEADER_BYTES + KEY_PREFIX_BYTES + bytes;
-    this.#announcedBytes = 0;
   }
 
   /** The entries that the open batch has gained. */

@@ -106,6 +106,7 @@ function exchange({ engine, recordStore }: SwapParts, pairs: readonly Pair<Engin
     .map(([left, right]) => ({ left, right, leftValue: read(left), rightValue: read(right) }))
     .filter(({ leftValue, rightValue }) => (leftValue ?? rightValue) !== undefined);
   if (found.length === 0) return pendingBatch;
+  engine.admit(false);
   recordStore.withRoom(() => {
     for (const { left, right, leftValue, rightValue } of found) {
       write(left, rightValue);

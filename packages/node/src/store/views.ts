@@ -3,6 +3,7 @@
  */
 import { copyBytes, copyWords, wordsOf } from '@torc/base/bytes';
 import type { NewVersion } from '@torc/base/record/write';
+import { cutCopy } from '@torc/base/slab';
 
 const NO_BYTES = new Uint8Array(0);
 /** One read of a socket. */
@@ -22,13 +23,18 @@ export class ReadView {
   /** ms since 1970; 0 means never. */
   expiresAtMs = 0;
 
-  /** Points at a version that is not in the engine. */
-  show({ expiresAtMs = 0, value }: Pick<NewVersion, 'expiresAtMs' | 'value'>): void {
+  /** Points at a version that is not in the engine, or at none. Returns `live`. */
+  show(version: Pick<NewVersion, 'expiresAtMs' | 'value'> | undefined, pendingBatch = 0): boolean {
+    this.pendingBatch = pendingBatch;
+    this.live = version !== undefined;
+    if (version === undefined) return false;
+    const { expiresAtMs = 0, value } = version;
     this.bytes = value;
     this.words = undefined;
     this.valueStart = 0;
     this.valueEnd = value.length;
     this.expiresAtMs = expiresAtMs;
+    return true;
   }
 }
 
@@ -46,7 +52,7 @@ export class NextVersion {
   storedBytes = 0;
 
   value(bytes: Uint8Array, start: number, end: number, expiresAtMs: number): this {
-    // Values of one pipeline stand in one array, and to look is cheaper than to have the collector told.
+    // The values of a pipeline share one array, and comparing first avoids V8's write barrier.
     if (this.bytes !== bytes) this.bytes = bytes;
     this.valueStart = start;
     this.valueEnd = end;
@@ -71,6 +77,13 @@ export class NextVersion {
     this.tombstone = true;
     this.id = undefined;
     return this;
+  }
+
+  /** Becomes a copy of another version, with its own value bytes. */
+  copyOf({ bytes, valueStart, valueEnd, expiresAtMs, tombstone, id, storedBytes }: NextVersion): this {
+    if (tombstone) return this.deletion().named(id);
+    this.value(cutCopy(bytes, valueStart, valueEnd), 0, valueEnd - valueStart, expiresAtMs);
+    return this.fromStored(storedBytes).named(id);
   }
 
   /** The same as an object, with a value of its own. `firstStamp`: where it stands, when that is not at its dot; else 0. */

@@ -171,6 +171,11 @@ export class StampSource {
     return true;
   }
 
+  /** As `prepare`, for so many stamps in this turn. */
+  reserve(seen: Seen, count: number): void {
+    this.prepare({ highest: this.#following(seen.highest) + count });
+  }
+
   /** Makes sure that the next start begins above all that is known now; `false` where the disk has no room to say so. */
   secure(): boolean {
     const next = this.#following(0);

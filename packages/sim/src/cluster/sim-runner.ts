@@ -123,7 +123,7 @@ export class SimRunner implements CommandRunner {
         this.#pendingBatch = this.#node.openBatch;
       }
     };
-    this.#node.withLoaded(keys.length === 1 ? write : () => records.together(write));
+    this.#node.withLoaded(keys.length === 1 ? write : () => void records.atomically(write));
   }
 }
 

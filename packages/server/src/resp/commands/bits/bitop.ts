@@ -1,6 +1,6 @@
 /** BITOP AND|OR|XOR|NOT destination key [key …]. */
 import { SYNTAX_ERROR } from '../../command.ts';
-import { lookUpValue, writeKey, removeKey, requireSizes } from '../../key-access.ts';
+import { lookUpValue, writeKey, removeKey } from '../../key-access.ts';
 import type { Row } from '../../table/row.ts';
 
 const OPERATIONS = ['and', 'or', 'xor', 'not'] as const;
@@ -20,7 +20,7 @@ export const bitop: Row = {
   complexity: 'O(N)',
   syntax: '<AND | OR | XOR | NOT> destkey:key key ...',
   run(session): void {
-    const { args, keyspace, next, reply } = session;
+    const { args, next, reply } = session;
     const operation = OPERATIONS.find((word) => session.isWord(1, word));
     if (operation === undefined) return reply.error(SYNTAX_ERROR);
     if (operation === 'not' && args.count !== 4) {
@@ -33,9 +33,8 @@ export const bitop: Row = {
       removeKey(session, 2);
     } else {
       // The result is as long as the longest source.
-      requireSizes(session, 2, result.length, result.length);
       next.value(result, 0, result.length, 0).fromStored(result.length);
-      keyspace.together(() => writeKey(session, 2));
+      writeKey(session, 2);
     }
     reply.integer(result.length);
   },

@@ -125,7 +125,7 @@ function copyKey(session: Session, from: Place, to: Place, removes: boolean): bo
   const value = view.bytes.slice(view.valueStart, view.valueEnd);
   const { expiresAtMs } = view;
   requireSizes(session, to.arg, value.length, value.length);
-  session.keyspace.together(() => {
+  session.keyspace.atomically(() => {
     next.value(value, 0, value.length, expiresAtMs).fromStored(value.length);
     writeKey(session, to.arg, to.db);
     if (removes) removeKey(session, from.arg, from.db);

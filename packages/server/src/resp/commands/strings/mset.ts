@@ -25,7 +25,7 @@ const mset: Row = {
 function writePairs(session: Session): void {
   const { args } = session;
   requirePairSizes(session);
-  session.keyspace.together(() => {
+  session.keyspace.atomically(() => {
     for (let at = 1; at < args.count; at += 2) writeArg(session, at, at + 1);
   });
 }

@@ -29,7 +29,8 @@ export const exec: Row = {
     const run = (): void => runQueue(session, queue);
     if (!queue.some(({ command }) => command.flags.includes('denyoom'))) return run();
     try {
-      session.keyspace.together(run);
+      session.node.engine.admit(false);
+      run();
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       reply.error(`EXECABORT Transaction discarded because of: ${refusalReply(error)}`);

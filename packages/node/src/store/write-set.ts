@@ -1,0 +1,157 @@
+/**
+ * The pending writes of a transaction, or of a command on several keys: a private overlay on the node's records that
+ * is applied whole or dropped.
+ *
+ * 1. Reads see the pending writes. Nothing else does, and the write set lives within one turn.
+ * 2. Everything that can refuse a write is checked when the write is added, so `apply` writes all or, before its first
+ *    write, throws.
+ * 3. A blind write gets its stamp in `apply`, where its record is built in place. A record is built earlier only if a
+ *    command asks for its dot or version vector; later writes of that key then build on it.
+ * 4. A key that is written many times is stored once.
+ */
+import { latin1Text } from '@torc/base/bytes';
+import { Refusal } from '@torc/base/errors';
+import type { TorcRecord } from '@torc/base/record/record';
+import type { VersionVector } from '@torc/base/record/version-vector';
+import { cutCopy } from '@torc/base/slab';
+import { EngineKey } from '@torc/storage/key';
+import type { RecordStore } from './record-store.ts';
+import { NextVersion, type ReadView } from './views.ts';
+
+interface PendingWrite {
+  readonly name: string;
+  readonly key: EngineKey;
+  readonly next: NextVersion;
+  /** The write of the same key that this one replaces. */
+  readonly previous: PendingWrite | undefined;
+  /** Totals up to and including this write. */
+  readonly totals: WriteTotals;
+  record: TorcRecord | undefined;
+}
+
+export interface WriteTotals {
+  /** Upper bound of the bytes that the writes add to the log. */
+  readonly logBytes: number;
+  /** The highest stamp in the records that they replace. */
+  readonly highest: number;
+}
+
+const NO_WRITES: WriteTotals = { logBytes: 0, highest: 0 };
+
+export class WriteSet {
+  readonly mayBeStale = false;
+  readonly #store: RecordStore;
+  readonly #writes: PendingWrite[] = [];
+  readonly #latest = new Map<string, PendingWrite>();
+  readonly #lineageFloor: number;
+
+  constructor(store: RecordStore) {
+    this.#store = store;
+    this.#lineageFloor = store.lineageFloor;
+  }
+
+  /** A nested command shares the write set of its transaction. */
+  writeSet(): this {
+    return this;
+  }
+
+  /** The number of writes so far, which serves as a savepoint. */
+  get size(): number {
+    return this.#writes.length;
+  }
+
+  get lastStamp(): number {
+    const last = this.#writes.at(-1);
+    if (last !== undefined) this.#recordOf(last);
+    return this.#store.lastStamp;
+  }
+
+  read(key: EngineKey, into: ReadView): boolean {
+    const write = this.#find(key);
+    if (write === undefined) return this.#store.read(key, into);
+    const { next, record } = write;
+    const isLive = !next.tombstone && !this.#store.hasExpired(next.expiresAtMs);
+    const blind = isLive ? { value: next.bytes, expiresAtMs: next.expiresAtMs } : undefined;
+    return into.show(record === undefined ? blind : this.#store.live(key.bucket, record)[0]);
+  }
+
+  stampOf(key: EngineKey): number {
+    return this.record(key)?.siblings[0]?.dot.stamp ?? 0;
+  }
+
+  record(key: EngineKey): TorcRecord | undefined {
+    const write = this.#find(key);
+    return write === undefined ? this.#store.record(key) : this.#recordOf(write);
+  }
+
+  /** Throws a `Refusal` or `NEEDS_LOAD`; then nothing was added. */
+  write(given: EngineKey, next: NextVersion, context?: VersionVector): void {
+    const name = nameOf(given);
+    const previous = this.#latest.get(name);
+    const needsRecord = context !== undefined || previous?.record !== undefined;
+    let totals = this.#store.admit(given, next, this.#writes.at(-1)?.totals ?? NO_WRITES);
+    const record = needsRecord ? this.#store.draft(this.record(given), next, context) : undefined;
+    if (record !== undefined) totals = this.#store.admitRecord(record, next, totals);
+    const key = new EngineKey().aim(
+      given.bucket,
+      cutCopy(given.bytes, given.start, given.end),
+      0,
+      given.end - given.start,
+    );
+    const write = { name, key, next: new NextVersion().copyOf(next), previous, totals, record };
+    this.#writes.push(write);
+    this.#latest.set(name, write);
+  }
+
+  writeSeen(key: EngineKey, next: NextVersion, context: VersionVector): void {
+    this.write(key, next, context);
+  }
+
+  requireSizes(keyBytes: number, valueBytes: number, storedBytes = 0): void {
+    this.#store.requireSizes(keyBytes, valueBytes, storedBytes);
+  }
+
+  prepare(): void {
+    this.#store.prepare();
+  }
+
+  /** Drops the writes after a savepoint. */
+  truncate(size: number): void {
+    for (const { name, previous } of this.#writes.splice(size).reverse()) {
+      if (previous === undefined) this.#latest.delete(name);
+      else this.#latest.set(name, previous);
+    }
+  }
+
+  /** Stores the pending writes in the open batch of the log, which becomes durable as a whole. Throws a `Refusal`. */
+  apply(): void {
+    const store = this.#store;
+    const last = this.#writes.at(-1);
+    if (last === undefined) return;
+    store.reserveStamps(last.totals, this.#latest.size);
+    // Reserving can sync the log. If a full disk refused that batch, the commands may have read writes that are gone.
+    if (store.lineageFloor !== this.#lineageFloor) {
+      throw new Refusal('disk-full', 'the disk is full: nothing was written');
+    }
+    store.withRoom(() => {
+      for (const { key, next, record } of this.#latest.values()) {
+        if (record === undefined) store.write(key, next);
+        else store.put(key, record);
+      }
+    });
+    this.#writes.length = 0;
+    this.#latest.clear();
+  }
+
+  #find(key: EngineKey): PendingWrite | undefined {
+    return this.#latest.size === 0 ? undefined : this.#latest.get(nameOf(key));
+  }
+
+  #recordOf(write: PendingWrite): TorcRecord {
+    return (write.record ??= this.#store.draft(this.#store.record(write.key), write.next));
+  }
+}
+
+function nameOf({ bucket, bytes, start, end }: EngineKey): string {
+  return String.fromCharCode(bucket) + latin1Text(bytes, start, end);
+}

@@ -1,0 +1,147 @@
+/** The write set: all writes or none, after an error, on a full disk and through a power cut. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { randomFrom } from '@torc/base/draws/random';
+import { Refusal } from '@torc/base/errors';
+import { LOSS_MODES } from '@torc/sim/disk/loss';
+import { NextVersion } from '../../src/store/views.ts';
+import { NodeWorld, OPTIONS } from '../support/node-world.ts';
+
+const KEYS = Array.from({ length: 40 }, (_, n) => `key ${n}`);
+
+function writeAll(world: NodeWorld, value: string): void {
+  const { keyspace } = world.node;
+  keyspace.prepare();
+  keyspace.atomically(() => {
+    for (const key of KEYS) world.write(key, value);
+  });
+}
+
+test('after a power cut there are all or none, whatever is lost', async () => {
+  let all = 0;
+  let none = 0;
+  for (const mode of LOSS_MODES) {
+    for (let seed = 1; seed <= 6; seed += 1) {
+      const world = new NodeWorld(seed);
+      await world.open();
+      world.write(KEYS[3] as string, 'before');
+      await world.turn();
+      writeAll(world, 'new');
+      if (seed % 2 === 0) await world.turn();
+      await world.restart(mode);
+      const found = KEYS.filter((key) => world.value(key) === 'new').length;
+      assert.ok(found === 0 || found === KEYS.length, `${found} of ${KEYS.length} after ${mode}, seed ${seed}`);
+      if (found === 0) {
+        none += 1;
+        assert.equal(world.value(KEYS[3] as string), 'before');
+        assert.ok(seed % 2 === 1, 'what was durable is there');
+      } else {
+        all += 1;
+      }
+    }
+  }
+  assert.ok(all > 0 && none > 0, 'both were seen');
+});
+
+test('a node whose disk is full refuses before the first write', async () => {
+  const world = new NodeWorld();
+  await world.open();
+  for (const key of KEYS) world.write(key, 'old');
+  await world.turn();
+  world.disk.capacityBytes = world.disk.usedBytes();
+  world.write('one more', 'x'.repeat(200_000));
+  await world.turn();
+  assert.ok(world.node.engine.isFull);
+  assert.throws(() => writeAll(world, 'new'), Refusal);
+  for (const key of KEYS) assert.equal(world.value(key), 'old');
+  // Deletes by themselves go on: they are what makes room.
+  assert.equal(world.remove(KEYS[0] as string), true);
+});
+
+test('a refused write drops the earlier ones', async () => {
+  const world = new NodeWorld();
+  const { keyspace, limits } = await world.open();
+  const work = (): void => {
+    world.write('a', 'new');
+    assert.equal(world.value('a'), 'new');
+    world.write('b', new Uint8Array(limits.valueBytes + 1));
+  };
+  assert.throws(() => keyspace.atomically(work), { code: 'value-too-long' });
+  assert.equal(world.value('a'), undefined);
+  assert.equal(world.node.openBytes, 0);
+});
+
+test('a key that is written many times is logged once', async () => {
+  const world = new NodeWorld();
+  const { keyspace, engine } = await world.open();
+  const before = engine.publishedRecords;
+  keyspace.atomically(() => {
+    for (let n = 0; n < 100; n += 1) world.write('k', `value ${n}`);
+  });
+  assert.equal(engine.publishedRecords - before, 1);
+  assert.equal(world.value('k'), 'value 99');
+});
+
+test('a write set leaves what direct writes leave, without those of failed commands', async () => {
+  const options = { ...OPTIONS, buckets: OPTIONS.buckets.map((one) => ({ ...one, conflict: 'siblings' as const })) };
+  const keys = ['a', 'b', 'c'];
+  const failure = new Error('the command fails');
+  let siblingsSeen = 0;
+  for (let seed = 1; seed <= 20; seed += 1) {
+    const [direct, buffered] = [new NodeWorld(), new NodeWorld()];
+    await direct.open(options);
+    const { keyspace } = await buffered.open(options);
+    const random = randomFrom(seed);
+    const pick = (count: number): number => Math.floor(random() * count);
+    const recordOf = (world: NodeWorld, key: string) => world.node.keyspace.record(0, Buffer.from(key), 0, 1);
+    const valuesOf = (world: NodeWorld, key: string) =>
+      world.node.live(0, recordOf(world, key)).map(({ value }) => Buffer.from(value).toString());
+    const drawWrite = (): ((world: NodeWorld) => void) => {
+      const [key, text, kind] = [keys[pick(3)] as string, `v${pick(1000)}`, pick(6)];
+      const value = Buffer.from(text);
+      // `world.write` asks for the stamp, which builds the record; this write stays blind.
+      const blind = new NextVersion().value(value, 0, value.length, kind === 0 ? 1 : 0);
+      if (kind < 3) return (world) => world.node.keyspace.write(0, Buffer.from(key), 0, 1, blind);
+      if (kind === 3) return (world) => void world.remove(key);
+      return (world) =>
+        void world.write(key, text, { context: kind === 4 ? [] : (recordOf(world, key)?.vector ?? []) });
+    };
+    for (let transaction = 0; transaction < 10; transaction += 1) {
+      keyspace.atomically(() => {
+        for (let command = 0; command < 6; command += 1) {
+          const [writes, fails] = [[drawWrite(), drawWrite()], pick(4) === 0];
+          const run = (): boolean =>
+            keyspace.atomically(() => {
+              for (const write of writes) write(buffered);
+              if (fails) throw failure;
+            });
+          if (fails) assert.throws(run, failure);
+          else run();
+          if (!fails) for (const write of writes) write(direct);
+          for (const key of keys) assert.equal(buffered.value(key), direct.value(key), `seed ${seed}`);
+        }
+      });
+      for (const key of keys) assert.deepEqual(valuesOf(buffered, key), valuesOf(direct, key), `seed ${seed}`);
+      if (keys.some((key) => valuesOf(direct, key).length > 1)) siblingsSeen += 1;
+    }
+  }
+  assert.ok(siblingsSeen > 0);
+});
+
+test('every write gives a key another stamp, a delete too, and a read none', async () => {
+  const world = new NodeWorld();
+  await world.open();
+  const key = Buffer.from('k');
+  const stamp = (): number => world.node.keyspace.stampOf(0, key, 0, key.length);
+  assert.equal(stamp(), 0);
+  const seen = new Set<number>();
+  for (let n = 0; n < 50; n += 1) {
+    world.write('k', 'same');
+    seen.add(stamp());
+    world.value('k');
+    assert.equal(stamp(), [...seen].at(-1));
+    world.remove('k');
+    seen.add(stamp());
+  }
+  assert.equal(seen.size, 100);
+});
