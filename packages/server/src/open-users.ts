@@ -4,16 +4,16 @@ import { join } from 'node:path';
 import type { Clock } from '@torc/base/ports/clock';
 import { shown } from './acl/acl-file.ts';
 import { rulesWithoutEffect } from './acl/rules.ts';
-import { acceptsPassword, DEFAULT_USER, hashOf } from './acl/user.ts';
+import { acceptsPassword, DEFAULT_USER, hashOf } from '@torc/commands/acl/user';
 import { decodeUsersFile, readUsersFile, USERS_FILE, writeUsersFile } from './acl/users-file.ts';
 import { Users, type UsersParts } from './acl/users.ts';
 import type { NodeLog } from './log/node-log.ts';
 import { LogThrottle } from './log/log-throttle.ts';
 import { orElse } from './process/error-code.ts';
 import { closeToOthers } from './process/file-access.ts';
-import { ClientAccess, namesText, type Audit } from './resp/access/client-access.ts';
-import { catalogOf } from './resp/access/command-catalog.ts';
-import { COMMANDS } from './resp/commands/table.ts';
+import { ClientAccess, namesText, type Audit } from './admin/clients/client-access.ts';
+import { catalogOf } from '@torc/commands/acl/command-catalog';
+import { COMMANDS } from './admin/server-commands.ts';
 import type { NodeRuntime } from './runtime.ts';
 
 export interface UserSettings {

@@ -35,7 +35,7 @@ import type { ListedMember } from './join/peer-list.ts';
 import { ownPlace, type Peering, PeerSide } from './join/peering.ts';
 import { NodeWatch } from './log/node-watch.ts';
 import type { MetricsServer } from './metrics/metrics-server.ts';
-import type { RingOptions } from './resp/ring/ring-host.ts';
+import type { RingOptions } from './admin/ring-host.ts';
 import { lonePeering, membershipOf, RingSide } from './ring-side.ts';
 import type { Certificates } from './tls/certificates.ts';
 import { clientTls } from './tls/node-tls.ts';

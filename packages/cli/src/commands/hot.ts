@@ -3,7 +3,7 @@ import process from 'node:process';
 import { Command } from 'commander';
 import { addressOf } from '@torc/client/connection/redis-url';
 import { AskError, replyText } from '@torc/server/net/ask-server';
-import type { HeatReport } from '@torc/server/resp/heat/heat-report';
+import type { HeatReport } from '@torc/server/admin/heat/heat-report';
 import { ask, type Asked, askStatus } from '../ask-node.ts';
 import { wholeIn } from '../flags/flag-values.ts';
 import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';

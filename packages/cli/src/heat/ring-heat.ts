@@ -1,6 +1,6 @@
 /** The heat that the nodes have told, added up, and as text. The names of the fields are published. */
 import { groupBy } from '@torc/base/group-by';
-import type { HeatReport } from '@torc/server/resp/heat/heat-report';
+import type { HeatReport } from '@torc/server/admin/heat/heat-report';
 import { jsonBytes, type JsonBytes, quoted } from '../keys/shown-bytes.ts';
 import { type Cell, figure, renderTable } from '../table.ts';
 

@@ -13,7 +13,7 @@ import {
   MULTI_OVER_SLOTS,
   REDIRECTS,
   WITHOUT_MAJORITY,
-} from '@torc/server/resp/ring/ring-host';
+} from '@torc/server/admin/ring-host';
 import {
   DEFAULT_CONNECTION_RATE,
   DEFAULT_MAX_CONNECTIONS,

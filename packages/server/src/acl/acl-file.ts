@@ -6,9 +6,9 @@ import { codeOf, orElse } from '../process/error-code.ts';
 import { PRIVATE_MODE } from '../process/file-access.ts';
 import { replaceFile } from '../process/replace-file.ts';
 import { readTextFile, TextFileError } from '../process/text-file.ts';
-import type { Catalog } from './catalog.ts';
+import type { Catalog } from '@torc/commands/acl/catalog';
 import { applyRules, isUserName, lowerCase, RuleError } from './rules.ts';
-import { NEW_USER, type User } from './user.ts';
+import { NEW_USER, type User } from '@torc/commands/acl/user';
 
 /** Published in `docs/operating/limits.md`. */
 const MOST_BYTES = 4 * 1024 * 1024;

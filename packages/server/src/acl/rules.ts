@@ -4,8 +4,8 @@
  * `userRules` of the result, split at spaces and applied to a new user, gives the same user again. The ACL file and the
  * users document rest on that, so a word that would not survive it is refused.
  */
-import { CATEGORIES, type Catalog } from './catalog.ts';
-import { ALL_KEYS, hashOf, NEW_USER, NO_RIGHTS, READ, WRITE, type Selector, type User } from './user.ts';
+import { CATEGORIES, type Catalog } from '@torc/commands/acl/catalog';
+import { ALL_KEYS, hashOf, NEW_USER, NO_RIGHTS, READ, WRITE, type Selector, type User } from '@torc/commands/acl/user';
 
 const SYNTAX = 'Syntax error';
 const UNKNOWN = 'Unknown command or category name in ACL';

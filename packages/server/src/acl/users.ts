@@ -9,8 +9,8 @@
  */
 import type { UsersExchange } from '@torc/node/membership/users-exchange';
 import { readAclFile, UsersError, writeAclFile } from './acl-file.ts';
-import type { Catalog } from './catalog.ts';
-import { Rights } from './rights.ts';
+import type { Catalog } from '@torc/commands/acl/catalog';
+import { Rights } from '@torc/commands/acl/rights';
 import { applyRules, RuleError } from './rules.ts';
 import { importedOf, importSettings, NO_USERS, type SettingsUsers } from './settings-import.ts';
 import {
@@ -22,7 +22,7 @@ import {
   userRules,
   withOnlyPassword,
   type User,
-} from './user.ts';
+} from '@torc/commands/acl/user';
 import { documentText, merge, nextStamp, parseDocument, withChanges, type UsersDocument } from './users-document.ts';
 import type { Imported, StoredUsers } from './users-file.ts';
 

@@ -4,7 +4,7 @@ import type { RingApi, RingFigures } from '@torc/node/admin/ring-api';
 import type { NodeFigures, TorcNode } from '@torc/node/node';
 import type { JobCounts } from '../log/job-watch.ts';
 import type { LogOutput } from '../log/log-output.ts';
-import type { ServerInfo } from '../resp/server-info.ts';
+import type { ServerInfo } from '../admin/server-info.ts';
 
 /** Where the figures stand. */
 export interface Observed {

@@ -1,7 +1,7 @@
 /** Metrics of the RESP server: connections, commands by their names, errors by their codes. */
-import type { CommandCounts } from '../resp/info/command-stats.ts';
-import { REJECTION_CODES } from '../resp/ring/outcomes.ts';
-import type { ServerInfo } from '../resp/server-info.ts';
+import type { CommandCounts } from '../admin/info/command-stats.ts';
+import { REJECTION_CODES } from '@torc/commands/render';
+import type { ServerInfo } from '../admin/server-info.ts';
 import { type Labels, type Metric, metricsOf, withZeros } from './metric.ts';
 
 /** Those of `docs/operating/errors.md`. Others, which only a newer part of Torc can have, are counted when they come. */

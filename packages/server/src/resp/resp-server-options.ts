@@ -4,9 +4,9 @@ import type { SavePorts } from '../directory/saves.ts';
 import type { Advertised } from '../join/node-address.ts';
 import type { ClientPortOptions } from '../net/client-ports.ts';
 import type { Certificates } from '../tls/certificates.ts';
-import type { ClientAccess } from './access/client-access.ts';
-import type { ClientCut } from './clients/client-cut.ts';
-import type { RingHost } from './ring/ring-host.ts';
+import type { ClientAccess } from '../admin/clients/client-access.ts';
+import type { ClientCut } from '../admin/clients/client-cut.ts';
+import type { RingHost } from '../admin/ring-host.ts';
 
 export interface RespServerOptions extends ClientPortOptions {
   readonly maxConnections: number;

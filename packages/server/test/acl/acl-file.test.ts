@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseAclFile } from '../../src/acl/acl-file.ts';
-import { userRules } from '../../src/acl/user.ts';
+import { userRules } from '@torc/commands/acl/user';
 import { readPasswordFile } from '../../src/process/text-file.ts';
-import { catalogOf } from '../../src/resp/access/command-catalog.ts';
-import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { catalogOf } from '@torc/commands/acl/command-catalog';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { SecretFiles } from '@torc/testkit/clients/user-talk';
 
 const catalog = catalogOf(COMMANDS);

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import { Rights, type Needs } from '../../src/acl/rights.ts';
+import { Rights, type Needs } from '@torc/commands/acl/rights';
 import { applyRules, RuleError, rulesWithoutEffect } from '../../src/acl/rules.ts';
-import { NEW_USER, OPEN_USER, userRules, type User } from '../../src/acl/user.ts';
-import { catalogOf } from '../../src/resp/access/command-catalog.ts';
-import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { NEW_USER, OPEN_USER, userRules, type User } from '@torc/commands/acl/user';
+import { catalogOf } from '@torc/commands/acl/command-catalog';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
 
 const catalog = catalogOf(COMMANDS);
 const strict = { catalog, keepsUnknown: false };

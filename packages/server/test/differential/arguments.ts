@@ -2,8 +2,8 @@
  * Commands made up from the table: each argument of a row's syntax gets a value of its type, options come and go, and now and
  * then something is wrong. So a new row is tried without anything being written for it.
  */
-import type { Command } from '../../src/resp/command.ts';
-import { parseSyntax, type SyntaxArgument } from '../../src/resp/table/command-syntax.ts';
+import type { Command } from '@torc/commands/command';
+import { parseSyntax, type SyntaxArgument } from '@torc/commands/table/syntax';
 import type { Seeded } from './random.ts';
 
 export const KEYS = ['a', 'b', 'c', '{t}1', '{t}2', '', 'k\0\r\n\xff', 'n', '__proto__'];

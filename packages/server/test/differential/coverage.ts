@@ -1,5 +1,5 @@
 /** Which rows of the table were compared, how often, and how often with an answer that was no error. */
-import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
 
 export class Coverage {
   readonly #compared = new Map<string, number>();

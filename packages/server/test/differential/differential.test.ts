@@ -6,7 +6,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { againstRedis } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { Coverage } from './coverage.ts';

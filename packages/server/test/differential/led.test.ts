@@ -7,7 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { torcOnly } from '@torc/testkit/processes/launch';
 import { LedNode } from '../support/led-node.ts';
 import { Coverage } from './coverage.ts';

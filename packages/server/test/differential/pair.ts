@@ -1,8 +1,8 @@
 /** One connection to Torc and one to Redis that are always sent the same: commands in, pairs of replies out. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { keyArguments } from '../../src/resp/table/command-keys.ts';
-import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { keyArguments } from '@torc/commands/table/keys';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { encode } from '@torc/testkit/clients/raw-client';
 import { TreeReader, type ReplyTree } from './reply-tree.ts';
 

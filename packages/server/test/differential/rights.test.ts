@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
-import { CATEGORIES } from '../../src/acl/catalog.ts';
-import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { CATEGORIES } from '@torc/commands/acl/catalog';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { againstRedis } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { SecretFiles } from '@torc/testkit/clients/user-talk';

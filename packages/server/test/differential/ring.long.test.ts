@@ -1,7 +1,7 @@
 /** A ring of three beside redis-server: the same commands, spread over the nodes, and the same bytes back. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { torcOnly } from '@torc/testkit/processes/launch';
 import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';

@@ -3,7 +3,7 @@
  * server, and walks of several calls.
  */
 import assert from 'node:assert/strict';
-import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
 import type { Coverage } from './coverage.ts';
 import { Pair, type PairOfReplies, type Sent } from './pair.ts';
 import { line, type ReplyTree } from './reply-tree.ts';

@@ -1,6 +1,6 @@
 /** A stream of made-up commands over several connections, sent to both servers; every pair of replies is judged. */
-import type { Command } from '../../src/resp/command.ts';
-import { COMMANDS } from '../../src/resp/commands/table.ts';
+import type { Command } from '@torc/commands/command';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { KEYS, makeCommand } from './arguments.ts';
 import type { Coverage } from './coverage.ts';
 import { Pair } from './pair.ts';

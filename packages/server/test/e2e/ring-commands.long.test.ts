@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Redis } from 'ioredis';
-import { keyArguments } from '../../src/resp/table/command-keys.ts';
-import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { keyArguments } from '@torc/commands/table/keys';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { EXAMPLES, expectedOutput } from '../resp/command-examples.ts';
 import { torcOnly } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';

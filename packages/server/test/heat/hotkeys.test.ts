@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { positionOf, slotOf } from '@torc/base/position';
-import type { HeatReport } from '../../src/resp/heat/heat-report.ts';
+import type { HeatReport } from '../../src/admin/heat/heat-report.ts';
 import { LedRing } from '../support/led-ring.ts';
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';

@@ -14,7 +14,7 @@ import { Scheduler } from '@torc/sim/scheduler';
 import { storageJobs } from '@torc/storage/jobs';
 import type { EngineOptions } from '@torc/storage/options';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
-import type { ClientCut } from '../../src/resp/clients/client-cut.ts';
+import type { ClientCut } from '../../src/admin/clients/client-cut.ts';
 import { RespServer } from '../../src/resp/resp-server.ts';
 import { WorldClient } from './world-client.ts';
 import { ReplyLedger, type Known } from './reply-ledger.ts';

@@ -1,7 +1,7 @@
 /** The examples of the page of commands are true: of Torc, and where they say so of redis-server. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { RedisProcess, redisServerMissing } from '../differential/redis-process.ts';
 import { againstRedis } from '@torc/testkit/processes/launch';
 import { redisCli, redisCliMissing } from '@torc/testkit/clients/redis-cli';

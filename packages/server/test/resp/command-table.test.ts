@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import * as fc from 'fast-check';
-import { CommandTable } from '../../src/resp/table/command-table.ts';
-import { parseSyntax, type SyntaxArgument } from '../../src/resp/table/command-syntax.ts';
-import { flagsOf } from '../../src/resp/table/command-description.ts';
-import type { Command } from '../../src/resp/command.ts';
-import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { CommandTable } from '@torc/commands/table/command-table';
+import { parseSyntax, type SyntaxArgument } from '@torc/commands/table/syntax';
+import { flagsOf } from '@torc/commands/table/description';
+import type { Command } from '@torc/commands/command';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
 
 const EVERY_ROW = COMMANDS.rows.flatMap((row) => [row, ...(row.subcommands ?? [])]);
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { wrapPage } from '../../../../tools/source/wrap.ts';
-import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { commandsPage } from './commands-page.ts';
 
 const page = new URL('../../../../docs/concepts/commands.md', import.meta.url);

@@ -1,7 +1,7 @@
 /** The page `docs/concepts/commands.md`, from the command table. */
-import { withoutTypes } from '../../src/resp/table/command-help.ts';
-import type { Command, CommandGroup } from '../../src/resp/command.ts';
-import { COMMANDS } from '../../src/resp/commands/table.ts';
+import { withoutTypes } from '@torc/commands/table/help';
+import type { Command, CommandGroup } from '@torc/commands/command';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { ONLY_TORC, RULES } from '../differential/rules.ts';
 import { EXAMPLES, exampleText } from './command-examples.ts';
 
@@ -21,7 +21,7 @@ export function commandsPage(): string {
   const parts = [
     '# Commands',
     `Every command of the RESP server: ${rows.length}. This page is made from the command table, the one that the server runs
-(\`packages/server/src/resp/commands/table.ts\`), and a test holds it to that. Any other command is answered with Redis's own
+(\`packages/server/src/admin/server-commands.ts\`), and a test holds it to that. Any other command is answered with Redis's own
 \`ERR unknown command\`, and a common one also with an alternative. How replies, transactions, SCAN and limits work:
 [the RESP server](resp.md).`,
     'They answer as Redis 7.0 does, byte for byte in RESP2 and RESP3: a test sends the same commands to both. Intended and unavoidable differences are listed at the end.',

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { REFUSAL_CODES } from '../../src/resp/refusals.ts';
+import { REFUSAL_CODES } from '@torc/commands/errors';
 
 function codesIn(page: string): Set<string> {
   const text = readFileSync(new URL(`../../../../docs/operating/${page}`, import.meta.url), 'utf8');

@@ -6,11 +6,11 @@ import type { TorcNode } from '@torc/node/node';
 import { RespDecoder } from '@torc/wire/resp/decoder';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { Command } from '../../src/resp/command.ts';
-import { COMMANDS } from '../../src/resp/commands/table.ts';
-import type { ServerInfo } from '../../src/resp/server-info.ts';
-import { refusalReply, unknownCommand, unknownSubcommand } from '../../src/resp/refusals.ts';
-import { Session } from '../../src/resp/session.ts';
+import type { Command } from '@torc/commands/command';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
+import type { ServerInfo } from '../../src/admin/server-info.ts';
+import { refusalReply, unknownCommand, unknownSubcommand } from '@torc/commands/errors';
+import { Session } from '@torc/commands/session';
 
 describe('an unknown command', () => {
   test('is answered in the words of Redis, with the arguments', () => {

@@ -11,7 +11,7 @@ import { ChangeReader } from '@torc/node/replication/copies/change-list';
 import { decodeCommandMessage, type SentCommand } from '@torc/node/routing/command-codec';
 import { KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { decodeMessage } from '@torc/wire/peer/codec';
-import { argsOf } from '../../src/resp/forwarding/body.ts';
+import { argsOf } from '@torc/commands/routing/body';
 import { ReplyReader, textOf } from '@torc/testkit/clients/reply-reader';
 
 const MOST_LISTED = 3;

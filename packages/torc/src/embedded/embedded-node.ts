@@ -3,10 +3,10 @@ import type { Call } from '@torc/client/api/call';
 import { TorcError } from '@torc/client/api/errors';
 import { errorOf, unknownOf } from '@torc/client/driver/answers';
 import type { Channel, Request } from '@torc/client/driver/channel';
+import { EmbeddedServer } from '@torc/commands/embedded/embedded-commands';
 import type { NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import type { NodeListener } from '@torc/node/node-parts';
-import { EmbeddedServer } from '@torc/server/resp/embedded-server';
 import { failureOf } from './failures.ts';
 
 type Reply = Awaited<ReturnType<Channel['ask']>>;

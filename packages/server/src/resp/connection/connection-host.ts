@@ -2,13 +2,13 @@
 import type { Clock } from '@torc/base/ports/clock';
 import type { TorcNode } from '@torc/node/node';
 import type { RespLimits } from '@torc/wire/resp/limits';
-import type { ClientCut } from '../clients/client-cut.ts';
-import type { CommandTable } from '../table/command-table.ts';
+import type { ClientCut } from '../../admin/clients/client-cut.ts';
+import type { CommandTable } from '@torc/commands/table/command-table';
 import type { Connection } from '../connection.ts';
-import type { ServerInfo } from '../server-info.ts';
+import type { ServerInfo } from '../../admin/server-info.ts';
 import type { HeldMemory } from './held-memory.ts';
 import type { LatencyBudget } from './late-commands.ts';
-import type { RingHost } from '../ring/ring-host.ts';
+import type { RingHost } from '../../admin/ring-host.ts';
 
 export interface ConnectionHost {
   readonly clock: Clock;

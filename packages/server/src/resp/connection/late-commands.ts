@@ -10,11 +10,11 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { Admission } from '@torc/node/pacing/admission';
 import { COMMAND, MORE } from '@torc/wire/resp/decoder';
-import type { Command } from '../command.ts';
-import { arityFits } from '../dispatch.ts';
-import type { Session } from '../session.ts';
-import type { CommandTable } from '../table/command-table.ts';
-import { endTransaction } from '../transaction.ts';
+import type { Command } from '@torc/commands/command';
+import { arityFits } from '@torc/commands/dispatch';
+import type { Session } from '@torc/commands/session';
+import type { CommandTable } from '@torc/commands/table/command-table';
+import { endTransaction } from '@torc/commands/transaction';
 import type { CommandInput } from './command-input.ts';
 
 /** A command waited for its turn on this node, or behind commands of its connection that needed other nodes. */

@@ -2,7 +2,7 @@
 import { EngineKey } from '@torc/storage/key';
 import type { RespDecoder } from '@torc/wire/resp/decoder';
 import { KeyScout } from '@torc/wire/resp/key-scout';
-import type { Session } from '../session.ts';
+import type { Session } from '@torc/commands/session';
 
 /** Used within one call at a time, by all connections. */
 const SCOUT = new KeyScout();

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { writeNow } from '../../net/write-now.ts';
 import type { Connection } from '../connection.ts';
-import { abandonedReply } from '../refusals.ts';
+import { abandonedReply } from '@torc/commands/errors';
 import type { ConnectionHost } from './connection-host.ts';
 import { HeldShare } from './held-memory.ts';
 import { HeldReplies } from './held-replies.ts';

@@ -14,11 +14,11 @@
 import { isIPv6 } from 'node:net';
 import { asciiBytes } from '@torc/base/bytes';
 import type { HeldPositions } from '@torc/node/admin/ring-api';
-import { slotsOf } from '../forwarding/led-slots.ts';
-import type { Session } from '../session.ts';
-import { ringFor } from './client-view.ts';
+import { slotsOf } from '@torc/commands/routing/slot-map';
+import type { Session } from '@torc/commands/session';
+import { ringFor } from '../../admin/cluster/client-view.ts';
 import type { Render } from './parked-replies.ts';
-import type { RingHost } from './ring-host.ts';
+import type { RingHost } from '../../admin/ring-host.ts';
 
 /** A cluster client closes its connection within this time of the first `MOVED`. Published in `docs/operating/limits.md`. */
 const REDIRECT_WINDOW_MS = 1000;

@@ -4,15 +4,15 @@
  */
 import { cutCopy } from '@torc/base/slab';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { Command } from '../command.ts';
-import { hasSeveralKeys, ringKeys } from '../table/command-keys.ts';
+import type { Command } from '@torc/commands/command';
+import { hasSeveralKeys, ringKeys } from '@torc/commands/table/keys';
 import type { ConnectionHost } from '../connection/connection-host.ts';
-import { askLeader } from '../forwarding/ask-leader.ts';
-import { isLed } from '../forwarding/led-place.ts';
+import { askLeader } from '@torc/commands/routing/forward';
+import { isLed } from '@torc/commands/routing/common-place';
 import { skipsReply } from '../connection/reply-mode.ts';
-import { abandonedReply } from '../refusals.ts';
-import type { Session } from '../session.ts';
-import { thrown } from './outcomes.ts';
+import { abandonedReply } from '@torc/commands/errors';
+import type { Session } from '@torc/commands/session';
+import { thrown } from '@torc/commands/render';
 import { holding, ParkedReplies, type Render } from './parked-replies.ts';
 
 type RingLineHost = Pick<ConnectionHost, 'info' | 'underWay'>;

@@ -1,6 +1,6 @@
 /** Settings, figures, logs, copies. */
 import assert from 'node:assert/strict';
-import { COMMANDS } from '../../../src/resp/commands/table.ts';
+import { COMMANDS } from '../../../src/admin/server-commands.ts';
 import { line, type ReplyTree } from '../reply-tree.ts';
 import { Judge, type Script } from '../script.ts';
 

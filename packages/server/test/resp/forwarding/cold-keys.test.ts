@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { CommandResult } from '@torc/node/request';
-import { argsFrom, commandBody, transactionBody } from '../../../src/resp/forwarding/body.ts';
-import { replyOf } from '../../../src/resp/forwarding/runner.ts';
+import { argsFrom, commandBody, transactionBody } from '@torc/commands/routing/body';
+import { replyOf } from '@torc/commands/routing/forwarded-runner';
 import { valueOf } from '../../resp-server/cold-keys.ts';
 import { RespWorld } from '../../resp-server/resp-world.ts';
 import { PlainClient } from '../../resp-server/plain-client.ts';

@@ -1,0 +1,152 @@
+/** A user's rules in the form that answers quickly: may this command, with these keys, run in this database? */
+import { Glob } from '@torc/base/glob';
+import type { Catalog, CatalogEntry } from './catalog.ts';
+import { containerOf } from '@torc/server/acl/rules';
+import { ALL_KEYS, READ, type Selector, type User } from './user.ts';
+
+export interface KeyNeed {
+  readonly start: number;
+  readonly end: number;
+  /** `READ`, `WRITE`, both, or 0: a command that only learns of the key's existence needs either. */
+  readonly access: number;
+}
+
+/** All that one call of a command needs. */
+export interface Needs {
+  readonly command: string;
+  /** In lower case. Asked for only where a rule such as `+select|1` is about it. */
+  firstArgument(): string | undefined;
+  /** `all`: it changes every database. */
+  readonly databases: readonly number[] | 'all';
+  /** The bytes in which the keys stand. */
+  readonly bytes: Uint8Array;
+  readonly keys: readonly KeyNeed[];
+  /** The access that it needs to every key, named or not; 0 for none. */
+  readonly everyKey: number;
+}
+
+export type Denial =
+  | { readonly reason: 'command' }
+  | { readonly reason: 'database'; readonly database: number | 'all' }
+  /** Without a key: it needs every key. */
+  | { readonly reason: 'key'; readonly key: KeyNeed | undefined };
+
+export type KeyFilter = (bytes: Uint8Array, start: number, end: number) => boolean;
+
+/** Of the denials of several selectors, the one that got furthest is told. */
+function progressOf(denial: Denial): number {
+  if (denial.reason === 'key') return denial.key?.start ?? 0;
+  return denial.reason === 'database' ? -1 : -2;
+}
+
+export class Rights {
+  /** Nothing can be denied, so nothing has to be checked. */
+  readonly isUnlimited: boolean;
+  readonly #selectors: readonly SelectorRights[];
+
+  constructor({ root, selectors }: User, catalog: Catalog) {
+    this.#selectors = [root, ...selectors].map((selector) => new SelectorRights(selector, catalog));
+    this.isUnlimited = [root, ...selectors].some(
+      ({ commands, databases, keys }) =>
+        commands.every((rule) => rule.startsWith('+')) && databases === undefined && keys.includes(ALL_KEYS),
+    );
+  }
+
+  /** `undefined`: it is allowed. */
+  denial(needs: Needs): Denial | undefined {
+    let furthest: Denial | undefined;
+    for (const selector of this.#selectors) {
+      const denial = selector.denial(needs);
+      if (denial === undefined) return undefined;
+      if (furthest === undefined || progressOf(denial) > progressOf(furthest)) furthest = denial;
+    }
+    return furthest;
+  }
+
+  /** Whether a command without keys is allowed, whatever its arguments. */
+  allows(command: string): boolean {
+    return this.#selectors.some((selector) => selector.allows(command));
+  }
+
+  /** The keys of a database that the user may read, by any selector; `undefined`: all. */
+  readable(database: number): KeyFilter | undefined {
+    const selectors = this.#selectors.filter((selector) => selector.hasDatabase(database));
+    if (selectors.some((selector) => selector.hasEveryKey(READ))) return undefined;
+    return (bytes, start, end) => selectors.some((selector) => selector.hasKey(bytes, { start, end, access: READ }));
+  }
+}
+
+/** `true`: allowed. A list: allowed with one of these first arguments. */
+type Verdict = true | readonly string[];
+
+class SelectorRights {
+  readonly #selector: Selector;
+  readonly #catalog: Catalog;
+  readonly #patterns: readonly { readonly glob: Glob; readonly access: number }[];
+  /** Filled as commands are asked for. */
+  readonly #verdicts = new Map<string, Verdict>();
+
+  constructor(selector: Selector, catalog: Catalog) {
+    this.#selector = selector;
+    this.#catalog = catalog;
+    this.#patterns = selector.keys.map(({ pattern, access }) => ({
+      glob: new Glob(Buffer.from(pattern, 'latin1')),
+      access,
+    }));
+  }
+
+  denial(needs: Needs): Denial | undefined {
+    const verdict = this.#verdictOn(needs.command);
+    if (verdict !== true && !verdict.some((word) => word === needs.firstArgument())) return { reason: 'command' };
+    if (this.#selector.databases !== undefined) {
+      const database = needs.databases === 'all' ? 'all' : needs.databases.find((one) => !this.hasDatabase(one));
+      if (database !== undefined) return { reason: 'database', database };
+    }
+    if (needs.everyKey !== 0 && !this.hasEveryKey(needs.everyKey)) return { reason: 'key', key: undefined };
+    for (const key of needs.keys) if (!this.hasKey(needs.bytes, key)) return { reason: 'key', key };
+    return undefined;
+  }
+
+  allows(command: string): boolean {
+    return this.#verdictOn(command) === true;
+  }
+
+  hasDatabase(database: number): boolean {
+    return this.#selector.databases?.includes(database) ?? true;
+  }
+
+  hasEveryKey(needed: number): boolean {
+    return this.#patterns.some(({ glob, access }) => glob.isAll && (access & needed) === needed);
+  }
+
+  /** One pattern has to give all the access, as in Redis. */
+  hasKey(bytes: Uint8Array, { start, end, access: needed }: KeyNeed): boolean {
+    for (const { glob, access } of this.#patterns) {
+      if ((access & needed) === needed && glob.matches(bytes, start, end)) return true;
+    }
+    return false;
+  }
+
+  #verdictOn(name: string): Verdict {
+    let verdict = this.#verdicts.get(name);
+    if (verdict === undefined) {
+      const entry = this.#catalog.commands.get(name);
+      verdict = entry === undefined ? [] : verdictOf(this.#selector.commands, entry);
+      this.#verdicts.set(name, verdict);
+    }
+    return verdict;
+  }
+}
+
+/** The last rule that covers the command decides. */
+function verdictOf(rules: readonly string[], { name, categories, isContainer }: CatalogEntry): Verdict {
+  const covering = new Set([name, containerOf(name), '@all', ...categories.map((category) => `@${category}`)]);
+  let verdict: Verdict = [];
+  for (const rule of rules) {
+    if (covering.has(rule.slice(1))) verdict = rule.startsWith('+') ? true : [];
+    else if (verdict !== true && !isContainer && rule.startsWith(`+${name}|`)) {
+      verdict = [...verdict, rule.slice(name.length + 2)];
+    }
+  }
+  return verdict;
+}

@@ -1,0 +1,100 @@
+/** Bits of a string of bytes, numbered from the highest bit of the first byte on, as Redis numbers them. */
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command.ts';
+import { clampToSafe, type Int64 } from '../values/int64.ts';
+import type { Session } from '../session.ts';
+
+/** Redis's own bound: 2^32 bits. */
+const MOST_BITS: number = 2 ** 32;
+
+/** The bit offset that an argument names; with `#` in front, if that is allowed, it counts in fields of `width` bits. */
+export function bitOffset(session: Session, arg: number, width = 0): number | undefined {
+  const { args } = session;
+  let start = args.starts[arg] as number;
+  const end = args.ends[arg] as number;
+  const isField = width > 0 && start < end && args.bytes[start] === 0x23;
+  if (isField) start += 1;
+  const offset = session.int64Between(start, end);
+  if (offset === undefined || offset < 0) return undefined;
+  const bit = clampToSafe(offset) * (isField ? width : 1);
+  return bit < MOST_BITS ? bit : undefined;
+}
+
+export function bitAt(bytes: Uint8Array, start: number, end: number, bit: number): number {
+  const at = start + Math.floor(bit / 8);
+  return at < end ? ((bytes[at] as number) >>> (7 - (bit % 8))) & 1 : 0;
+}
+
+/** How many of the bits from `first` to `last`, both included, are one. */
+export function countBits(bytes: Uint8Array, start: number, first: number, last: number): number {
+  const from = start + Math.floor(first / 8);
+  const to = start + Math.floor(last / 8);
+  const head = 0xff >>> (first % 8);
+  const tail = (0xff << (7 - (last % 8))) & 0xff;
+  if (from === to) return ones((bytes[from] as number) & head & tail);
+  let count = ones((bytes[from] as number) & head) + ones((bytes[to] as number) & tail);
+  for (let at = from + 1; at < to; at += 1) count += ones(bytes[at] as number);
+  return count;
+}
+
+/** The first of the bits from `first` to `last`, both included, that is `bit`; -1 when none is. */
+export function findBit(bytes: Uint8Array, start: number, first: number, last: number, bit: number): number {
+  const skipped = bit === 1 ? 0 : 0xff;
+  for (let at = first; at <= last; ) {
+    const byte = bytes[start + Math.floor(at / 8)] as number;
+    if (at % 8 === 0 && byte === skipped) {
+      at += 8;
+    } else {
+      if (((byte >>> (7 - (at % 8))) & 1) === bit) return at;
+      at += 1;
+    }
+  }
+  return -1;
+}
+
+function ones(byte: number): number {
+  let left = byte - ((byte >>> 1) & 0x55);
+  left = (left & 0x33) + ((left >>> 2) & 0x33);
+  return (left + (left >>> 4)) & 0x0f;
+}
+
+/** A part of a string: in bytes or in bits. */
+export interface BitRange {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** The bits that were asked for, of a string of so many bytes; `undefined` when there are none. */
+export function bitRange(bytes: number, { start, end, inBits }: AskedRange): BitRange | undefined {
+  const total = inBits ? bytes * 8 : bytes;
+  const from = clampToSafe(start);
+  const to = clampToSafe(end);
+  const first = from < 0 ? Math.max(0, total + from) : from;
+  const last = Math.min(total - 1, to < 0 ? Math.max(0, total + to) : to);
+  if (first > last) return undefined;
+  return inBits ? { first, last } : { first: first * 8, last: last * 8 + 7 };
+}
+
+export interface AskedRange {
+  readonly start: Int64;
+  readonly end: Int64;
+  readonly inBits: boolean;
+}
+
+/**
+ * Arguments `from` and behind as start, end and unit; what is wrong with them, as a string. BITPOS looks at the unit before the
+ * end; BITCOUNT last, and not at all when the range is turned around.
+ */
+export function askedRange(session: Session, from: number, unitFirst: boolean): AskedRange | string {
+  const { count } = session.args;
+  if (count > from + 3) return SYNTAX_ERROR;
+  const start = session.int64(from);
+  if (start === undefined) return NOT_AN_INTEGER;
+  if (count === from + 1) return { start, end: -1, inBits: false };
+  const inBits = count > from + 2 && session.isWord(from + 2, 'bit');
+  const isUnitWrong = count > from + 2 && !inBits && !session.isWord(from + 2, 'byte');
+  if (unitFirst && isUnitWrong) return SYNTAX_ERROR;
+  const end = session.int64(from + 1);
+  if (end === undefined) return NOT_AN_INTEGER;
+  const isTurned = start < 0 && end < 0 && start > end;
+  return isUnitWrong && !isTurned ? SYNTAX_ERROR : { start, end, inBits };
+}

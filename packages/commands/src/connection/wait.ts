@@ -1,0 +1,67 @@
+/** WAIT numreplicas timeout: blocks until so many followers have the recent writes of this connection on disk. */
+import { NOT_AN_INTEGER } from '../command.ts';
+import type { RingHost } from '@torc/server/admin/ring-host';
+import type { Session } from '../session.ts';
+import type { Row } from '../table/row.ts';
+import { clampToSafe } from '../values/int64.ts';
+
+/** Also for a timeout of 0: a blocked connection does not notice that its client has gone. Published in `docs/operating/limits.md`. */
+const MAX_WAIT_MS = 60_000;
+
+interface Request {
+  readonly followers: number;
+  readonly timeoutMs: number;
+}
+
+export const wait: Row = {
+  name: 'wait',
+  flags: ['noscript'],
+  group: 'generic',
+  categories: ['connection'],
+  tips: ['request_policy:all_shards', 'response_policy:agg_min'],
+  since: '3.0.0',
+  summary: 'Waits until so many followers hold the writes of this connection, and returns how many do.',
+  syntax: 'numreplicas:integer timeout:integer',
+  comesAfterAll: true,
+  // As in Redis, it does not block inside MULTI.
+  mayQueue: () => true,
+  begin(session): Promise<void> | undefined {
+    const { host, recentWrites } = session;
+    const request = parse(session);
+    const { arcs } = recentWrites;
+    if (host === undefined || typeof request === 'string' || arcs.length === 0) return undefined;
+    const { copies } = host.ring;
+    const replicas = copies.replicasOf(arcs);
+    const [known, wanted] = [recentWrites.copiesOf(replicas), request.followers + 1];
+    if (known >= wanted || wanted > replicas) return undefined;
+    const deadlineMs = host.ring.monotonicMs() + request.timeoutMs;
+    const counted = copies.wait(arcs, { known, wanted, deadlineMs, isCancelled: () => session.closing });
+    return counted.then((count) => recentWrites.confirm(count));
+  },
+  run(session): void {
+    const { host, recentWrites, reply } = session;
+    const request = parse(session);
+    if (typeof request === 'string') return reply.error(request);
+    if (host === undefined) session.waitForAll();
+    const followers = host === undefined ? 0 : Math.max(0, copiesOf(session, host) - 1);
+    if (followers >= request.followers) recentWrites.seal();
+    reply.integer(followers);
+  },
+};
+
+/** The arguments, or an error reply. */
+function parse(session: Session): Request | string {
+  const [followers, timeoutMs] = [session.int64(1), session.int64(2)];
+  if (followers === undefined) return NOT_AN_INTEGER;
+  if (timeoutMs === undefined) return 'ERR timeout is not an integer or out of range';
+  if (timeoutMs < 0) return 'ERR timeout is negative';
+  return { followers: clampToSafe(followers), timeoutMs: Math.min(clampToSafe(timeoutMs) || MAX_WAIT_MS, MAX_WAIT_MS) };
+}
+
+/** Without a write, the replicas that are up count, as in Redis: cluster clients ask every master and take the minimum. */
+function copiesOf({ db, recentWrites }: Session, { ring }: RingHost): number {
+  const { arcs } = recentWrites;
+  if (arcs.length > 0) return recentWrites.copiesOf(ring.copies.replicasOf(arcs));
+  const counts = ring.slots(db).map(({ replicas }) => replicas.filter((actor) => !ring.isDown(actor)).length);
+  return counts.length === 0 ? 0 : Math.min(...counts);
+}

@@ -1,0 +1,62 @@
+/** OBJECT: how a value is kept. */
+import { wallMsOf } from '@torc/base/record/dot';
+import { parseInt64 } from '../values/int64.ts';
+import { readKey, stampOfKey } from '../key-access.ts';
+import type { Container } from '../table/row.ts';
+
+/** Redis keeps what is short in one piece with its header. */
+const MOST_EMBEDDED_BYTES = 44;
+
+const NO_LFU =
+  'ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.';
+
+export const object: Container = {
+  name: 'object',
+  since: '2.2.3',
+  summary: 'Inspects how a value is stored.',
+  helpSince: '6.2.0',
+  shared: {
+    flags: ['readonly'],
+    keySpecs: [{ flags: ['RO'], first: 2 }],
+    tips: ['nondeterministic_output'],
+    syntax: 'key',
+  },
+  subcommands: {
+    encoding: {
+      summary: 'Returns the encoding that Redis would use: int, embstr or raw.',
+      run(session): void {
+        const { reply, view } = session;
+        if (!readKey(session, 2)) return reply.null();
+        reply.text(encodingOf(view.bytes, view.valueStart, view.valueEnd));
+      },
+    },
+    freq: {
+      since: '4.0.0',
+      summary: 'Returns an error: access frequency is not tracked.',
+      run(session): void {
+        if (readKey(session, 2)) session.reply.error(NO_LFU);
+        else session.reply.null();
+      },
+    },
+    idletime: {
+      summary: 'Returns the seconds since the last write; reads are not tracked.',
+      run(session): void {
+        const { node, reply } = session;
+        if (!readKey(session, 2)) return reply.null();
+        reply.integer(Math.max(0, Math.floor((node.wallMs() - wallMsOf(stampOfKey(session, 2))) / 1000)));
+      },
+    },
+    refcount: {
+      summary: 'Returns 1: no value is shared.',
+      run(session): void {
+        if (readKey(session, 2)) session.reply.integer(1);
+        else session.reply.null();
+      },
+    },
+  },
+};
+
+function encodingOf(bytes: Uint8Array, start: number, end: number): string {
+  if (parseInt64(bytes, start, end) !== undefined) return 'int';
+  return end - start <= MOST_EMBEDDED_BYTES ? 'embstr' : 'raw';
+}

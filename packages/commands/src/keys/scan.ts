@@ -1,0 +1,112 @@
+/** SCAN cursor [MATCH pattern] [COUNT n] [TYPE name]: a page of keys, and where the next one begins. */
+import type { KeyFilter } from '../acl/rights.ts';
+import { SYNTAX_ERROR, NOT_AN_INTEGER } from '../command.ts';
+import type { Render } from '@torc/server/resp/ring/parked-replies';
+import { Glob } from '@torc/base/glob';
+import { clampToSafe } from '../values/int64.ts';
+import { answerError, failure } from '../render.ts';
+import type { Session } from '../session.ts';
+import type { Row } from '../table/row.ts';
+import { deferred, LAST_POSITION } from './walk.ts';
+
+interface Asked {
+  readonly cursor: number;
+  count: number;
+  glob: Glob | undefined;
+  isStrings: boolean;
+  readonly isVisible: KeyFilter | undefined;
+}
+
+const DEFAULT_COUNT = 10;
+
+/** COUNT is a hint: no page looks at more records. */
+const MOST_COUNT = 10_000;
+
+/** A page ends behind so many bytes of keys. */
+const MOST_BYTES: number = 1024 * 1024;
+
+export const scan: Row = {
+  name: 'scan',
+  flags: ['readonly'],
+  tips: ['nondeterministic_output', 'request_policy:special'],
+  since: '2.8.0',
+  summary: 'Returns a page of the keys of the bucket and the cursor of the next.',
+  syntax: 'cursor:integer [MATCH pattern:pattern] [COUNT count:integer] [TYPE type]',
+  ...deferred(async (session) => {
+    const asked = parse(session);
+    if (typeof asked === 'string') return answerError(asked);
+    // No cursor beyond 2^53 was ever issued: such a one is behind the end.
+    if (!Number.isSafeInteger(asked.cursor)) return page(0, []);
+    const { db, host, readLevel } = session;
+    if (host === undefined) return localPage(session, asked);
+    const scanned = await host.ring.scan(db, asked.cursor, asked.count, readLevel, host.scanScope?.of(db));
+    if (scanned.outcome === 'rejected') return failure(scanned);
+    const keys = scanned.keys.filter((key) => isWanted(asked, key, 0, key.length));
+    return page(scanned.cursor, keys);
+  }),
+};
+
+function page(cursor: number, keys: Uint8Array[]): Render {
+  return (reply) => reply.value([String(cursor), keys]);
+}
+
+function isWanted({ glob, isStrings, isVisible }: Asked, bytes: Uint8Array, start: number, end: number): boolean {
+  return (
+    isStrings && (glob === undefined || glob.matches(bytes, start, end)) && isVisible?.(bytes, start, end) !== false
+  );
+}
+
+async function localPage({ db, node, info }: Session, asked: Asked): Promise<Render> {
+  const keys: Uint8Array[] = [];
+  const start = info.scanCursors.start(db, asked.cursor);
+  if (start === undefined) return page(0, keys);
+  const range = { from: start.position, to: LAST_POSITION, behind: start.behind, most: asked.count };
+  let foundBytes = 0;
+  const end = await node.keys(db, range, ({ bytes, start: from, end: to }) => {
+    if (!isWanted(asked, bytes, from, to)) return false;
+    keys.push(bytes.slice(from, to));
+    foundBytes += to - from;
+    return foundBytes >= MOST_BYTES;
+  });
+  if (end === undefined) return page(0, keys);
+  const { scanCursors } = info;
+  const cursor = 'place' in end ? scanCursors.atPlace(db, end.place) : scanCursors.atPosition(end.nextPosition);
+  return page(cursor, keys);
+}
+
+/** The parsed arguments, or an error reply. */
+function parse(session: Session): Asked | string {
+  const { args } = session;
+  const cursor = cursorAt(session);
+  if (cursor === undefined) return 'ERR invalid cursor';
+  const asked: Asked = {
+    cursor,
+    count: DEFAULT_COUNT,
+    glob: undefined,
+    isStrings: true,
+    isVisible: session.visibleKeys(),
+  };
+  for (let at = 2; at < args.count; at += 2) {
+    if (at + 1 >= args.count) return SYNTAX_ERROR;
+    if (session.isWord(at, 'count')) {
+      const count = session.int64(at + 1);
+      if (count === undefined) return NOT_AN_INTEGER;
+      if (count < 1) return SYNTAX_ERROR;
+      asked.count = Math.min(MOST_COUNT, clampToSafe(count));
+    } else if (session.isWord(at, 'match')) {
+      const glob = new Glob(args.bytes.slice(args.starts[at + 1], args.ends[at + 1]));
+      asked.glob = glob.isAll ? undefined : glob;
+    } else if (session.isWord(at, 'type')) {
+      asked.isStrings = session.isWord(at + 1, 'string');
+    } else return SYNTAX_ERROR;
+  }
+  return asked;
+}
+
+/** Any number of 64 bits is a cursor: one that was never given, too. */
+function cursorAt(session: Session): number | undefined {
+  const text = session.text(1);
+  if (!/^[+-]?\d{1,20}$/.test(text)) return undefined;
+  const cursor = BigInt(text.replace('+', ''));
+  return cursor >= 1n << 64n || cursor <= -(1n << 64n) ? undefined : Number(BigInt.asUintN(64, cursor));
+}

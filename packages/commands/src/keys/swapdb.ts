@@ -1,0 +1,44 @@
+/** SWAPDB: exchanges the keys of two databases of a standalone node. */
+import type { Bucket } from '@torc/node/bucket';
+import type { Session } from '../session.ts';
+import type { Row } from '../table/row.ts';
+
+export const swapdb: Row = {
+  name: 'swapdb',
+  writes: true,
+  flags: ['fast'],
+  group: 'server',
+  categories: ['keyspace', 'dangerous'],
+  since: '4.0.0',
+  summary: 'Swaps the keys of two databases atomically, up to 65,536 keys and 64 MiB; not on a ring.',
+  complexity: 'O(N)',
+  syntax: 'index1:integer index2:integer',
+  begin: swap,
+  run(session): void {
+    if (typeof session.brought === 'string') session.reply.error(session.brought);
+    else session.reply.ok();
+  },
+};
+
+/** Resolves with an error reply, or with nothing once the swap is durable. */
+async function swap(session: Session): Promise<string | undefined> {
+  if (session.host !== undefined) return 'ERR SWAPDB is not allowed in cluster mode';
+  const indexes = [session.integer(1), session.integer(2)];
+  if (!isIndex(indexes[0])) return 'ERR invalid first DB index';
+  if (!isIndex(indexes[1])) return 'ERR invalid second DB index';
+  const [left, right] = indexes.map((index) => session.node.buckets.find(({ db }) => db === index));
+  if (left === undefined || right === undefined) return 'ERR DB index is out of range';
+  if (left === right) return undefined;
+  if ([left, right].some(keepsSiblings)) return 'ERR a database that keeps siblings cannot be swapped';
+  await session.node.swapBuckets(left.db, right.db);
+  return undefined;
+}
+
+/** Redis reads an index as an integer of 32 bits. */
+function isIndex(value: number | undefined): boolean {
+  return value !== undefined && value === (value | 0);
+}
+
+function keepsSiblings({ conflict }: Bucket): boolean {
+  return conflict === 'siblings';
+}

@@ -1,0 +1,30 @@
+/** TTL and its kin: when a key expires. */
+import { lookUpKey } from '../key-access.ts';
+import type { Row } from '../table/row.ts';
+
+function ttlRow(name: string, since: string, unit: 'seconds' | 'milliseconds', origin: 'now' | 'epoch'): Row {
+  const what = origin === 'now' ? 'time to live of a key' : 'Unix time at which a key expires';
+  return {
+    name,
+    flags: ['readonly', 'fast'],
+    keySpecs: [{ flags: ['RO', 'access'] }],
+    tips: origin === 'now' ? ['nondeterministic_output'] : undefined,
+    since,
+    summary: `Returns the ${what}, in ${unit}: -1 if it has no expiry, -2 if it does not exist.`,
+    syntax: 'key',
+    run(session): void {
+      const { node, reply, view } = session;
+      if (!lookUpKey(session, 1)) return reply.integer(-2);
+      if (view.expiresAtMs === 0) return reply.integer(-1);
+      const ms = origin === 'now' ? Math.max(0, view.expiresAtMs - node.wallMs()) : view.expiresAtMs;
+      reply.integer(unit === 'seconds' ? Math.round(ms / 1000) : ms);
+    },
+  };
+}
+
+export const TTL_ROWS: readonly Row[] = [
+  ttlRow('ttl', '1.0.0', 'seconds', 'now'),
+  ttlRow('pttl', '2.6.0', 'milliseconds', 'now'),
+  ttlRow('expiretime', '7.0.0', 'seconds', 'epoch'),
+  ttlRow('pexpiretime', '7.0.0', 'milliseconds', 'epoch'),
+];

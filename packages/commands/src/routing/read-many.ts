@@ -1,0 +1,72 @@
+/**
+ * MGET over several partitions. Its keys are read in waves, each sized by the values of the one before: all at once, a
+ * short command could bring gigabytes to this node before their size is known.
+ */
+import type { RequestOutcome } from '@torc/node/request';
+import { MOST_REPLY_BYTES, ReplyTooLong } from '@torc/wire/resp/reply-buffer';
+import { copyArgs } from '../args.ts';
+import type { RingHost } from '@torc/server/admin/ring-host';
+import type { Session } from '../session.ts';
+import { commandBody } from './body.ts';
+import { errorReply, plainReply } from './outcome-reply.ts';
+import { elementsOf, isError } from './reply-parts.ts';
+import { arrayOf, type Part } from './split.ts';
+
+/** Published in `docs/operating/limits.md`. */
+const FIRST_KEYS = 8;
+const MOST_KEYS = 256;
+const WAVE_BYTES = 2 * 1024 * 1024;
+
+const TOO_LONG = errorReply(`ERR ${new ReplyTooLong().message}`);
+const NO_ROOM = errorReply('OOM other calls are reading many large values: try again, or ask for fewer keys');
+
+/** Bytes that all unfinished commands of a node have read. */
+const held = new WeakMap<RingHost, { bytes: number }>();
+
+/** The reply, and the outcomes of the last wave. */
+export async function readMany(
+  session: Session,
+  host: RingHost,
+  parts: readonly Part[],
+): Promise<readonly [Uint8Array, readonly RequestOutcome[]]> {
+  const { db, readLevel: level } = session;
+  const [args, { protocol }] = [copyArgs(session.args), session.reply];
+  const deadlineMs = host.ring.monotonicMs() + host.ring.options.deadlineMs;
+  const left = parts.flatMap(({ arc, picks = [] }) => picks.slice(1).map((arg) => ({ arc, arg })));
+  const values: Uint8Array[] = [];
+  const read = ([arc, keys]: readonly [number, number[]]): Promise<RequestOutcome> =>
+    new Promise((resolve) => {
+      const body = commandBody(args, db, protocol, [0, ...keys]);
+      host.leaders.run({ arc, body, writes: false, level }, deadlineMs, resolve);
+    });
+  const all = held.get(host) ?? { bytes: 0 };
+  held.set(host, all);
+  let [bytes, largest] = [0, 1];
+  try {
+    for (let size = FIRST_KEYS; ; size = Math.min(MOST_KEYS, Math.ceil(WAVE_BYTES / largest))) {
+      const wave = byArc(left.splice(-size));
+      const outcomes = await Promise.all([...wave].map(read));
+      const replies = outcomes.map(plainReply);
+      const failed = replies.find(isError);
+      if (failed !== undefined) return [failed, outcomes];
+      const keys = [...wave.values()].flat();
+      for (const [at, value] of replies.flatMap(elementsOf).entries()) {
+        values[(keys[at] as number) - 1] = value;
+        largest = Math.max(largest, value.length);
+        bytes += value.length;
+        all.bytes += value.length;
+      }
+      if (bytes > MOST_REPLY_BYTES) return [TOO_LONG, outcomes];
+      if (left.length === 0) return [arrayOf(values), outcomes];
+      if (bytes > WAVE_BYTES && all.bytes > MOST_REPLY_BYTES) return [NO_ROOM, outcomes];
+    }
+  } finally {
+    all.bytes -= bytes;
+  }
+}
+
+function byArc(keys: readonly { readonly arc: number; readonly arg: number }[]): Map<number, number[]> {
+  const groups = new Map<number, number[]>();
+  for (const { arc, arg } of keys) groups.set(arc, [...(groups.get(arc) ?? []), arg]);
+  return groups;
+}

@@ -1,0 +1,69 @@
+/**
+ * The master of each slot, as clients of Redis Cluster are told. It is the leader, if that is known and in service,
+ * and otherwise the first replica that is in service. Any replica will do, since it forwards.
+ */
+import type { SlotRange } from '@torc/node/admin/ring-api';
+import type { RingHost } from '@torc/server/admin/ring-host';
+
+export const POSITIONS_PER_SLOT: number = 2 ** 18;
+
+type SlotHost = Pick<RingHost, 'leaders' | 'ring'>;
+
+/** The slots of a bucket with their replicas, the master first. Adjacent slots with the same replicas form one range. */
+export function slotsOf(host: SlotHost, db: number): readonly SlotRange[] {
+  const found: SlotRange[] = [];
+  for (const { from, to, replicas, partition } of partitionsOf(host, db)) {
+    const master = masterOf(host, partition, replicas);
+    const ordered = master === undefined ? [] : [master, ...replicas.filter((actor) => actor !== master)];
+    const last = found.at(-1);
+    if (last?.replicas.join() === ordered.join()) found[found.length - 1] = { ...last, to };
+    else found.push({ from, to, replicas: ordered });
+  }
+  return found;
+}
+
+/** Whether `slotsOf` names this node as the master of the keys at a position. */
+export function isMasterAt(host: SlotHost, db: number, position: number): boolean {
+  const { leaders, ring } = host;
+  const partition = leaders.partitionAt(db, position);
+  if (partition === undefined) return false;
+  const replicas = ring.replicasAt(db, position).filter(({ counted }) => counted);
+  const actors = replicas.map(({ actor }) => actor);
+  return masterOf(host, partition, actors) === ring.actor;
+}
+
+/** The number of slots that have a leader. Without a replica, a node infers that from a majority being up. */
+export function servedSlots(host: SlotHost, db: number): number {
+  const { leaders, ring } = host;
+  let served = 0;
+  for (const { from, to, replicas, partition } of partitionsOf(host, db)) {
+    const up = replicas.filter((actor) => !ring.isDown(actor));
+    const leader = leaders.leaderOf(partition);
+    const isLed = !replicas.includes(ring.actor) || (leader !== undefined && !ring.isDown(leader));
+    if (isLed && 2 * up.length > replicas.length) served += to - from + 1;
+  }
+  return served;
+}
+
+function masterOf({ leaders, ring }: SlotHost, partition: number, replicas: readonly number[]): number | undefined {
+  const isUp = (actor: number): boolean => !ring.isDown(actor);
+  const isInService = (actor: number): boolean => isUp(actor) && !ring.isQuiesced(actor);
+  const leader = leaders.leaderOf(partition);
+  // Clients that all went to gathered leaders would keep them gathered. They spread, and the leaders follow.
+  const isNamed = leader !== undefined && leader !== leaders.gatheredAt && replicas.includes(leader);
+  if (isNamed && isInService(leader)) return leader;
+  return replicas.find(isInService) ?? replicas.find(isUp) ?? replicas[0];
+}
+
+/** The ranges of `RingApi.slots`, split at the boundaries of partitions. */
+function* partitionsOf({ leaders, ring }: SlotHost, db: number): Iterable<SlotRange & { readonly partition: number }> {
+  for (const { from, to, replicas } of ring.slots(db)) {
+    for (let first = from; first <= to; ) {
+      const partition = leaders.partitionAt(db, first * POSITIONS_PER_SLOT);
+      let next = first + 1;
+      while (next <= to && leaders.partitionAt(db, next * POSITIONS_PER_SLOT) === partition) next += 1;
+      if (partition !== undefined) yield { from: first, to: next - 1, replicas, partition };
+      first = next;
+    }
+  }
+}

@@ -1,0 +1,99 @@
+/**
+ * INCR and its kin: one addition to a whole number of 64 bits, exact. The hot path makes no object but the closure: digits are
+ * read from the stored bytes and written into one buffer that the write copies from at once.
+ */
+import { asciiBytes } from '@torc/base/bytes';
+import { NOT_AN_INTEGER } from '../command.ts';
+import { INT64_MIN, addInt64, parseInt64, type Int64 } from '../values/int64.ts';
+import { KEEP, readKey, updateKey, WRITE } from '../key-access.ts';
+import { parseLongDouble, addLongDouble, longDoubleText } from './long-double.ts';
+import type { Session } from '../session.ts';
+import type { Row } from '../table/row.ts';
+import { rewrite } from '../values/rewrite.ts';
+
+/** `sign` is the direction of the step. `amount` names the argument that gives its size; without one, that is 1. */
+function counterRow(name: string, sign: 1 | -1, amount?: string): Row {
+  return {
+    name,
+    writes: true,
+    flags: ['denyoom', 'fast'],
+    keySpecs: [{ flags: ['RW', 'access', 'update'] }],
+    since: '1.0.0',
+    summary: `${sign > 0 ? 'Increments' : 'Decrements'} an integer by ${amount === undefined ? 'one' : 'a number'}.`,
+    syntax: amount === undefined ? 'key' : `key ${amount}:integer`,
+    run(session): void {
+      if (amount === undefined) return addToCounter(session, sign);
+      const by = session.int64(2);
+      if (by === undefined) return session.reply.error(NOT_AN_INTEGER);
+      if (sign < 0 && by === INT64_MIN) return session.reply.error('ERR decrement would overflow');
+      addToCounter(session, sign < 0 ? -by : by);
+    },
+  };
+}
+
+const NOTHING = { mantissa: 0n, exponent: 0 };
+
+/** INCRBYFLOAT key increment: as Redis adds on x86, to the last digit. */
+const incrbyfloat: Row = {
+  ...counterRow('incrbyfloat', 1),
+  since: '2.6.0',
+  summary: 'Increments a floating-point number.',
+  syntax: 'key increment:double',
+  run(session): void {
+    const { args, reply, view } = session;
+    const value = readKey(session, 1) ? parseLongDouble(view.bytes, view.valueStart, view.valueEnd) : NOTHING;
+    const by = parseLongDouble(args.bytes, args.starts[2] as number, args.ends[2] as number);
+    if (value === undefined || by === undefined) return reply.error('ERR value is not a valid float');
+    const sum = value === 'infinite' || by === 'infinite' ? undefined : addLongDouble(value, by);
+    if (sum === undefined) return reply.error('ERR increment would produce NaN or Infinity');
+    const text = asciiBytes(longDoubleText(sum));
+    rewrite(session, text);
+    reply.value(text);
+  },
+};
+
+/** The longest is `-9223372036854775808`. */
+const DIGITS = new Uint8Array(20);
+
+/** Adds to argument 1, of which nothing counts as 0, and answers the sum. Its expiry stays. */
+function addToCounter(session: Session, by: Int64): void {
+  let sum: Int64 | undefined = 0;
+  let isNumber = true;
+  const wrote = updateKey(session, 1, (current, next) => {
+    const { bytes, valueStart, valueEnd } = current;
+    const value = current.live ? parseInt64(bytes, valueStart, valueEnd) : 0;
+    isNumber = value !== undefined;
+    sum = value === undefined ? undefined : addInt64(value, by);
+    if (sum === undefined) return KEEP;
+    next.value(DIGITS, 0, writeDecimal(sum), current.live ? current.expiresAtMs : 0);
+    return WRITE;
+  });
+  if (wrote) session.reply.int64(sum);
+  else session.reply.error(isNumber ? 'ERR increment or decrement would overflow' : NOT_AN_INTEGER);
+}
+
+/** Writes the digits to the front of `DIGITS`; answers how many there are. */
+function writeDecimal(value: Int64): number {
+  if (typeof value === 'bigint' || value < 0) {
+    const text = value.toString();
+    for (let i = 0; i < text.length; i += 1) DIGITS[i] = text.charCodeAt(i);
+    return text.length;
+  }
+  let digits = 1;
+  for (let power = 10; power <= value; power *= 10) digits += 1;
+  let rest = value;
+  for (let at = digits - 1; at >= 0; at -= 1) {
+    const tenth = Math.floor(rest / 10);
+    DIGITS[at] = 0x30 + (rest - tenth * 10);
+    rest = tenth;
+  }
+  return digits;
+}
+
+export const COUNTER_ROWS: readonly Row[] = [
+  counterRow('incr', 1),
+  counterRow('decr', -1),
+  counterRow('incrby', 1, 'increment'),
+  counterRow('decrby', -1, 'decrement'),
+  incrbyfloat,
+];

@@ -1,0 +1,73 @@
+/** LCS key1 key2 [LEN] [IDX] [MINMATCHLEN n] [WITHMATCHLEN]. */
+import { SYNTAX_ERROR, NOT_AN_INTEGER } from '../command.ts';
+import {
+  commonSubsequence,
+  lcsCells,
+  MOST_LCS_CELLS,
+  type CommonSubsequence,
+} from './longest-subsequence.ts';
+import { clampToSafe } from '../values/int64.ts';
+import { lookUpValue } from '../key-access.ts';
+import type { Session } from '../session.ts';
+import type { Row } from '../table/row.ts';
+
+interface Asked {
+  length: boolean;
+  positions: boolean;
+  lengths: boolean;
+  least: number;
+}
+
+export const lcs: Row = {
+  name: 'lcs',
+  flags: ['readonly'],
+  keySpecs: [{ flags: ['RO', 'access'], last: 1 }],
+  since: '7.0.0',
+  summary: 'Returns a longest common subsequence of two values, its length, or where it lies.',
+  complexity: 'O(N*M)',
+  syntax: 'key1 key2 [LEN] [IDX] [MINMATCHLEN len:integer] [WITHMATCHLEN]',
+  run(session): void {
+    const { reply } = session;
+    const asked = parse(session);
+    if (typeof asked === 'string') return reply.error(asked);
+    const a = lookUpValue(session, 1) ?? new Uint8Array(0);
+    const b = lookUpValue(session, 2) ?? new Uint8Array(0);
+    if (lcsCells(a, b) > MOST_LCS_CELLS) {
+      return reply.error('ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len');
+    }
+    const found = commonSubsequence(a, b);
+    if (asked.positions) answerPositions(session, asked, found);
+    else if (asked.length) reply.integer(found.length);
+    else reply.bulk(found.bytes, 0, found.bytes.length);
+  },
+};
+
+/** The options, or what is wrong with them. */
+function parse(session: Session): Asked | string {
+  const asked: Asked = { length: false, positions: false, lengths: false, least: 0 };
+  for (let at = 3; at < session.args.count; at += 1) {
+    if (session.isWord(at, 'idx')) asked.positions = true;
+    else if (session.isWord(at, 'len')) asked.length = true;
+    else if (session.isWord(at, 'withmatchlen')) asked.lengths = true;
+    else if (session.isWord(at, 'minmatchlen') && at + 1 < session.args.count) {
+      at += 1;
+      const least = session.int64(at);
+      if (least === undefined) return NOT_AN_INTEGER;
+      asked.least = Math.max(0, clampToSafe(least));
+    } else return SYNTAX_ERROR;
+  }
+  if (asked.length && asked.positions) {
+    return 'ERR If you want both the length and indexes, please just use IDX.';
+  }
+  return asked;
+}
+
+function answerPositions({ reply }: Session, asked: Asked, found: CommonSubsequence): void {
+  const ranges = found.ranges.filter(({ aFrom, aTo }) => aTo - aFrom + 1 >= asked.least);
+  const matches = ranges.map(({ aFrom, aTo, bFrom, bTo }) => [
+    [aFrom, aTo],
+    [bFrom, bTo],
+    ...(asked.lengths ? [aTo - aFrom + 1] : []),
+  ]);
+  reply.value({ matches, len: found.length });
+}

@@ -1,0 +1,96 @@
+/** GETRANGE, SETRANGE and APPEND: parts of a value. */
+import { NOT_AN_INTEGER } from '../command.ts';
+import { clampToSafe } from '../values/int64.ts';
+import { lookUpKey } from '../key-access.ts';
+import type { Session } from '../session.ts';
+import type { Row } from '../table/row.ts';
+import { paddedCopy, readLength, rewrite } from '../values/rewrite.ts';
+
+const getrange: Row = {
+  name: 'getrange',
+  flags: ['readonly'],
+  keySpecs: [{ flags: ['RO', 'access'] }],
+  since: '2.4.0',
+  summary: 'Returns a part of a value.',
+  complexity: 'O(N)',
+  syntax: 'key start:integer end:integer',
+  run: answerRange,
+};
+
+const substr: Row = {
+  ...getrange,
+  name: 'substr',
+  since: '1.0.0',
+  summary: 'Returns a part of a value: the old name of GETRANGE.',
+};
+
+/** Beyond this Redis speaks of its own limit; Torc's own is lower, and named where it is met. */
+const REDIS_MOST_BYTES = 512 * 1024 * 1024;
+
+/** SETRANGE key offset value: writes over a part, with zeros in front where it was shorter. */
+const setrange: Row = {
+  name: 'setrange',
+  writes: true,
+  flags: ['denyoom'],
+  keySpecs: [{ flags: ['RW', 'update'] }],
+  since: '2.2.0',
+  summary: 'Overwrites a part of a value and returns the new length.',
+  syntax: 'key offset:integer value',
+  run(session): void {
+    const { args, reply } = session;
+    const offset = session.int64(2);
+    if (offset === undefined) return reply.error(NOT_AN_INTEGER);
+    if (offset < 0) return reply.error('ERR offset is out of range');
+    const at = clampToSafe(offset);
+    const part = args.bytes.subarray(args.starts[3], args.ends[3]);
+    const before = readLength(session);
+    if (part.length === 0) return reply.integer(before);
+    if (at + part.length > REDIS_MOST_BYTES) {
+      return reply.error('ERR string exceeds maximum allowed size (proto-max-bulk-len)');
+    }
+    writePart(session, part, at, before);
+  },
+};
+
+const append: Row = {
+  name: 'append',
+  writes: true,
+  flags: ['denyoom', 'fast'],
+  keySpecs: [{ flags: ['RW', 'insert'] }],
+  since: '2.0.0',
+  summary: 'Appends to a value and returns the new length.',
+  syntax: 'key value',
+  run(session): void {
+    const { bytes, starts, ends } = session.args;
+    const before = readLength(session);
+    writePart(session, bytes.subarray(starts[2], ends[2]), before, before);
+  },
+};
+
+/** Writes `part` into the value that was just read, which has `before` bytes, and replies with the new length. */
+function writePart(session: Session, part: Uint8Array, at: number, before: number): void {
+  const value = paddedCopy(session, Math.max(before, at + part.length));
+  value.set(part, at);
+  rewrite(session, value);
+  session.reply.integer(value.length);
+}
+
+/** Answers the bytes of argument 1 from argument 2 to argument 3, both included; negative ones count from the end. */
+function answerRange(session: Session): void {
+  const { reply, view } = session;
+  const first = session.int64(2);
+  const last = session.int64(3);
+  if (first === undefined || last === undefined) return reply.error(NOT_AN_INTEGER);
+  if (!lookUpKey(session, 1)) return reply.bulk(view.bytes, 0, 0);
+  const length = view.valueEnd - view.valueStart;
+  if (first < 0 && last < 0 && first > last) return reply.bulk(view.bytes, 0, 0);
+  let from = clampToSafe(first);
+  let to = clampToSafe(last);
+  if (from < 0) from = Math.max(0, length + from);
+  if (to < 0) to = Math.max(0, length + to);
+  to = Math.min(to, length - 1);
+  if (from > to || length === 0) return reply.bulk(view.bytes, 0, 0);
+  reply.bulk(view.bytes, view.valueStart + from, view.valueStart + to + 1);
+}
+
+export const RANGE_ROWS: readonly Row[] = [getrange, substr, setrange, append];

@@ -1,0 +1,83 @@
+/** A row as COMMAND returns it, in the shape and the order that Redis 7.0 has. */
+import { StatusLine, type ReplyValue } from '@torc/wire/resp/reply-buffer';
+import type { Command, KeySpec } from '../command.ts';
+import { parseSyntax, type SyntaxArgument } from './syntax.ts';
+
+/** The categories in the order in which Redis lists them. */
+const CATEGORIES = [
+  'keyspace',
+  'read',
+  'write',
+  'string',
+  'bitmap',
+  'admin',
+  'fast',
+  'slow',
+  'dangerous',
+  'connection',
+  'transaction',
+  'scripting',
+] as const;
+
+/** ACL-style categories: some follow from the flags, the rest stands in the row. */
+export function categoriesOf(command: Command): readonly string[] {
+  const { flags, writes, categories = [] } = command;
+  const found = new Set<string>(categories);
+  if (writes) found.add('write');
+  if (flags.includes('readonly')) found.add('read');
+  if (flags.includes('admin')) found.add('admin').add('dangerous');
+  found.add(flags.includes('fast') ? 'fast' : 'slow');
+  return CATEGORIES.filter((name) => found.has(name));
+}
+
+export function flagsOf({ writes, flags }: Command): readonly string[] {
+  return writes ? ['write', ...flags] : flags;
+}
+
+/** An element of COMMAND and COMMAND INFO. */
+export function describeCommand(command: Command): ReplyValue {
+  return [
+    command.name,
+    command.arity,
+    statuses(flagsOf(command)),
+    ...command.keys,
+    statuses(categoriesOf(command).map((name) => `@${name}`)),
+    new Set(command.tips),
+    new Set(command.keySpecs?.map(describeKeys)),
+    new Set(command.subcommands?.map(describeCommand)),
+  ];
+}
+
+export function statuses(words: readonly string[]): ReplyValue {
+  return new Set(words.map((word) => new StatusLine(word)));
+}
+
+function describeKeys({ flags, first, last, step, notes }: KeySpec): ReplyValue {
+  return {
+    notes,
+    flags: statuses(flags),
+    begin_search: { type: 'index', spec: { index: first } },
+    find_keys: { type: 'range', spec: { lastkey: last, keystep: step, limit: 0 } },
+  };
+}
+
+/** An element of COMMAND DOCS, behind its name. */
+export function documentCommand({ summary, since, group, complexity, syntax, subcommands }: Command): ReplyValue {
+  return {
+    summary,
+    since,
+    group,
+    complexity,
+    arguments: documentArguments(parseSyntax(syntax)),
+    subcommands: subcommands && new Map(subcommands.map((row) => [row.name, documentCommand(row)])),
+  };
+}
+
+function documentArguments(given: readonly SyntaxArgument[]): ReplyValue | undefined {
+  if (given.length === 0) return undefined;
+  return given.map(({ name, type, token, isOptional, isMultiple, arguments: parts }) => {
+    const words = [...(isOptional ? ['optional'] : []), ...(isMultiple ? ['multiple'] : [])];
+    const flags = words.length > 0 ? statuses(words) : undefined;
+    return { name, type, token, flags, arguments: documentArguments(parts) };
+  });
+}

@@ -1,0 +1,43 @@
+/** TORC.EXPLAIN key [LEVEL level]: how a read of the key goes; on a ring also where it lives, and what each replica holds. */
+import { DamageError } from '@torc/base/errors';
+import type { TorcNode } from '@torc/node/node';
+import { EngineKey } from '@torc/storage/key';
+import { askedLevel } from '../routing/level-of.ts';
+import { answerError } from '../render.ts';
+import type { Row } from '../table/row.ts';
+
+export const torcExplain: Row = {
+  name: 'torc.explain',
+  flags: ['readonly'],
+  keySpecs: [{ flags: ['RO', 'access'] }],
+  group: 'generic',
+  since: '0.1.0',
+  summary: 'Traces a read of a key: where it looks, what it finds, and the cost.',
+  syntax: 'key [LEVEL level]',
+  run(session): void {
+    const { args, node, reply } = session;
+    const level = askedLevel(session, 2);
+    if (typeof level === 'object') return reply.error(level.problem);
+    reply.value(node.explain(session.db, args.bytes, args.starts[1] as number, args.ends[1] as number));
+  },
+  async onRing(session, ring) {
+    const level = askedLevel(session, 2);
+    if (typeof level === 'object') return answerError(level.problem);
+    const { db, node } = session;
+    const key = session.copy(1);
+    const here = await explainHere(node, db, key);
+    const lines = await ring.explain(db, key, level);
+    return (reply) => reply.value([...lines, ...here.map((line) => `here: ${line}`)]);
+  },
+};
+
+/** How this node reads its own copy, if it has one; the key itself is told already. */
+async function explainHere(node: TorcNode, db: number, key: Uint8Array): Promise<string[]> {
+  try {
+    await node.load([new EngineKey().aim(db, key, 0, key.length)]);
+  } catch (error) {
+    // It is told where it is met.
+    if (!(error instanceof DamageError)) throw error;
+  }
+  return node.withLoaded(() => node.explain(db, key, 0, key.length)).slice(1);
+}

@@ -1,0 +1,57 @@
+/** CLIENT PAUSE: commands of all clients, or those that may write, wait until a moment or until CLIENT UNPAUSE. */
+import type { Command } from '@torc/commands/command';
+
+/** The longest delay of one timer. */
+const MOST_TIMER_MS = 0x7fff_ffff;
+
+/** Commands that may write although their rows do not say so. */
+const MAY_WRITE: ReadonlySet<string> = new Set(['exec']);
+
+export class ClientPause {
+  isOn = false;
+  #writesOnly = true;
+  #endsMs = 0;
+  #timer: NodeJS.Timeout | undefined;
+  #ended: Promise<void> = Promise.resolve();
+  #end: () => void = () => {};
+  readonly #nowMs: () => number;
+
+  constructor(nowMs: () => number) {
+    this.#nowMs = nowMs;
+  }
+
+  /** The pause that a command has to wait for; `undefined` when it may run. */
+  waitFor(command: Command): Promise<void> | undefined {
+    if (!this.isOn) return undefined;
+    if (this.#writesOnly && !command.writes && !MAY_WRITE.has(command.name)) return undefined;
+    return this.#ended;
+  }
+
+  /** The later end and the stricter kind of two pauses hold. */
+  pause(forMs: number, writesOnly: boolean): void {
+    const endsMs = this.#nowMs() + forMs;
+    if (!this.isOn) {
+      this.isOn = true;
+      this.#writesOnly = writesOnly;
+      this.#endsMs = endsMs;
+      this.#ended = new Promise((resolve) => (this.#end = resolve));
+    } else {
+      this.#writesOnly &&= writesOnly;
+      this.#endsMs = Math.max(this.#endsMs, endsMs);
+    }
+    this.#arm();
+  }
+
+  unpause(): void {
+    clearTimeout(this.#timer);
+    this.isOn = false;
+    this.#end();
+  }
+
+  #arm(): void {
+    clearTimeout(this.#timer);
+    const leftMs = this.#endsMs - this.#nowMs();
+    if (leftMs <= 0) return this.unpause();
+    this.#timer = setTimeout(() => this.#arm(), Math.min(Math.ceil(leftMs), MOST_TIMER_MS)).unref();
+  }
+}

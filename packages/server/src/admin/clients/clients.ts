@@ -1,0 +1,73 @@
+/** The description of clients in CLIENT LIST and CLIENT INFO, and their types for filters. */
+import { shown } from '../../acl/acl-file.ts';
+import { DEFAULT_USER } from '@torc/commands/acl/user';
+import type { Session } from '@torc/commands/session';
+
+export interface ClientFacts {
+  readonly session: Session;
+  /** `address:port` of the client, and of the server as the client reached it. */
+  readonly address: string;
+  readonly localAddress: string;
+  readonly ageSeconds: number;
+  readonly idleSeconds: number;
+  /** Bytes kept of an unfinished command, and of replies that have not left. */
+  readonly inputBytes: number;
+  readonly outputBytes: number;
+  /** Bytes of replies that the client has not taken. */
+  readonly unsentBytes: number;
+}
+
+/** One line, with Redis's fields; those of what Torc has not are 0. */
+export function clientLine(facts: ClientFacts): string {
+  const { session, inputBytes, outputBytes, unsentBytes } = facts;
+  const multi = session.transaction?.isOpen === true ? session.transaction.queue.length : -1;
+  const fields: readonly (readonly [string, string | number])[] = [
+    ['id', session.id],
+    ['addr', facts.address],
+    ['laddr', facts.localAddress],
+    ['fd', -1],
+    ['name', session.name],
+    ['age', facts.ageSeconds],
+    ['idle', facts.idleSeconds],
+    ['flags', clientFlags(session)],
+    ['db', session.db],
+    ['sub', 0],
+    ['psub', 0],
+    ['ssub', 0],
+    ['multi', multi],
+    ['qbuf', inputBytes],
+    ['qbuf-free', 0],
+    ['argv-mem', 0],
+    ['multi-mem', 0],
+    ['rbs', session.reply.bytes.length],
+    ['rbp', 0],
+    ['obl', outputBytes],
+    ['oll', 0],
+    ['omem', unsentBytes],
+    ['tot-mem', inputBytes + session.reply.bytes.length + unsentBytes],
+    ['events', 'r'],
+    ['cmd', session.command === '' ? 'NULL' : session.command],
+    ['user', shown(session.account?.name ?? DEFAULT_USER)],
+    ['redir', -1],
+    ['resp', session.reply.protocol],
+    ['lib-name', session.libraryName],
+    ['lib-ver', session.libraryVersion],
+  ];
+  return fields.map(([name, value]) => `${name}=${value}`).join(' ');
+}
+
+function clientFlags(session: Session): string {
+  let flags = session.info.monitors.has(session) ? 'O' : '';
+  if (session.transaction?.isOpen === true) flags += 'x';
+  if (session.closing) flags += 'c';
+  if (session.noEvict) flags += 'e';
+  if (session.noTouch) flags += 'T';
+  return flags === '' ? 'N' : flags;
+}
+
+/** Redis's types of clients; every client of Torc is a normal one. */
+export function clientType(session: Session, arg: number): 'normal' | 'other' | undefined {
+  if (session.isWord(arg, 'normal')) return 'normal';
+  const others = ['master', 'slave', 'replica', 'pubsub'];
+  return others.some((word) => session.isWord(arg, word)) ? 'other' : undefined;
+}

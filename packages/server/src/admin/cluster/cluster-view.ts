@@ -1,0 +1,146 @@
+/**
+ * Where keys live, in the words of Redis Cluster: what CLUSTER SLOTS, SHARDS, NODES and INFO answer on a ring.
+ * `led-slots.ts` chooses the masters.
+ */
+import { isIP } from 'node:net';
+import type { SlotRange } from '@torc/node/admin/ring-api';
+import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
+import { servedSlots, slotsOf } from '@torc/commands/routing/slot-map';
+import type { Session } from '@torc/commands/session';
+import { isNodeRedis } from '../../resp/ring/departure.ts';
+import type { Render } from '../../resp/ring/parked-replies.ts';
+import { redisNodeId, type RingHost } from '../ring-host.ts';
+
+const SLOTS = 16384;
+
+/**
+ * The nodes and their slots. The reply cannot say that a node is down, so such replicas are omitted, as in Redis.
+ *
+ * node-redis gets the masters alone: each node here is the master of some slots and a replica of others, and from
+ * version 6 on node-redis with `useReplicas` opens a node's connection anew for each change of role, and never connects.
+ */
+export function slotsReply(host: RingHost, db: number, session: Pick<Session, 'libraryName'>): Render {
+  const live = slotsOf(host, db).map((range) => ({
+    ...range,
+    replicas: range.replicas.filter((actor, at) => at === 0 || !host.ring.isDown(actor)),
+  }));
+  const ranges = host.keyScope === 'node' ? withMastersFirst(live) : live;
+  const mostNodes = isNodeRedis(session) ? 1 : Infinity;
+  return (reply) => {
+    reply.array(ranges.length);
+    for (const { from, to, replicas } of ranges) {
+      reply.value([from, to, ...replicas.slice(0, mostNodes).map((actor) => [...addressOf(host, actor), []])]);
+    }
+  };
+}
+
+/**
+ * Omits a master as a replica until a range has named it as master. redis-py takes a node's role from the first range
+ * that names it, and scans only its masters. With `--key-scope ring` that is welcome: one master returns all keys.
+ */
+function withMastersFirst(ranges: readonly SlotRange[]): readonly SlotRange[] {
+  const unnamed = new Set(ranges.map(({ replicas }) => replicas[0]));
+  return ranges.map((range) => {
+    unnamed.delete(range.replicas[0]);
+    return { ...range, replicas: range.replicas.filter((actor) => !unnamed.has(actor)) };
+  });
+}
+
+/** A shard is all slots with the same replicas in the same order. */
+export function shardsReply(host: RingHost, db: number): Render {
+  const byReplicas = new Map<string, SlotRange[]>();
+  for (const range of slotsOf(host, db)) {
+    const key = range.replicas.join();
+    byReplicas.set(key, [...(byReplicas.get(key) ?? []), range]);
+  }
+  return (reply) => {
+    reply.array(byReplicas.size);
+    for (const shard of byReplicas.values()) {
+      const nodes = (shard[0]?.replicas ?? []).map((actor, at) =>
+        shardNode(
+          addressOf(host, actor),
+          at === 0 ? 'master' : 'replica',
+          host.ring.isDown(actor) ? 'fail' : 'online',
+          host.placeOf(host.ring.nameOf(actor))?.tlsPort,
+        ),
+      );
+      reply.value({ slots: shard.flatMap(({ from, to }) => [from, to]), nodes });
+    }
+  };
+}
+
+type Address = readonly [ip: string, port: number, id: string];
+
+function addressOf(host: RingHost, actor: number): Address {
+  const node = host.ring.nameOf(actor);
+  const place = host.placeOf(node);
+  return [place?.host ?? '', place?.respPort ?? 0, redisNodeId(host.ring, node)];
+}
+
+/** As in Redis, `tls-port` and `hostname` are present only for a node that has them. */
+export function shardNode([ip, port, id]: Address, role: string, health: string, tlsPort?: number): ReplyValue {
+  const tls = tlsPort === undefined ? {} : { 'tls-port': tlsPort };
+  const name = ip === '' || isIP(ip) !== 0 ? {} : { hostname: ip };
+  return { id, port, ...tls, ip, endpoint: ip, ...name, role, 'replication-offset': 0, health };
+}
+
+/** Every node is a master of the slots whose first replica it is. One that is first nowhere is a replica of the one whose slots it has most copies of. */
+export function nodesText(host: RingHost, db: number): string {
+  const { ring } = host;
+  const ranges = slotsOf(host, db);
+  const lines = ring.members.map(({ actor, id }) => {
+    const place = host.placeOf(id);
+    const master = masterOf(ranges, actor);
+    const role = master === undefined ? 'master' : 'slave';
+    const flags = [...(actor === ring.actor ? ['myself'] : []), role, ...(ring.isDown(actor) ? ['fail'] : [])];
+    const masterId = master === undefined ? '-' : redisNodeId(ring, ring.nameOf(master));
+    const mine = ranges.filter(({ replicas }) => replicas[0] === actor);
+    const slotTexts = mine.map(({ from, to }) => (from === to ? `${from}` : `${from}-${to}`));
+    const address = `${place?.host ?? ''}:${place?.respPort ?? 0}@${place?.peerPort ?? 0}`;
+    const state = ring.isDown(actor) ? 'disconnected' : 'connected';
+    return [redisNodeId(ring, id), address, flags.join(), masterId, 0, 0, ring.epoch, state, ...slotTexts].join(' ');
+  });
+  return `${lines.join('\n')}\n`;
+}
+
+/** The node that is first where this one has copies, if this one is first nowhere. */
+function masterOf(ranges: readonly SlotRange[], actor: number): number | undefined {
+  const slots = new Map<number, number>();
+  for (const { from, replicas, to } of ranges) {
+    const [first] = replicas;
+    if (first === actor) return undefined;
+    if (first !== undefined && replicas.includes(actor)) slots.set(first, (slots.get(first) ?? 0) + to - from + 1);
+  }
+  return [...slots].toSorted(([, a], [, b]) => b - a)[0]?.[0];
+}
+
+/** As CLUSTER INFO and INFO tell them. */
+export function clusterFields(host: RingHost, db: number): Readonly<Record<string, string | number>> {
+  const { ring } = host;
+  const up = ring.members.filter(({ actor }) => !ring.isDown(actor)).length;
+  const assigned = ring.slots(db).reduce((sum, { from, to }) => sum + to - from + 1, 0);
+  const served = servedSlots(host, db);
+  // ioredis does not connect while the state is `fail`, so it is `ok` as long as plain commands work on all slots.
+  const isCovered = ring.slots(db).every(({ replicas }) => replicas.some((actor) => !ring.isDown(actor)));
+  const isOk = served === SLOTS || (ring.servesWithoutMajority && isCovered);
+  return {
+    cluster_enabled: 1,
+    cluster_state: isOk ? 'ok' : 'fail',
+    cluster_slots_assigned: assigned,
+    cluster_slots_ok: served,
+    cluster_slots_pfail: assigned - served,
+    cluster_slots_fail: 0,
+    cluster_known_nodes: ring.members.length,
+    cluster_size: ring.members.length,
+    cluster_current_epoch: ring.epoch,
+    cluster_my_epoch: ring.epoch,
+    torc_nodes_up: up,
+    torc_cluster_id: ring.clusterId,
+  };
+}
+
+export function infoText(host: RingHost, db: number): string {
+  return Object.entries(clusterFields(host, db))
+    .map(([name, value]) => `${name}:${value}\r\n`)
+    .join('');
+}

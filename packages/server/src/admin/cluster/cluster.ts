@@ -1,0 +1,91 @@
+/** CLUSTER: where keys live, in the words of Redis Cluster. A lone node has all slots. */
+import { positionOf, slotOf } from '@torc/base/position';
+import { loneAddressFor, loneTlsPort, ringFor } from './client-view.ts';
+import { infoText, nodesText, shardsReply, slotsReply, shardNode } from './cluster-view.ts';
+import { redisNodeId } from '../ring-host.ts';
+import type { Container } from '@torc/commands/table/row';
+import { clusterCountkeysinslot, clusterGetkeysinslot } from './slot-keys.ts';
+
+export const cluster: Container = {
+  name: 'cluster',
+  since: '3.0.0',
+  summary: 'Describes the ring in the terms of Redis Cluster.',
+  helpSince: '5.0.0',
+  shared: { flags: ['stale'] },
+  subcommands: {
+    countkeysinslot: clusterCountkeysinslot,
+    getkeysinslot: clusterGetkeysinslot,
+    /** CLUSTER INFO: of a ring; a node that is alone is none, and says so as Redis does. */
+    info: {
+      tips: ['nondeterministic_output'],
+      summary: 'Returns the state of the cluster.',
+      run(session): void {
+        // Tools take a node for a member of a cluster by this, and look for the others. Clients ask CLUSTER SLOTS.
+        session.reply.error('ERR This instance has cluster support disabled');
+      },
+      onRing(session, _ring, host) {
+        const lines = infoText(host, session.db);
+        return Promise.resolve((reply) => reply.verbatim(lines));
+      },
+    },
+    keyslot: {
+      summary: 'Returns the slot of a key.',
+      complexity: 'O(N)',
+      syntax: 'key',
+      run(session): void {
+        const { args, reply } = session;
+        reply.integer(slotOf(positionOf(args.bytes, args.starts[2] as number, args.ends[2] as number)));
+      },
+    },
+    myid: {
+      summary: 'Returns the ID of this node; a lone node has a new one after each start.',
+      run(session): void {
+        session.reply.text(session.info.runId);
+      },
+      onRing(_session, ring) {
+        const id = redisNodeId(ring, ring.nameOf(ring.actor));
+        return Promise.resolve((reply) => reply.text(id));
+      },
+    },
+    nodes: {
+      tips: ['nondeterministic_output'],
+      summary: 'Returns the nodes, a line each.',
+      complexity: 'O(N)',
+      run(session): void {
+        const { host, port } = loneAddressFor(session);
+        const { runId } = session.info;
+        session.reply.verbatim(`${runId} ${host}:${port}@${port} myself,master - 0 0 1 connected 0-16383\n`);
+      },
+      onRing(session, _ring, host) {
+        const lines = nodesText(ringFor(session, host), session.db);
+        return Promise.resolve((reply) => reply.verbatim(lines));
+      },
+    },
+    shards: {
+      tips: ['nondeterministic_output'],
+      since: '7.0.0',
+      summary: 'Returns the shards with their slots and nodes.',
+      complexity: 'O(N)',
+      run(session): void {
+        const { host, port } = loneAddressFor(session);
+        const node = shardNode([host, port, session.info.runId], 'master', 'online', loneTlsPort(session.info));
+        session.reply.value([{ slots: [0, 16383], nodes: [node] }]);
+      },
+      onRing(session, _ring, host) {
+        return Promise.resolve(shardsReply(ringFor(session, host), session.db));
+      },
+    },
+    slots: {
+      tips: ['nondeterministic_output'],
+      summary: 'Returns the ranges of slots with their nodes.',
+      complexity: 'O(N)',
+      run(session): void {
+        const { host, port } = loneAddressFor(session);
+        session.reply.value([[0, 16383, [host, port, session.info.runId, {}]]]);
+      },
+      onRing(session, _ring, host) {
+        return Promise.resolve(slotsReply(ringFor(session, host), session.db, session));
+      },
+    },
+  },
+};

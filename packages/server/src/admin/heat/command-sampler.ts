@@ -1,0 +1,113 @@
+/**
+ * Looks at some of the commands that clients send to this node: for its heat always, and at all of them while HOTKEYS
+ * tracks. Any other command costs a decrement in `CommandStats`, and does not get here.
+ *
+ * The gaps between samples are drawn, so that no rhythm of a client hides a key, and grow with the load, so that about
+ * a thousand samples are taken in a second.
+ */
+import { randomFrom } from '@torc/base/draws/random';
+import type { Clock } from '@torc/base/ports/clock';
+import { HeatMeter } from '@torc/node/balancing/heat-meter';
+import type { CommandArgs } from '@torc/commands/args';
+import type { Command } from '@torc/commands/command';
+import type { Session } from '@torc/commands/session';
+import type { KeyTracking } from './key-tracking.ts';
+import { sampledKeys } from './sampled-keys.ts';
+
+/** Published in `docs/operating/limits.md`. */
+const MEAN_GAP = { least: 4, most: 512 };
+const SAMPLES_A_SECOND = 1000;
+const MOST_UNCOMMITTED = 1024;
+
+/** The gap is set anew after so many samples, or so long. */
+const TUNE = { samples: 64, ms: 1000 };
+
+/** Ends a sample when the command has its reply, which leaves once `batch` is committed. */
+export type SampleEnd = (tookUs: number, replyBytes: number, batch: number) => void;
+
+export class CommandSampler {
+  readonly meter: HeatMeter;
+  /** The last session of HOTKEYS, until it is reset. */
+  tracking: KeyTracking | undefined;
+  /** The command that is to be brought to `take` next, counted from the last one. */
+  gap = 1;
+  readonly clock: Clock;
+  readonly #random = randomFrom(1);
+  #meanGap: number = MEAN_GAP.least;
+  /** The next sample of heat stands for `#weight` commands, of which `#left` are still to come. */
+  #weight = 1;
+  #left = 1;
+  #sampledMs: number;
+  #tuned: { commands: number; samples: number; readonly sinceMs: number };
+  /** Samples whose replies wait for a commit. */
+  #uncommitted: { readonly batch: number; readonly askedMs: number }[] = [];
+
+  constructor(clock: Clock) {
+    this.clock = clock;
+    this.#sampledMs = clock.monotonicMs();
+    this.#tuned = { commands: 0, samples: 0, sinceMs: this.#sampledMs };
+    this.meter = new HeatMeter(this.#sampledMs);
+  }
+
+  /** The session's arguments are those of the command. */
+  take(command: Command, session: Session): SampleEnd {
+    const tracking = this.tracking?.isActive === true ? this.tracking : undefined;
+    const nowMs = this.clock.monotonicMs();
+    const { keys, stride } = sampledKeys(command, session, this.#random());
+    this.#left -= this.gap;
+    const weight = this.#left > 0 ? 0 : this.#nextGap(nowMs);
+    this.gap = tracking === undefined ? this.#left : 1;
+    const isHeat = weight > 0 && keys.length > 0;
+    if (isHeat) this.meter.add(keys, weight, weight * stride, nowMs);
+    const askedMs = session.lastInputMs;
+    const inputBytes = tracking === undefined ? 0 : wireBytes(session.args);
+    return (tookUs, replyBytes, batch) => {
+      // The replies inside that of an EXEC which ran here were counted with their commands.
+      const bytes = inputBytes + (command.name === 'exec' && keys.length === 0 ? 0 : replyBytes);
+      tracking?.add(keys, tookUs, bytes, this.#random());
+      if (!isHeat) return;
+      if (batch <= session.node.agreedBatch) this.#answered(askedMs);
+      else if (this.#uncommitted.length < MOST_UNCOMMITTED) this.#uncommitted.push({ batch, askedMs });
+    };
+  }
+
+  /** Replies that wait for batches up to this one leave. */
+  committed(batch: number): void {
+    if (this.#uncommitted.length === 0) return;
+    for (const sample of this.#uncommitted) if (sample.batch <= batch) this.#answered(sample.askedMs);
+    this.#uncommitted = this.#uncommitted.filter((sample) => sample.batch > batch);
+  }
+
+  #answered(askedMs: number): void {
+    const nowMs = this.clock.monotonicMs();
+    this.meter.waited(nowMs - askedMs, nowMs);
+  }
+
+  /** Begins the next gap. Gives the commands that the sample at the end of the last one stands for. */
+  #nextGap(nowMs: number): number {
+    // A long gap that outlasted its load would make the next key look hot.
+    const weight = nowMs - this.#sampledMs > TUNE.ms ? Math.min(this.#weight, 2 * MEAN_GAP.least) : this.#weight;
+    this.#sampledMs = nowMs;
+    const tuned = this.#tuned;
+    tuned.commands += weight;
+    tuned.samples += 1;
+    if (tuned.samples >= TUNE.samples || nowMs - tuned.sinceMs >= TUNE.ms) {
+      const perSecond = (1000 * tuned.commands) / Math.max(1, nowMs - tuned.sinceMs);
+      this.#meanGap = Math.min(Math.max(perSecond / SAMPLES_A_SECOND, MEAN_GAP.least), MEAN_GAP.most);
+      this.#tuned = { commands: 0, samples: 0, sinceMs: nowMs };
+    }
+    this.#weight = 1 + Math.floor(this.#random() * (2 * this.#meanGap - 1));
+    this.#left = this.#weight;
+    return weight;
+  }
+}
+
+/** As an array of bulk strings. */
+function wireBytes({ count, starts, ends }: CommandArgs): number {
+  let bytes = String(count).length + '*\r\n'.length;
+  for (let arg = 0; arg < count; arg += 1) {
+    const length = (ends[arg] as number) - (starts[arg] as number);
+    bytes += length + String(length).length + '$\r\n\r\n'.length;
+  }
+  return bytes;
+}

@@ -1,0 +1,109 @@
+/** HOTKEYS, as Redis 8.6 documents it: the keys that cost this node's clients the most time or bytes, between a start and a stop. */
+import { SLOT_COUNT } from '@torc/base/position';
+import { SYNTAX_ERROR } from '@torc/commands/command';
+import { KeyTracking, type TrackingOptions } from './key-tracking.ts';
+import type { Session } from '@torc/commands/session';
+import type { Container } from '@torc/commands/table/row';
+
+/** Published in `docs/operating/limits.md`. */
+const NUMBERS = [
+  { word: 'count', option: 'count', least: 1, most: 64 },
+  { word: 'duration', option: 'durationSeconds', least: 0, most: 1_000_000 },
+  { word: 'sample', option: 'sampleRatio', least: 1, most: 2 ** 31 - 1 },
+] as const;
+
+const DEFAULTS = { count: 10, durationSeconds: 0, sampleRatio: 1, slots: undefined };
+
+const RUNS = 'ERR hot keys are being tracked: send HOTKEYS STOP first';
+const METRICS = 'ERR METRICS comes first, with 1 or 2 and then as many of CPU and NET';
+
+export const hotkeys: Container = {
+  name: 'hotkeys',
+  since: '8.6.0',
+  summary: 'Tracks the keys that take the most time or bytes.',
+  helpSince: '8.6.0',
+  shared: { flags: ['admin', 'noscript'] },
+  subcommands: {
+    start: {
+      summary: "Begins to track the keys of this node's clients.",
+      syntax:
+        'METRICS {count:integer [CPU] [NET]} [COUNT k:integer] [DURATION seconds:integer] [SAMPLE ratio:integer] [SLOTS {count:integer slot:integer...}]',
+      run(session): void {
+        const { info, reply } = session;
+        const { sampler } = info.stats;
+        const options = sampler.tracking?.isActive === true ? RUNS : optionsOf(session);
+        if (typeof options === 'string') return reply.error(options);
+        sampler.tracking = new KeyTracking(options, sampler.clock, info);
+        info.stats.sampleNext();
+        reply.ok();
+      },
+    },
+    stop: {
+      summary: 'Ends the tracking, and keeps its results.',
+      run({ info, reply }): void {
+        const { tracking } = info.stats.sampler;
+        if (tracking?.isActive !== true) return reply.error('ERR hot keys are not being tracked');
+        tracking.stop();
+        reply.ok();
+      },
+    },
+    get: {
+      tips: ['nondeterministic_output'],
+      summary: 'Returns the results of the present or the last tracking.',
+      complexity: 'O(K) with K keys in the sketch',
+      run(session): void {
+        const { tracking } = session.info.stats.sampler;
+        session.reply.value(tracking === undefined ? null : [tracking.report(session)]);
+      },
+    },
+    reset: {
+      summary: 'Drops the results of a tracking that has ended.',
+      run({ info, reply }): void {
+        if (info.stats.sampler.tracking?.isActive === true) return reply.error(RUNS);
+        info.stats.sampler.tracking = undefined;
+        reply.ok();
+      },
+    },
+  },
+};
+
+/** Or the error reply. */
+function optionsOf(session: Session): TrackingOptions | string {
+  const { count } = session.args;
+  const metrics = session.isWord(2, 'metrics') ? session.integer(3) : undefined;
+  if ((metrics !== 1 && metrics !== 2) || count < 4 + metrics) return METRICS;
+  const names = (word: string): boolean => session.isWord(4, word) || session.isWord(3 + metrics, word);
+  let options: TrackingOptions = { ...DEFAULTS, tracksCpu: names('cpu'), tracksNet: names('net') };
+  if (Number(options.tracksCpu) + Number(options.tracksNet) !== metrics) return METRICS;
+  for (let at = 4 + metrics; at < count; at += 2) {
+    if (at + 1 === count) return SYNTAX_ERROR;
+    const number = NUMBERS.find(({ word }) => session.isWord(at, word));
+    if (number !== undefined) {
+      const { word, option, least, most } = number;
+      const value = session.integer(at + 1) ?? -1;
+      if (value < least || value > most) return `ERR ${word.toUpperCase()} is a number from ${least} to ${most}`;
+      options = { ...options, [option]: value };
+      continue;
+    }
+    const slots = session.isWord(at, 'slots') && options.slots === undefined ? slotsAt(session, at + 1) : SYNTAX_ERROR;
+    if (typeof slots === 'string') return slots;
+    options = { ...options, slots };
+    at += slots.size;
+  }
+  return options;
+}
+
+/** `at`: the argument that says how many follow. */
+function slotsAt(session: Session, at: number): ReadonlySet<number> | string {
+  if (session.host === undefined) return 'ERR SLOTS is for members of a ring, and this node is alone';
+  const count = session.integer(at) ?? 0;
+  if (count < 1 || at + count >= session.args.count) return 'ERR SLOTS takes a count, and then as many slots';
+  const slots = new Set<number>();
+  for (let arg = at + 1; arg <= at + count; arg += 1) {
+    const slot = session.integer(arg) ?? -1;
+    if (slot < 0 || slot >= SLOT_COUNT) return `ERR a slot is a number from 0 to ${SLOT_COUNT - 1}`;
+    if (slots.has(slot)) return `ERR slot ${slot} is named twice`;
+    slots.add(slot);
+  }
+  return slots;
+}

@@ -1,0 +1,218 @@
+/** The sections of INFO. Field names are Redis's where Redis has the thing; Torc's own stand under `# Torc`. */
+import type { NodeFigures, TorcNode } from '@torc/node/node';
+import type { CommandCounts } from './command-stats.ts';
+import type { ServerInfo } from '../server-info.ts';
+import { clusterFields } from '../cluster/cluster-view.ts';
+import type { RingHost } from '../ring-host.ts';
+
+export interface InfoSection {
+  readonly title: string;
+  /** Shown only when asked for, by name or with `all`. */
+  readonly isExtra?: boolean;
+  readonly fields: Readonly<Record<string, string | number>>;
+}
+
+/** Clients gate features on this, in INFO and in the answer to HELLO. */
+export const REDIS_VERSION = '7.0.15';
+
+export function infoSections(node: TorcNode, info: ServerInfo, host?: RingHost): readonly InfoSection[] {
+  const figures = node.figures();
+  const uptimeSeconds = Math.max(0, Math.floor((node.wallMs() - info.startedWallMs) / 1000));
+  const cpu = info.cpuSeconds();
+  return [
+    {
+      title: 'Server',
+      fields: {
+        redis_version: REDIS_VERSION,
+        torc_version: info.version,
+        redis_mode: host === undefined ? 'standalone' : 'cluster',
+        process_id: info.processId(),
+        run_id: info.runId,
+        tcp_port: info.port,
+        uptime_in_seconds: uptimeSeconds,
+        uptime_in_days: Math.floor(uptimeSeconds / 86400),
+      },
+    },
+    {
+      title: 'Clients',
+      fields: { connected_clients: info.connections(), maxclients: info.maxConnections, blocked_clients: 0 },
+    },
+    { title: 'Memory', fields: memoryFields(info, figures) },
+    {
+      title: 'Persistence',
+      fields: {
+        loading: 0,
+        aof_enabled: 1,
+        aof_last_write_status: figures.engine.diskFull ? 'err' : 'ok',
+        aof_current_size: figures.engine.logBytes,
+        rdb_changes_since_last_save: info.saves.changesSinceLast,
+        rdb_bgsave_in_progress: info.saves.isRunning ? 1 : 0,
+        rdb_last_save_time: Math.floor(info.saves.lastMs / 1000),
+        rdb_last_bgsave_status: info.saves.lastSucceeded ? 'ok' : 'err',
+      },
+    },
+    { title: 'Stats', fields: { ...statsFields(info), expired_keys: figures.expiredKeys } },
+    { title: 'Replication', fields: { role: 'master', connected_slaves: 0 } },
+    { title: 'CPU', fields: { used_cpu_sys: cpu.system.toFixed(3), used_cpu_user: cpu.user.toFixed(3) } },
+    { title: 'Modules', fields: {} },
+    { title: 'Commandstats', isExtra: true, fields: commandStats(info) },
+    { title: 'Latencystats', isExtra: true, fields: latencyStats(info) },
+    { title: 'Errorstats', fields: errorStats(info) },
+    { title: 'Cluster', fields: host === undefined ? { cluster_enabled: 0 } : clusterFields(host, 0) },
+    { title: 'Keyspace', fields: keyspace(figures.keysByDb) },
+    torcSection(node, figures, info, host),
+  ];
+}
+
+/** Keys and values: what memtables hold of them, and what caches keep. */
+export function dataInMemoryBytes({ engine: { memtableUsedBytes, memory } }: NodeFigures): number {
+  return memtableUsedBytes + memory.recordCacheBytes + memory.blockCacheBytes;
+}
+
+function memoryFields(info: ServerInfo, figures: NodeFigures): InfoSection['fields'] {
+  const usedBytes = info.usedBytes();
+  return {
+    used_memory: usedBytes,
+    used_memory_human: humanSize(usedBytes),
+    used_memory_peak: info.peakUsedBytes(),
+    used_memory_peak_human: humanSize(info.peakUsedBytes()),
+    used_memory_rss: info.residentBytes(),
+    used_memory_dataset: dataInMemoryBytes(figures),
+    mem_clients_normal: info.unfinished.bytes + info.unsent.bytes,
+    maxmemory: 0,
+    maxmemory_policy: 'noeviction',
+  };
+}
+
+/** As Redis writes it: `1.50M`. */
+function humanSize(bytes: number): string {
+  const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), 4);
+  return power === 0 ? `${bytes}B` : `${(bytes / 1024 ** power).toFixed(2)}${'KMGT'.charAt(power - 1)}`;
+}
+
+function statsFields(info: ServerInfo): InfoSection['fields'] {
+  const denied = info.access.log.totals;
+  return {
+    total_connections_received: info.totalConnections,
+    total_commands_processed: info.totalCommands,
+    total_net_input_bytes: info.traffic.inputBytes,
+    total_net_output_bytes: info.traffic.outputBytes,
+    rejected_connections: info.refusedConnections,
+    evicted_keys: 0,
+    keyspace_hits: info.stats.keyspaceHits,
+    keyspace_misses: info.stats.keyspaceMisses,
+    evicted_clients: info.unfinished.cutOff + info.unsent.cutOff,
+    acl_access_denied_auth: denied.auth,
+    acl_access_denied_cmd: denied.command,
+    acl_access_denied_key: denied.key,
+    acl_access_denied_db: denied.database,
+  };
+}
+
+function commandStats({ stats }: ServerInfo): Record<string, string> {
+  const fields: Record<string, string> = {};
+  for (const [{ name }, { calls, timeUs, failed, rejected }] of stats.counts) {
+    const perCall = calls === 0 ? 0 : timeUs / calls;
+    fields[`cmdstat_${name}`] =
+      `calls=${calls},usec=${Math.round(timeUs)},usec_per_call=${perCall.toFixed(2)},rejected_calls=${rejected},failed_calls=${failed}`;
+  }
+  return fields;
+}
+
+/** Bounds, from the histogram: so many microseconds at most. */
+function latencyStats({ stats }: ServerInfo): Record<string, string> {
+  const fields: Record<string, string> = {};
+  for (const [{ name }, counts] of stats.counts) {
+    if (counts.calls === 0) continue;
+    const shares = [50, 99, 99.9].map((percent) => `p${percent}=${percentileUs(counts, percent)}`);
+    fields[`latency_percentiles_usec_${name}`] = shares.join(',');
+  }
+  return fields;
+}
+
+function percentileUs({ calls, histogram }: CommandCounts, percent: number): number {
+  let sum = 0;
+  for (let i = 0; i < histogram.length; i += 1) {
+    sum += histogram[i] as number;
+    if (sum >= (calls * percent) / 100) return 2 ** i;
+  }
+  return 2 ** histogram.length;
+}
+
+function errorStats({ stats }: ServerInfo): Record<string, string> {
+  return Object.fromEntries([...stats.errors].map(([code, count]) => [`errorstat_${code}`, `count=${count}`]));
+}
+
+/** The fields that Redis does not have. */
+function torcSection(
+  node: TorcNode,
+  { engine }: NodeFigures,
+  info: ServerInfo,
+  host: RingHost | undefined,
+): InfoSection {
+  return {
+    title: 'Torc',
+    fields: {
+      torc_boot: node.identity.boot,
+      torc_actor: node.identity.actor,
+      torc_durable_batch: node.durableBatch,
+      torc_sync_p99_ms: engine.syncP99Ms.toFixed(3),
+      torc_read_p99_ms: engine.readP99Ms.toFixed(3),
+      torc_memory_budget_bytes: engine.memoryBytes,
+      torc_memtable_used_bytes: engine.memtableUsedBytes,
+      torc_memtable_held_bytes: engine.memtableHeldBytes,
+      torc_frozen_memtables: engine.frozenMemtables,
+      torc_runs: engine.runs,
+      torc_tables: engine.tables,
+      torc_table_bytes: engine.tableBytes,
+      torc_log_written_bytes: engine.logBytes,
+      torc_flushed_bytes: engine.flushedBytes,
+      torc_compaction_steps: engine.compactionSteps,
+      torc_compacted_bytes: engine.compactedOutBytes,
+      torc_block_cache_bytes: engine.memory.blockCacheBytes,
+      torc_block_cache_hits: engine.blockCacheHits,
+      torc_block_cache_misses: engine.blockCacheMisses,
+      torc_record_cache_bytes: engine.memory.recordCacheBytes,
+      torc_record_cache_hits: engine.recordCacheHits,
+      torc_record_cache_misses: engine.recordCacheMisses,
+      torc_block_reads: engine.blockReads,
+      torc_damaged_ranges: engine.damagedRanges,
+      torc_disk_full: engine.diskFull ? 1 : 0,
+      torc_unfinished_input_bytes: info.unfinished.bytes,
+      torc_unfinished_input_cut: info.unfinished.cutOff,
+      torc_unsent_reply_bytes: info.unsent.bytes,
+      torc_unsent_reply_cut: info.unsent.cutOff,
+      torc_protocol_errors: info.brokenInput,
+      torc_connections_waiting: info.waitingConnections(),
+      ...tlsFields(info),
+      ...(host === undefined ? {} : ringFields(host)),
+    },
+  };
+}
+
+function tlsFields(info: ServerInfo): InfoSection['fields'] {
+  const days = info.certificateDays();
+  if (days === undefined) return {};
+  return {
+    torc_tls_port: info.tlsPort ?? 0,
+    torc_tls_handshakes_failed: info.failedHandshakes(),
+    torc_tls_certificate_days: days.certificateDays,
+    ...(days.authorityDays !== undefined && { torc_tls_authority_days: days.authorityDays }),
+  };
+}
+
+function ringFields({ ring }: RingHost): InfoSection['fields'] {
+  return {
+    torc_cluster_id: ring.clusterId,
+    torc_node: ring.nameOf(ring.actor),
+    torc_epoch: ring.epoch,
+    torc_members: ring.members.length,
+    torc_members_up: ring.members.filter(({ actor }) => !ring.isDown(actor)).length,
+  };
+}
+
+function keyspace(keysByDb: ReadonlyMap<number, number>): Record<string, string> {
+  const fields: Record<string, string> = {};
+  for (const [db, keys] of keysByDb) if (keys > 0) fields[`db${db}`] = `keys=${keys},expires=0,avg_ttl=0`;
+  return fields;
+}

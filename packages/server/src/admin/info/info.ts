@@ -1,0 +1,27 @@
+/** INFO [section …]: what the server says of itself, under the names that Redis gives. */
+import { infoSections } from './info-sections.ts';
+import type { Row } from '@torc/commands/table/row';
+
+export const info: Row = {
+  name: 'info',
+  flags: ['loading', 'stale'],
+  categories: ['dangerous'],
+  tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
+  since: '1.0.0',
+  summary: 'Returns information and statistics, by section.',
+  syntax: '[section ...]',
+  run(session): void {
+    const asked: string[] = [];
+    for (let at = 1; at < session.args.count; at += 1) asked.push(session.text(at).toLowerCase());
+    const sections = infoSections(session.node, session.info, session.host).filter(({ title, isExtra }) => {
+      if (asked.includes('all') || asked.includes('everything')) return true;
+      if (isExtra !== true && (asked.length === 0 || asked.includes('default'))) return true;
+      return asked.includes(title.toLowerCase());
+    });
+    const texts = sections.map(({ title, fields }) => {
+      const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
+      return `# ${title}\r\n${lines.join('')}`;
+    });
+    session.reply.verbatim(texts.join('\r\n'));
+  },
+};

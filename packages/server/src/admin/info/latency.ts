@@ -1,0 +1,94 @@
+/** LATENCY: spikes and histograms of delays. */
+import type { Container } from '@torc/commands/table/row';
+
+export const latency: Container = {
+  name: 'latency',
+  since: '2.8.13',
+  summary: 'Inspects latency.',
+  helpSince: '2.8.13',
+  shared: {
+    flags: ['admin', 'noscript', 'loading', 'stale'],
+    tips: ['nondeterministic_output', 'request_policy:all_nodes', 'response_policy:special'],
+  },
+  subcommands: {
+    doctor: {
+      summary: 'Summarizes the spikes that the latency monitor has recorded.',
+      run(session): void {
+        const { series, thresholdMs } = session.info.stats.latency;
+        if (thresholdMs === 0) {
+          return session.reply.verbatim(
+            'The latency monitor is off: CONFIG SET latency-monitor-threshold <milliseconds> turns it on.\n',
+          );
+        }
+        const lines = [...series].map(
+          ([event, { samples, worstMs }]) => `${event}: ${samples.length} spikes kept, the worst ${worstMs} ms.\n`,
+        );
+        session.reply.verbatim(
+          lines.length === 0 ? `No spike of ${thresholdMs} ms or more was seen.\n` : lines.join(''),
+        );
+      },
+    },
+    histogram: {
+      since: '7.0.0',
+      summary: 'Returns latency histograms of commands.',
+      complexity: 'O(N)',
+      syntax: '[command ...]',
+      run(session): void {
+        const { args, info, reply } = session;
+        const asked = new Set<string>();
+        for (let at = 2; at < args.count; at += 1) asked.add(session.text(at).toLowerCase());
+        const rows = [...info.stats.counts].filter(
+          ([{ name }, { calls }]) =>
+            calls > 0 && (asked.size === 0 || asked.has(name) || asked.has(name.split('|', 1)[0] ?? '')),
+        );
+        reply.map(rows.length);
+        for (const [{ name }, { calls, histogram }] of rows) {
+          reply.text(name);
+          reply.value({ calls, histogram_usec: buckets(histogram) });
+        }
+      },
+    },
+    history: {
+      summary: 'Returns the spikes of an event.',
+      syntax: 'event',
+      run(session): void {
+        const samples = session.info.stats.latency.series.get(session.text(2))?.samples ?? [];
+        session.reply.value(samples.map(({ wallSeconds, latencyMs }) => [wallSeconds, latencyMs]));
+      },
+    },
+    latest: {
+      summary: 'Returns the last and the worst spike of each event.',
+      run(session): void {
+        const { info, reply } = session;
+        const { series } = info.stats.latency;
+        reply.array(series.size);
+        for (const [event, { samples, worstMs }] of series) {
+          const last = samples.at(-1);
+          reply.value([event, last?.wallSeconds ?? 0, last?.latencyMs ?? 0, worstMs]);
+        }
+      },
+    },
+    reset: {
+      tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
+      summary: 'Resets the spikes of the given events, or of all.',
+      syntax: '[event ...]',
+      run(session): void {
+        const { args, info, reply } = session;
+        const events: string[] = [];
+        for (let at = 2; at < args.count; at += 1) events.push(session.text(at));
+        reply.integer(info.stats.latency.reset(events));
+      },
+    },
+  },
+};
+
+/** Calls that took at most so many microseconds, from the first bucket that has one to where all are counted. */
+function buckets(histogram: Float64Array): Map<number, number> {
+  const steps: [number, number][] = [];
+  let sum = 0;
+  histogram.forEach((calls, i) => {
+    sum += calls;
+    if (calls > 0) steps.push([2 ** i, sum]);
+  });
+  return new Map(steps);
+}

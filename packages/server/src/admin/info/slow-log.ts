@@ -1,0 +1,86 @@
+/** The slow log: the last commands that took longer than a threshold, their arguments shortened as Redis does. */
+import { byteString, copyArgs, type CommandArgs } from '@torc/commands/args';
+import type { Command } from '@torc/commands/command';
+import { REDACTED, secretArguments } from './secret-arguments.ts';
+
+export interface SlowEntry {
+  readonly id: number;
+  readonly wallMs: number;
+  readonly tookUs: number;
+  readonly args: readonly Uint8Array[];
+  readonly address: string;
+  readonly name: string;
+}
+
+/** Limits of one entry. */
+const MOST_ARGS = 32;
+const MOST_ARG_BYTES = 128;
+
+/** No setting raises the length of the log above this: with 32 arguments of 150 bytes, about 50 MiB. */
+export const MOST_SLOW_ENTRIES = 10_000;
+
+export class SlowLog {
+  /** Negative: nothing is logged. */
+  thresholdUs = 10_000;
+  #length = 128;
+  #nextId = 0;
+  #entries: SlowEntry[] = [];
+
+  /** How many commands it has taken since the start, those that are gone from it as well. */
+  get total(): number {
+    return this.#nextId;
+  }
+
+  get maxLength(): number {
+    return this.#length;
+  }
+
+  set maxLength(length: number) {
+    this.#length = length;
+    this.#entries.length = Math.min(this.#entries.length, length);
+  }
+
+  /** Newest first. */
+  get entries(): readonly SlowEntry[] {
+    return this.#entries;
+  }
+
+  add(entry: Omit<SlowEntry, 'id' | 'args'> & { readonly args: CommandArgs }): void {
+    this.#entries.unshift({ ...entry, args: shortened(entry.args), id: this.#nextId });
+    this.#nextId += 1;
+    this.#entries.length = Math.min(this.#entries.length, this.#length);
+  }
+
+  reset(): void {
+    this.#entries = [];
+  }
+}
+
+/** A copy of the arguments, in which those that may be a password are `(redacted)`. */
+export function withoutSecrets(command: Command, args: CommandArgs): CommandArgs {
+  const isSecret = secretArguments(command, args);
+  if (isSecret === undefined) return copyArgs(args);
+  const { count } = args;
+  const [starts, ends] = [new Int32Array(count), new Int32Array(count)];
+  let text = '';
+  for (let arg = 0; arg < Math.min(count, MOST_ARGS); arg += 1) {
+    starts[arg] = text.length;
+    text += isSecret(arg) ? REDACTED : byteString(args, arg);
+    ends[arg] = text.length;
+  }
+  return { bytes: Uint8Array.from(Buffer.from(text, 'latin1')), starts, ends, count };
+}
+
+function shortened({ bytes, starts, ends, count }: CommandArgs): Uint8Array[] {
+  const shown = count > MOST_ARGS ? MOST_ARGS - 1 : count;
+  const args: Uint8Array[] = [];
+  for (let arg = 0; arg < shown; arg += 1) {
+    const start = starts[arg] as number;
+    const end = ends[arg] as number;
+    const more = end - start - MOST_ARG_BYTES;
+    const head = bytes.slice(start, more > 0 ? start + MOST_ARG_BYTES : end);
+    args.push(more > 0 ? Buffer.concat([head, Buffer.from(`... (${more} more bytes)`)]) : head);
+  }
+  if (shown < count) args.push(Buffer.from(`... (${count - shown} more arguments)`));
+  return args;
+}

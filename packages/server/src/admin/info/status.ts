@@ -1,0 +1,52 @@
+/**
+ * Builds the reply of TORC.STATUS: one node, and the ring as it sees it. `torc status` and `torc ring` are made of it.
+ */
+import type { TorcNode } from '@torc/node/node';
+import type { MemberAddress } from '../../join/peer-list.ts';
+import type { Status } from '../../status.ts';
+import type { ServerInfo } from '../server-info.ts';
+import type { RingHost } from '../ring-host.ts';
+
+/** Raised when a field changes its meaning. */
+const STATUS_VERSION = 1;
+
+export function statusOf(node: TorcNode, info: ServerInfo, host: RingHost | undefined): Status {
+  const { engine, keysByDb } = node.figures();
+  const tls = info.certificateDays();
+  const status = {
+    statusVersion: STATUS_VERSION,
+    version: info.version,
+    processId: info.processId(),
+    boot: node.identity.boot,
+    uptimeSeconds: Math.max(0, Math.floor((node.wallMs() - info.startedWallMs) / 1000)),
+    connections: info.connections(),
+    residentBytes: info.residentBytes(),
+    diskBytes: info.diskBytes(),
+    engine: {
+      keys: [...keysByDb.values()].reduce((sum, keys) => sum + keys, 0),
+      tables: engine.tables,
+      runs: engine.runs,
+      tableBytes: engine.tableBytes,
+      memoryBytes: engine.memoryBytes,
+      memtableUsedBytes: engine.memtableUsedBytes,
+      syncP99Ms: engine.syncP99Ms,
+      readP99Ms: engine.readP99Ms,
+      damagedRanges: engine.damagedRanges,
+      isDiskFull: engine.diskFull,
+    },
+    timeMs: node.wallMs(),
+    clockAheadMs: node.clockAheadMs(),
+    ...(tls && { tls }),
+  };
+  if (host === undefined) return status;
+  const ring = host.ring.status();
+  const places: Record<string, MemberAddress> = {};
+  for (const { node: name } of ring.members) {
+    const place = host.placeOf(name);
+    if (place !== undefined) {
+      places[name] = { host: place.host, respPort: place.respPort, peerPort: place.peerPort };
+    }
+  }
+  const changes = host.ring.growth.list().filter(({ endedMs }) => endedMs === null);
+  return { ...status, places, ring, ...(changes.length > 0 && { changes }) };
+}

@@ -1,0 +1,130 @@
+/**
+ * The connections that have sent MONITOR, and the lines that they get.
+ *
+ * 1. Without a monitor, a command costs one look at `any`.
+ * 2. Administrative commands are not shown, as in Redis; other arguments that may be a password are redacted.
+ * 3. Lines are handed over at the end of the turn, so they never come between the parts of a reply.
+ * 4. A line is bounded, and a monitor that falls behind or loses its rights is disconnected.
+ */
+import type { Clock } from '@torc/base/ports/clock';
+import { CommandNeeds } from '@torc/commands/acl/command-needs';
+import type { CommandArgs } from '@torc/commands/args';
+import type { Command } from '@torc/commands/command';
+import { REDACTED, secretArguments } from '../info/secret-arguments.ts';
+import type { Session } from '@torc/commands/session';
+
+/** Published in `docs/operating/limits.md`. */
+const MAX_SHOWN_BYTES = 16 * 1024;
+const MAX_SHOWN_ARGS = 1024;
+const MAX_BACKLOG_BYTES = 8 * 1024 * 1024;
+
+const NO_ARGS: CommandArgs = { bytes: new Uint8Array(0), starts: new Int32Array(0), ends: new Int32Array(0), count: 0 };
+
+/** The connection of a monitor. */
+export interface MonitorOutput {
+  /** Replies and lines that the client has not taken. */
+  readonly backlogBytes: number;
+  push(bytes: Uint8Array): void;
+  /** `heldBytes`: it is disconnected for not reading. */
+  disconnect(heldBytes?: number): void;
+}
+
+export interface MonitorsParts {
+  readonly clock: Clock;
+  /** The row of MONITOR, whose rights a monitor has to keep. */
+  readonly command: Command;
+  outputOf(session: Session): MonitorOutput | undefined;
+}
+
+export class Monitors {
+  any = false;
+  readonly #parts: MonitorsParts;
+  /** The lines of this turn, for each monitor. */
+  readonly #pending = new Map<Session, string>();
+  #isFlushSet = false;
+
+  constructor(parts: MonitorsParts) {
+    this.#parts = parts;
+  }
+
+  has(session: Session): boolean {
+    return this.#pending.has(session);
+  }
+
+  add(session: Session): void {
+    if (!this.has(session)) this.#pending.set(session, '');
+    this.any = true;
+  }
+
+  remove(session: Session): void {
+    this.#pending.delete(session);
+    this.any = this.#pending.size > 0;
+  }
+
+  /** Shows the command whose arguments the session has now. */
+  feed(session: Session, command: Command): void {
+    if (command.flags.includes('admin') || command.flags.includes('skip_monitor')) return;
+    const time = (session.node.wallMs() / 1000).toFixed(3);
+    const line = `+${time}000 [${session.db} ${session.address()}] ${argumentsText(command, session.args)}\r\n`;
+    for (const [monitor, lines] of this.#pending) {
+      if (lines.length <= MAX_BACKLOG_BYTES) this.#pending.set(monitor, lines + line);
+    }
+    if (this.#isFlushSet) return;
+    this.#isFlushSet = true;
+    this.#parts.clock.onTurnEnd(() => this.#flush());
+  }
+
+  #flush(): void {
+    this.#isFlushSet = false;
+    for (const [session, lines] of this.#pending) {
+      this.#pending.set(session, '');
+      const output = this.#parts.outputOf(session);
+      const heldBytes = (output?.backlogBytes ?? 0) + lines.length;
+      const isBehind = heldBytes > MAX_BACKLOG_BYTES;
+      if (isBehind || !this.#isAllowed(session)) {
+        this.remove(session);
+        output?.disconnect(isBehind ? heldBytes : undefined);
+      } else if (lines !== '' && !session.closing) {
+        output?.push(Buffer.from(lines, 'latin1'));
+      }
+    }
+  }
+
+  #isAllowed({ account, db }: Session): boolean {
+    return (
+      account !== undefined && account.rights.denial(new CommandNeeds(this.#parts.command, NO_ARGS, db)) === undefined
+    );
+  }
+}
+
+function argumentsText(command: Command, args: CommandArgs): string {
+  const { bytes, starts, ends, count } = args;
+  const isSecret = secretArguments(command, args);
+  const words: string[] = [];
+  for (let leftBytes = MAX_SHOWN_BYTES; words.length < Math.min(count, MAX_SHOWN_ARGS) && leftBytes > 0; ) {
+    const arg = words.length;
+    const whole = bytes.subarray(starts[arg], ends[arg]);
+    const more = whole.length > leftBytes ? `... (${whole.length - leftBytes} more bytes)` : '';
+    words.push(isSecret?.(arg) === true ? REDACTED : escaped(whole.subarray(0, leftBytes)) + more);
+    leftBytes -= whole.length;
+  }
+  if (words.length < count) words.push(`... (${count - words.length} more arguments)`);
+  return words.map((word) => `"${word}"`).join(' ');
+}
+
+const ESCAPES: Readonly<Record<string, string>> = {
+  '"': '\\"',
+  '\\': '\\\\',
+  '\n': '\\n',
+  '\r': '\\r',
+  '\t': '\\t',
+  '\x07': '\\a',
+  '\b': '\\b',
+};
+
+/** As Redis quotes a string. */
+function escaped(bytes: Uint8Array): string {
+  return Buffer.from(bytes)
+    .toString('latin1')
+    .replaceAll(/["\\]|[^ -~]/g, (char) => ESCAPES[char] ?? `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`);
+}

@@ -1,0 +1,28 @@
+/** TORC.AUTOSCALE: a member's side of `torc autoscale`. It only tells; no command changes a policy or runs a provider. */
+import type { AutoscaleStatus } from '@torc/node/autoscale/autoscaler';
+import { SYNTAX_ERROR } from '@torc/commands/command';
+import { answerError } from '@torc/commands/render';
+import { ringOnly } from '@torc/commands/ring-only';
+import type { Row } from '@torc/commands/table/row';
+
+export const torcAutoscale: Row = {
+  name: 'torc.autoscale',
+  flags: ['admin', 'stale', 'no_multi'],
+  since: '0.1.0',
+  summary:
+    "Returns which member runs the autoscaler and this member's decisions, or with LOOK the load of the ring, as JSON.",
+  complexity: 'O(M) with M members',
+  syntax: '[LOOK]',
+  run: ringOnly,
+  async onRing(session, { scaled }, { autoscaler }) {
+    const { count } = session.args;
+    if (count > 2 || (count === 2 && !session.isWord(1, 'look'))) return answerError(SYNTAX_ERROR);
+    const status: AutoscaleStatus = {
+      node: scaled.self,
+      runner: scaled.named ?? null,
+      own: autoscaler?.status ?? null,
+    };
+    const text = JSON.stringify(count === 1 ? status : (await scaled.look()).observation);
+    return (reply) => reply.verbatim(text);
+  },
+};

@@ -1,0 +1,97 @@
+/** TORC.CHANGE and TORC.MOVES: a node's side of `torc add`, `remove`, `replace`, `weight`, `rebalance` and `moves`. */
+import type { Refused } from '@torc/node/admin/growth-types';
+import type { Order } from '../../join/member-changes.ts';
+import { parseAddress } from '../../join/node-address.ts';
+import { PeerListError } from '../../join/peer-list.ts';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/command';
+import { answerError } from '@torc/commands/render';
+import type { Render } from '../../resp/ring/parked-replies.ts';
+import { ringOnly } from '@torc/commands/ring-only';
+import type { Session } from '@torc/commands/session';
+import type { Container, Row, Subcommand } from '@torc/commands/table/row';
+
+/** An address with the longest name of a host. */
+const MOST_CHARS = 300;
+const MOST_WEIGHT = 65_535;
+
+const ORDER =
+  '<ADD address | REMOVE node [FEWERCOPIES] | REPLACE node address | WEIGHT node weight:integer | REBALANCE>';
+
+export const torcChange: Container = {
+  name: 'torc.change',
+  since: '0.1.0',
+  helpSince: '0.1.0',
+  summary: 'Adds, removes and replaces members; used by torc add and its kin.',
+  shared: { flags: ['admin', 'stale', 'no_multi'], complexity: 'O(P) with P partitions' },
+  subcommands: {
+    plan: ordering('plan', 'Returns as JSON which replicas a change would move. Changes nothing.'),
+    apply: ordering('apply', 'Begins a change of members, and returns it as JSON.'),
+    pause: steering('pause', 'Lets no further move of a change begin.'),
+    resume: steering('resume', 'Goes on with a change that was paused.'),
+    cancel: steering('cancel', 'Moves the replicas of an unfinished change back.'),
+  },
+};
+
+export const torcMoves: Row = {
+  name: 'torc.moves',
+  flags: ['stale'],
+  since: '0.1.0',
+  summary: 'Returns the open and the last changes of members with their logs, as JSON.',
+  run: ({ host, reply }) => reply.verbatim(JSON.stringify(host?.ring.growth.list() ?? [])),
+};
+
+/** It has a `begin` and no `onRing`, because a lone node becomes a ring in the middle of it. */
+function ordering(verb: 'plan' | 'apply', summary: string): Subcommand {
+  return {
+    summary,
+    syntax: ORDER,
+    comesAfterAll: true,
+    async begin(session): Promise<Render> {
+      const { changes } = session.info;
+      const order = orderOf(session);
+      if (typeof order === 'string') return answerError(order);
+      if (changes === undefined) return answerError('ERR the members of an embedded ring cannot be changed');
+      return answerOf(await changes[verb](order));
+    },
+    run: ({ brought, reply }) => (brought as Render)(reply),
+  };
+}
+
+function steering(verb: 'pause' | 'resume' | 'cancel', summary: string): Subcommand {
+  return {
+    summary,
+    syntax: 'id:integer',
+    run: ringOnly,
+    async onRing(session, ring) {
+      const id = session.integer(2);
+      return id === undefined ? answerError(NOT_AN_INTEGER) : answerOf(await ring.growth[verb](id));
+    },
+  };
+}
+
+export function answerOf(outcome: object): Render {
+  if (!('refused' in outcome)) return (reply) => reply.verbatim(JSON.stringify(outcome));
+  const { refused, message } = outcome as Refused;
+  return answerError(`REFUSED ${refused}: ${message}`);
+}
+
+/** The order from argument 2 on, or an error reply. */
+function orderOf(session: Session): Order | string {
+  const more = session.args.count - 3;
+  const is = (word: string, count: number): boolean => more === count && session.isWord(2, word);
+  const text = (arg: number): string => session.text(arg, MOST_CHARS);
+  try {
+    if (is('add', 1)) return { kind: 'add', at: parseAddress(text(3)) };
+    if (is('replace', 2)) return { kind: 'replace', node: text(3), at: parseAddress(text(4)) };
+  } catch (error) {
+    if (!(error instanceof PeerListError)) throw error;
+    return `ERR ${error.message}`;
+  }
+  if (is('remove', 1)) return { kind: 'remove', node: text(3) };
+  if (is('remove', 2) && session.isWord(4, 'fewercopies'))
+    return { kind: 'remove', node: text(3), allowsFewerCopies: true };
+  if (is('rebalance', 0)) return { kind: 'rebalance' };
+  if (!is('weight', 2)) return SYNTAX_ERROR;
+  const weight = session.integer(4) ?? -1;
+  return weight < 0 || weight > MOST_WEIGHT ? NOT_AN_INTEGER : { kind: 'weight', node: text(3), weight };
+}

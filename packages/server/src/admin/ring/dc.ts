@@ -1,0 +1,65 @@
+/** TORC.DC and TORC.QUIESCE: a member's side of `torc dc` and `torc quiesce`. */
+import { DC_ACTIONS } from '@torc/node/admin/dc-api';
+import { MOST_QUIESCE_MS } from '@torc/node/admin/quiesce-api';
+import { timed } from '../../join/member-changes.ts';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/command';
+import { answerError } from '@torc/commands/render';
+import { ringOnly } from '@torc/commands/ring-only';
+import type { Container, Row, Subcommand } from '@torc/commands/table/row';
+import { answerOf } from './change.ts';
+
+/** More than a name has. */
+const MOST_CHARS = 300;
+
+export const torcDc: Container = {
+  name: 'torc.dc',
+  since: '0.1.0',
+  helpSince: '0.1.0',
+  summary: 'Takes data centres out of service and back; used by torc dc.',
+  shared: { flags: ['admin', 'stale', 'no_multi'], complexity: 'O(P) with P partitions' },
+  subcommands: {
+    list: {
+      summary: 'Returns the data centres with their states, as JSON.',
+      run: ringOnly,
+      onRing: (_, ring) => Promise.resolve(answerOf(ring.dcs.list())),
+    },
+    plan: ordering('plan', 'Returns as JSON what a request about a data centre would do. Changes nothing.'),
+    apply: ordering('apply', 'Evacuates or fences a data centre, or brings it back, and returns the change as JSON.'),
+  },
+};
+
+export const torcQuiesce: Row = {
+  name: 'torc.quiesce',
+  flags: ['admin', 'stale', 'no_multi'],
+  since: '0.1.0',
+  summary: 'Keeps a member from leading for so long, or with 0 no longer, and returns as JSON whether it can stop.',
+  complexity: 'O(P) with P partitions',
+  syntax: 'node [milliseconds:integer]',
+  run: ringOnly,
+  async onRing(session, ring) {
+    if (session.args.count > 3) return answerError(SYNTAX_ERROR);
+    const node = session.text(1, MOST_CHARS);
+    if (session.args.count === 2) return answerOf(await ring.quiesce.status(node));
+    const forMs = session.integer(2) ?? -1;
+    if (forMs < 0 || forMs > MOST_QUIESCE_MS) return answerError(NOT_AN_INTEGER);
+    return answerOf(await ring.quiesce.set(node, forMs));
+  },
+};
+
+function ordering(verb: 'plan' | 'apply', summary: string): Subcommand {
+  return {
+    summary,
+    syntax: '<EVACUATE | FENCE | FAILBACK> dc [ACCEPTLOSS]',
+    run: ringOnly,
+    async onRing(session, ring) {
+      const { count } = session.args;
+      const action = DC_ACTIONS.find((word) => session.isWord(2, word));
+      const acceptsLoss = count === 5 && action === 'fence' && session.isWord(4, 'acceptloss');
+      if (action === undefined || (count > 4 && !acceptsLoss)) return answerError(SYNTAX_ERROR);
+      const request = { action, dc: session.text(3, MOST_CHARS) };
+      if (verb === 'apply') return answerOf(await ring.dcs.apply(request, acceptsLoss));
+      const plan = await ring.dcs.plan(request);
+      return answerOf('refused' in plan ? plan : timed(plan, ring.growth.list()));
+    },
+  };
+}

@@ -1,0 +1,11 @@
+/** ROLE: every node takes writes and has no replicas in Redis's sense, as INFO says, too. */
+import type { Row } from '@torc/commands/table/row';
+
+export const role: Row = {
+  name: 'role',
+  flags: ['noscript', 'loading', 'stale', 'fast'],
+  categories: ['admin', 'dangerous'],
+  since: '2.8.12',
+  summary: 'Returns `master`, on every node.',
+  run: ({ reply }) => reply.value(['master', 0, []]),
+};

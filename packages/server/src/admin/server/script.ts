@@ -1,0 +1,57 @@
+/** SCRIPT and FUNCTION: only FLUSH, which clients send to clean up. There is nothing to flush. */
+import { badSubcommand } from '@torc/commands/errors';
+import type { Container } from '@torc/commands/table/row';
+
+const script: Container = {
+  name: 'script',
+  group: 'scripting',
+  since: '2.6.0',
+  summary: 'Accepts only FLUSH, which clients send to clean up.',
+  helpSince: '5.0.0',
+  subcommands: {
+    flush: {
+      flags: ['noscript'],
+      tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
+      summary: 'Does nothing: Torc has no scripts.',
+      complexity: 'O(N)',
+      syntax: '[ASYNC | SYNC]',
+      run(session): void {
+        const { args, reply } = session;
+        if (args.count > 3 || (args.count === 3 && !session.isWord(2, 'async') && !session.isWord(2, 'sync'))) {
+          return reply.error('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
+        }
+        reply.ok();
+      },
+    },
+  },
+};
+
+const functionCommand: Container = {
+  name: 'function',
+  group: 'scripting',
+  since: '7.0.0',
+  summary: 'Accepts only FLUSH, which clients send to clean up.',
+  helpSince: '7.0.0',
+  subcommands: {
+    flush: {
+      writes: true,
+      flags: ['noscript'],
+      tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
+      summary: 'Does nothing: Torc has no functions.',
+      complexity: 'O(N)',
+      syntax: '[ASYNC | SYNC]',
+      run(session): void {
+        const { args, reply } = session;
+        if (args.count > 3) {
+          return reply.error(badSubcommand(session, 'FUNCTION'));
+        }
+        if (args.count === 3 && !session.isWord(2, 'async') && !session.isWord(2, 'sync')) {
+          return reply.error('ERR FUNCTION FLUSH only supports SYNC|ASYNC option');
+        }
+        reply.ok();
+      },
+    },
+  },
+};
+
+export const SCRIPT_ROWS: readonly Container[] = [script, functionCommand];

@@ -1,0 +1,72 @@
+/** The settings of CONFIG GET, under Redis's names. A few can be set while the node runs. */
+import { MOST_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
+import { MOST_ACL_LOG_ENTRIES } from '../../acl/acl-log.ts';
+import type { ServerInfo } from '../server-info.ts';
+import { MOST_SLOW_ENTRIES } from '../info/slow-log.ts';
+
+export interface Setting {
+  readonly name: string;
+  value(info: ServerInfo): string | number;
+  /** Redis lets it be changed, and Torc has one value: CONFIG SET accepts that value, and does nothing. */
+  readonly isFixed?: boolean;
+  /** Takes another value: a whole number in these bounds. */
+  readonly change?: {
+    readonly least: number;
+    readonly most: number;
+    set(info: ServerInfo, value: number): void;
+  };
+}
+
+export const SETTINGS: readonly Setting[] = [
+  { name: 'aclfile', value: (info) => info.access.users.aclFile ?? '' },
+  {
+    name: 'acllog-max-len',
+    value: (info) => info.access.log.maxLength,
+    change: { least: 0, most: MOST_ACL_LOG_ENTRIES, set: (info, value) => (info.access.log.maxLength = value) },
+  },
+  { name: 'appendfsync', value: (info) => info.sync, isFixed: true },
+  { name: 'appendonly', value: () => 'yes', isFixed: true },
+  { name: 'bind', value: (info) => info.bind.join(' ') },
+  // One connection's; a reply that would be longer is answered with an error, and the connection goes on.
+  { name: 'client-output-buffer-limit', value: () => `normal ${MOST_REPLY_BYTES} 0 0` },
+  { name: 'client-query-buffer-limit', value: (info) => info.maxCommandBytes },
+  { name: 'cluster-enabled', value: () => 'no' },
+  { name: 'databases', value: (info) => info.databases },
+  { name: 'dir', value: (info) => info.directory },
+  { name: 'enable-debug-command', value: (info) => (info.debugAllowed ? 'yes' : 'no') },
+  {
+    name: 'latency-monitor-threshold',
+    value: (info) => info.stats.latency.thresholdMs,
+    change: {
+      least: 0,
+      most: Number.MAX_SAFE_INTEGER,
+      set: (info, value) => (info.stats.latency.thresholdMs = value),
+    },
+  },
+  { name: 'maxclients', value: (info) => info.maxConnections },
+  { name: 'maxmemory', value: () => 0, isFixed: true },
+  // Of replies that were not taken, all connections.
+  { name: 'maxmemory-clients', value: (info) => info.unsent.mostBytes },
+  { name: 'maxmemory-policy', value: () => 'noeviction', isFixed: true },
+  { name: 'port', value: (info) => (info.port === info.tlsPort ? 0 : info.port) },
+  { name: 'proto-max-bulk-len', value: (info) => info.maxBulkBytes },
+  // Only its hash is kept. CONFIG SET changes the user `default`.
+  { name: 'requirepass', value: (info) => (info.access.users.default.user.isNopass ? '' : '(redacted)') },
+  { name: 'save', value: () => '', isFixed: true },
+  {
+    name: 'slowlog-log-slower-than',
+    value: (info) => info.stats.slowLog.thresholdUs,
+    change: {
+      least: -1,
+      most: Number.MAX_SAFE_INTEGER,
+      set: (info, value) => (info.stats.slowLog.thresholdUs = value),
+    },
+  },
+  {
+    name: 'slowlog-max-len',
+    value: (info) => info.stats.slowLog.maxLength,
+    change: { least: 0, most: MOST_SLOW_ENTRIES, set: (info, value) => (info.stats.slowLog.maxLength = value) },
+  },
+  { name: 'timeout', value: () => 0, isFixed: true },
+  { name: 'tls-port', value: (info) => info.tlsPort ?? 0 },
+];
