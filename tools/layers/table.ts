@@ -31,7 +31,7 @@ export const layers: readonly Layer[] = [
   {
     name: 'torc',
     about: 'the one package that people install: library and binary',
-    imports: ['cli', 'server', 'client', 'node', 'base'],
+    imports: ['cli', 'server', 'client', 'commands', 'node', 'base'],
     testsMay: [],
     pure: false,
     entries: ['main.ts', 'library.ts', 'client.ts'],
@@ -47,7 +47,7 @@ export const layers: readonly Layer[] = [
   {
     name: 'server',
     about: 'sockets, files, signals, workers: the I/O shell',
-    imports: ['node', 'storage', 'wire', 'base'],
+    imports: ['commands', 'node', 'storage', 'wire', 'base'],
     testsMay: ['sim', 'client', 'cluster'],
     pure: false,
     entries: ['ports/executor-worker-entry.ts', 'engine-jobs.ts'],
@@ -66,6 +66,14 @@ export const layers: readonly Layer[] = [
     imports: ['wire', 'base'],
     testsMay: ['sim'],
     pure: false,
+    entries: [],
+  },
+  {
+    name: 'commands',
+    about: 'Redis commands: table, execution, routing',
+    imports: ['node', 'storage', 'wire', 'base'],
+    testsMay: ['sim'],
+    pure: true,
     entries: [],
   },
   {
@@ -116,17 +124,7 @@ export type FolderPair = readonly [string, string];
 export const toleratedCircles: readonly FolderPair[] = [
   // The topology names the peers, and travels over their connections.
   ['node/src/membership', 'node/src/peers'],
-  // Commands on all keys ask leaders; a forwarded transaction runs commands.
-  ['server/src/resp/commands', 'server/src/resp/forwarding'],
-  // Replies from the ring are queued in their connection's order.
-  ['server/src/resp/connection', 'server/src/resp/ring'],
-  ['server/src/resp/forwarding', 'server/src/resp/ring'],
 ];
 
 /** Folders below `packages` that still have import circles of more than three files (`file-circles.ts`). */
-export const foldersWithLargeCircles: readonly string[] = [
-  'cluster/src',
-  'commands/src',
-  'server/src/admin',
-  'server/src/resp',
-];
+export const foldersWithLargeCircles: readonly string[] = ['cluster/src'];

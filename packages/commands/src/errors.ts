@@ -1,8 +1,7 @@
 /** Refusals and unknown commands as RESP errors: an upper-case code, what happened, what to do instead. */
 import { DamageError, DiskError, Refusal, type RefusalCode } from '@torc/base/errors';
 import { ReplyTooLong } from '@torc/wire/resp/reply-buffer';
-import type { Command } from './command.ts';
-import type { Session } from './session.ts';
+import { type CommandArgs, shownArg } from './args.ts';
 
 export const REFUSAL_CODES: Readonly<Record<RefusalCode, string>> = {
   'key-too-long': 'ERR',
@@ -15,20 +14,9 @@ export const REFUSAL_CODES: Readonly<Record<RefusalCode, string>> = {
   stopped: 'STOPPED',
 };
 
-/** To commands that came too late. */
-export const STOPPING =
-  'UNAVAILABLE the node is stopping: this command was not begun; send it to another node, or again later';
+export const EXEC_ABORT = 'EXECABORT Transaction discarded because of: ';
 
-/** Commands beyond so many bytes of such answers get none. */
-export const MOST_REFUSAL_BYTES: number = 1024 * 1024;
-
-/** To who stood still while others needed memory: in the middle of a command, or with commands that wait behind unread replies. */
-export const HALF_SENT =
-  'ERR other connections needed the memory of this unfinished command: send it again, and in one go';
-export const NOT_READ =
-  'ERR other connections needed the memory of commands that waited here: read replies while you send';
-
-export const TOO_MUCH_BEFORE_LOGIN = 'NOAUTH too much was sent before authentication: send AUTH first';
+export const RING_ONLY = 'ERR this node is alone: the command is for nodes of a ring; see torc start --help';
 
 export function refusalReply(refusal: Refusal): string {
   return `${REFUSAL_CODES[refusal.code]} ${refusal.message}`;
@@ -129,28 +117,27 @@ export function isUnsupported(name: string): boolean {
 const SHOWN_ARGS_CHARS = 128;
 
 /** Redis's own words first, since clients look for them; then what to use instead, where there is something to say. */
-export function unknownCommand(session: Session): string {
-  const { args } = session;
+export function unknownCommand(args: CommandArgs): string {
   let shown = '';
   for (let at = 1; at < args.count && shown.length < SHOWN_ARGS_CHARS; at += 1) {
-    shown += `'${session.text(at, SHOWN_ARGS_CHARS - shown.length)}' `;
+    shown += `'${shownArg(args, at, SHOWN_ARGS_CHARS - shown.length)}' `;
   }
-  const name = session.text(0);
+  const name = shownArg(args, 0);
   const advice = INSTEAD.get(name.toLowerCase());
   const redis = `ERR unknown command '${name}', with args beginning with: ${shown}`;
   return advice === undefined ? redis : `${redis.trimEnd()}; ${advice}`;
 }
 
-export function unknownSubcommand(session: Session, container: Command): string {
-  const name = session.text(1);
+export function unknownSubcommand(args: CommandArgs, container: { readonly name: string }): string {
+  const name = shownArg(args, 1);
   const advice = INSTEAD_WITHIN.get(`${container.name}|${name.toLowerCase()}`);
   const redis = `ERR unknown subcommand '${name}'. Try ${container.name.toUpperCase()} HELP.`;
   return advice === undefined ? redis : `${redis.slice(0, -1)}; ${advice}`;
 }
 
 /** The error of a subcommand whose arguments are wrong although the arity fits. */
-export function badSubcommand(session: Session, container: string): string {
-  return `ERR unknown subcommand or wrong number of arguments for '${session.text(1)}'. Try ${container} HELP.`;
+export function badSubcommand(args: CommandArgs, container: string): string {
+  return `ERR unknown subcommand or wrong number of arguments for '${shownArg(args, 1)}'. Try ${container} HELP.`;
 }
 
 export function wrongArity({ name }: { readonly name: string }): string {

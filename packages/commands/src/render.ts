@@ -1,8 +1,24 @@
-/** What became of a request in the ring, as a RESP reply. */
+/** Replies that are written later, when the earlier replies of their connection have been. */
 import { CodecError } from '@torc/base/errors';
 import type { Rejected } from '@torc/node/admin/ring-api';
-import { REFUSAL_CODES, failureText } from './errors.ts';
-import type { Render } from '@torc/server/resp/ring/parked-replies';
+import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { failureText, REFUSAL_CODES } from './errors.ts';
+
+/** Writes one reply. */
+export interface Render {
+  (reply: ReplyBuffer): void;
+  /** The memory that it holds until then, if that is significant. */
+  heldBytes?: number;
+  /** The ring did not answer. */
+  hasFailed?: boolean;
+}
+
+const SIGNIFICANT_BYTES = 16 * 1024;
+
+export function holding(bytes: number, render: Render): Render {
+  if (bytes > SIGNIFICANT_BYTES) render.heldBytes = bytes;
+  return render;
+}
 
 export const REJECTION_CODES: Readonly<Record<Rejected['code'], string>> = {
   ...REFUSAL_CODES,
@@ -15,7 +31,6 @@ export const REJECTION_CODES: Readonly<Record<Rejected['code'], string>> = {
   'batch-too-large': 'ERR',
 };
 
-/** An error line; also what a peer sent of it goes in as printable text only. */
 export function failure(outcome: Rejected): Render {
   const text = `${REJECTION_CODES[outcome.code]} ${outcome.text}`;
   const render: Render = (reply) => reply.error(text);
@@ -23,12 +38,11 @@ export function failure(outcome: Rejected): Render {
   return render;
 }
 
-/** What is wrong with the arguments: found at once, answered in its turn. */
 export function answerError(text: string): Render {
   return (reply) => reply.error(text);
 }
 
-/** An operation that threw, as the errors of a node that is alone are answered; what is a bug is thrown on. */
+/** The error reply for an exception. A bug is rethrown. */
 export function thrown(error: unknown): Render {
   if (error instanceof CodecError) return answerError('UNAVAILABLE another node sent a malformed answer');
   const text = failureText(error);

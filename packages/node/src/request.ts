@@ -64,7 +64,7 @@ export interface CommandRunner {
    */
   run(body: Uint8Array, keyspace?: Keyspace): CommandResult | Promise<void>;
   /** The keys of a command that may run beside the leader: a read, or a write that depends on nothing. Else undefined. */
-  plainKeys(body: Uint8Array): readonly EngineKey[] | undefined;
+  hintableKeys(body: Uint8Array): readonly EngineKey[] | undefined;
 }
 
 /** The fast path: a command that runs at once on its client's connection. */

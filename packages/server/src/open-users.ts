@@ -2,18 +2,18 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Clock } from '@torc/base/ports/clock';
+import { DEFAULT_USER } from '@torc/commands/acl/user';
 import { shown } from './acl/acl-file.ts';
+import { acceptsPassword, hashOf } from './acl/passwords.ts';
 import { rulesWithoutEffect } from './acl/rules.ts';
-import { acceptsPassword, DEFAULT_USER, hashOf } from '@torc/commands/acl/user';
 import { decodeUsersFile, readUsersFile, USERS_FILE, writeUsersFile } from './acl/users-file.ts';
 import { Users, type UsersParts } from './acl/users.ts';
-import type { NodeLog } from './log/node-log.ts';
+import { type Audit, ClientAccess, namesText } from './admin/clients/client-access.ts';
+import { CATALOG } from './admin/server-commands.ts';
 import { LogThrottle } from './log/log-throttle.ts';
+import type { NodeLog } from './log/node-log.ts';
 import { orElse } from './process/error-code.ts';
 import { closeToOthers } from './process/file-access.ts';
-import { ClientAccess, namesText, type Audit } from './admin/clients/client-access.ts';
-import { catalogOf } from '@torc/commands/acl/command-catalog';
-import { COMMANDS } from './admin/server-commands.ts';
 import type { NodeRuntime } from './runtime.ts';
 
 export interface UserSettings {
@@ -63,7 +63,7 @@ export function usersAtStart(settings: StartSettings): Users {
 
 function partsOf({ aclFile, requirepass }: UserSettings): Omit<UsersParts, 'wallMs'> {
   const hash = requirepass === undefined ? undefined : hashOf(Buffer.from(requirepass));
-  return { catalog: catalogOf(COMMANDS), aclFile, requirepass: hash };
+  return { catalog: CATALOG, aclFile, requirepass: hash };
 }
 
 function tellRulesWithoutEffect(users: Users, names: readonly string[], log: NodeLog): void {

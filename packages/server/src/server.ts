@@ -247,8 +247,7 @@ export class TorcServer {
       isDecided = true;
       const begin = await resp.node.prepareRing(membershipOf(await peers.enrol(runtime.ports), options, users));
       // A FLUSHALL that is under way writes without frames.
-      while (resp.info.clients().some(({ session }) => session.begun?.writes === true))
-        await sleep(resp.clock, JOIN_POLL_MS);
+      while (resp.hasLongWrite) await sleep(resp.clock, JOIN_POLL_MS);
       const member = begin();
       const side = new RingSide(member, peers, runtime, options);
       resp.enterRing(side.host);

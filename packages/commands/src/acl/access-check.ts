@@ -1,55 +1,40 @@
 /**
- * Whether a connection may run a command. It is asked where the command enters, before it is queued or forwarded, so
- * leaders check nothing. EXEC asks again for the whole queue, because rules may have changed since.
+ * Checks a client's rights where its command enters, before it is queued or forwarded, so leaders check nothing. EXEC
+ * checks the whole queue again, because the rules may have changed since.
  */
-import type { Denial, Needs, Rights } from './rights.ts';
-import { READ, WRITE } from './user.ts';
-import { databaseAt } from '../database-at.ts';
+import { latin1Text } from '@torc/base/bytes';
+import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import type { Session } from '../session.ts';
-import type { QueuedCommand } from '../transaction.ts';
+import { queuedCalls } from '../table/keys.ts';
 import { CommandNeeds } from './command-needs.ts';
+import type { Denial, Needs } from './rights.ts';
+import { READ, WRITE } from './user.ts';
 
 /** ACL LOG keeps so much of a key. */
 const LOGGED_KEY_BYTES = 256;
 
-/** The error reply; `undefined`: it may run. A denial is logged. */
-export function accessRefusal(session: Session, command: Command): string | undefined {
-  // A command that comes again after its `begin` has had its effect, which may be the loss of this very right.
-  if (command.flags.includes('no_auth') || session.begun === command) return undefined;
-  const { account, args, db, transaction } = session;
-  if (account === undefined) return 'NOAUTH Authentication required.';
-  const queue = transaction?.isOpen === true ? transaction : undefined;
-  const refusal = refusalOf(session, account.rights, new CommandNeeds(command, args, queue?.db ?? db));
-  if (refusal !== undefined || queue === undefined) return refusal;
-  if (command.name === 'select') queue.db = selected(session, { command, args }, queue.db ?? db);
-  return command.name === 'exec' && !queue.isSpoilt ? queueRefusal(session, account.rights, queue.queue) : undefined;
-}
-
-function queueRefusal(session: Session, rights: Rights, queue: readonly QueuedCommand[]): string | undefined {
-  let { db } = session;
-  for (const queued of queue) {
-    if (queued.command.flags.includes('no_auth')) continue;
-    const refusal = refusalOf(session, rights, new CommandNeeds(queued.command, queued.args, db));
-    if (refusal !== undefined) return refusal;
-    if (queued.command.name === 'select') db = selected(session, queued, db);
+/** The error reply; `undefined`: the command may run. A denial is logged. */
+export function accessRefusal(call: Call, command: Command): string | undefined {
+  const { transaction } = call.session;
+  if (transaction?.isOpen !== true) return refusalOf(call, command, call.db);
+  const refusal = refusalOf(call, command, transaction.db ?? call.db);
+  if (refusal !== undefined) return refusal;
+  transaction.db = command.selects?.(call) ?? transaction.db;
+  if (command.runsQueue !== true || transaction.hasFailed) return undefined;
+  for (const queued of queuedCalls(call)) {
+    const denied = refusalOf(queued.call, queued.command, queued.call.db);
+    if (denied !== undefined) return denied;
   }
   return undefined;
 }
 
-/** The database behind this SELECT: the one before, if it will fail. */
-function selected(session: Session, select: QueuedCommand, before: number): number {
-  const { args } = session;
-  session.args = select.args;
-  const db = databaseAt(session, 1);
-  session.args = args;
-  return typeof db === 'number' ? db : before;
-}
-
-function refusalOf(session: Session, rights: Rights, needs: Needs): string | undefined {
-  const denial = rights.denial(needs);
+function refusalOf({ args, server, session }: Call, command: Command, db: number): string | undefined {
+  if (command.flags.includes('no_auth')) return undefined;
+  if (session.account === undefined) return 'NOAUTH Authentication required.';
+  const needs = new CommandNeeds(command, args, db);
+  const denial = session.account.rights.denial(needs);
   if (denial === undefined) return undefined;
-  session.info.access.denied(session, denial.reason, deniedObject(denial, needs), needs.command);
+  server.onDenied(session, denial.reason, deniedObject(denial, needs), needs.command);
   const isNamedKey = denial.reason === 'key' && denial.key !== undefined;
   const what = isNamedKey ? 'access one of the keys used as arguments' : deniedDeed(denial, needs);
   return `NOPERM this user has no permissions to ${what}`;
@@ -70,5 +55,5 @@ function deniedObject(denial: Denial, { command, bytes }: Needs): string {
   if (denial.reason === 'database') return String(denial.database);
   if (denial.key === undefined) return '*';
   const { start, end } = denial.key;
-  return String.fromCharCode(...bytes.subarray(start, Math.min(end, start + LOGGED_KEY_BYTES)));
+  return latin1Text(bytes, start, Math.min(end, start + LOGGED_KEY_BYTES));
 }

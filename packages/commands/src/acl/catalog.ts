@@ -19,3 +19,13 @@ export interface Catalog {
   /** Whether Redis has this command or subcommand, and Torc does not. */
   lacks(name: string): boolean;
 }
+
+/** `config` of `config|get`; a name without a bar is its own. */
+export function containerOf(name: string): string {
+  return name.split('|', 1)[0] as string;
+}
+
+/** Of ASCII letters only: other bytes stay as they are. */
+export function lowerCase(text: string): string {
+  return text.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase());
+}

@@ -1,7 +1,7 @@
 /** A user's rules in the form that answers quickly: may this command, with these keys, run in this database? */
+import { latin1Bytes } from '@torc/base/bytes';
 import { Glob } from '@torc/base/glob';
-import type { Catalog, CatalogEntry } from './catalog.ts';
-import { containerOf } from '@torc/server/acl/rules';
+import { type Catalog, type CatalogEntry, containerOf } from './catalog.ts';
 import { ALL_KEYS, READ, type Selector, type User } from './user.ts';
 
 export interface KeyNeed {
@@ -31,9 +31,15 @@ export type Denial =
   /** Without a key: it needs every key. */
   | { readonly reason: 'key'; readonly key: KeyNeed | undefined };
 
+export interface Account {
+  readonly name: string;
+  user: User;
+  rights: Rights;
+}
+
 export type KeyFilter = (bytes: Uint8Array, start: number, end: number) => boolean;
 
-/** Of the denials of several selectors, the one that got furthest is told. */
+/** Among the denials of several selectors, the one that got furthest is reported. */
 function progressOf(denial: Denial): number {
   if (denial.reason === 'key') return denial.key?.start ?? 0;
   return denial.reason === 'database' ? -1 : -2;
@@ -90,7 +96,7 @@ class SelectorRights {
     this.#selector = selector;
     this.#catalog = catalog;
     this.#patterns = selector.keys.map(({ pattern, access }) => ({
-      glob: new Glob(Buffer.from(pattern, 'latin1')),
+      glob: new Glob(latin1Bytes(pattern)),
       access,
     }));
   }

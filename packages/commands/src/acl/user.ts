@@ -3,7 +3,6 @@
  *
  * Names and patterns are byte strings: one character for each byte (latin1), because Redis compares bytes.
  */
-import { createHash, timingSafeEqual } from 'node:crypto';
 
 export const DEFAULT_USER = 'default';
 
@@ -61,17 +60,6 @@ export const OPEN_USER: User = {
   isNopass: true,
   root: { keys: [ALL_KEYS], channels: ['*'], databases: undefined, commands: ['+@all'] },
 };
-
-export function hashOf(password: Uint8Array): string {
-  return createHash('sha256').update(password).digest('hex');
-}
-
-/** The time that it takes does not depend on how much of a hash is right. */
-export function acceptsPassword({ isOn, isNopass, hashes }: User, password: Uint8Array): boolean {
-  const given = Buffer.from(hashOf(password));
-  const matches = hashes.filter((hash) => timingSafeEqual(Buffer.from(hash), given));
-  return isOn && (isNopass || matches.length > 0);
-}
 
 export function canLogIn({ isOn, isNopass, hashes }: User): boolean {
   return isOn && (isNopass || hashes.length > 0);

@@ -2,9 +2,9 @@
  * BITFIELD and BITFIELD_RO: whole numbers of 1 to 64 bits (63 without a sign) at any bit of a string. All in bigints: exact, and
  * nobody's hot path.
  */
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
 import { bitAt, bitOffset } from './bits.ts';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command.ts';
-import type { Session } from '../session.ts';
 
 export type Overflow = 'wrap' | 'sat' | 'fail';
 
@@ -21,20 +21,20 @@ const BAD_TYPE = 'ERR Invalid bitfield type. Use something like i16 u8. Note tha
 const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
 
 /** The steps that the arguments from 2 on name, or what is wrong with them. */
-export function parseSteps(session: Session, readsOnly: boolean): FieldStep[] | string {
-  const { count } = session.args;
+export function parseSteps(call: Call, readsOnly: boolean): FieldStep[] | string {
+  const { count } = call.args;
   const steps: FieldStep[] = [];
   let overflow: Overflow = 'wrap';
   for (let at = 2; at < count; ) {
     const left = count - at - 1;
-    if (session.isWord(at, 'overflow') && left >= 1) {
-      const found = (['wrap', 'sat', 'fail'] as const).find((word) => session.isWord(at + 1, word));
+    if (call.isWord(at, 'overflow') && left >= 1) {
+      const found = (['wrap', 'sat', 'fail'] as const).find((word) => call.isWord(at + 1, word));
       if (found === undefined) return 'ERR Invalid OVERFLOW type specified';
       overflow = found;
       at += 2;
       continue;
     }
-    const step = parseStep(session, at, left, overflow);
+    const step = parseStep(call, at, left, overflow);
     if (typeof step === 'string') return step;
     if (readsOnly && step.kind !== 'get') return 'ERR BITFIELD_RO only supports the GET subcommand';
     steps.push(step);
@@ -43,19 +43,19 @@ export function parseSteps(session: Session, readsOnly: boolean): FieldStep[] | 
   return steps;
 }
 
-function parseStep(session: Session, at: number, left: number, overflow: Overflow): FieldStep | string {
+function parseStep(call: Call, at: number, left: number, overflow: Overflow): FieldStep | string {
   let kind: FieldStep['kind'];
-  if (session.isWord(at, 'get') && left >= 2) kind = 'get';
-  else if (session.isWord(at, 'set') && left >= 3) kind = 'set';
-  else if (session.isWord(at, 'incrby') && left >= 3) kind = 'incrby';
+  if (call.isWord(at, 'get') && left >= 2) kind = 'get';
+  else if (call.isWord(at, 'set') && left >= 3) kind = 'set';
+  else if (call.isWord(at, 'incrby') && left >= 3) kind = 'incrby';
   else return SYNTAX_ERROR;
-  const type = /^([iu])([1-9][0-9]?)$/.exec(session.text(at + 1));
+  const type = /^([iu])([1-9][0-9]?)$/.exec(call.text(at + 1));
   const signed = type?.[1] === 'i';
   const width = Number(type?.[2] ?? 0);
   if (width < 1 || width > (signed ? 64 : 63)) return BAD_TYPE;
-  const offset = bitOffset(session, at + 2, width);
+  const offset = bitOffset(call, at + 2, width);
   if (offset === undefined) return BAD_OFFSET;
-  const value = kind === 'get' ? 0 : session.int64(at + 3);
+  const value = kind === 'get' ? 0 : call.int64(at + 3);
   if (value === undefined) return NOT_AN_INTEGER;
   return { kind, signed, width, offset, value: BigInt(value), overflow };
 }

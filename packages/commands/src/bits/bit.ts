@@ -1,9 +1,9 @@
 /** Single bits of a value: read, set, counted and searched. */
-import { bitAt, bitOffset, countBits, askedRange, bitRange, findBit } from './bits.ts';
-import { SYNTAX_ERROR, NOT_AN_INTEGER } from '../command.ts';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import { lookUpKey } from '../key-access.ts';
 import type { Row } from '../table/row.ts';
 import { paddedCopy, readLength, rewrite } from '../values/rewrite.ts';
+import { askedRange, bitAt, bitOffset, bitRange, countBits, findBit } from './bits.ts';
 
 const getbit: Row = {
   name: 'getbit',
@@ -12,11 +12,11 @@ const getbit: Row = {
   since: '2.2.0',
   summary: 'Returns a bit of a value.',
   syntax: 'key offset:integer',
-  run(session): void {
-    const { reply, view } = session;
-    const bit = bitOffset(session, 2);
+  run(call): void {
+    const { reply, view } = call;
+    const bit = bitOffset(call, 2);
     if (bit === undefined) return reply.error('ERR bit offset is not an integer or out of range');
-    reply.integer(lookUpKey(session, 1) ? bitAt(view.bytes, view.valueStart, view.valueEnd, bit) : 0);
+    reply.integer(lookUpKey(call, 1) ? bitAt(view.bytes, view.valueStart, view.valueEnd, bit) : 0);
   },
 };
 
@@ -28,20 +28,20 @@ const setbit: Row = {
   since: '2.2.0',
   summary: 'Sets a bit of a value and returns the old bit.',
   syntax: 'key offset:integer value:integer',
-  run(session): void {
-    const { reply, view } = session;
-    const bit = bitOffset(session, 2);
+  run(call): void {
+    const { reply, view } = call;
+    const bit = bitOffset(call, 2);
     if (bit === undefined) return reply.error('ERR bit offset is not an integer or out of range');
-    const on = session.int64(3);
+    const on = call.int64(3);
     if (on !== 0 && on !== 1) return reply.error('ERR bit is not an integer or out of range');
     const at = Math.floor(bit / 8);
-    const before = readLength(session);
+    const before = readLength(call);
     const old = at < before ? bitAt(view.bytes, view.valueStart, view.valueEnd, bit) : 0;
     // An unchanged bit is no write, neither for WATCH nor for the log.
     if (at < before && old === on) return reply.integer(old);
-    const value = paddedCopy(session, Math.max(before, at + 1));
+    const value = paddedCopy(call, Math.max(before, at + 1));
     if (old !== on) value[at] = (value[at] as number) ^ (0x80 >>> (bit % 8));
-    rewrite(session, value);
+    rewrite(call, value);
     reply.integer(old);
   },
 };
@@ -56,12 +56,12 @@ const bitcount: Row = {
   summary: 'Counts the set bits of a value, or of a range of it.',
   complexity: 'O(N)',
   syntax: 'key [start:integer end:integer [BYTE | BIT]]',
-  run(session): void {
-    const { args, reply, view } = session;
+  run(call): void {
+    const { args, reply, view } = call;
     // The key first, as in Redis: without one nothing is wrong with the rest.
-    if (!lookUpKey(session, 1)) return reply.integer(0);
+    if (!lookUpKey(call, 1)) return reply.integer(0);
     if (args.count === 3) return reply.error(SYNTAX_ERROR);
-    const asked = args.count === 2 ? ALL : askedRange(session, 2, false);
+    const asked = args.count === 2 ? ALL : askedRange(call, 2, false);
     if (typeof asked === 'string') return reply.error(asked);
     const { start, end } = asked;
     if (start < 0 && end < 0 && start > end) return reply.integer(0);
@@ -78,13 +78,13 @@ const bitpos: Row = {
   summary: 'Returns the position of the first set or clear bit.',
   complexity: 'O(N)',
   syntax: 'key bit:integer [start:integer [end:integer [BYTE | BIT]]]',
-  run(session): void {
-    const { args, reply, view } = session;
-    const bit = session.int64(2);
+  run(call): void {
+    const { args, reply, view } = call;
+    const bit = call.int64(2);
     if (bit === undefined) return reply.error(NOT_AN_INTEGER);
     if (bit !== 0 && bit !== 1) return reply.error('ERR The bit argument must be 1 or 0.');
-    if (!lookUpKey(session, 1)) return reply.integer(bit === 1 ? -1 : 0);
-    const asked = args.count === 3 ? ALL : askedRange(session, 3, true);
+    if (!lookUpKey(call, 1)) return reply.integer(bit === 1 ? -1 : 0);
+    const asked = args.count === 3 ? ALL : askedRange(call, 3, true);
     if (typeof asked === 'string') return reply.error(asked);
     const bytes = view.valueEnd - view.valueStart;
     const range = bitRange(bytes, asked);

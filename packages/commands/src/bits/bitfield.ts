@@ -1,9 +1,11 @@
 /** BITFIELD and BITFIELD_RO: whole numbers of any width inside a value. */
-import { bytesWritten, parseSteps, runSteps } from './bit-field.ts';
+import { READ, WRITE } from '../acl/user.ts';
+import { type CommandArgs, isWord } from '../args.ts';
+import type { Call } from '../call.ts';
 import { copyValue } from '../key-access.ts';
-import type { Session } from '../session.ts';
 import type { Row } from '../table/row.ts';
 import { paddedCopy, readLength, rewrite } from '../values/rewrite.ts';
+import { bytesWritten, parseSteps, runSteps } from './bit-field.ts';
 
 const bitfield: Row = {
   name: 'bitfield',
@@ -19,19 +21,19 @@ const bitfield: Row = {
   summary: 'Reads, sets and increments integers of any width in a value.',
   syntax:
     'key [<GET encoding offset:integer | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset:integer value:integer | INCRBY encoding offset:integer increment:integer>> ...]',
-  run: (session) => runFields(session, false),
+  keyAccess: bitfieldAccess,
+  run: (call) => runFields(call, false),
 };
 
-function runFields(session: Session, isReadOnly: boolean): void {
-  const { reply } = session;
-  const steps = parseSteps(session, isReadOnly);
+function runFields(call: Call, isReadOnly: boolean): void {
+  const { reply } = call;
+  const steps = parseSteps(call, isReadOnly);
   if (typeof steps === 'string') return reply.error(steps);
   const length = bytesWritten(steps);
-  const before = length === 0 ? 0 : readLength(session);
-  const value =
-    length === 0 ? (copyValue(session, 1) ?? new Uint8Array(0)) : paddedCopy(session, Math.max(before, length));
+  const before = length === 0 ? 0 : readLength(call);
+  const value = length === 0 ? (copyValue(call, 1) ?? new Uint8Array(0)) : paddedCopy(call, Math.max(before, length));
   const { answers, isChanged } = runSteps(value, steps);
-  if (isChanged || length > before) rewrite(session, value);
+  if (isChanged || length > before) rewrite(call, value);
   reply.array(answers.length);
   for (const answer of answers) {
     if (answer === undefined) reply.null();
@@ -46,7 +48,17 @@ const bitfieldRo: Row = {
   since: '6.0.0',
   summary: 'Reads integers of any width in a value.',
   syntax: 'key [{GET encoding offset:integer} ...]',
-  run: (session) => runFields(session, true),
+  run: (call) => runFields(call, true),
 };
+
+/** A call with GET and OVERFLOW only needs no write access. */
+function bitfieldAccess(args: CommandArgs): number {
+  for (let arg = 2; arg < args.count; ) {
+    const words = isWord(args, arg, 'get') ? 3 : 2;
+    if ((words === 2 && !isWord(args, arg, 'overflow')) || arg + words > args.count) return READ | WRITE;
+    arg += words;
+  }
+  return READ;
+}
 
 export const BITFIELD_ROWS: readonly Row[] = [bitfield, bitfieldRo];

@@ -1,6 +1,6 @@
 /** BITOP AND|OR|XOR|NOT destination key [key …]. */
-import { SYNTAX_ERROR } from '../command.ts';
-import { lookUpValue, writeKey, removeKey } from '../key-access.ts';
+import { SYNTAX_ERROR } from '../args.ts';
+import { lookUpValue, removeKey, writeKey } from '../key-access.ts';
 import type { Row } from '../table/row.ts';
 
 const OPERATIONS = ['and', 'or', 'xor', 'not'] as const;
@@ -19,22 +19,22 @@ export const bitop: Row = {
   summary: 'Combines values bit by bit into another key and returns its length.',
   complexity: 'O(N)',
   syntax: '<AND | OR | XOR | NOT> destkey:key key ...',
-  run(session): void {
-    const { args, next, reply } = session;
-    const operation = OPERATIONS.find((word) => session.isWord(1, word));
+  run(call): void {
+    const { args, next, reply } = call;
+    const operation = OPERATIONS.find((word) => call.isWord(1, word));
     if (operation === undefined) return reply.error(SYNTAX_ERROR);
     if (operation === 'not' && args.count !== 4) {
       return reply.error('ERR BITOP NOT must be called with a single source key.');
     }
     const sources: Uint8Array[] = [];
-    for (let at = 3; at < args.count; at += 1) sources.push(lookUpValue(session, at) ?? NOTHING);
+    for (let at = 3; at < args.count; at += 1) sources.push(lookUpValue(call, at) ?? NOTHING);
     const result = combined(operation, sources);
     if (result.length === 0) {
-      removeKey(session, 2);
+      removeKey(call, 2);
     } else {
       // The result is as long as the longest source.
       next.value(result, 0, result.length, 0).fromStored(result.length);
-      writeKey(session, 2);
+      writeKey(call, 2);
     }
     reply.integer(result.length);
   },

@@ -1,19 +1,19 @@
 /** Bits of a string of bytes, numbered from the highest bit of the first byte on, as Redis numbers them. */
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command.ts';
-import { clampToSafe, type Int64 } from '../values/int64.ts';
-import type { Session } from '../session.ts';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { clampToSafe, type Int64, parseInt64 } from '../values/int64.ts';
 
 /** Redis's own bound: 2^32 bits. */
 const MOST_BITS: number = 2 ** 32;
 
 /** The bit offset that an argument names; with `#` in front, if that is allowed, it counts in fields of `width` bits. */
-export function bitOffset(session: Session, arg: number, width = 0): number | undefined {
-  const { args } = session;
+export function bitOffset(call: Call, arg: number, width = 0): number | undefined {
+  const { args } = call;
   let start = args.starts[arg] as number;
   const end = args.ends[arg] as number;
   const isField = width > 0 && start < end && args.bytes[start] === 0x23;
   if (isField) start += 1;
-  const offset = session.int64Between(start, end);
+  const offset = parseInt64(call.args.bytes, start, end);
   if (offset === undefined || offset < 0) return undefined;
   const bit = clampToSafe(offset) * (isField ? width : 1);
   return bit < MOST_BITS ? bit : undefined;
@@ -84,16 +84,16 @@ export interface AskedRange {
  * Arguments `from` and behind as start, end and unit; what is wrong with them, as a string. BITPOS looks at the unit before the
  * end; BITCOUNT last, and not at all when the range is turned around.
  */
-export function askedRange(session: Session, from: number, unitFirst: boolean): AskedRange | string {
-  const { count } = session.args;
+export function askedRange(call: Call, from: number, unitFirst: boolean): AskedRange | string {
+  const { count } = call.args;
   if (count > from + 3) return SYNTAX_ERROR;
-  const start = session.int64(from);
+  const start = call.int64(from);
   if (start === undefined) return NOT_AN_INTEGER;
   if (count === from + 1) return { start, end: -1, inBits: false };
-  const inBits = count > from + 2 && session.isWord(from + 2, 'bit');
-  const isUnitWrong = count > from + 2 && !inBits && !session.isWord(from + 2, 'byte');
+  const inBits = count > from + 2 && call.isWord(from + 2, 'bit');
+  const isUnitWrong = count > from + 2 && !inBits && !call.isWord(from + 2, 'byte');
   if (unitFirst && isUnitWrong) return SYNTAX_ERROR;
-  const end = session.int64(from + 1);
+  const end = call.int64(from + 1);
   if (end === undefined) return NOT_AN_INTEGER;
   const isTurned = start < 0 && end < 0 && start > end;
   return isUnitWrong && !isTurned ? SYNTAX_ERROR : { start, end, inBits };

@@ -1,12 +1,12 @@
-/** TORC.LEVEL [READ level] [WRITE level]: how many replicas the later commands of this connection ask for. */
-import { levelText, type Level } from '@torc/node/admin/ring-api';
-import { SYNTAX_ERROR } from '../command.ts';
-import { levelOf } from '../routing/level-of.ts';
-import { ringOnly } from '../ring-only.ts';
-import type { Session } from '../session.ts';
+/** TORC.LEVEL, READONLY, READWRITE and ASKING: the consistency levels and the routing of a connection. */
+import { type Level, levelText } from '@torc/node/admin/ring-api';
+import { SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { RING_ONLY } from '../errors.ts';
+import { levelOf } from '../routing/levels.ts';
 import type { Row } from '../table/row.ts';
 
-export const torcLevel: Row = {
+const torcLevel: Row = {
   name: 'torc.level',
   flags: ['fast'],
   group: 'connection',
@@ -14,29 +14,66 @@ export const torcLevel: Row = {
   comesAfterAll: true,
   summary: 'Sets the levels of this connection, and returns them.',
   syntax: '[READ level] [WRITE level]',
-  run(session): void {
+  run(call): void {
     // Clients of ec3adf9 know a lone node by this error. Without it they leave the address that they were given for the
     // one in CLUSTER SLOTS, which behind a tunnel may be another server's.
-    if (session.host === undefined && session.args.count === 1) return ringOnly(session);
-    const { reply } = session;
-    const problem = setLevels(session);
+    if (call.ringHost === undefined && call.args.count === 1) return call.reply.error(RING_ONLY);
+    const { reply } = call;
+    const problem = setLevels(call);
     if (problem !== undefined) return reply.error(problem);
-    reply.value({ read: levelText(session.readLevel), write: levelText(session.writeLevel) });
+    reply.value({ read: levelText(call.session.readLevel), write: levelText(call.session.writeLevel) });
   },
 };
 
 /** Sets both or none; answers what is wrong. */
-function setLevels(session: Session): string | undefined {
+function setLevels(call: Call): string | undefined {
   const wanted: { read?: Level; write?: Level } = {};
-  for (let arg = 1; arg < session.args.count; arg += 2) {
-    const use = session.isWord(arg, 'read') ? 'read' : session.isWord(arg, 'write') ? 'write' : undefined;
-    if (use === undefined || arg + 1 === session.args.count) return SYNTAX_ERROR;
-    const level = levelOf(session, arg + 1);
+  for (let arg = 1; arg < call.args.count; arg += 2) {
+    const use = call.isWord(arg, 'read') ? 'read' : call.isWord(arg, 'write') ? 'write' : undefined;
+    if (use === undefined || arg + 1 === call.args.count) return SYNTAX_ERROR;
+    const level = levelOf(call, arg + 1);
     if (typeof level === 'object') return level.problem;
     wanted[use] = level;
   }
-  session.readLevel = wanted.read ?? session.readLevel;
-  session.isReadLevelExplicit ||= wanted.read !== undefined;
-  session.writeLevel = wanted.write ?? session.writeLevel;
+  call.session.readLevel = wanted.read ?? call.session.readLevel;
+  call.session.isReadLevelExplicit ||= wanted.read !== undefined;
+  call.session.writeLevel = wanted.write ?? call.session.writeLevel;
   return undefined;
 }
+
+/** READONLY: where this node is a replica and not the master, it answers reads from its own copy. */
+const readonly: Row = {
+  name: 'readonly',
+  flags: ['loading', 'stale', 'fast'],
+  group: 'cluster',
+  categories: ['connection'],
+  since: '3.0.0',
+  summary: 'Lets followers serve reads on a ring; their replies may be stale.',
+  run(call): void {
+    call.session.readsCopies = true;
+    call.reply.ok();
+  },
+};
+
+const readwrite: Row = {
+  ...readonly,
+  name: 'readwrite',
+  summary: 'Cancels READONLY.',
+  run(call): void {
+    call.session.readsCopies = false;
+    call.reply.ok();
+  },
+};
+
+/** ASKING: clients send it before a command that a node told them to ask of another one. */
+const asking: Row = {
+  name: 'asking',
+  flags: ['fast'],
+  group: 'cluster',
+  categories: ['connection'],
+  since: '3.0.0',
+  summary: 'Does nothing: Torc sends no ASK redirections.',
+  run: ({ reply }) => reply.ok(),
+};
+
+export const LEVEL_ROWS: readonly Row[] = [torcLevel, readonly, readwrite, asking];

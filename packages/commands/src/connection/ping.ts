@@ -1,4 +1,5 @@
-/** PING and ECHO: whether the server answers. */
+/** PING, ECHO, SELECT and QUIT: the basic commands of a connection. */
+import { numbersAt } from '../args.ts';
 import { wrongArity } from '../errors.ts';
 import type { Row } from '../table/row.ts';
 
@@ -9,8 +10,8 @@ const ping: Row = {
   since: '1.0.0',
   summary: 'Returns PONG, or the message.',
   syntax: '[message]',
-  run(session): void {
-    const { args, reply } = session;
+  run(call): void {
+    const { args, reply } = call;
     if (args.count === 1) reply.status('PONG');
     else if (args.count === 2) reply.bulk(args.bytes, args.starts[1] as number, args.ends[1] as number);
     else reply.error(wrongArity(ping));
@@ -23,10 +24,39 @@ const echo: Row = {
   since: '1.0.0',
   summary: 'Returns the message.',
   syntax: 'message',
-  run(session): void {
-    const { args, reply } = session;
+  run(call): void {
+    const { args, reply } = call;
     reply.bulk(args.bytes, args.starts[1] as number, args.ends[1] as number);
   },
 };
 
-export const PING_ROWS: readonly Row[] = [ping, echo];
+const select: Row = {
+  name: 'select',
+  flags: ['loading', 'stale', 'fast'],
+  since: '1.0.0',
+  summary: 'Picks the bucket that later commands use.',
+  syntax: 'index:integer',
+  selects: (call) => [call.database(1)].find((db) => typeof db === 'number'),
+  databases: (args) => numbersAt(args, 1),
+  run(call): void {
+    const db = call.database(1);
+    if (typeof db === 'string') return call.reply.error(db);
+    call.session.db = db;
+    call.reply.ok();
+  },
+};
+
+const quit: Row = {
+  name: 'quit',
+  arity: -1,
+  flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
+  since: '1.0.0',
+  summary: 'Closes the connection after all pending replies.',
+  skipsQueue: true,
+  run(call): void {
+    call.reply.ok();
+    call.session.closing = true;
+  },
+};
+
+export const PING_ROWS: readonly Row[] = [ping, echo, select, quit];

@@ -1,7 +1,7 @@
 /** WAIT numreplicas timeout: blocks until so many followers have the recent writes of this connection on disk. */
-import { NOT_AN_INTEGER } from '../command.ts';
-import type { RingHost } from '@torc/server/admin/ring-host';
-import type { Session } from '../session.ts';
+import { NOT_AN_INTEGER } from '../args.ts';
+import type { Call } from '../call.ts';
+import type { RingAccess } from '../ring-access.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
 
@@ -25,33 +25,35 @@ export const wait: Row = {
   comesAfterAll: true,
   // As in Redis, it does not block inside MULTI.
   mayQueue: () => true,
-  begin(session): Promise<void> | undefined {
-    const { host, recentWrites } = session;
-    const request = parse(session);
+  begin(call): Promise<void> | undefined {
+    const { ringHost } = call;
+    const { recentWrites } = call.session;
+    const request = parse(call);
     const { arcs } = recentWrites;
-    if (host === undefined || typeof request === 'string' || arcs.length === 0) return undefined;
-    const { copies } = host.ring;
+    if (ringHost === undefined || typeof request === 'string' || arcs.length === 0) return undefined;
+    const { copies } = ringHost.ring;
     const replicas = copies.replicasOf(arcs);
     const [known, wanted] = [recentWrites.copiesOf(replicas), request.followers + 1];
     if (known >= wanted || wanted > replicas) return undefined;
-    const deadlineMs = host.ring.monotonicMs() + request.timeoutMs;
-    const counted = copies.wait(arcs, { known, wanted, deadlineMs, isCancelled: () => session.closing });
+    const deadlineMs = ringHost.ring.monotonicMs() + request.timeoutMs;
+    const counted = copies.wait(arcs, { known, wanted, deadlineMs, isCancelled: () => call.session.closing });
     return counted.then((count) => recentWrites.confirm(count));
   },
-  run(session): void {
-    const { host, recentWrites, reply } = session;
-    const request = parse(session);
+  run(call): void {
+    const { ringHost, reply } = call;
+    const { recentWrites } = call.session;
+    const request = parse(call);
     if (typeof request === 'string') return reply.error(request);
-    if (host === undefined) session.waitForAll();
-    const followers = host === undefined ? 0 : Math.max(0, copiesOf(session, host) - 1);
+    if (ringHost === undefined) call.waitForAll();
+    const followers = ringHost === undefined ? 0 : Math.max(0, copiesOf(call, ringHost) - 1);
     if (followers >= request.followers) recentWrites.seal();
     reply.integer(followers);
   },
 };
 
 /** The arguments, or an error reply. */
-function parse(session: Session): Request | string {
-  const [followers, timeoutMs] = [session.int64(1), session.int64(2)];
+function parse(call: Call): Request | string {
+  const [followers, timeoutMs] = [call.int64(1), call.int64(2)];
   if (followers === undefined) return NOT_AN_INTEGER;
   if (timeoutMs === undefined) return 'ERR timeout is not an integer or out of range';
   if (timeoutMs < 0) return 'ERR timeout is negative';
@@ -59,7 +61,7 @@ function parse(session: Session): Request | string {
 }
 
 /** Without a write, the replicas that are up count, as in Redis: cluster clients ask every master and take the minimum. */
-function copiesOf({ db, recentWrites }: Session, { ring }: RingHost): number {
+function copiesOf({ db, session: { recentWrites } }: Call, { ring }: RingAccess): number {
   const { arcs } = recentWrites;
   if (arcs.length > 0) return recentWrites.copiesOf(ring.copies.replicasOf(arcs));
   const counts = ring.slots(db).map(({ replicas }) => replicas.filter((actor) => !ring.isDown(actor)).length);

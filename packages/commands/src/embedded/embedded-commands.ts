@@ -1,174 +1,136 @@
 /**
- * The server of a node that runs in a program: commands come as arguments and are answered with values, without a
- * connection. On a member it also runs the commands that other nodes forward.
+ * Runs commands for a program that embeds a node: arguments and replies are values, and there is no connection. On a
+ * member it also runs the commands that other nodes forward.
  */
 import { assert } from '@torc/base/assert';
 import { CodecError, Refusal } from '@torc/base/errors';
 import type { Level } from '@torc/base/level';
-import { cutBytes } from '@torc/base/slab';
 import { DEFAULT_RING_API, RingApi } from '@torc/node/admin/ring-api';
 import type { NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
-import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { BatchWaits } from '@torc/storage/commit-log/batch-waits';
-import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { Reply } from '@torc/wire/resp/reply';
+import { argsFrom, type Words } from '../args.ts';
+import { Call, type CommandServer } from '../call.ts';
 import type { Command } from '../command.ts';
-import type { CommandArgs } from '../args.ts';
+import { DATA_COMMANDS } from '../data-commands.ts';
 import { dispatch } from '../dispatch.ts';
-import { askLeader } from '../routing/forward.ts';
-import { RespServer } from '@torc/server/resp/resp-server';
-import { thrown } from '../render.ts';
-import type { Render } from '@torc/server/resp/ring/parked-replies';
-import type { RingHost } from '@torc/server/admin/ring-host';
+import { execute, type Prepared } from '../execute.ts';
+import { ScanCursors } from '../keys/scan-cursors.ts';
+import { type Render, thrown } from '../render.ts';
+import type { RingAccess } from '../ring-access.ts';
+import { forward } from '../routing/forward.ts';
+import { ForwardedRunner } from '../routing/forwarded-runner.ts';
 import { Session } from '../session.ts';
-import { commandKeys } from '../table/keys.ts';
+import { CommandTable } from '../table/command-table.ts';
 import { ReplyValues } from './reply-values.ts';
 
-/** The ring's answer comes so long before the call ends: it says more than that there was none in time. */
+/** The ring's deadline is this much earlier than the caller's, because its error says more than a timeout. */
 const EARLIER_MS = 20;
 
-type Words = readonly (string | Uint8Array)[];
-
-/** Repeats a read that saw a write which the disk has refused since. */
-type Again = () => Reply | Promise<Reply>;
-
 /** The program's side of one command. */
-export interface EmbeddedCall {
+export interface EmbeddedCaller {
   readonly leftMs: number;
   /** Set before the command can have an effect. */
   mayHaveBegun: boolean;
-  /** Throws when the program no longer waits. */
+  /** Throws if the program no longer waits. */
   check(): void;
 }
 
-export class EmbeddedServer {
-  /** The node's listener tells it of batches. */
+export class EmbeddedCommands {
+  /** The node's listener reports batches here. */
   readonly batches: BatchWaits = new BatchWaits();
-  /** It never listens. */
-  readonly #resp: RespServer;
-  /** One for all commands: a reply is written and taken without a wait in between. */
+  readonly #server: CommandServer;
+  readonly #table = new CommandTable(DATA_COMMANDS);
+  /** Shared by all commands: a reply is written and taken without a wait in between. */
   readonly #reply = new ReplyValues();
-  /** The session of the next command. A command that needs its session after a wait takes it away. */
-  #idle: Session | undefined;
+  /** Reused by the next command. A command that has to wait takes it along. */
+  #idle: Call | undefined;
 
   constructor(node: TorcNode, { clock, random }: NodePorts) {
     const { member } = node;
-    const ringHost = member && {
-      ring: new RingApi(member, clock),
-      placeOf: () => undefined,
-      listed: [],
-      leaders: member.router,
-    };
-    this.#resp = new RespServer(node, clock, {
-      host: '',
-      port: 0,
-      maxConnections: 0,
-      limits: DEFAULT_RESP_LIMITS,
-      version: '',
-      runId: '',
-      directory: '',
-      sync: 'always',
-      debugAllowed: false,
-      saves: { list: () => Promise.resolve([]), remove: () => Promise.resolve() },
+    const ignore = (): void => {};
+    this.#server = {
+      node,
+      clock,
+      ringHost: member && { ring: new RingApi(member, clock), leaders: member.router },
+      stats: { keyspaceHits: 0, keyspaceMisses: 0, mark: ignore, ran: ignore, rejected: ignore },
+      scanCursors: new ScanCursors(node.identity.boot),
+      refusedBatches: 0,
       random: () => random.uint32() / 2 ** 32,
-      shutdown: () => {},
-      memoryBytes: 0,
-      ...(ringHost && { ringHost }),
-    });
-    member?.begin(this.#resp.runner);
+      onQueued: ignore,
+      onDenied: ignore,
+    };
+    member?.begin(new ForwardedRunner(this.#server, this.#table));
   }
 
   /**
-   * Runs SCAN or a command on one key. Gives its reply, which may be an error: at once where nothing has to be waited
-   * for, and never when the node is killed. Refusals and disk errors of this node are thrown as they are.
+   * Runs SCAN or a command on one key, and returns its reply, which may be an error: synchronously if nothing has to be
+   * awaited, and never if the node is killed. Refusals and disk errors of this node are thrown.
    */
-  ask(words: Words, db: number, level: Level, call: EmbeddedCall): Reply | Promise<Reply> {
-    const { info, node, ringHost, table } = this.#resp;
-    const args = argsOf(words, this.#idle?.args);
-    const session = (this.#idle ??= new Session(0, node, args, this.#reply, info, ringHost));
-    session.args = args;
+  ask(words: Words, db: number, level: Level, caller: EmbeddedCaller): Reply | Promise<Reply> {
+    const args = argsFrom(words, this.#idle?.args);
+    const call = (this.#idle ??= new Call(this.#server, new Session(this.#reply), args));
+    const { ringHost, session } = call;
     session.db = db;
     session.readLevel = level;
     session.writeLevel = level;
-    session.waitBatch = 0;
-    const command = dispatch(session, table);
+    call.args = args;
+    call.begin();
+    const command = dispatch(call, this.#table);
     if (command === undefined) return this.#reply.take();
-    if (ringHost !== undefined) return this.#askRing(session, command, ringHost, call);
-    const again = (): Reply | Promise<Reply> => this.ask(words, db, level, call);
-    try {
-      if (command.begin === undefined) return this.#runHere(session, command, call, again);
-    } catch (error) {
-      if (!(error instanceof NeedsDisk)) throw error;
-    }
-    return this.#runLoaded(session, command, call, again);
+    if (ringHost !== undefined) return this.#askRing(call, command, ringHost, caller);
+    return this.#run(call, command, caller, () => this.ask(words, db, level, caller));
   }
 
-  async #askRing(session: Session, command: Command, host: RingHost, call: EmbeddedCall): Promise<Reply> {
+  /** A standalone node replies when the batch that the reply depends on is durable. `again` repeats the command. */
+  #run(
+    call: Call,
+    command: Command,
+    caller: EmbeddedCaller,
+    again: () => Reply | Promise<Reply>,
+    prepared?: Prepared,
+  ): Reply | Promise<Reply> {
+    call.failure = undefined;
+    const waiting = execute(call, command, prepared);
+    if (waiting !== undefined) {
+      this.#idle = undefined;
+      return waiting.then((outcome) => {
+        caller.check();
+        return this.#run(call, command, caller, again, outcome);
+      });
+    }
+    const reply = this.#reply.take();
+    if (call.failure !== undefined) throw call.failure as Error;
+    caller.mayHaveBegun = true;
+    if (call.waitBatch <= call.node.durableBatch) return reply;
+    return this.batches.wait(call.waitBatch).then((isDurable) => {
+      if (isDurable) return reply;
+      if (command.writes) throw new Refusal('disk-full', 'the disk is full: nothing was written');
+      // The read saw a write that the disk has refused since.
+      return again();
+    });
+  }
+
+  async #askRing(call: Call, command: Command, ringHost: RingAccess, caller: EmbeddedCaller): Promise<Reply> {
     this.#idle = undefined;
-    const { clock, node } = this.#resp;
+    const { clock, node } = this.#server;
     assert(node.member !== undefined, 'a node of a ring is a member');
-    const leftMs = call.leftMs - Math.min(EARLIER_MS, call.leftMs / 2);
+    const leftMs = caller.leftMs - Math.min(EARLIER_MS, caller.leftMs / 2);
     const ring = new RingApi(node.member, clock, { ...DEFAULT_RING_API, deadlineMs: leftMs });
-    session.deadlineMs = clock.monotonicMs() + leftMs;
-    call.mayHaveBegun = true;
+    call.deadlineMs = clock.monotonicMs() + leftMs;
+    caller.mayHaveBegun = true;
     try {
-      const render = await (command.onRing?.(session, ring, host) ??
+      const render = await (command.onRing?.(call, ring, ringHost) ??
         new Promise<Render>((resolve) => {
-          askLeader(session, host, command, resolve);
+          forward(call, ringHost, command, resolve);
         }));
       render(this.#reply);
     } catch (error) {
-      this.#reply.forgetReply();
+      this.#reply.truncate();
       if (!(error instanceof CodecError)) throw error;
       thrown(error)(this.#reply);
     }
     return this.#reply.take();
   }
-
-  async #runLoaded(session: Session, command: Command, call: EmbeddedCall, again: Again): Promise<Reply> {
-    this.#idle = undefined;
-    const { node } = session;
-    if (command.begin === undefined) await node.load(commandKeys(command, session));
-    else session.brought = await command.begin(session);
-    call.check();
-    return node.withLoaded(() => this.#runHere(session, command, call, again));
-  }
-
-  /** The only replica answers when the batch that the reply rests on is durable. */
-  #runHere(session: Session, command: Command, call: EmbeddedCall, again: Again): Reply | Promise<Reply> {
-    try {
-      if (command.writes) session.keyspace.prepare();
-      command.run(session);
-    } catch (error) {
-      this.#reply.forgetReply();
-      throw error;
-    }
-    call.mayHaveBegun = true;
-    const reply = this.#reply.take();
-    if (session.waitBatch <= session.node.durableBatch) return reply;
-    return this.batches.wait(session.waitBatch).then((isDurable) => {
-      if (isDurable) return reply;
-      if (command.writes) throw new Refusal('disk-full', 'the disk is full: nothing was written');
-      return again();
-    });
-  }
-}
-
-/** Texts are ASCII. The arrays of `spare` are used again where they are long enough. */
-function argsOf(words: Words, spare: CommandArgs | undefined): CommandArgs {
-  const count = words.length;
-  const bytes = cutBytes(words.reduce((sum, { length }) => sum + length, 0));
-  const fits = spare !== undefined && spare.starts.length >= count;
-  const { starts, ends } = fits ? spare : { starts: new Int32Array(count), ends: new Int32Array(count) };
-  let at = 0;
-  for (let arg = 0; arg < count; arg += 1) {
-    const word = words[arg] as string | Uint8Array;
-    if (typeof word === 'string') for (let i = 0; i < word.length; i += 1) bytes[at + i] = word.charCodeAt(i);
-    else bytes.set(word, at);
-    starts[arg] = at;
-    at += word.length;
-    ends[arg] = at;
-  }
-  return { bytes, starts, ends, count };
 }

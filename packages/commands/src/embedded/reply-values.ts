@@ -42,11 +42,11 @@ export class ReplyValues extends ReplyBuffer {
 
   /** Replaces all that was written so far. */
   override error(text: string): void {
-    this.forgetReply();
+    this.truncate();
     this.#reply = new ErrorReply(text);
   }
 
-  forgetReply(): void {
+  override truncate(): void {
     this.#open.length = 0;
     this.#reply = undefined;
   }

@@ -1,6 +1,6 @@
-/** DEL and UNLINK, which are the same here: no delete frees memory in the turn. */
-import { removeKey } from '../key-access.ts';
-import type { Row } from '../table/row.ts';
+/** Commands that delete keys, or ask whether they exist. */
+import { lookUpKey, removeKey } from '../key-access.ts';
+import { ONE_REPLY, type Row } from '../table/row.ts';
 
 const del: Row = {
   name: 'del',
@@ -11,10 +11,14 @@ const del: Row = {
   summary: 'Deletes keys and returns how many existed.',
   complexity: 'O(N)',
   syntax: 'key ...',
-  run(session): void {
+  isHintable: true,
+  isSeparable: true,
+  acrossSlots: 'sum',
+  replyIfChanged: (args) => (args.count === 2 ? ONE_REPLY : undefined),
+  run(call): void {
     let removed = 0;
-    for (let at = 1; at < session.args.count; at += 1) if (removeKey(session, at)) removed += 1;
-    session.reply.integer(removed);
+    for (let at = 1; at < call.args.count; at += 1) if (removeKey(call, at)) removed += 1;
+    call.reply.integer(removed);
   },
 };
 
@@ -27,4 +31,40 @@ const unlink: Row = {
   complexity: 'O(1)',
 };
 
-export const DEL_ROWS: readonly Row[] = [del, unlink];
+const exists: Row = {
+  name: 'exists',
+  flags: ['readonly', 'fast'],
+  keySpecs: [{ flags: ['RO'], last: -1 }],
+  tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
+  since: '1.0.0',
+  summary: 'Counts the given keys that exist; a key named twice counts twice.',
+  complexity: 'O(N)',
+  syntax: 'key ...',
+  acrossSlots: 'sum',
+  run(call): void {
+    let found = 0;
+    for (let at = 1; at < call.args.count; at += 1) if (lookUpKey(call, at)) found += 1;
+    call.reply.integer(found);
+  },
+};
+
+const touch: Row = {
+  ...exists,
+  name: 'touch',
+  since: '3.2.1',
+  summary: 'Counts the given keys that exist; access times are not tracked.',
+};
+
+const type: Row = {
+  name: 'type',
+  flags: ['readonly', 'fast'],
+  keySpecs: [{ flags: ['RO'] }],
+  since: '1.0.0',
+  summary: 'Returns `string`, or `none` when there is no value.',
+  syntax: 'key',
+  run(call): void {
+    call.reply.status(lookUpKey(call, 1) ? 'string' : 'none');
+  },
+};
+
+export const DEL_ROWS: readonly Row[] = [del, unlink, exists, touch, type];

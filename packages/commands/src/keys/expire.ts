@@ -1,9 +1,9 @@
 /** EXPIRE and its kin: one rule, four ways to name the moment. PERSIST takes it back. */
-import { NOT_AN_INTEGER } from '../command.ts';
+import { NOT_AN_INTEGER } from '../args.ts';
+import type { Call } from '../call.ts';
 import { readKey, removeKey } from '../key-access.ts';
-import { badExpiry, momentOf, type ExpiryOption } from '../values/expiry.ts';
-import type { Session } from '../session.ts';
-import type { Row } from '../table/row.ts';
+import { ONE_REPLY, type Row } from '../table/row.ts';
+import { badExpiry, type ExpiryOption, momentOf } from '../values/expiry.ts';
 import { rewrite } from '../values/rewrite.ts';
 
 function expireRow(name: string, since: string, option: ExpiryOption): Row {
@@ -17,7 +17,9 @@ function expireRow(name: string, since: string, option: ExpiryOption): Row {
     since,
     summary: `Sets the ${isAbsolute ? 'Unix time at which a key expires' : 'time to live of a key'}, in ${unit}.`,
     syntax: `key ${isAbsolute ? `unix-time-${unit}:unix-time` : `${unit}:integer`} [NX | XX | GT | LT]`,
-    run: (session) => expireKey(session, option, name),
+    isSeparable: (args) => args.count === 3,
+    replyIfChanged: ONE_REPLY,
+    run: (call) => expireKey(call, option, name),
   };
 }
 
@@ -29,10 +31,12 @@ const persist: Row = {
   since: '2.2.0',
   summary: 'Removes the expiry of a key.',
   syntax: 'key',
-  run(session): void {
-    const { reply, view } = session;
-    if (!readKey(session, 1) || view.expiresAtMs === 0) return reply.integer(0);
-    rewrite(session, view.bytes.slice(view.valueStart, view.valueEnd), 0);
+  isSeparable: true,
+  replyIfChanged: ONE_REPLY,
+  run(call): void {
+    const { reply, view } = call;
+    if (!readKey(call, 1) || view.expiresAtMs === 0) return reply.integer(0);
+    rewrite(call, view.bytes.slice(view.valueStart, view.valueEnd), 0);
     reply.integer(1);
   },
 };
@@ -46,18 +50,18 @@ interface Conditions {
 }
 
 /** Sets when argument 1 expires, to argument 2; 1 when it was set, 0 when not. A moment that has passed deletes the key. */
-function expireKey(session: Session, option: ExpiryOption, command: string): void {
-  const { reply, view } = session;
-  const conditions = parse(session);
+function expireKey(call: Call, option: ExpiryOption, command: string): void {
+  const { reply, view } = call;
+  const conditions = parse(call);
   if (typeof conditions === 'string') return reply.error(conditions);
-  const amount = session.int64(2);
+  const amount = call.int64(2);
   if (amount === undefined) return reply.error(NOT_AN_INTEGER);
-  const wallMs = session.node.wallMs();
+  const wallMs = call.node.wallMs();
   const moment = momentOf(option, amount, wallMs);
   if (moment === undefined) return reply.error(badExpiry(command));
-  if (!readKey(session, 1) || !holds(conditions, view.expiresAtMs, moment)) return reply.integer(0);
-  if (moment <= wallMs) removeKey(session, 1);
-  else rewrite(session, view.bytes.slice(view.valueStart, view.valueEnd), moment);
+  if (!readKey(call, 1) || !holds(conditions, view.expiresAtMs, moment)) return reply.integer(0);
+  if (moment <= wallMs) removeKey(call, 1);
+  else rewrite(call, view.bytes.slice(view.valueStart, view.valueEnd), moment);
   reply.integer(1);
 }
 
@@ -71,11 +75,11 @@ function holds({ nx, xx, gt, lt }: Conditions, expiresAtMs: number, moment: numb
 }
 
 /** The options, or what is wrong with them. */
-function parse(session: Session): Conditions | string {
+function parse(call: Call): Conditions | string {
   const found: Conditions = { nx: false, xx: false, gt: false, lt: false };
-  for (let at = 3; at < session.args.count; at += 1) {
-    const word = (['nx', 'xx', 'gt', 'lt'] as const).find((name) => session.isWord(at, name));
-    if (word === undefined) return `ERR Unsupported option ${session.text(at)}`;
+  for (let at = 3; at < call.args.count; at += 1) {
+    const word = (['nx', 'xx', 'gt', 'lt'] as const).find((name) => call.isWord(at, name));
+    if (word === undefined) return `ERR Unsupported option ${call.text(at)}`;
     found[word] = true;
   }
   if (found.nx && (found.xx || found.gt || found.lt)) {

@@ -1,13 +1,13 @@
 /** FLUSHDB and FLUSHALL: every key that is there when the command comes is deleted, page by page, beside other commands. */
-import { Refusal, reasonOf } from '@torc/base/errors';
-import { SYNTAX_ERROR } from '../command.ts';
-import { removeLed } from './remove-keys.ts';
-import { answerError, REJECTION_CODES } from '../render.ts';
-import type { Render } from '@torc/server/resp/ring/parked-replies';
-import type { RingHost } from '@torc/server/admin/ring-host';
-import { walkKeys } from './walk-keys.ts';
-import type { Session } from '../session.ts';
+import { reasonOf, Refusal } from '@torc/base/errors';
+import { WRITE } from '../acl/user.ts';
+import { SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { answerError, REJECTION_CODES, type Render } from '../render.ts';
+import type { RingAccess } from '../ring-access.ts';
 import type { Row } from '../table/row.ts';
+import { removeAtLeaders } from './remove-keys.ts';
+import { walkKeys } from './walk.ts';
 
 const flushdb: Row = {
   name: 'flushdb',
@@ -19,27 +19,30 @@ const flushdb: Row = {
   summary: 'Deletes every key of the bucket.',
   complexity: 'O(N)',
   syntax: '[ASYNC | SYNC]',
-  begin: (session) => flush(session, [session.db]),
-  run(session): void {
-    const { reply } = session;
-    if (session.brought === SYNTAX_ERROR) return reply.error(SYNTAX_ERROR);
-    session.waitForAll();
+  everyKeyAccess: WRITE,
+  databases: (_args, db) => [db],
+  begin: (call) => flush(call, [call.db]),
+  run(call): void {
+    const { reply } = call;
+    if (call.result === SYNTAX_ERROR) return reply.error(SYNTAX_ERROR);
+    call.waitForAll();
     reply.ok();
   },
   comesAfterAll: true,
-  onRing: (session, _ring, host) => flushThere(session, host, [session.db]),
+  onRing: (call, _ring, ringHost) => flushThere(call, ringHost, [call.db]),
 };
 
 const flushall: Row = {
   ...flushdb,
   name: 'flushall',
   summary: 'Deletes every key of every bucket.',
-  begin: (session) =>
+  databases: () => 'all',
+  begin: (call) =>
     flush(
-      session,
-      session.node.buckets.map(({ db }) => db),
+      call,
+      call.node.buckets.map(({ db }) => db),
     ),
-  onRing: (session, ring, host) => flushThere(session, host, ring.buckets),
+  onRing: (call, ring, ringHost) => flushThere(call, ringHost, ring.buckets),
 };
 
 /** Most buckets of a ring are empty, and cost only round trips. */
@@ -49,24 +52,26 @@ const STRANDED =
   'UNAVAILABLE a flush would miss the writes that this node took without a majority: flush when a majority is back; nothing was deleted';
 
 /** Deletes all keys of these buckets. Resolves with an error of syntax when the arguments make no sense. */
-async function flush(session: Session, dbs: readonly number[]): Promise<string | undefined> {
-  const { info, node } = session;
-  if (!isSound(session)) return SYNTAX_ERROR;
-  const refusedBefore = info.refusedBatches;
+async function flush(call: Call, dbs: readonly number[]): Promise<string | undefined> {
+  const { server, node } = call;
+  if (!isSound(call)) return SYNTAX_ERROR;
+  const refusedBefore = server.refusedBatches;
   for (const db of dbs) await node.deleteRange(db);
   // The last batch is waited for like any other write's; of those before it only this tells.
-  if (info.refusedBatches !== refusedBefore) {
+  if (server.refusedBatches !== refusedBefore) {
     throw new Refusal('disk-full', 'the disk was full for a moment: some keys may not have been deleted; flush again');
   }
   return undefined;
 }
 
 /** The same on a ring: each key is deleted where it lives, by a tombstone. An error: some are deleted, and some not. */
-async function flushThere(session: Session, host: RingHost, dbs: readonly number[]): Promise<Render> {
-  if (!isSound(session)) return answerError(SYNTAX_ERROR);
-  if (host.ring.hasStrandedHints) return answerError(STRANDED);
+async function flushThere(call: Call, ringHost: RingAccess, dbs: readonly number[]): Promise<Render> {
+  if (!isSound(call)) return answerError(SYNTAX_ERROR);
+  if (ringHost.ring.hasStrandedHints) return answerError(STRANDED);
   for (let at = 0; at < dbs.length; at += BUCKETS_AT_ONCE) {
-    const problems = await Promise.all(dbs.slice(at, at + BUCKETS_AT_ONCE).map((db) => flushBucket(session, host, db)));
+    const problems = await Promise.all(
+      dbs.slice(at, at + BUCKETS_AT_ONCE).map((db) => flushBucket(call, ringHost, db)),
+    );
     const problem = problems.find((one) => one !== undefined);
     if (problem === undefined) continue;
     return answerError(`${reasonOf(problem)}; some keys may be deleted and some not: flush again`);
@@ -74,19 +79,19 @@ async function flushThere(session: Session, host: RingHost, dbs: readonly number
   return (reply) => reply.ok();
 }
 
-async function flushBucket(session: Session, host: RingHost, db: number): Promise<string | undefined> {
+async function flushBucket(call: Call, ringHost: RingAccess, db: number): Promise<string | undefined> {
   let problem: string | undefined;
   const take = async (keys: readonly Uint8Array[]): Promise<boolean> => {
-    problem = await removeLed(session, host, db, keys);
+    problem = await removeAtLeaders(call, ringHost, db, keys);
     return problem !== undefined;
   };
-  const failed = await walkKeys(session, host.ring, { db, take });
+  const failed = await walkKeys(call, ringHost.ring, { db, take });
   return failed === undefined ? problem : `${REJECTION_CODES[failed.code]} ${failed.text}`;
 }
 
-function isSound(session: Session): boolean {
-  const { count } = session.args;
-  return count === 1 || (count === 2 && (session.isWord(1, 'async') || session.isWord(1, 'sync')));
+function isSound(call: Call): boolean {
+  const { count } = call.args;
+  return count === 1 || (count === 2 && (call.isWord(1, 'async') || call.isWord(1, 'sync')));
 }
 
 export const FLUSH_ROWS: readonly Row[] = [flushdb, flushall];

@@ -1,14 +1,14 @@
-/** KEYS pattern: every key that matches; SCAN is the better way. */
-import { answerError } from '../render.ts';
+/** KEYS, DBSIZE and RANDOMKEY: commands about all keys of a database. */
 import { Glob } from '@torc/base/glob';
+import { answerError } from '../render.ts';
 import type { Row } from '../table/row.ts';
-import { deferred, eachKey } from './walk.ts';
+import { deferred, eachKey, LAST_POSITION } from './walk.ts';
 
 /** An answer that would be longer is refused: it is held in memory as a whole. */
 const MOST_KEYS = 1_000_000;
 const MOST_BYTES: number = 16 * 1024 * 1024;
 
-export const keys: Row = {
+const keys: Row = {
   name: 'keys',
   flags: ['readonly'],
   categories: ['keyspace', 'dangerous'],
@@ -17,12 +17,12 @@ export const keys: Row = {
   summary: 'Returns every key of the bucket that matches a pattern.',
   complexity: 'O(N)',
   syntax: 'pattern:pattern',
-  ...deferred(async (session) => {
-    const glob = new Glob(session.copy(1));
+  ...deferred(async (call) => {
+    const glob = new Glob(call.copy(1));
     const found: Uint8Array[] = [];
     let foundBytes = 0;
     const isTooMuch = (): boolean => found.length > MOST_KEYS || foundBytes > MOST_BYTES;
-    const failed = await eachKey(session, {}, (bytes, start, end) => {
+    const failed = await eachKey(call, {}, (bytes, start, end) => {
       if (!glob.isAll && !glob.matches(bytes, start, end)) return false;
       found.push(bytes.slice(start, end));
       foundBytes += end - start;
@@ -32,3 +32,58 @@ export const keys: Row = {
     return failed ?? ((reply) => reply.value(found));
   }),
 };
+
+const dbsize: Row = {
+  name: 'dbsize',
+  flags: ['readonly', 'fast'],
+  group: 'server',
+  categories: ['keyspace'],
+  tips: ['request_policy:all_shards', 'response_policy:agg_sum'],
+  since: '1.0.0',
+  summary:
+    'Counts the keys of the bucket. A standalone node stops counting a key within seconds of its expiry; a ring scans all keys.',
+  readsEngine: true,
+  run(call): void {
+    call.waitForAll();
+    call.reply.integer(call.node.engine.valueCount(call.db));
+  },
+  comesAfterAll: true,
+  /** Every key is walked: a count of what each node holds would count copies, and what it lacks. */
+  async onRing(call) {
+    let count = 0;
+    const counted = (): boolean => {
+      count += 1;
+      return false;
+    };
+    // All keys, whatever the user may read: a lone node counts so, too.
+    const failed = await eachKey(call, {}, counted, () => true);
+    return failed ?? ((reply) => reply.integer(count));
+  },
+};
+
+/** From the random position so many keys are passed over, or fewer: keys that share a tag share a position. */
+const MOST_PASSED = 16;
+
+const randomkey: Row = {
+  name: 'randomkey',
+  flags: ['readonly'],
+  tips: ['request_policy:all_shards', 'nondeterministic_output'],
+  since: '1.0.0',
+  summary: 'Returns a random key of the bucket.',
+  // Keys are not equally likely: that would take a look at all of them.
+  ...deferred(async (call) => {
+    const from = Math.floor(call.server.random() * (LAST_POSITION + 1));
+    let passing = Math.floor(call.server.random() * MOST_PASSED);
+    let found: Uint8Array | undefined;
+    const visit = (bytes: Uint8Array, start: number, end: number): boolean => {
+      found = bytes.slice(start, end);
+      passing -= 1;
+      return passing < 0;
+    };
+    let failed = await eachKey(call, { from }, visit);
+    if (found === undefined) failed ??= await eachKey(call, {}, visit);
+    return failed ?? ((reply) => reply.value(found ?? null));
+  }),
+};
+
+export const KEYS_ROWS: readonly Row[] = [keys, dbsize, randomkey];

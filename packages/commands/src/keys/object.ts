@@ -24,33 +24,33 @@ export const object: Container = {
   subcommands: {
     encoding: {
       summary: 'Returns the encoding that Redis would use: int, embstr or raw.',
-      run(session): void {
-        const { reply, view } = session;
-        if (!readKey(session, 2)) return reply.null();
+      run(call): void {
+        const { reply, view } = call;
+        if (!readKey(call, 2)) return reply.null();
         reply.text(encodingOf(view.bytes, view.valueStart, view.valueEnd));
       },
     },
     freq: {
       since: '4.0.0',
       summary: 'Returns an error: access frequency is not tracked.',
-      run(session): void {
-        if (readKey(session, 2)) session.reply.error(NO_LFU);
-        else session.reply.null();
+      run(call): void {
+        if (readKey(call, 2)) call.reply.error(NO_LFU);
+        else call.reply.null();
       },
     },
     idletime: {
       summary: 'Returns the seconds since the last write; reads are not tracked.',
-      run(session): void {
-        const { node, reply } = session;
-        if (!readKey(session, 2)) return reply.null();
-        reply.integer(Math.max(0, Math.floor((node.wallMs() - wallMsOf(stampOfKey(session, 2))) / 1000)));
+      run(call): void {
+        const { node, reply } = call;
+        if (!readKey(call, 2)) return reply.null();
+        reply.integer(Math.max(0, Math.floor((node.wallMs() - wallMsOf(stampOfKey(call, 2))) / 1000)));
       },
     },
     refcount: {
       summary: 'Returns 1: no value is shared.',
-      run(session): void {
-        if (readKey(session, 2)) session.reply.integer(1);
-        else session.reply.null();
+      run(call): void {
+        if (readKey(call, 2)) call.reply.integer(1);
+        else call.reply.null();
       },
     },
   },

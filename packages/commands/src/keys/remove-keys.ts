@@ -1,27 +1,28 @@
-/** Deletes many keys through their leaders: what FLUSHDB finds. */
+/** Deletes the keys that FLUSHDB finds, at their leaders. */
+import { asciiBytes } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
-import type { RingHost } from '@torc/server/admin/ring-host';
-import type { Session } from '../session.ts';
-import { argsFrom, commandBody } from '../routing/body.ts';
-import { bringAll } from '../routing/send.ts';
-import { plainReply } from '../routing/outcome-reply.ts';
+import { argsFrom } from '../args.ts';
+import type { Call } from '../call.ts';
+import type { RingAccess } from '../ring-access.ts';
+import { commandBody } from '../routing/body.ts';
+import { outcomeReply } from '../routing/outcome-reply.ts';
 import { isError, lineOf } from '../routing/reply-parts.ts';
+import { sendAll } from '../routing/send.ts';
+import { OK_REPLY } from '../table/row.ts';
 
-/** Each lasts as long as one request may. A delete may be done twice: what nobody knows is tried again, too. */
+/** A delete is idempotent, so an unknown outcome is retried, too. */
 const MOST_TRIES = 5;
 
-const UNLINK = Buffer.from('UNLINK');
-
-/** Why some of the keys may still be there, if they may. */
-export async function removeLed(
-  session: Session,
-  host: RingHost,
+/** Resolves with an error reply if some keys may remain. */
+export async function removeAtLeaders(
+  call: Call,
+  ringHost: RingAccess,
   db: number,
   keys: readonly Uint8Array[],
 ): Promise<string | undefined> {
   const groups = new Map<number, Uint8Array[]>();
   for (const key of keys) {
-    const arc = host.leaders.arcAt(db, positionOf(key, 0, key.length));
+    const arc = ringHost.leaders.arcAt(db, positionOf(key, 0, key.length));
     if (arc === undefined) return `ERR there is no bucket ${db}`;
     const group = groups.get(arc);
     if (group === undefined) groups.set(arc, [key]);
@@ -29,21 +30,19 @@ export async function removeLed(
   }
   let left = [...groups].map(([arc, group]) => ({
     arc,
-    body: commandBody(argsFrom([UNLINK, ...group]), db, 2),
+    body: commandBody(argsFrom(['UNLINK', ...group]), db, 2),
   }));
   let problem: string | undefined;
   for (let tries = 0; tries < MOST_TRIES && left.length > 0; tries += 1) {
-    const errands = left;
+    const requests = left;
     const replies = await new Promise<readonly Uint8Array[]>((resolve) => {
-      bringAll(session, host, errands, { name: 'unlink', writes: true }, (outcomes) =>
-        resolve(outcomes.map((outcome) => (outcome.outcome === 'done' ? DONE : plainReply(outcome)))),
+      sendAll(call, ringHost, requests, { writes: true }, (outcomes) =>
+        resolve(outcomes.map((outcome) => (outcome.outcome === 'done' ? asciiBytes(OK_REPLY) : outcomeReply(outcome)))),
       );
     });
     const failed = replies.find(isError);
     problem = failed === undefined ? undefined : lineOf(failed);
-    left = errands.filter((_, i) => isError(replies[i] as Uint8Array));
+    left = requests.filter((_, i) => isError(replies[i] as Uint8Array));
   }
   return problem;
 }
-
-const DONE = Buffer.from('+OK\r\n');

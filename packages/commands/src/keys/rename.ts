@@ -1,12 +1,11 @@
 /** RENAME, RENAMENX, COPY and MOVE: a value and its expiry under another key, and gone from the first one or not, at once. */
-import type { EngineKey } from '@torc/storage/key';
 import { equalBytes } from '@torc/base/bytes';
-import { SYNTAX_ERROR } from '../command.ts';
-import { readKey, removeKey, requireSizes, writeKey } from '../key-access.ts';
-import { databaseAt } from '../database-at.ts';
-import type { Session } from '../session.ts';
+import type { EngineKey } from '@torc/storage/key';
+import { type CommandArgs, isWord, numbersAt, SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { readKey, removeKey, writeKey } from '../key-access.ts';
 import { keyAt } from '../table/keys.ts';
-import type { Row } from '../table/row.ts';
+import { OK_REPLY, ONE_REPLY, type Row } from '../table/row.ts';
 
 const rename: Row = {
   name: 'rename',
@@ -15,10 +14,11 @@ const rename: Row = {
   since: '1.0.0',
   summary: 'Renames a key, overwriting the destination.',
   syntax: 'key newkey:key',
-  run(session): void {
-    const { db, reply } = session;
-    const isSame = isSameKey(session, 1, 2);
-    const found = isSame ? readKey(session, 1) : copyKey(session, { arg: 1, db }, { arg: 2, db }, true);
+  replyIfChanged: OK_REPLY,
+  run(call): void {
+    const { db, reply } = call;
+    const isSame = isSameKey(call, 1, 2);
+    const found = isSame ? readKey(call, 1) : copyKey(call, { arg: 1, db }, { arg: 2, db }, true);
     if (found) reply.ok();
     else reply.error('ERR no such key');
   },
@@ -30,11 +30,12 @@ const renamenx: Row = {
   flags: ['fast'],
   keySpecs: [{ flags: ['RW', 'access', 'delete'] }, { flags: ['OW', 'insert'], first: 2 }],
   summary: 'Renames a key if the destination does not exist.',
-  run(session): void {
-    const { db, reply } = session;
-    if (!readKey(session, 1)) return reply.error('ERR no such key');
-    if (readKey(session, 2)) return reply.integer(0);
-    copyKey(session, { arg: 1, db }, { arg: 2, db }, true);
+  replyIfChanged: ONE_REPLY,
+  run(call): void {
+    const { db, reply } = call;
+    if (!readKey(call, 1)) return reply.error('ERR no such key');
+    if (readKey(call, 2)) return reply.integer(0);
+    copyKey(call, { arg: 1, db }, { arg: 2, db }, true);
     reply.integer(1);
   },
 };
@@ -48,34 +49,43 @@ const copy: Row = {
   summary: 'Copies a value and its expiry to another key.',
   complexity: 'O(N)',
   syntax: 'source:key destination:key [DB destination-db:integer] [REPLACE]',
-  places(session) {
-    const asked = parse(session);
-    return placesIn(session, 2, typeof asked === 'string' ? session.db : asked.db);
+  replyIfChanged: ONE_REPLY,
+  databases: copyDatabases,
+  places(call) {
+    const asked = parse(call);
+    return placesIn(call, 2, typeof asked === 'string' ? call.db : asked.db);
   },
-  run(session): void {
-    const { reply } = session;
-    const asked = parse(session);
+  run(call): void {
+    const { reply } = call;
+    const asked = parse(call);
     if (typeof asked === 'string') return reply.error(asked);
     const { db, replaces } = asked;
-    if (db === session.db && isSameKey(session, 1, 2)) {
+    if (db === call.db && isSameKey(call, 1, 2)) {
       return reply.error('ERR source and destination objects are the same');
     }
-    if (!readKey(session, 1) || (!replaces && readKey(session, 2, db))) return reply.integer(0);
-    copyKey(session, { arg: 1, db: session.db }, { arg: 2, db }, false);
+    if (!readKey(call, 1) || (!replaces && readKey(call, 2, db))) return reply.integer(0);
+    copyKey(call, { arg: 1, db: call.db }, { arg: 2, db }, false);
     reply.integer(1);
   },
 };
 
+function copyDatabases(args: CommandArgs, db: number): number[] {
+  const databases = [db];
+  for (let arg = 4; arg < args.count; arg += 1)
+    if (isWord(args, arg - 1, 'db')) databases.push(...numbersAt(args, arg));
+  return databases;
+}
+
 /** The options, or what is wrong with them. */
-function parse(session: Session): { readonly db: number; readonly replaces: boolean } | string {
-  let { db } = session;
+function parse(call: Call): { readonly db: number; readonly replaces: boolean } | string {
+  let { db } = call;
   let replaces = false;
-  for (let at = 3; at < session.args.count; at += 1) {
-    if (session.isWord(at, 'replace')) {
+  for (let at = 3; at < call.args.count; at += 1) {
+    if (call.isWord(at, 'replace')) {
       replaces = true;
-    } else if (session.isWord(at, 'db') && at + 1 < session.args.count) {
+    } else if (call.isWord(at, 'db') && at + 1 < call.args.count) {
       at += 1;
-      const to = databaseAt(session, at);
+      const to = call.database(at);
       if (typeof to === 'string') return to;
       db = to;
     } else return SYNTAX_ERROR;
@@ -91,17 +101,19 @@ const move: Row = {
   since: '1.0.0',
   summary: 'Moves a value and its expiry to another bucket.',
   syntax: 'key db:integer',
-  places(session) {
-    const to = databaseAt(session, 2);
-    return placesIn(session, 1, typeof to === 'number' ? to : session.db);
+  replyIfChanged: ONE_REPLY,
+  databases: (args, db) => [db, ...numbersAt(args, 2)],
+  places(call) {
+    const to = call.database(2);
+    return placesIn(call, 1, typeof to === 'number' ? to : call.db);
   },
-  run(session): void {
-    const { db, reply } = session;
-    const to = databaseAt(session, 2);
+  run(call): void {
+    const { db, reply } = call;
+    const to = call.database(2);
     if (typeof to === 'string') return reply.error(to);
     if (to === db) return reply.error('ERR source and destination objects are the same');
-    if (!readKey(session, 1) || readKey(session, 1, to)) return reply.integer(0);
-    copyKey(session, { arg: 1, db }, { arg: 1, db: to }, true);
+    if (!readKey(call, 1) || readKey(call, 1, to)) return reply.integer(0);
+    copyKey(call, { arg: 1, db }, { arg: 1, db: to }, true);
     reply.integer(1);
   },
 };
@@ -112,30 +124,27 @@ interface Place {
 }
 
 /** Whether two arguments are the same bytes. */
-function isSameKey({ args }: Session, a: number, b: number): boolean {
+function isSameKey({ args }: Call, a: number, b: number): boolean {
   const { bytes, starts, ends } = args;
   const [aStart, aEnd, bStart, bEnd] = [starts[a], ends[a], starts[b], ends[b]] as [number, number, number, number];
   return equalBytes(bytes, aStart, aEnd, bytes, bStart, bEnd);
 }
 
 /** Copies what `from` has to `to`, and deletes it there if asked: both or none. `false`: there is nothing. */
-function copyKey(session: Session, from: Place, to: Place, removes: boolean): boolean {
-  const { next, view } = session;
-  if (!readKey(session, from.arg, from.db)) return false;
+function copyKey(call: Call, from: Place, to: Place, removes: boolean): boolean {
+  const { next, view } = call;
+  if (!readKey(call, from.arg, from.db)) return false;
   const value = view.bytes.slice(view.valueStart, view.valueEnd);
   const { expiresAtMs } = view;
-  requireSizes(session, to.arg, value.length, value.length);
-  session.keyspace.atomically(() => {
-    next.value(value, 0, value.length, expiresAtMs).fromStored(value.length);
-    writeKey(session, to.arg, to.db);
-    if (removes) removeKey(session, from.arg, from.db);
-  });
+  next.value(value, 0, value.length, expiresAtMs).fromStored(value.length);
+  writeKey(call, to.arg, to.db);
+  if (removes) removeKey(call, from.arg, from.db);
   return true;
 }
 
 /** Key 1 here and key `arg` in another bucket. */
-function placesIn(session: Session, arg: number, db: number): EngineKey[] {
-  return [keyAt(session, session.db, 1), keyAt(session, db, arg)];
+function placesIn(call: Call, arg: number, db: number): EngineKey[] {
+  return [keyAt(call.args, call.db, 1), keyAt(call.args, db, arg)];
 }
 
 export const RENAME_ROWS: readonly Row[] = [rename, renamenx, copy, move];

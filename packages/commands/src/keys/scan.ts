@@ -1,12 +1,11 @@
 /** SCAN cursor [MATCH pattern] [COUNT n] [TYPE name]: a page of keys, and where the next one begins. */
-import type { KeyFilter } from '../acl/rights.ts';
-import { SYNTAX_ERROR, NOT_AN_INTEGER } from '../command.ts';
-import type { Render } from '@torc/server/resp/ring/parked-replies';
 import { Glob } from '@torc/base/glob';
-import { clampToSafe } from '../values/int64.ts';
-import { answerError, failure } from '../render.ts';
-import type { Session } from '../session.ts';
+import type { KeyFilter } from '../acl/rights.ts';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { answerError, failure, type Render } from '../render.ts';
 import type { Row } from '../table/row.ts';
+import { clampToSafe } from '../values/int64.ts';
 import { deferred, LAST_POSITION } from './walk.ts';
 
 interface Asked {
@@ -32,14 +31,15 @@ export const scan: Row = {
   since: '2.8.0',
   summary: 'Returns a page of the keys of the bucket and the cursor of the next.',
   syntax: 'cursor:integer [MATCH pattern:pattern] [COUNT count:integer] [TYPE type]',
-  ...deferred(async (session) => {
-    const asked = parse(session);
+  ...deferred(async (call) => {
+    const asked = parse(call);
     if (typeof asked === 'string') return answerError(asked);
     // No cursor beyond 2^53 was ever issued: such a one is behind the end.
     if (!Number.isSafeInteger(asked.cursor)) return page(0, []);
-    const { db, host, readLevel } = session;
-    if (host === undefined) return localPage(session, asked);
-    const scanned = await host.ring.scan(db, asked.cursor, asked.count, readLevel, host.scanScope?.of(db));
+    const { db, ringHost } = call;
+    const { readLevel } = call.session;
+    if (ringHost === undefined) return localPage(call, asked);
+    const scanned = await ringHost.ring.scan(db, asked.cursor, asked.count, readLevel, ringHost.scanScope?.of(db));
     if (scanned.outcome === 'rejected') return failure(scanned);
     const keys = scanned.keys.filter((key) => isWanted(asked, key, 0, key.length));
     return page(scanned.cursor, keys);
@@ -56,9 +56,9 @@ function isWanted({ glob, isStrings, isVisible }: Asked, bytes: Uint8Array, star
   );
 }
 
-async function localPage({ db, node, info }: Session, asked: Asked): Promise<Render> {
+async function localPage({ db, node, server }: Call, asked: Asked): Promise<Render> {
   const keys: Uint8Array[] = [];
-  const start = info.scanCursors.start(db, asked.cursor);
+  const start = server.scanCursors.start(db, asked.cursor);
   if (start === undefined) return page(0, keys);
   const range = { from: start.position, to: LAST_POSITION, behind: start.behind, most: asked.count };
   let foundBytes = 0;
@@ -69,43 +69,43 @@ async function localPage({ db, node, info }: Session, asked: Asked): Promise<Ren
     return foundBytes >= MOST_BYTES;
   });
   if (end === undefined) return page(0, keys);
-  const { scanCursors } = info;
+  const { scanCursors } = server;
   const cursor = 'place' in end ? scanCursors.atPlace(db, end.place) : scanCursors.atPosition(end.nextPosition);
   return page(cursor, keys);
 }
 
 /** The parsed arguments, or an error reply. */
-function parse(session: Session): Asked | string {
-  const { args } = session;
-  const cursor = cursorAt(session);
+function parse(call: Call): Asked | string {
+  const { args } = call;
+  const cursor = cursorAt(call);
   if (cursor === undefined) return 'ERR invalid cursor';
   const asked: Asked = {
     cursor,
     count: DEFAULT_COUNT,
     glob: undefined,
     isStrings: true,
-    isVisible: session.visibleKeys(),
+    isVisible: call.session.visibleKeys(call.db),
   };
   for (let at = 2; at < args.count; at += 2) {
     if (at + 1 >= args.count) return SYNTAX_ERROR;
-    if (session.isWord(at, 'count')) {
-      const count = session.int64(at + 1);
+    if (call.isWord(at, 'count')) {
+      const count = call.int64(at + 1);
       if (count === undefined) return NOT_AN_INTEGER;
       if (count < 1) return SYNTAX_ERROR;
       asked.count = Math.min(MOST_COUNT, clampToSafe(count));
-    } else if (session.isWord(at, 'match')) {
+    } else if (call.isWord(at, 'match')) {
       const glob = new Glob(args.bytes.slice(args.starts[at + 1], args.ends[at + 1]));
       asked.glob = glob.isAll ? undefined : glob;
-    } else if (session.isWord(at, 'type')) {
-      asked.isStrings = session.isWord(at + 1, 'string');
+    } else if (call.isWord(at, 'type')) {
+      asked.isStrings = call.isWord(at + 1, 'string');
     } else return SYNTAX_ERROR;
   }
   return asked;
 }
 
 /** Any number of 64 bits is a cursor: one that was never given, too. */
-function cursorAt(session: Session): number | undefined {
-  const text = session.text(1);
+function cursorAt(call: Call): number | undefined {
+  const text = call.text(1);
   if (!/^[+-]?\d{1,20}$/.test(text)) return undefined;
   const cursor = BigInt(text.replace('+', ''));
   return cursor >= 1n << 64n || cursor <= -(1n << 64n) ? undefined : Number(BigInt.asUintN(64, cursor));

@@ -1,6 +1,8 @@
 /** SWAPDB: exchanges the keys of two databases of a standalone node. */
 import type { Bucket } from '@torc/node/bucket';
-import type { Session } from '../session.ts';
+import { READ, WRITE } from '../acl/user.ts';
+import { numbersAt } from '../args.ts';
+import type { Call } from '../call.ts';
 import type { Row } from '../table/row.ts';
 
 export const swapdb: Row = {
@@ -13,24 +15,26 @@ export const swapdb: Row = {
   summary: 'Swaps the keys of two databases atomically, up to 65,536 keys and 64 MiB; not on a ring.',
   complexity: 'O(N)',
   syntax: 'index1:integer index2:integer',
+  everyKeyAccess: READ | WRITE,
+  databases: (args) => numbersAt(args, 1, 2),
   begin: swap,
-  run(session): void {
-    if (typeof session.brought === 'string') session.reply.error(session.brought);
-    else session.reply.ok();
+  run(call): void {
+    if (typeof call.result === 'string') call.reply.error(call.result);
+    else call.reply.ok();
   },
 };
 
 /** Resolves with an error reply, or with nothing once the swap is durable. */
-async function swap(session: Session): Promise<string | undefined> {
-  if (session.host !== undefined) return 'ERR SWAPDB is not allowed in cluster mode';
-  const indexes = [session.integer(1), session.integer(2)];
+async function swap(call: Call): Promise<string | undefined> {
+  if (call.ringHost !== undefined) return 'ERR SWAPDB is not allowed in cluster mode';
+  const indexes = [call.integer(1), call.integer(2)];
   if (!isIndex(indexes[0])) return 'ERR invalid first DB index';
   if (!isIndex(indexes[1])) return 'ERR invalid second DB index';
-  const [left, right] = indexes.map((index) => session.node.buckets.find(({ db }) => db === index));
+  const [left, right] = indexes.map((index) => call.node.buckets.find(({ db }) => db === index));
   if (left === undefined || right === undefined) return 'ERR DB index is out of range';
   if (left === right) return undefined;
   if ([left, right].some(keepsSiblings)) return 'ERR a database that keeps siblings cannot be swapped';
-  await session.node.swapBuckets(left.db, right.db);
+  await call.node.swapBuckets(left.db, right.db);
   return undefined;
 }
 

@@ -12,9 +12,9 @@ function ttlRow(name: string, since: string, unit: 'seconds' | 'milliseconds', o
     since,
     summary: `Returns the ${what}, in ${unit}: -1 if it has no expiry, -2 if it does not exist.`,
     syntax: 'key',
-    run(session): void {
-      const { node, reply, view } = session;
-      if (!lookUpKey(session, 1)) return reply.integer(-2);
+    run(call): void {
+      const { node, reply, view } = call;
+      if (!lookUpKey(call, 1)) return reply.integer(-2);
       if (view.expiresAtMs === 0) return reply.integer(-1);
       const ms = origin === 'now' ? Math.max(0, view.expiresAtMs - node.wallMs()) : view.expiresAtMs;
       reply.integer(unit === 'seconds' ? Math.round(ms / 1000) : ms);

@@ -1,20 +1,20 @@
-/** For commands that walk the keys of a bucket: they are written once, for a lone node and for a ring. */
+/** Iterates over the keys of a database, on a standalone node and on a ring. */
 import { positionOf } from '@torc/base/position';
+import { firstCursor, type Rejected, type RingApi } from '@torc/node/admin/ring-api';
 import type { KeyFilter } from '../acl/rights.ts';
-import type { Command } from '../command.ts';
-import { keyScope } from '../routing/key-scope.ts';
-import { failure } from '../render.ts';
-import type { Render } from '@torc/server/resp/ring/parked-replies';
-import { walkKeys } from './walk-keys.ts';
-import type { Session } from '../session.ts';
+import type { Call, CommandServer } from '../call.ts';
+import { failure, type Render } from '../render.ts';
+import type { IsWanted } from '../ring-access.ts';
+import { keyScope } from '../routing/scan-scope.ts';
+import type { Row } from '../table/row.ts';
 
 export const LAST_POSITION = 0xffff_ffff;
 
 /** The fields of a row whose reply takes more than a turn. The arguments are valid until `work` first awaits. */
-export function deferred(
-  work: (session: Session) => Promise<Render>,
-): Pick<Command, 'begin' | 'run' | 'onRing' | 'comesAfterAll'> {
-  return { begin: work, run: ({ brought, reply }) => (brought as Render)(reply), onRing: work, comesAfterAll: true };
+export function deferred<Server extends CommandServer = CommandServer>(
+  work: (call: Call<Server>) => Promise<Render>,
+): Pick<Row<Server>, 'begin' | 'run' | 'onRing' | 'comesAfterAll'> {
+  return { begin: work, run: ({ reply, result }) => (result as Render)(reply), onRing: work, comesAfterAll: true };
 }
 
 /**
@@ -22,14 +22,14 @@ export function deferred(
  * are valid during the call. A walk without `to` is subject to `--key-scope`. Resolves with the error reply if the walk failed.
  */
 export async function eachKey(
-  session: Session,
+  call: Call,
   { from = 0, to }: { readonly from?: number; readonly to?: number },
   visitor: KeyFilter,
-  isVisible: KeyFilter | undefined = session.visibleKeys(),
+  isVisible: KeyFilter | undefined = call.session.visibleKeys(call.db),
 ): Promise<Render | undefined> {
-  const { db, host, node } = session;
+  const { db, ringHost, node } = call;
   const visit: KeyFilter = isVisible === undefined ? visitor : (...key) => isVisible(...key) && visitor(...key);
-  if (host === undefined) {
+  if (ringHost === undefined) {
     await node.keys(db, { from, to: to ?? LAST_POSITION, most: Infinity }, (key) =>
       visit(key.bytes, key.start, key.end),
     );
@@ -37,7 +37,50 @@ export async function eachKey(
   }
   const take = (keys: readonly Uint8Array[]): boolean =>
     keys.some((key) => (to !== undefined && positionOf(key, 0, key.length) > to) || visit(key, 0, key.length));
-  const isWanted = to === undefined ? keyScope(host, db) : undefined;
-  const failed = await walkKeys(session, host.ring, { db, from, isWanted, take });
+  const isWanted = to === undefined ? keyScope(ringHost, db) : undefined;
+  const failed = await walkKeys(call, ringHost.ring, { db, from, isWanted, take });
   return failed && failure(failed);
+}
+
+/** Keys asked for at once. */
+const PAGE_KEYS = 1024;
+
+/** So long one command may walk. Published in `docs/operating/limits.md`. */
+const MOST_WALK_MS = 60_000;
+
+const TOO_LONG: Rejected = {
+  outcome: 'rejected',
+  code: 'timed-out',
+  text: `there are more keys than can be walked in ${MOST_WALK_MS / 1000} s: use SCAN`,
+};
+const ENDED: Rejected = { outcome: 'rejected', code: 'stopped', text: 'the connection or the node ends' };
+
+export interface Walk {
+  readonly db: number;
+  /** The first position; 0 without. */
+  readonly from?: number;
+  /** Whose keys are wanted; all without. */
+  readonly isWanted?: IsWanted | undefined;
+  /** Of each page, in order of positions; `true`: that is enough. */
+  readonly take: (keys: readonly Uint8Array[]) => boolean | Promise<boolean>;
+}
+
+/** Reads a ring's keys page by page, until the connection or the server ends. Resolves with the reason of a failure. */
+export async function walkKeys(
+  call: Call,
+  ring: RingApi,
+  { db, from = 0, isWanted, take }: Walk,
+): Promise<Rejected | undefined> {
+  const level = call.session.readLevel;
+  const endMs = ring.monotonicMs() + MOST_WALK_MS;
+  let cursor = firstCursor(from);
+  do {
+    if (call.session.closing) return ENDED;
+    if (ring.monotonicMs() >= endMs) return TOO_LONG;
+    const page = await ring.scan(db, cursor, PAGE_KEYS, level, isWanted);
+    if (page.outcome === 'rejected') return page;
+    if (await take(page.keys)) return undefined;
+    cursor = page.cursor;
+  } while (cursor !== 0);
+  return undefined;
 }

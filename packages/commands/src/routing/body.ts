@@ -1,18 +1,18 @@
 /**
- * A client's command as it goes from the node that was asked to the leader of its keys, which may run another version of Torc: so it begins with the number
- * of the format. Numbers are in groups of seven bits, the lowest first.
+ * The bytes of a forwarded command, and of its result. The leader may run another version of Torc, so a command begins
+ * with a format version. Numbers are varints.
  *
- *     version u8 | what u8, with 0x80 for RESP3 | ...
- *
- *     a command      database | arguments: how many, the length of each, all of their bytes
- *     a transaction  watched keys: how many, and of each: database | stamp, 0 for none | 1 where it had a value, else 0 | length | its bytes
- *                    commands: how many, and each as above
+ *     command      version u8 | kind u8, plus 0x80 for RESP3 | database | argument count | their lengths | their bytes
+ *     transaction  version u8 | kind u8 | count of watched keys | each: database, stamp, 1 if it had a value, length,
+ *                  bytes | count of commands | each: as a command from its database on
+ *     result       RESP reply | the time that the command took in µs, u32, for the statistics of the receiving node
  */
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
-import { copyBytes } from '@torc/base/bytes';
+import { copyBytes, readU32, writeU32 } from '@torc/base/bytes';
 import { cutBytes } from '@torc/base/slab';
 import { EngineKey } from '@torc/storage/key';
+import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { CommandArgs } from '../args.ts';
 import type { WatchedKey } from '../transaction.ts';
 
@@ -23,11 +23,13 @@ export const TRANSACTION = 1;
 
 const RESP3 = 0x80;
 
+const TIME_BYTES = 4;
+
 /** The longest number: 2^53 - 1. */
 const NUMBER_BYTES = 8;
 const HEAD_BYTES: number = 2 + 2 * NUMBER_BYTES;
 
-/** Arguments of a body, as ranges of its bytes. One object is used again and again. */
+/** Arguments of a body, as ranges of its bytes. The object is reused. */
 export class BodyArgs implements CommandArgs {
   bytes: Uint8Array = new Uint8Array(0);
   starts: Int32Array = new Int32Array(16);
@@ -35,7 +37,7 @@ export class BodyArgs implements CommandArgs {
   count = 0;
 }
 
-/** A command that a node was asked for. `picks`: only these of its arguments. */
+/** `picks`: forward only these arguments. */
 export function commandBody(args: CommandArgs, db: number, protocol: 2 | 3, picks?: readonly number[]): Uint8Array {
   const writer = new BodyWriter(HEAD_BYTES + argsBytes(args, picks), COMMAND, protocol);
   writer.varint(db);
@@ -56,10 +58,10 @@ export function transactionBody(
   commands: readonly PlacedArgs[],
   protocol: 2 | 3,
 ): Uint8Array {
-  let mostBytes = HEAD_BYTES;
-  for (const { key } of watched) mostBytes += key.end - key.start + 4 * NUMBER_BYTES;
-  for (const { args, picks } of commands) mostBytes += argsBytes(args, picks) + 2 * NUMBER_BYTES;
-  const writer = new BodyWriter(mostBytes, TRANSACTION, protocol);
+  let maxBytes = HEAD_BYTES;
+  for (const { key } of watched) maxBytes += key.end - key.start + 4 * NUMBER_BYTES;
+  for (const { args, picks } of commands) maxBytes += argsBytes(args, picks) + 2 * NUMBER_BYTES;
+  const writer = new BodyWriter(maxBytes, TRANSACTION, protocol);
   writer.varint(watched.length);
   for (const { key, stamp, wasLive } of watched) {
     writer.varint(key.bucket);
@@ -76,7 +78,7 @@ export function transactionBody(
   return writer.written;
 }
 
-/** At most so many bytes are needed for them. */
+/** An upper bound of their encoded size. */
 function argsBytes(args: CommandArgs, picks: readonly number[] | undefined): number {
   const { starts, ends } = args;
   const count = picks?.length ?? args.count;
@@ -89,10 +91,10 @@ function argsBytes(args: CommandArgs, picks: readonly number[] | undefined): num
 }
 
 class BodyWriter extends ByteWriter {
-  constructor(mostBytes: number, what: number, protocol: 2 | 3) {
-    super(cutBytes(mostBytes));
+  constructor(maxBytes: number, kind: number, protocol: 2 | 3) {
+    super(cutBytes(maxBytes));
     this.u8(VERSION);
-    this.u8(protocol === 3 ? what | RESP3 : what);
+    this.u8(protocol === 3 ? kind | RESP3 : kind);
   }
 
   args(args: CommandArgs, picks: readonly number[] | undefined): void {
@@ -115,17 +117,17 @@ class BodyWriter extends ByteWriter {
   }
 }
 
-/** Reads a body from its beginning. Throws a `CodecError` where it is none that this version knows. */
+/** Reads a body from its beginning. Throws a `CodecError` if it is malformed or of an unknown version. */
 export class BodyReader extends ByteReader {
-  readonly what: number;
+  readonly kind: number;
   readonly protocol: 2 | 3;
 
   constructor(bytes: Uint8Array) {
     super('a forwarded command', bytes);
-    if (bytes.length < 2 || this.u8() !== VERSION) throw this.error('a format that is not known here');
+    if (bytes.length < 2 || this.u8() !== VERSION) throw this.error('unknown format version');
     const head = this.u8();
     this.protocol = head >= RESP3 ? 3 : 2;
-    this.what = head & ~RESP3;
+    this.kind = head & ~RESP3;
   }
 
   watched(): WatchedKey {
@@ -145,7 +147,7 @@ export class BodyReader extends ByteReader {
     }
     into.bytes = this.bytes;
     into.count = count;
-    // First as lengths: where the bytes begin is only known behind the last of them.
+    // `ends` holds the lengths first, because the bytes begin after the last of them.
     for (let i = 0; i < count; i += 1) into.ends[i] = Math.min(this.varint(), this.bytes.length + 1);
     for (let i = 0; i < count; i += 1) {
       into.starts[i] = this.at;
@@ -155,22 +157,6 @@ export class BodyReader extends ByteReader {
   }
 }
 
-/** Arguments that a node makes up itself. */
-export function argsFrom(words: readonly Uint8Array[]): CommandArgs {
-  const args = new BodyArgs();
-  args.bytes = new Uint8Array(Buffer.concat(words));
-  args.starts = new Int32Array(words.length);
-  args.ends = new Int32Array(words.length);
-  let end = 0;
-  for (const [i, { length }] of words.entries()) {
-    args.starts[i] = end;
-    end += length;
-    args.ends[i] = end;
-  }
-  args.count = words.length;
-  return args;
-}
-
 /** The arguments of a command's body, for the node that made it. */
 export function argsOf(body: Uint8Array): CommandArgs {
   const reader = new BodyReader(body);
@@ -178,4 +164,19 @@ export function argsOf(body: Uint8Array): CommandArgs {
   reader.varint();
   reader.args(args);
   return args;
+}
+
+export function resultOf({ bytes: written, end }: ReplyBuffer, tookUs: number): Uint8Array {
+  const bytes = cutBytes(end + TIME_BYTES);
+  copyBytes(written, 0, end, bytes, 0);
+  writeU32(bytes, end, Math.min(tookUs, 0xffff_ffff));
+  return bytes;
+}
+
+export function replyOf(result: Uint8Array): Uint8Array {
+  return result.subarray(0, Math.max(0, result.length - TIME_BYTES));
+}
+
+export function tookUsOf(result: Uint8Array): number {
+  return result.length < TIME_BYTES ? 0 : readU32(result, result.length - TIME_BYTES);
 }

@@ -1,103 +1,97 @@
-/** Brings a command to the leader of its keys, or to several, and answers with what comes back. */
+/** Forwards a command to the leader of its keys, or in parts to several leaders, and builds the client's reply. */
+import { CodecError } from '@torc/base/errors';
 import type { RequestOutcome } from '@torc/node/request';
 import type { CommandArgs } from '../args.ts';
+import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import type { Caller } from '@torc/server/admin/info/command-stats';
-import { answerError, thrown } from '../render.ts';
-import { holding, type Render } from '@torc/server/resp/ring/parked-replies';
-import type { RingHost } from '@torc/server/admin/ring-host';
+import { failureText } from '../errors.ts';
+import { answerError, holding, type Render, thrown } from '../render.ts';
+import type { RingAccess } from '../ring-access.ts';
 import type { Session } from '../session.ts';
-import { argsOf, commandBody } from './body.ts';
-import { bring, bringAll } from './send.ts';
-import { CROSS_SLOT } from './common-place.ts';
-import { ledReply } from './outcome-reply.ts';
-import { COMPARING, lookThere } from './read-values.ts';
-import { askExec } from '../transactions/forward-exec.ts';
+import { argsOf, commandBody, tookUsOf } from './body.ts';
+import { CROSS_SLOT } from './shared-arc.ts';
+import { commandReply } from './outcome-reply.ts';
 import { readMany } from './read-many.ts';
-import { movedReply } from '@torc/server/resp/ring/redirect';
-import { tookUsOf } from './forwarded-runner.ts';
-import { joined, partsOf, type Part } from './split.ts';
-import { watched } from '../transactions/forward-watch.ts';
+import { runOnValues } from './read-values.ts';
+import { send, sendAll } from './send.ts';
+import { joinReplies, type Part, partsOf } from './split.ts';
 
-/** `tookUs`: what the command took where it ran. */
-export type Settle = (render: Render, tookUs: number, caller: Caller) => void;
+/** `tookUs`: the time that the command took at its leader. `caller` still has its arguments. */
+export type Settle = (render: Render, tookUs: number, caller: Pick<Call, 'args' | 'session'>) => void;
 
-/** A client's command until it is answered. What it asked for is kept as it was sent, and read only where somebody wants to know. */
-class Asker implements Caller {
+/** The error that sends a client to another node instead; `undefined`: the command is forwarded. */
+export type Redirect = (command: Command) => string | undefined;
+
+/** A command on its way. Its arguments are kept in the forwarded form, and decoded only on demand. */
+class ForwardedCall {
   readonly command: Command;
   readonly body: Uint8Array;
-  readonly #session: Session;
+  readonly session: Session;
+  readonly #call: Call;
 
-  constructor(session: Session, command: Command) {
+  constructor(call: Call, command: Command) {
     this.command = command;
-    this.body = commandBody(session.args, session.db, session.reply.protocol);
-    this.#session = session;
+    this.body = commandBody(call.args, call.db, call.reply.protocol);
+    this.session = call.session;
+    this.#call = call;
   }
 
   get args(): CommandArgs {
     return argsOf(this.body);
   }
 
-  get name(): string {
-    return this.#session.name;
-  }
-
-  address(): string {
-    return this.#session.address();
-  }
-
-  render(reply: Uint8Array, outcomes: readonly RequestOutcome[]): Render {
-    if (this.command.name === 'watch') return watched(this.#session, this.args, reply);
-    const render = holding(reply.length, (into) => into.raw(reply));
-    if (outcomes.some(({ outcome }) => outcome === 'unknown' || outcome === 'rejected')) render.hasFailed = true;
-    return render;
+  settle(settle: Settle, reply: Uint8Array, outcomes: readonly RequestOutcome[]): void {
+    const render =
+      this.command.onLeaderReply?.(this.#call, this.args, reply) ?? holding(reply.length, (into) => into.raw(reply));
+    let tookUs = 0;
+    for (const one of outcomes) {
+      if (one.outcome === 'answered') tookUs = Math.max(tookUs, tookUsOf(one.reply));
+      else if (one.outcome !== 'done') render.hasFailed = true;
+    }
+    settle(render, tookUs, this);
   }
 }
 
-export function askLeader(session: Session, host: RingHost, command: Command, settle: Settle): void {
-  const { leaders } = host;
-  const asker = new Asker(session, command);
+export function forward(call: Call, ringHost: RingAccess, command: Command, settle: Settle, redirect?: Redirect): void {
+  const forwarded = new ForwardedCall(call, command);
   try {
-    if (command.name === 'exec') return askExec(session, host, (render) => settle(render, 0, asker));
-    const parts = partsOf(session, command, leaders);
+    if (command.forward !== undefined) return command.forward(call, ringHost, (render) => settle(render, 0, forwarded));
+    const parts = partsOf(call, command, ringHost.leaders);
     if (typeof parts === 'string') {
-      if (parts !== CROSS_SLOT || !COMPARING.has(command.name)) return settle(answerError(parts), 0, asker);
-      return lookThere(session, host, command, (render) => settle(render, 0, asker));
+      if (parts !== CROSS_SLOT || command.acrossSlots !== 'values') return settle(answerError(parts), 0, forwarded);
+      return runOnValues(call, ringHost, command, (render) => settle(render, 0, forwarded));
     }
     const [only] = parts;
-    if (parts.length > 1 || only === undefined) return askSeveral(session, host, asker, parts, settle);
-    const moved = movedReply(session, host, command.keys[0]);
-    if (moved !== undefined) return settle(answerError(moved), 0, asker);
-    bring(session, host, { arc: only.arc, body: asker.body }, command, (outcome) => {
-      const outcomes = [outcome];
-      settle(asker.render(ledReply(command, asker, outcome), outcomes), tookUs(outcomes), asker);
-    });
+    if (parts.length > 1 || only === undefined) return forwardParts(call, ringHost, forwarded, parts, settle);
+    const moved = redirect?.(command);
+    if (moved !== undefined) return settle(answerError(moved), 0, forwarded);
+    send(call, ringHost, { arc: only.arc, body: forwarded.body }, command, (outcome) =>
+      forwarded.settle(settle, commandReply(command, forwarded, outcome), [outcome]),
+    );
   } catch (error) {
-    settle(thrown(error), 0, asker);
+    if (!(error instanceof CodecError) && failureText(error) === undefined) throw error;
+    settle(thrown(error), 0, forwarded);
   }
 }
 
-function askSeveral(session: Session, host: RingHost, asker: Asker, parts: readonly Part[], settle: Settle): void {
-  const { command } = asker;
-  if (command.name === 'mget') {
-    void readMany(session, host, parts).then(([values, last]) =>
-      settle(asker.render(values, last), tookUs(last), asker),
-    );
+function forwardParts(
+  call: Call,
+  ringHost: RingAccess,
+  whole: ForwardedCall,
+  parts: readonly Part[],
+  settle: Settle,
+): void {
+  const { command } = whole;
+  if (command.isRead && command.acrossSlots === 'list') {
+    void readMany(call, ringHost, parts).then(([values, last]) => whole.settle(settle, values, last));
     return;
   }
-  const { args, db, reply } = session;
-  const errands = parts.map(({ arc, picks }) => ({
-    arc,
-    body: commandBody(args, db, reply.protocol, picks),
-  }));
-  bringAll(session, host, errands, command, (outcomes) => {
+  const { args, db, reply } = call;
+  const requests = parts.map(({ arc, picks }) => ({ arc, body: commandBody(args, db, reply.protocol, picks) }));
+  sendAll(call, ringHost, requests, command, (outcomes) => {
     const replies = outcomes.map((outcome, i) =>
-      ledReply(command, { args: argsOf(errands[i]?.body as Uint8Array) }, outcome),
+      commandReply(command, { args: argsOf(requests[i]?.body as Uint8Array) }, outcome),
     );
-    settle(asker.render(joined(command, asker.args, parts, replies), outcomes), tookUs(outcomes), asker);
+    whole.settle(settle, joinReplies(command, whole.args, parts, replies), outcomes);
   });
-}
-
-function tookUs(outcomes: readonly RequestOutcome[]): number {
-  return outcomes.reduce((most, one) => Math.max(most, one.outcome === 'answered' ? tookUsOf(one.reply) : 0), 0);
 }

@@ -1,35 +1,58 @@
-/** The level of a command: that of its connection, unless it is one of Torc's own and names another. */
-import type { Level } from '@torc/node/admin/ring-api';
+/** The consistency level of a call: that of its connection, unless an option names another. */
+import { type Level, LevelError, parseLevel } from '@torc/node/admin/ring-api';
+import { optionAt, SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { levelOf } from './level-of.ts';
-import type { Session } from '../session.ts';
 import { isMasterAt } from './slot-map.ts';
 
-/** Commands whose options, in pairs, begin at this argument. */
-const NAMING: ReadonlyMap<string, number> = new Map([
-  ['torc.get', 2],
-  ['torc.siblings', 2],
-  ['torc.resolve', 3],
-  ['torc.put', 3],
-]);
+type LevelOrError = Level | { readonly problem: string };
 
-export function commandLevel(session: Session, { name, writes }: Pick<Command, 'name' | 'writes'>): Level {
-  const { count } = session.args;
-  for (let arg = NAMING.get(name) ?? count; arg + 1 < count; arg += 2) {
-    if (!session.isWord(arg, 'level')) continue;
-    const level = levelOf(session, arg + 1);
-    // The command itself says what is wrong with it.
-    if (typeof level !== 'object') return level;
-  }
-  return writes ? session.writeLevel : session.readLevel;
+export function commandLevel(call: Call, command: Pick<Command, 'optionsAt' | 'writes'>): Level {
+  return namedLevel(call, command) ?? (command.writes ? call.session.writeLevel : call.session.readLevel);
+}
+
+/** The option LEVEL. An invalid one is ignored here: the command itself reports it. */
+export function namedLevel(call: Call, { optionsAt }: Pick<Command, 'optionsAt'>): Level | undefined {
+  const arg = optionsAt === undefined ? undefined : optionAt(call.args, optionsAt, 'level');
+  const level = arg === undefined ? undefined : levelOf(call, arg);
+  return typeof level === 'object' ? undefined : level;
 }
 
 /**
  * The level of a read of one key. Some clients send READONLY on every connection and expect current values from a
  * master, so it weakens a read only where the slot map names this node as a replica.
  */
-export function readLevelAt(session: Session, position: number): Level {
-  const { db, host, readLevel } = session;
-  if (!session.readsCopies || session.isReadLevelExplicit || host === undefined) return readLevel;
-  return isMasterAt(host, db, position) ? readLevel : 'one';
+export function readLevelAt(call: Call, position: number): Level {
+  const { readLevel, readsCopies, isReadLevelExplicit } = call.session;
+  if (!readsCopies || isReadLevelExplicit || call.ringHost === undefined) return readLevel;
+  return isMasterAt(call.ringHost, call.db, position) ? readLevel : 'one';
+}
+
+/** Parses an optional `LEVEL level` between `arg` and `count`. Default: the call's read level. */
+export function askedLevel(call: Call, arg: number, count: number = call.args.count): LevelOrError {
+  if (count === arg) return call.session.readLevel;
+  return count === arg + 2 && call.isWord(arg, 'level') ? possibleLevelOf(call, arg + 1) : { problem: SYNTAX_ERROR };
+}
+
+/** The guarantee that this call meets, if `MET` follows the pairs of options that begin at `arg`. */
+export function askedMet(call: Call, arg: number): 'linearizable' | 'eventual' | undefined {
+  const { count } = call.args;
+  if ((count - arg) % 2 === 0 || !call.isWord(count - 1, 'met')) return undefined;
+  return call.keyspace.mayBeStale ? 'eventual' : 'linearizable';
+}
+
+/** As `levelOf`; a standalone node also refuses a level that needs more replicas. */
+export function possibleLevelOf(call: Call, arg: number): LevelOrError {
+  const level = levelOf(call, arg);
+  const reason = typeof level === 'object' ? undefined : call.node.impossible(level);
+  return reason === undefined ? level : { problem: `LEVEL ${reason}` };
+}
+
+export function levelOf(call: Call, arg: number): LevelOrError {
+  try {
+    return parseLevel(call.text(arg));
+  } catch (error) {
+    if (!(error instanceof LevelError)) throw error;
+    return { problem: `ERR ${error.message}` };
+  }
 }

@@ -1,34 +1,27 @@
-/** What became of a command that was brought to a leader, as the bytes of a RESP reply. */
+/** Turns the outcome of a forwarded command into a RESP reply. */
 import { asciiBytes } from '@torc/base/bytes';
 import { idText } from '@torc/base/hex';
 import type { RequestOutcome } from '@torc/node/request';
-import type { CommandArgs } from '../args.ts';
+import { type CommandArgs, optionAt } from '../args.ts';
 import type { Command } from '../command.ts';
 import { REJECTION_CODES } from '../render.ts';
-import { onlyReply } from './plain.ts';
-import { replyOf } from './forwarded-runner.ts';
+import { replyOf } from './body.ts';
 
 const LOST = 'UNKNOWN it was carried out once, and its reply was lost with the leader that wrote it';
 
-export function ledReply(command: Command, asked: { readonly args: CommandArgs }, outcome: RequestOutcome): Uint8Array {
-  if (outcome.outcome === 'unknown') return errorReply(`UNKNOWN ${idOf(command, asked.args)}${outcome.text}`);
-  if (outcome.outcome !== 'done') return plainReply(outcome);
-  const only = onlyReply(command, asked.args);
-  return only === undefined ? plainReply(outcome) : asciiBytes(only);
+/** As `outcomeReply`, and reconstructs a reply that was lost in a failover where the command allows it. */
+export function commandReply(
+  command: Command,
+  call: { readonly args: CommandArgs },
+  outcome: RequestOutcome,
+): Uint8Array {
+  if (outcome.outcome === 'unknown') return errorReply(`UNKNOWN ${idOf(command, call.args)}${outcome.text}`);
+  // The next leader knows only of commands that changed something, so the conditions of this one held.
+  const known = outcome.outcome === 'done' ? command.replyIfChanged(call.args) : undefined;
+  return known === undefined ? outcomeReply(outcome) : asciiBytes(known);
 }
 
-/** The id under which TORC.RESOLVE finds the write, where the client gave one. */
-function idOf({ name }: Command, { bytes, count, ends, starts }: CommandArgs): string {
-  if (name !== 'torc.put') return '';
-  const word = (arg: number): Uint8Array => bytes.subarray(starts[arg], ends[arg]);
-  for (let arg = 3; arg + 1 < count; arg += 2) {
-    if (Buffer.from(word(arg)).toString('latin1').toLowerCase() === 'id') return `id=${idText(word(arg + 1))} `;
-  }
-  return '';
-}
-
-/** The same where nobody can tell which reply was lost. */
-export function plainReply(outcome: RequestOutcome): Uint8Array {
+export function outcomeReply(outcome: RequestOutcome): Uint8Array {
   if (outcome.outcome === 'answered') return replyOf(outcome.reply);
   if (outcome.outcome === 'done') return errorReply(LOST);
   if (outcome.outcome === 'unknown') return errorReply(`UNKNOWN ${outcome.text}`);
@@ -37,4 +30,10 @@ export function plainReply(outcome: RequestOutcome): Uint8Array {
 
 export function errorReply(text: string): Uint8Array {
   return asciiBytes(`-${text.replaceAll(/[\r\n]/g, ' ')}\r\n`);
+}
+
+/** The client's ID of a write, by which TORC.RESOLVE finds it. */
+function idOf({ optionsAt, writes }: Command, args: CommandArgs): string {
+  const arg = writes && optionsAt !== undefined ? optionAt(args, optionsAt, 'id') : undefined;
+  return arg === undefined ? '' : `id=${idText(args.bytes.subarray(args.starts[arg], args.ends[arg]))} `;
 }

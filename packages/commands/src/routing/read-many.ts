@@ -5,10 +5,10 @@
 import type { RequestOutcome } from '@torc/node/request';
 import { MOST_REPLY_BYTES, ReplyTooLong } from '@torc/wire/resp/reply-buffer';
 import { copyArgs } from '../args.ts';
-import type { RingHost } from '@torc/server/admin/ring-host';
-import type { Session } from '../session.ts';
+import type { Call } from '../call.ts';
+import type { RingAccess } from '../ring-access.ts';
 import { commandBody } from './body.ts';
-import { errorReply, plainReply } from './outcome-reply.ts';
+import { errorReply, outcomeReply } from './outcome-reply.ts';
 import { elementsOf, isError } from './reply-parts.ts';
 import { arrayOf, type Part } from './split.ts';
 
@@ -21,32 +21,32 @@ const TOO_LONG = errorReply(`ERR ${new ReplyTooLong().message}`);
 const NO_ROOM = errorReply('OOM other calls are reading many large values: try again, or ask for fewer keys');
 
 /** Bytes that all unfinished commands of a node have read. */
-const held = new WeakMap<RingHost, { bytes: number }>();
+const held = new WeakMap<RingAccess, { bytes: number }>();
 
 /** The reply, and the outcomes of the last wave. */
 export async function readMany(
-  session: Session,
-  host: RingHost,
+  call: Call,
+  ringHost: RingAccess,
   parts: readonly Part[],
 ): Promise<readonly [Uint8Array, readonly RequestOutcome[]]> {
-  const { db, readLevel: level } = session;
-  const [args, { protocol }] = [copyArgs(session.args), session.reply];
-  const deadlineMs = host.ring.monotonicMs() + host.ring.options.deadlineMs;
+  const [{ db }, level] = [call, call.session.readLevel];
+  const [args, { protocol }] = [copyArgs(call.args), call.reply];
+  const deadlineMs = ringHost.ring.monotonicMs() + ringHost.ring.options.deadlineMs;
   const left = parts.flatMap(({ arc, picks = [] }) => picks.slice(1).map((arg) => ({ arc, arg })));
   const values: Uint8Array[] = [];
   const read = ([arc, keys]: readonly [number, number[]]): Promise<RequestOutcome> =>
     new Promise((resolve) => {
       const body = commandBody(args, db, protocol, [0, ...keys]);
-      host.leaders.run({ arc, body, writes: false, level }, deadlineMs, resolve);
+      ringHost.leaders.run({ arc, body, writes: false, level }, deadlineMs, resolve);
     });
-  const all = held.get(host) ?? { bytes: 0 };
-  held.set(host, all);
+  const all = held.get(ringHost) ?? { bytes: 0 };
+  held.set(ringHost, all);
   let [bytes, largest] = [0, 1];
   try {
     for (let size = FIRST_KEYS; ; size = Math.min(MOST_KEYS, Math.ceil(WAVE_BYTES / largest))) {
       const wave = byArc(left.splice(-size));
       const outcomes = await Promise.all([...wave].map(read));
-      const replies = outcomes.map(plainReply);
+      const replies = outcomes.map(outcomeReply);
       const failed = replies.find(isError);
       if (failed !== undefined) return [failed, outcomes];
       const keys = [...wave.values()].flat();

@@ -1,5 +1,6 @@
-/** Replies that leaders wrote, taken apart: where each element of an array begins and ends. They are whole, since Torc wrote them. */
+/** Takes leaders' RESP replies apart. They are complete and well-formed, since Torc wrote them. */
 import { assert } from '@torc/base/assert';
+import { latin1Text } from '@torc/base/bytes';
 
 const LF = 0x0a;
 const DASH = 0x2d;
@@ -9,15 +10,15 @@ export function isError(reply: Uint8Array): boolean {
   return reply[0] === DASH;
 }
 
-/** Whether it has elements, or could have: no array in the place of one is none. */
+/** False for a null array. */
 export function isArray(reply: Uint8Array): boolean {
   return reply[0] === STAR && reply[1] !== DASH;
 }
 
-/** What stands behind the first byte of the first line: a number, or the text of an error. */
+/** The first line without its type byte: a number, or the text of an error. */
 export function lineOf(reply: Uint8Array, at = 0): string {
   const end = lineEnd(reply, at);
-  return Buffer.from(reply.buffer, reply.byteOffset + at + 1, end - at - 3).toString('latin1');
+  return latin1Text(reply, at + 1, end - 2);
 }
 
 /** The bytes of a string; `undefined` where there is none. */

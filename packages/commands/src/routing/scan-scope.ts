@@ -10,8 +10,7 @@
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import { SLOT_COUNT, slotOf } from '@torc/base/position';
-import type { RingHost } from '@torc/server/admin/ring-host';
-import type { IsWanted } from './key-scope.ts';
+import type { IsWanted, RingAccess } from '../ring-access.ts';
 import { slotsOf } from './slot-map.ts';
 
 /** Published in `docs/operating/limits.md`. */
@@ -21,7 +20,7 @@ const RETENTION_MS = 600_000;
 const SAMPLE_INTERVAL_MS = 1000;
 
 export class ScanScope {
-  readonly #host: Pick<RingHost, 'leaders' | 'ring'>;
+  readonly #ringHost: Pick<RingAccess, 'leaders' | 'ring'>;
   readonly #clock: Clock;
   /** By placement class and slot: until when the slot is covered, by the monotonic clock. */
   readonly #coveredUntilMs = new Map<number, Float64Array>();
@@ -29,8 +28,8 @@ export class ScanScope {
   #isForming = true;
   #timer: Timer | undefined;
 
-  constructor(host: Pick<RingHost, 'leaders' | 'ring'>, clock: Clock) {
-    this.#host = host;
+  constructor(ringHost: Pick<RingAccess, 'leaders' | 'ring'>, clock: Clock) {
+    this.#ringHost = ringHost;
     this.#clock = clock;
   }
 
@@ -45,7 +44,7 @@ export class ScanScope {
 
   /** The positions that a page of SCAN covers now. */
   of(db: number): IsWanted {
-    const { ring } = this.#host;
+    const { ring } = this.#ringHost;
     if (this.#isForming) this.#sample();
     this.#isForming = false;
     const untilMs = this.#record(db);
@@ -56,7 +55,7 @@ export class ScanScope {
   }
 
   #sample(): void {
-    const { ring } = this.#host;
+    const { ring } = this.#ringHost;
     if (this.#isForming && ring.isJoined) {
       this.#isForming = false;
       this.#coveredUntilMs.clear();
@@ -70,14 +69,21 @@ export class ScanScope {
     const untilMs = this.#coveredUntilMs.get(placementClass) ?? new Float64Array(SLOT_COUNT);
     this.#coveredUntilMs.set(placementClass, untilMs);
     const endMs = this.#clock.monotonicMs() + RETENTION_MS;
-    for (const { from, to, replicas } of slotsOf(this.#host, db)) {
-      if (replicas[0] === this.#host.ring.actor) untilMs.fill(endMs, from, to + 1);
+    for (const { from, to, replicas } of slotsOf(this.#ringHost, db)) {
+      if (replicas[0] === this.#ringHost.ring.actor) untilMs.fill(endMs, from, to + 1);
     }
     return untilMs;
   }
 
   /** The number of the first partition identifies the class, also after partitions double. */
   #classOf(db: number): number {
-    return this.#host.leaders.partitionAt(db, 0) ?? 0;
+    return this.#ringHost.leaders.partitionAt(db, 0) ?? 0;
   }
+}
+
+/** The positions that KEYS, DBSIZE and RANDOMKEY cover: under `--key-scope node`, those that this node is master of. */
+export function keyScope(ringHost: RingAccess, db: number): IsWanted | undefined {
+  if (ringHost.keyScope !== 'node') return undefined;
+  const own = slotsOf(ringHost, db).filter(({ replicas }) => replicas[0] === ringHost.ring.actor);
+  return (position) => own.some(({ from, to }) => slotOf(position) >= from && slotOf(position) <= to);
 }

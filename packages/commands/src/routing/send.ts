@@ -1,46 +1,48 @@
-/** Brings bodies to leaders, and their replies back. */
+/** Sends forwarded commands to leaders. */
 import type { RequestOutcome } from '@torc/node/request';
+import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import type { RingHost } from '@torc/server/admin/ring-host';
+import type { RingAccess } from '../ring-access.ts';
 import type { Session } from '../session.ts';
 import { commandLevel } from './levels.ts';
 import { isError } from './reply-parts.ts';
 
-export interface Errand {
+export interface Request {
   readonly arc: number;
   readonly body: Uint8Array;
 }
 
-type Asked = Pick<Command, 'name' | 'writes'>;
+type Asked = Pick<Command, 'optionsAt' | 'writes'>;
 
-export function bring(
-  session: Session,
-  { leaders, ring }: RingHost,
-  { arc, body }: Errand,
-  { name, writes }: Asked,
+export function send(
+  call: Call,
+  { leaders, ring }: RingAccess,
+  { arc, body }: Request,
+  asked: Asked,
   ended: (outcome: RequestOutcome) => void,
 ): void {
-  const level = commandLevel(session, { name, writes });
-  const deadlineMs = session.deadlineMs ?? ring.monotonicMs() + ring.options.deadlineMs;
+  const { writes } = asked;
+  const level = commandLevel(call, asked);
+  const deadlineMs = call.deadlineMs ?? ring.monotonicMs() + ring.options.deadlineMs;
   leaders.run({ arc, body, writes, level }, deadlineMs, (outcome) => {
-    if (writes) noteWrite(session, arc, outcome);
+    if (writes) noteWrite(call.session, arc, outcome);
     ended(outcome);
   });
 }
 
-/** As `bring`, of several at once. `ended` gets their outcomes in the same order. */
-export function bringAll(
-  session: Session,
-  host: RingHost,
-  errands: readonly Errand[],
+/** As `send`, for several at once. `ended` gets their outcomes in the same order. */
+export function sendAll(
+  call: Call,
+  ringHost: RingAccess,
+  requests: readonly Request[],
   asked: Asked,
   ended: (outcomes: readonly RequestOutcome[]) => void,
 ): void {
   const outcomes: RequestOutcome[] = [];
-  let missing = errands.length;
+  let missing = requests.length;
   if (missing === 0) return ended(outcomes);
-  for (const [i, errand] of errands.entries()) {
-    bring(session, host, errand, asked, (outcome) => {
+  for (const [i, request] of requests.entries()) {
+    send(call, ringHost, request, asked, (outcome) => {
       outcomes[i] = outcome;
       missing -= 1;
       if (missing === 0) ended(outcomes);

@@ -3,17 +3,17 @@
  * and otherwise the first replica that is in service. Any replica will do, since it forwards.
  */
 import type { SlotRange } from '@torc/node/admin/ring-api';
-import type { RingHost } from '@torc/server/admin/ring-host';
+import type { RingAccess } from '../ring-access.ts';
 
 export const POSITIONS_PER_SLOT: number = 2 ** 18;
 
-type SlotHost = Pick<RingHost, 'leaders' | 'ring'>;
+type SlotHost = Pick<RingAccess, 'leaders' | 'ring'>;
 
 /** The slots of a bucket with their replicas, the master first. Adjacent slots with the same replicas form one range. */
-export function slotsOf(host: SlotHost, db: number): readonly SlotRange[] {
+export function slotsOf(ringHost: SlotHost, db: number): readonly SlotRange[] {
   const found: SlotRange[] = [];
-  for (const { from, to, replicas, partition } of partitionsOf(host, db)) {
-    const master = masterOf(host, partition, replicas);
+  for (const { from, to, replicas, partition } of partitionsOf(ringHost, db)) {
+    const master = masterOf(ringHost, partition, replicas);
     const ordered = master === undefined ? [] : [master, ...replicas.filter((actor) => actor !== master)];
     const last = found.at(-1);
     if (last?.replicas.join() === ordered.join()) found[found.length - 1] = { ...last, to };
@@ -23,24 +23,24 @@ export function slotsOf(host: SlotHost, db: number): readonly SlotRange[] {
 }
 
 /** Whether `slotsOf` names this node as the master of the keys at a position. */
-export function isMasterAt(host: SlotHost, db: number, position: number): boolean {
-  const { leaders, ring } = host;
+export function isMasterAt(ringHost: SlotHost, db: number, position: number): boolean {
+  const { leaders, ring } = ringHost;
   const partition = leaders.partitionAt(db, position);
   if (partition === undefined) return false;
   const replicas = ring.replicasAt(db, position).filter(({ counted }) => counted);
   const actors = replicas.map(({ actor }) => actor);
-  return masterOf(host, partition, actors) === ring.actor;
+  return masterOf(ringHost, partition, actors) === ring.actor;
 }
 
 /** The number of slots that have a leader. Without a replica, a node infers that from a majority being up. */
-export function servedSlots(host: SlotHost, db: number): number {
-  const { leaders, ring } = host;
+export function servedSlots(ringHost: SlotHost, db: number): number {
+  const { leaders, ring } = ringHost;
   let served = 0;
-  for (const { from, to, replicas, partition } of partitionsOf(host, db)) {
+  for (const { from, to, replicas, partition } of partitionsOf(ringHost, db)) {
     const up = replicas.filter((actor) => !ring.isDown(actor));
     const leader = leaders.leaderOf(partition);
-    const isLed = !replicas.includes(ring.actor) || (leader !== undefined && !ring.isDown(leader));
-    if (isLed && 2 * up.length > replicas.length) served += to - from + 1;
+    const isForwarded = !replicas.includes(ring.actor) || (leader !== undefined && !ring.isDown(leader));
+    if (isForwarded && 2 * up.length > replicas.length) served += to - from + 1;
   }
   return served;
 }

@@ -1,55 +1,45 @@
 /**
- * Commands whose keys have nothing to do with each other: over several partitions each leader gets its part, and the replies become one. Each part is done by
- * itself; an error says which keys are not done.
+ * Splits a command whose keys are independent, such as MSET, into one part for each partition, and joins the replies.
+ * Each part succeeds or fails by itself, so the error of a write names the keys that were not written.
  */
 import { assert } from '@torc/base/assert';
-import { asciiBytes, copyBytes } from '@torc/base/bytes';
+import { asciiBytes, copyBytes, printableText } from '@torc/base/bytes';
+import { reasonOf } from '@torc/base/errors';
 import { positionOf } from '@torc/base/position';
 import type { LeaderApi } from '@torc/node/request';
 import type { CommandArgs } from '../args.ts';
-import { keyArguments } from '../table/keys.ts';
-import { requirePairSizes } from '../strings/mset.ts';
+import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { partlyDone } from './many-keys.ts';
-import type { Session } from '../session.ts';
-import { CommonPlace, CROSS_SLOT } from './common-place.ts';
+import { keyArguments } from '../table/keys.ts';
+import { SharedArc, CROSS_SLOT } from './shared-arc.ts';
 import { elementsOf, isError, lineOf } from './reply-parts.ts';
 
-/** What one leader gets of a command. */
+/** One leader's share of a command. */
 export interface Part {
   readonly arc: number;
-  /** Those of the command's arguments that it gets; without it, all of them. */
+  /** The arguments that it gets; `undefined`: all. */
   readonly picks: number[] | undefined;
 }
 
-/** How the replies to the parts become one: as Redis's clients do it that ask several nodes. */
-type Joining = 'sum' | 'list' | 'ok';
+/** The number of keys that an error names, and the bytes that it shows of each. */
+const NAMED_KEYS = 8;
+const SHOWN_BYTES = 64;
 
-const JOINING: ReadonlyMap<string, Joining> = new Map([
-  ['mget', 'list'],
-  ['watch', 'list'],
-  ['mset', 'ok'],
-  ['del', 'sum'],
-  ['unlink', 'sum'],
-  ['exists', 'sum'],
-  ['touch', 'sum'],
-]);
-
-/** The parts of the session's command, or why it cannot be done. Throws a `Refusal` where nothing is to be done because of one key. */
-export function partsOf(session: Session, command: Command, leaders: LeaderApi): readonly Part[] | string {
-  const { args, db } = session;
-  const place = new CommonPlace(leaders);
-  place.takeKeys(session, command);
+/** The parts of a call, or an error reply. Throws a `Refusal` if one key rules out the whole command. */
+export function partsOf(call: Call, command: Command, leaders: LeaderApi): readonly Part[] | string {
+  const { args, db } = call;
+  const place = new SharedArc(leaders);
+  place.takeKeys(call, command);
   const { arc, problem } = place;
   if (arc === undefined) return problem ?? CROSS_SLOT;
   if (problem === undefined) return [{ arc, picks: undefined }];
   const step = command.keys[2];
-  if (problem !== CROSS_SLOT || !JOINING.has(command.name)) return problem;
-  // What is wrong with the arguments, whoever is asked says.
+  if (problem !== CROSS_SLOT || command.acrossSlots === undefined || command.acrossSlots === 'values') return problem;
+  // Any leader can report the wrong number of arguments.
   if ((args.count - 1) % step !== 0) return [{ arc, picks: undefined }];
-  if (command.name === 'mset') requirePairSizes(session);
+  command.checkParts?.(call);
   const picks = new Map<number, number[]>();
-  for (const arg of keyArguments(command, args.count)) {
+  for (const arg of keyArguments(command, args)) {
     const at = leaders.arcAt(db, positionOf(args.bytes, args.starts[arg] as number, args.ends[arg] as number));
     assert(at !== undefined, 'the bucket is there');
     let picked = picks.get(at);
@@ -59,8 +49,7 @@ export function partsOf(session: Session, command: Command, leaders: LeaderApi):
   return [...picks].map(([at, picked]) => ({ arc: at, picks: picked }));
 }
 
-/** The reply to a command, of those to its parts. */
-export function joined(
+export function joinReplies(
   command: Command,
   args: CommandArgs,
   parts: readonly Part[],
@@ -70,9 +59,8 @@ export function joined(
   if (replies.length === 1 && only !== undefined) return only;
   const failed = replies.findIndex(isError);
   if (failed >= 0) return failure(command, args, parts, replies);
-  const joining = JOINING.get(command.name);
-  if (joining === 'list') return list(command, parts, replies);
-  if (joining === 'ok') return only ?? asciiBytes('+OK\r\n');
+  if (command.acrossSlots === 'list') return list(command, parts, replies);
+  if (command.acrossSlots === 'ok') return only ?? asciiBytes('+OK\r\n');
   return asciiBytes(`:${replies.reduce((sum, reply) => sum + Number(lineOf(reply)), 0)}\r\n`);
 }
 
@@ -99,7 +87,7 @@ export function arrayOf(elements: readonly Uint8Array[]): Uint8Array {
   return bytes;
 }
 
-/** A read has one answer for all keys, or none. Of writes the error tells which are done. */
+/** A read fails as a whole. The error of a write says which keys were written. */
 function failure(
   command: Command,
   args: CommandArgs,
@@ -115,7 +103,23 @@ function failure(
   const [first] = failures;
   assert(first !== undefined, 'one of the parts failed');
   const text = command.writes
-    ? partlyDone(keyArguments(command, args.count).length, failures)
+    ? partlyDone(keyArguments(command, args).length, failures)
     : `${first.code} ${first.text}`;
   return asciiBytes(`-${text.replaceAll(/[\r\n]/g, ' ')}\r\n`);
+}
+
+interface FailedKey {
+  readonly code: string;
+  readonly text: string;
+  readonly key: Uint8Array;
+}
+
+export function partlyDone(keys: number, failed: readonly FailedKey[]): string {
+  // UNKNOWN outranks other errors: a client must not conclude that nothing was written.
+  const worst = failed.find(({ code }) => code.startsWith('UNKNOWN')) ?? failed[0];
+  const shown = (key: Uint8Array): string => printableText(key, 0, Math.min(key.length, SHOWN_BYTES));
+  const named = failed.slice(0, NAMED_KEYS).map(({ key, code }) => `'${shown(key)}' (${code})`);
+  const more = failed.length > NAMED_KEYS ? ` and ${failed.length - NAMED_KEYS} more` : '';
+  const counts = `${keys - failed.length} of ${keys} keys are done, not ${named.join(', ')}${more}`;
+  return `${worst?.code} ${reasonOf(worst?.text ?? '')}; ${counts}`;
 }

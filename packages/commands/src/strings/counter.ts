@@ -3,13 +3,13 @@
  * read from the stored bytes and written into one buffer that the write copies from at once.
  */
 import { asciiBytes } from '@torc/base/bytes';
-import { NOT_AN_INTEGER } from '../command.ts';
-import { INT64_MIN, addInt64, parseInt64, type Int64 } from '../values/int64.ts';
+import { NOT_AN_INTEGER } from '../args.ts';
+import type { Call } from '../call.ts';
 import { KEEP, readKey, updateKey, WRITE } from '../key-access.ts';
-import { parseLongDouble, addLongDouble, longDoubleText } from './long-double.ts';
-import type { Session } from '../session.ts';
 import type { Row } from '../table/row.ts';
+import { addInt64, type Int64, INT64_MIN, parseInt64 } from '../values/int64.ts';
 import { rewrite } from '../values/rewrite.ts';
+import { addLongDouble, longDoubleText, parseLongDouble } from './long-double.ts';
 
 /** `sign` is the direction of the step. `amount` names the argument that gives its size; without one, that is 1. */
 function counterRow(name: string, sign: 1 | -1, amount?: string): Row {
@@ -21,12 +21,12 @@ function counterRow(name: string, sign: 1 | -1, amount?: string): Row {
     since: '1.0.0',
     summary: `${sign > 0 ? 'Increments' : 'Decrements'} an integer by ${amount === undefined ? 'one' : 'a number'}.`,
     syntax: amount === undefined ? 'key' : `key ${amount}:integer`,
-    run(session): void {
-      if (amount === undefined) return addToCounter(session, sign);
-      const by = session.int64(2);
-      if (by === undefined) return session.reply.error(NOT_AN_INTEGER);
-      if (sign < 0 && by === INT64_MIN) return session.reply.error('ERR decrement would overflow');
-      addToCounter(session, sign < 0 ? -by : by);
+    run(call): void {
+      if (amount === undefined) return addToCounter(call, sign);
+      const by = call.int64(2);
+      if (by === undefined) return call.reply.error(NOT_AN_INTEGER);
+      if (sign < 0 && by === INT64_MIN) return call.reply.error('ERR decrement would overflow');
+      addToCounter(call, sign < 0 ? -by : by);
     },
   };
 }
@@ -39,15 +39,15 @@ const incrbyfloat: Row = {
   since: '2.6.0',
   summary: 'Increments a floating-point number.',
   syntax: 'key increment:double',
-  run(session): void {
-    const { args, reply, view } = session;
-    const value = readKey(session, 1) ? parseLongDouble(view.bytes, view.valueStart, view.valueEnd) : NOTHING;
+  run(call): void {
+    const { args, reply, view } = call;
+    const value = readKey(call, 1) ? parseLongDouble(view.bytes, view.valueStart, view.valueEnd) : NOTHING;
     const by = parseLongDouble(args.bytes, args.starts[2] as number, args.ends[2] as number);
     if (value === undefined || by === undefined) return reply.error('ERR value is not a valid float');
     const sum = value === 'infinite' || by === 'infinite' ? undefined : addLongDouble(value, by);
     if (sum === undefined) return reply.error('ERR increment would produce NaN or Infinity');
     const text = asciiBytes(longDoubleText(sum));
-    rewrite(session, text);
+    rewrite(call, text);
     reply.value(text);
   },
 };
@@ -56,10 +56,10 @@ const incrbyfloat: Row = {
 const DIGITS = new Uint8Array(20);
 
 /** Adds to argument 1, of which nothing counts as 0, and answers the sum. Its expiry stays. */
-function addToCounter(session: Session, by: Int64): void {
+function addToCounter(call: Call, by: Int64): void {
   let sum: Int64 | undefined = 0;
   let isNumber = true;
-  const wrote = updateKey(session, 1, (current, next) => {
+  const wrote = updateKey(call, 1, (current, next) => {
     const { bytes, valueStart, valueEnd } = current;
     const value = current.live ? parseInt64(bytes, valueStart, valueEnd) : 0;
     isNumber = value !== undefined;
@@ -68,8 +68,8 @@ function addToCounter(session: Session, by: Int64): void {
     next.value(DIGITS, 0, writeDecimal(sum), current.live ? current.expiresAtMs : 0);
     return WRITE;
   });
-  if (wrote) session.reply.int64(sum);
-  else session.reply.error(isNumber ? 'ERR increment or decrement would overflow' : NOT_AN_INTEGER);
+  if (wrote) call.reply.int64(sum);
+  else call.reply.error(isNumber ? 'ERR increment or decrement would overflow' : NOT_AN_INTEGER);
 }
 
 /** Writes the digits to the front of `DIGITS`; answers how many there are. */

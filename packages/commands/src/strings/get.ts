@@ -1,7 +1,8 @@
-/** GET and its kin: commands that answer one whole value, or its length. */
-import { SYNTAX_ERROR } from '../command.ts';
-import { lookUpKey, updateKey, KEEP, WRITE, copyValue } from '../key-access.ts';
-import type { Session } from '../session.ts';
+/** GET and the other commands that return whole values, or their length. */
+import { MOST_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
+import { SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { copyValue, countLookup, KEEP, lookUpKey, readKey, updateKey, WRITE } from '../key-access.ts';
 import type { Row } from '../table/row.ts';
 import { StringOptions } from './string-options.ts';
 
@@ -12,9 +13,9 @@ const get: Row = {
   since: '1.0.0',
   summary: 'Returns the value of a key.',
   syntax: 'key',
-  run(session): void {
-    const { reply, view } = session;
-    if (lookUpKey(session, 1)) reply.bulk(view.bytes, view.valueStart, view.valueEnd, view.words);
+  run(call): void {
+    const { reply, view } = call;
+    if (lookUpKey(call, 1)) reply.bulk(view.bytes, view.valueStart, view.valueEnd, view.words);
     else reply.null();
   },
 };
@@ -27,22 +28,22 @@ const getdel: Row = {
   since: '6.2.0',
   summary: 'Deletes a key and returns its value.',
   syntax: 'key',
-  run(session): void {
-    const { reply } = session;
+  run(call): void {
+    const { reply } = call;
     let old: Uint8Array | undefined;
-    updateKey(session, 1, (current, next) => {
+    updateKey(call, 1, (current, next) => {
       if (!current.live) return KEEP;
       old = current.bytes.slice(current.valueStart, current.valueEnd);
       next.deletion();
       return WRITE;
     });
-    session.info.stats.countLookup(old !== undefined);
+    countLookup(call, old !== undefined);
     if (old === undefined) reply.null();
     else reply.bulk(old, 0, old.length);
   },
 };
 
-/** Used within one call at a time, by all sessions. */
+/** Used within one call at a time, by all calls. */
 const options = new StringOptions();
 
 const getex: Row = {
@@ -54,23 +55,23 @@ const getex: Row = {
   summary: 'Returns a value and sets or removes its expiry.',
   syntax:
     'key [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time | PERSIST]',
-  run(session): void {
-    const { reply } = session;
-    if (!options.parse(session, 2, false)) return reply.error(SYNTAX_ERROR);
-    if (!lookUpKey(session, 1)) return reply.null();
-    const expiresAtMs = options.expiresAtMs(session, 'getex');
+  run(call): void {
+    const { reply } = call;
+    if (!options.parse(call, 2, false)) return reply.error(SYNTAX_ERROR);
+    if (!lookUpKey(call, 1)) return reply.null();
+    const expiresAtMs = options.expiresAtMs(call, 'getex');
     if (typeof expiresAtMs === 'string') return reply.error(expiresAtMs);
     const changes = options.unit !== undefined || options.persists;
-    const old = copyValue(session, 1) as Uint8Array;
-    if (changes) renew(session, old, expiresAtMs);
+    const old = copyValue(call, 1) as Uint8Array;
+    if (changes) renew(call, old, expiresAtMs);
     reply.bulk(old, 0, old.length);
   },
 };
 
 /** The same value with another expiry; gone at once when that has passed. */
-function renew(session: Session, value: Uint8Array, expiresAtMs: number): void {
-  const isOver = expiresAtMs !== 0 && expiresAtMs <= session.node.wallMs();
-  updateKey(session, 1, (current, next) => {
+function renew(call: Call, value: Uint8Array, expiresAtMs: number): void {
+  const isOver = expiresAtMs !== 0 && expiresAtMs <= call.node.wallMs();
+  updateKey(call, 1, (current, next) => {
     // The same expiry again counts as a change, as with EXPIRE.
     if (!current.live || (expiresAtMs === 0 && current.expiresAtMs === 0)) return KEEP;
     if (isOver) next.deletion();
@@ -86,10 +87,56 @@ const strlen: Row = {
   since: '2.2.0',
   summary: 'Returns the length of a value in bytes: 0 when there is none.',
   syntax: 'key',
-  run(session): void {
-    const { reply, view } = session;
-    reply.integer(lookUpKey(session, 1) ? view.valueEnd - view.valueStart : 0);
+  run(call): void {
+    const { reply, view } = call;
+    reply.integer(lookUpKey(call, 1) ? view.valueEnd - view.valueStart : 0);
   },
 };
 
-export const GET_ROWS: readonly Row[] = [get, getdel, getex, strlen];
+/** The length and line ends around a value. */
+const ELEMENT_BYTES = 24;
+
+/** At the first value of this size, MGET checks the length of its whole reply before it copies more. */
+const LARGE_BYTES = 64 * 1024;
+
+const mget: Row = {
+  name: 'mget',
+  flags: ['readonly', 'fast'],
+  keySpecs: [{ flags: ['RO', 'access'], last: -1 }],
+  tips: ['request_policy:multi_shard'],
+  since: '1.0.0',
+  summary: 'Returns the values of several keys; atomically on a lone node.',
+  complexity: 'O(N)',
+  syntax: 'key ...',
+  acrossSlots: 'list',
+  run(call): void {
+    const { args, reply, view } = call;
+    reply.array(args.count - 1);
+    let isSized = false;
+    for (let at = 1; at < args.count; at += 1) {
+      if (!lookUpKey(call, at)) {
+        reply.null();
+        continue;
+      }
+      if (!isSized && view.valueEnd - view.valueStart >= LARGE_BYTES) {
+        isSized = true;
+        reply.reserveValues(sizeFrom(call, at));
+        readKey(call, at);
+      }
+      reply.bulk(view.bytes, view.valueStart, view.valueEnd);
+    }
+  },
+};
+
+/** The approximate size of the reply's elements from this argument on. */
+function sizeFrom(call: Call, first: number): number {
+  const { args, view } = call;
+  let bytes = 0;
+  for (let at = first; at < args.count && bytes <= MOST_REPLY_BYTES; at += 1) {
+    bytes += ELEMENT_BYTES;
+    if (readKey(call, at)) bytes += view.valueEnd - view.valueStart;
+  }
+  return bytes;
+}
+
+export const GET_ROWS: readonly Row[] = [get, getdel, getex, mget, strlen];

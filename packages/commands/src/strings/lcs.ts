@@ -1,15 +1,10 @@
 /** LCS key1 key2 [LEN] [IDX] [MINMATCHLEN n] [WITHMATCHLEN]. */
-import { SYNTAX_ERROR, NOT_AN_INTEGER } from '../command.ts';
-import {
-  commonSubsequence,
-  lcsCells,
-  MOST_LCS_CELLS,
-  type CommonSubsequence,
-} from './longest-subsequence.ts';
-import { clampToSafe } from '../values/int64.ts';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
 import { lookUpValue } from '../key-access.ts';
-import type { Session } from '../session.ts';
 import type { Row } from '../table/row.ts';
+import { clampToSafe } from '../values/int64.ts';
+import { commonSubsequence, type CommonSubsequence, lcsCells, MOST_LCS_CELLS } from './longest-subsequence.ts';
 
 interface Asked {
   length: boolean;
@@ -26,32 +21,33 @@ export const lcs: Row = {
   summary: 'Returns a longest common subsequence of two values, its length, or where it lies.',
   complexity: 'O(N*M)',
   syntax: 'key1 key2 [LEN] [IDX] [MINMATCHLEN len:integer] [WITHMATCHLEN]',
-  run(session): void {
-    const { reply } = session;
-    const asked = parse(session);
+  acrossSlots: 'values',
+  run(call): void {
+    const { reply } = call;
+    const asked = parse(call);
     if (typeof asked === 'string') return reply.error(asked);
-    const a = lookUpValue(session, 1) ?? new Uint8Array(0);
-    const b = lookUpValue(session, 2) ?? new Uint8Array(0);
+    const a = lookUpValue(call, 1) ?? new Uint8Array(0);
+    const b = lookUpValue(call, 2) ?? new Uint8Array(0);
     if (lcsCells(a, b) > MOST_LCS_CELLS) {
       return reply.error('ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len');
     }
     const found = commonSubsequence(a, b);
-    if (asked.positions) answerPositions(session, asked, found);
+    if (asked.positions) answerPositions(call, asked, found);
     else if (asked.length) reply.integer(found.length);
     else reply.bulk(found.bytes, 0, found.bytes.length);
   },
 };
 
 /** The options, or what is wrong with them. */
-function parse(session: Session): Asked | string {
+function parse(call: Call): Asked | string {
   const asked: Asked = { length: false, positions: false, lengths: false, least: 0 };
-  for (let at = 3; at < session.args.count; at += 1) {
-    if (session.isWord(at, 'idx')) asked.positions = true;
-    else if (session.isWord(at, 'len')) asked.length = true;
-    else if (session.isWord(at, 'withmatchlen')) asked.lengths = true;
-    else if (session.isWord(at, 'minmatchlen') && at + 1 < session.args.count) {
+  for (let at = 3; at < call.args.count; at += 1) {
+    if (call.isWord(at, 'idx')) asked.positions = true;
+    else if (call.isWord(at, 'len')) asked.length = true;
+    else if (call.isWord(at, 'withmatchlen')) asked.lengths = true;
+    else if (call.isWord(at, 'minmatchlen') && at + 1 < call.args.count) {
       at += 1;
-      const least = session.int64(at);
+      const least = call.int64(at);
       if (least === undefined) return NOT_AN_INTEGER;
       asked.least = Math.max(0, clampToSafe(least));
     } else return SYNTAX_ERROR;
@@ -62,7 +58,7 @@ function parse(session: Session): Asked | string {
   return asked;
 }
 
-function answerPositions({ reply }: Session, asked: Asked, found: CommonSubsequence): void {
+function answerPositions({ reply }: Call, asked: Asked, found: CommonSubsequence): void {
   const ranges = found.ranges.filter(({ aFrom, aTo }) => aTo - aFrom + 1 >= asked.least);
   const matches = ranges.map(({ aFrom, aTo, bFrom, bTo }) => [
     [aFrom, aTo],

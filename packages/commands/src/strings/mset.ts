@@ -1,8 +1,8 @@
 /** MSET and MSETNX: all keys are written or none; across slots of a ring, an error names those that are not. */
+import type { Call } from '../call.ts';
 import { wrongArity } from '../errors.ts';
-import { writeArg, requireSizes, readKey } from '../key-access.ts';
-import type { Session } from '../session.ts';
-import type { Row } from '../table/row.ts';
+import { readKey, requireSizes, writeArg } from '../key-access.ts';
+import { ONE_REPLY, type Row } from '../table/row.ts';
 
 const mset: Row = {
   name: 'mset',
@@ -14,27 +14,24 @@ const mset: Row = {
   summary: 'Sets several keys: atomically on a lone node, and within one slot on a ring.',
   complexity: 'O(N)',
   syntax: '{key value} ...',
-  run(session): void {
-    if (session.args.count % 2 === 0) return session.reply.error(wrongArity(mset));
-    writePairs(session);
-    session.reply.ok();
+  isBlind: true,
+  acrossSlots: 'ok',
+  checkParts: requirePairSizes,
+  run(call): void {
+    if (call.args.count % 2 === 0) return call.reply.error(wrongArity(mset));
+    writePairs(call);
+    call.reply.ok();
   },
 };
 
-/** Writes every pair of arguments. All sizes are checked before the first write. */
-function writePairs(session: Session): void {
-  const { args } = session;
-  requirePairSizes(session);
-  session.keyspace.atomically(() => {
-    for (let at = 1; at < args.count; at += 2) writeArg(session, at, at + 1);
-  });
+function writePairs(call: Call): void {
+  for (let at = 1; at < call.args.count; at += 2) writeArg(call, at, at + 1);
 }
 
-/** Checks every pair before anything is written. */
-export function requirePairSizes(session: Session): void {
-  const { args } = session;
+function requirePairSizes(call: Call): void {
+  const { args } = call;
   for (let at = 1; at < args.count; at += 2) {
-    requireSizes(session, at, (args.ends[at + 1] as number) - (args.starts[at + 1] as number));
+    requireSizes(call, at, (args.ends[at + 1] as number) - (args.starts[at + 1] as number));
   }
 }
 
@@ -44,11 +41,14 @@ const msetnx: Row = {
   keySpecs: [{ flags: ['OW', 'insert'], last: -1, step: 2 }],
   tips: ['request_policy:multi_shard', 'response_policy:agg_min'],
   summary: 'Sets several keys if none of them exists.',
-  run(session): void {
-    const { args, reply } = session;
+  isBlind: false,
+  acrossSlots: undefined,
+  replyIfChanged: ONE_REPLY,
+  run(call): void {
+    const { args, reply } = call;
     if (args.count % 2 === 0) return reply.error(wrongArity(msetnx));
-    for (let at = 1; at < args.count; at += 2) if (readKey(session, at)) return reply.integer(0);
-    writePairs(session);
+    for (let at = 1; at < args.count; at += 2) if (readKey(call, at)) return reply.integer(0);
+    writePairs(call);
     reply.integer(1);
   },
 };

@@ -1,9 +1,9 @@
 /** GETRANGE, SETRANGE and APPEND: parts of a value. */
-import { NOT_AN_INTEGER } from '../command.ts';
-import { clampToSafe } from '../values/int64.ts';
+import { NOT_AN_INTEGER } from '../args.ts';
+import type { Call } from '../call.ts';
 import { lookUpKey } from '../key-access.ts';
-import type { Session } from '../session.ts';
 import type { Row } from '../table/row.ts';
+import { clampToSafe } from '../values/int64.ts';
 import { paddedCopy, readLength, rewrite } from '../values/rewrite.ts';
 
 const getrange: Row = {
@@ -36,19 +36,19 @@ const setrange: Row = {
   since: '2.2.0',
   summary: 'Overwrites a part of a value and returns the new length.',
   syntax: 'key offset:integer value',
-  run(session): void {
-    const { args, reply } = session;
-    const offset = session.int64(2);
+  run(call): void {
+    const { args, reply } = call;
+    const offset = call.int64(2);
     if (offset === undefined) return reply.error(NOT_AN_INTEGER);
     if (offset < 0) return reply.error('ERR offset is out of range');
     const at = clampToSafe(offset);
     const part = args.bytes.subarray(args.starts[3], args.ends[3]);
-    const before = readLength(session);
+    const before = readLength(call);
     if (part.length === 0) return reply.integer(before);
     if (at + part.length > REDIS_MOST_BYTES) {
       return reply.error('ERR string exceeds maximum allowed size (proto-max-bulk-len)');
     }
-    writePart(session, part, at, before);
+    writePart(call, part, at, before);
   },
 };
 
@@ -60,28 +60,28 @@ const append: Row = {
   since: '2.0.0',
   summary: 'Appends to a value and returns the new length.',
   syntax: 'key value',
-  run(session): void {
-    const { bytes, starts, ends } = session.args;
-    const before = readLength(session);
-    writePart(session, bytes.subarray(starts[2], ends[2]), before, before);
+  run(call): void {
+    const { bytes, starts, ends } = call.args;
+    const before = readLength(call);
+    writePart(call, bytes.subarray(starts[2], ends[2]), before, before);
   },
 };
 
 /** Writes `part` into the value that was just read, which has `before` bytes, and replies with the new length. */
-function writePart(session: Session, part: Uint8Array, at: number, before: number): void {
-  const value = paddedCopy(session, Math.max(before, at + part.length));
+function writePart(call: Call, part: Uint8Array, at: number, before: number): void {
+  const value = paddedCopy(call, Math.max(before, at + part.length));
   value.set(part, at);
-  rewrite(session, value);
-  session.reply.integer(value.length);
+  rewrite(call, value);
+  call.reply.integer(value.length);
 }
 
 /** Answers the bytes of argument 1 from argument 2 to argument 3, both included; negative ones count from the end. */
-function answerRange(session: Session): void {
-  const { reply, view } = session;
-  const first = session.int64(2);
-  const last = session.int64(3);
+function answerRange(call: Call): void {
+  const { reply, view } = call;
+  const first = call.int64(2);
+  const last = call.int64(3);
   if (first === undefined || last === undefined) return reply.error(NOT_AN_INTEGER);
-  if (!lookUpKey(session, 1)) return reply.bulk(view.bytes, 0, 0);
+  if (!lookUpKey(call, 1)) return reply.bulk(view.bytes, 0, 0);
   const length = view.valueEnd - view.valueStart;
   if (first < 0 && last < 0 && first > last) return reply.bulk(view.bytes, 0, 0);
   let from = clampToSafe(first);

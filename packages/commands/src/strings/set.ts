@@ -1,12 +1,13 @@
 /** SET and its older forms: commands that replace one whole value. */
-import { SYNTAX_ERROR, NOT_AN_INTEGER } from '../command.ts';
-import { writeArg, updateKey, KEEP, WRITE } from '../key-access.ts';
-import type { Session } from '../session.ts';
-import { expiryTime, badExpiry, type ExpiryOption } from '../values/expiry.ts';
-import type { Row } from '../table/row.ts';
+import { READ, WRITE as WRITE_ACCESS } from '../acl/user.ts';
+import { hasWord, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { countLookup, KEEP, updateKey, WRITE, writeArg } from '../key-access.ts';
+import { OK_REPLY, ONE_REPLY, type Row } from '../table/row.ts';
+import { badExpiry, type ExpiryOption, expiryTime } from '../values/expiry.ts';
 import { StringOptions } from './string-options.ts';
 
-/** Used within one call at a time, by all sessions. */
+/** Used within one call at a time, by all calls. */
 const options = new StringOptions();
 
 const set: Row = {
@@ -20,35 +21,39 @@ const set: Row = {
   summary: 'Sets a key, optionally with a condition (NX, XX) or an expiry; GET returns the old value.',
   syntax:
     'key value [NX | XX] [GET] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time | KEEPTTL]',
-  run(session): void {
-    const { args, reply } = session;
+  isQuick: true,
+  isBlind: (args) => !hasWord(args, 3, 'nx', 'xx', 'get', 'keepttl'),
+  replyIfChanged: (args) => (hasWord(args, 3, 'get') ? undefined : OK_REPLY),
+  keyAccess: (args) => (hasWord(args, 3, 'get') ? READ | WRITE_ACCESS : WRITE_ACCESS),
+  run(call): void {
+    const { args, reply } = call;
     if (args.count === 3) {
-      writeArg(session, 1, 2);
+      writeArg(call, 1, 2);
       return reply.ok();
     }
-    if (!options.parse(session, 3, true)) return reply.error(SYNTAX_ERROR);
-    const expiresAtMs = options.expiresAtMs(session, 'set');
+    if (!options.parse(call, 3, true)) return reply.error(SYNTAX_ERROR);
+    const expiresAtMs = options.expiresAtMs(call, 'set');
     if (typeof expiresAtMs === 'string') return reply.error(expiresAtMs);
-    perform(session, expiresAtMs);
+    perform(call, expiresAtMs);
   },
 };
 
-function perform(session: Session, expiresAtMs: number): void {
-  const { args, reply } = session;
+function perform(call: Call, expiresAtMs: number): void {
+  const { args, reply } = call;
   const { answersOld, condition, keepsExpiry } = options;
   if (!answersOld && !keepsExpiry && condition === undefined) {
-    writeArg(session, 1, 2, expiresAtMs);
+    writeArg(call, 1, 2, expiresAtMs);
     return reply.ok();
   }
   let old: Uint8Array | undefined;
-  const wrote = updateKey(session, 1, (current, next) => {
+  const wrote = updateKey(call, 1, (current, next) => {
     old = answersOld && current.live ? current.bytes.slice(current.valueStart, current.valueEnd) : undefined;
     if (condition !== undefined && current.live !== (condition === 'present')) return KEEP;
     const kept = current.live ? current.expiresAtMs : 0;
     next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, keepsExpiry ? kept : expiresAtMs);
     return WRITE;
   });
-  if (answersOld) session.info.stats.countLookup(old !== undefined);
+  if (answersOld) countLookup(call, old !== undefined);
   if (old !== undefined) reply.bulk(old, 0, old.length);
   else if (wrote && !answersOld) reply.ok();
   else reply.null();
@@ -62,9 +67,10 @@ const setnx: Row = {
   since: '1.0.0',
   summary: 'Sets a key if it does not exist.',
   syntax: 'key value',
-  run(session): void {
-    const { args, reply } = session;
-    const wrote = updateKey(session, 1, (current, next) => {
+  replyIfChanged: ONE_REPLY,
+  run(call): void {
+    const { args, reply } = call;
+    const wrote = updateKey(call, 1, (current, next) => {
       if (current.live) return KEEP;
       next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, 0);
       return WRITE;
@@ -81,7 +87,8 @@ const setex: Row = {
   since: '2.0.0',
   summary: 'Sets a key with a time to live in seconds.',
   syntax: 'key seconds:integer value',
-  run: (session) => setExpiring(session, 'ex', 'setex'),
+  isBlind: true,
+  run: (call) => setExpiring(call, 'ex', 'setex'),
 };
 
 const psetex: Row = {
@@ -90,16 +97,16 @@ const psetex: Row = {
   since: '2.6.0',
   summary: 'Sets a key with a time to live in milliseconds.',
   syntax: 'key milliseconds:integer value',
-  run: (session) => setExpiring(session, 'px', 'psetex'),
+  run: (call) => setExpiring(call, 'px', 'psetex'),
 };
 
-function setExpiring(session: Session, unit: ExpiryOption, name: string): void {
-  const amount = session.int64(2);
-  if (amount === undefined) return session.reply.error(NOT_AN_INTEGER);
-  const expiresAtMs = expiryTime(unit, amount, session.node.wallMs());
-  if (expiresAtMs === undefined) return session.reply.error(badExpiry(name));
-  writeArg(session, 1, 3, expiresAtMs);
-  session.reply.ok();
+function setExpiring(call: Call, unit: ExpiryOption, name: string): void {
+  const amount = call.int64(2);
+  if (amount === undefined) return call.reply.error(NOT_AN_INTEGER);
+  const expiresAtMs = expiryTime(unit, amount, call.node.wallMs());
+  if (expiresAtMs === undefined) return call.reply.error(badExpiry(name));
+  writeArg(call, 1, 3, expiresAtMs);
+  call.reply.ok();
 }
 
 const getset: Row = {
@@ -110,15 +117,15 @@ const getset: Row = {
   since: '1.0.0',
   summary: 'Sets a key, removes its expiry and returns the old value.',
   syntax: 'key value',
-  run(session): void {
-    const { args, reply } = session;
+  run(call): void {
+    const { args, reply } = call;
     let old: Uint8Array | undefined;
-    updateKey(session, 1, (current, next) => {
+    updateKey(call, 1, (current, next) => {
       old = current.live ? current.bytes.slice(current.valueStart, current.valueEnd) : undefined;
       next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, 0);
       return WRITE;
     });
-    session.info.stats.countLookup(old !== undefined);
+    countLookup(call, old !== undefined);
     if (old === undefined) reply.null();
     else reply.bulk(old, 0, old.length);
   },

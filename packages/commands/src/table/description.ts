@@ -21,7 +21,7 @@ const CATEGORIES = [
 
 /** ACL-style categories: some follow from the flags, the rest stands in the row. */
 export function categoriesOf(command: Command): readonly string[] {
-  const { flags, writes, categories = [] } = command;
+  const { flags, writes, categories } = command;
   const found = new Set<string>(categories);
   if (writes) found.add('write');
   if (flags.includes('readonly')) found.add('read');
@@ -43,7 +43,7 @@ export function describeCommand(command: Command): ReplyValue {
     ...command.keys,
     statuses(categoriesOf(command).map((name) => `@${name}`)),
     new Set(command.tips),
-    new Set(command.keySpecs?.map(describeKeys)),
+    new Set(command.keySpecs.map(describeKeys)),
     new Set(command.subcommands?.map(describeCommand)),
   ];
 }
@@ -52,12 +52,15 @@ export function statuses(words: readonly string[]): ReplyValue {
   return new Set(words.map((word) => new StatusLine(word)));
 }
 
-function describeKeys({ flags, first, last, step, notes }: KeySpec): ReplyValue {
+function describeKeys({ flags, first, last, step, countAt, notes }: KeySpec): ReplyValue {
   return {
     notes,
     flags: statuses(flags),
-    begin_search: { type: 'index', spec: { index: first } },
-    find_keys: { type: 'range', spec: { lastkey: last, keystep: step, limit: 0 } },
+    begin_search: { type: 'index', spec: { index: countAt ?? first } },
+    find_keys:
+      countAt === undefined
+        ? { type: 'range', spec: { lastkey: last, keystep: step, limit: 0 } }
+        : { type: 'keynum', spec: { keynumidx: 0, firstkey: first - countAt, keystep: step } },
   };
 }
 

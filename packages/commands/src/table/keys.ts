@@ -1,41 +1,67 @@
-/** Which arguments of a command are keys, by its row in the table. */
+/** Finds the keys of a call by the key specifications of its command. */
 import { hash32 } from '@torc/base/hash';
 import { EngineKey } from '@torc/storage/key';
-import type { Command } from '../command.ts';
-import type { CommandArgs } from '../args.ts';
-import type { Session } from '../session.ts';
+import { type CommandArgs, int64At } from '../args.ts';
+import type { Call } from '../call.ts';
+import type { Command, KeySpec } from '../command.ts';
 
-/** Numbers of the arguments, of `count`, that are keys. */
-export function keyArguments(command: Command, count: number): number[] {
-  const [first, last, step] = command.keys;
-  const numbers: number[] = [];
-  if (first === 0) return numbers;
-  const end = last < 0 ? count + last : last;
-  for (let arg = first; arg <= end && arg < count; arg += step) numbers.push(arg);
-  return numbers;
+/** The arguments that are keys. */
+export function keyArguments({ keySpecs }: Command, args: CommandArgs): number[] {
+  const found: number[] = [];
+  for (const spec of keySpecs) specArguments(spec, args, found);
+  return found;
 }
 
-export function hasSeveralKeys(command: Command, args: CommandArgs): boolean {
-  if (command.places !== undefined) return true;
-  const { 0: first, 1: last } = command.keys;
-  return first !== 0 && (last < 0 ? args.count + last : last) > first;
+/** The arguments that one specification names. An invalid `numkeys` names none: the command itself reports it. */
+export function specArguments(
+  { first, last, step, countAt }: KeySpec,
+  args: CommandArgs,
+  into: number[] = [],
+): number[] {
+  let end = Math.min(last < 0 ? args.count + last : first + last, args.count - 1);
+  if (countAt !== undefined) {
+    end = first + (Number((countAt < args.count && int64At(args, countAt)) || 0) - 1) * step;
+    if (end >= args.count) return into;
+  }
+  for (let arg = first; arg <= end; arg += step) into.push(arg);
+  return into;
 }
 
-/** The keys in memory of their own. */
-export function commandKeys(command: Command, session: Session): EngineKey[] {
-  if (command.places !== undefined) return command.places(session);
-  return keyArguments(command, session.args.count).map((arg) => keyAt(session, session.db, arg));
+/** Whether a call may have more than one key. */
+export function hasSeveralKeys({ flags, keys, places }: Command, args: CommandArgs): boolean {
+  if (places !== undefined) return true;
+  const { 0: first, 1: last } = keys;
+  return (first !== 0 && (last < 0 ? args.count + last : last) > first) || flags.includes('movablekeys');
 }
 
-/** The key that an argument names, in a bucket, in memory of its own. */
-export function keyAt({ args }: Session, db: number, arg: number): EngineKey {
+/** Copies of all keys of a call. */
+export function commandKeys(command: Command, call: Call): EngineKey[] {
+  return command.places?.(call) ?? keyArguments(command, call.args).map((arg) => keyAt(call.args, call.db, arg));
+}
+
+/** A copy of the key in an argument. */
+export function keyAt(args: CommandArgs, db: number, arg: number): EngineKey {
   const bytes = args.bytes.slice(args.starts[arg], args.ends[arg]);
   return new EngineKey().aim(db, bytes, 0, bytes.length);
 }
 
-/** Numbers that are alike when the keys are; seldom otherwise. */
-export function ringKeys(command: Command, args: CommandArgs, db: number): number[] {
-  return keyArguments(command, args.count).map(
+export function keyHashes(command: Command, args: CommandArgs, db: number): number[] {
+  return keyArguments(command, args).map(
     (arg) => hash32(args.bytes, args.starts[arg] as number, args.ends[arg] as number, db) | 0,
   );
+}
+
+export interface QueuedCall {
+  readonly command: Command;
+  readonly call: Call;
+}
+
+/** The queued commands of the caller's transaction, each in the database that is selected when it runs. */
+export function queuedCalls(outer: Call): QueuedCall[] {
+  let { db } = outer;
+  return (outer.session.transaction?.queue ?? []).map((queued) => {
+    const call = outer.nested(queued.args, queued.db ?? db);
+    db = queued.command.selects?.(call) ?? db;
+    return { command: queued.command, call };
+  });
 }

@@ -1,31 +1,57 @@
-/** A command as its file writes it: without defaults, and without what follows from its other fields or its family. */
-import type { AclCategory, Command, CommandGroup, KeySpec } from '../command.ts';
+/** A command as its source file declares it: without defaults and derived fields. `family` completes it. */
+import { assert } from '@torc/base/assert';
+import type { CommandServer } from '../call.ts';
+import type {
+  AccessTraits,
+  AclCategory,
+  Command,
+  CommandCode,
+  CommandGroup,
+  CommandInfo,
+  KeySpec,
+  RoutingTraits,
+  Trait,
+  TransactionTraits,
+} from '../command.ts';
 import { wrongArity } from '../errors.ts';
-import { helpLines } from './help.ts';
-import { arityOf } from './syntax.ts';
+import { arityOf, helpLines } from './syntax.ts';
+
+type CallTraits = 'isBlind' | 'isHintable' | 'isSeparable';
 
 /** `arity` is given only where Redis announces another one than the syntax implies. */
-interface Description
-  extends Partial<Omit<Command, 'name' | 'keys' | 'isRead' | 'isSimple' | 'keySpecs' | 'subcommands'>> {
+interface Declaration<Server extends CommandServer>
+  extends Partial<Omit<CommandInfo, 'name' | 'keySpecs'>>,
+    Partial<CommandCode<Server>>,
+    Omit<RoutingTraits, CallTraits | 'replyIfChanged'>,
+    Partial<Record<CallTraits, boolean | Trait>>,
+    TransactionTraits,
+    AccessTraits {
   readonly summary: string;
-  /** By default a range is argument 1 alone. */
+  /** A specification defaults to argument 1 alone. */
   readonly keySpecs?: readonly (Pick<KeySpec, 'flags'> & Partial<KeySpec>)[];
+  readonly replyIfChanged?: string | Command['replyIfChanged'];
+  readonly isQuick?: boolean;
 }
 
-export type Subcommand = Description & Pick<Command, 'run'>;
+export type Subcommand<Server extends CommandServer = CommandServer> = Declaration<Server> &
+  Pick<CommandCode<Server>, 'run'>;
 
-export type Row = Subcommand & Pick<Command, 'name' | 'since'>;
+export type Row<Server extends CommandServer = CommandServer> = Subcommand<Server> & Pick<Command, 'name' | 'since'>;
 
-/** A command with subcommands, which inherit its version, group and categories. Its HELP is made from their rows. */
-export interface Container extends Description {
+/** A command with subcommands, which inherit its version, group and categories. Its HELP is generated. */
+export interface Container<Server extends CommandServer = CommandServer> extends Declaration<Server> {
   readonly name: string;
   readonly since: string;
-  readonly subcommands: Readonly<Record<string, Subcommand>>;
+  readonly subcommands: Readonly<Record<string, Subcommand<Server>>>;
   /** Further defaults for the subcommands. */
-  readonly shared?: Partial<Description>;
-  /** The version of Redis that brought its HELP. */
+  readonly shared?: Partial<Declaration<Server>>;
+  /** The version of Redis that introduced its HELP. */
   readonly helpSince: string;
 }
+
+/** Values for `replyIfChanged`. */
+export const OK_REPLY = '+OK\r\n';
+export const ONE_REPLY = ':1\r\n';
 
 const GROUP_CATEGORIES: Record<CommandGroup, readonly AclCategory[]> = {
   bitmap: ['bitmap'],
@@ -38,15 +64,18 @@ const GROUP_CATEGORIES: Record<CommandGroup, readonly AclCategory[]> = {
   transactions: ['transaction'],
 };
 
-/** The commands of these rows; `group` is for those that name none. */
-export function family(group: CommandGroup, rows: readonly (Row | Container)[]): Command[] {
-  return rows.map((row) =>
+/** Completes rows; `group` is their default. Rows that need a particular `Server` belong in its table only. */
+export function family<Server extends CommandServer>(
+  group: CommandGroup,
+  rows: readonly (Row<Server> | Container<Server>)[],
+): Command[] {
+  return (rows as readonly unknown[] as readonly (Row | Container)[]).map((row) =>
     'subcommands' in row ? container(row, row.group ?? group) : command(row, row.group ?? group),
   );
 }
 
 function container(row: Container, group: CommandGroup): Command {
-  const { name, since, categories, shared } = row;
+  const { name, since, categories = GROUP_CATEGORIES[group], shared } = row;
   const help: Row = {
     name: 'help',
     flags: ['loading', 'stale'],
@@ -62,21 +91,28 @@ function container(row: Container, group: CommandGroup): Command {
   return command({ arity: -2, categories: [], complexity: 'Depends on subcommand', run, ...row }, group, subcommands);
 }
 
-/**
- * All fields, in one order, so that all commands are objects of one shape. Every request looks at several fields, and
- * a field that stands elsewhere in every row costs a search each time.
- */
+/** Sets every field in one order, so that all commands share one hidden class and property access stays fast. */
 function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]): Command {
-  const keySpecs = row.keySpecs?.map((spec) => ({ first: 1, last: 0, step: 1, ...spec }));
-  const keys = keyRange(keySpecs ?? []);
+  const { name, writes = false, replyIfChanged, acrossSlots } = row;
+  const keySpecs = (row.keySpecs ?? []).map((spec) => ({ first: (spec.countAt ?? 0) + 1, last: 0, step: 1, ...spec }));
+  const fixed = keySpecs.filter(({ countAt }) => countAt === undefined);
+  const isCounted = fixed.length < keySpecs.length;
+  const keys = keyRange(fixed);
+  const flags = [...(row.flags ?? []), ...(isCounted ? ['movablekeys' as const] : [])];
+  const hasOneKey = keys[0] > 0 && keys[0] === keys[1] && !isCounted && row.places === undefined;
+  const isBlind = traitOf(row.isBlind ?? false);
+  const byDefault = writes ? isBlind : true;
+  const isSplit = acrossSlots !== undefined && acrossSlots !== 'values';
+  assert(!isSplit || (keys[0] === 1 && keys[1] === -1), `to be split, ${name} must have keys in all its arguments`);
   return {
-    name: row.name,
-    writes: row.writes ?? false,
-    arity: row.arity ?? arityOf(`${row.name.replace('|', ' ')} ${row.syntax ?? ''}`),
-    flags: row.flags ?? [],
+    name,
+    writes,
+    arity: row.arity ?? arityOf(`${name.replace('|', ' ')} ${row.syntax ?? ''}`),
+    flags,
     keys,
-    isRead: row.flags?.includes('readonly') === true,
-    isSimple: keys[0] > 0 && keys[0] === keys[1] && row.places === undefined && !row.name.startsWith('torc.'),
+    isRead: flags.includes('readonly'),
+    isSimple: hasOneKey && row.optionsAt === undefined && row.onRing === undefined,
+    isQuick: row.isQuick ?? flags.includes('fast'),
     keySpecs,
     group,
     categories: row.categories ?? GROUP_CATEGORIES[group],
@@ -86,17 +122,42 @@ function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]
     complexity: row.complexity ?? 'O(1)',
     syntax: row.syntax ?? '',
     subcommands,
-    places: row.places,
+    run: row.run,
     begin: row.begin,
     mayQueue: row.mayQueue,
     failed: row.failed,
-    run: row.run,
+    places: row.places,
     onRing: row.onRing,
+    isBlind,
+    isHintable: traitOf(row.isHintable ?? byDefault),
+    isSeparable: traitOf(row.isSeparable ?? byDefault),
+    replyIfChanged:
+      typeof replyIfChanged === 'function'
+        ? replyIfChanged
+        : (args) => replyIfChanged ?? (isBlind(args) ? OK_REPLY : undefined),
+    acrossSlots,
+    checkParts: row.checkParts,
+    optionsAt: row.optionsAt,
     comesAfterAll: row.comesAfterAll,
+    isForwarded: row.isForwarded,
+    forward: row.forward,
+    onLeaderReply: row.onLeaderReply,
+    skipsQueue: row.skipsQueue,
+    runsQueue: row.runsQueue,
+    selects: row.selects,
+    readsEngine: row.readsEngine,
+    keyAccess: row.keyAccess,
+    everyKeyAccess: row.everyKeyAccess,
+    databases: row.databases,
+    isSecret: row.isSecret,
   };
 }
 
-/** The one range that covers adjacent ranges of keys. */
+function traitOf(trait: boolean | Trait): Trait {
+  return typeof trait === 'function' ? trait : () => trait;
+}
+
+/** The single range that covers adjacent ranges of keys. */
 function keyRange(specs: readonly KeySpec[]): Command['keys'] {
   const head = specs[0];
   const tail = specs.at(-1);

@@ -9,6 +9,8 @@
  * A word in capitals stands for itself. A name without a type is a string, one that begins with `key` a key. A suffix
  * that is no type belongs to the name: `ip:port`.
  */
+import { type ReplyValue, StatusLine } from '@torc/wire/resp/reply-buffer';
+import type { Command } from '../command.ts';
 
 /** The types that an argument may have: redis-cli warns at the start of each session of any other. */
 const NAMED_TYPES = ['string', 'integer', 'double', 'key', 'pattern', 'unix-time'] as const;
@@ -113,4 +115,22 @@ function isWord(token: string): boolean {
 
 function isName(token: string): boolean {
   return /^[a-z]/.test(token);
+}
+
+/** The HELP of a command with subcommands, laid out as in Redis. */
+export function helpLines(
+  container: string,
+  subcommands: readonly Pick<Command, 'name' | 'syntax' | 'summary'>[],
+): ReplyValue {
+  const lines = [`${container.toUpperCase()} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:`];
+  for (const { name, syntax, summary } of subcommands) {
+    const word = name.slice(container.length + 1).toUpperCase();
+    lines.push(`${word} ${withoutTypes(syntax)}`.trimEnd(), `    ${summary}`);
+  }
+  return lines.map((line) => new StatusLine(line));
+}
+
+/** Syntax for people: without the types that are for COMMAND DOCS. */
+export function withoutTypes(syntax: string): string {
+  return syntax.replaceAll(/([a-z0-9])(?<!ip):(key|integer|double|pattern|string|unix-time)\b/g, '$1');
 }

@@ -1,77 +1,125 @@
-/** EXEC: what was queued since MULTI, in one turn. */
+/**
+ * MULTI, EXEC and DISCARD. EXEC runs the queue in one turn on one write set, so no other command comes between, and a
+ * crash keeps all of its writes or none. A command that fails is undone and the others still run, as in Redis. On a
+ * ring all this happens at the leader of the keys (`forward-exec.ts`).
+ */
 import { Refusal } from '@torc/base/errors';
-import { failureText, refusalReply } from '../errors.ts';
-import { type QueuedCommand, endTransaction } from '../transaction.ts';
-import type { Session } from '../session.ts';
+import type { EngineKey } from '@torc/storage/key';
+import type { Call } from '../call.ts';
+import type { Command } from '../command.ts';
+import { EXEC_ABORT, refusalReply } from '../errors.ts';
+import { executeNested } from '../execute.ts';
+import { waitForRead, waitForWrite } from '../key-access.ts';
+import { commandKeys, queuedCalls } from '../table/keys.ts';
 import type { Row } from '../table/row.ts';
+import { type Queued, Transaction, type WatchedKey } from '../transaction.ts';
+import { forwardExec } from './forward-exec.ts';
+import { versionOf } from './watch.ts';
 
-export const exec: Row = {
+/** After this many bytes of replies no further command of a transaction runs; one more value always fits. */
+const MAX_REPLY_BYTES: number = 15 * 1024 * 1024;
+
+const multi: Row = {
+  name: 'multi',
+  flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
+  since: '1.2.0',
+  summary: 'Begins a transaction.',
+  skipsQueue: true,
+  run({ reply, session }): void {
+    if (session.transaction?.isOpen === true) return reply.error('ERR MULTI calls can not be nested');
+    session.transaction ??= new Transaction();
+    session.transaction.isOpen = true;
+    reply.ok();
+  },
+};
+
+const discard: Row = {
+  ...multi,
+  name: 'discard',
+  since: '2.0.0',
+  summary: 'Discards the queued commands and stops watching keys.',
+  complexity: 'O(N)',
+  run({ reply, session }): void {
+    if (session.transaction?.isOpen !== true) return reply.error('ERR DISCARD without MULTI');
+    session.transaction = undefined;
+    reply.ok();
+  },
+};
+
+const exec: Row = {
   name: 'exec',
   flags: ['noscript', 'loading', 'stale', 'skip_slowlog'],
   since: '1.2.0',
   summary: 'Runs the queued commands atomically, unless a watched key has changed.',
   complexity: 'Depends on commands in the transaction',
+  skipsQueue: true,
+  runsQueue: true,
   comesAfterAll: true,
-  places: (session) => session.transaction?.places(session) ?? [],
-  failed: endTransaction,
-  run(session): void {
-    const { transaction, reply } = session;
+  isHintable: false,
+  isForwarded: ({ session: { transaction } }) => transaction?.isOpen === true && !transaction.hasFailed,
+  forward: forwardExec,
+  places: transactionKeys,
+  failed: ({ session }) => (session.transaction = undefined),
+  run(call): void {
+    const { keyspace, node, reply, session, view } = call;
+    const { transaction } = session;
     if (transaction?.isOpen !== true) return reply.error('ERR EXEC without MULTI');
-    // First: it may have to sync, and a full disk then takes back what was open, watched keys among it.
-    if (transaction.queue.some(({ command }) => command.writes)) session.keyspace.prepare();
-    const isStale = !transaction.isSpoilt && transaction.isStale(session);
-    endTransaction(session);
-    if (transaction.isSpoilt) {
-      return reply.error('EXECABORT Transaction discarded because of previous errors.');
-    }
-    if (isStale) return reply.nullArray();
-    const { queue } = transaction;
-    const run = (): void => runQueue(session, queue);
-    if (!queue.some(({ command }) => command.flags.includes('denyoom'))) return run();
-    try {
-      session.node.engine.admit(false);
-      run();
-    } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
-      reply.error(`EXECABORT Transaction discarded because of: ${refusalReply(error)}`);
-    }
+    // Commands such as CONFIG SET cannot be undone, so a load must be found necessary before the first one runs.
+    const keys = node.isInMemory ? [] : transactionKeys(call);
+    for (const { bucket, bytes, start, end } of keys) keyspace.read(bucket, bytes, start, end, view);
+    session.transaction = undefined;
+    if (transaction.hasFailed) return reply.error('EXECABORT Transaction discarded because of previous errors.');
+    // This may sync the log, and a full disk then takes back the open batch, which may have changed a watched key.
+    if (transaction.queue.some(({ command }) => command.writes)) keyspace.prepare();
+    node.withLoaded(() => {
+      if (transaction.watched.some((watched) => hasChanged(call, watched))) reply.nullArray();
+      else runAtomically(call, transaction.queue);
+    });
   },
 };
 
-/** Behind so many bytes of replies no further command of a transaction runs; one more value fits into a reply in any case. */
-const MOST_BYTES: number = 15 * 1024 * 1024;
+function transactionKeys(call: Call): EngineKey[] {
+  const watched = call.session.transaction?.watched ?? [];
+  return [...watched.map(({ key }) => key), ...queuedCalls(call).flatMap((one) => commandKeys(one.command, one.call))];
+}
 
-/** Each command answers for itself: one that fails does not keep the others from running, as in Redis. */
-function runQueue(session: Session, queue: readonly QueuedCommand[]): void {
-  const { reply } = session;
+/** Whether a key was written, was deleted or has expired since WATCH. */
+function hasChanged(call: Call, { key, stamp, wasLive }: WatchedKey): boolean {
+  const now = versionOf(call, key);
+  waitForRead(call);
+  return now.stamp !== stamp || now.wasLive !== wasLive;
+}
+
+function runAtomically(call: Call, queue: readonly Queued<Command>[]): void {
+  try {
+    if (queue.some(({ command }) => command.flags.includes('denyoom'))) call.node.engine.admit(false);
+    if (call.keyspace.atomically(() => runQueue(call, queue))) waitForWrite(call);
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    call.session.db = call.db;
+    call.reply.truncate(call.replyBegin);
+    call.reply.error(EXEC_ABORT + refusalReply(error));
+  }
+}
+
+function runQueue(outer: Call, queue: readonly Queued<Command>[]): void {
+  const { keyspace, node, reply, session } = outer;
   reply.array(queue.length);
-  const full = reply.end + MOST_BYTES;
-  for (const queued of queue) {
-    const begin = reply.end;
-    if (begin > full) {
-      // Before it runs: what has written must not be answered with an error.
-      reply.error(`ERR the replies before this one have more than ${MOST_BYTES} bytes: this command was not run`);
+  const full = reply.end + MAX_REPLY_BYTES;
+  const call = outer.nested(outer.args, outer.db);
+  for (const { command, args, db } of queue) {
+    // Checked beforehand, because a command that has written must not be answered with an error.
+    if (reply.end > full) {
+      reply.error(`ERR the replies before this one have more than ${MAX_REPLY_BYTES} bytes: this command was not run`);
       continue;
     }
-    runQueued(session, queued);
+    if (command.readsEngine === true && keyspace.applyPending()) outer.waitBatch = node.openBatch;
+    call.begin();
+    call.args = args;
+    call.db = db ?? session.db;
+    executeNested(call, command);
+    outer.waitBatch = Math.max(outer.waitBatch, call.waitBatch);
   }
 }
 
-/** Runs a command that MULTI queued; one that fails is answered with an error. */
-export function runQueued(session: Session, { command, args, db }: QueuedCommand): void {
-  const { args: before, info, reply } = session;
-  const begin = reply.end;
-  session.args = args;
-  session.db = db ?? session.db;
-  info.stats.mark();
-  try {
-    command.run(session);
-  } catch (error) {
-    reply.end = begin;
-    const text = failureText(error);
-    if (text === undefined) throw error;
-    reply.error(text);
-  }
-  info.stats.ran(command, reply.bytes, begin, reply.end, session);
-  session.args = before;
-}
+export const EXEC_ROWS: readonly Row[] = [multi, exec, discard];

@@ -1,9 +1,18 @@
-/** WATCH and UNWATCH: EXEC does nothing if a watched key has changed. */
+/**
+ * WATCH and UNWATCH. On a ring the leader of each key replies with its version as one integer: the stamp, negated if
+ * the key has no value, or 0 if it has no record. EXEC sends the versions back, and the leader compares them.
+ */
+import type { EngineKey } from '@torc/storage/key';
+import type { CommandArgs } from '../args.ts';
+import type { Call } from '../call.ts';
+import type { Render } from '../render.ts';
+import { elementsOf, isError, lineOf } from '../routing/reply-parts.ts';
+import type { Session } from '../session.ts';
 import { keyAt } from '../table/keys.ts';
-import { Transaction, MOST_QUEUED_BYTES, MOST_WATCHED_KEYS, endTransaction } from '../transaction.ts';
 import type { Row } from '../table/row.ts';
+import { MAX_QUEUED_BYTES, MAX_WATCHED_KEYS, Transaction, type WatchedKey } from '../transaction.ts';
 
-export const TOO_MANY_WATCHED: string = `ERR a connection watches at most ${MOST_WATCHED_KEYS} keys and ${MOST_QUEUED_BYTES} bytes of them`;
+const TOO_MANY = `ERR a connection watches at most ${MAX_WATCHED_KEYS} keys and ${MAX_QUEUED_BYTES} bytes of them`;
 
 const watch: Row = {
   name: 'watch',
@@ -12,31 +21,50 @@ const watch: Row = {
   since: '2.2.0',
   summary: 'Watches keys for changes until EXEC.',
   syntax: 'key ...',
+  skipsQueue: true,
   comesAfterAll: true,
-  run(session): void {
-    const { args, db, reply } = session;
-    const transaction = session.transaction ?? new Transaction();
-    if (transaction.isOpen) return reply.error('ERR WATCH inside MULTI is not allowed');
-    for (let at = 1; at < args.count; at += 1) {
-      if (!transaction.watch(session, keyAt(session, db, at))) {
-        return reply.error(TOO_MANY_WATCHED);
-      }
-    }
-    session.transaction = transaction;
-    reply.ok();
+  isHintable: false,
+  acrossSlots: 'list',
+  isForwarded: ({ session }) => session.transaction?.isOpen !== true,
+  onLeaderReply: rememberVersions,
+  run(call): void {
+    const { args, db, reply, session } = call;
+    if (session.transaction?.isOpen === true) return reply.error('ERR WATCH inside MULTI is not allowed');
+    const versions = Array.from({ length: args.count - 1 }, (_, i) => versionOf(call, keyAt(args, db, i + 1)));
+    if (call.isForwarded) reply.value(versions.map(({ stamp, wasLive }) => (wasLive ? stamp : 0 - stamp)));
+    else remember(session, versions)(reply);
   },
 };
+
+export function versionOf({ keyspace, view }: Call, key: EngineKey): WatchedKey {
+  const { bucket, bytes, start, end } = key;
+  const wasLive = keyspace.read(bucket, bytes, start, end, view);
+  return { key, stamp: keyspace.stampOf(bucket, bytes, start, end), wasLive };
+}
+
+function rememberVersions({ db, session }: Call, args: CommandArgs, versions: Uint8Array): Render {
+  if (isError(versions)) return (reply) => reply.raw(versions);
+  const stamps = elementsOf(versions).map((element) => Number(lineOf(element)));
+  const keys = stamps.map((stamp, i) => ({ key: keyAt(args, db, i + 1), stamp: Math.abs(stamp), wasLive: stamp > 0 }));
+  return remember(session, keys);
+}
+
+function remember(session: Session, keys: readonly WatchedKey[]): Render {
+  const transaction = session.transaction ?? new Transaction();
+  if (!keys.every((key) => transaction.watch(key))) return (reply) => reply.error(TOO_MANY);
+  session.transaction = transaction;
+  return (reply) => reply.ok();
+}
 
 const unwatch: Row = {
   name: 'unwatch',
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
   since: '2.2.0',
   summary: 'Stops watching all keys.',
-  run(session): void {
-    const { transaction } = session;
-    if (transaction?.isOpen === false) endTransaction(session);
-    else transaction?.unwatch();
-    session.reply.ok();
+  run({ reply, session }): void {
+    if (session.transaction?.isOpen === false) session.transaction = undefined;
+    else session.transaction?.unwatch();
+    reply.ok();
   },
 };
 

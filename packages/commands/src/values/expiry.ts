@@ -1,14 +1,14 @@
 /** Times to live on the wire: relative or absolute, seconds or milliseconds, never past what a number holds. */
-import { INT64_MIN, type Int64 } from './int64.ts';
-import type { Session } from '../session.ts';
+import type { Call } from '../call.ts';
+import { type Int64, INT64_MIN } from './int64.ts';
 
 export type ExpiryOption = 'ex' | 'px' | 'exat' | 'pxat';
 
-export function expiryOption(session: Session, arg: number): ExpiryOption | undefined {
-  if (session.isWord(arg, 'ex')) return 'ex';
-  if (session.isWord(arg, 'px')) return 'px';
-  if (session.isWord(arg, 'exat')) return 'exat';
-  return session.isWord(arg, 'pxat') ? 'pxat' : undefined;
+export function expiryOption(call: Call, arg: number): ExpiryOption | undefined {
+  if (call.isWord(arg, 'ex')) return 'ex';
+  if (call.isWord(arg, 'px')) return 'px';
+  if (call.isWord(arg, 'exat')) return 'exat';
+  return call.isWord(arg, 'pxat') ? 'pxat' : undefined;
 }
 
 /**

@@ -2,8 +2,8 @@
 import { DamageError } from '@torc/base/errors';
 import type { TorcNode } from '@torc/node/node';
 import { EngineKey } from '@torc/storage/key';
-import { askedLevel } from '../routing/level-of.ts';
 import { answerError } from '../render.ts';
+import { askedLevel } from '../routing/levels.ts';
 import type { Row } from '../table/row.ts';
 
 export const torcExplain: Row = {
@@ -14,17 +14,18 @@ export const torcExplain: Row = {
   since: '0.1.0',
   summary: 'Traces a read of a key: where it looks, what it finds, and the cost.',
   syntax: 'key [LEVEL level]',
-  run(session): void {
-    const { args, node, reply } = session;
-    const level = askedLevel(session, 2);
+  readsEngine: true,
+  run(call): void {
+    const { args, node, reply } = call;
+    const level = askedLevel(call, 2);
     if (typeof level === 'object') return reply.error(level.problem);
-    reply.value(node.explain(session.db, args.bytes, args.starts[1] as number, args.ends[1] as number));
+    reply.value(node.explain(call.db, args.bytes, args.starts[1] as number, args.ends[1] as number));
   },
-  async onRing(session, ring) {
-    const level = askedLevel(session, 2);
+  async onRing(call, ring) {
+    const level = askedLevel(call, 2);
     if (typeof level === 'object') return answerError(level.problem);
-    const { db, node } = session;
-    const key = session.copy(1);
+    const { db, node } = call;
+    const key = call.copy(1);
     const here = await explainHere(node, db, key);
     const lines = await ring.explain(db, key, level);
     return (reply) => reply.value([...lines, ...here.map((line) => `here: ${line}`)]);

@@ -1,11 +1,12 @@
-/** TORC.GET key [LEVEL level] [MET]: the values of a key, and the context for a write that supersedes them. */
+/** TORC.GET, TORC.SIBLINGS and TORC.RESOLVE: the versions of a key, with their context, dots and IDs. */
+import { equalBytes, latin1Text } from '@torc/base/bytes';
+import { hexBytes, hexText, idText } from '@torc/base/hex';
 import { encodeVector } from '@torc/base/record/vector-codec';
-import { hexText } from '@torc/base/hex';
-import { askedLevel, askedMet } from '../routing/level-of.ts';
-import { recordHere } from './record-here.ts';
+import { askedLevel, askedMet } from '../routing/levels.ts';
 import type { Row } from '../table/row.ts';
+import { dotText, memberNames, recordHere } from './records.ts';
 
-export const torcGet: Row = {
+const torcGet: Row = {
   name: 'torc.get',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],
@@ -14,12 +15,13 @@ export const torcGet: Row = {
   summary:
     'Returns a context for TORC.PUT, then the value or its siblings. With MET, `linearizable` or `eventual` comes first.',
   syntax: 'key [LEVEL level] [MET]',
-  run(session): void {
-    const { db, node, reply } = session;
-    const met = askedMet(session, 2);
-    const level = askedLevel(session, 2, session.args.count - (met === undefined ? 0 : 1));
+  optionsAt: 2,
+  run(call): void {
+    const { db, node, reply } = call;
+    const met = askedMet(call, 2);
+    const level = askedLevel(call, 2, call.args.count - (met === undefined ? 0 : 1));
     if (typeof level === 'object') return reply.error(level.problem);
-    const record = recordHere(session);
+    const record = recordHere(call);
     const live = node.live(db, record);
     reply.array((met === undefined ? 1 : 2) + live.length);
     if (met !== undefined) reply.text(met);
@@ -27,3 +29,63 @@ export const torcGet: Row = {
     for (const { value } of live) reply.bulk(value, 0, value.length);
   },
 };
+
+const torcSiblings: Row = {
+  name: 'torc.siblings',
+  flags: ['readonly'],
+  keySpecs: [{ flags: ['RO', 'access'] }],
+  group: 'string',
+  since: '0.1.0',
+  summary: 'Returns all versions of a key, winner first: dot, value (nil for a tombstone), expiry in ms, ID.',
+  syntax: 'key [LEVEL level]',
+  optionsAt: 2,
+  run(call): void {
+    const { node, reply } = call;
+    const level = askedLevel(call, 2);
+    if (typeof level === 'object') return reply.error(level.problem);
+    const siblings = recordHere(call)?.siblings ?? [];
+    reply.array(siblings.length);
+    for (const { dot, value, tombstone, expiresAtMs = 0, id } of siblings) {
+      reply.value([
+        dotText(node, dot),
+        tombstone === true ? null : value,
+        expiresAtMs,
+        id === undefined ? '' : idText(id),
+      ]);
+    }
+  },
+};
+
+const HEX = /^0x([\da-f]+)$/i;
+
+const torcResolve: Row = {
+  name: 'torc.resolve',
+  flags: ['readonly'],
+  keySpecs: [{ flags: ['RO', 'access'] }],
+  group: 'string',
+  since: '0.1.0',
+  summary: 'Looks up a write by its ID: `applied`, with dot and replicas, or `not-seen`, which proves nothing.',
+  syntax: 'key id [LEVEL level]',
+  optionsAt: 3,
+  run(call): void {
+    const { node, reply } = call;
+    const level = askedLevel(call, 3);
+    if (typeof level === 'object') return reply.error(level.problem);
+    const id = idBytes(call.copy(2));
+    const found = recordHere(call)?.siblings.find(
+      (one) => one.id !== undefined && equalBytes(one.id, 0, one.id.length, id, 0, id.length),
+    );
+    const outcome = found === undefined ? 'not-seen' : 'applied';
+    const dot = found === undefined ? null : dotText(node, found.dot);
+    call.heldBy = (into, actors) => into.value({ outcome, dot, homes: memberNames(node, actors) });
+    call.heldBy(reply, [node.identity.actor]);
+  },
+};
+
+/** As UNKNOWN shows it: digits behind 0x, or the client's own word. */
+function idBytes(text: Uint8Array): Uint8Array {
+  const digits = HEX.exec(latin1Text(text))?.[1];
+  return (digits === undefined ? undefined : hexBytes(digits)) ?? text;
+}
+
+export const VERSION_ROWS: readonly Row[] = [torcGet, torcSiblings, torcResolve];

@@ -344,7 +344,7 @@ export class Router implements LeaderApi, ReplicationObserver {
     const demand = request.demand.weak;
     if (demand === undefined || (demand.isFallback && this.#parts.withoutMajority === 'refuse')) return 'never';
     if (this.#weakHost.hints() === undefined) return 'later';
-    const keys = this.#parts.runner().plainKeys(command.body);
+    const keys = this.#parts.runner().hintableKeys(command.body);
     const sentStamp = request.mayHaveWritten ? request.firstSent : 0;
     // If a leader has already run the write, a hint would add a second sibling.
     if (keys === undefined || (sentStamp > 0 && keys.some((key) => this.#weakHost.maker.keepsSiblings(key))))

@@ -165,9 +165,15 @@ export class Keyspace {
     }
   }
 
-  /** Applies the pending writes early, for a command that reads the engine and would not see them otherwise. */
-  applyPending(): void {
+  get isAtomic(): boolean {
+    return this.#writeSet !== undefined;
+  }
+
+  /** Applies the pending writes early, for a command that reads the engine. Returns whether there were any. */
+  applyPending(): boolean {
+    const hasWrites = (this.#writeSet?.size ?? 0) > 0;
     this.#writeSet?.apply();
+    return hasWrites;
   }
 
   /**

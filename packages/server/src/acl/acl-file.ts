@@ -1,14 +1,14 @@
 /** The ACL file, in Redis's syntax: a line `user NAME RULE…` for each user. No message shows a word that may be a password. */
 import { statSync } from 'node:fs';
 import { printableText } from '@torc/base/bytes';
+import { type Catalog, lowerCase } from '@torc/commands/acl/catalog';
+import { NEW_USER, type User } from '@torc/commands/acl/user';
 import { decodedText } from '../process/decoded-text.ts';
 import { codeOf, orElse } from '../process/error-code.ts';
 import { PRIVATE_MODE } from '../process/file-access.ts';
 import { replaceFile } from '../process/replace-file.ts';
 import { readTextFile, TextFileError } from '../process/text-file.ts';
-import type { Catalog } from '@torc/commands/acl/catalog';
-import { applyRules, isUserName, lowerCase, RuleError } from './rules.ts';
-import { NEW_USER, type User } from '@torc/commands/acl/user';
+import { applyRules, isUserName, RuleError } from './rules.ts';
 
 /** Published in `docs/operating/limits.md`. */
 const MOST_BYTES = 4 * 1024 * 1024;

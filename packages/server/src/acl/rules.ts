@@ -4,8 +4,9 @@
  * `userRules` of the result, split at spaces and applied to a new user, gives the same user again. The ACL file and the
  * users document rest on that, so a word that would not survive it is refused.
  */
-import { CATEGORIES, type Catalog } from '@torc/commands/acl/catalog';
-import { ALL_KEYS, hashOf, NEW_USER, NO_RIGHTS, READ, WRITE, type Selector, type User } from '@torc/commands/acl/user';
+import { type Catalog, CATEGORIES, containerOf, lowerCase } from '@torc/commands/acl/catalog';
+import { ALL_KEYS, NEW_USER, NO_RIGHTS, READ, type Selector, type User, WRITE } from '@torc/commands/acl/user';
+import { hashOf } from './passwords.ts';
 
 const SYNTAX = 'Syntax error';
 const UNKNOWN = 'Unknown command or category name in ACL';
@@ -169,14 +170,4 @@ function problemOf(rule: string, { catalog, keepsUnknown }: Vocabulary): string 
   if (parent.name.includes('|')) return 'Allowing first-arg of a subcommand is not supported';
   if (target.endsWith('|')) return SYNTAX;
   return parent.isContainer ? unknown : undefined;
-}
-
-/** `config` of `config|get`; a name without a bar is its own. */
-export function containerOf(name: string): string {
-  return name.split('|', 1)[0] as string;
-}
-
-/** Of ASCII letters only: other bytes stay as they are. */
-export function lowerCase(text: string): string {
-  return text.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }

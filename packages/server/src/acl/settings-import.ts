@@ -7,7 +7,8 @@
  *    not open the ring.
  * 4. A node with `requirepass` never starts with a `default` that needs no password.
  */
-import { DEFAULT_USER, hashOf, userRules, withOnlyPassword, type User } from '@torc/commands/acl/user';
+import { DEFAULT_USER, type User, userRules, withOnlyPassword } from '@torc/commands/acl/user';
+import { hashOf } from './passwords.ts';
 import { FIRST_STAMP, nextStamp, withChanges } from './users-document.ts';
 import type { Imported, StoredUsers } from './users-file.ts';
 

@@ -7,23 +7,23 @@
  * 4. An `Account` stays the same object while its user exists, so connections see every change.
  * 5. An ACL file that would lock everybody out is refused: one that is empty by accident must not close the ring.
  */
-import type { UsersExchange } from '@torc/node/membership/users-exchange';
-import { readAclFile, UsersError, writeAclFile } from './acl-file.ts';
 import type { Catalog } from '@torc/commands/acl/catalog';
-import { Rights } from '@torc/commands/acl/rights';
-import { applyRules, RuleError } from './rules.ts';
-import { importedOf, importSettings, NO_USERS, type SettingsUsers } from './settings-import.ts';
+import { type Account, Rights } from '@torc/commands/acl/rights';
 import {
-  acceptsPassword,
   canLogIn,
   DEFAULT_USER,
   NEW_USER,
   OPEN_USER,
+  type User,
   userRules,
   withOnlyPassword,
-  type User,
 } from '@torc/commands/acl/user';
-import { documentText, merge, nextStamp, parseDocument, withChanges, type UsersDocument } from './users-document.ts';
+import type { UsersExchange } from '@torc/node/membership/users-exchange';
+import { readAclFile, UsersError, writeAclFile } from './acl-file.ts';
+import { acceptsPassword } from './passwords.ts';
+import { applyRules, RuleError } from './rules.ts';
+import { importedOf, importSettings, NO_USERS, type SettingsUsers } from './settings-import.ts';
+import { documentText, merge, nextStamp, parseDocument, type UsersDocument, withChanges } from './users-document.ts';
 import type { Imported, StoredUsers } from './users-file.ts';
 
 /** Of the document, tombstones included. Published in `docs/operating/limits.md`. */
@@ -32,12 +32,6 @@ const MOST_USER_BYTES = 64 * 1024;
 
 /** A user with one of these commands can repair the users of a running node. */
 const ADMINISTRATOR_COMMANDS: readonly string[] = ['acl|setuser', 'acl|load'];
-
-export interface Account {
-  readonly name: string;
-  user: User;
-  rights: Rights;
-}
 
 export interface UsersParts {
   readonly catalog: Catalog;

@@ -1,15 +1,18 @@
 /** The server as administrative commands see it. */
-import type { ClientAccess } from './clients/client-access.ts';
-import type { ClientPause } from './clients/client-pause.ts';
-import type { ClientFacts } from './clients/clients.ts';
-import type { Monitors } from './monitor/monitors.ts';
-import type { CommandStats } from './info/command-stats.ts';
+import type { Call, CommandServer } from '@torc/commands/call';
+import type { CommandTable } from '@torc/commands/table/command-table';
+import type { Container, Row, Subcommand } from '@torc/commands/table/row';
 import type { Saves } from '../directory/saves.ts';
 import type { MemberChanges } from '../join/member-changes.ts';
 import type { Advertised } from '../join/node-address.ts';
 import type { Arrival } from '../net/socket-addresses.ts';
 import type { CertificateDays } from '../tls/expiry.ts';
-import type { ScanCursors } from '@torc/commands/keys/scan-cursors';
+import type { ClientAccess } from './clients/client-access.ts';
+import type { ClientPause } from './clients/client-pause.ts';
+import type { ClientFacts, Clients } from './clients/clients.ts';
+import type { CommandStats } from './info/command-stats.ts';
+import type { Monitors } from './monitor/monitors.ts';
+import type { RingHost } from './ring-host.ts';
 
 export interface Traffic {
   inputBytes: number;
@@ -23,7 +26,14 @@ export interface HeldFigures {
   readonly cutOff: number;
 }
 
-export interface ServerInfo {
+export type AdminCall = Call<ServerInfo>;
+export type AdminRow = Row<ServerInfo>;
+export type AdminContainer = Container<ServerInfo>;
+export type AdminSubcommand = Subcommand<ServerInfo>;
+
+export interface ServerInfo extends CommandServer, Clients {
+  ringHost: RingHost | undefined;
+  readonly table: CommandTable;
   readonly startedWallMs: number;
   readonly port: number;
   readonly host: string;
@@ -54,14 +64,10 @@ export interface ServerInfo {
   readonly pauses: ClientPause;
   readonly monitors: Monitors;
   readonly saves: Saves;
-  readonly scanCursors: ScanCursors;
   /** Adds and removes members. An embedded node has none. */
   changes?: MemberChanges;
-  /** A number from 0 up to, not including, 1. */
-  random(): number;
   /** Asks for the end of the process, as a signal does. */
   shutdown(): void;
-  /** Batches that the full disk refused so far: what was in them was not done. */
   refusedBatches: number;
   connections(): number;
   totalConnections: number;
@@ -88,9 +94,6 @@ export interface ServerInfo {
   cpuSeconds(): { readonly user: number; readonly system: number };
   /** Clients in the order in which they came. */
   clients(): readonly ClientFacts[];
-  client(id: number): ClientFacts | undefined;
-  /** Ends a connection: at once, or for the one that asks when it has been answered. */
-  kill(id: number): void;
 }
 
 type Count = 'totalConnections' | 'refusedConnections' | 'brokenInput' | 'totalCommands' | 'overloaded';

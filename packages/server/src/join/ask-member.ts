@@ -13,7 +13,7 @@ import { parsePresence, type Presence, presenceInStatus, type Question } from '.
 /** Published in `docs/operating/limits.md`. */
 export const WAIT_MS = 3000;
 
-export interface Call {
+export interface MemberQuery {
   readonly address: MemberAddress;
   /** The member that is meant, if only that one will do. */
   readonly node?: string;
@@ -24,7 +24,7 @@ export interface Call {
 /** `undefined`: nobody there answers. */
 export async function callMember(
   dialer: PeerDialer,
-  { address: { host, peerPort, respPort }, node, question, signal }: Call,
+  { address: { host, peerPort, respPort }, node, question, signal }: MemberQuery,
 ): Promise<(Presence & { readonly node: string }) | undefined> {
   try {
     const place = { host, port: peerPort, ...(node !== undefined && { node }) };

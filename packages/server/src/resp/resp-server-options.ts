@@ -1,12 +1,13 @@
 /** The settings of the RESP server, and the parts of its node that it is handed. */
+import type { CommandTable } from '@torc/commands/table/command-table';
 import type { RespLimits } from '@torc/wire/resp/limits';
+import type { ClientAccess } from '../admin/clients/client-access.ts';
+import type { ClientCut } from '../admin/clients/client-cut.ts';
+import type { RingHost } from '../admin/ring-host.ts';
 import type { SavePorts } from '../directory/saves.ts';
 import type { Advertised } from '../join/node-address.ts';
 import type { ClientPortOptions } from '../net/client-ports.ts';
 import type { Certificates } from '../tls/certificates.ts';
-import type { ClientAccess } from '../admin/clients/client-access.ts';
-import type { ClientCut } from '../admin/clients/client-cut.ts';
-import type { RingHost } from '../admin/ring-host.ts';
 
 export interface RespServerOptions extends ClientPortOptions {
   readonly maxConnections: number;
@@ -20,7 +21,7 @@ export interface RespServerOptions extends ClientPortOptions {
   readonly directory: string;
   readonly sync: 'always' | 'everysec';
   readonly debugAllowed: boolean;
-  /** Copies that SAVE made: in the data directory. */
+  /** Lists and removes the checkpoints that SAVE keeps in the data directory. */
   readonly saves: Pick<SavePorts, 'list' | 'remove'>;
   random(): number;
   shutdown(): void;
@@ -35,6 +36,8 @@ export interface RespServerOptions extends ClientPortOptions {
   readonly certificates?: Certificates | undefined;
   /** Without it there is the user `default` alone, and changes are not kept. */
   readonly access?: ClientAccess;
-  /** Of a node of a ring. */
+  /** Default: all commands of Torc. */
+  readonly table?: CommandTable;
+  /** Present on a member of a ring. */
   readonly ringHost?: RingHost;
 }

@@ -1,41 +1,39 @@
 /**
  * The RESP server: listens, keeps its connections, and tells those that hold replies when batches end.
  */
-import type { Clock } from '@torc/base/ports/clock';
 import type { Socket } from 'node:net';
+import type { Clock } from '@torc/base/ports/clock';
+import type { Command } from '@torc/commands/command';
+import { ScanCursors } from '@torc/commands/keys/scan-cursors';
+import { ForwardedRunner } from '@torc/commands/routing/forwarded-runner';
 import type { TorcNode } from '@torc/node/node';
 import type { NodeListener } from '@torc/node/node-parts';
 import type { CommandRunner } from '@torc/node/request';
 import type { RespLimits } from '@torc/wire/resp/limits';
-import { diskUse } from '../directory/disk-use.ts';
 import { Users } from '../acl/users.ts';
 import { ClientAccess } from '../admin/clients/client-access.ts';
-import { catalogOf } from '@torc/commands/acl/command-catalog';
-import { ClientPause } from '../admin/clients/client-pause.ts';
 import type { ClientCut } from '../admin/clients/client-cut.ts';
+import { ClientPause } from '../admin/clients/client-pause.ts';
 import type { ClientFacts } from '../admin/clients/clients.ts';
-import { type MonitorOutput, Monitors } from '../admin/monitor/monitors.ts';
-import type { Command } from '@torc/commands/command';
 import { CommandStats } from '../admin/info/command-stats.ts';
-import type { CommandTable } from '@torc/commands/table/command-table';
-import { COMMANDS } from '../admin/server-commands.ts';
+import { processInfo } from '../admin/info/process-info.ts';
+import { type MonitorOutput, Monitors } from '../admin/monitor/monitors.ts';
+import type { RingHost } from '../admin/ring-host.ts';
+import { CATALOG, COMMANDS } from '../admin/server-commands.ts';
+import { countsAtStart, type ServerInfo } from '../admin/server-info.ts';
+import { diskUse } from '../directory/disk-use.ts';
+import { Saves } from '../directory/saves.ts';
+import { ClientPorts } from '../net/client-ports.ts';
+import { addressOf, arrivalOf, localAddressOf } from '../net/socket-addresses.ts';
+import { daysLeft } from '../tls/expiry.ts';
 import { Connection } from './connection.ts';
 import type { ConnectionHost } from './connection/connection-host.ts';
-import { countsAtStart, type ServerInfo } from '../admin/server-info.ts';
 import { endSlowly } from './connection/end-slowly.ts';
 import { HeldMemory } from './connection/held-memory.ts';
 import { LatencyBudget } from './connection/late-commands.ts';
-import { LedRunner } from '@torc/commands/routing/forwarded-runner';
+import { TurnQueue } from './connection/turn-queue.ts';
 import type { RespServerOptions } from './resp-server-options.ts';
 import { announceWhenDraining } from './ring/departure.ts';
-import type { RingHost } from '../admin/ring-host.ts';
-import { processInfo } from '../admin/info/process-info.ts';
-import { TurnQueue } from './connection/turn-queue.ts';
-import { addressOf, arrivalOf, localAddressOf } from '../net/socket-addresses.ts';
-import { ClientPorts } from '../net/client-ports.ts';
-import { daysLeft } from '../tls/expiry.ts';
-import { Saves } from '../directory/saves.ts';
-import { ScanCursors } from '@torc/commands/keys/scan-cursors';
 
 /** How long commands that are under way when the server closes may take to end. */
 const IDLE_MS = 5000;
@@ -64,8 +62,6 @@ const FLUSH_BYTES = 64 * 1024;
 
 export class RespServer implements NodeListener, ConnectionHost {
   readonly node: TorcNode;
-  ringHost: RingHost | undefined;
-  readonly table: CommandTable = COMMANDS;
   readonly limits: RespLimits;
   readonly unfinished: HeldMemory<Connection>;
   readonly unsent: HeldMemory<Connection> = new HeldMemory(MOST_UNSENT_BYTES, (one) => one.dropOutput());
@@ -114,7 +110,6 @@ export class RespServer implements NodeListener, ConnectionHost {
     this.node = node;
     this.clock = clock;
     this.limits = options.limits;
-    if (options.ringHost !== undefined) this.enterRing(options.ringHost);
     this.budget = options.latencyBudgetMs ? new LatencyBudget(options.latencyBudgetMs) : undefined;
     this.#options = options;
     const half = Math.max(LEAST_UNFINISHED_BYTES, options.memoryBytes / 2);
@@ -125,8 +120,22 @@ export class RespServer implements NodeListener, ConnectionHost {
       take: (socket) => this.accept(this.#counted(socket)),
       refuse: (socket, canBeTold) => this.#refuse(this.#counted(socket), canBeTold),
     });
-    this.info = {
+    this.info = this.#newInfo();
+    this.info.access.clients = this.info;
+    if (options.ringHost !== undefined) this.enterRing(options.ringHost);
+  }
+
+  #newInfo(): ServerInfo {
+    const { clock, node } = this;
+    const options = this.#options;
+    return {
       ...processInfo(),
+      node,
+      clock,
+      table: options.table ?? COMMANDS,
+      ringHost: undefined,
+      onQueued: (command, call) => this.info.monitors.any && this.info.monitors.feed(call, command),
+      onDenied: (...denial) => this.info.access.denied(...denial),
       diskBytes: () => diskUse(options.directory),
       startedWallMs: node.wallMs(),
       port: options.port,
@@ -167,15 +176,23 @@ export class RespServer implements NodeListener, ConnectionHost {
     };
   }
 
-  /** Carries out what is brought to the leader that this node is. */
+  get ringHost(): RingHost | undefined {
+    return this.info.ringHost;
+  }
+
+  get hasLongWrite(): boolean {
+    return [...this.#connections.values()].some((connection) => connection.hasLongWrite);
+  }
+
+  /** Runs the commands that other nodes forward to this one. */
   get runner(): CommandRunner {
-    this.#runner ??= new LedRunner(this);
+    this.#runner ??= new ForwardedRunner(this.info, this.info.table);
     return this.#runner;
   }
 
   /** The node is a member from now on. The connections of a lone node stay, with their transactions and watched keys. */
   enterRing(ringHost: RingHost): void {
-    this.ringHost = ringHost;
+    this.info.ringHost = ringHost;
     for (const connection of this.#connections.values()) connection.enterRing();
     announceWhenDraining(ringHost, this.#connections);
   }
@@ -328,8 +345,6 @@ export class RespServer implements NodeListener, ConnectionHost {
     if (isFull) return this.#refuse(socket, true);
     this.info.totalConnections += 1;
     const connection = new Connection(this, socket, this.info.totalConnections);
-    connection.session.openedMs = this.clock.monotonicMs();
-    connection.session.lastInputMs = connection.session.openedMs;
     this.#connections.set(connection.session.id, connection);
   }
 
@@ -379,6 +394,7 @@ export class RespServer implements NodeListener, ConnectionHost {
     const nowMs = this.clock.monotonicMs();
     return {
       session,
+      isMonitor: this.info.monitors.has(session),
       address: addressOf(socket),
       localAddress: localAddressOf(socket),
       ageSeconds: Math.floor((nowMs - session.openedMs) / 1000),
@@ -396,5 +412,5 @@ function savesOf(node: TorcNode, { saves }: RespServerOptions): Saves {
 }
 
 function openToAll(clock: Clock): ClientAccess {
-  return new ClientAccess(new Users({ catalog: catalogOf(COMMANDS), wallMs: () => clock.wallMs() }), clock);
+  return new ClientAccess(new Users({ catalog: CATALOG, wallMs: () => clock.wallMs() }), clock);
 }

@@ -1,14 +1,11 @@
 /** ACL files and password files as people bring them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseAclFile } from '../../src/acl/acl-file.ts';
 import { userRules } from '@torc/commands/acl/user';
-import { readPasswordFile } from '../../src/process/text-file.ts';
-import { catalogOf } from '@torc/commands/acl/command-catalog';
-import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { SecretFiles } from '@torc/testkit/clients/user-talk';
-
-const catalog = catalogOf(COMMANDS);
+import { parseAclFile } from '../../src/acl/acl-file.ts';
+import { CATALOG as catalog } from '../../src/admin/server-commands.ts';
+import { readPasswordFile } from '../../src/process/text-file.ts';
 
 function linesOf(bytes: Buffer): string[] {
   return [...parseAclFile(bytes, 'users.acl', catalog)].map(([name, user]) => `${name} ${userRules(user)}`);

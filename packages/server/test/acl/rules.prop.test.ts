@@ -2,13 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import { Rights, type Needs } from '@torc/commands/acl/rights';
+import { type Needs, Rights } from '@torc/commands/acl/rights';
+import { NEW_USER, OPEN_USER, type User, userRules } from '@torc/commands/acl/user';
 import { applyRules, RuleError, rulesWithoutEffect } from '../../src/acl/rules.ts';
-import { NEW_USER, OPEN_USER, userRules, type User } from '@torc/commands/acl/user';
-import { catalogOf } from '@torc/commands/acl/command-catalog';
-import { COMMANDS } from '../../src/admin/server-commands.ts';
+import { CATALOG as catalog } from '../../src/admin/server-commands.ts';
 
-const catalog = catalogOf(COMMANDS);
 const strict = { catalog, keepsUnknown: false };
 const lenient = { catalog, keepsUnknown: true };
 

@@ -15,11 +15,9 @@ import { NO_USERS } from '../../src/acl/settings-import.ts';
 import { merge, type UsersDocument } from '../../src/acl/users-document.ts';
 import type { StoredUsers } from '../../src/acl/users-file.ts';
 import { Users } from '../../src/acl/users.ts';
-import { catalogOf } from '@torc/commands/acl/command-catalog';
-import { COMMANDS } from '../../src/admin/server-commands.ts';
+import { CATALOG as catalog } from '../../src/admin/server-commands.ts';
 import { Seeded } from '../differential/random.ts';
 
-const catalog = catalogOf(COMMANDS);
 const ACTORS = [0, 1, 2, 3, 4];
 
 interface Running {

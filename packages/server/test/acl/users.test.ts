@@ -3,15 +3,13 @@ import assert from 'node:assert/strict';
 import { readFileSync, statSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { DamageError, DiskError } from '@torc/base/errors';
-import { hashOf } from '@torc/commands/acl/user';
+import { SecretFiles } from '@torc/testkit/clients/user-talk';
+import { hashOf } from '../../src/acl/passwords.ts';
 import { decodeUsersFile, readUsersFile, writeUsersFile } from '../../src/acl/users-file.ts';
 import { Users } from '../../src/acl/users.ts';
+import { CATALOG as catalog } from '../../src/admin/server-commands.ts';
 import { MemoryDisk } from '../../src/ports/disk-memory.ts';
-import { catalogOf } from '@torc/commands/acl/command-catalog';
-import { COMMANDS } from '../../src/admin/server-commands.ts';
-import { SecretFiles } from '@torc/testkit/clients/user-talk';
 
-const catalog = catalogOf(COMMANDS);
 let wallMs = 1000;
 
 class Directory {

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { keyArguments } from '@torc/commands/table/keys';
+import { argsFrom } from '@torc/commands/args';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { encode } from '@torc/testkit/clients/raw-client';
 import { TreeReader, type ReplyTree } from './reply-tree.ts';
@@ -55,7 +56,7 @@ export class Pair implements Disposable {
 function tagged(command: Sent): Sent {
   const [name = '', sub = ''] = command.map(String);
   const row = COMMANDS.full(`${name}|${sub}`) ?? COMMANDS.named(name);
-  const keys = new Set(row === undefined ? [] : keyArguments(row, command.length));
+  const keys = new Set(row === undefined ? [] : keyArguments(row, argsFrom(command.map((arg) => Buffer.from(arg)))));
   return command.map((arg, at) => (keys.has(at) ? Buffer.concat([Buffer.from('{t}'), Buffer.from(arg)]) : arg));
 }
 

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Redis } from 'ioredis';
 import { keyArguments } from '@torc/commands/table/keys';
+import { argsFrom } from '@torc/commands/args';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { EXAMPLES, expectedOutput } from '../resp/command-examples.ts';
 import { torcOnly } from '@torc/testkit/processes/launch';
@@ -37,7 +38,7 @@ function inOneSlot(input: string): string {
   return input.replaceAll(/^(\w+).*/gm, (line, name: string) => {
     const words = line.split(' ');
     const command = COMMANDS.named(name.toLowerCase());
-    const keys = command === undefined ? [] : keyArguments(command, words.length);
+    const keys = command === undefined ? [] : keyArguments(command, argsFrom(words));
     return words.map((word, at) => (keys.includes(at) ? `{slot}${word}` : word)).join(' ');
   });
 }

@@ -9,6 +9,8 @@ import { RespDecoder } from '@torc/wire/resp/decoder';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '@torc/commands/command';
+import { Call } from '@torc/commands/call';
+import { execute } from '@torc/commands/execute';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { arityFits } from '@torc/commands/dispatch';
 import { Session } from '@torc/commands/session';
@@ -67,7 +69,7 @@ function runFresh(world: RespWorld, row: Command, words: Buffer[]): Run {
     node.keyspace.write(0, bytes, 0, bytes.length, next.value(value, 0, 1, 0));
   }
   const reply = new ReplyBuffer();
-  const session = new Session(1, node, decoder, reply, server.info);
-  row.run(session);
-  return { session: { waitBatch: session.waitBatch, openBatch: node.openBatch }, isError: reply.bytes[0] === DASH };
+  const call = new Call(server.info, new Session(reply), decoder);
+  assert.equal(execute(call, row, {}), undefined);
+  return { session: { waitBatch: call.waitBatch, openBatch: node.openBatch }, isError: reply.bytes[0] === DASH };
 }

@@ -28,10 +28,17 @@ function typesOf(args: readonly SyntaxArgument[]): string[] {
 
 describe('every row', () => {
   test('that a file exports stands in the table', async () => {
-    const folder = new URL('../../src/resp/commands/', import.meta.url);
-    const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'));
+    const folders = [
+      new URL('.', import.meta.resolve('@torc/commands/call')),
+      new URL('../../src/admin/', import.meta.url),
+    ];
+    const files = folders
+      .flatMap((folder) =>
+        readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => new URL(file, folder).href),
+      )
+      .filter((file) => file.endsWith('.ts') && !file.endsWith('/data-commands.ts'));
     type Exports = Record<string, Partial<Command> | Partial<Command>[]>;
-    const modules = await Promise.all(files.map((file) => import(new URL(file, folder).href) as Promise<Exports>));
+    const modules = await Promise.all(files.map((file) => import(file) as Promise<Exports>));
     const exported = modules.flatMap((module) => Object.values(module).flat());
     const names = exported.filter(({ since }) => since !== undefined).map(({ name }) => name);
     assert.deepEqual(new Set(names), new Set(COMMANDS.rows.map(({ name }) => name)));
@@ -55,7 +62,7 @@ describe('every row', () => {
       for (const argument of parseSyntax(row.syntax)) assert.notEqual(argument.name, '');
       for (const type of typesOf(parseSyntax(row.syntax))) assert.ok(KNOWN.types.includes(type), type);
       for (const flag of flagsOf(row)) assert.ok(KNOWN.flags.includes(flag), flag);
-      for (const { flags } of row.keySpecs ?? []) assert.deepEqual(setMinus(flags, KNOWN.keyFlags), []);
+      for (const { flags } of row.keySpecs) assert.deepEqual(setMinus(flags, KNOWN.keyFlags), []);
       assert.match(row.summary, /^[ -~]+\.$/);
       assert.equal(new Set(row.flags).size, row.flags.length);
       assert.notEqual(row.arity, 0);
@@ -65,7 +72,7 @@ describe('every row', () => {
       const reads = row.flags.includes('readonly');
       // WATCH only looks for changes, and Redis does not count that as reading.
       if (first > 0 && row.name !== 'watch') assert.ok(row.writes || reads, 'what has keys writes or reads them');
-      assert.equal((row.keySpecs ?? []).length > 0, first > 0);
+      assert.equal(row.keySpecs.length > 0, first > 0);
       assert.ok(!(row.writes && reads));
       assert.ok(row.writes || !row.flags.includes('denyoom'));
     });

@@ -2,15 +2,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
-import type { TorcNode } from '@torc/node/node';
-import { RespDecoder } from '@torc/wire/resp/decoder';
-import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
-import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { argsFrom } from '@torc/commands/args';
 import type { Command } from '@torc/commands/command';
-import { COMMANDS } from '../../src/admin/server-commands.ts';
-import type { ServerInfo } from '../../src/admin/server-info.ts';
 import { refusalReply, unknownCommand, unknownSubcommand } from '@torc/commands/errors';
-import { Session } from '@torc/commands/session';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
 
 describe('an unknown command', () => {
   test('is answered in the words of Redis, with the arguments', () => {
@@ -67,19 +62,9 @@ test('a refusal is a code in capitals and its message', () => {
 });
 
 function within(container: string, ...words: string[]): string {
-  return unknownSubcommand(asking(container, ...words), COMMANDS.named(container) as Command);
+  return unknownSubcommand(argsFrom([container, ...words]), COMMANDS.named(container) as Command);
 }
 
 function told(...words: string[]): string {
-  return unknownCommand(asking(...words));
-}
-
-/** Asks with latin1 words. */
-function asking(...words: string[]): Session {
-  const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
-  const bulks = words.map((word) => `$${word.length}\r\n${word}\r\n`);
-  decoder.feed(Uint8Array.from(Buffer.from(`*${words.length}\r\n${bulks.join('')}`, 'latin1')));
-  decoder.next();
-  // It looks at the arguments alone.
-  return new Session(1, {} as TorcNode, decoder, new ReplyBuffer(), {} as ServerInfo);
+  return unknownCommand(argsFrom(words));
 }

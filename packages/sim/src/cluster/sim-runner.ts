@@ -61,7 +61,7 @@ export class SimRunner implements CommandRunner {
     this.#node = node;
   }
 
-  plainKeys(body: Uint8Array): readonly EngineKey[] | undefined {
+  hintableKeys(body: Uint8Array): readonly EngineKey[] | undefined {
     const { db, key, isPlain } = JSON.parse(textOf(body)) as SimCommand;
     return isPlain ? [new EngineKey().aim(db, asciiBytes(key), 0, key.length)] : undefined;
   }

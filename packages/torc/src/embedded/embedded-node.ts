@@ -3,7 +3,7 @@ import type { Call } from '@torc/client/api/call';
 import { TorcError } from '@torc/client/api/errors';
 import { errorOf, unknownOf } from '@torc/client/driver/answers';
 import type { Channel, Request } from '@torc/client/driver/channel';
-import { EmbeddedServer } from '@torc/commands/embedded/embedded-commands';
+import { EmbeddedCommands } from '@torc/commands/embedded/embedded-commands';
 import type { NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import type { NodeListener } from '@torc/node/node-parts';
@@ -13,7 +13,7 @@ type Reply = Awaited<ReturnType<Channel['ask']>>;
 
 export class EmbeddedNode implements NodeListener {
   readonly node: TorcNode;
-  readonly #server: EmbeddedServer;
+  readonly #commands: EmbeddedCommands;
   /** Not a race of each call with one promise: that would keep something of every call for as long as the node runs. */
   readonly #open = new Set<(why: TorcError) => void>();
   #onIdle: (() => void) | undefined;
@@ -21,13 +21,13 @@ export class EmbeddedNode implements NodeListener {
 
   constructor(node: TorcNode, ports: NodePorts) {
     this.node = node;
-    this.#server = new EmbeddedServer(node, ports);
+    this.#commands = new EmbeddedCommands(node, ports);
   }
 
   ask({ args, connectionLevel = 'quorum', wantsMet }: Request, db: number, call: Call): Reply | Promise<Reply> {
     if (this.#gone !== undefined) throw this.#gone;
     try {
-      const reply = this.#server.ask(wantsMet === true ? [...args, 'MET'] : args, db, connectionLevel, call);
+      const reply = this.#commands.ask(wantsMet === true ? [...args, 'MET'] : args, db, connectionLevel, call);
       if (reply instanceof Promise) return this.#wait(reply, call);
       const error = refusalOf(reply, call);
       if (error !== undefined) throw error;
@@ -38,16 +38,16 @@ export class EmbeddedNode implements NodeListener {
   }
 
   durable(batch: number): void {
-    this.#server.batches.durable(batch);
+    this.#commands.batches.durable(batch);
   }
 
   refused(batch: number): void {
-    this.#server.batches.refused(batch);
+    this.#commands.batches.refused(batch);
   }
 
   /** A lone node still answers reads of durable values. */
   stopped(error: Error): void {
-    if (this.node.member === undefined) this.#server.batches.stopped(error);
+    if (this.node.member === undefined) this.#commands.batches.stopped(error);
     else this.cut(new TorcError('closed', `the node has stopped: ${error.message}`, { cause: error }));
   }
 

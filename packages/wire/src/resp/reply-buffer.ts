@@ -64,6 +64,11 @@ export class ReplyBuffer {
   /** Large arrays that belong to the socket. */
   readonly #lent: Uint8Array[] = [];
 
+  /** Discards a partial reply that begins at `end`. */
+  truncate(end: number): void {
+    this.end = end;
+  }
+
   ok(): void {
     this.raw(OK);
   }

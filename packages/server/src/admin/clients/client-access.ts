@@ -6,13 +6,14 @@
  * 3. A connection without a user ends after `LOGIN_MS`.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
+import type { Account } from '@torc/commands/acl/rights';
+import { DEFAULT_USER } from '@torc/commands/acl/user';
+import type { Session } from '@torc/commands/session';
 import { shown } from '../../acl/acl-file.ts';
 import { AclLog, type DenialReason } from '../../acl/acl-log.ts';
 import { LoginDelays } from '../../acl/login-delays.ts';
-import { DEFAULT_USER } from '@torc/commands/acl/user';
-import type { Account, Users } from '../../acl/users.ts';
-import { clientLine } from './clients.ts';
-import type { Session } from '@torc/commands/session';
+import type { Users } from '../../acl/users.ts';
+import { clientLine, type Clients } from './clients.ts';
 
 /** The time that a connection has to authenticate, and the bytes that it may send until then. Published in `docs/operating/limits.md`. */
 const LOGIN_MS = 10_000;
@@ -32,6 +33,8 @@ export class ClientAccess {
   readonly log: AclLog = new AclLog();
   /** Called with the client's IP address after each successful AUTH or HELLO AUTH. */
   onAuthenticated: (address: string) => void = () => {};
+  /** Set by the server. */
+  clients: Clients = { client: () => undefined, kill: () => {} };
   readonly #clock: Clock;
   readonly #audit: Audit | undefined;
   readonly #delays = new LoginDelays();
@@ -56,7 +59,7 @@ export class ClientAccess {
     if (session.account !== undefined || this.#deadlines.has(session)) return;
     this.#deadlines.set(
       session,
-      this.#clock.setTimer(LOGIN_MS, () => session.info.kill(session.id)),
+      this.#clock.setTimer(LOGIN_MS, () => this.clients.kill(session.id)),
     );
   }
 
@@ -105,7 +108,7 @@ export class ClientAccess {
   }
 
   #record(session: Session, username: string, reason: DenialReason, object: string, command: string): void {
-    const facts = session.info.client(session.id);
+    const facts = this.clients.client(session.id);
     const context = session.transaction?.isOpen === true ? 'multi' : 'toplevel';
     const clientInfo = facts === undefined ? '' : clientLine(facts);
     this.log.add({ reason, context, object, username, clientInfo }, this.#clock.monotonicMs());
@@ -117,7 +120,7 @@ export class ClientAccess {
     if (account === undefined) return this.#become(session, this.#openDefault());
     if (this.users.find(account.name) === account) return this.#become(session, account);
     this.#become(session, undefined);
-    if (!this.#changing.has(session)) session.info.kill(session.id);
+    if (!this.#changing.has(session)) this.clients.kill(session.id);
   }
 
   #openDefault(): Account | undefined {

@@ -4,15 +4,12 @@ import type { Command } from '@torc/commands/command';
 /** The longest delay of one timer. */
 const MOST_TIMER_MS = 0x7fff_ffff;
 
-/** Commands that may write although their rows do not say so. */
-const MAY_WRITE: ReadonlySet<string> = new Set(['exec']);
-
 export class ClientPause {
   isOn = false;
   #writesOnly = true;
   #endsMs = 0;
   #timer: NodeJS.Timeout | undefined;
-  #ended: Promise<void> = Promise.resolve();
+  #ended: Promise<undefined> = Promise.resolve(undefined);
   #end: () => void = () => {};
   readonly #nowMs: () => number;
 
@@ -21,9 +18,9 @@ export class ClientPause {
   }
 
   /** The pause that a command has to wait for; `undefined` when it may run. */
-  waitFor(command: Command): Promise<void> | undefined {
+  waitFor(command: Command): Promise<undefined> | undefined {
     if (!this.isOn) return undefined;
-    if (this.#writesOnly && !command.writes && !MAY_WRITE.has(command.name)) return undefined;
+    if (this.#writesOnly && !command.writes && command.runsQueue !== true) return undefined;
     return this.#ended;
   }
 
@@ -34,7 +31,7 @@ export class ClientPause {
       this.isOn = true;
       this.#writesOnly = writesOnly;
       this.#endsMs = endsMs;
-      this.#ended = new Promise((resolve) => (this.#end = resolve));
+      this.#ended = new Promise((resolve) => (this.#end = () => resolve(undefined)));
     } else {
       this.#writesOnly &&= writesOnly;
       this.#endsMs = Math.max(this.#endsMs, endsMs);

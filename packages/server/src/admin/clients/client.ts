@@ -1,14 +1,13 @@
 /** CLIENT: describes and steers connections. */
-import { SYNTAX_ERROR, NOT_AN_INTEGER } from '@torc/commands/command';
-import { clientLine, clientType } from './clients.ts';
-import type { Session } from '@torc/commands/session';
-import { type Int64, clampToSafe } from '@torc/commands/values/int64';
-import { isClientName, MOST_NAME_BYTES, BAD_NAME } from './client-name.ts';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
 import { badSubcommand } from '@torc/commands/errors';
-import type { Container, Subcommand } from '@torc/commands/table/row';
+import { clampToSafe, type Int64 } from '@torc/commands/values/int64';
+import type { AdminCall, AdminContainer, AdminSubcommand } from '../server-info.ts';
 import { clientKill } from './client-kill.ts';
+import { BAD_NAME, isClientName, MOST_NAME_BYTES } from './client-name.ts';
+import { clientLine, clientType } from './clients.ts';
 
-export const client: Container = {
+export const client: AdminContainer = {
   name: 'client',
   since: '2.4.0',
   summary: 'Inspects and controls connections.',
@@ -18,8 +17,9 @@ export const client: Container = {
     getname: {
       since: '2.6.9',
       summary: 'Returns the name of the connection.',
-      run(session): void {
-        const { name, reply } = session;
+      run(call): void {
+        const { reply } = call;
+        const { name } = call.session;
         if (name === '') reply.null();
         else reply.text(name);
       },
@@ -27,8 +27,8 @@ export const client: Container = {
     id: {
       since: '5.0.0',
       summary: 'Returns the ID of the connection, which is unique within the process.',
-      run(session): void {
-        session.reply.integer(session.id);
+      run(call): void {
+        call.reply.integer(call.session.id);
       },
     },
     /** CLIENT INFO: the line of CLIENT LIST for this connection. */
@@ -36,9 +36,9 @@ export const client: Container = {
       tips: ['nondeterministic_output'],
       since: '6.2.0',
       summary: 'Describes the connection.',
-      run(session): void {
-        const facts = session.info.client(session.id);
-        session.reply.verbatim(facts === undefined ? '' : `${clientLine(facts)}\n`);
+      run(call): void {
+        const facts = call.server.client(call.session.id);
+        call.reply.verbatim(facts === undefined ? '' : `${clientLine(facts)}\n`);
       },
     },
     kill: clientKill,
@@ -48,17 +48,17 @@ export const client: Container = {
       summary: 'Describes the connections, a line each.',
       complexity: 'O(N)',
       syntax: '[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id:integer ...]',
-      run(session): void {
-        const { args, info, reply } = session;
-        let chosen = info.clients();
-        if (args.count === 4 && session.isWord(2, 'type')) {
-          const type = clientType(session, 3);
-          if (type === undefined) return reply.error(`ERR Unknown client type '${session.text(3)}'`);
+      run(call): void {
+        const { args, server, reply } = call;
+        let chosen = server.clients();
+        if (args.count === 4 && call.isWord(2, 'type')) {
+          const type = clientType(call, 3);
+          if (type === undefined) return reply.error(`ERR Unknown client type '${call.text(3)}'`);
           if (type !== 'normal') chosen = [];
-        } else if (args.count > 3 && session.isWord(2, 'id')) {
+        } else if (args.count > 3 && call.isWord(2, 'id')) {
           const ids = new Set<Int64>();
           for (let at = 3; at < args.count; at += 1) {
-            const id = session.int64(at);
+            const id = call.int64(at);
             if (id === undefined) return reply.error('ERR Invalid client ID');
             ids.add(id);
           }
@@ -74,19 +74,19 @@ export const client: Container = {
       since: '2.9.50',
       summary: 'Suspends the commands of all clients.',
       syntax: 'timeout:integer [WRITE | ALL]',
-      run(session): void {
-        const { args, info, reply } = session;
+      run(call): void {
+        const { args, server, reply } = call;
         let writesOnly = false;
         if (args.count > 3) {
-          writesOnly = session.isWord(3, 'write');
-          if (!writesOnly && !session.isWord(3, 'all')) {
+          writesOnly = call.isWord(3, 'write');
+          if (!writesOnly && !call.isWord(3, 'all')) {
             return reply.error('ERR CLIENT PAUSE mode must be WRITE or ALL');
           }
         }
-        const forMs = session.int64(2);
+        const forMs = call.int64(2);
         if (forMs === undefined) return reply.error('ERR timeout is not an integer or out of range');
         if (forMs < 0) return reply.error('ERR timeout is negative');
-        info.pauses.pause(clampToSafe(forMs), writesOnly);
+        server.pauses.pause(clampToSafe(forMs), writesOnly);
         reply.ok();
       },
     },
@@ -94,32 +94,31 @@ export const client: Container = {
       since: '3.2.0',
       summary: 'Turns replies on or off, or skips the next one.',
       syntax: '<ON | OFF | SKIP>',
-      run(session): void {
-        if (session.isWord(2, 'on')) {
-          session.replies = 'on';
-          session.reply.ok();
-        } else if (session.isWord(2, 'off')) {
-          session.replies = 'off';
-        } else if (session.isWord(2, 'skip')) {
-          if (session.replies !== 'off') session.replies = 'skip';
-        } else session.reply.error(SYNTAX_ERROR);
+      run(call): void {
+        if (call.isWord(2, 'on')) {
+          call.session.replies = 'on';
+          call.reply.ok();
+        } else if (call.isWord(2, 'off')) {
+          call.session.replies = 'off';
+        } else if (call.isWord(2, 'skip')) {
+          if (call.session.replies !== 'off') call.session.replies = 'skip';
+        } else call.reply.error(SYNTAX_ERROR);
       },
     },
     setinfo: {
       since: '7.2.0',
       summary: 'Sets the name or the version of the client library.',
       syntax: '<LIB-NAME libname | LIB-VER libver>',
-      run(session): void {
-        const { reply } = session;
-        const value = session.text(3, MOST_NAME_BYTES + 1);
-        const isName = session.isWord(2, 'lib-name');
-        if (!isName && !session.isWord(2, 'lib-ver'))
-          return reply.error(`ERR Unrecognized option '${session.text(2)}'`);
+      run(call): void {
+        const { reply } = call;
+        const value = call.text(3, MOST_NAME_BYTES + 1);
+        const isName = call.isWord(2, 'lib-name');
+        if (!isName && !call.isWord(2, 'lib-ver')) return reply.error(`ERR Unrecognized option '${call.text(2)}'`);
         if (!isClientName(value)) {
-          return reply.error(`ERR ${session.text(2)} cannot contain spaces, newlines or special characters.`);
+          return reply.error(`ERR ${call.text(2)} cannot contain spaces, newlines or special characters.`);
         }
-        if (isName) session.libraryName = value;
-        else session.libraryVersion = value;
+        if (isName) call.session.libraryName = value;
+        else call.session.libraryVersion = value;
         reply.ok();
       },
     },
@@ -127,11 +126,11 @@ export const client: Container = {
       since: '2.6.9',
       summary: 'Sets the name of the connection; an empty name removes it.',
       syntax: 'connection-name',
-      run(session): void {
-        const name = session.text(2, MOST_NAME_BYTES + 1);
-        if (!isClientName(name)) return session.reply.error(BAD_NAME);
-        session.name = name;
-        session.reply.ok();
+      run(call): void {
+        const name = call.text(2, MOST_NAME_BYTES + 1);
+        if (!isClientName(name)) return call.reply.error(BAD_NAME);
+        call.session.name = name;
+        call.reply.ok();
       },
     },
     unblock: {
@@ -140,13 +139,13 @@ export const client: Container = {
       summary: 'Returns 0: Torc has no blocking commands.',
       complexity: 'O(log N)',
       syntax: 'client-id:integer [TIMEOUT | ERROR]',
-      run(session): void {
-        const { args, reply } = session;
-        if (args.count > 4) return reply.error(badSubcommand(session, 'CLIENT'));
-        if (args.count === 4 && !session.isWord(3, 'timeout') && !session.isWord(3, 'error')) {
+      run(call): void {
+        const { args, reply } = call;
+        if (args.count > 4) return reply.error(badSubcommand(call.args, 'CLIENT'));
+        if (args.count === 4 && !call.isWord(3, 'timeout') && !call.isWord(3, 'error')) {
           return reply.error('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
         }
-        if (session.int64(2) === undefined) return reply.error(NOT_AN_INTEGER);
+        if (call.int64(2) === undefined) return reply.error(NOT_AN_INTEGER);
         reply.integer(0);
       },
     },
@@ -155,20 +154,20 @@ export const client: Container = {
       since: '6.2.0',
       summary: 'Resumes clients after CLIENT PAUSE.',
       complexity: 'O(N)',
-      run(session): void {
-        session.info.pauses.unpause();
-        session.reply.ok();
+      run(call): void {
+        call.server.pauses.unpause();
+        call.reply.ok();
       },
     },
   },
 };
 
-function connectionSwitch(field: 'noEvict' | 'noTouch', since: string, summary: string): Subcommand {
-  const run = (session: Session): void => {
-    const on = session.isWord(2, 'on');
-    if (!on && !session.isWord(2, 'off')) return session.reply.error(SYNTAX_ERROR);
-    session[field] = on;
-    session.reply.ok();
+function connectionSwitch(field: 'noEvict' | 'noTouch', since: string, summary: string): AdminSubcommand {
+  const run = (call: AdminCall): void => {
+    const on = call.isWord(2, 'on');
+    if (!on && !call.isWord(2, 'off')) return call.reply.error(SYNTAX_ERROR);
+    call.session[field] = on;
+    call.reply.ok();
   };
   return { flags: ['admin', 'noscript', 'loading', 'stale'], since, summary, syntax: '<ON | OFF>', run };
 }

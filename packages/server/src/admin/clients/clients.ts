@@ -1,10 +1,12 @@
 /** The description of clients in CLIENT LIST and CLIENT INFO, and their types for filters. */
-import { shown } from '../../acl/acl-file.ts';
 import { DEFAULT_USER } from '@torc/commands/acl/user';
+import type { Call } from '@torc/commands/call';
 import type { Session } from '@torc/commands/session';
+import { shown } from '../../acl/acl-file.ts';
 
 export interface ClientFacts {
   readonly session: Session;
+  readonly isMonitor: boolean;
   /** `address:port` of the client, and of the server as the client reached it. */
   readonly address: string;
   readonly localAddress: string;
@@ -15,6 +17,12 @@ export interface ClientFacts {
   readonly outputBytes: number;
   /** Bytes of replies that the client has not taken. */
   readonly unsentBytes: number;
+}
+
+export interface Clients {
+  client(id: number): ClientFacts | undefined;
+  /** Ends a connection at once. */
+  kill(id: number): void;
 }
 
 /** One line, with Redis's fields; those of what Torc has not are 0. */
@@ -29,7 +37,7 @@ export function clientLine(facts: ClientFacts): string {
     ['name', session.name],
     ['age', facts.ageSeconds],
     ['idle', facts.idleSeconds],
-    ['flags', clientFlags(session)],
+    ['flags', clientFlags(facts)],
     ['db', session.db],
     ['sub', 0],
     ['psub', 0],
@@ -46,7 +54,7 @@ export function clientLine(facts: ClientFacts): string {
     ['omem', unsentBytes],
     ['tot-mem', inputBytes + session.reply.bytes.length + unsentBytes],
     ['events', 'r'],
-    ['cmd', session.command === '' ? 'NULL' : session.command],
+    ['cmd', session.lastCommand === '' ? 'NULL' : session.lastCommand],
     ['user', shown(session.account?.name ?? DEFAULT_USER)],
     ['redir', -1],
     ['resp', session.reply.protocol],
@@ -56,8 +64,8 @@ export function clientLine(facts: ClientFacts): string {
   return fields.map(([name, value]) => `${name}=${value}`).join(' ');
 }
 
-function clientFlags(session: Session): string {
-  let flags = session.info.monitors.has(session) ? 'O' : '';
+function clientFlags({ isMonitor, session }: ClientFacts): string {
+  let flags = isMonitor ? 'O' : '';
   if (session.transaction?.isOpen === true) flags += 'x';
   if (session.closing) flags += 'c';
   if (session.noEvict) flags += 'e';
@@ -66,8 +74,8 @@ function clientFlags(session: Session): string {
 }
 
 /** Redis's types of clients; every client of Torc is a normal one. */
-export function clientType(session: Session, arg: number): 'normal' | 'other' | undefined {
-  if (session.isWord(arg, 'normal')) return 'normal';
+export function clientType(call: Call, arg: number): 'normal' | 'other' | undefined {
+  if (call.isWord(arg, 'normal')) return 'normal';
   const others = ['master', 'slave', 'replica', 'pubsub'];
-  return others.some((word) => session.isWord(arg, word)) ? 'other' : undefined;
+  return others.some((word) => call.isWord(arg, word)) ? 'other' : undefined;
 }

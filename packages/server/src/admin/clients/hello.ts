@@ -1,11 +1,9 @@
-/** HELLO and AUTH: the handshake. The reply to a wrong password is delayed, and the connection runs nothing meanwhile. */
+/** HELLO, AUTH and RESET. The reply to a wrong password is delayed, and the connection runs nothing meanwhile. */
 import { DEFAULT_USER } from '@torc/commands/acl/user';
+import { argText, SYNTAX_ERROR } from '@torc/commands/args';
 import { REDIS_VERSION } from '../info/info-sections.ts';
-import { isClientName, MOST_NAME_BYTES, BAD_NAME } from './client-name.ts';
-import { byteString } from '@torc/commands/args';
-import { SYNTAX_ERROR } from '@torc/commands/command';
-import type { Session } from '@torc/commands/session';
-import type { Row } from '@torc/commands/table/row';
+import type { AdminCall, AdminRow } from '../server-info.ts';
+import { BAD_NAME, isClientName, MOST_NAME_BYTES } from './client-name.ts';
 
 const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';
 const NOT_AUTHENTICATED =
@@ -21,60 +19,63 @@ interface Greeting {
   login: Login | undefined;
 }
 
-const hello: Row = {
+const hello: AdminRow = {
   name: 'hello',
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
   since: '6.0.0',
   comesAfterAll: true,
   summary: 'Picks RESP2 or RESP3, authenticates, and describes the server.',
   syntax: '[protover:integer [AUTH username password] [SETNAME clientname]]',
-  mayQueue: (session) => hasNoUsers(session) || helloLogin(session) === undefined,
-  begin: (session) => delayOf(session, helloLogin(session)),
-  run(session): void {
-    const { info, reply } = session;
-    const asked = parseHello(session);
+  isSecret: (_args, arg) => arg >= 2,
+  mayQueue: (call) => hasNoUsers(call) || helloLogin(call) === undefined,
+  begin: (call) => delayOf(call, helloLogin(call)),
+  run(call): void {
+    const { server, reply } = call;
+    const asked = parseHello(call);
     if (typeof asked === 'string') return reply.error(asked);
-    if (asked.login !== undefined && !info.access.logIn(session, ...asked.login)) return reply.error(WRONG_PASSWORD);
-    if (session.account === undefined) return reply.error(NOT_AUTHENTICATED);
-    session.name = asked.name;
+    if (asked.login !== undefined && !server.access.logIn(call.session, ...asked.login))
+      return reply.error(WRONG_PASSWORD);
+    if (call.session.account === undefined) return reply.error(NOT_AUTHENTICATED);
+    call.session.name = asked.name;
     reply.protocol = asked.protocol;
-    describe(session);
+    describe(call);
   },
 };
 
 /** A string is an error reply. */
-function parseHello(session: Session): Greeting | string {
-  const { args, name, reply } = session;
+function parseHello(call: AdminCall): Greeting | string {
+  const { args, reply } = call;
+  const { name } = call.session;
   const asked: Greeting = { protocol: reply.protocol, name, login: undefined };
   if (args.count > 1) {
-    const protocol = session.int64(1);
+    const protocol = call.int64(1);
     if (protocol === undefined) return 'ERR Protocol version is not an integer or out of range';
     if (protocol !== 2 && protocol !== 3) return 'NOPROTO unsupported protocol version';
     asked.protocol = protocol;
   }
   for (let at = 2; at < args.count; at += 1) {
     const left = args.count - at - 1;
-    if (session.isWord(at, 'auth') && left >= 2) {
-      asked.login = [byteString(args, at + 1), session.copy(at + 2)];
+    if (call.isWord(at, 'auth') && left >= 2) {
+      asked.login = [argText(args, at + 1), call.copy(at + 2)];
       at += 2;
-    } else if (session.isWord(at, 'setname') && left >= 1) {
-      asked.name = session.text(at + 1, MOST_NAME_BYTES + 1);
+    } else if (call.isWord(at, 'setname') && left >= 1) {
+      asked.name = call.text(at + 1, MOST_NAME_BYTES + 1);
       if (!isClientName(asked.name)) return BAD_NAME;
       at += 1;
     } else {
-      return `ERR Syntax error in HELLO option '${session.text(at)}'`;
+      return `ERR Syntax error in HELLO option '${call.text(at)}'`;
     }
   }
   return asked;
 }
 
-function helloLogin(session: Session): Login | undefined {
-  const asked = parseHello(session);
+function helloLogin(call: AdminCall): Login | undefined {
+  const asked = parseHello(call);
   return typeof asked === 'string' ? undefined : asked.login;
 }
 
-function describe({ reply, id, host }: Session): void {
-  const mode = host === undefined ? 'standalone' : 'cluster';
+function describe({ reply, ringHost, session: { id } }: AdminCall): void {
+  const mode = ringHost === undefined ? 'standalone' : 'cluster';
   reply.value({
     server: 'redis',
     version: REDIS_VERSION,
@@ -86,7 +87,7 @@ function describe({ reply, id, host }: Session): void {
   });
 }
 
-const auth: Row = {
+const auth: AdminRow = {
   name: 'auth',
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
   since: '1.0.0',
@@ -94,35 +95,58 @@ const auth: Row = {
   summary: 'Authenticates the connection as a user; without a name, as `default`.',
   complexity: 'O(N)',
   syntax: '[username] password',
+  isSecret: (_args, arg) => arg >= 1,
   mayQueue: hasNoUsers,
-  begin(session) {
-    const login = parseAuth(session);
-    return typeof login === 'string' ? undefined : delayOf(session, login);
+  begin(call) {
+    const login = parseAuth(call);
+    return typeof login === 'string' ? undefined : delayOf(call, login);
   },
-  run(session): void {
-    const { info, reply } = session;
-    const login = parseAuth(session);
+  run(call): void {
+    const { server, reply } = call;
+    const login = parseAuth(call);
     if (typeof login === 'string') reply.error(login);
-    else if (info.access.logIn(session, ...login)) reply.ok();
+    else if (server.access.logIn(call.session, ...login)) reply.ok();
     else reply.error(WRONG_PASSWORD);
   },
 };
 
 /** A string is an error reply. */
-function parseAuth(session: Session): Login | string {
-  const { args, info } = session;
+function parseAuth(call: AdminCall): Login | string {
+  const { args, server } = call;
   if (args.count > 3) return SYNTAX_ERROR;
-  if (args.count === 3) return [byteString(args, 1), session.copy(2)];
-  return info.access.users.default.user.isNopass ? NO_PASSWORD_SET : [DEFAULT_USER, session.copy(1)];
+  if (args.count === 3) return [argText(args, 1), call.copy(2)];
+  return server.access.users.default.user.isNopass ? NO_PASSWORD_SET : [DEFAULT_USER, call.copy(1)];
 }
 
-function delayOf(session: Session, login: Login | undefined): Promise<void> | undefined {
-  return login && session.info.access.delayOf(session, ...login);
+function delayOf(call: AdminCall, login: Login | undefined): Promise<void> | undefined {
+  return login && call.server.access.delayOf(call.session, ...login);
 }
 
 /** EXEC waits for no delay: where there are passwords, a transaction could try thousands at once. */
-function hasNoUsers({ info }: Session): boolean {
-  return info.access.users.isUnused;
+function hasNoUsers({ server }: AdminCall): boolean {
+  return server.access.users.isUnused;
 }
 
-export const HELLO_ROWS: readonly Row[] = [hello, auth];
+const reset: AdminRow = {
+  name: 'reset',
+  flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
+  since: '6.2.0',
+  summary: 'Resets the connection: transaction, user, bucket, protocol, name.',
+  skipsQueue: true,
+  comesAfterAll: true,
+  run({ reply, server, session }): void {
+    session.transaction = undefined;
+    server.access.begin(session);
+    server.monitors.remove(session);
+    session.db = 0;
+    session.name = '';
+    session.noEvict = false;
+    session.noTouch = false;
+    session.readsCopies = false;
+    session.replies = 'on';
+    reply.protocol = 2;
+    reply.status('RESET');
+  },
+};
+
+export const HELLO_ROWS: readonly AdminRow[] = [hello, auth, reset];

@@ -3,13 +3,13 @@
  * `led-slots.ts` chooses the masters.
  */
 import { isIP } from 'node:net';
-import type { SlotRange } from '@torc/node/admin/ring-api';
-import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
+import type { Render } from '@torc/commands/render';
 import { servedSlots, slotsOf } from '@torc/commands/routing/slot-map';
 import type { Session } from '@torc/commands/session';
-import { isNodeRedis } from '../../resp/ring/departure.ts';
-import type { Render } from '../../resp/ring/parked-replies.ts';
+import type { SlotRange } from '@torc/node/admin/ring-api';
+import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { redisNodeId, type RingHost } from '../ring-host.ts';
+import { isNodeRedis } from './client-view.ts';
 
 const SLOTS = 16384;
 
@@ -19,7 +19,7 @@ const SLOTS = 16384;
  * node-redis gets the masters alone: each node here is the master of some slots and a replica of others, and from
  * version 6 on node-redis with `useReplicas` opens a node's connection anew for each change of role, and never connects.
  */
-export function slotsReply(host: RingHost, db: number, session: Pick<Session, 'libraryName'>): Render {
+export function slotsReply(host: RingHost, db: number, session: Session): Render {
   const live = slotsOf(host, db).map((range) => ({
     ...range,
     replicas: range.replicas.filter((actor, at) => at === 0 || !host.ring.isDown(actor)),

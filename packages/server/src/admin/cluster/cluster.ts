@@ -1,12 +1,12 @@
 /** CLUSTER: where keys live, in the words of Redis Cluster. A lone node has all slots. */
 import { positionOf, slotOf } from '@torc/base/position';
-import { loneAddressFor, loneTlsPort, ringFor } from './client-view.ts';
-import { infoText, nodesText, shardsReply, slotsReply, shardNode } from './cluster-view.ts';
 import { redisNodeId } from '../ring-host.ts';
-import type { Container } from '@torc/commands/table/row';
+import type { AdminContainer } from '../server-info.ts';
+import { loneAddressFor, loneTlsPort, ringFor } from './client-view.ts';
+import { infoText, nodesText, shardNode, shardsReply, slotsReply } from './cluster-view.ts';
 import { clusterCountkeysinslot, clusterGetkeysinslot } from './slot-keys.ts';
 
-export const cluster: Container = {
+export const cluster: AdminContainer = {
   name: 'cluster',
   since: '3.0.0',
   summary: 'Describes the ring in the terms of Redis Cluster.',
@@ -19,12 +19,12 @@ export const cluster: Container = {
     info: {
       tips: ['nondeterministic_output'],
       summary: 'Returns the state of the cluster.',
-      run(session): void {
+      run(call): void {
         // Tools take a node for a member of a cluster by this, and look for the others. Clients ask CLUSTER SLOTS.
-        session.reply.error('ERR This instance has cluster support disabled');
+        call.reply.error('ERR This instance has cluster support disabled');
       },
-      onRing(session, _ring, host) {
-        const lines = infoText(host, session.db);
+      onRing(call, _ring, host) {
+        const lines = infoText(host, call.db);
         return Promise.resolve((reply) => reply.verbatim(lines));
       },
     },
@@ -32,15 +32,15 @@ export const cluster: Container = {
       summary: 'Returns the slot of a key.',
       complexity: 'O(N)',
       syntax: 'key',
-      run(session): void {
-        const { args, reply } = session;
+      run(call): void {
+        const { args, reply } = call;
         reply.integer(slotOf(positionOf(args.bytes, args.starts[2] as number, args.ends[2] as number)));
       },
     },
     myid: {
       summary: 'Returns the ID of this node; a lone node has a new one after each start.',
-      run(session): void {
-        session.reply.text(session.info.runId);
+      run(call): void {
+        call.reply.text(call.server.runId);
       },
       onRing(_session, ring) {
         const id = redisNodeId(ring, ring.nameOf(ring.actor));
@@ -51,13 +51,13 @@ export const cluster: Container = {
       tips: ['nondeterministic_output'],
       summary: 'Returns the nodes, a line each.',
       complexity: 'O(N)',
-      run(session): void {
-        const { host, port } = loneAddressFor(session);
-        const { runId } = session.info;
-        session.reply.verbatim(`${runId} ${host}:${port}@${port} myself,master - 0 0 1 connected 0-16383\n`);
+      run(call): void {
+        const { host, port } = loneAddressFor(call);
+        const { runId } = call.server;
+        call.reply.verbatim(`${runId} ${host}:${port}@${port} myself,master - 0 0 1 connected 0-16383\n`);
       },
-      onRing(session, _ring, host) {
-        const lines = nodesText(ringFor(session, host), session.db);
+      onRing(call, _ring, host) {
+        const lines = nodesText(ringFor(call, host), call.db);
         return Promise.resolve((reply) => reply.verbatim(lines));
       },
     },
@@ -66,25 +66,25 @@ export const cluster: Container = {
       since: '7.0.0',
       summary: 'Returns the shards with their slots and nodes.',
       complexity: 'O(N)',
-      run(session): void {
-        const { host, port } = loneAddressFor(session);
-        const node = shardNode([host, port, session.info.runId], 'master', 'online', loneTlsPort(session.info));
-        session.reply.value([{ slots: [0, 16383], nodes: [node] }]);
+      run(call): void {
+        const { host, port } = loneAddressFor(call);
+        const node = shardNode([host, port, call.server.runId], 'master', 'online', loneTlsPort(call.server));
+        call.reply.value([{ slots: [0, 16383], nodes: [node] }]);
       },
-      onRing(session, _ring, host) {
-        return Promise.resolve(shardsReply(ringFor(session, host), session.db));
+      onRing(call, _ring, host) {
+        return Promise.resolve(shardsReply(ringFor(call, host), call.db));
       },
     },
     slots: {
       tips: ['nondeterministic_output'],
       summary: 'Returns the ranges of slots with their nodes.',
       complexity: 'O(N)',
-      run(session): void {
-        const { host, port } = loneAddressFor(session);
-        session.reply.value([[0, 16383, [host, port, session.info.runId, {}]]]);
+      run(call): void {
+        const { host, port } = loneAddressFor(call);
+        call.reply.value([[0, 16383, [host, port, call.server.runId, {}]]]);
       },
-      onRing(session, _ring, host) {
-        return Promise.resolve(slotsReply(ringFor(session, host), session.db, session));
+      onRing(call, _ring, host) {
+        return Promise.resolve(slotsReply(ringFor(call, host), call.db, call.session));
       },
     },
   },

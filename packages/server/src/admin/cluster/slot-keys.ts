@@ -1,19 +1,19 @@
 /** The keys of one slot, for CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT: they stand together, since the slot is on top. */
 import { SLOT_COUNT } from '@torc/base/position';
-import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
-import { NOT_AN_INTEGER } from '@torc/commands/command';
+import { NOT_AN_INTEGER } from '@torc/commands/args';
+import type { Call } from '@torc/commands/call';
+import { deferred, eachKey } from '@torc/commands/keys/walk';
+import { answerError, type Render } from '@torc/commands/render';
 import { POSITIONS_PER_SLOT } from '@torc/commands/routing/slot-map';
 import type { Subcommand } from '@torc/commands/table/row';
 import { clampToSafe, type Int64 } from '@torc/commands/values/int64';
-import { answerError } from '@torc/commands/render';
-import type { Render } from '../../resp/ring/parked-replies.ts';
-import type { Session } from '@torc/commands/session';
-import { deferred, eachKey } from '@torc/commands/keys/walk';
+import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 
 export const clusterCountkeysinslot: Subcommand = {
   summary: 'Counts the keys of a slot.',
   syntax: 'slot:integer',
-  ...deferred((session) => keysOfSlot(session, MOST_KEYS, 'ERR Invalid slot', (keys) => keys.length)),
+  databases: (_args, db) => [db],
+  ...deferred((call) => keysOfSlot(call, MOST_KEYS, 'ERR Invalid slot', (keys) => keys.length)),
 };
 
 export const clusterGetkeysinslot: Subcommand = {
@@ -21,7 +21,8 @@ export const clusterGetkeysinslot: Subcommand = {
   summary: 'Returns keys of a slot.',
   complexity: 'O(log(N))',
   syntax: 'slot:integer count:integer',
-  ...deferred((session) => keysOfSlot(session, session.int64(3), 'ERR Invalid slot or number of keys', (keys) => keys)),
+  databases: (_args, db) => [db],
+  ...deferred((call) => keysOfSlot(call, call.int64(3), 'ERR Invalid slot or number of keys', (keys) => keys)),
 };
 
 /** No answer has more keys, nor is made of more bytes of them. */
@@ -30,19 +31,19 @@ const MOST_BYTES: number = 64 * 1024 * 1024;
 
 /** Collects at most `most` keys of the slot that argument 2 names. */
 async function keysOfSlot(
-  session: Session,
+  call: Call,
   most: Int64 | undefined,
   outOfRange: string,
   replyOf: (keys: Uint8Array[]) => ReplyValue,
 ): Promise<Render> {
-  const slot = session.int64(2);
+  const slot = call.int64(2);
   if (slot === undefined || most === undefined) return answerError(NOT_AN_INTEGER);
   if (slot < 0 || slot >= SLOT_COUNT || most < 0) return answerError(outOfRange);
   const from = clampToSafe(slot) * POSITIONS_PER_SLOT;
   const wanted = Math.min(MOST_KEYS, clampToSafe(most));
   const found: Uint8Array[] = [];
   let foundBytes = 0;
-  const failed = await eachKey(session, { from, to: from + POSITIONS_PER_SLOT - 1 }, (bytes, start, end) => {
+  const failed = await eachKey(call, { from, to: from + POSITIONS_PER_SLOT - 1 }, (bytes, start, end) => {
     if (wanted > 0) found.push(bytes.slice(start, end));
     foundBytes += end - start;
     return found.length >= wanted || foundBytes >= MOST_BYTES;

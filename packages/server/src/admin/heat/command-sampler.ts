@@ -7,10 +7,10 @@
  */
 import { randomFrom } from '@torc/base/draws/random';
 import type { Clock } from '@torc/base/ports/clock';
-import { HeatMeter } from '@torc/node/balancing/heat-meter';
 import type { CommandArgs } from '@torc/commands/args';
+import type { Call } from '@torc/commands/call';
 import type { Command } from '@torc/commands/command';
-import type { Session } from '@torc/commands/session';
+import { HeatMeter } from '@torc/node/balancing/heat-meter';
 import type { KeyTracking } from './key-tracking.ts';
 import { sampledKeys } from './sampled-keys.ts';
 
@@ -49,24 +49,23 @@ export class CommandSampler {
     this.meter = new HeatMeter(this.#sampledMs);
   }
 
-  /** The session's arguments are those of the command. */
-  take(command: Command, session: Session): SampleEnd {
+  take(command: Command, call: Call): SampleEnd {
     const tracking = this.tracking?.isActive === true ? this.tracking : undefined;
     const nowMs = this.clock.monotonicMs();
-    const { keys, stride } = sampledKeys(command, session, this.#random());
+    const { keys, stride } = sampledKeys(command, call, this.#random());
     this.#left -= this.gap;
     const weight = this.#left > 0 ? 0 : this.#nextGap(nowMs);
     this.gap = tracking === undefined ? this.#left : 1;
     const isHeat = weight > 0 && keys.length > 0;
     if (isHeat) this.meter.add(keys, weight, weight * stride, nowMs);
-    const askedMs = session.lastInputMs;
-    const inputBytes = tracking === undefined ? 0 : wireBytes(session.args);
+    const askedMs = call.session.lastInputMs;
+    const inputBytes = tracking === undefined ? 0 : wireBytes(call.args);
     return (tookUs, replyBytes, batch) => {
       // The replies inside that of an EXEC which ran here were counted with their commands.
-      const bytes = inputBytes + (command.name === 'exec' && keys.length === 0 ? 0 : replyBytes);
+      const bytes = inputBytes + (command.runsQueue === true && keys.length === 0 ? 0 : replyBytes);
       tracking?.add(keys, tookUs, bytes, this.#random());
       if (!isHeat) return;
-      if (batch <= session.node.agreedBatch) this.#answered(askedMs);
+      if (batch <= call.node.agreedBatch) this.#answered(askedMs);
       else if (this.#uncommitted.length < MOST_UNCOMMITTED) this.#uncommitted.push({ batch, askedMs });
     };
   }

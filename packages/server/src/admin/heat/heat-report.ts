@@ -1,7 +1,7 @@
 /** The answer to TORC.HOT. The names of the fields are published. */
 import { positionOf } from '@torc/base/position';
 import { partitionHeat } from '@torc/node/balancing/partition-heat';
-import type { Session } from '@torc/commands/session';
+import type { AdminCall } from '../server-info.ts';
 import { shownKey } from './sampled-keys.ts';
 
 /** Of the commands that clients have sent to one node in the last seconds. All figures are a second. */
@@ -26,9 +26,9 @@ export interface HeatReport {
   }[];
 }
 
-export function heatReport(session: Session): HeatReport {
-  const { host, info } = session;
-  const { clock, meter } = info.stats.sampler;
+export function heatReport(call: AdminCall): HeatReport {
+  const { ringHost: host, server } = call;
+  const { clock, meter } = server.stats.sampler;
   const nowMs = clock.monotonicMs();
   const partitions = host === undefined ? [] : partitionHeat(meter.slots(nowMs), host.leaders);
   return {
@@ -41,7 +41,7 @@ export function heatReport(session: Session): HeatReport {
       steeredTo: host?.ring.steeredTo(partition),
     })),
     keys: meter.keys(nowMs).flatMap(({ name, perSecond }) => {
-      const shown = shownKey(name, session);
+      const shown = shownKey(name, call);
       if (shown === undefined) return [];
       const { db, key } = shown;
       const partition = host?.leaders.partitionAt(db, positionOf(key, 0, key.length));

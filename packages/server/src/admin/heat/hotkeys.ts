@@ -1,9 +1,8 @@
 /** HOTKEYS, as Redis 8.6 documents it: the keys that cost this node's clients the most time or bytes, between a start and a stop. */
 import { SLOT_COUNT } from '@torc/base/position';
-import { SYNTAX_ERROR } from '@torc/commands/command';
+import { SYNTAX_ERROR } from '@torc/commands/args';
+import type { AdminCall, AdminContainer } from '../server-info.ts';
 import { KeyTracking, type TrackingOptions } from './key-tracking.ts';
-import type { Session } from '@torc/commands/session';
-import type { Container } from '@torc/commands/table/row';
 
 /** Published in `docs/operating/limits.md`. */
 const NUMBERS = [
@@ -17,7 +16,7 @@ const DEFAULTS = { count: 10, durationSeconds: 0, sampleRatio: 1, slots: undefin
 const RUNS = 'ERR hot keys are being tracked: send HOTKEYS STOP first';
 const METRICS = 'ERR METRICS comes first, with 1 or 2 and then as many of CPU and NET';
 
-export const hotkeys: Container = {
+export const hotkeys: AdminContainer = {
   name: 'hotkeys',
   since: '8.6.0',
   summary: 'Tracks the keys that take the most time or bytes.',
@@ -28,20 +27,20 @@ export const hotkeys: Container = {
       summary: "Begins to track the keys of this node's clients.",
       syntax:
         'METRICS {count:integer [CPU] [NET]} [COUNT k:integer] [DURATION seconds:integer] [SAMPLE ratio:integer] [SLOTS {count:integer slot:integer...}]',
-      run(session): void {
-        const { info, reply } = session;
-        const { sampler } = info.stats;
-        const options = sampler.tracking?.isActive === true ? RUNS : optionsOf(session);
+      run(call): void {
+        const { server, reply } = call;
+        const { sampler } = server.stats;
+        const options = sampler.tracking?.isActive === true ? RUNS : optionsOf(call);
         if (typeof options === 'string') return reply.error(options);
-        sampler.tracking = new KeyTracking(options, sampler.clock, info);
-        info.stats.sampleNext();
+        sampler.tracking = new KeyTracking(options, sampler.clock, server);
+        server.stats.sampleNext();
         reply.ok();
       },
     },
     stop: {
       summary: 'Ends the tracking, and keeps its results.',
-      run({ info, reply }): void {
-        const { tracking } = info.stats.sampler;
+      run({ server, reply }): void {
+        const { tracking } = server.stats.sampler;
         if (tracking?.isActive !== true) return reply.error('ERR hot keys are not being tracked');
         tracking.stop();
         reply.ok();
@@ -51,16 +50,16 @@ export const hotkeys: Container = {
       tips: ['nondeterministic_output'],
       summary: 'Returns the results of the present or the last tracking.',
       complexity: 'O(K) with K keys in the sketch',
-      run(session): void {
-        const { tracking } = session.info.stats.sampler;
-        session.reply.value(tracking === undefined ? null : [tracking.report(session)]);
+      run(call): void {
+        const { tracking } = call.server.stats.sampler;
+        call.reply.value(tracking === undefined ? null : [tracking.report(call)]);
       },
     },
     reset: {
       summary: 'Drops the results of a tracking that has ended.',
-      run({ info, reply }): void {
-        if (info.stats.sampler.tracking?.isActive === true) return reply.error(RUNS);
-        info.stats.sampler.tracking = undefined;
+      run({ server, reply }): void {
+        if (server.stats.sampler.tracking?.isActive === true) return reply.error(RUNS);
+        server.stats.sampler.tracking = undefined;
         reply.ok();
       },
     },
@@ -68,24 +67,24 @@ export const hotkeys: Container = {
 };
 
 /** Or the error reply. */
-function optionsOf(session: Session): TrackingOptions | string {
-  const { count } = session.args;
-  const metrics = session.isWord(2, 'metrics') ? session.integer(3) : undefined;
+function optionsOf(call: AdminCall): TrackingOptions | string {
+  const { count } = call.args;
+  const metrics = call.isWord(2, 'metrics') ? call.integer(3) : undefined;
   if ((metrics !== 1 && metrics !== 2) || count < 4 + metrics) return METRICS;
-  const names = (word: string): boolean => session.isWord(4, word) || session.isWord(3 + metrics, word);
+  const names = (word: string): boolean => call.isWord(4, word) || call.isWord(3 + metrics, word);
   let options: TrackingOptions = { ...DEFAULTS, tracksCpu: names('cpu'), tracksNet: names('net') };
   if (Number(options.tracksCpu) + Number(options.tracksNet) !== metrics) return METRICS;
   for (let at = 4 + metrics; at < count; at += 2) {
     if (at + 1 === count) return SYNTAX_ERROR;
-    const number = NUMBERS.find(({ word }) => session.isWord(at, word));
+    const number = NUMBERS.find(({ word }) => call.isWord(at, word));
     if (number !== undefined) {
       const { word, option, least, most } = number;
-      const value = session.integer(at + 1) ?? -1;
+      const value = call.integer(at + 1) ?? -1;
       if (value < least || value > most) return `ERR ${word.toUpperCase()} is a number from ${least} to ${most}`;
       options = { ...options, [option]: value };
       continue;
     }
-    const slots = session.isWord(at, 'slots') && options.slots === undefined ? slotsAt(session, at + 1) : SYNTAX_ERROR;
+    const slots = call.isWord(at, 'slots') && options.slots === undefined ? slotsAt(call, at + 1) : SYNTAX_ERROR;
     if (typeof slots === 'string') return slots;
     options = { ...options, slots };
     at += slots.size;
@@ -94,13 +93,13 @@ function optionsOf(session: Session): TrackingOptions | string {
 }
 
 /** `at`: the argument that says how many follow. */
-function slotsAt(session: Session, at: number): ReadonlySet<number> | string {
-  if (session.host === undefined) return 'ERR SLOTS is for members of a ring, and this node is alone';
-  const count = session.integer(at) ?? 0;
-  if (count < 1 || at + count >= session.args.count) return 'ERR SLOTS takes a count, and then as many slots';
+function slotsAt(call: AdminCall, at: number): ReadonlySet<number> | string {
+  if (call.ringHost === undefined) return 'ERR SLOTS is for members of a ring, and this node is alone';
+  const count = call.integer(at) ?? 0;
+  if (count < 1 || at + count >= call.args.count) return 'ERR SLOTS takes a count, and then as many slots';
   const slots = new Set<number>();
   for (let arg = at + 1; arg <= at + count; arg += 1) {
-    const slot = session.integer(arg) ?? -1;
+    const slot = call.integer(arg) ?? -1;
     if (slot < 0 || slot >= SLOT_COUNT) return `ERR a slot is a number from 0 to ${SLOT_COUNT - 1}`;
     if (slots.has(slot)) return `ERR slot ${slot} is named twice`;
     slots.add(slot);

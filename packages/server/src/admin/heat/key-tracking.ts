@@ -1,10 +1,9 @@
 /** One session of HOTKEYS: the time and the bytes of commands, by key, and its report with the fields of Redis 8.6. */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import { SLOT_COUNT } from '@torc/base/position';
+import type { Call } from '@torc/commands/call';
 import { heaviest, HeavyHitters, type SampledKey } from '@torc/node/balancing/heat-meter';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
-import type { ServerInfo } from '../server-info.ts';
-import type { Session } from '@torc/commands/session';
 import { shownKey } from './sampled-keys.ts';
 
 /** Published in `docs/operating/limits.md`. */
@@ -39,10 +38,16 @@ class Cost {
   }
 }
 
+/** The totals with which the keys' shares are compared. */
+interface ServerLoad {
+  readonly traffic: { readonly inputBytes: number; readonly outputBytes: number };
+  cpuSeconds(): { readonly user: number; readonly system: number };
+}
+
 export class KeyTracking {
   readonly #options: TrackingOptions;
   readonly #clock: Clock;
-  readonly #info: ServerInfo;
+  readonly #info: ServerLoad;
   readonly #byCpu = new HeavyHitters(SKETCH_KEYS);
   readonly #byNet = new HeavyHitters(SKETCH_KEYS);
   readonly #costs = { all: new Cost(), selected: new Cost(), sampled: new Cost() };
@@ -51,7 +56,7 @@ export class KeyTracking {
   readonly #timer: Timer | undefined;
   #ended: Reading | undefined;
 
-  constructor(options: TrackingOptions, clock: Clock, info: ServerInfo) {
+  constructor(options: TrackingOptions, clock: Clock, info: ServerLoad) {
     this.#options = options;
     this.#clock = clock;
     this.#info = info;
@@ -86,7 +91,7 @@ export class KeyTracking {
   }
 
   /** With the keys that the session's user may read. */
-  report(session: Session): ReplyValue {
+  report(call: Call): ReplyValue {
     const { sampleRatio, slots, tracksCpu, tracksNet } = this.#options;
     const { all, selected, sampled } = this.#costs;
     const [began, ended] = [this.#began, this.#ended ?? this.#read()];
@@ -108,15 +113,15 @@ export class KeyTracking {
       'total-cpu-time-sys-ms': only(tracksCpu, ended.systemMs - began.systemMs),
       // CONFIG RESETSTAT may have come between.
       'total-net-bytes': only(tracksNet, Math.max(0, ended.netBytes - began.netBytes)),
-      'by-cpu-time-us': tracksCpu ? this.#list(this.#byCpu, session) : undefined,
-      'by-net-bytes': tracksNet ? this.#list(this.#byNet, session) : undefined,
+      'by-cpu-time-us': tracksCpu ? this.#list(this.#byCpu, call) : undefined,
+      'by-net-bytes': tracksNet ? this.#list(this.#byNet, call) : undefined,
     };
   }
 
   /** The reply has no place for a database, so equal keys of several databases are one. */
-  #list(sketch: HeavyHitters, session: Session): ReplyValue[] {
+  #list(sketch: HeavyHitters, call: Call): ReplyValue[] {
     const shown = [...sketch].flatMap(({ item, weight }) => {
-      const key = shownKey(item, session)?.key;
+      const key = shownKey(item, call)?.key;
       return key === undefined ? [] : [{ item: key.toString('latin1'), weight }];
     });
     const top = heaviest(shown, this.#options.count);

@@ -4,10 +4,9 @@
  */
 import { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Clock } from '@torc/base/ports/clock';
+import type { Call, CallObserver } from '@torc/commands/call';
 import type { Command } from '@torc/commands/command';
-import type { CommandArgs } from '@torc/commands/args';
 import { CommandSampler, type SampleEnd } from '../heat/command-sampler.ts';
-import type { Session } from '@torc/commands/session';
 import { LatencyEvents } from './latency-events.ts';
 import { SlowLog, withoutSecrets } from './slow-log.ts';
 
@@ -30,14 +29,9 @@ export class CommandCounts extends DurationHistogram {
   rejected = 0;
 }
 
-/** The client that ran a command, for the slow log. */
-export interface Caller {
-  readonly args: CommandArgs;
-  readonly name: string;
-  address(): string;
-}
+type Caller = Pick<Call, 'args' | 'session'>;
 
-export class CommandStats {
+export class CommandStats implements CallObserver {
   readonly slowLog: SlowLog = new SlowLog();
   readonly latency: LatencyEvents = new LatencyEvents();
   readonly sampler: CommandSampler;
@@ -80,11 +74,6 @@ export class CommandStats {
     this.keyspaceMisses = 0;
   }
 
-  countLookup(isHit: boolean): void {
-    if (isHit) this.keyspaceHits += 1;
-    else this.keyspaceMisses += 1;
-  }
-
   /** The time of the next command begins: now, in ms of the monotonic clock. */
   mark(): number {
     if (this.#unsettled > 0) this.#settle();
@@ -97,13 +86,14 @@ export class CommandStats {
     if (this.#unsettled > 0) this.#settle();
   }
 
-  /** A command has run; its reply begins at `begin`. */
-  ran(command: Command, reply: Uint8Array, begin: number, end: number, session: Session): void {
+  ran(command: Command, call: Call): void {
+    const { replyBegin: begin } = call;
+    const { bytes: reply, end } = call.reply;
     if (command !== this.#lastCommand) {
       if (this.#unsettled > 0) this.#settle();
       this.#lastCommand = command;
       this.#last = this.#of(command);
-      this.#isQuick = command.flags.includes('fast') || command.name === 'set';
+      this.#isQuick = command.isQuick;
     }
     const counts = this.#last;
     counts.calls += 1;
@@ -115,17 +105,17 @@ export class CommandStats {
     this.#untilSample -= 1;
     if (this.#unsettled < SHARED_CALLS && this.#untilSample > 0 && this.#mayShare()) return;
     const tookUs = this.#settle();
-    this.#note(command, tookUs, session);
+    this.#note(command, tookUs, call);
     if (this.#untilSample > 0) return;
-    this.#sample(command, session)(tookUs, end - begin, session.waitBatch);
+    this.#sample(command, call)(tookUs, end - begin, call.waitBatch);
     // The time of a sample is not that of the next command.
     this.#markMs = this.#nowMs();
   }
 
   /** A command leaves for the ring. If it is a sample, the result is to be called with its reply. */
-  leaves(command: Command, session: Session): SampleEnd | undefined {
+  leaves(command: Command, call: Call): SampleEnd | undefined {
     this.#untilSample -= 1;
-    return this.#untilSample > 0 ? undefined : this.#sample(command, session);
+    return this.#untilSample > 0 ? undefined : this.#sample(command, call);
   }
 
   /** The sampler has changed its mind about the gap. */
@@ -133,8 +123,8 @@ export class CommandStats {
     this.#untilSample = 1;
   }
 
-  #sample(command: Command, session: Session): SampleEnd {
-    const end = this.sampler.take(command, session);
+  #sample(command: Command, call: Call): SampleEnd {
+    const end = this.sampler.take(command, call);
     this.#untilSample = this.sampler.gap;
     return end;
   }
@@ -142,11 +132,11 @@ export class CommandStats {
   /** Keeps what took long. */
   #note(command: Command, tookUs: number, caller: Caller): void {
     if (tookUs >= this.slowLog.thresholdUs && this.slowLog.thresholdUs >= 0 && !isSilent(command)) {
-      const { args, name } = caller;
+      const { args, session } = caller;
       this.slowLog.add({
         args: withoutSecrets(command, args),
-        name,
-        address: caller.address(),
+        name: session.name,
+        address: session.address(),
         tookUs,
         wallMs: this.#wallMs(),
       });
@@ -194,14 +184,14 @@ export class CommandStats {
   }
 
   /** A command was refused before it ran. */
-  rejected(command: Command | undefined, reply: Uint8Array, begin: number): void {
+  rejected(command: Command | undefined, call: Call): void {
     if (command !== undefined) this.#of(command).rejected += 1;
-    this.#countError(reply, begin);
+    this.#countError(call.reply.bytes, call.replyBegin);
   }
 
   /** So many calls were refused because they had waited for too long. */
   overloaded(command: Command, calls: number): void {
-    const code = command.name === 'exec' ? 'EXECABORT' : 'OVERLOADED';
+    const code = command.runsQueue === true ? 'EXECABORT' : 'OVERLOADED';
     this.#of(command).rejected += calls;
     this.#errors.set(code, (this.#errors.get(code) ?? 0) + calls);
   }

@@ -1,8 +1,8 @@
 /** INFO [section …]: what the server says of itself, under the names that Redis gives. */
+import type { AdminRow } from '../server-info.ts';
 import { infoSections } from './info-sections.ts';
-import type { Row } from '@torc/commands/table/row';
 
-export const info: Row = {
+export const info: AdminRow = {
   name: 'info',
   flags: ['loading', 'stale'],
   categories: ['dangerous'],
@@ -10,10 +10,11 @@ export const info: Row = {
   since: '1.0.0',
   summary: 'Returns information and statistics, by section.',
   syntax: '[section ...]',
-  run(session): void {
+  readsEngine: true,
+  run(call): void {
     const asked: string[] = [];
-    for (let at = 1; at < session.args.count; at += 1) asked.push(session.text(at).toLowerCase());
-    const sections = infoSections(session.node, session.info, session.host).filter(({ title, isExtra }) => {
+    for (let at = 1; at < call.args.count; at += 1) asked.push(call.text(at).toLowerCase());
+    const sections = infoSections(call.node, call.server, call.ringHost).filter(({ title, isExtra }) => {
       if (asked.includes('all') || asked.includes('everything')) return true;
       if (isExtra !== true && (asked.length === 0 || asked.includes('default'))) return true;
       return asked.includes(title.toLowerCase());
@@ -22,6 +23,6 @@ export const info: Row = {
       const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
       return `# ${title}\r\n${lines.join('')}`;
     });
-    session.reply.verbatim(texts.join('\r\n'));
+    call.reply.verbatim(texts.join('\r\n'));
   },
 };

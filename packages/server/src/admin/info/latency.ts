@@ -1,7 +1,7 @@
 /** LATENCY: spikes and histograms of delays. */
-import type { Container } from '@torc/commands/table/row';
+import type { AdminContainer } from '../server-info.ts';
 
-export const latency: Container = {
+export const latency: AdminContainer = {
   name: 'latency',
   since: '2.8.13',
   summary: 'Inspects latency.',
@@ -13,19 +13,17 @@ export const latency: Container = {
   subcommands: {
     doctor: {
       summary: 'Summarizes the spikes that the latency monitor has recorded.',
-      run(session): void {
-        const { series, thresholdMs } = session.info.stats.latency;
+      run(call): void {
+        const { series, thresholdMs } = call.server.stats.latency;
         if (thresholdMs === 0) {
-          return session.reply.verbatim(
+          return call.reply.verbatim(
             'The latency monitor is off: CONFIG SET latency-monitor-threshold <milliseconds> turns it on.\n',
           );
         }
         const lines = [...series].map(
           ([event, { samples, worstMs }]) => `${event}: ${samples.length} spikes kept, the worst ${worstMs} ms.\n`,
         );
-        session.reply.verbatim(
-          lines.length === 0 ? `No spike of ${thresholdMs} ms or more was seen.\n` : lines.join(''),
-        );
+        call.reply.verbatim(lines.length === 0 ? `No spike of ${thresholdMs} ms or more was seen.\n` : lines.join(''));
       },
     },
     histogram: {
@@ -33,11 +31,11 @@ export const latency: Container = {
       summary: 'Returns latency histograms of commands.',
       complexity: 'O(N)',
       syntax: '[command ...]',
-      run(session): void {
-        const { args, info, reply } = session;
+      run(call): void {
+        const { args, server, reply } = call;
         const asked = new Set<string>();
-        for (let at = 2; at < args.count; at += 1) asked.add(session.text(at).toLowerCase());
-        const rows = [...info.stats.counts].filter(
+        for (let at = 2; at < args.count; at += 1) asked.add(call.text(at).toLowerCase());
+        const rows = [...server.stats.counts].filter(
           ([{ name }, { calls }]) =>
             calls > 0 && (asked.size === 0 || asked.has(name) || asked.has(name.split('|', 1)[0] ?? '')),
         );
@@ -51,16 +49,16 @@ export const latency: Container = {
     history: {
       summary: 'Returns the spikes of an event.',
       syntax: 'event',
-      run(session): void {
-        const samples = session.info.stats.latency.series.get(session.text(2))?.samples ?? [];
-        session.reply.value(samples.map(({ wallSeconds, latencyMs }) => [wallSeconds, latencyMs]));
+      run(call): void {
+        const samples = call.server.stats.latency.series.get(call.text(2))?.samples ?? [];
+        call.reply.value(samples.map(({ wallSeconds, latencyMs }) => [wallSeconds, latencyMs]));
       },
     },
     latest: {
       summary: 'Returns the last and the worst spike of each event.',
-      run(session): void {
-        const { info, reply } = session;
-        const { series } = info.stats.latency;
+      run(call): void {
+        const { server, reply } = call;
+        const { series } = server.stats.latency;
         reply.array(series.size);
         for (const [event, { samples, worstMs }] of series) {
           const last = samples.at(-1);
@@ -72,11 +70,11 @@ export const latency: Container = {
       tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
       summary: 'Resets the spikes of the given events, or of all.',
       syntax: '[event ...]',
-      run(session): void {
-        const { args, info, reply } = session;
+      run(call): void {
+        const { args, server, reply } = call;
         const events: string[] = [];
-        for (let at = 2; at < args.count; at += 1) events.push(session.text(at));
-        reply.integer(info.stats.latency.reset(events));
+        for (let at = 2; at < args.count; at += 1) events.push(call.text(at));
+        reply.integer(server.stats.latency.reset(events));
       },
     },
   },

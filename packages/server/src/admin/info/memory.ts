@@ -1,13 +1,13 @@
 /** MEMORY: figures of memory. */
-import { SYNTAX_ERROR, NOT_AN_INTEGER } from '@torc/commands/command';
-import { dataInMemoryBytes } from './info-sections.ts';
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
 import { readKey } from '@torc/commands/key-access';
-import type { Container } from '@torc/commands/table/row';
+import type { AdminContainer } from '../server-info.ts';
+import { dataInMemoryBytes } from './info-sections.ts';
 
 /** The header of an entry and of a record with one sibling and one interval. */
 const RECORD_BYTES = 80;
 
-export const memory: Container = {
+export const memory: AdminContainer = {
   name: 'memory',
   since: '4.0.0',
   summary: 'Inspects memory use.',
@@ -16,11 +16,11 @@ export const memory: Container = {
     doctor: {
       tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
       summary: 'Reports the use of the memory budget.',
-      run(session): void {
-        const { engine } = session.node.figures();
+      run(call): void {
+        const { engine } = call.node.figures();
         const { totalBytes } = engine.memory;
         const usedBytes = engine.memtableHeldBytes + engine.memory.blockCacheBytes + engine.memory.recordCacheBytes;
-        session.reply.verbatim(`Memtables and caches have ${usedBytes} of ${totalBytes} bytes.\n`);
+        call.reply.verbatim(`Memtables and caches have ${usedBytes} of ${totalBytes} bytes.\n`);
       },
     },
     /** MEMORY PURGE: the runtime looks after that itself. */
@@ -28,22 +28,23 @@ export const memory: Container = {
       tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
       summary: 'Does nothing: the runtime releases memory by itself.',
       complexity: 'Depends on how much memory is allocated, could be slow',
-      run(session): void {
-        session.reply.ok();
+      run(call): void {
+        call.reply.ok();
       },
     },
     /** MEMORY STATS: figures under the names of Redis where it has them. */
     stats: {
       tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
       summary: 'Returns memory statistics.',
-      run(session): void {
-        const { info, node, reply } = session;
+      readsEngine: true,
+      run(call): void {
+        const { server, node, reply } = call;
         const all = node.figures();
         const { engine, keysByDb } = all;
         let keys = 0;
         for (const count of keysByDb.values()) keys += count;
         reply.value({
-          'total.allocated': info.usedBytes(),
+          'total.allocated': server.usedBytes(),
           'keys.count': keys,
           'dataset.bytes': dataInMemoryBytes(all),
           'torc.budget.bytes': engine.memoryBytes,
@@ -59,15 +60,15 @@ export const memory: Container = {
       summary: 'Estimates the bytes that a key and its value take in a table or memtable.',
       complexity: 'O(N)',
       syntax: 'key [SAMPLES count:integer]',
-      run(session): void {
-        const { args, reply, view } = session;
+      run(call): void {
+        const { args, reply, view } = call;
         for (let at = 3; at < args.count; at += 2) {
-          if (!session.isWord(at, 'samples') || at + 1 >= args.count) return reply.error(SYNTAX_ERROR);
-          const samples = session.int64(at + 1);
+          if (!call.isWord(at, 'samples') || at + 1 >= args.count) return reply.error(SYNTAX_ERROR);
+          const samples = call.int64(at + 1);
           if (samples === undefined) return reply.error(NOT_AN_INTEGER);
           if (samples < 0) return reply.error(SYNTAX_ERROR);
         }
-        if (!readKey(session, 2)) return reply.null();
+        if (!readKey(call, 2)) return reply.null();
         reply.integer(
           (args.ends[2] as number) - (args.starts[2] as number) + view.valueEnd - view.valueStart + RECORD_BYTES,
         );

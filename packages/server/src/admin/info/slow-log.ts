@@ -1,7 +1,6 @@
 /** The slow log: the last commands that took longer than a threshold, their arguments shortened as Redis does. */
-import { byteString, copyArgs, type CommandArgs } from '@torc/commands/args';
+import { argText, type CommandArgs, copyArgs } from '@torc/commands/args';
 import type { Command } from '@torc/commands/command';
-import { REDACTED, secretArguments } from './secret-arguments.ts';
 
 export interface SlowEntry {
   readonly id: number;
@@ -18,6 +17,8 @@ const MOST_ARG_BYTES = 128;
 
 /** No setting raises the length of the log above this: with 32 arguments of 150 bytes, about 50 MiB. */
 export const MOST_SLOW_ENTRIES = 10_000;
+
+export const REDACTED = '(redacted)';
 
 export class SlowLog {
   /** Negative: nothing is logged. */
@@ -58,14 +59,14 @@ export class SlowLog {
 
 /** A copy of the arguments, in which those that may be a password are `(redacted)`. */
 export function withoutSecrets(command: Command, args: CommandArgs): CommandArgs {
-  const isSecret = secretArguments(command, args);
+  const { isSecret } = command;
   if (isSecret === undefined) return copyArgs(args);
   const { count } = args;
   const [starts, ends] = [new Int32Array(count), new Int32Array(count)];
   let text = '';
   for (let arg = 0; arg < Math.min(count, MOST_ARGS); arg += 1) {
     starts[arg] = text.length;
-    text += isSecret(arg) ? REDACTED : byteString(args, arg);
+    text += isSecret(args, arg) ? REDACTED : argText(args, arg);
     ends[arg] = text.length;
   }
   return { bytes: Uint8Array.from(Buffer.from(text, 'latin1')), starts, ends, count };

@@ -1,17 +1,20 @@
 /** MONITOR: the connection is sent a line for each command of this node's clients. */
-import type { Row } from '@torc/commands/table/row';
+import { READ } from '@torc/commands/acl/user';
+import type { AdminRow } from '../server-info.ts';
 
-export const monitor: Row = {
+export const monitor: AdminRow = {
   name: 'monitor',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   since: '1.0.0',
   summary: 'Streams the commands that clients send to this node, without passwords, until RESET.',
   complexity: '',
   // Keeps it out of MULTI, whose commands may run on another node.
+  everyKeyAccess: READ,
+  databases: () => 'all',
   begin: () => undefined,
   comesAfterAll: true,
-  run(session): void {
-    session.info.monitors.add(session);
-    session.reply.ok();
+  run(call): void {
+    call.server.monitors.add(call.session);
+    call.reply.ok();
   },
 };

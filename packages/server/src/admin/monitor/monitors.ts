@@ -9,9 +9,10 @@
 import type { Clock } from '@torc/base/ports/clock';
 import { CommandNeeds } from '@torc/commands/acl/command-needs';
 import type { CommandArgs } from '@torc/commands/args';
+import type { Call } from '@torc/commands/call';
 import type { Command } from '@torc/commands/command';
-import { REDACTED, secretArguments } from '../info/secret-arguments.ts';
 import type { Session } from '@torc/commands/session';
+import { REDACTED } from '../info/slow-log.ts';
 
 /** Published in `docs/operating/limits.md`. */
 const MAX_SHOWN_BYTES = 16 * 1024;
@@ -61,11 +62,10 @@ export class Monitors {
     this.any = this.#pending.size > 0;
   }
 
-  /** Shows the command whose arguments the session has now. */
-  feed(session: Session, command: Command): void {
+  feed({ args, node, session }: Call, command: Command): void {
     if (command.flags.includes('admin') || command.flags.includes('skip_monitor')) return;
-    const time = (session.node.wallMs() / 1000).toFixed(3);
-    const line = `+${time}000 [${session.db} ${session.address()}] ${argumentsText(command, session.args)}\r\n`;
+    const time = (node.wallMs() / 1000).toFixed(3);
+    const line = `+${time}000 [${session.db} ${session.address()}] ${argumentsText(command, args)}\r\n`;
     for (const [monitor, lines] of this.#pending) {
       if (lines.length <= MAX_BACKLOG_BYTES) this.#pending.set(monitor, lines + line);
     }
@@ -99,13 +99,12 @@ export class Monitors {
 
 function argumentsText(command: Command, args: CommandArgs): string {
   const { bytes, starts, ends, count } = args;
-  const isSecret = secretArguments(command, args);
   const words: string[] = [];
   for (let leftBytes = MAX_SHOWN_BYTES; words.length < Math.min(count, MAX_SHOWN_ARGS) && leftBytes > 0; ) {
     const arg = words.length;
     const whole = bytes.subarray(starts[arg], ends[arg]);
     const more = whole.length > leftBytes ? `... (${whole.length - leftBytes} more bytes)` : '';
-    words.push(isSecret?.(arg) === true ? REDACTED : escaped(whole.subarray(0, leftBytes)) + more);
+    words.push(command.isSecret?.(args, arg) === true ? REDACTED : escaped(whole.subarray(0, leftBytes)) + more);
     leftBytes -= whole.length;
   }
   if (words.length < count) words.push(`... (${count - words.length} more arguments)`);

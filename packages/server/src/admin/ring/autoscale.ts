@@ -1,11 +1,11 @@
 /** TORC.AUTOSCALE: a member's side of `torc autoscale`. It only tells; no command changes a policy or runs a provider. */
-import type { AutoscaleStatus } from '@torc/node/autoscale/autoscaler';
-import { SYNTAX_ERROR } from '@torc/commands/command';
+import { SYNTAX_ERROR } from '@torc/commands/args';
+import { RING_ONLY } from '@torc/commands/errors';
 import { answerError } from '@torc/commands/render';
-import { ringOnly } from '@torc/commands/ring-only';
-import type { Row } from '@torc/commands/table/row';
+import type { AutoscaleStatus } from '@torc/node/autoscale/autoscaler';
+import type { AdminRow } from '../server-info.ts';
 
-export const torcAutoscale: Row = {
+export const torcAutoscale: AdminRow = {
   name: 'torc.autoscale',
   flags: ['admin', 'stale', 'no_multi'],
   since: '0.1.0',
@@ -13,10 +13,10 @@ export const torcAutoscale: Row = {
     "Returns which member runs the autoscaler and this member's decisions, or with LOOK the load of the ring, as JSON.",
   complexity: 'O(M) with M members',
   syntax: '[LOOK]',
-  run: ringOnly,
-  async onRing(session, { scaled }, { autoscaler }) {
-    const { count } = session.args;
-    if (count > 2 || (count === 2 && !session.isWord(1, 'look'))) return answerError(SYNTAX_ERROR);
+  run: ({ reply }) => reply.error(RING_ONLY),
+  async onRing(call, { scaled }, { autoscaler }) {
+    const { count } = call.args;
+    if (count > 2 || (count === 2 && !call.isWord(1, 'look'))) return answerError(SYNTAX_ERROR);
     const status: AutoscaleStatus = {
       node: scaled.self,
       runner: scaled.named ?? null,

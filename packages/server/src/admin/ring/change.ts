@@ -1,14 +1,12 @@
 /** TORC.CHANGE and TORC.MOVES: a node's side of `torc add`, `remove`, `replace`, `weight`, `rebalance` and `moves`. */
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
+import { RING_ONLY } from '@torc/commands/errors';
+import { answerError, type Render } from '@torc/commands/render';
 import type { Refused } from '@torc/node/admin/growth-types';
 import type { Order } from '../../join/member-changes.ts';
 import { parseAddress } from '../../join/node-address.ts';
 import { PeerListError } from '../../join/peer-list.ts';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/command';
-import { answerError } from '@torc/commands/render';
-import type { Render } from '../../resp/ring/parked-replies.ts';
-import { ringOnly } from '@torc/commands/ring-only';
-import type { Session } from '@torc/commands/session';
-import type { Container, Row, Subcommand } from '@torc/commands/table/row';
+import type { AdminCall, AdminContainer, AdminRow, AdminSubcommand } from '../server-info.ts';
 
 /** An address with the longest name of a host. */
 const MOST_CHARS = 300;
@@ -17,7 +15,7 @@ const MOST_WEIGHT = 65_535;
 const ORDER =
   '<ADD address | REMOVE node [FEWERCOPIES] | REPLACE node address | WEIGHT node weight:integer | REBALANCE>';
 
-export const torcChange: Container = {
+export const torcChange: AdminContainer = {
   name: 'torc.change',
   since: '0.1.0',
   helpSince: '0.1.0',
@@ -32,38 +30,38 @@ export const torcChange: Container = {
   },
 };
 
-export const torcMoves: Row = {
+export const torcMoves: AdminRow = {
   name: 'torc.moves',
   flags: ['stale'],
   since: '0.1.0',
   summary: 'Returns the open and the last changes of members with their logs, as JSON.',
-  run: ({ host, reply }) => reply.verbatim(JSON.stringify(host?.ring.growth.list() ?? [])),
+  run: ({ reply, ringHost }) => reply.verbatim(JSON.stringify(ringHost?.ring.growth.list() ?? [])),
 };
 
 /** It has a `begin` and no `onRing`, because a lone node becomes a ring in the middle of it. */
-function ordering(verb: 'plan' | 'apply', summary: string): Subcommand {
+function ordering(verb: 'plan' | 'apply', summary: string): AdminSubcommand {
   return {
     summary,
     syntax: ORDER,
     comesAfterAll: true,
-    async begin(session): Promise<Render> {
-      const { changes } = session.info;
-      const order = orderOf(session);
+    async begin(call): Promise<Render> {
+      const { changes } = call.server;
+      const order = orderOf(call);
       if (typeof order === 'string') return answerError(order);
       if (changes === undefined) return answerError('ERR the members of an embedded ring cannot be changed');
       return answerOf(await changes[verb](order));
     },
-    run: ({ brought, reply }) => (brought as Render)(reply),
+    run: ({ reply, result }) => (result as Render)(reply),
   };
 }
 
-function steering(verb: 'pause' | 'resume' | 'cancel', summary: string): Subcommand {
+function steering(verb: 'pause' | 'resume' | 'cancel', summary: string): AdminSubcommand {
   return {
     summary,
     syntax: 'id:integer',
-    run: ringOnly,
-    async onRing(session, ring) {
-      const id = session.integer(2);
+    run: ({ reply }) => reply.error(RING_ONLY),
+    async onRing(call, ring) {
+      const id = call.integer(2);
       return id === undefined ? answerError(NOT_AN_INTEGER) : answerOf(await ring.growth[verb](id));
     },
   };
@@ -76,10 +74,10 @@ export function answerOf(outcome: object): Render {
 }
 
 /** The order from argument 2 on, or an error reply. */
-function orderOf(session: Session): Order | string {
-  const more = session.args.count - 3;
-  const is = (word: string, count: number): boolean => more === count && session.isWord(2, word);
-  const text = (arg: number): string => session.text(arg, MOST_CHARS);
+function orderOf(call: AdminCall): Order | string {
+  const more = call.args.count - 3;
+  const is = (word: string, count: number): boolean => more === count && call.isWord(2, word);
+  const text = (arg: number): string => call.text(arg, MOST_CHARS);
   try {
     if (is('add', 1)) return { kind: 'add', at: parseAddress(text(3)) };
     if (is('replace', 2)) return { kind: 'replace', node: text(3), at: parseAddress(text(4)) };
@@ -88,10 +86,10 @@ function orderOf(session: Session): Order | string {
     return `ERR ${error.message}`;
   }
   if (is('remove', 1)) return { kind: 'remove', node: text(3) };
-  if (is('remove', 2) && session.isWord(4, 'fewercopies'))
+  if (is('remove', 2) && call.isWord(4, 'fewercopies'))
     return { kind: 'remove', node: text(3), allowsFewerCopies: true };
   if (is('rebalance', 0)) return { kind: 'rebalance' };
   if (!is('weight', 2)) return SYNTAX_ERROR;
-  const weight = session.integer(4) ?? -1;
+  const weight = call.integer(4) ?? -1;
   return weight < 0 || weight > MOST_WEIGHT ? NOT_AN_INTEGER : { kind: 'weight', node: text(3), weight };
 }

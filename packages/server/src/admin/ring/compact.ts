@@ -1,8 +1,8 @@
 /** TORC.COMPACT: one node's side of `torc compact`. */
-import { SYNTAX_ERROR } from '@torc/commands/command';
-import type { Row } from '@torc/commands/table/row';
+import { SYNTAX_ERROR } from '@torc/commands/args';
+import type { AdminRow } from '../server-info.ts';
 
-export const torcCompact: Row = {
+export const torcCompact: AdminRow = {
   name: 'torc.compact',
   flags: ['admin', 'noscript', 'no_multi'],
   since: '0.1.0',
@@ -10,9 +10,9 @@ export const torcCompact: Row = {
   complexity: 'O(N) with N bytes stored, in the background',
   syntax: '[STATUS]',
   comesAfterAll: true,
-  run(session): void {
-    const { args, node, reply } = session;
-    if (args.count > 2 || (args.count === 2 && !session.isWord(1, 'status'))) return reply.error(SYNTAX_ERROR);
+  run(call): void {
+    const { args, node, reply } = call;
+    if (args.count > 2 || (args.count === 2 && !call.isWord(1, 'status'))) return reply.error(SYNTAX_ERROR);
     const { manualCompaction } = node.engine;
     if (args.count === 1) manualCompaction.start();
     reply.verbatim(JSON.stringify(manualCompaction.status()));

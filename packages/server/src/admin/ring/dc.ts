@@ -1,17 +1,17 @@
 /** TORC.DC and TORC.QUIESCE: a member's side of `torc dc` and `torc quiesce`. */
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
+import { RING_ONLY } from '@torc/commands/errors';
+import { answerError } from '@torc/commands/render';
 import { DC_ACTIONS } from '@torc/node/admin/dc-api';
 import { MOST_QUIESCE_MS } from '@torc/node/admin/quiesce-api';
 import { timed } from '../../join/member-changes.ts';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/command';
-import { answerError } from '@torc/commands/render';
-import { ringOnly } from '@torc/commands/ring-only';
-import type { Container, Row, Subcommand } from '@torc/commands/table/row';
+import type { AdminContainer, AdminRow, AdminSubcommand } from '../server-info.ts';
 import { answerOf } from './change.ts';
 
 /** More than a name has. */
 const MOST_CHARS = 300;
 
-export const torcDc: Container = {
+export const torcDc: AdminContainer = {
   name: 'torc.dc',
   since: '0.1.0',
   helpSince: '0.1.0',
@@ -20,7 +20,7 @@ export const torcDc: Container = {
   subcommands: {
     list: {
       summary: 'Returns the data centres with their states, as JSON.',
-      run: ringOnly,
+      run: ({ reply }) => reply.error(RING_ONLY),
       onRing: (_, ring) => Promise.resolve(answerOf(ring.dcs.list())),
     },
     plan: ordering('plan', 'Returns as JSON what a request about a data centre would do. Changes nothing.'),
@@ -28,35 +28,35 @@ export const torcDc: Container = {
   },
 };
 
-export const torcQuiesce: Row = {
+export const torcQuiesce: AdminRow = {
   name: 'torc.quiesce',
   flags: ['admin', 'stale', 'no_multi'],
   since: '0.1.0',
   summary: 'Keeps a member from leading for so long, or with 0 no longer, and returns as JSON whether it can stop.',
   complexity: 'O(P) with P partitions',
   syntax: 'node [milliseconds:integer]',
-  run: ringOnly,
-  async onRing(session, ring) {
-    if (session.args.count > 3) return answerError(SYNTAX_ERROR);
-    const node = session.text(1, MOST_CHARS);
-    if (session.args.count === 2) return answerOf(await ring.quiesce.status(node));
-    const forMs = session.integer(2) ?? -1;
+  run: ({ reply }) => reply.error(RING_ONLY),
+  async onRing(call, ring) {
+    if (call.args.count > 3) return answerError(SYNTAX_ERROR);
+    const node = call.text(1, MOST_CHARS);
+    if (call.args.count === 2) return answerOf(await ring.quiesce.status(node));
+    const forMs = call.integer(2) ?? -1;
     if (forMs < 0 || forMs > MOST_QUIESCE_MS) return answerError(NOT_AN_INTEGER);
     return answerOf(await ring.quiesce.set(node, forMs));
   },
 };
 
-function ordering(verb: 'plan' | 'apply', summary: string): Subcommand {
+function ordering(verb: 'plan' | 'apply', summary: string): AdminSubcommand {
   return {
     summary,
     syntax: '<EVACUATE | FENCE | FAILBACK> dc [ACCEPTLOSS]',
-    run: ringOnly,
-    async onRing(session, ring) {
-      const { count } = session.args;
-      const action = DC_ACTIONS.find((word) => session.isWord(2, word));
-      const acceptsLoss = count === 5 && action === 'fence' && session.isWord(4, 'acceptloss');
+    run: ({ reply }) => reply.error(RING_ONLY),
+    async onRing(call, ring) {
+      const { count } = call.args;
+      const action = DC_ACTIONS.find((word) => call.isWord(2, word));
+      const acceptsLoss = count === 5 && action === 'fence' && call.isWord(4, 'acceptloss');
       if (action === undefined || (count > 4 && !acceptsLoss)) return answerError(SYNTAX_ERROR);
-      const request = { action, dc: session.text(3, MOST_CHARS) };
+      const request = { action, dc: call.text(3, MOST_CHARS) };
       if (verb === 'apply') return answerOf(await ring.dcs.apply(request, acceptsLoss));
       const plan = await ring.dcs.plan(request);
       return answerOf('refused' in plan ? plan : timed(plan, ring.growth.list()));

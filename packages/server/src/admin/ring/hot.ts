@@ -1,12 +1,12 @@
 /** TORC.HOT: a node's side of `torc hot`. */
 import { heatReport } from '../heat/heat-report.ts';
-import type { Row } from '@torc/commands/table/row';
+import type { AdminRow } from '../server-info.ts';
 
-export const torcHot: Row = {
+export const torcHot: AdminRow = {
   name: 'torc.hot',
   flags: ['admin', 'stale'],
   since: '0.1.0',
   summary: "Returns the partitions and keys that this node's clients have used most in the last seconds, as JSON.",
   complexity: 'O(S) with S slots in use',
-  run: (session) => session.reply.verbatim(JSON.stringify(heatReport(session))),
+  run: (call) => call.reply.verbatim(JSON.stringify(heatReport(call))),
 };

@@ -1,12 +1,12 @@
 /** TORC.RECOVER: one member's side of `torc recover`. */
+import { RING_ONLY } from '@torc/commands/errors';
 import { stepNamed } from '@torc/node/replication/recovery/stuck-partitions';
-import { ringOnly } from '@torc/commands/ring-only';
-import type { Row } from '@torc/commands/table/row';
+import type { AdminRow } from '../server-info.ts';
 
 /** Enough for all partitions that a ring can have. */
 const MOST_CHARS = 100_000;
 
-export const torcRecover: Row = {
+export const torcRecover: AdminRow = {
   name: 'torc.recover',
   flags: ['admin', 'stale'],
   since: '0.1.0',
@@ -14,16 +14,16 @@ export const torcRecover: Row = {
     'For torc recover only: reports the replicas of this node as JSON, or accepts the loss of data in some of them.',
   complexity: 'O(P) with P partitions',
   syntax: '[step class partitions]',
-  run(session): void {
-    const { args, host, reply } = session;
+  run(call): void {
+    const { args, ringHost: host, reply } = call;
     const recovery = host?.ring.recovery;
-    if (recovery === undefined) return ringOnly(session);
+    if (recovery === undefined) return call.reply.error(RING_ONLY);
     if (args.count === 1) return reply.verbatim(JSON.stringify(recovery.reports()));
-    const step = args.count === 4 ? stepNamed(session.text(1, MOST_CHARS)) : undefined;
-    const list = step === undefined ? '' : session.text(3, MOST_CHARS);
+    const step = args.count === 4 ? stepNamed(call.text(1, MOST_CHARS)) : undefined;
+    const list = step === undefined ? '' : call.text(3, MOST_CHARS);
     if (step === undefined || list.length >= MOST_CHARS || !/^\d{1,5}(,\d{1,5})*$/.test(list)) {
       return reply.error('ERR syntax error');
     }
-    reply.integer(recovery.recover(step, session.text(2, MOST_CHARS), list.split(',').map(Number)));
+    reply.integer(recovery.recover(step, call.text(2, MOST_CHARS), list.split(',').map(Number)));
   },
 };

@@ -1,16 +1,16 @@
 /** TORC.STATUS: this node, and the ring as it sees it, as JSON. */
-import { statusOf } from '../info/status.ts';
 import { ringFor } from '../cluster/client-view.ts';
-import type { Row } from '@torc/commands/table/row';
+import { statusOf } from '../info/status.ts';
+import type { AdminRow } from '../server-info.ts';
 
-export const torcStatus: Row = {
+export const torcStatus: AdminRow = {
   name: 'torc.status',
   flags: ['stale'],
   since: '0.1.0',
   summary: 'Returns the status of this node and its view of the ring, as JSON.',
   complexity: 'O(M) with M members',
-  run(session): void {
-    const { reply, node, info, host } = session;
-    reply.verbatim(JSON.stringify(statusOf(node, info, host && ringFor(session, host))));
+  run(call): void {
+    const { reply, node, server, ringHost: host } = call;
+    reply.verbatim(JSON.stringify(statusOf(node, server, host && ringFor(call, host))));
   },
 };

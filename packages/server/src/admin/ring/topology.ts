@@ -1,22 +1,22 @@
 /** TORC.TOPOLOGY and TORC.VOTERS: a member's side of `torc topology`. */
+import { RING_ONLY } from '@torc/commands/errors';
 import { answerError } from '@torc/commands/render';
-import { ringOnly } from '@torc/commands/ring-only';
-import type { Row } from '@torc/commands/table/row';
+import type { AdminRow } from '../server-info.ts';
 
 /** Enough for the names of all members that a ring can have. */
 const MOST_CHARS = 300_000;
 
-export const torcTopology: Row = {
+export const torcTopology: AdminRow = {
   name: 'torc.topology',
   flags: ['stale', 'no_multi'],
   since: '0.1.0',
   summary: 'Returns the epoch of the topology, its voters and its last changes, as JSON.',
   complexity: 'O(1)',
-  run: ringOnly,
+  run: ({ reply }) => reply.error(RING_ONLY),
   onRing: (_, ring) => Promise.resolve((reply) => reply.verbatim(JSON.stringify(ring.topology.history()))),
 };
 
-export const torcVoters: Row = {
+export const torcVoters: AdminRow = {
   name: 'torc.voters',
   flags: ['admin', 'stale', 'no_multi'],
   since: '0.1.0',
@@ -24,11 +24,11 @@ export const torcVoters: Row = {
     'For torc topology recover only: reports which voters answer as JSON, or replaces the voters if exactly these members are gone.',
   complexity: 'O(M) with M members',
   syntax: '[members]',
-  run: ringOnly,
-  async onRing(session, ring) {
-    if (session.args.count > 2) return answerError('ERR syntax error');
-    if (session.args.count === 2) {
-      const isDone = await ring.topology.recover(session.text(1, MOST_CHARS).split(','));
+  run: ({ reply }) => reply.error(RING_ONLY),
+  async onRing(call, ring) {
+    if (call.args.count > 2) return answerError('ERR syntax error');
+    if (call.args.count === 2) {
+      const isDone = await ring.topology.recover(call.text(1, MOST_CHARS).split(','));
       return (reply) => reply.integer(Number(isDone));
     }
     const report = await ring.topology.voters();

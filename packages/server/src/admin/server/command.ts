@@ -1,14 +1,14 @@
 /** COMMAND: describes the rows of the command table. */
-import { printableText, asciiBytes } from '@torc/base/bytes';
-import { COMMANDS } from '../server-commands.ts';
-import { type Command, SYNTAX_ERROR } from '@torc/commands/command';
-import { documentCommand, describeCommand, categoriesOf, statuses } from '@torc/commands/table/description';
-import type { Session } from '@torc/commands/session';
+import { asciiBytes, printableText } from '@torc/base/bytes';
 import { Glob } from '@torc/base/glob';
+import { SYNTAX_ERROR } from '@torc/commands/args';
+import type { Command } from '@torc/commands/command';
 import { arityFits } from '@torc/commands/dispatch';
-import type { Container } from '@torc/commands/table/row';
+import { categoriesOf, describeCommand, documentCommand, statuses } from '@torc/commands/table/description';
+import { specArguments } from '@torc/commands/table/keys';
+import type { AdminCall, AdminContainer } from '../server-info.ts';
 
-export const command: Container = {
+export const command: AdminContainer = {
   name: 'command',
   arity: -1,
   flags: ['loading', 'stale'],
@@ -22,8 +22,8 @@ export const command: Container = {
   subcommands: {
     count: {
       summary: 'Returns the number of commands.',
-      run(session): void {
-        session.reply.integer(COMMANDS.rows.length);
+      run(call): void {
+        call.reply.integer(call.server.table.rows.length);
       },
     },
     /** COMMAND DOCS [name …]: names that do not exist are left out. */
@@ -33,12 +33,12 @@ export const command: Container = {
       summary: 'Returns the documentation of commands.',
       complexity: 'O(N)',
       syntax: '[command-name ...]',
-      run(session): void {
-        const rows = askedRows(session).filter((row) => row !== undefined);
-        session.reply.map(rows.length);
+      run(call): void {
+        const rows = askedRows(call).filter((row) => row !== undefined);
+        call.reply.map(rows.length);
         for (const row of rows) {
-          session.reply.text(row.name);
-          session.reply.value(documentCommand(row));
+          call.reply.text(row.name);
+          call.reply.value(documentCommand(row));
         }
       },
     },
@@ -46,10 +46,11 @@ export const command: Container = {
       arity: -4,
       summary: 'Extracts the keys of a command.',
       complexity: 'O(N)',
-      run(session): void {
-        const found = askedKeys(session);
-        if (typeof found === 'string') return session.reply.error(found);
-        session.reply.value(found.map(({ arg }) => session.copy(arg)));
+      isSecret: (_args, arg) => arg >= 3,
+      run(call): void {
+        const found = askedKeys(call);
+        if (typeof found === 'string') return call.reply.error(found);
+        call.reply.value(found.map(({ arg }) => call.copy(arg)));
       },
     },
     getkeysandflags: {
@@ -57,10 +58,11 @@ export const command: Container = {
       complexity: 'O(N)',
       since: '7.0.0',
       summary: 'Extracts the keys of a command, with their access flags.',
-      run(session): void {
-        const found = askedKeys(session);
-        if (typeof found === 'string') return session.reply.error(found);
-        session.reply.value(found.map(({ arg, flags }) => [session.copy(arg), statuses(flags)]));
+      isSecret: (_args, arg) => arg >= 3,
+      run(call): void {
+        const found = askedKeys(call);
+        if (typeof found === 'string') return call.reply.error(found);
+        call.reply.value(found.map(({ arg, flags }) => [call.copy(arg), statuses(flags)]));
       },
     },
     info: {
@@ -68,8 +70,8 @@ export const command: Container = {
       summary: 'Describes commands for client libraries.',
       complexity: 'O(N)',
       syntax: '[command-name ...]',
-      run(session): void {
-        session.reply.value(askedRows(session).map((row) => (row === undefined ? null : describeCommand(row))));
+      run(call): void {
+        call.reply.value(askedRows(call).map((row) => (row === undefined ? null : describeCommand(row))));
       },
     },
     list: {
@@ -78,19 +80,19 @@ export const command: Container = {
       summary: 'Returns the names of the commands.',
       complexity: 'O(N)',
       syntax: '[FILTERBY <MODULE module-name | ACLCAT category | PATTERN pattern:pattern>]',
-      run(session): void {
-        const { args, reply } = session;
-        const filter = args.count === 2 ? (): boolean => true : parse(session);
+      run(call): void {
+        const { args, reply } = call;
+        const filter = args.count === 2 ? (): boolean => true : parse(call);
         if (filter === undefined) return reply.error(SYNTAX_ERROR);
-        const names = everyRow()
+        const names = everyRow(call)
           .filter((row) => filter(row))
           .map(({ name }) => name);
         reply.value(names);
       },
     },
   },
-  run(session): void {
-    session.reply.value(COMMANDS.rows.map(describeCommand));
+  run(call): void {
+    call.reply.value(call.server.table.rows.map(describeCommand));
   },
 };
 
@@ -100,48 +102,44 @@ interface AskedKey {
 }
 
 /** A string is an error reply. */
-function askedKeys(session: Session): AskedKey[] | string {
-  const { args } = session;
+function askedKeys(call: AdminCall): AskedKey[] | string {
+  const { args } = call;
   const count = args.count - 2;
   const name = (arg: number): string => printableText(args.bytes, args.starts[arg], args.ends[arg]);
-  const base = COMMANDS.named(name(2));
+  const base = call.server.table.named(name(2));
   const isContainer = base?.subcommands !== undefined && count >= 2;
-  const command = isContainer ? COMMANDS.full(`${name(2)}|${name(3)}`) : base;
+  const command = isContainer ? call.server.table.full(`${name(2)}|${name(3)}`) : base;
   if (command === undefined) return 'ERR Invalid command specified';
-  if ((command.keySpecs ?? []).length === 0) return 'ERR The command has no key arguments';
+  if (command.keySpecs.length === 0) return 'ERR The command has no key arguments';
   if (!arityFits(command, count)) return 'ERR Invalid number of arguments specified for command';
-  return keysOf(command, count);
+  const inner = { bytes: args.bytes, starts: args.starts.subarray(2), ends: args.ends.subarray(2), count };
+  const found = command.keySpecs.flatMap((spec) =>
+    specArguments(spec, inner).map((arg) => ({ arg: arg + 2, flags: spec.flags })),
+  );
+  return found.length > 0 ? found : 'ERR Invalid arguments specified for command';
 }
 
-function keysOf(command: Command, count: number): AskedKey[] {
-  const found: AskedKey[] = [];
-  for (const { flags, first, last, step } of command.keySpecs ?? []) {
-    const end = last < 0 ? count + last : first + last;
-    for (let arg = first; arg <= end && arg < count; arg += step) found.push({ arg: arg + 2, flags });
-  }
-  return found;
-}
-
-function askedRows({ args }: Session): readonly (Command | undefined)[] {
-  if (args.count === 2) return COMMANDS.rows;
+function askedRows(call: AdminCall): readonly (Command | undefined)[] {
+  const { args } = call;
+  if (args.count === 2) return call.server.table.rows;
   const rows: (Command | undefined)[] = [];
   for (let at = 2; at < args.count; at += 1) {
-    rows.push(COMMANDS.full(printableText(args.bytes, args.starts[at], args.ends[at])));
+    rows.push(call.server.table.full(printableText(args.bytes, args.starts[at], args.ends[at])));
   }
   return rows;
 }
 
-function everyRow(): Command[] {
-  return COMMANDS.rows.flatMap((row) => [row, ...(row.subcommands ?? [])]);
+function everyRow(call: AdminCall): Command[] {
+  return call.server.table.rows.flatMap((row) => [row, ...(row.subcommands ?? [])]);
 }
 
-function parse(session: Session): ((row: Command) => boolean) | undefined {
-  const { args } = session;
-  if (args.count !== 5 || !session.isWord(2, 'filterby')) return undefined;
-  const text = session.text(4).toLowerCase();
-  if (session.isWord(3, 'module')) return () => false;
-  if (session.isWord(3, 'aclcat')) return (row) => categoriesOf(row).includes(text);
-  if (!session.isWord(3, 'pattern')) return undefined;
+function parse(call: AdminCall): ((row: Command) => boolean) | undefined {
+  const { args } = call;
+  if (args.count !== 5 || !call.isWord(2, 'filterby')) return undefined;
+  const text = call.text(4).toLowerCase();
+  if (call.isWord(3, 'module')) return () => false;
+  if (call.isWord(3, 'aclcat')) return (row) => categoriesOf(row).includes(text);
+  if (!call.isWord(3, 'pattern')) return undefined;
   const glob = new Glob(asciiBytes(text));
   return ({ name }) => glob.matches(asciiBytes(name), 0, name.length);
 }

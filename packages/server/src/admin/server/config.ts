@@ -1,18 +1,17 @@
 /** CONFIG: reads and changes settings. */
 import { asciiBytes } from '@torc/base/bytes';
-import { DEFAULT_USER } from '@torc/commands/acl/user';
-import { byteString } from '@torc/commands/args';
-import { isError } from '@torc/commands/routing/reply-parts';
-import type { Render } from '../../resp/ring/parked-replies.ts';
-import { SETTINGS, type Setting } from './settings.ts';
 import { Glob } from '@torc/base/glob';
+import { DEFAULT_USER } from '@torc/commands/acl/user';
+import { argText } from '@torc/commands/args';
 import { wrongArity } from '@torc/commands/errors';
+import type { Render } from '@torc/commands/render';
+import { isError } from '@torc/commands/routing/reply-parts';
 import { clampToSafe } from '@torc/commands/values/int64';
-import type { Session } from '@torc/commands/session';
-import type { Container } from '@torc/commands/table/row';
+import type { AdminCall, AdminContainer } from '../server-info.ts';
 import { changeUsers } from '../users/change-users.ts';
+import { type Setting, SETTINGS } from './settings.ts';
 
-export const config: Container = {
+export const config: AdminContainer = {
   name: 'config',
   since: '2.0.0',
   summary: 'Reads and changes settings.',
@@ -23,28 +22,28 @@ export const config: Container = {
       summary: 'Returns settings that match the patterns.',
       complexity: 'O(N)',
       syntax: '{parameter} ...',
-      run(session): void {
-        const { args, info, reply } = session;
+      run(call): void {
+        const { args, server, reply } = call;
         const globs: Glob[] = [];
-        for (let at = 2; at < args.count; at += 1) globs.push(new Glob(asciiBytes(session.text(at).toLowerCase())));
+        for (let at = 2; at < args.count; at += 1) globs.push(new Glob(asciiBytes(call.text(at).toLowerCase())));
         const found = SETTINGS.filter(({ name }) =>
           globs.some((glob) => glob.matches(asciiBytes(name), 0, name.length)),
         );
-        reply.value(new Map(found.map((setting) => [setting.name, String(setting.value(info))])));
+        reply.value(new Map(found.map((setting) => [setting.name, String(setting.value(server))])));
       },
     },
     resetstat: {
       summary: 'Resets the statistics of commands and errors.',
-      run(session): void {
-        session.info.stats.reset();
-        session.reply.ok();
+      run(call): void {
+        call.server.stats.reset();
+        call.reply.ok();
       },
     },
     rewrite: {
       since: '2.8.0',
       summary: 'Returns an error: a node never writes its configuration file.',
-      run(session): void {
-        session.reply.error('ERR The server is running without a config file');
+      run(call): void {
+        call.reply.error('ERR The server is running without a config file');
       },
     },
     /** CONFIG SET name value [name value …]: all or none. */
@@ -53,20 +52,21 @@ export const config: Container = {
       summary: 'Changes runtime settings until the next start.',
       complexity: 'O(N)',
       syntax: '{parameter value} ...',
-      mayQueue: (session) => passwordOf(planAll(session)) === undefined,
-      begin(session) {
-        const password = passwordOf(planAll(session));
+      isSecret: (args, arg) => arg > 0 && /pass|auth/i.test(argText(args, arg - 1)),
+      mayQueue: (call) => passwordOf(planAll(call)) === undefined,
+      begin(call) {
+        const password = passwordOf(planAll(call));
         if (password === undefined) return undefined;
         const rules = password === '' ? ['nopass'] : ['resetpass', `>${password}`];
-        return changeUsers(session, 'config|set', (users) => users.setUser(DEFAULT_USER, rules));
+        return changeUsers(call, 'config|set', (users) => users.setUser(DEFAULT_USER, rules));
       },
-      run(session): void {
-        const { brought, reply } = session;
-        const planned = planAll(session);
+      run(call): void {
+        const { result, reply } = call;
+        const planned = planAll(call);
         if (typeof planned === 'string') return reply.error(planned);
         const begin = reply.end;
         if (planned.password === undefined) reply.ok();
-        else (brought as Render)(reply);
+        else (result as Render)(reply);
         if (!isError(reply.bytes.subarray(begin))) for (const change of planned.changes) change();
       },
     },
@@ -80,16 +80,16 @@ interface Planned {
 }
 
 /** A string is an error reply. */
-function planAll(session: Session): Planned | string {
-  const { args } = session;
+function planAll(call: AdminCall): Planned | string {
+  const { args } = call;
   if (args.count % 2 !== 0) return wrongArity({ name: 'config|set' });
   const planned: Planned = { changes: [], password: undefined };
   const named = new Set<string>();
   for (let at = 2; at < args.count; at += 2) {
-    const name = session.text(at);
+    const name = call.text(at);
     const setting = SETTINGS.find((one) => one.name === name.toLowerCase());
     if (setting === undefined) return `ERR Unknown option or number of arguments for CONFIG SET - '${name}'`;
-    const problem = named.has(setting.name) ? 'duplicate parameter' : plan(session, setting, at + 1, planned);
+    const problem = named.has(setting.name) ? 'duplicate parameter' : plan(call, setting, at + 1, planned);
     if (problem !== undefined) return `ERR CONFIG SET failed (possibly related to argument '${name}') - ${problem}`;
     named.add(setting.name);
   }
@@ -101,22 +101,22 @@ function passwordOf(planned: Planned | string): string | undefined {
 }
 
 /** Adds the change; what is wrong with it, if anything is. */
-function plan(session: Session, setting: Setting, arg: number, planned: Planned): string | undefined {
+function plan(call: AdminCall, setting: Setting, arg: number, planned: Planned): string | undefined {
   const { name, change, isFixed } = setting;
   if (name === 'requirepass') {
-    planned.password = byteString(session.args, arg);
+    planned.password = argText(call.args, arg);
     return undefined;
   }
   if (isFixed === true) {
-    const only = String(setting.value(session.info));
-    return session.text(arg).toLowerCase() === only ? undefined : `this node supports only "${only}"`;
+    const only = String(setting.value(call.server));
+    return call.text(arg).toLowerCase() === only ? undefined : `this node supports only "${only}"`;
   }
   if (change === undefined) return "can't set immutable config";
-  const value = session.int64(arg);
+  const value = call.int64(arg);
   if (value === undefined) return "argument couldn't be parsed into an integer";
   if (value < change.least || value > change.most) {
     return `argument must be between ${change.least} and ${change.most} inclusive`;
   }
-  planned.changes.push(() => change.set(session.info, clampToSafe(value)));
+  planned.changes.push(() => change.set(call.server, clampToSafe(value)));
   return undefined;
 }

@@ -1,7 +1,7 @@
 /** DEBUG SLEEP seconds | ERROR text | PROTOCOL kind: for tests; off unless the node was started with it. */
 import { badSubcommand } from '@torc/commands/errors';
-import { helpLines } from '@torc/commands/table/help';
-import type { Row } from '@torc/commands/table/row';
+import { helpLines } from '@torc/commands/table/syntax';
+import type { AdminRow } from '../server-info.ts';
 
 const NOT_ALLOWED =
   'ERR DEBUG command not allowed. If the enable-debug-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.';
@@ -15,7 +15,7 @@ const HELP = helpLines('debug', [
 /** Longer is not for tests. */
 const MOST_SLEEP_MS = 3_600_000;
 
-export const debug: Row = {
+export const debug: AdminRow = {
   name: 'debug',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   since: '1.0.0',
@@ -23,17 +23,17 @@ export const debug: Row = {
   complexity: 'Depends on subcommand',
   syntax: '<SLEEP seconds:double | ERROR text | HELP>',
   comesAfterAll: true,
-  begin(session): Promise<void> | undefined {
-    if (!session.info.debugAllowed || session.args.count !== 3 || !session.isWord(1, 'sleep')) return undefined;
-    const sleepMs = Math.min(MOST_SLEEP_MS, Number(session.text(2)) * 1000);
+  begin(call): Promise<void> | undefined {
+    if (!call.server.debugAllowed || call.args.count !== 3 || !call.isWord(1, 'sleep')) return undefined;
+    const sleepMs = Math.min(MOST_SLEEP_MS, Number(call.text(2)) * 1000);
     return sleepMs > 0 ? new Promise((resolve) => void setTimeout(resolve, sleepMs).unref()) : undefined;
   },
-  run(session): void {
-    const { args, info, reply } = session;
-    if (!info.debugAllowed) return reply.error(NOT_ALLOWED);
-    if (session.isWord(1, 'sleep') && args.count === 3) return reply.ok();
-    if (session.isWord(1, 'error') && args.count === 3) return reply.error(session.text(2));
-    if (session.isWord(1, 'help') && args.count === 2) return reply.value(HELP);
-    reply.error(badSubcommand(session, 'DEBUG'));
+  run(call): void {
+    const { args, server, reply } = call;
+    if (!server.debugAllowed) return reply.error(NOT_ALLOWED);
+    if (call.isWord(1, 'sleep') && args.count === 3) return reply.ok();
+    if (call.isWord(1, 'error') && args.count === 3) return reply.error(call.text(2));
+    if (call.isWord(1, 'help') && args.count === 2) return reply.value(HELP);
+    reply.error(badSubcommand(call.args, 'DEBUG'));
   },
 };

@@ -1,7 +1,7 @@
 /** MODULE: only LIST, which tools send to find out what a server can do. */
-import type { Container } from '@torc/commands/table/row';
+import type { AdminContainer } from '../server-info.ts';
 
-export const moduleCommand: Container = {
+export const moduleCommand: AdminContainer = {
   name: 'module',
   since: '4.0.0',
   summary: 'Accepts only LIST.',

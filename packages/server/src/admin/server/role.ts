@@ -1,7 +1,7 @@
 /** ROLE: every node takes writes and has no replicas in Redis's sense, as INFO says, too. */
-import type { Row } from '@torc/commands/table/row';
+import type { AdminRow } from '../server-info.ts';
 
-export const role: Row = {
+export const role: AdminRow = {
   name: 'role',
   flags: ['noscript', 'loading', 'stale', 'fast'],
   categories: ['admin', 'dangerous'],

@@ -1,8 +1,8 @@
 /** SCRIPT and FUNCTION: only FLUSH, which clients send to clean up. There is nothing to flush. */
 import { badSubcommand } from '@torc/commands/errors';
-import type { Container } from '@torc/commands/table/row';
+import type { AdminContainer } from '../server-info.ts';
 
-const script: Container = {
+const script: AdminContainer = {
   name: 'script',
   group: 'scripting',
   since: '2.6.0',
@@ -15,9 +15,9 @@ const script: Container = {
       summary: 'Does nothing: Torc has no scripts.',
       complexity: 'O(N)',
       syntax: '[ASYNC | SYNC]',
-      run(session): void {
-        const { args, reply } = session;
-        if (args.count > 3 || (args.count === 3 && !session.isWord(2, 'async') && !session.isWord(2, 'sync'))) {
+      run(call): void {
+        const { args, reply } = call;
+        if (args.count > 3 || (args.count === 3 && !call.isWord(2, 'async') && !call.isWord(2, 'sync'))) {
           return reply.error('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
         }
         reply.ok();
@@ -26,7 +26,7 @@ const script: Container = {
   },
 };
 
-const functionCommand: Container = {
+const functionCommand: AdminContainer = {
   name: 'function',
   group: 'scripting',
   since: '7.0.0',
@@ -40,12 +40,12 @@ const functionCommand: Container = {
       summary: 'Does nothing: Torc has no functions.',
       complexity: 'O(N)',
       syntax: '[ASYNC | SYNC]',
-      run(session): void {
-        const { args, reply } = session;
+      run(call): void {
+        const { args, reply } = call;
         if (args.count > 3) {
-          return reply.error(badSubcommand(session, 'FUNCTION'));
+          return reply.error(badSubcommand(call.args, 'FUNCTION'));
         }
-        if (args.count === 3 && !session.isWord(2, 'async') && !session.isWord(2, 'sync')) {
+        if (args.count === 3 && !call.isWord(2, 'async') && !call.isWord(2, 'sync')) {
           return reply.error('ERR FUNCTION FLUSH only supports SYNC|ASYNC option');
         }
         reply.ok();
@@ -54,4 +54,4 @@ const functionCommand: Container = {
   },
 };
 
-export const SCRIPT_ROWS: readonly Container[] = [script, functionCommand];
+export const SCRIPT_ROWS: readonly AdminContainer[] = [script, functionCommand];

@@ -1,8 +1,8 @@
 /** SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]: ends the process in order. */
-import { SYNTAX_ERROR } from '@torc/commands/command';
-import type { Row } from '@torc/commands/table/row';
+import { SYNTAX_ERROR } from '@torc/commands/args';
+import type { AdminRow } from '../server-info.ts';
 
-export const shutdown: Row = {
+export const shutdown: AdminRow = {
   name: 'shutdown',
   flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi', 'allow_busy'],
   since: '1.0.0',
@@ -10,13 +10,13 @@ export const shutdown: Row = {
   complexity: 'O(N)',
   syntax: '[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]',
   comesAfterAll: true,
-  run(session): void {
-    const { args, info, reply } = session;
-    const given = Array.from({ length: args.count - 1 }, (_, at) => session.text(at + 1).toLowerCase());
+  run(call): void {
+    const { args, server, reply } = call;
+    const given = Array.from({ length: args.count - 1 }, (_, at) => call.text(at + 1).toLowerCase());
     const known = new Set(['nosave', 'save', 'now', 'force', 'abort'].filter((word) => given.includes(word)));
     if (known.size !== given.length || (known.has('nosave') && known.has('save'))) return reply.error(SYNTAX_ERROR);
     if (known.has('abort')) return reply.error(known.size > 1 ? SYNTAX_ERROR : 'ERR No shutdown in progress.');
-    session.closing = true;
-    info.shutdown();
+    call.session.closing = true;
+    server.shutdown();
   },
 };

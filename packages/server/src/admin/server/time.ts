@@ -1,14 +1,14 @@
 /** TIME: the time that expiry is judged by. */
-import type { Row } from '@torc/commands/table/row';
+import type { AdminRow } from '../server-info.ts';
 
-export const time: Row = {
+export const time: AdminRow = {
   name: 'time',
   flags: ['loading', 'stale', 'fast'],
   tips: ['nondeterministic_output'],
   since: '2.6.0',
   summary: 'Returns the Unix time, in seconds and microseconds.',
-  run(session): void {
-    const { node, reply } = session;
+  run(call): void {
+    const { node, reply } = call;
     const wallMs = node.wallMs();
     reply.value([Math.floor(wallMs / 1000), (wallMs % 1000) * 1000].map(String));
   },

@@ -1,22 +1,20 @@
 /** ACL: users and their rights. A change is durable, and with the peers that can be reached, before it is answered. */
 import { randomBytes } from 'node:crypto';
 import { asciiBytes } from '@torc/base/bytes';
-import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
-import { CATEGORIES } from '@torc/commands/acl/catalog';
-import { isUserName, lowerCase } from '../../acl/rules.ts';
-import { channelRules, databaseRules, keyRules, userFlags, type Selector } from '@torc/commands/acl/user';
-import { CommandNeeds } from '@torc/commands/acl/command-needs';
 import { deniedDeed } from '@torc/commands/acl/access-check';
-import { byteString, type CommandArgs } from '@torc/commands/args';
-import { NOT_AN_INTEGER } from '@torc/commands/command';
+import { CATEGORIES, lowerCase } from '@torc/commands/acl/catalog';
+import { CommandNeeds } from '@torc/commands/acl/command-needs';
+import { channelRules, databaseRules, keyRules, type Selector, userFlags } from '@torc/commands/acl/user';
+import { argText, type CommandArgs, NOT_AN_INTEGER } from '@torc/commands/args';
 import { arityFits } from '@torc/commands/dispatch';
 import { badSubcommand, wrongArity } from '@torc/commands/errors';
-import { answerError } from '@torc/commands/render';
-import type { Session } from '@torc/commands/session';
-import type { Container } from '@torc/commands/table/row';
-import { clampToSafe } from '@torc/commands/values/int64';
 import { deferred } from '@torc/commands/keys/walk';
+import { answerError } from '@torc/commands/render';
+import { clampToSafe } from '@torc/commands/values/int64';
+import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
+import { isUserName } from '../../acl/rules.ts';
 import { COMMANDS } from '../server-commands.ts';
+import type { AdminCall, AdminContainer, ServerInfo } from '../server-info.ts';
 import { changeUsers } from './change-users.ts';
 
 const FOR_ALL = ['noscript', 'loading', 'stale'] as const;
@@ -24,7 +22,7 @@ const USUAL_BITS = 256;
 const MOST_BITS = 4096;
 const USUAL_ENTRIES = 10;
 
-export const acl: Container = {
+export const acl: AdminContainer = {
   name: 'acl',
   since: '6.0.0',
   summary: 'Manages users and their rights.',
@@ -36,38 +34,39 @@ export const acl: Container = {
       flags: FOR_ALL,
       summary: 'Lists the categories, or the commands of one.',
       syntax: '[categoryname]',
-      run(session): void {
-        const { args, info, reply } = session;
-        if (args.count > 3) return reply.error(badSubcommand(session, 'ACL'));
+      run(call): void {
+        const { args, server, reply } = call;
+        if (args.count > 3) return reply.error(badSubcommand(call.args, 'ACL'));
         if (args.count === 2) return reply.value([...CATEGORIES]);
-        const category = session.text(2).toLowerCase();
-        if (!CATEGORIES.includes(category)) return reply.error(`ERR Unknown category '${session.text(2)}'`);
-        const commands = [...info.access.users.catalog.commands.values()];
+        const category = call.text(2).toLowerCase();
+        if (!CATEGORIES.includes(category)) return reply.error(`ERR Unknown category '${call.text(2)}'`);
+        const commands = [...server.access.users.catalog.commands.values()];
         reply.value(commands.filter(({ categories }) => categories.includes(category)).map(({ name }) => name));
       },
     },
     deluser: {
       summary: 'Deletes users and closes their connections, on every node.',
       syntax: 'username ...',
-      ...deferred((session) => {
-        const names = wordsFrom(session.args, 2);
-        return changeUsers(session, 'acl|deluser', (users) => users.deleteUsers(names));
+      ...deferred<ServerInfo>((call) => {
+        const names = wordsFrom(call.args, 2);
+        return changeUsers(call, 'acl|deluser', (users) => users.deleteUsers(names));
       }),
     },
     dryrun: {
       since: '7.0.0',
       summary: 'Tells whether a user may run a command, without running it.',
       syntax: 'username command [arg ...]',
+      isSecret: (_args, arg) => arg >= 4,
       run: dryRun,
     },
     genpass: {
       flags: FOR_ALL,
       summary: 'Returns a random password in hexadecimal.',
       syntax: '[bits:integer]',
-      run(session): void {
-        const { args, reply } = session;
-        if (args.count > 3) return reply.error(badSubcommand(session, 'ACL'));
-        const bits = args.count === 3 ? session.int64(2) : USUAL_BITS;
+      run(call): void {
+        const { args, reply } = call;
+        if (args.count > 3) return reply.error(badSubcommand(call.args, 'ACL'));
+        const bits = args.count === 3 ? call.int64(2) : USUAL_BITS;
         if (bits === undefined) return reply.error(NOT_AN_INTEGER);
         if (bits <= 0 || bits > MOST_BITS) {
           return reply.error(
@@ -82,8 +81,8 @@ export const acl: Container = {
       summary: 'Describes a user.',
       complexity: 'O(N)',
       syntax: 'username',
-      run({ args, info, reply }): void {
-        const user = info.access.users.find(byteString(args, 2))?.user;
+      run({ args, server, reply }): void {
+        const user = server.access.users.find(argText(args, 2))?.user;
         if (user === undefined) return reply.null();
         const head = { flags: new Set(userFlags(user)), passwords: [...user.hashes] };
         reply.value({ ...head, ...selectorFields(user.root), selectors: user.selectors.map(selectorFields) });
@@ -92,12 +91,12 @@ export const acl: Container = {
     list: {
       summary: 'Returns the users as the lines of an ACL file.',
       complexity: 'O(N)',
-      run: ({ info, reply }) => reply.value(info.access.users.lines.map(bytesOf)),
+      run: ({ server, reply }) => reply.value(server.access.users.lines.map(bytesOf)),
     },
     load: {
       summary: 'Replaces the users with those of the ACL file of this node, on every node.',
       complexity: 'O(N)',
-      ...deferred((session) => changeUsers(session, 'acl|load', (users) => users.load())),
+      ...deferred<ServerInfo>((call) => changeUsers(call, 'acl|load', (users) => users.load())),
     },
     log: {
       summary: 'Returns the failed logins and denied commands of this node, the newest first.',
@@ -108,15 +107,16 @@ export const acl: Container = {
     save: {
       summary: 'Writes the users into the ACL file of this node.',
       complexity: 'O(N)',
-      ...deferred((session) => changeUsers(session, 'acl|save', (users) => users.save().then(() => []))),
+      ...deferred<ServerInfo>((call) => changeUsers(call, 'acl|save', (users) => users.save().then(() => []))),
     },
     setuser: {
       summary: 'Creates or changes a user, on every node.',
       complexity: 'O(N)',
       syntax: 'username [rule ...]',
-      ...deferred((session) => {
-        const [name = '', ...rules] = wordsFrom(session.args, 2);
-        if (isUserName(name)) return changeUsers(session, 'acl|setuser', (users) => users.setUser(name, rules));
+      isSecret: (_args, arg) => arg >= 2,
+      ...deferred<ServerInfo>((call) => {
+        const [name = '', ...rules] = wordsFrom(call.args, 2);
+        if (isUserName(name)) return changeUsers(call, 'acl|setuser', (users) => users.setUser(name, rules));
         const problem = name === '' ? 'be empty' : 'contain spaces or null characters';
         return Promise.resolve(answerError(`ERR Usernames can't ${problem}`));
       }),
@@ -124,12 +124,12 @@ export const acl: Container = {
     users: {
       summary: 'Returns the names of the users.',
       complexity: 'O(N)',
-      run: ({ info, reply }) => reply.value(info.access.users.accounts.map(({ name }) => bytesOf(name))),
+      run: ({ server, reply }) => reply.value(server.access.users.accounts.map(({ name }) => bytesOf(name))),
     },
     whoami: {
       flags: FOR_ALL,
       summary: 'Returns the user of the connection.',
-      run: ({ account, reply }) => reply.value(account === undefined ? null : bytesOf(account.name)),
+      run: ({ reply, session: { account } }) => reply.value(account === undefined ? null : bytesOf(account.name)),
     },
   },
 };
@@ -144,15 +144,15 @@ function selectorFields(selector: Selector): Record<string, ReplyValue | undefin
 }
 
 /** The command is judged as in the database of the connection that asks. */
-function dryRun(session: Session): void {
-  const { args, db, info, reply } = session;
-  const account = info.access.users.find(byteString(args, 2));
-  if (account === undefined) return reply.error(`ERR User '${session.text(2)}' not found`);
-  const base = COMMANDS.named(session.text(3));
+function dryRun(call: AdminCall): void {
+  const { args, db, server, reply } = call;
+  const account = server.access.users.find(argText(args, 2));
+  if (account === undefined) return reply.error(`ERR User '${call.text(2)}' not found`);
+  const base = COMMANDS.named(call.text(3));
   const isSubcommand = base?.subcommands !== undefined && args.count > 4;
-  const name = `${base?.name}|${isSubcommand ? lowerCase(session.text(4)) : ''}`;
+  const name = `${base?.name}|${isSubcommand ? lowerCase(call.text(4)) : ''}`;
   const command = isSubcommand ? base.subcommands?.find((row) => row.name === name) : base;
-  if (command === undefined) return reply.error(`ERR Command '${session.text(3)}' not found`);
+  if (command === undefined) return reply.error(`ERR Command '${call.text(3)}' not found`);
   const asked = {
     bytes: args.bytes,
     starts: args.starts.subarray(3),
@@ -166,15 +166,15 @@ function dryRun(session: Session): void {
   else reply.value(bytesOf(`This user has no permissions to ${deniedDeed(denial, needs)}`));
 }
 
-function aclLog(session: Session): void {
-  const { args, info, reply } = session;
-  const { access } = info;
-  if (args.count > 3) return reply.error(badSubcommand(session, 'ACL'));
-  if (args.count === 3 && session.isWord(2, 'reset')) {
+function aclLog(call: AdminCall): void {
+  const { args, server, reply } = call;
+  const { access } = server;
+  if (args.count > 3) return reply.error(badSubcommand(call.args, 'ACL'));
+  if (args.count === 3 && call.isWord(2, 'reset')) {
     access.log.reset();
     return reply.ok();
   }
-  const most = args.count === 3 ? session.int64(2) : USUAL_ENTRIES;
+  const most = args.count === 3 ? call.int64(2) : USUAL_ENTRIES;
   if (most === undefined) return reply.error(NOT_AN_INTEGER);
   const entries = access.log.entries.slice(0, Math.max(0, clampToSafe(most)));
   reply.array(entries.length);
@@ -191,7 +191,7 @@ function aclLog(session: Session): void {
 }
 
 function wordsFrom(args: CommandArgs, first: number): string[] {
-  return Array.from({ length: args.count - first }, (_, at) => byteString(args, first + at));
+  return Array.from({ length: args.count - first }, (_, at) => argText(args, first + at));
 }
 
 function bytesOf(byteText: string): Uint8Array {

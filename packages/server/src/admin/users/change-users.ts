@@ -1,24 +1,23 @@
 /** A change of users as a command: runs it, and turns its outcome into the reply. */
 import { DiskError } from '@torc/base/errors';
+import { answerError, type Render } from '@torc/commands/render';
 import { shown, UsersError } from '../../acl/acl-file.ts';
 import { RuleError, UNMATCHED } from '../../acl/rules.ts';
 import type { Users } from '../../acl/users.ts';
-import { answerError } from '@torc/commands/render';
-import type { Render } from '../../resp/ring/parked-replies.ts';
-import type { Session } from '@torc/commands/session';
+import type { AdminCall } from '../server-info.ts';
 
 /** An error shows so much of a rule. */
 const SHOWN_CHARS = 256;
 
 /** `change` resolves with the names that it was about. ACL DELUSER answers their number, the others OK. */
 export async function changeUsers(
-  session: Session,
+  call: AdminCall,
   command: string,
   change: (users: Users) => Promise<readonly string[]>,
 ): Promise<Render> {
-  const { access } = session.info;
+  const { access } = call.server;
   const render = await access
-    .change(session, command, () => change(access.users))
+    .change(call.session, command, () => change(access.users))
     .then(
       (count): Render =>
         (reply) =>
@@ -28,7 +27,7 @@ export async function changeUsers(
   return (reply) => {
     render(reply);
     // Its own user was deleted.
-    if (session.account === undefined) session.closing = true;
+    if (call.session.account === undefined) call.session.closing = true;
   };
 }
 

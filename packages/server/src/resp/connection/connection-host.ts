@@ -3,19 +3,14 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { TorcNode } from '@torc/node/node';
 import type { RespLimits } from '@torc/wire/resp/limits';
 import type { ClientCut } from '../../admin/clients/client-cut.ts';
-import type { CommandTable } from '@torc/commands/table/command-table';
-import type { Connection } from '../connection.ts';
 import type { ServerInfo } from '../../admin/server-info.ts';
+import type { Connection } from '../connection.ts';
 import type { HeldMemory } from './held-memory.ts';
 import type { LatencyBudget } from './late-commands.ts';
-import type { RingHost } from '../../admin/ring-host.ts';
 
 export interface ConnectionHost {
   readonly clock: Clock;
   readonly node: TorcNode;
-  /** Of a node of a ring. */
-  readonly ringHost: RingHost | undefined;
-  readonly table: CommandTable;
   readonly limits: RespLimits;
   /** Unfinished commands and transactions; replies that were not taken. */
   readonly unfinished: HeldMemory<Connection>;

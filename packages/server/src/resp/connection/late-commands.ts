@@ -8,13 +8,12 @@
  * 4. Nothing is refused under `CLIENT REPLY OFF` or `SKIP`, because the client could not learn of it.
  */
 import { asciiBytes } from '@torc/base/bytes';
-import { Admission } from '@torc/node/pacing/admission';
-import { COMMAND, MORE } from '@torc/wire/resp/decoder';
 import type { Command } from '@torc/commands/command';
 import { arityFits } from '@torc/commands/dispatch';
-import type { Session } from '@torc/commands/session';
-import type { CommandTable } from '@torc/commands/table/command-table';
-import { endTransaction } from '@torc/commands/transaction';
+import { EXEC_ABORT } from '@torc/commands/errors';
+import { Admission } from '@torc/node/pacing/admission';
+import { COMMAND, MORE } from '@torc/wire/resp/decoder';
+import type { AdminCall } from '../../admin/server-info.ts';
 import type { CommandInput } from './command-input.ts';
 
 /** A command waited for its turn on this node, or behind commands of its connection that needed other nodes. */
@@ -44,16 +43,14 @@ export class LateCommands {
   scope: OverloadScope = 'node';
   readonly #budget: LatencyBudget;
   readonly #admission: Admission;
-  readonly #session: Session;
+  readonly #call: AdminCall;
   readonly #input: CommandInput;
-  readonly #table: CommandTable;
 
-  constructor(budget: LatencyBudget, session: Session, input: CommandInput, table: CommandTable) {
+  constructor(budget: LatencyBudget, call: AdminCall, input: CommandInput) {
     this.#budget = budget;
     this.#admission = new Admission(budget.ms);
-    this.#session = session;
+    this.#call = call;
     this.#input = input;
-    this.#table = table;
   }
 
   /** Before the input takes the chunk. */
@@ -63,14 +60,14 @@ export class LateCommands {
 
   /** Answers the late commands at the head of the input, until the replies have `enoughBytes`. Gives their number. */
   refuse(nowMs: number, enoughBytes: number): number {
-    const [session, input, admission] = [this.#session, this.#input, this.#admission];
+    const [call, input, admission] = [this.#call, this.#input, this.#admission];
     if (input.unreadBytes === 0 || !admission.isLate(input.unreadBytes - 1, nowMs)) return 0;
-    if (session.replies !== 'on' || session.account === undefined) return 0;
-    session.replyBegin = session.reply.end;
+    if (call.session.replies !== 'on' || call.session.account === undefined) return 0;
+    call.replyBegin = call.reply.end;
     let count = 0;
     let last: Command | undefined;
     let run = 0;
-    while (session.reply.end < enoughBytes) {
+    while (call.reply.end < enoughBytes) {
       const progress = input.next();
       if (progress === MORE) break;
       const isLate = progress === COMMAND && admission.isLate(input.unreadBytes, nowMs);
@@ -80,39 +77,41 @@ export class LateCommands {
         break;
       }
       this.#answer(command);
-      if (command !== last && last !== undefined) session.info.stats.overloaded(last, run);
+      if (command !== last && last !== undefined) call.server.stats.overloaded(last, run);
       run = command === last ? run + 1 : 1;
       last = command;
       count += 1;
     }
     if (last === undefined) return 0;
-    session.info.stats.overloaded(last, run);
-    session.info.overloaded[this.scope] += count;
-    session.info.totalCommands += count;
+    call.server.stats.overloaded(last, run);
+    call.server.overloaded[this.scope] += count;
+    call.server.totalCommands += count;
     admission.refused(nowMs);
     return count;
   }
 
   /** Of a connection that waits for a commit: whether its next command is to wait for that, too. */
   mustWait(nowMs: number): boolean {
-    return this.#admission.commitsLag(this.#session.node.committingSinceMs, nowMs) && this.#input.unreadBytes > 0;
+    return this.#admission.commitsLag(this.#call.node.committingSinceMs, nowMs) && this.#input.unreadBytes > 0;
   }
 
   #refusable(): Command | undefined {
-    const { args, transaction } = this.#session;
-    const command = this.#table.find(args.bytes, args.starts[0] as number, args.ends[0] as number);
+    const { args } = this.#call;
+    const { transaction } = this.#call.session;
+    const command = this.#call.server.table.find(args.bytes, args.starts[0] as number, args.ends[0] as number);
     if (command === undefined || !arityFits(command, args.count)) return undefined;
-    if (command.name === 'exec') return transaction?.isOpen === true ? command : undefined;
-    return command.keys[0] > 0 && command.name !== 'watch' ? command : undefined;
+    if (command.runsQueue === true) return transaction?.isOpen === true ? command : undefined;
+    return command.keySpecs.length > 0 && command.skipsQueue !== true ? command : undefined;
   }
 
   #answer(command: Command): void {
-    const { reply, transaction } = this.#session;
-    if (command.name === 'exec') {
-      endTransaction(this.#session);
-      return reply.error(`EXECABORT Transaction discarded because of: ${this.#budget.text(this.scope)}`);
+    const { reply } = this.#call;
+    const { transaction } = this.#call.session;
+    if (command.runsQueue === true) {
+      this.#call.session.transaction = undefined;
+      return reply.error(EXEC_ABORT + this.#budget.text(this.scope));
     }
-    if (transaction?.isOpen === true) transaction.isSpoilt = true;
+    if (transaction?.isOpen === true) transaction.hasFailed = true;
     reply.raw(this.#budget.reply(this.scope));
   }
 }

@@ -1,14 +1,14 @@
 /** What stands behind a command in what has arrived: keys that are about to be asked for. */
+import type { Call } from '@torc/commands/call';
 import { EngineKey } from '@torc/storage/key';
 import type { RespDecoder } from '@torc/wire/resp/decoder';
 import { KeyScout } from '@torc/wire/resp/key-scout';
-import type { Session } from '@torc/commands/session';
 
 /** Used within one call at a time, by all connections. */
 const SCOUT = new KeyScout();
 
 /** Has the memory that the next commands of a pipeline need fetched side by side. Answers how many those are. */
-export function lookAhead(decoder: RespDecoder, { keyspace, db }: Session): number {
+export function lookAhead(decoder: RespDecoder, { keyspace, session: { db } }: Call): number {
   const found = decoder.scout(SCOUT);
   if (found < 2) return 1;
   keyspace.foresee(db, SCOUT.bytes, SCOUT.starts, SCOUT.ends, found);

@@ -42,8 +42,8 @@ export class ReplyOutput {
 
   /** The reply that the session wrote last waits for `batch`; 0 for none. */
   hold(batch: number, replies: 0 | 1, isRead = false): void {
-    const { session } = this.#connection;
-    this.held.hold(batch > this.#host.node.agreedBatch ? batch : 0, session.replyBegin, replies, isRead);
+    const { call } = this.#connection;
+    this.held.hold(batch > this.#host.node.agreedBatch ? batch : 0, call.replyBegin, replies, isRead);
     // At once: the batch may end before this turn does.
     if (this.held.any) this.#host.waits(this.#connection);
   }
@@ -64,7 +64,7 @@ export class ReplyOutput {
     for (let left = voided.replies; left > 0; left -= 1) {
       this.reply.error(isAbove ? abandonedReply(this.held.wasRead(left)) : DISK_FULL);
     }
-    this.#connection.session.replyBegin = this.reply.end;
+    this.#connection.call.replyBegin = this.reply.end;
     return true;
   }
 
@@ -80,7 +80,7 @@ export class ReplyOutput {
     // When the kernel took it all at once the array is ours again.
     this.reply.discard(bytes, isLent);
     this.held.shift(bytes);
-    this.#connection.session.replyBegin -= bytes;
+    this.#connection.call.replyBegin -= bytes;
     this.isBlocked = sentBytes < bytes && socket.writableNeedDrain;
     if (isLent || this.#unsent.bytes > 0) this.count(!isLent);
   }

@@ -13,21 +13,17 @@
  */
 import { isIPv6 } from 'node:net';
 import { asciiBytes } from '@torc/base/bytes';
-import type { HeldPositions } from '@torc/node/admin/ring-api';
+import type { Render } from '@torc/commands/render';
 import { slotsOf } from '@torc/commands/routing/slot-map';
-import type { Session } from '@torc/commands/session';
-import { ringFor } from '../../admin/cluster/client-view.ts';
-import type { Render } from './parked-replies.ts';
+import type { HeldPositions } from '@torc/node/admin/ring-api';
+import { isNodeRedis, ringFor } from '../../admin/cluster/client-view.ts';
 import type { RingHost } from '../../admin/ring-host.ts';
+import type { AdminCall } from '../../admin/server-info.ts';
 
 /** A cluster client closes its connection within this time of the first `MOVED`. Published in `docs/operating/limits.md`. */
 const REDIRECT_WINDOW_MS = 1000;
 
 const PUSH_OF_THREE = asciiBytes('>3\r\n');
-
-export function isNodeRedis({ libraryName }: Pick<Session, 'libraryName'>): boolean {
-  return libraryName.startsWith('node-redis');
-}
 
 /** The state of one connection. */
 export class Departure {
@@ -51,11 +47,13 @@ export class Departure {
   }
 
   /** Called when the node has handed over its last replica: the push for this connection, if it understands one. */
-  notice(session: Session, host: RingHost): Render | undefined {
-    const isUnderstood = session.reply.protocol === 3 && Number.parseInt(session.libraryVersion, 10) >= 6;
+  notice(call: AdminCall): Render | undefined {
+    const { ringHost: host } = call;
+    const isUnderstood = call.reply.protocol === 3 && Number.parseInt(call.session.libraryVersion, 10) >= 6;
     // node-redis must not get both: it would close the connection while it handles the push.
-    if (!isNodeRedis(session) || !isUnderstood || host.redirect === 'moved') return undefined;
-    const moves = slotMoves(ringFor(session, host), session.db);
+    if (host === undefined || !isNodeRedis(call.session) || !isUnderstood || host.redirect === 'moved')
+      return undefined;
+    const moves = slotMoves(ringFor(call, host), call.session.db);
     if (moves === undefined) return undefined;
     this.#redirectsUntilMs = 0;
     return (reply) => {

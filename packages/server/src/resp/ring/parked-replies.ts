@@ -9,16 +9,8 @@
  * 4. The larger the replies, the fewer commands are under way: about `MOST_BYTES` of replies, guessed by those that came last. Where there
  *    is no answer the guess doubles: values that come too late are brought all the same, and asking for more of them would choke the ring.
  */
+import type { Render } from '@torc/commands/render';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-
-/** Writes one reply. */
-export interface Render {
-  (reply: ReplyBuffer): void;
-  /** What it keeps in memory until then, where that is much. */
-  heldBytes?: number;
-  /** It says that there was no answer. */
-  hasFailed?: boolean;
-}
 
 /** Commands of one connection that are under way. */
 const MOST_UNDER_WAY = 64;
@@ -28,15 +20,6 @@ const MOST_BYTES: number = 1024 * 1024;
 
 /** Before the first reply has come nothing is known, so a connection begins with one command under way. */
 const FIRST_GUESS_BYTES: number = MOST_BYTES;
-
-/** What is smaller is not counted. */
-const SMALL_BYTES = 16 * 1024;
-
-/** Notes on a reply that it keeps values of so many bytes. */
-export function holding(bytes: number, render: Render): Render {
-  if (bytes > SMALL_BYTES) render.heldBytes = bytes;
-  return render;
-}
 
 export interface Slot {
   render: Render | undefined;

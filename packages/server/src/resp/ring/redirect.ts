@@ -5,24 +5,26 @@
  * member that is being removed (`ring/departure.ts`).
  */
 import { positionOf, slotOf } from '@torc/base/position';
-import { ringFor } from '../../admin/cluster/client-view.ts';
-import { isNodeRedis } from './departure.ts';
-import type { RingHost } from '../../admin/ring-host.ts';
-import type { Session } from '@torc/commands/session';
+import type { Command } from '@torc/commands/command';
+import { keyArguments } from '@torc/commands/table/keys';
+import { isNodeRedis, ringFor } from '../../admin/cluster/client-view.ts';
+import type { AdminCall } from '../../admin/server-info.ts';
+import type { Departure } from './departure.ts';
 
-/** The error reply for a command whose keys are in the partition of argument `keyAt`; `undefined`: it is forwarded. */
-export function movedReply(session: Session, host: RingHost, keyAt: number): string | undefined {
-  const isForAll = host.redirect === 'moved';
-  if (!isForAll && !isNodeRedis(session)) return undefined;
+/** The error reply for a command whose keys are in one partition; `undefined`: it is forwarded. */
+export function movedReply(call: AdminCall, command: Command, departure: Departure): string | undefined {
+  const { args, db, ringHost: host } = call;
+  const isForAll = host?.redirect === 'moved';
+  if (host === undefined || (!isForAll && !isNodeRedis(call.session))) return undefined;
   const { ring, leaders } = host;
-  const { args, db } = session;
+  const [keyAt = 0] = keyArguments(command, args);
   const position = positionOf(args.bytes, args.starts[keyAt] as number, args.ends[keyAt] as number);
-  if (!isForAll && !session.departure.redirects(db, position, host)) return undefined;
+  if (!isForAll && !departure.redirects(db, position, host)) return undefined;
   const replicas = ring.replicasAt(db, position);
   if (replicas.some(({ actor }) => actor === ring.actor)) return undefined;
   const able = replicas.filter(({ actor, counted }) => counted && !ring.isDown(actor)).map(({ actor }) => actor);
   const leader = leaders.leaderOf(leaders.partitionAt(db, position) ?? 0);
   const to = able.find((actor) => actor === leader) ?? able[0];
-  const place = to === undefined ? undefined : ringFor(session, host).placeOf(ring.nameOf(to));
+  const place = to === undefined ? undefined : ringFor(call, host).placeOf(ring.nameOf(to));
   return place && `MOVED ${slotOf(position)} ${place.host}:${place.respPort}`;
 }

@@ -3,37 +3,42 @@
  * command has to wait.
  */
 import { cutCopy } from '@torc/base/slab';
-import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '@torc/commands/command';
-import { hasSeveralKeys, ringKeys } from '@torc/commands/table/keys';
-import type { ConnectionHost } from '../connection/connection-host.ts';
-import { askLeader } from '@torc/commands/routing/forward';
-import { isLed } from '@torc/commands/routing/common-place';
-import { skipsReply } from '../connection/reply-mode.ts';
 import { abandonedReply } from '@torc/commands/errors';
-import type { Session } from '@torc/commands/session';
-import { thrown } from '@torc/commands/render';
-import { holding, ParkedReplies, type Render } from './parked-replies.ts';
+import { holding, type Render, thrown } from '@torc/commands/render';
+import { isForwarded } from '@torc/commands/routing/shared-arc';
+import { forward, type Redirect, type Settle } from '@torc/commands/routing/forward';
+import { hasSeveralKeys, keyHashes } from '@torc/commands/table/keys';
+import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import type { AdminCall } from '../../admin/server-info.ts';
+import { Departure } from './departure.ts';
+import { ParkedReplies } from './parked-replies.ts';
+import { movedReply } from './redirect.ts';
 
-type RingLineHost = Pick<ConnectionHost, 'info' | 'underWay'>;
+export interface RingLineListener {
+  /** The number of commands under way has changed by so many. */
+  underWay(more: number): void;
+  /** A reply has arrived. */
+  answered(): void;
+  /** A parked reply has been written into the connection's buffer. */
+  written(isRead: boolean): void;
+}
 
 export class RingLine {
   /** The next command waits for one that is under way. */
   isWaiting = false;
   /** Replies are still to come. */
   any = false;
-  readonly #session: Session;
-  readonly #host: RingLineHost;
-  readonly #answered: () => void;
-  readonly #onWritten: (isRead: boolean) => void;
+  readonly departure: Departure;
+  readonly #call: AdminCall;
+  readonly #listener: RingLineListener;
   readonly #replies = new ParkedReplies();
+  readonly #redirect: Redirect = (command) => movedReply(this.#call, command, this.departure);
 
-  /** `answered`: a reply is there that was not. `onWritten`: a parked reply has gone into the session's buffer. */
-  constructor(session: Session, host: RingLineHost, answered: () => void, onWritten: (isRead: boolean) => void) {
-    this.#onWritten = onWritten;
-    this.#session = session;
-    this.#host = host;
-    this.#answered = answered;
+  constructor(call: AdminCall, listener: RingLineListener) {
+    this.departure = new Departure(call.ringHost);
+    this.#call = call;
+    this.#listener = listener;
   }
 
   /** Whether no command may begin now, whatever it is. */
@@ -50,87 +55,87 @@ export class RingLine {
   }
 
   #keysOf(command: Command): readonly number[] {
-    const { args, db } = this.#session;
-    return this.isRouted(command) ? ringKeys(command, args, db) : [];
+    const { args, db } = this.#call;
+    return this.isRouted(command) ? keyHashes(command, args, db) : [];
   }
 
   /** Whether the command goes to other nodes: its reply comes later. */
   isRouted(command: Command): boolean {
-    const { host } = this.#session;
-    return host !== undefined && (typeof command.onRing === 'function' || isLed(this.#session, command));
+    return this.#call.ringHost !== undefined && (command.onRing !== undefined || isForwarded(this.#call, command));
   }
 
-  /** Whether this call of a command is like one of a simple command. Torc's own name levels, and tell of replicas. */
+  /** Whether this call has one key and the level of its connection, although its command is not always simple. */
   isSimple(command: Command): boolean {
-    if (command.keys[0] === 0 || command.name.startsWith('torc.')) return false;
-    return isLed(this.#session, command) && !hasSeveralKeys(command, this.#session.args);
+    if (command.keys[0] === 0 || command.optionsAt !== undefined) return false;
+    return isForwarded(this.#call, command) && !hasSeveralKeys(command, this.#call.args);
   }
 
   /** Begins a command that goes to other nodes; its reply takes its place among those that are parked. */
   ask(command: Command): void {
-    const session = this.#session;
-    const { stats } = this.#host.info;
-    const { host } = session;
+    const call = this.#call;
+    const { stats } = call.server;
+    const { ringHost: host } = call;
     if (host === undefined) return;
     const slot = this.#replies.begin(this.#keysOf(command), command.writes, command.comesAfterAll === true);
     this.any = true;
-    const isSkipped = session.replies !== 'on' && skipsReply(session);
+    const isSkipped = call.session.replies !== 'on';
+    if (isSkipped) call.session.skipReply();
     const settle = (render: Render, count: (reply: ReplyBuffer, begin: number) => void): void => {
       const write: Render = (reply) => {
         const begin = reply.end;
         renderWhole(render, reply);
         count(reply, begin);
         if (isSkipped) reply.end = begin;
-        else this.#onWritten(command.isRead);
+        else this.#listener.written(command.isRead);
       };
       if (render.hasFailed === true) write.hasFailed = true;
       this.#replies.settle(slot, holding(render.heldBytes ?? 0, write));
-      this.#host.underWay(-1);
-      this.#answered();
+      this.#listener.underWay(-1);
+      this.#listener.answered();
     };
-    this.#host.info.totalCommands += 1;
-    this.#host.underWay(1);
-    if (isLed(this.#session, command)) {
-      const endSample = stats.leaves(command, session);
-      return askLeader(session, host, command, (render, tookUs, caller) =>
+    call.server.totalCommands += 1;
+    this.#listener.underWay(1);
+    if (isForwarded(this.#call, command)) {
+      const endSample = stats.leaves(command, call);
+      const onReply: Settle = (render, tookUs, caller) =>
         settle(render, ({ bytes, end }, begin) => {
           stats.forwarded(command, tookUs, bytes, begin, end, caller);
           endSample?.(tookUs, end - begin, 0);
-        }),
-      );
+        });
+      return forward(call, host, command, onReply, this.#redirect);
     }
     const { onRing } = command;
-    if (typeof onRing !== 'function') return;
+    if (onRing === undefined) return;
     const beganMs = stats.mark();
     const answered = (render: Render): void =>
       settle(render, ({ bytes, end }, begin) => stats.answered(command, beganMs, bytes, begin, end));
-    void onRing(session, host.ring, host).then(answered, (error: unknown) => answered(thrown(error)));
+    void onRing(call, host.ring, host).then(answered, (error: unknown) => answered(thrown(error)));
   }
 
   /** Moves the bytes from `began` on, which are so many replies, behind the replies that are still to come. */
   line(began: number, batch = 0, isRead = false, replies = 1): void {
-    const { reply } = this.#session;
+    const { reply } = this.#call;
     if (!this.#replies.any || reply.end === began) return;
     const bytes = cutCopy(reply.bytes, began, reply.end);
     reply.end = began;
     const write: Render = (into) => {
       into.raw(bytes);
-      for (let i = 0; i < replies; i += 1) this.#onWritten(isRead);
+      for (let i = 0; i < replies; i += 1) this.#listener.written(isRead);
     };
     this.#replies.add(holding(bytes.length, write), batch, isRead);
   }
 
   /** Batches that are not committed may be undone: the parked replies that rest on them become errors. */
   abandon(): void {
-    this.#replies.replaceAbove(this.#session.node.agreedBatch, (isRead) => (reply) => {
+    this.#replies.replaceAbove(this.#call.node.agreedBatch, (isRead) => (reply) => {
       reply.error(abandonedReply(isRead));
-      this.#onWritten(isRead);
+      this.#listener.written(isRead);
     });
   }
 
   /** Writes the replies that are next in order and there, until `enoughBytes` wait to be sent. `true`: there are more. */
   drain(enoughBytes: number = Infinity): boolean {
-    const isMore = this.#replies.drain(this.#session.reply, enoughBytes);
+    const isMore = this.#replies.drain(this.#call.reply, enoughBytes);
     this.any = this.#replies.any;
     return isMore;
   }

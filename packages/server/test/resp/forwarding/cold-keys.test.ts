@@ -1,12 +1,12 @@
 /** A leader whose keys lie on its disk: what a command needs is loaded off the turn, and until then nothing of it is done. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { argsFrom } from '@torc/commands/args';
+import { commandBody, replyOf, transactionBody } from '@torc/commands/routing/body';
 import type { CommandResult } from '@torc/node/request';
-import { argsFrom, commandBody, transactionBody } from '@torc/commands/routing/body';
-import { replyOf } from '@torc/commands/routing/forwarded-runner';
 import { valueOf } from '../../resp-server/cold-keys.ts';
-import { RespWorld } from '../../resp-server/resp-world.ts';
 import { PlainClient } from '../../resp-server/plain-client.ts';
+import { RespWorld } from '../../resp-server/resp-world.ts';
 
 const KEYS = 40;
 
@@ -26,7 +26,7 @@ async function coldWorld(): Promise<RespWorld> {
 }
 
 function words(text: string): ReturnType<typeof argsFrom> {
-  return argsFrom(text.split(' ').map((word) => Buffer.from(word)));
+  return argsFrom(text.split(' '));
 }
 
 /** The reply, and how often something had to be loaded before. */
@@ -61,7 +61,7 @@ test('a body that this version does not know is answered, and does nothing', asy
     Uint8Array.from([1, 7, ...sound.slice(2)]),
   ];
   for (const body of [...strange, ...Array.from({ length: sound.length - 1 }, (_, end) => sound.slice(0, end))]) {
-    assert.match((await carry(world, body)).reply, /^-ERR the leader did not take what the node that was asked sent: /);
+    assert.match((await carry(world, body)).reply, /^-ERR malformed forwarded command: /);
   }
   assert.match(
     (await carry(world, commandBody(words('STRLEN k1'), 0, 2))).reply,

@@ -1,9 +1,10 @@
 /** Replies leave in the order of their commands, and a command waits for those whose keys it meets. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import fc from 'fast-check';
-import { holding, ParkedReplies, type Render, type Slot } from '../../../src/resp/ring/parked-replies.ts';
+import { holding, type Render } from '@torc/commands/render';
+import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { ParkedReplies, type Slot } from '../../../src/resp/ring/parked-replies.ts';
 
 function textOf({ bytes, end }: ReplyBuffer): string {
   return Buffer.from(bytes.subarray(0, end)).toString('latin1');

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import { addInt64, clampToSafe, INT64_MAX, INT64_MIN, parseInt64 } from '@torc/commands/values/int64';
+import { addInt64, clampToSafe, INT64_MAX, INT64_MIN, parseInt64 } from '../../src/values/int64.ts';
 
 const bytesOf = (text: string): Uint8Array => Buffer.from(`<${text}>`, 'latin1');
 const parse = (text: string): number | bigint | undefined => {

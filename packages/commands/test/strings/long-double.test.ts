@@ -1,7 +1,7 @@
 /** INCRBYFLOAT's numbers, by values that redis-server 7.0 on x86 gave. The differential test asks it for many more. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { addLongDouble, longDoubleText, parseLongDouble, type LongDouble } from '@torc/commands/strings/long-double';
+import { addLongDouble, longDoubleText, parseLongDouble, type LongDouble } from '../../src/strings/long-double.ts';
 
 function number(text: string): LongDouble | 'infinite' | undefined {
   const bytes = Buffer.from(text, 'latin1');

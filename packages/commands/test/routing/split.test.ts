@@ -1,7 +1,7 @@
 /** The error of a command that wrote only some of its keys. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { partlyDone } from '@torc/commands/routing/many-keys';
+import { partlyDone } from '../../src/routing/split.ts';
 
 const refused = { code: 'UNAVAILABLE', text: 'no leader', key: Buffer.from('a') };
 

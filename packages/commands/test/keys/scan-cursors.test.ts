@@ -1,7 +1,7 @@
 /** Cursors of SCAN: below 2^53, exact while they are known, and never ahead of where they were when they are not. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ScanCursors } from '@torc/commands/keys/scan-cursors';
+import { ScanCursors } from '../../src/keys/scan-cursors.ts';
 
 const key = (n: number): Uint8Array => Buffer.from(`key ${n}`);
 const POSITION = 0xffff_fffe;

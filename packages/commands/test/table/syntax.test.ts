@@ -1,7 +1,7 @@
 /** The grammar of rows: what each form becomes for COMMAND DOCS. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseSyntax, type SyntaxArgument } from '@torc/commands/table/syntax';
+import { parseSyntax, type SyntaxArgument } from '../../src/table/syntax.ts';
 
 /** In short: `?` optional, `+` multiple, `TOKEN=` in front, type behind. */
 function short({ name, type, token, isOptional, isMultiple, arguments: parts }: SyntaxArgument): string {

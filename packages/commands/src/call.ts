@@ -1,0 +1,152 @@
+/**
+ * The context of one command: its arguments, its keys and its reply. A command cannot tell whether a socket, a peer,
+ * the library or a transaction called it. A caller reuses one `Call` for consecutive commands, so the hot path
+ * allocates nothing.
+ */
+import type { Clock } from '@torc/base/ports/clock';
+import { cutCopy } from '@torc/base/slab';
+import type { TorcNode } from '@torc/node/node';
+import type { Keyspace } from '@torc/node/store/keyspace';
+import { NextVersion, ReadView } from '@torc/node/store/views';
+import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import type { Denial } from './acl/rights.ts';
+import { type CommandArgs, int64At, isWord, NOT_AN_INTEGER, shownArg } from './args.ts';
+import type { Command } from './command.ts';
+import type { ScanCursors } from './keys/scan-cursors.ts';
+import type { RingAccess } from './ring-access.ts';
+import type { Session } from './session.ts';
+import type { Int64 } from './values/int64.ts';
+
+/** The services that commands need from the server, or from the library in its place. */
+export interface CommandServer {
+  readonly node: TorcNode;
+  readonly clock: Clock;
+  /** Present on a member. A standalone node gets one when it becomes a ring. */
+  readonly ringHost: RingAccess | undefined;
+  readonly stats: CallObserver;
+  readonly scanCursors: ScanCursors;
+  /** The number of batches that a full disk has refused so far. */
+  readonly refusedBatches: number;
+  /** A number in [0, 1). */
+  random(): number;
+  onQueued(command: Command, call: Call): void;
+  /** `object`: the command, key or database that was denied. */
+  onDenied(session: Session, reason: Denial['reason'], object: string, command: string): void;
+}
+
+/** Collects statistics. `ran` and `rejected` follow the reply. */
+export interface CallObserver {
+  keyspaceHits: number;
+  keyspaceMisses: number;
+  /** Starts timing the next command. */
+  mark(): void;
+  ran(command: Command, call: Call): void;
+  rejected(command: Command | undefined, call: Call): void;
+}
+
+/** The length of a safe integer with its sign. */
+const MAX_DIGITS = 17;
+
+const INT32 = { min: -(2 ** 31), max: 2 ** 31 - 1 };
+
+export class Call<Server extends CommandServer = CommandServer> {
+  readonly server: Server;
+  readonly node: TorcNode;
+  readonly session: Session;
+  readonly reply: ReplyBuffer;
+  /** Scratch objects for the result of a read and the input of a write. */
+  readonly view: ReadView = new ReadView();
+  readonly next: NextVersion = new NextVersion();
+  keyspace: Keyspace;
+  /** The name is argument 0. */
+  args: CommandArgs;
+  db: number;
+  /** The offset of this command's reply in `reply`. */
+  replyBegin = 0;
+  /** The batch that must be committed before the reply is sent; 0 for none. */
+  waitBatch = 0;
+  /** The value of `Command.begin`. */
+  result: unknown;
+  /** The last exception that was answered with an error. */
+  failure: unknown;
+  /** Another node received the command, and this one runs it as the leader of its keys. */
+  isForwarded = false;
+  /** Values that were read at their leaders, by argument. They replace the keyspace (`acrossSlots: 'values'`). */
+  reads: ReadonlyMap<number, Uint8Array | undefined> | undefined;
+  /** Monotonic time by which leaders must answer. Default: the ring's request timeout. */
+  deadlineMs: number | undefined;
+  /** Set by a command whose reply names replicas: writes that reply once their actors are known. */
+  heldBy: ((reply: ReplyBuffer, actors: readonly number[]) => void) | undefined;
+
+  constructor(server: Server, session: Session, args: CommandArgs) {
+    this.server = server;
+    this.node = server.node;
+    this.session = session;
+    this.reply = session.reply;
+    this.keyspace = server.node.keyspace;
+    this.args = args;
+    this.db = session.db;
+  }
+
+  get ringHost(): Server['ringHost'] {
+    return this.server.ringHost;
+  }
+
+  /** Prepares for the next command, whose arguments are in `args`. */
+  begin(): void {
+    this.db = this.session.db;
+    this.replyBegin = this.reply.end;
+    this.waitBatch = 0;
+  }
+
+  /** The context of a command within this one, such as a queued command of EXEC. */
+  nested(args: CommandArgs, db: number): Call<Server> {
+    const call = new Call(this.server, this.session, args);
+    call.keyspace = this.keyspace;
+    call.db = db;
+    call.replyBegin = this.reply.end;
+    call.deadlineMs = this.deadlineMs;
+    return call;
+  }
+
+  /** The reply depends on every write so far, of any client. */
+  waitForAll(): void {
+    const { openBatch, openBytes } = this.node;
+    this.waitBatch = openBytes > 0 ? openBatch : Math.max(this.waitBatch, openBatch - 1);
+  }
+
+  /** A copy of an argument. */
+  copy(arg: number): Uint8Array {
+    return cutCopy(this.args.bytes, this.args.starts[arg] as number, this.args.ends[arg] as number);
+  }
+
+  text(arg: number, maxBytes?: number): string {
+    return shownArg(this.args, arg, maxBytes);
+  }
+
+  isWord(arg: number, lowerCase: string): boolean {
+    return isWord(this.args, arg, lowerCase);
+  }
+
+  /** An argument as a safe integer: digits with an optional minus, no spaces, no leading zeros. */
+  integer(arg: number): number | undefined {
+    const text = this.text(arg, MAX_DIGITS + 1);
+    if (!/^(0|-?[1-9][0-9]{0,15})$/.test(text)) return undefined;
+    const value = Number(text);
+    return Number.isSafeInteger(value) ? value : undefined;
+  }
+
+  int64(arg: number): Int64 | undefined {
+    return int64At(this.args, arg);
+  }
+
+  /** The database that an argument names, or one of Redis's three error replies. */
+  database(arg: number): number | string {
+    const db = this.int64(arg);
+    if (db === undefined) return NOT_AN_INTEGER;
+    if (db < INT32.min || db > INT32.max) {
+      return `ERR value is out of range, value must between ${INT32.min} and ${INT32.max}`;
+    }
+    return this.node.buckets.find((bucket) => bucket.db === db)?.db ?? 'ERR DB index is out of range';
+  }
+}

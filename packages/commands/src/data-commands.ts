@@ -1,0 +1,39 @@
+/** The commands that need no server. A new command joins the rows of a file below; a new file gets a line here. */
+import { BIT_ROWS } from './bits/bit.ts';
+import { BITFIELD_ROWS } from './bits/bitfield.ts';
+import { bitop } from './bits/bitop.ts';
+import type { Command } from './command.ts';
+import { LEVEL_ROWS } from './connection/level.ts';
+import { PING_ROWS } from './connection/ping.ts';
+import { wait } from './connection/wait.ts';
+import { DEL_ROWS } from './keys/del.ts';
+import { EXPIRE_ROWS } from './keys/expire.ts';
+import { FLUSH_ROWS } from './keys/flush.ts';
+import { KEYS_ROWS } from './keys/keys.ts';
+import { object } from './keys/object.ts';
+import { RENAME_ROWS } from './keys/rename.ts';
+import { scan } from './keys/scan.ts';
+import { swapdb } from './keys/swapdb.ts';
+import { TTL_ROWS } from './keys/ttl.ts';
+import { COUNTER_ROWS } from './strings/counter.ts';
+import { GET_ROWS } from './strings/get.ts';
+import { lcs } from './strings/lcs.ts';
+import { MSET_ROWS } from './strings/mset.ts';
+import { RANGE_ROWS } from './strings/range.ts';
+import { SET_ROWS } from './strings/set.ts';
+import { family } from './table/row.ts';
+import { EXEC_ROWS } from './transactions/exec.ts';
+import { WATCH_ROWS } from './transactions/watch.ts';
+import { torcExplain } from './versions/explain.ts';
+import { VERSION_ROWS } from './versions/get.ts';
+import { torcPut } from './versions/put.ts';
+
+export const DATA_COMMANDS: readonly Command[] = [
+  ...family('string', [...COUNTER_ROWS, ...GET_ROWS, lcs, ...MSET_ROWS, ...RANGE_ROWS, ...SET_ROWS]),
+  ...family('bitmap', [...BIT_ROWS, ...BITFIELD_ROWS, bitop]),
+  ...family('generic', [...DEL_ROWS, ...EXPIRE_ROWS, ...RENAME_ROWS, ...TTL_ROWS, object]),
+  ...family('generic', [...FLUSH_ROWS, ...KEYS_ROWS, scan, swapdb]),
+  ...family('transactions', [...EXEC_ROWS, ...WATCH_ROWS]),
+  ...family('connection', [...LEVEL_ROWS, ...PING_ROWS, wait]),
+  ...family('string', [...VERSION_ROWS, torcExplain, torcPut]),
+];

@@ -1,0 +1,118 @@
+/**
+ * Runs a command. Sockets, forwarded commands, hints and the library all call `execute`.
+ *
+ * 1. A command runs within one turn, and writes exactly one reply. An exception that has an error reply replaces it.
+ * 2. A command on several keys works on a write set, so it changes all of them or none. A command on one key writes
+ *    directly: it reads before it writes, and writes once.
+ * 3. An attempt that needs the disk leaves no trace. The keys are loaded, and the second attempt blocks for anything
+ *    that is still missing.
+ */
+import { DamageError, DiskError, Refusal } from '@torc/base/errors';
+import type { EngineKey } from '@torc/storage/key';
+import { NeedsDisk } from '@torc/storage/read/needs-disk';
+import type { Call } from './call.ts';
+import type { Command } from './command.ts';
+import { failureText } from './errors.ts';
+import { waitForWrite } from './key-access.ts';
+import { commandKeys, hasSeveralKeys } from './table/keys.ts';
+
+/** The outcome of a wait, for the second attempt. */
+export interface Prepared {
+  /** The value of the command's `begin`, or its failure. */
+  readonly result?: unknown;
+  readonly failure?: Error;
+}
+
+/**
+ * Returns nothing once the reply is written. A promise means that the command has not run: call `execute` again with
+ * the same arguments and the promise's value. `keysAhead` names further keys that are worth loading at the same time.
+ */
+export function execute(
+  call: Call,
+  command: Command,
+  prepared?: Prepared,
+  keysAhead?: () => readonly EngineKey[],
+): Promise<Prepared> | undefined {
+  if (prepared !== undefined) return void runPrepared(call, command, prepared);
+  const work = command.begin?.(call);
+  if (work !== undefined) return work.then(begun, beginFailed);
+  try {
+    run(call, command);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof NeedsDisk)) throw error;
+    return call.node.load(commandKeys(command, call), keysAhead).then(loaded, loadFailed);
+  }
+}
+
+/** Runs a command within another one, whose keys are loaded. If it fails, only its own writes are dropped. */
+export function executeNested(call: Call, command: Command): void {
+  const { stats } = call.server;
+  stats.mark();
+  run(call, command);
+  stats.ran(command, call);
+}
+
+function run(call: Call, command: Command): void {
+  try {
+    if (command.writes) call.keyspace.prepare();
+    if (command.isSimple || command.runsQueue === true || !hasSeveralKeys(command, call.args)) command.run(call);
+    else runOnSeveralKeys(call, command);
+  } catch (error) {
+    fail(call, command, error);
+  }
+}
+
+/** Closures stay out of `execute` and `run`: a function that may create one allocates on every call. */
+function runOnSeveralKeys(call: Call, command: Command): void {
+  const { stats } = call.server;
+  const { keyspaceHits, keyspaceMisses } = stats;
+  try {
+    if (!command.writes) command.run(call);
+    else if (call.keyspace.atomically(() => command.run(call))) waitForWrite(call);
+  } catch (error) {
+    stats.keyspaceHits = keyspaceHits;
+    stats.keyspaceMisses = keyspaceMisses;
+    throw error;
+  }
+}
+
+function runPrepared(call: Call, command: Command, { result, failure }: Prepared): void {
+  call.result = result;
+  if (failure === undefined) call.node.withLoaded(() => run(call, command));
+  else fail(call, command, failure);
+  call.result = undefined;
+}
+
+/** Discards a partial reply, and answers with the error. `NeedsDisk` and bugs are rethrown. */
+function fail(call: Call, command: Command, error: unknown): void {
+  call.reply.truncate(call.replyBegin);
+  const text = failureText(error);
+  if (text === undefined) throw error;
+  call.reply.error(text);
+  call.failure = error;
+  command.failed?.(call);
+}
+
+function begun(result: unknown): Prepared {
+  return { result };
+}
+
+function beginFailed(error: unknown): Prepared {
+  return { failure: expected(error) };
+}
+
+function loaded(): Prepared {
+  return {};
+}
+
+/** The second attempt meets the failure itself, at the key that it concerns. */
+function loadFailed(error: unknown): Prepared {
+  expected(error);
+  return {};
+}
+
+function expected(error: unknown): Error {
+  if (error instanceof DamageError || error instanceof DiskError || error instanceof Refusal) return error;
+  throw error;
+}

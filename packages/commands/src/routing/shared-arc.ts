@@ -1,0 +1,54 @@
+/** Decides whether leaders run a command, and whether one leader has all of its keys. */
+import { positionOf, slotOf } from '@torc/base/position';
+import type { LeaderApi } from '@torc/node/request';
+import type { Call } from '../call.ts';
+import type { Command } from '../command.ts';
+import { keyArguments } from '../table/keys.ts';
+
+export const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
+
+const OTHER_PLACES = 'CROSSSLOT these databases have different replicas: no command is atomic across them';
+
+/** Whether the leaders of its keys run this call. */
+export function isForwarded(call: Call, command: Command): boolean {
+  if (call.ringHost === undefined || command.onRing !== undefined) return false;
+  return command.isForwarded?.(call) ?? (command.keys[0] > 0 || keyArguments(command, call.args).length > 0);
+}
+
+/** Finds the arc that keys share. They must share a slot, too: only that keeps them together when partitions split. */
+export class SharedArc {
+  arc: number | undefined;
+  /** The error reply if there is none. */
+  problem: string | undefined;
+  readonly #leaders: LeaderApi;
+  #slot = 0;
+
+  constructor(leaders: LeaderApi) {
+    this.#leaders = leaders;
+  }
+
+  take(bucket: number, position: number): void {
+    const arc = this.#leaders.arcAt(bucket, position);
+    if (arc === undefined) {
+      this.problem ??= `ERR there is no bucket ${bucket}`;
+    } else if (this.arc === undefined) {
+      this.arc = arc;
+      this.#slot = slotOf(position);
+    } else if (this.#slot !== slotOf(position)) {
+      this.problem ??= CROSS_SLOT;
+    } else if (this.arc !== arc) {
+      this.problem ??= OTHER_PLACES;
+    }
+  }
+
+  takeKeys(call: Call, command: Command): void {
+    const { args, db } = call;
+    if (command.places !== undefined) {
+      for (const { bucket, position } of command.places(call)) this.take(bucket, position);
+      return;
+    }
+    for (const arg of keyArguments(command, args)) {
+      this.take(db, positionOf(args.bytes, args.starts[arg] as number, args.ends[arg] as number));
+    }
+  }
+}

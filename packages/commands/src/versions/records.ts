@@ -1,0 +1,22 @@
+/** Reads the record of a key, and names its writes and replicas in replies. */
+import { type Dot, nodeOfDot } from '@torc/base/record/dot';
+import type { TorcRecord } from '@torc/base/record/record';
+import type { TorcNode } from '@torc/node/node';
+import type { Call } from '../call.ts';
+import { readKey } from '../key-access.ts';
+
+/** The record of the key in argument 1, with every version. */
+export function recordHere(call: Call): TorcRecord | undefined {
+  const { args, keyspace, db } = call;
+  readKey(call, 1);
+  return keyspace.record(db, args.bytes, args.starts[1] as number, args.ends[1] as number);
+}
+
+export function dotText(node: TorcNode, dot: Dot): string {
+  return `${node.nameOf(nodeOfDot(dot))}:${dot.stamp}`;
+}
+
+/** The field `homes`: names of members, so it is empty on a lone node. */
+export function memberNames(node: TorcNode, actors: readonly number[]): string[] {
+  return node.member === undefined ? [] : actors.map((actor) => node.nameOf(actor));
+}

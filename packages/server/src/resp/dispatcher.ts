@@ -1,0 +1,148 @@
+/** Takes the commands of one connection to `execute`: at once, after a wait, or by way of the ring. */
+import type { Call } from '@torc/commands/call';
+import type { Command } from '@torc/commands/command';
+import { dispatch } from '@torc/commands/dispatch';
+import { execute, type Prepared } from '@torc/commands/execute';
+import { readLevelAt } from '@torc/commands/routing/levels';
+import type { LeaderApi } from '@torc/node/request';
+import type { EngineKey } from '@torc/storage/key';
+import type { RespDecoder } from '@torc/wire/resp/decoder';
+import type { AdminCall, ServerInfo } from '../admin/server-info.ts';
+import { keysAhead } from './connection/look-ahead.ts';
+import type { RingLine } from './ring/ring-line.ts';
+
+/** Told when the connection has to stop for its next command, and when that command can be decoded again. */
+export interface WaitListener {
+  /** `isUnderWay`: the command has begun, as opposed to waiting for the end of CLIENT PAUSE. */
+  waits(isUnderWay: boolean): void;
+  waited(wasUnderWay: boolean): void;
+}
+
+export class Dispatcher {
+  /** The next command waits for its keys, its own long work, or the end of a pause. */
+  isWaiting = false;
+  isUnderWay = false;
+  /** The outcome of the wait, until the command has come again. */
+  prepared: Prepared | undefined;
+  /** The command whose `begin` has been called, until it has run. */
+  begun: Command | undefined;
+  readonly #call: AdminCall;
+  readonly #server: ServerInfo;
+  readonly #decoder: RespDecoder;
+  readonly #ring: RingLine;
+  readonly #listener: WaitListener;
+  #local: LeaderApi['local'] | undefined;
+  readonly #keysAhead = (): EngineKey[] => {
+    this.#decoder.rewind();
+    return keysAhead(this.#decoder, this.#call.db);
+  };
+
+  constructor(call: AdminCall, decoder: RespDecoder, ring: RingLine, listener: WaitListener) {
+    this.#call = call;
+    this.#server = call.server;
+    this.#decoder = decoder;
+    this.#ring = ring;
+    this.#listener = listener;
+    this.enterRing();
+  }
+
+  /** From now on, commands go through the ring's leaders, if there is a ring. */
+  enterRing(): void {
+    this.#local = this.#server.ringHost?.leaders.local;
+  }
+
+  /** The command that was decoded last; `undefined` if it has been answered. */
+  find(): Command | undefined {
+    const command = dispatch(this.#call, this.#server.table, this.begun);
+    if (command === undefined) this.#forgetWait();
+    return command;
+  }
+
+  /** Returns false if there is no reply yet: the command comes again, or the ring answers it. */
+  run(command: Command): boolean {
+    const call = this.#call;
+    if (call.session.lastCommand !== command.name) call.session.lastCommand = command.name;
+    if (!(this.#local === undefined ? this.#runHere(command) : this.#route(command, this.#local))) return false;
+    this.#server.stats.ran(command, call);
+    this.#show(command);
+    return true;
+  }
+
+  #route(command: Command, local: LeaderApi['local']): boolean {
+    const ring = this.#ring;
+    if (ring.any && ring.waitsBehind(command)) this.#decoder.rewind();
+    else if ((command.isSimple || ring.isSimple(command)) && beginLocal(this.#call, command, local)) {
+      if (!this.#runHere(command)) local.cancel();
+      else if (endLocal(this.#call, local)) return true;
+      else this.#forward(command);
+    } else if (!ring.isRouted(command)) return this.#runHere(command);
+    else if (!this.#isPaused(command)) this.#forward(command);
+    return false;
+  }
+
+  #runHere(command: Command): boolean {
+    const { prepared } = this;
+    if (prepared !== undefined) this.#forgetWait();
+    else if (this.#server.pauses.isOn && this.#isPaused(command)) return false;
+    const waiting = execute(this.#call, command, prepared, this.#keysAhead);
+    if (waiting === undefined) return true;
+    if (command.begin !== undefined) this.begun = command;
+    this.#waitFor(waiting, true);
+    return false;
+  }
+
+  #forgetWait(): void {
+    this.prepared = undefined;
+    this.begun = undefined;
+  }
+
+  #forward(command: Command): void {
+    this.#forgetWait();
+    this.#show(command);
+    this.#ring.ask(command);
+  }
+
+  /** Feeds MONITOR, once for each command: when it has run here, or leaves for the ring. */
+  #show(command: Command): void {
+    const { monitors } = this.#server;
+    if (monitors.any) monitors.feed(this.#call, command);
+  }
+
+  #isPaused(command: Command): boolean {
+    const pause = this.#server.pauses.waitFor(command);
+    if (pause !== undefined) this.#waitFor(pause, false);
+    return pause !== undefined;
+  }
+
+  /** Takes the command back until `work` is done. */
+  #waitFor(work: Promise<Prepared | undefined>, isUnderWay: boolean): void {
+    this.#decoder.rewind();
+    this.isWaiting = true;
+    this.isUnderWay = isUnderWay;
+    this.#listener.waits(isUnderWay);
+    void work.then((prepared) => {
+      this.isWaiting = false;
+      this.isUnderWay = false;
+      this.prepared = prepared;
+      this.#listener.waited(isUnderWay);
+    });
+  }
+}
+
+/** Whether a member runs a command on one key at once. Then `endLocal` or `local.cancel` follows. */
+function beginLocal(call: Call, { keys, writes }: Command, local: LeaderApi['local']): boolean {
+  const { args, db, keyspace, session } = call;
+  const position = keyspace.positionOf(db, args.bytes, args.starts[keys[0]] as number, args.ends[keys[0]] as number);
+  if (!local.begin(db, position, writes, writes ? session.writeLevel : readLevelAt(call, position))) return false;
+  const arc = writes ? call.ringHost?.leaders.arcAt(db, position) : undefined;
+  if (arc !== undefined) session.recentWrites.addLocal(arc);
+  return true;
+}
+
+/** Returns false if the command needs a majority after all. It has changed nothing, and its reply is discarded. */
+function endLocal(call: Call, local: LeaderApi['local']): boolean {
+  if (local.readsCopy) call.waitBatch = 0;
+  if (local.end(call.session.lastInputMs)) return true;
+  call.reply.end = call.replyBegin;
+  return false;
+}
