@@ -37,7 +37,7 @@ export interface RespServerOptions extends ClientPortOptions {
   /** Without it there is the user `default` alone, and changes are not kept. */
   readonly access?: ClientAccess;
   /** Default: all commands of Torc. */
-  readonly table?: CommandTable;
+  readonly table?: CommandTable | undefined;
   /** Present on a member of a ring. */
   readonly ringHost?: RingHost;
 }

@@ -6,6 +6,7 @@ import { compose } from '@torc/node/compose';
 import { NodeRuntime } from '../../src/runtime.ts';
 import { expectedMembers, type ListedMember, type MemberAddress, parsePeerList } from '../../src/join/peer-list.ts';
 import { RespServer } from '../../src/resp/resp-server.ts';
+import type { RespServerOptions } from '../../src/resp/resp-server-options.ts';
 import { respOptions, type ServeOptions } from '../../src/server.ts';
 import { MemoryNetwork } from '../../src/ports/transport-memory.ts';
 import { meddled, type MeddledLeaders } from './meddled-leaders.ts';
@@ -42,7 +43,8 @@ export class LedNode implements AsyncDisposable {
 
   /** `beside`: the nodes of the ring, each of which leads a part of the partitions. It is the one with that number. */
   static async start(
-    options: Pick<ServeOptions, 'dataDirectory' | 'debugCommand' | 'engine' | 'maxValueBytes' | 'latencyBudgetMs'>,
+    options: Pick<ServeOptions, 'dataDirectory' | 'debugCommand' | 'engine' | 'maxValueBytes' | 'latencyBudgetMs'> &
+      Pick<RespServerOptions, 'table'>,
     beside: Beside = new Beside(1),
     number = 1,
   ): Promise<LedNode> {
@@ -67,7 +69,11 @@ export class LedNode implements AsyncDisposable {
       leaders,
     };
     const serving = { ...options, host: '127.0.0.1', port: 0, maxConnections: 1000, version: '0.1.0' };
-    const server = new RespServer(member.node, clock, { ...respOptions(serving, setting), ringHost });
+    const server = new RespServer(member.node, clock, {
+      ...respOptions(serving, setting),
+      ringHost,
+      table: options.table,
+    });
     setting.server = server;
     member.begin(server.runner);
     const port = await server.listen();

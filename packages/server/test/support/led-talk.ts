@@ -2,6 +2,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { CommandTable } from '@torc/commands/table/command-table';
 import type { RequestOutcome } from '@torc/node/request';
 import { Line } from '../differential/pair.ts';
 import { line as textOf } from '../differential/reply-tree.ts';
@@ -18,9 +19,9 @@ export class LedTalk implements AsyncDisposable {
     this.#line = line;
   }
 
-  static async begin(): Promise<LedTalk> {
+  static async begin(table?: CommandTable): Promise<LedTalk> {
     const folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
-    const node = await LedNode.start({ dataDirectory: join(folder, 'data') });
+    const node = await LedNode.start({ dataDirectory: join(folder, 'data'), table });
     return new LedTalk(node, folder, await Line.open(node.port));
   }
 

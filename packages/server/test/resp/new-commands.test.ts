@@ -1,0 +1,95 @@
+/** A new command is one row: routing, failover, hints, MULTI, access checks and COMMAND follow from its fields. */
+import assert from 'node:assert/strict';
+import { after, before, beforeEach, describe, test } from 'node:test';
+import { CommandNeeds } from '@torc/commands/acl/command-needs';
+import { argsFrom } from '@torc/commands/args';
+import { readKey, writeKey } from '@torc/commands/key-access';
+import { commandBody } from '@torc/commands/routing/body';
+import { CommandTable } from '@torc/commands/table/command-table';
+import { family, type Row } from '@torc/commands/table/row';
+import { COMMANDS } from '../../src/admin/server-commands.ts';
+import { LedTalk } from '../support/led-talk.ts';
+
+/** The example of CONTRIBUTING.md. */
+const mclear: Row = {
+  name: 'mclear',
+  since: '0.2.0',
+  summary: 'Sets keys to the empty string.',
+  syntax: 'key ...',
+  writes: true,
+  flags: ['denyoom'],
+  keySpecs: [{ flags: ['OW', 'update'], last: -1 }],
+  isBlind: true,
+  acrossSlots: 'ok',
+  run(call): void {
+    call.next.value(new Uint8Array(0), 0, 0, 0);
+    for (let arg = 1; arg < call.args.count; arg += 1) writeKey(call, arg);
+    call.reply.ok();
+  },
+};
+
+const count: Row = {
+  name: 'count',
+  since: '0.2.0',
+  summary: 'Counts the keys that exist.',
+  syntax: 'numkeys:integer [argument ...]',
+  flags: ['readonly'],
+  keySpecs: [{ flags: ['RO', 'access'], countAt: 1 }],
+  run(call): void {
+    const keys = call.integer(1) ?? -1;
+    if (keys < 0 || keys > call.args.count - 2) return call.reply.error('ERR invalid numkeys');
+    call.reply.integer(Array.from({ length: keys }, (_, i) => readKey(call, i + 2)).filter(Boolean).length);
+  },
+};
+
+const table = new CommandTable([...COMMANDS.rows, ...family('string', [mclear, count])]);
+
+describe('on a ring', () => {
+  let talk: LedTalk;
+  before(async () => {
+    talk = await LedTalk.begin(table);
+  });
+  beforeEach(() => talk.mend());
+  after(() => talk[Symbol.asyncDispose]());
+
+  test('a command across slots reaches each leader', async () => {
+    const arcs = new Set<number>();
+    talk.node.leaders.meddling = ({ arc }, _ended, carry) => {
+      arcs.add(arc);
+      carry();
+    };
+    assert.deepEqual(await talk.ask('MCLEAR a b c'), ['+"OK"']);
+    assert.equal(arcs.size, 3);
+    assert.deepEqual(await talk.ask('EXISTS a b c d'), [':"3"']);
+  });
+
+  test('a blind write keeps its reply in a failover, may become a hint, and may be in a MULTI over slots', async () => {
+    assert.deepEqual((await talk.ask('MULTI', 'MCLEAR e', 'MCLEAR f', 'EXEC', 'EXISTS e f')).at(-1), ':"2"');
+    assert.equal(talk.node.server.runner.hintableKeys(commandBody(argsFrom(['MCLEAR', 'e']), 0, 2))?.length, 1);
+    talk.endAll({ outcome: 'done', disks: 2 });
+    assert.deepEqual(await talk.ask('MCLEAR a b'), ['+"OK"']);
+  });
+
+  test('numkeys decides which arguments are routed', async () => {
+    await talk.ask('MCLEAR {t}a {t}b');
+    const replies = await talk.ask('COUNT 2 {t}a {t}b other', 'COUNT 3 {t}a {t}b other', 'COUNT 0 x', 'COUNT 9 x');
+    assert.deepEqual(
+      replies.map((reply) => reply.replaceAll('"', '').split(' ')[0]),
+      [':2', '-CROSSSLOT', ':0', '-ERR'],
+    );
+  });
+
+  test('COMMAND describes numkeys as Redis does', async () => {
+    const [keys, info] = await talk.ask('COMMAND GETKEYS COUNT 2 a b other', 'COMMAND INFO COUNT');
+    assert.equal(keys, (await talk.ask('COMMAND GETKEYS MGET a b'))[0]);
+    assert.match(info ?? '', /movablekeys.*index\W+1\b.*keynum\b.*keynumidx\W+0\b.*firstkey\W+1\b.*keystep\W+1\b/);
+  });
+});
+
+test('the access check covers the counted keys and no other argument', () => {
+  const needs = new CommandNeeds(table.named('count') ?? assert.fail(), argsFrom(['COUNT', '2', 'a', 'b', 'c']), 0);
+  assert.deepEqual(
+    needs.keys.map(({ start, end }) => Buffer.from(needs.bytes.subarray(start, end)).toString()),
+    ['a', 'b'],
+  );
+});
