@@ -91,6 +91,8 @@ export class Autoscaler {
   #members: readonly string[] = [];
   readonly #outsiders = new Map<string, Outsider>();
   #silent: { readonly named: string | undefined; readonly sinceMs: number } | undefined;
+  /** The last claim, until it is reported. It can commit although `claim` gave up waiting. */
+  #claim: { readonly from: string | undefined } | undefined;
   #refused: { readonly action: Decision['action']; readonly outcome: Outcome; readonly untilMs: number } | undefined;
   #lastProblem: string | undefined;
   #timer: Timer | undefined;
@@ -133,7 +135,7 @@ export class Autoscaler {
   }
 
   async #standBy(): Promise<void> {
-    const { clock, listener, policy, ring } = this.#parts;
+    const { clock, policy, ring } = this.#parts;
     const { named } = ring;
     this.#memory = undefined;
     const isMember = named !== undefined && ring.members.includes(named);
@@ -145,10 +147,16 @@ export class Autoscaler {
     if (this.#silent === undefined || this.#silent.named !== named) this.#silent = { named, sinceMs: nowMs };
     const patienceMs = isMember ? Math.max(TAKE_OVER.leastMs, TAKE_OVER.looks * policy.everyMs) : 0;
     if (this.#isClosed || nowMs - this.#silent.sinceMs < patienceMs) return;
+    this.#claim = { from: named };
     const problem = await ring.claim(named);
-    if (problem === undefined) listener.tookOver(named);
+    if (problem === undefined) this.#reportTakeOver();
     // Another member that was faster is no failure.
     else if (ring.named === named) this.#fail(`this member cannot become the autoscaler: ${problem}`);
+  }
+
+  #reportTakeOver(): void {
+    if (this.#claim !== undefined) this.#parts.listener.tookOver(this.#claim.from);
+    this.#claim = undefined;
   }
 
   async #scale(): Promise<void> {
@@ -170,6 +178,7 @@ export class Autoscaler {
   #beginTerm(): Memory {
     const { clock, joinTimeoutMs, provider, ring } = this.#parts;
     const nowMs = clock.monotonicMs();
+    this.#reportTakeOver();
     this.#silent = undefined;
     this.#members = ring.members;
     this.#outsiders.clear();

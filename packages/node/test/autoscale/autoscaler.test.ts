@@ -31,7 +31,7 @@ class World {
   /** Every start and stop that had an effect, every removal, and all that was logged but decisions. */
   readonly events: string[] = [];
   starts = 0;
-  fault: 'start-fails' | 'never-joins' | 'stop-fails' | 'no-room' | 'disagree' | undefined;
+  fault: 'start-fails' | 'never-joins' | 'stop-fails' | 'no-room' | 'disagree' | 'claim-unconfirmed' | undefined;
   onPlan: () => void = () => {};
 
   constructor(advises = false) {
@@ -101,6 +101,7 @@ function ringOf(world: World, self: string): ScaledRing {
     canRun: (member) => Promise.resolve(!world.down.has(member)),
     claim: (before) => {
       if (world.named === before) world.named = self;
+      if (world.fault === 'claim-unconfirmed') return Promise.resolve('no majority has answered');
       return Promise.resolve(world.named === self ? undefined : 'the label differs');
     },
     look: () => Promise.resolve(look()),
@@ -143,6 +144,15 @@ test('another member takes over, and grows the ring while the first is down', as
   world.commands = 500;
   await world.until(() => world.members.length === 4);
   assert.deepEqual(world.events, ['n1 runs', 'n2 runs', 'start auto-1']);
+});
+
+test('a claim that commits without being confirmed is logged, once', async () => {
+  const world = new World();
+  await world.scheduler.runFor(10_000);
+  world.fault = 'claim-unconfirmed';
+  world.kill('n1');
+  await world.scheduler.runFor(60_000);
+  assert.deepEqual(world.events, ['n1 runs', 'n2 runs']);
 });
 
 test('the successor stops a node that left while no autoscaler ran, once all members answer', async () => {
