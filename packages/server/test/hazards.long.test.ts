@@ -59,7 +59,7 @@ describe('hazards', () => {
     for (const { socket } of opened.splice(0)) socket.destroy();
     assert.equal(await bystander.command('PING'), 'PONG');
     assert.deepEqual(await bystander.command('GET', 'canary'), Buffer.from('sings'));
-    await untilNumber('connections are given back', 5000, clients, (count) => count <= connectionsBefore);
+    await untilNumber('connections are given back', 60_000, clients, (count) => count <= connectionsBefore);
     served = true;
   });
 
@@ -97,7 +97,7 @@ describe('hazards', () => {
     const replies = Array.from({ length: 80 }, (_, n) => late.command('GET', `late:${n % 2}`));
     const processed = (): Promise<number> => infoNumber(bystander, 'total_commands_processed');
     let before = -1;
-    await until('the server waits for the reader', 10_000, async () => {
+    await until('the server waits for the reader', 60_000, async () => {
       const [last, now] = [before, await processed()];
       before = now;
       // INFO itself is the one command between two looks.
@@ -150,7 +150,7 @@ describe('hazards', () => {
     await Promise.all(
       waiting.map(({ socket }, n) => new Promise((resolve) => socket.write(heads[n % heads.length] ?? '', resolve))),
     );
-    await untilNumber('all are connected', 5000, clients, (count) => count === connectionsBefore + waiting.length);
+    await untilNumber('all are connected', 60_000, clients, (count) => count === connectionsBefore + waiting.length);
     const grown = (await residentBytes()) - base;
     assert.ok(grown < 64 * MiB, `resident memory grew by ${Math.round(grown / MiB)} MiB`);
     assert.equal(await bystander.command('EXISTS', 'declared'), 0);

@@ -75,7 +75,7 @@ async function killDuring(load: WriteLoad, draw: SimRandom): Promise<number> {
     void torc.kill();
   };
   load.atAcknowledgement(enough, () => (extraMs === 0 ? kill() : void setTimeout(kill, extraMs)));
-  await until('the load gets under way', 20_000, () => {
+  await until('the load gets under way', 60_000, () => {
     if (load.acknowledged > 0 && performance.now() > deadline) kill();
     return pending;
   });

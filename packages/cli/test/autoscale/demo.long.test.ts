@@ -1,7 +1,6 @@
 /** The demonstration of the README, on free ports. */
 import assert from 'node:assert/strict';
 import { existsSync, rmSync } from 'node:fs';
-import { finished } from 'node:stream/promises';
 import { after, test } from 'node:test';
 import { freeRow } from '@torc/testkit/processes/free-ports';
 import { RawClient } from '@torc/testkit/clients/raw-client';
@@ -22,7 +21,6 @@ test('load rises and nodes join, it falls and they leave: no request fails, and 
   const port = await freeRow(5);
   const demo = await place.start(/Three nodes start/, 'autoscale', 'demo', '--port', String(port));
   t.after(() => rmSync(folderOf(demo), { recursive: true, force: true }));
-  await Promise.all([demo.ended, finished(demo.child.stdout ?? assert.fail())]);
   assert.equal(await demo.ended, 0, demo.output);
   const story = demo.output.match(/load (rises|falls)|(add|remove) auto-\d|\d+ lost/g);
   const [rise, fall] = [

@@ -36,7 +36,7 @@ test('another member takes over, adds a node under load, and logs why', async (t
   const { port } = ring.nodes.find((node) => node !== killed) ?? assert.fail();
   await killed.kill();
   const second = ring.node(Number((await runnerAt(port, first)).slice(1)));
-  assert.match(second.output, new RegExp(`"event":"autoscale-taken-over","from":"${first}"`));
+  await second.says(new RegExp(`"event":"autoscale-taken-over","from":"${first}"`));
 
   const advice = await place.sh('torc autoscale --advise --policy policy.toml --count 2 --json', port);
   const inputs = advice.text
@@ -53,9 +53,6 @@ test('another member takes over, adds a node under load, and logs why', async (t
     await Promise.all([sleep(100), ...Array.from({ length: 50 }, (_, n) => client.command('SET', `key-${n}`, 'v'))]);
     return (await statusOf(second)).ring?.members.find(({ node }) => node === 'auto-1');
   });
-  assert.match(
-    second.output,
-    /"action":"add","reason":"high",.*"member":"auto-1","nodes":3,"silent":1,.*"commands":\d+/,
-  );
+  await second.says(/"action":"add","reason":"high",.*"member":"auto-1","nodes":3,"silent":1,.*"commands":\d+/);
   assert.match((await place.sh('torc autoscale', port)).text, /add auto-1: commands \d+\/s is above 5\/s/);
 });

@@ -165,6 +165,7 @@ async function lookAtIt(port: number): Promise<void> {
 /** The same command once more, with n2 dead: it starts that one, and stops no other. */
 async function bringBack(port: number): Promise<void> {
   const again = await dev(port);
+  await until('the nodes that run are named', () => again.output.includes('n3 runs already'));
   assert.match(again.output, /^torc: n1 runs already, as process \d+, and is left as it is\ntorc: n3 runs already/);
   assert.equal(again.output.match(/^torc ready resp=/gm)?.length, 1, again.output);
   assert.equal(await ask(port + 1, 'GET greeting'), '$5\r\nhello\r\n');

@@ -39,7 +39,7 @@ test('spares keep the replicas of a node that is away, until it is back', { time
   for (let now = await ring(); now.moves.displaced['n4'] !== 192 || now.moves.underWay > 0; now = await ring())
     await sleep(1000);
   assert.match(await run('torc status', 1), /spares keep 192 replicas of n4: they return when it is back/);
-  assert.match(first.output, /replicas-displaced.*n4/);
+  await first.says(/replicas-displaced.*n4/);
 
   // Half of the partitions had both nodes among their three replicas.
   third.child.kill('SIGKILL');

@@ -7,7 +7,7 @@ import { RawClient } from '@torc/testkit/clients/raw-client';
 import { refusedStart } from '@torc/testkit/processes/refused-start';
 import { textOf } from '@torc/testkit/clients/reply-reader';
 import { joined } from '@torc/testkit/processes/torc-ring';
-import { ChangingRing, says } from '@torc/testkit/processes/changing-ring';
+import { ChangingRing } from '@torc/testkit/processes/changing-ring';
 import { CheckedLoad } from '@torc/testkit/load/checked-load';
 
 const KEYS = Array.from({ length: 64 }, (_, at) => `cluster:${at}`);
@@ -34,7 +34,7 @@ test('add, remove and replace lose nothing, and fail no request twice', { timeou
   const { plan, change } = JSON.parse(added.text) as { plan: TimedPlan; change: ChangeStatus };
   assert.deepEqual([plan.replicas, change.state, change.replicasLeft], [192, 'done', 0]);
   await n4.process.ready();
-  await says(n2, /"change-ended".*"state":"done"/);
+  await n2.process.says(/"change-ended".*"state":"done"/);
 
   // The command asks the node that leaves.
   assert.match((await ring.run('torc remove n1 --yes')).text, /\(remove n1\) is done: 192 replicas/);

@@ -88,7 +88,7 @@ describe('a ring', { timeout: 480_000 }, () => {
     await ring.run(`torc remove 127.0.0.1:${n2.port} --fewer-copies --yes`);
     await ring.left(n2);
     const cure = /n2 was removed from .* an empty directory .*--join/;
-    assert.match(n2.process.output, cure);
+    await n2.process.says(cure);
     assert.match(await refusedStart(n2.process.folder, '--standby', '--node', 'n2'), cure);
   });
 });

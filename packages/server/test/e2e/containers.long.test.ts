@@ -65,7 +65,7 @@ test('a container that was paused until another took its directory answers nothi
   assert.equal(await client.command('SET', 'k', 'before'), 'OK');
   first.signal('SIGSTOP');
   const second = await keep(Container.start(folder));
-  assert.match(second.output, /waits-for-holder/);
+  await second.says(/waits-for-holder/);
   const other = await RawClient.connect(second.port);
   assert.deepEqual(await other.command('GET', 'k'), Buffer.from('before'));
   assert.equal(await other.command('SET', 'k', 'taken'), 'OK');

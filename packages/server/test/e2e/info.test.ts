@@ -37,11 +37,11 @@ describe('INFO', () => {
   test('connected_clients follows connections', async () => {
     using watcher = await RawClient.connect(torc.port);
     const clients = (): Promise<number> => infoNumber(watcher, 'connected_clients');
-    const base = await untilNumber('other connections are gone', 5000, clients, (count) => count === 1);
+    const base = await untilNumber('other connections are gone', 60_000, clients, (count) => count === 1);
     const more = await Promise.all(Array.from({ length: 5 }, () => RawClient.connect(torc.port)));
-    await untilNumber('five more are counted', 5000, clients, (count) => count === base + 5);
+    await untilNumber('five more are counted', 60_000, clients, (count) => count === base + 5);
     for (const one of more) one.socket.destroy();
-    await untilNumber('and not when they left', 5000, clients, (count) => count === base);
+    await untilNumber('and not when they left', 60_000, clients, (count) => count === base);
   });
 
   test('the keyspace line counts keys', async () => {

@@ -14,7 +14,7 @@ const skip = againstRedis
 test('more clients than files', { skip, timeout: 300_000 }, async () => {
   const node = await TorcProcess.startLimited(LIMIT, '--memtable', '1mb', '--memory', '64mb');
   after(() => node.remove());
-  assert.match(node.output, /"event":"fewer-clients","allowed":\d+,"wanted":10000,"openFiles":128/);
+  await node.says(/"event":"fewer-clients","allowed":\d+,"wanted":10000,"openFiles":128/);
   const clients = await Promise.all(Array.from({ length: LIMIT + 2 }, () => RawClient.connect(node.port)));
   const answers = await Promise.allSettled(clients.map((client, n) => client.command('SET', `k${n}`, 'v')));
   const served = clients.filter((_, n) => {

@@ -44,8 +44,9 @@ describe('a ring that ran without leaders', { skip: torcOnly }, () => {
 
   const start = async (number: number): Promise<TorcProcess> => {
     const flags = ['--node', `n${number}`, '--peers', list, '--port', String(ports[number + 2])];
-    const node = await TorcProcess.startOn(`${RING}n${number}`, ...flags);
+    const node = await TorcProcess.beginOn(`${RING}n${number}`, ...flags);
     nodes.push(node);
+    await node.listening();
     return node;
   };
 
@@ -84,6 +85,7 @@ describe('a ring that ran without leaders', { skip: torcOnly }, () => {
 
   test('two replicas that both lack something have everything together, and a third one changes nothing', async () => {
     const [second, third] = await Promise.all([start(2), start(3)]);
+    await Promise.all([second.ready(), third.ready()]);
     assert.deepEqual(await found(second), KEYS);
     const first = await start(1);
     await joined(first);

@@ -10,9 +10,6 @@ import { cliLine, redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { refusedStart } from '@torc/testkit/processes/refused-start';
 import { joined, level } from '@torc/testkit/processes/torc-ring';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { until } from '@torc/testkit/until';
-
-const LIMIT_MS = 30_000;
 
 function founds(port: number, expect: number): string[] {
   return ['--port', String(port), '--bootstrap', '--expect', String(expect), '--node', 'n1', '--dc', 'east'];
@@ -20,14 +17,6 @@ function founds(port: number, expect: number): string[] {
 
 function joins(port: number, asked: number, ...flags: readonly string[]): string[] {
   return ['--port', String(port), '--join', `127.0.0.1:${asked}`, ...flags];
-}
-
-/** Until the node says this on either stream. */
-async function says(node: TorcProcess, what: RegExp): Promise<void> {
-  await until(what.source, LIMIT_MS, () => {
-    assert.ok(node.isRunning, node.output);
-    return what.test(node.output) ? true : undefined;
-  });
 }
 
 describe('a ring whose nodes find each other', { skip: torcOnly || redisCliMissing }, () => {
@@ -47,10 +36,10 @@ describe('a ring whose nodes find each other', { skip: torcOnly || redisCliMissi
     // In no order: the one that is asked is not there yet.
     const third = await begin(...joins(three, two, '--node', 'n3', '--rack', 'r3'));
     const second = await begin(...joins(two, one, '--node', 'n2', '--weight', '2'));
-    await says(third, /waits itself, and founds nothing/);
+    await third.says(/waits itself, and founds nothing/);
     const founder = await begin(...founds(one, 4));
-    await says(founder, /"founder-asked","peer":"n2"/);
-    await says(founder, /"founder-asked","peer":"n3"/);
+    await founder.says(/"founder-asked","peer":"n2"/);
+    await founder.says(/"founder-asked","peer":"n3"/);
     assert.match(await cliLine(one, 'get', 'a'), /^LOADING .*one of 4 nodes, and 3 came so far/);
     assert.match(await cliLine(three, 'set', 'a', '1'), /^LOADING this node belongs to no cluster yet/);
 
@@ -114,7 +103,7 @@ describe('a ring whose nodes find each other', { skip: torcOnly || redisCliMissi
   test('a node that waits stops when it is told to, and leaves a directory of nobody', async () => {
     const [port = 0, nobody = 0] = await freePorts(2);
     const node = await begin(...joins(port, nobody));
-    await says(node, /nobody listens on/);
+    await node.says(/nobody listens on/);
     assert.equal(await node.stop(), 0);
     const alone = await TorcProcess.start();
     await alone.stop();

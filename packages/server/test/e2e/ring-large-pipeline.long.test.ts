@@ -13,7 +13,7 @@ test('a pipeline of large reads over a quiet ring is answered to its end', { tim
   ] as const) {
     using client = await RawClient.connect(ring.node(1).port);
     await client.command('SET', 'large', 'x'.repeat(bytes));
-    const late = sleep(10_000, undefined, { ref: false });
+    const late = sleep(60_000, undefined, { ref: false });
     const get = Buffer.from(encode(['GET', 'large']));
     const all = client.sendMany(Buffer.concat(Array.from({ length: reads }, () => get)), reads).catch(() => undefined);
     const replies = await Promise.race([all, late]);

@@ -75,7 +75,8 @@ test('the last node serves plain commands, and they outlive its crash', { skip: 
   );
   const all = ['MGET kept gone changed {t}a {t}b timed n refused', '1,null,4,5,6,seven,1,null'] as const;
   await ring.node(1).kill();
-  await ring.node(1).restart();
+  await ring.node(1).beginAgain();
+  await ring.node(1).listening();
   using again = await RawClient.connect(ring.node(1).port);
   await eventually(again, ...all);
   await Promise.all([2, 3].map((number) => ring.node(number).restart()));

@@ -5,7 +5,6 @@ import { freeRow } from '@torc/testkit/processes/free-ports';
 import { torcOnly } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { until } from '@torc/testkit/until';
 import { say } from '@torc/testkit/clients/user-talk';
 
 test('the first member of a new ring waits for the slower ones', { skip: torcOnly, timeout: 300_000 }, async () => {
@@ -14,7 +13,7 @@ test('the first member of a new ring waits for the slower ones', { skip: torcOnl
   const begin = (name: string, port: number): Promise<TorcProcess> =>
     TorcProcess.begin('--bootstrap', '--node', name, '--peers', list, '--port', String(port));
   await using n1 = await begin('n1', first);
-  await until('n1 listens', 120_000, () => n1.output.includes('"event":"ready"') || undefined);
+  await n1.listening();
   using client = await RawClient.connect(first);
   assert.equal(await say(client, 'PING'), 'PONG');
   assert.match(await say(client, 'INCR early'), /^-UNAVAILABLE/);

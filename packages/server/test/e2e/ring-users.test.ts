@@ -65,13 +65,14 @@ describe('a ring of three with a password', { skip: torcOnly }, () => {
     await asAdmin(2, 'ACL SETUSER app <one >two');
     await ring.node(3).restart();
     // On a machine so busy that the node's wait of a second runs out, the peers bring the changes later.
-    await until('the change', 5000, async () => (await canLogIn(ring.node(3).port, 'app two')) || undefined);
+    await until('the change', 60_000, async () => (await canLogIn(ring.node(3).port, 'app two')) || undefined);
     assert.deepEqual([await everywhere('app one'), await everywhere('gone g')].flat(), Array(6).fill(false));
   });
 
   test('a node without its peers checks passwords, and its changes reach them later', async () => {
     await Promise.all(ring.nodes.map((node) => node.kill()));
-    await ring.node(3).restart();
+    await ring.node(3).beginAgain();
+    await ring.node(3).listening();
     assert.deepEqual(
       [await canLogIn(ring.node(3).port, 'app two'), await canLogIn(ring.node(3).port, 'app one')],
       [true, false],

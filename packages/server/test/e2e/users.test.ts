@@ -6,7 +6,6 @@ import { after, before, describe, test } from 'node:test';
 import { torcOnly } from '@torc/testkit/processes/launch';
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { until } from '@torc/testkit/until';
 import { canLogIn, loggedIn, say, SecretFiles, textOf } from '@torc/testkit/clients/user-talk';
 
 describe('a node with users', { skip: torcOnly }, () => {
@@ -112,16 +111,16 @@ describe('a node with users', { skip: torcOnly }, () => {
     const asked = ['SLOWLOG GET 100', 'CONFIG GET *', 'CLIENT LIST', 'ACL LOG 100', 'ACL LIST', 'INFO everything'];
     const replies = await Promise.all(asked.map((line) => say(admin, line)));
     assert.match(replies.join(), /AUTH \(redacted\).*user=logged/s);
-    await until('the audit event', 10_000, () => node.output.includes('"command":"config|set"') || undefined);
+    await node.says(/"command":"config\|set"/);
     const files = [`/proc/${node.pid}/cmdline`, join(node.folder, 'users')].map((path) => readFileSync(path, 'latin1'));
     assert.doesNotMatch([...replies, node.output, ...files].join('\n'), /-secret/);
-    assert.match(node.output, /"event":"access-denied","user":"default","client":"127[^"]*","reason":"auth"/);
-    assert.match(node.output, /"event":"rules-without-effect","user":"app","rules":"\+hset"/);
+    await node.says(/"event":"access-denied","user":"default","client":"127[^"]*","reason":"auth"/);
+    await node.says(/"event":"rules-without-effect","user":"app","rules":"\+hset"/);
   });
 
   test('a change that lets anybody in is a warning in the log', async () => {
     await say(admin, 'ACL SETUSER guest on nopass');
-    await until('the event', 10_000, () => node.output.includes('"password-not-needed","users":"guest"') || undefined);
+    await node.says(/"password-not-needed","users":"guest"/);
   });
 
   test('an acknowledged change survives kill -9', async () => {

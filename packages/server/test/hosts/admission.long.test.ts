@@ -23,7 +23,7 @@ test('only a node of the authority for peers that an operator has added joins', 
   await member.says(/peer-refused.*from no authority/);
   await joiner.says(/waits-to-join.*run torc add n2:7379/);
   assert.doesNotMatch(member.output, /member-added|authority-shared/);
-  assert.match(client.output, /authority-shared/);
+  await client.says(/authority-shared/);
   await client.stop();
 
   assert.notEqual(await app.begin(asClient('ring/n2', 'put k v')).ended, 0, 'the authority for peers admits no client');

@@ -166,7 +166,7 @@ test('a lone node is closed until it is configured, and its metrics stay on loop
 
   const open = db1.begin('torc start --bind 0.0.0.0 --insecure --metrics-port 9464');
   await open.says(/^torc ready/m);
-  assert.match(open.output, /"level":(40|"warn").*"event":"insecure"/);
+  await open.says(/"level":(40|"warn").*"event":"insecure"/);
   assert.equal(await db1.sh(listening), '0.0.0.0:7379\n127.0.0.1:9464');
   assert.match(await client.sh('redis-cli -p 7379 -h db1 cluster nodes'), / 192\.0\.2\.1:7379@/);
 });

@@ -62,7 +62,7 @@ export class ChangingRing implements AsyncDisposable {
   /** A node that waits for `torc add`. */
   async standby(name: string, ...flags: readonly string[]): Promise<RingNode> {
     const node = await this.#begin(name, await freeRow(1), '--standby', '--node', name, ...flags);
-    await says(node, /^torc forming/m);
+    await node.process.says(/^torc forming/m);
     return node;
   }
 
@@ -92,7 +92,7 @@ export class ChangingRing implements AsyncDisposable {
   async left(node: RingNode): Promise<void> {
     await until(`${node.name} stops`, LIMIT_MS, () => !node.process.isRunning || undefined);
     // A start that learns of the removal ends as one on the directory of a removed node does, or as the removal does.
-    assert.match(node.process.output, /was removed from/);
+    await node.process.says(/was removed from/);
     this.forget(node);
   }
 
@@ -122,12 +122,4 @@ export class ChangingRing implements AsyncDisposable {
     this.nodes = [...this.nodes, node];
     return node;
   }
-}
-
-export async function says({ process }: RingNode, what: RegExp): Promise<void> {
-  await until(what.source, LIMIT_MS, () => {
-    if (what.test(process.output)) return true;
-    assert.ok(process.isRunning, process.output);
-    return undefined;
-  });
 }

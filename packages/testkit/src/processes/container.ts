@@ -1,13 +1,11 @@
 /** A node in a pid namespace of its own, as in a container: nobody outside finds its process by the pid that it has there. */
-import assert from 'node:assert/strict';
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { launchIn } from './launch.ts';
-import { until } from '../until.ts';
+import { awaitOutput } from './await-output.ts';
 
 const NAMESPACE = ['--pid', '--fork', '--mount-proc', '--kill-child'];
-const READY_MS = 60_000;
 
 /** For `{ skip: noContainers }`: false where namespaces can be made, the reason otherwise. */
 export const noContainers: string | false =
@@ -53,11 +51,11 @@ export class Container {
   }
 
   async says(wanted: RegExp): Promise<void> {
-    await until(`it says ${String(wanted)}`, READY_MS, () => {
-      if (wanted.test(this.output)) return Promise.resolve(true);
-      assert.equal(this.#child.exitCode, null, `it ended: ${this.output}`);
-      return Promise.resolve(undefined);
-    });
+    await awaitOutput(
+      wanted,
+      () => this.output,
+      () => !running.has(this.#child),
+    );
   }
 
   /** To the node itself, not to what made its namespace. */

@@ -11,6 +11,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { awaitOutput } from './await-output.ts';
 import { until } from '../until.ts';
 
 const LIMIT_MS = 90_000;
@@ -45,12 +46,10 @@ export class HostProcess {
   }
 
   async says(wanted: RegExp): Promise<void> {
-    const said = (): true | undefined => {
-      if (wanted.test(this.output)) return true;
-      return running.has(this.child) ? undefined : assert.fail('it has ended');
-    };
-    await until(wanted.source, LIMIT_MS, said).catch((error: unknown) =>
-      assert.fail(`${String(error)}\n${this.output}`),
+    await awaitOutput(
+      wanted,
+      () => this.output,
+      () => !running.has(this.child),
     );
   }
 

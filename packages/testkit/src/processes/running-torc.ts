@@ -2,14 +2,13 @@
  * Torc as people run it: `torc start` and `torc dev` as processes, and lines for a shell in which `torc` is a command. Whatever was
  * started ends with the test.
  */
-import assert from 'node:assert/strict';
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { awaitOutput } from './await-output.ts';
 import { freeRow } from './free-ports.ts';
 
 const main = fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url));
@@ -95,7 +94,7 @@ export class Place {
 
 export class RunningTorc {
   readonly child: ChildProcess;
-  /** The exit code, when it has ended by itself. */
+  /** The exit code, once it has ended and all its output has been read. */
   readonly ended: Promise<number | null>;
   output = '';
 
@@ -103,7 +102,7 @@ export class RunningTorc {
     const command = ['--conditions=torc-src', main, ...args];
     this.child = spawn(process.execPath, command, { cwd, stdio: ['ignore', 'pipe', 'pipe'] });
     started.add(this.child);
-    this.ended = once(this.child, 'exit').then(() => {
+    this.ended = once(this.child, 'close').then(() => {
       started.delete(this.child);
       return this.child.exitCode;
     });
@@ -115,12 +114,11 @@ export class RunningTorc {
   }
 
   async says(wanted: RegExp): Promise<void> {
-    const deadline = performance.now() + LIMIT_MS;
-    while (!wanted.test(this.output)) {
-      assert.equal(this.child.exitCode, null, `it ended: ${this.output}`);
-      assert.ok(performance.now() < deadline, `${String(wanted)} not within ${LIMIT_MS} ms: ${this.output}`);
-      await sleep(20);
-    }
+    await awaitOutput(
+      wanted,
+      () => this.output,
+      () => !started.has(this.child),
+    );
   }
 
   /** SIGTERM; the exit code. */

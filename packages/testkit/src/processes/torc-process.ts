@@ -10,9 +10,9 @@ import { once } from 'node:events';
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { awaitOutput } from './await-output.ts';
 import { launchIn, type Launch } from './launch.ts';
 
-const readyLimitMs = 120_000;
 const exitLimitMs = 60_000;
 const keptOutputChars = 64 * 1024;
 const running = new Set<ChildProcess>();
@@ -49,11 +49,16 @@ export class TorcProcess implements AsyncDisposable {
     return node;
   }
 
-  /** As `start`, on a copy of a directory. */
-  static async startOn(directory: string, ...flags: readonly string[]): Promise<TorcProcess> {
+  /** As `begin`, on a copy of a directory. */
+  static async beginOn(directory: string, ...flags: readonly string[]): Promise<TorcProcess> {
     const folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
     await cp(directory, folder, { recursive: true });
-    const node = new TorcProcess(folder, flags, new Run(await launchIn(folder, flags)));
+    return new TorcProcess(folder, flags, new Run(await launchIn(folder, flags)));
+  }
+
+  /** As `start`, on a copy of a directory. */
+  static async startOn(directory: string, ...flags: readonly string[]): Promise<TorcProcess> {
+    const node = await TorcProcess.beginOn(directory, ...flags);
     await node.ready();
     return node;
   }
@@ -67,6 +72,16 @@ export class TorcProcess implements AsyncDisposable {
   /** Once it serves. Rejects when it ends before. */
   async ready(): Promise<void> {
     await this.#run.ready();
+  }
+
+  /** Once it listens. A member that cannot reach its peers becomes `ready` only ten seconds later. */
+  async listening(): Promise<void> {
+    this.#run.port = Number((await this.says(/"event":"ready".*?"port":(\d+)\D/))[1]);
+  }
+
+  /** Waits until the output matches. Rejects when the process ends without that. */
+  says(wanted: RegExp): Promise<RegExpExecArray> {
+    return this.#run.says(wanted);
   }
 
   get port(): number {
@@ -150,6 +165,7 @@ export class TorcProcess implements AsyncDisposable {
 
 class Run {
   readonly child: ChildProcess;
+  /** The process has ended, and all its output has been read. */
   readonly gone: Promise<unknown>;
   output = '';
   port = 0;
@@ -160,7 +176,7 @@ class Run {
     const child = spawn(launch.file, launch.args, { cwd: launch.cwd, stdio: ['ignore', 'pipe', 'pipe'] });
     this.child = child;
     running.add(child);
-    this.gone = once(child, 'exit').finally(() => running.delete(child));
+    this.gone = once(child, 'close').finally(() => running.delete(child));
     const keep = (chunk: Buffer): void => {
       this.output = (this.output + chunk.toString('utf8')).slice(-keptOutputChars);
     };
@@ -170,21 +186,16 @@ class Run {
 
   async ready(): Promise<void> {
     const { port, ready } = this.#launch;
-    let timer: NodeJS.Timeout | undefined;
-    const match = await new Promise<RegExpExecArray>((resolve, reject) => {
-      timer = setTimeout(() => reject(this.wrong(`not ready within ${readyLimitMs} ms`)), readyLimitMs);
-      const look = (): void => {
-        const found = ready.exec(this.output);
-        if (found !== null) resolve(found);
-      };
-      this.child.stdout?.on('data', look);
-      look();
-      this.gone.then(
-        () => reject(this.wrong('ended before it was ready')),
-        (error: unknown) => reject(this.wrong(String(error))),
-      );
-    }).finally(() => clearTimeout(timer));
+    const match = await this.says(ready);
     this.port = port ?? Number(match[1]);
+  }
+
+  says(wanted: RegExp): Promise<RegExpExecArray> {
+    return awaitOutput(
+      wanted,
+      () => this.output,
+      () => !running.has(this.child),
+    );
   }
 
   get isRunning(): boolean {
@@ -192,8 +203,7 @@ class Run {
   }
 
   async end(signal: 'SIGTERM' | 'SIGKILL'): Promise<number | null> {
-    if (!this.isRunning) return this.child.exitCode;
-    this.child.kill(signal);
+    if (this.isRunning) this.child.kill(signal);
     const timer = setTimeout(() => this.child.kill('SIGKILL'), exitLimitMs);
     await this.gone;
     clearTimeout(timer);

@@ -2,7 +2,7 @@
 import type { Status } from '@torc/server/status';
 import { freePorts } from './free-ports.ts';
 import { RawClient } from '../clients/raw-client.ts';
-import { cliLine } from '../clients/redis-cli.ts';
+import { textOf } from '../clients/reply-reader.ts';
 import { TorcProcess } from './torc-process.ts';
 import { until } from '../until.ts';
 
@@ -63,7 +63,8 @@ export class TorcRing implements AsyncDisposable {
   /** Waits until the node sees so many nodes that are up, itself included. */
   async sees(number: number, up: number): Promise<void> {
     await until(`node ${number} sees ${up} nodes`, joinLimitMs, async () => {
-      const info = await cliLine(this.node(number).port, 'cluster', 'info');
+      using client = await RawClient.connect(this.node(number).port);
+      const info = textOf(await client.command('CLUSTER', 'INFO'));
       return info.includes(`torc_nodes_up:${up}\r\n`) ? true : undefined;
     });
   }
@@ -87,7 +88,7 @@ export class TorcRing implements AsyncDisposable {
 
 /** Waits until the process says that it has met all others. */
 export async function joined(node: TorcProcess): Promise<void> {
-  await until('the node has met all others', joinLimitMs, () => (/^torc joined/m.test(node.output) ? true : undefined));
+  await node.says(/^torc joined/m);
 }
 
 /** Waits until every partition has a leader, and every replica is whole, level and counted. */

@@ -1,0 +1,23 @@
+/**
+ * Waits for text in the output of a process. A reply, an exit code and the two output streams each travel by themselves,
+ * so a test that has seen one of them must still wait for the others.
+ */
+import { until } from '../until.ts';
+
+const TIMEOUT_MS = 120_000;
+
+/** `isClosed`: the process has ended and all its output has been read. An error carries the output. */
+export async function awaitOutput(
+  wanted: RegExp,
+  output: () => string,
+  isClosed: () => boolean,
+): Promise<RegExpExecArray> {
+  const find = (): RegExpExecArray | undefined => {
+    const match = wanted.exec(output());
+    if (match === null && isClosed()) throw new Error(`the process ended without printing ${String(wanted)}`);
+    return match ?? undefined;
+  };
+  return until(`the process prints ${String(wanted)}`, TIMEOUT_MS, find).catch((error: unknown) => {
+    throw new Error(`${String(error)}; it printed:\n${output()}`, { cause: error });
+  });
+}
