@@ -17,7 +17,7 @@ export interface Launch {
   readonly port?: number;
 }
 
-const checkout = fileURLToPath(new URL('../../../../', import.meta.url));
+export const THIS_CHECKOUT: string = fileURLToPath(new URL('../../../../', import.meta.url));
 
 export const againstRedis: boolean = process.env['TORC_TEST_SERVER'] === 'redis-server';
 
@@ -28,7 +28,11 @@ export const torcOnly: string | false = againstRedis && 'a promise of Torc, and 
 const led: boolean = process.env['TORC_TEST_SERVER'] === 'led';
 
 /** `flags` go to `torc start`. */
-export async function launchIn(folder: string, flags: readonly string[] = []): Promise<Launch> {
+export async function launchIn(
+  folder: string,
+  flags: readonly string[] = [],
+  checkout: string = THIS_CHECKOUT,
+): Promise<Launch> {
   if (againstRedis) return launchRedis(folder);
   const args = [
     '--conditions=torc-src',

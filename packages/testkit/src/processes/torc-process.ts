@@ -11,7 +11,7 @@ import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { awaitOutput } from './await-output.ts';
-import { launchIn, type Launch } from './launch.ts';
+import { launchIn, THIS_CHECKOUT, type Launch } from './launch.ts';
 
 const exitLimitMs = 60_000;
 const keptOutputChars = 64 * 1024;
@@ -24,6 +24,7 @@ process.on('exit', () => {
 export class TorcProcess implements AsyncDisposable {
   readonly folder: string;
   #flags: readonly string[];
+  #checkout = THIS_CHECKOUT;
   #run: Run;
 
   private constructor(folder: string, flags: readonly string[], run: Run) {
@@ -33,8 +34,15 @@ export class TorcProcess implements AsyncDisposable {
   }
 
   /** Starts a node on an empty folder and waits until it serves. `flags` are those of `torc start`, at every start. */
-  static async start(...flags: readonly string[]): Promise<TorcProcess> {
-    const node = await TorcProcess.begin(...flags);
+  static start(...flags: readonly string[]): Promise<TorcProcess> {
+    return TorcProcess.startRelease(THIS_CHECKOUT, ...flags);
+  }
+
+  /** As `start`, of the release in another checkout. Restarts use that release until `upgrade`. */
+  static async startRelease(checkout: string, ...flags: readonly string[]): Promise<TorcProcess> {
+    const folder = await mkdtemp(join(tmpdir(), 'torc-test-'));
+    const node = new TorcProcess(folder, flags, new Run(await launchIn(folder, flags, checkout)));
+    node.#checkout = checkout;
     await node.ready();
     return node;
   }
@@ -129,6 +137,12 @@ export class TorcProcess implements AsyncDisposable {
     await this.ready();
   }
 
+  /** As `restart`, with the code of this checkout from now on. */
+  async upgrade(): Promise<void> {
+    this.#checkout = THIS_CHECKOUT;
+    await this.restart();
+  }
+
   /** Stops the node, and starts it with other flags from now on. */
   async restartWith(...flags: readonly string[]): Promise<void> {
     await this.stop();
@@ -139,13 +153,13 @@ export class TorcProcess implements AsyncDisposable {
   /** As `restart`, and does not wait. */
   async beginAgain(): Promise<void> {
     if (this.isRunning) throw new Error('restart: the process still runs');
-    this.#run = new Run(await launchIn(this.folder, this.#flags));
+    this.#run = new Run(await launchIn(this.folder, this.#flags, this.#checkout));
   }
 
   /** Starts a process on the same folder and kills it `afterMs` later, whether it was ready by then or not. */
   async startAndKill(afterMs: number): Promise<void> {
     if (this.isRunning) throw new Error('startAndKill: the process still runs');
-    const run = new Run(await launchIn(this.folder, this.#flags));
+    const run = new Run(await launchIn(this.folder, this.#flags, this.#checkout));
     const timer = setTimeout(() => run.child.kill('SIGKILL'), afterMs);
     await run.gone;
     clearTimeout(timer);

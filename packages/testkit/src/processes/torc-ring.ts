@@ -3,6 +3,7 @@ import type { Status } from '@torc/server/status';
 import { freePorts } from './free-ports.ts';
 import { RawClient } from '../clients/raw-client.ts';
 import { textOf } from '../clients/reply-reader.ts';
+import { THIS_CHECKOUT } from './launch.ts';
 import { TorcProcess } from './torc-process.ts';
 import { until } from '../until.ts';
 
@@ -23,10 +24,24 @@ export class TorcRing implements AsyncDisposable {
    * Starts so many nodes, n1 and on, side by side, and waits until each has met all others and leads its share. `attributes`: what stands behind the
    * ports of a node in the list, `/dc=…` and so on. `more` are flags for all.
    */
-  static async start(
+  static start(
     count: number,
     attributes: (number: number) => string = () => '',
     ...more: readonly string[]
+  ): Promise<TorcRing> {
+    return TorcRing.#found(THIS_CHECKOUT, count, attributes, more);
+  }
+
+  /** As `start`, of the release in another checkout. */
+  static startRelease(checkout: string, count: number, ...more: readonly string[]): Promise<TorcRing> {
+    return TorcRing.#found(checkout, count, () => '', more);
+  }
+
+  static async #found(
+    checkout: string,
+    count: number,
+    attributes: (number: number) => string,
+    more: readonly string[],
   ): Promise<TorcRing> {
     const ports = await freePorts(count * 2);
     const names = Array.from({ length: count }, (_, i) => `n${i + 1}`);
@@ -43,7 +58,7 @@ export class TorcRing implements AsyncDisposable {
       String(ports[count + i]),
       ...more,
     ];
-    const nodes = await Promise.all(names.map((name, i) => TorcProcess.start(...flags(name, i))));
+    const nodes = await Promise.all(names.map((name, i) => TorcProcess.startRelease(checkout, ...flags(name, i))));
     const ring = new TorcRing(nodes, list);
     await Promise.all(nodes.map((node) => joined(node)));
     return ring;

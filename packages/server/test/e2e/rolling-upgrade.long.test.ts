@@ -1,0 +1,164 @@
+/**
+ * A ring of the release 1dd33f72 is upgraded node by node under the two loads of the nemesis: writes, deletes, counters,
+ * contexts, expiry and MULTI. Every acknowledged write is kept, and the ordered histories are linearizable.
+ * TORC_SEED=N repeats the commands.
+ */
+import assert from 'node:assert/strict';
+import { randomInt } from 'node:crypto';
+import { test } from 'node:test';
+import { partitionOf, positionOf } from '@torc/base/position';
+import { SimRandom } from '@torc/sim/random';
+import { RawClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply } from '@torc/testkit/clients/reply-reader';
+import { NemesisClient } from '@torc/testkit/nemesis/client';
+import { countUnswept, judgeKeys } from '@torc/testkit/nemesis/judge';
+import { isViolation } from '@torc/testkit/nemesis/key-history';
+import { NemesisLoad, SIBLINGS_DB } from '@torc/testkit/nemesis/load';
+import { leaderMix, strictMix } from '@torc/testkit/nemesis/mixes';
+import { judgeHistories, OrderedLoad } from '@torc/testkit/nemesis/ordered-load';
+import { torcOnly } from '@torc/testkit/processes/launch';
+import { installRelease } from '@torc/testkit/processes/release';
+import { Place } from '@torc/testkit/processes/running-torc';
+import type { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { joined, statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { until } from '@torc/testkit/until';
+
+const release = installRelease('1dd33f72');
+const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
+
+const CLIENTS = 6;
+const THINK_MS = 10;
+/** Acknowledged by each load, with each mix of releases. */
+const WRITES_PER_STAGE = 400;
+const TIMEOUT_MS = 120_000;
+
+/** A small memtable, so that the old release leaves tables and a log. */
+const FLAGS = ['--bucket', `db${SIBLINGS_DB}:siblings`, '--memtable', '1mb'];
+
+class Loads implements AsyncDisposable {
+  readonly #ports: readonly number[];
+  readonly #random = new SimRandom(seed);
+  readonly #plain: NemesisLoad;
+  readonly #ordered = new OrderedLoad();
+  readonly #callers: NemesisClient[] = [];
+
+  constructor(ports: readonly number[]) {
+    this.#ports = ports;
+    const random = this.#random.fork('plain');
+    this.#plain = new NemesisLoad({ ports, random, clients: CLIENTS, thinkMs: THINK_MS, reordersHints: false });
+    this.#plain.begin();
+    for (let n = 0; n < CLIENTS; n += 1) {
+      const caller = this.#caller(n % 2 === 0);
+      this.#ordered.add(caller, caller.isStrict ? strictMix : leaderMix, this.#random.fork(`calls ${n}`), THINK_MS);
+    }
+  }
+
+  async runStage(): Promise<void> {
+    const counts = (): number[] => [this.#plain.count('write strict answered'), this.#ordered.acknowledgedWrites];
+    const wanted = counts().map((count) => count + WRITES_PER_STAGE);
+    const isEnough = (): boolean => counts().every((count, at) => count >= (wanted[at] ?? 0));
+    await until('enough writes are acknowledged', TIMEOUT_MS, () => isEnough() || undefined);
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.#plain.finish(), this.#ordered.finish()]);
+  }
+
+  /** Reads every key, and judges all that the clients have seen. */
+  async assertNothingLost(): Promise<void> {
+    const [plain, ordered] = [this.#plain, this.#ordered];
+    await judgeKeys(this.#ports, plain);
+    const disorders = await judgeHistories(ordered.histories, this.#caller(true));
+    const wrong = [...plain.violations.filter(isViolation), ...plain.complaints, ...disorders];
+    assert.deepEqual(wrong.slice(0, 10), [], `TORC_SEED=${seed}`);
+    for (const name of ['INCR', 'GETDEL', 'MULTI']) assert.ok((ordered.answered.get(name) ?? 0) >= 50, name);
+    assert.ok(plain.expiring >= 50, `only ${plain.expiring} values with an expiry were written`);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop();
+    for (const caller of this.#callers) caller.close();
+  }
+
+  #caller(isStrict: boolean): NemesisClient {
+    const caller = new NemesisClient(this.#ports, this.#random.fork(`ports ${this.#callers.length}`), isStrict);
+    this.#callers.push(caller);
+    return caller;
+  }
+}
+
+/** The old release has no command ROLE. */
+async function isUpgraded({ port }: TorcProcess): Promise<boolean> {
+  using client = await RawClient.connect(port);
+  return !((await client.command('ROLE')) instanceof ErrorReply);
+}
+
+/** A hash tag for each member, of a partition that it leads. */
+async function tagsOfLeaders(ring: TorcRing): Promise<string[]> {
+  await ring.balanced();
+  const leaders = (await statusOf(ring.node(1))).ring?.classes[0]?.leaders ?? [];
+  const leaderOf = (tag: string): number | undefined =>
+    leaders[partitionOf(positionOf(Buffer.from(tag), 0, tag.length), Math.log2(leaders.length))];
+  const tags = Array.from({ length: 100 }, (_, n) => `tag${n}`);
+  return [...new Map(tags.map((tag) => [leaderOf(tag), tag])).values()];
+}
+
+/** The loads tolerate refusals, so they would not notice if one release could not forward to the other. */
+async function assertEveryNodeReachesEveryLeader(ring: TorcRing, stage: number): Promise<void> {
+  const tags = await tagsOfLeaders(ring);
+  assert.equal(tags.length, ring.nodes.length);
+  for (const port of ring.ports) {
+    for (const tag of tags) {
+      await until(`the node on port ${port} reaches the leader of ${tag}`, TIMEOUT_MS, async () => {
+        const key = `{${tag}}${stage}:${randomInt(2 ** 32)}`;
+        using client = await RawClient.connect(port);
+        const lines = [
+          `INCR ${key}`,
+          'MULTI',
+          `INCRBY ${key} 2`,
+          `EXPIRE ${key} 9999`,
+          'EXEC',
+          `PERSIST ${key}`,
+          `DEL ${key}`,
+        ];
+        const replies = await Promise.all(lines.map((line) => client.command(...line.split(' '))));
+        // A busy machine can cause an election. A wrong reply is never retried.
+        if (
+          replies.some((reply) => reply instanceof ErrorReply && /^(UNAVAILABLE|UNKNOWN|TIMEOUT) /.test(reply.message))
+        )
+          return undefined;
+        assert.deepEqual(replies, [1, 'OK', 'QUEUED', 'QUEUED', [3, 1], 1, 1]);
+        return true;
+      });
+    }
+  }
+}
+
+test('a ring of 1dd33f72 is upgraded node by node under load, and loses nothing', {
+  skip: torcOnly || release.missing,
+  timeout: 900_000,
+}, async (t) => {
+  const place = new Place();
+  t.after(() => place.remove());
+  await using ring = await TorcRing.startRelease(release.checkout, 3, ...FLAGS);
+  await using loads = new Loads(ring.ports);
+  await loads.runStage();
+
+  for (const [at, node] of ring.nodes.entries()) {
+    assert.equal(await isUpgraded(node), false);
+    assert.equal(await node.stop(), 0, node.output);
+    await node.upgrade();
+    await joined(node);
+    assert.equal(await isUpgraded(node), true);
+    await assertEveryNodeReachesEveryLeader(ring, at);
+    await loads.runStage();
+  }
+
+  await loads.stop();
+  const { code, text, err } = await place.sh('torc converge --wait', ring.node(1).port);
+  assert.equal(code, 0, text + err);
+  await loads.assertNothingLost();
+  assert.equal(await countUnswept(ring.ports), 0, 'expired values are deleted');
+  const verified = await place.sh('torc verify', ring.node(1).port);
+  assert.equal(verified.code, 0, verified.text + verified.err);
+});

@@ -1,0 +1,40 @@
+/**
+ * An earlier release, ready to run: its sources from git's history, with its own locked dependencies. It is kept in the
+ * user's cache, because no tool of this checkout should find a second set of sources.
+ */
+import { spawnSync } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { installOnce } from '../install-once.ts';
+import { THIS_CHECKOUT } from './launch.ts';
+
+const TIMEOUT_MS = 300_000;
+
+export interface Release {
+  readonly checkout: string;
+  /** For `{ skip }`: false, or why the release is not available. */
+  readonly missing: string | false;
+}
+
+export function installRelease(commit: string): Release {
+  const checkout = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'torc', 'releases', commit);
+  const missing = installOnce(checkout, commit, () => {
+    mkdirSync(checkout);
+    const archive = join(checkout, 'sources.tar');
+    return (
+      failureOf(THIS_CHECKOUT, 'git', 'archive', '--output', archive, commit) ||
+      failureOf(checkout, 'tar', '-xf', archive) ||
+      failureOf(checkout, 'npm', 'ci', '--omit=dev', '--ignore-scripts', '--no-audit', '--loglevel=error')
+    );
+  });
+  return {
+    checkout,
+    missing: missing && `release ${commit} needs git's full history and the npm registry: ${missing}`,
+  };
+}
+
+function failureOf(cwd: string, file: string, ...args: readonly string[]): string | false {
+  const { status, error, stderr } = spawnSync(file, args, { cwd, encoding: 'utf8', timeout: TIMEOUT_MS });
+  return status !== 0 && `${file} failed: ${error?.message ?? stderr.trim()}`;
+}
