@@ -9,6 +9,6 @@ import { root } from '../../../tools/root.ts';
 for (const { path, text } of apiPages()) {
   it(`${path} is fresh`, () => {
     const stored = existsSync(join(root, path)) ? readFileSync(join(root, path), 'utf8') : '';
-    assert.ok(stored === text, `${path} is not what the docstrings say: npm run api`);
+    assert.ok(stored === text, `${path} is not what the docstrings say: npm run docs`);
   });
 }

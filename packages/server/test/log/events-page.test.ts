@@ -12,7 +12,7 @@ const sources = new URL('../../src/', import.meta.url);
 test('docs/operating/events.md is made from the table of events', () => {
   const made = wrapPage(eventsPage());
   if (process.env['TORC_WRITE_PAGES'] === '1') writeFileSync(page, made);
-  assert.equal(readFileSync(page, 'utf8'), made, 'TORC_WRITE_PAGES=1 writes it anew');
+  assert.equal(readFileSync(page, 'utf8'), made, 'out of date: npm run docs');
 });
 
 test('every event is told in the code, and no line is logged past the table', () => {

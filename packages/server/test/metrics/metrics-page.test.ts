@@ -16,7 +16,7 @@ const metrics = METRICS.flatMap(([, some]) => some);
 test('docs/operating/metrics.md is made from the tables of metrics', () => {
   const made = wrapPage(metricsPage());
   if (process.env['TORC_WRITE_PAGES'] === '1') writeFileSync(page, made);
-  assert.equal(readFileSync(page, 'utf8'), made, 'TORC_WRITE_PAGES=1 writes it anew');
+  assert.equal(readFileSync(page, 'utf8'), made, 'out of date: npm run docs');
 });
 
 test('names are said once, and end as their type asks', () => {

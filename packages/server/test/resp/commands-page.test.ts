@@ -11,7 +11,7 @@ const page = new URL('../../../../docs/concepts/commands.md', import.meta.url);
 test('docs/concepts/commands.md is made from the command table', () => {
   const made = wrapPage(commandsPage());
   if (process.env['TORC_WRITE_PAGES'] === '1') writeFileSync(page, made);
-  assert.equal(readFileSync(page, 'utf8'), made, 'TORC_WRITE_PAGES=1 writes it anew');
+  assert.equal(readFileSync(page, 'utf8'), made, 'out of date: npm run docs');
 });
 
 test('every row is on it', () => {

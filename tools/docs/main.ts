@@ -1,0 +1,33 @@
+/**
+ * `npm run docs`: regenerates every page that is made from the code. The gate fails while one is out of date.
+ *
+ * Most pages and golden texts are written by the test that compares them, when `TORC_WRITE_PAGES` is 1.
+ */
+import { spawnSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { apiPages } from '../api/pages.ts';
+import { diagram, withDiagram } from '../layers/diagram.ts';
+import { binFolder, root } from '../root.ts';
+import { filesUnder, packageNames } from '../source/files.ts';
+
+function run(program: string, args: readonly string[]): void {
+  const env = { ...process.env, TORC_WRITE_PAGES: '1' };
+  if (spawnSync(join(binFolder, program), args, { cwd: root, stdio: 'inherit', env }).status !== 0) process.exit(1);
+}
+
+function read(path: string): string {
+  return readFileSync(join(root, path), 'utf8');
+}
+
+const architecture = withDiagram(read('ARCHITECTURE.md'), diagram(packageNames()));
+if (architecture === undefined) throw new Error('ARCHITECTURE.md lacks the markers layers:begin and layers:end');
+writeFileSync(join(root, 'ARCHITECTURE.md'), architecture);
+
+// The API reference is made from the declarations that the compiler emits.
+run('tsc', ['-b']);
+for (const { path, text } of apiPages()) writeFileSync(join(root, path), text);
+
+const writers = filesUnder('packages', '.test.ts').filter((path) => /TORC_WRITE_PAGES|held-page/.test(read(path)));
+run('node', ['--conditions=torc-src', '--test', '--test-reporter=dot', ...writers]);
+process.stdout.write('docs: regenerated; review the changes with git diff\n');
