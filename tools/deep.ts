@@ -1,7 +1,7 @@
 /**
- * `npm run test:deep`: what is too long for the gate. 300 fresh seeds of whole clusters, more crash points, planted bugs with
- * more runs each, and many runs of a node and of an engine, and the manifest for Kubernetes; two at a time, each in a process of its own. The first seed is
- * printed, and `--seed N` repeats it.
+ * `npm run test:deep`: every step of the gate with a fresh seed, including those that are too slow for CI. Then 300 fresh
+ * seeds of whole clusters, more crash points, planted bugs with more runs each, many runs of a node and of an engine, and
+ * the manifest for Kubernetes, two at a time. The first seed is printed, and `--seed N` repeats it.
  */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -29,8 +29,8 @@ if (values.help) {
 
 const SEEDS = wholeNumber('seeds', values.seeds, 300, 1);
 const SEEDS_A_STEP = Math.min(25, SEEDS);
-const STEP_LIMIT_MS = 60 * 60_000;
-const CLIENT_MATRIX = '../packages/server/test/clients/cluster-matrix.long.test.ts';
+const STEP_LIMIT_MS = 3 * 60 * 60_000;
+const CLIENT_MATRIX = '../packages/server/test/clients/cluster-matrix.deep.test.ts';
 const SMALL_DISKS = '../packages/server/test/nemesis/small-disks.long.test.ts';
 
 const first = wholeNumber('seed', values.seed, freshSeed());
@@ -56,11 +56,8 @@ function seedsFrom(at: number): Step {
 }
 
 const all: readonly Step[] = [
-  step('tests', 'the tests of the gate, with this seed', 'check/main.ts', [
-    '--long',
-    '--only',
-    'tests,long:pure,long:shell',
-  ]),
+  // The gate uses both processors itself, and its rings of processes have deadlines.
+  { ...step('tests', 'every step of the gate, with this seed', 'check/main.ts', ['--deep']), runsAlone: true },
   step('crash', 'crash enumeration', 'crash.ts', ['--scripts', '40', '--seed', String(first)]),
   step('bugs', 'planted bugs, with more runs each', 'bugs.ts', ['--most', '1000']),
   step('nodes', 'one node, and one engine, from many seeds', 'node-runs.ts', [

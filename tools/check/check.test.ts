@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { needsOwnProcess } from './own-process.ts';
 import { schedule } from './schedule.ts';
-import { select, type Step } from './step.ts';
+import { select, type Step, upToTier } from './step.ts';
 import { emptyTally, sum, summaryLine } from './tally.ts';
 import { readTestLines } from './test-lines.ts';
 
@@ -27,6 +27,12 @@ describe('select', () => {
     assert.deepEqual(names(select(all, ['tests'])), ['build', 'tests:pure', 'tests:shell']);
   });
 
+  it('a tier includes the quicker ones', () => {
+    const tiered: Step[] = [step('a'), { ...step('b'), tier: 'long' }, { ...step('c'), tier: 'deep' }];
+    const chosen = (['short', 'long', 'deep'] as const).map((tier) => names(upToTier(tiered, tier)).join(''));
+    assert.deepEqual(chosen, ['a', 'ab', 'abc']);
+  });
+
   it('refuses a name that selects nothing', () => {
     assert.throws(() => select(all, ['test']), /no step "test"/);
   });
@@ -43,6 +49,13 @@ describe('schedule', () => {
       most = Math.max(most, active);
     }
     assert.equal(most, 2);
+  });
+
+  it('runs nothing beside a step that runs alone', async () => {
+    const log: string[] = [];
+    const alone = (name: string): Step => ({ ...step(name, [], true, log), runsAlone: true });
+    await schedule([alone('a'), step('b', [], true, log), alone('c')], options);
+    assert.deepEqual(log, ['+a', '-a', '+b', '-b', '+c', '-c']);
   });
 
   it('starts a step only behind what it needs', async () => {
@@ -99,7 +112,7 @@ describe('a process of its own', () => {
   it('is for tests that start others, by whatever helper, and for those that change the runtime', () => {
     const needs = (file: string): boolean => needsOwnProcess(`packages/server/test/${file}.test.ts`);
     assert.deepEqual(
-      ['e2e/ring', 'directory-lock', 'small-heap', 'resp/command-table', 'resp-server/turns'].map(needs),
+      ['e2e/restart', 'directory-lock', 'small-heap', 'resp/command-table', 'resp-server/turns'].map(needs),
       [true, true, true, false, false],
     );
   });

@@ -5,12 +5,13 @@
 import { parseArgs } from 'node:util';
 import { stopAll } from './command.ts';
 import { schedule, type Finished } from './schedule.ts';
-import { select, UnknownStep, type Step } from './step.ts';
+import { select, UnknownStep, upToTier, type Step } from './step.ts';
 import { steps } from './steps.ts';
 import { emptyTally, sum, summaryLine, type Tally } from './tally.ts';
 
 const help = `npm test                        the gate
 npm test -- --long              and what takes minutes more: what CI runs
+npm test -- --deep              and the steps that are too slow for CI
 npm test -- --only tests,types  only these steps, and what they need
 npm test -- --verbose           the output of steps that passed, too
 npm test -- --list              the steps
@@ -23,24 +24,26 @@ async function main(): Promise<number> {
     options: {
       only: { type: 'string' },
       long: { type: 'boolean', default: false },
+      deep: { type: 'boolean', default: false },
       list: { type: 'boolean', default: false },
       verbose: { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
     },
   });
   if (values.help) return print(help);
-  if (values.list)
-    return print(
-      steps
-        .map(({ name, about, isLong }) => `${name.padEnd(13)}${about}${isLong === true ? ' (--long)' : ''}\n`)
-        .join(''),
+  if (values.list) {
+    const lines = steps.map(
+      ({ name, about, tier }) => `${name.padEnd(13)}${about}${tier ? ` (--${tier})` : ''}
+`,
     );
+    return print(lines.join(''));
+  }
+  const tier = values.deep ? 'deep' : values.long ? 'long' : 'short';
   // Tests with random programs run so many times as many.
-  if (values.long) process.env['TORC_ROUNDS'] ??= '4';
+  if (tier !== 'short') process.env['TORC_ROUNDS'] ??= '4';
   // The same seeds every time, so that the gate judges a change. `test:deep` runs the tests with a fresh one.
   process.env['TORC_SEED'] ??= '1';
-  const usual = steps.filter(({ isLong }) => values.long || isLong !== true);
-  const chosen = values.only === undefined ? usual : select(steps, values.only.split(','));
+  const chosen = values.only === undefined ? upToTier(steps, tier) : select(steps, values.only.split(','));
   return runGate(chosen, values.verbose);
 }
 

@@ -1,5 +1,6 @@
 /**
  * Runs steps on a fixed number of lanes: each starts as soon as a lane is free and all that it needs has passed.
+ * A step that `runsAlone` takes all lanes.
  * A step whose need failed is not run, and counts as failed: nobody knows what it would have said.
  */
 import type { Step, StepResult } from './step.ts';
@@ -29,17 +30,20 @@ export async function schedule(steps: readonly Step[], options: ScheduleOptions)
     finished.push(entry);
     options.onFinished(entry);
   };
+  const active = new Map<Promise<void>, Step>();
+  const mayStart = (step: Step): boolean =>
+    step.needs.every((need) => !present.has(need) || verdicts.has(need)) &&
+    [...active.values()].every((other) => other.runsAlone !== true && step.runsAlone !== true);
   const takeReady = (): Step | undefined => {
-    const at = waiting.findIndex((step) => step.needs.every((need) => !present.has(need) || verdicts.has(need)));
+    const at = waiting.findIndex(mayStart);
     return at < 0 ? undefined : waiting.splice(at, 1)[0];
   };
 
-  const active = new Set<Promise<void>>();
   while (waiting.length > 0 || active.size > 0) {
     const step = active.size < options.lanes ? takeReady() : undefined;
     if (step === undefined) {
       if (active.size === 0) throw new Error(`steps need each other in a circle: ${waiting.map((s) => s.name).join()}`);
-      await Promise.race(active);
+      await Promise.race(active.keys());
       continue;
     }
     const broken = step.needs.filter((need) => verdicts.get(need) === false);
@@ -51,7 +55,7 @@ export async function schedule(steps: readonly Step[], options: ScheduleOptions)
       active.delete(job);
       finish(step, result, seconds);
     });
-    active.add(job);
+    active.set(job, step);
   }
   return finished;
 }

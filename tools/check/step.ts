@@ -9,6 +9,10 @@ export interface StepResult {
   readonly tally?: Tally;
 }
 
+/** `npm test` runs the short steps, CI also the long ones, and `npm run test:deep` all. */
+const TIERS = ['short', 'long', 'deep'] as const;
+export type Tier = (typeof TIERS)[number];
+
 export interface Step {
   /** `tests:pure` is selected by `tests` too. */
   readonly name: string;
@@ -16,9 +20,16 @@ export interface Step {
   readonly about: string;
   /** Names of steps whose result it uses. They run first, also when only this one was asked for. */
   readonly needs: readonly string[];
-  /** Takes minutes: it runs when it is asked for, and in CI. */
-  readonly isLong?: boolean;
+  /** Default: `short`. */
+  readonly tier?: Tier;
+  /** No other step runs beside it. */
+  readonly runsAlone?: boolean;
   run(): Promise<StepResult>;
+}
+
+/** The steps of this tier and of the quicker ones. */
+export function upToTier(all: readonly Step[], last: Tier): readonly Step[] {
+  return all.filter(({ tier = 'short' }) => TIERS.indexOf(tier) <= TIERS.indexOf(last));
 }
 
 /** The steps that a selection names, with what they need, in the order of `all`. Throws on a name that selects none. */

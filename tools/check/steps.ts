@@ -10,29 +10,29 @@ import { needsOwnProcess } from './own-process.ts';
 import { runTests, type TestGroup } from './test-run.ts';
 import { runSmoke } from '../smoke/step.ts';
 import { filesUnder, packageNames } from '../source/files.ts';
-import type { Step, StepResult } from './step.ts';
+import type { Step, StepResult, Tier } from './step.ts';
 
 /** For steps that hang. A machine with other work takes several times as long as a quiet one. */
 const stepLimitMs = 3_600_000;
 
 /** Five nodes under load must answer every request within its deadline, which needs the whole machine. */
-const ALONE = 'autoscale/demo.long.test.ts';
+const ALONE = 'autoscale/demo.deep.test.ts';
 
 export const steps: readonly Step[] = [
   command('build', 'tsc -b: types of the sources, and dist', 'tsc', ['-b', '--pretty', 'false']),
+  tests('tests:pure', 'packages without I/O, and the tools', [], () => pureTests('short')),
+  tests('tests:shell', 'server, cli, package: those that start processes', ['build'], () => shellTests('short')),
   command('format', 'biome format', 'biome', ['format', '--colors=off', '.']),
   command('lint', 'oxlint with type-aware rules', 'oxlint', ['--type-aware', '--deny-warnings']),
-  tests('tests:shell', 'server, cli, package: those that start processes', ['build'], () => shellTests(false)),
-  tests('tests:pure', 'packages without I/O, and the tools', [], () => pureTests(false)),
   tests('tests:inner', 'server, cli, package: the others', ['build'], innerTests),
-  { ...tests('long:pure', 'those that take long', [], () => pureTests(true)), isLong: true },
+  long(tests('long:pure', 'long tests without I/O', [], () => pureTests('long'))),
   // After long:pure, so that its rings of processes do not share the processors with those of tests:shell.
-  { ...tests('long:shell', 'those that take long', ['build'], () => longShellTests(false)), isLong: true },
-  script('corpus', 'every simulated run that ever failed, again', 'tools/corpus.ts'),
-  { ...script('crash', 'crash enumeration and bit flips', 'tools/crash.ts'), isLong: true },
-  seeds('sim', 1, 10),
-  { ...seeds('long:sim', 11, 60), isLong: true },
-  { ...script('bugs', 'planted bugs are caught', 'tools/bugs.ts', ['--known']), isLong: true },
+  long(tests('long:shell', 'long tests with I/O', ['build'], () => shellTests('long'))),
+  long(script('corpus', 'every simulated run that ever failed, again', 'tools/corpus.ts')),
+  long(script('crash', 'crash enumeration and bit flips', 'tools/crash.ts')),
+  seeds('sim', 1, 2),
+  long(seeds('long:sim', 3, 28)),
+  long(script('bugs', 'planted bugs are caught', 'tools/bugs.ts', ['--known'])),
   command('types', 'types of tests, tools and examples', 'tsc', ['-p', 'tsconfig.test.json', '--pretty', 'false']),
   script('tidy', 'house rules and layers', 'tools/tidy/main.ts'),
   command('knip', 'unused files, exports, dependencies', 'knip', [
@@ -41,16 +41,21 @@ export const steps: readonly Step[] = [
     '--no-config-hints',
   ]),
   { name: 'smoke', about: "built output on the machine's own Node", needs: ['build'], run: runSmoke },
-  // It waits for the long steps, so that nothing runs beside it.
-  {
-    ...tests('long:alone', 'those with deadlines', ['long:shell', 'long:sim', 'bugs'], () => longShellTests(true)),
-    isLong: true,
-  },
+  deep(seeds('deep:sim', 31, 40)),
+  alone(deep(tests('deep:shell', 'the slowest tests with processes', ['build'], () => deepTests(false)))),
+  alone(deep(tests('deep:alone', 'the demonstration of autoscaling', ['build'], () => deepTests(true)))),
 ];
 
-function longShellTests(isAlone: boolean): TestGroup {
-  const group = shellTests(true);
-  return { ...group, files: group.files.filter((file) => file.endsWith(ALONE) === isAlone) };
+function long(step: Step): Step {
+  return { ...step, tier: 'long' };
+}
+
+function deep(step: Step): Step {
+  return { ...step, tier: 'deep' };
+}
+
+function alone(step: Step): Step {
+  return { ...step, runsAlone: true };
 }
 
 function command(name: string, about: string, file: string, args: readonly string[]): Step {
@@ -76,34 +81,38 @@ async function execute(file: string, args: readonly string[]): Promise<StepResul
   return { ok: code === 0, output };
 }
 
-function pureTests(isLong: boolean): TestGroup {
-  const files = [...testFilesOf((name) => inOneProcess(name)), ...filesUnder('tools', '.test.ts')];
-  return {
-    isolation: 'none',
-    files: files.filter((file) => takesLong(file) === isLong),
-    timeoutMs: stepLimitMs,
-    yields: isLong,
-  };
+function pureTests(tier: Tier): TestGroup {
+  return { isolation: 'none', files: pureFiles(tier), timeoutMs: stepLimitMs, yields: tier !== 'short' };
 }
 
-/** The long ones have a process each: there it is a small part. */
-function shellTests(isLong: boolean): TestGroup {
-  const files = shellFiles(isLong).filter((file) => isLong || needsOwnProcess(file));
+/** Long tests have a process each: its start is a small part of their time. */
+function shellTests(tier: Tier): TestGroup {
+  const files = shellFiles(tier).filter((file) => tier !== 'short' || needsOwnProcess(file));
   return { isolation: 'process', files, timeoutMs: stepLimitMs };
 }
 
 function innerTests(): TestGroup {
-  const files = shellFiles(false).filter((file) => !needsOwnProcess(file));
+  const files = shellFiles('short').filter((file) => !needsOwnProcess(file));
   return { isolation: 'none', files, timeoutMs: stepLimitMs };
 }
 
-function shellFiles(isLong: boolean): readonly string[] {
-  return testFilesOf((name) => !inOneProcess(name)).filter((file) => takesLong(file) === isLong);
+function deepTests(isAlone: boolean): TestGroup {
+  const files = [...shellFiles('deep'), ...pureFiles('deep')].filter((file) => file.endsWith(ALONE) === isAlone);
+  return { isolation: 'process', files, timeoutMs: stepLimitMs };
 }
 
-/** Their names say so: what takes many seconds of a processor, and shows once more what quicker tests show. */
-function takesLong(file: string): boolean {
-  return file.endsWith('.long.test.ts');
+function pureFiles(tier: Tier): readonly string[] {
+  const files = [...testFilesOf((name) => inOneProcess(name)), ...filesUnder('tools', '.test.ts')];
+  return files.filter((file) => tierOf(file) === tier);
+}
+
+function shellFiles(tier: Tier): readonly string[] {
+  return testFilesOf((name) => !inOneProcess(name)).filter((file) => tierOf(file) === tier);
+}
+
+function tierOf(file: string): Tier {
+  if (file.endsWith('.deep.test.ts')) return 'deep';
+  return file.endsWith('.long.test.ts') ? 'long' : 'short';
 }
 
 /** The simulator is not of the pure house, yet its tests are: they touch nothing outside either. */

@@ -43,7 +43,7 @@ export const layering: Rule = {
 };
 
 /** The folders of packages/ that hold a package. */
-export function existingLayers(files: readonly SourceFile[]): readonly string[] {
+function existingLayers(files: readonly SourceFile[]): readonly string[] {
   return files.flatMap(({ path }) => /^packages\/([^/]+)\/package\.json$/.exec(path)?.[1] ?? []);
 }
 
