@@ -29,7 +29,7 @@ export function failureText(error: unknown): string | undefined {
   return error instanceof DamageError || error instanceof DiskError ? readFailureReply(error) : undefined;
 }
 
-/** An answer that could not be read. Never "absent": the key may well be there. */
+/** A failed read is never reported as absent, because the key may exist. */
 export function readFailureReply(error: DamageError | DiskError): string {
   if (error instanceof DamageError) {
     return `DAMAGED ${oneLine(error.message)}: the key may be there and cannot be read; run torc fsck on the data directory`;
@@ -87,7 +87,7 @@ const INSTEAD: ReadonlyMap<string, string> = new Map(
   ).flatMap(([advice, names]) => names.split(' ').map((name): [string, string] => [name, advice])),
 );
 
-/** The same for subcommands, by what Redis has and Torc does not; each with its container in front. */
+/** The same for subcommands. Each list begins with the name of its container. */
 const INSTEAD_WITHIN: ReadonlyMap<string, string> = new Map(
   (
     [
@@ -113,10 +113,10 @@ export function isUnsupported(name: string): boolean {
   return INSTEAD.has(name) || INSTEAD_WITHIN.has(name);
 }
 
-/** Redis shows so much of the arguments. */
+/** Redis truncates the arguments to this length. */
 const SHOWN_ARGS_CHARS = 128;
 
-/** Redis's own words first, since clients look for them; then what to use instead, where there is something to say. */
+/** Redis's text comes first, since clients match it. Advice follows where there is any. */
 export function unknownCommand(args: CommandArgs): string {
   let shown = '';
   for (let at = 1; at < args.count && shown.length < SHOWN_ARGS_CHARS; at += 1) {
@@ -144,7 +144,7 @@ export function wrongArity({ name }: { readonly name: string }): string {
   return `ERR wrong number of arguments for '${name}' command`;
 }
 
-/** Replaces a reply that waited for a commit when this node stopped leading. Only a read is sure to have had no effect. */
+/** Replaces a reply that was waiting for a commit when this node stopped leading. */
 export function abandonedReply(isRead: boolean): string {
   return isRead
     ? 'UNAVAILABLE this node stopped leading before the read could be answered: try again'

@@ -34,14 +34,13 @@ export function countLookup({ server: { stats } }: Call, isHit: boolean): void {
   else stats.keyspaceMisses += 1;
 }
 
-/** As `readKey`, for the read that the client asked for: it counts as a hit or a miss in INFO. */
+/** As `readKey`, and counted in INFO. */
 export function lookUpKey(call: Call, arg: number): boolean {
   const found = readKey(call, arg);
   countLookup(call, found);
   return found;
 }
 
-/** The stamp of what `readKey` found there. */
 export function stampOfKey(call: Call, arg: number): number {
   const { args, keyspace, db } = call;
   return keyspace.stampOf(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number);
@@ -96,10 +95,7 @@ class Decision implements Change {
 
 const decision = new Decision();
 
-/**
- * A conditional operation: `decide` looks at what is there and says what becomes of it. It may be called more than once, and
- * writes no reply. Whether it wrote.
- */
+/** A conditional write. `decide` may be called more than once, and writes no reply. Returns whether it wrote. */
 export function updateKey(call: Call, arg: number, decide: Decide): boolean {
   const { args, view } = call;
   decision.by = decide;
@@ -110,10 +106,7 @@ export function updateKey(call: Call, arg: number, decide: Decide): boolean {
   return wrote;
 }
 
-/**
- * Checks the sizes of a key and a value before the value is built. `storedBytes`: the size
- * of the stored value that it is made from.
- */
+/** Checks the sizes of a key and a value before the value is built. See `NextVersion.storedBytes`. */
 export function requireSizes(call: Call, arg: number, valueBytes: number, storedBytes = 0): void {
   const { args } = call;
   call.keyspace.requireSizes((args.ends[arg] as number) - (args.starts[arg] as number), valueBytes, storedBytes);

@@ -1,6 +1,6 @@
-/** The writes of a connection that WAIT is about: all since the last WAIT that reached its count. */
+/** The writes that WAIT covers: those of its connection since the last WAIT that reached its count. */
 
-/** Arcs are kept as a sparse bit set, because a busy connection writes to all of them and may never call WAIT. */
+/** Arcs are a sparse bit set, because a busy connection writes to all of them and may never call WAIT. */
 const WORD_SHIFT = 4;
 const WORD_BITS: number = 1 << WORD_SHIFT;
 
@@ -20,7 +20,7 @@ export class RecentWrites {
     return arcs;
   }
 
-  /** The copies that all writes are known to have, where each has so many replicas. */
+  /** The number of copies that all writes are known to have, given their number of replicas. */
   copiesOf(replicas: number): number {
     return Math.min(this.#copies, this.#hasLocalWrites ? Math.floor(replicas / 2) + 1 : replicas);
   }
@@ -36,7 +36,7 @@ export class RecentWrites {
     this.#copies = Math.min(this.#copies, copies);
   }
 
-  /** The leaders have reported so many copies of all writes. */
+  /** Records the number of copies that the leaders have reported. */
   confirm(copies: number): void {
     this.#copies = copies;
     this.#hasLocalWrites = false;

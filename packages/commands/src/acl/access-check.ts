@@ -10,7 +10,7 @@ import { CommandNeeds } from './command-needs.ts';
 import type { Denial, Needs } from './rights.ts';
 import { READ, WRITE } from './user.ts';
 
-/** ACL LOG keeps so much of a key. */
+/** ACL LOG truncates a key to this length. */
 const LOGGED_KEY_BYTES = 256;
 
 /** The error reply; `undefined`: the command may run. A denial is logged. */

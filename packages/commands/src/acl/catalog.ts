@@ -25,7 +25,7 @@ export function containerOf(name: string): string {
   return name.split('|', 1)[0] as string;
 }
 
-/** Of ASCII letters only: other bytes stay as they are. */
+/** Changes ASCII letters only. */
 export function lowerCase(text: string): string {
   return text.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }

@@ -14,11 +14,11 @@ export interface KeyNeed {
 /** All that one call of a command needs. */
 export interface Needs {
   readonly command: string;
-  /** In lower case. Asked for only where a rule such as `+select|1` is about it. */
+  /** In lower case. Needed only for rules such as `+select|1`. */
   firstArgument(): string | undefined;
   /** `all`: it changes every database. */
   readonly databases: readonly number[] | 'all';
-  /** The bytes in which the keys stand. */
+  /** The array that the ranges in `keys` refer to. */
   readonly bytes: Uint8Array;
   readonly keys: readonly KeyNeed[];
   /** The access that it needs to every key, named or not; 0 for none. */
@@ -89,7 +89,7 @@ class SelectorRights {
   readonly #selector: Selector;
   readonly #catalog: Catalog;
   readonly #patterns: readonly { readonly glob: Glob; readonly access: number }[];
-  /** Filled as commands are asked for. */
+  /** Filled on demand. */
   readonly #verdicts = new Map<string, Verdict>();
 
   constructor(selector: Selector, catalog: Catalog) {

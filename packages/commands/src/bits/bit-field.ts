@@ -1,7 +1,4 @@
-/**
- * BITFIELD and BITFIELD_RO: whole numbers of 1 to 64 bits (63 without a sign) at any bit of a string. All in bigints: exact, and
- * nobody's hot path.
- */
+/** The integers of BITFIELD: 1 to 64 bits (63 if unsigned) at any bit offset. Bigints keep them exact. */
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { bitAt, bitOffset } from './bits.ts';
@@ -20,7 +17,7 @@ export interface FieldStep {
 const BAD_TYPE = 'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.';
 const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
 
-/** The steps that the arguments from 2 on name, or what is wrong with them. */
+/** Parses the operations from argument 2 on; a string is an error reply. */
 export function parseSteps(call: Call, readsOnly: boolean): FieldStep[] | string {
   const { count } = call.args;
   const steps: FieldStep[] = [];
@@ -72,7 +69,7 @@ export function bytesWritten(steps: readonly FieldStep[]): number {
 export interface FieldAnswers {
   /** The answer of each step; `undefined` for one that failed by overflow. */
   readonly answers: readonly (bigint | undefined)[];
-  /** Whether any of them put another number there. */
+  /** Whether any step changed the value. */
   readonly isChanged: boolean;
 }
 
@@ -82,7 +79,7 @@ export function runSteps(bytes: Uint8Array, steps: readonly FieldStep[]): FieldA
   const answers = steps.map((step) => {
     const before = readField(bytes, step);
     if (step.kind === 'get') return before;
-    // As Redis takes it: what is set without a sign is a number of 64 bits without one.
+    // As in Redis, the operand of an unsigned SET is read as an unsigned 64-bit integer.
     const given = step.signed ? step.value : BigInt.asUintN(64, step.value);
     const wanted = step.kind === 'set' ? given : before + step.value;
     const fitted = fit(wanted, step);

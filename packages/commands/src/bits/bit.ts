@@ -58,7 +58,7 @@ const bitcount: Row = {
   syntax: 'key [start:integer end:integer [BYTE | BIT]]',
   run(call): void {
     const { args, reply, view } = call;
-    // The key first, as in Redis: without one nothing is wrong with the rest.
+    // As in Redis, the other arguments are not checked if the key is missing.
     if (!lookUpKey(call, 1)) return reply.integer(0);
     if (args.count === 3) return reply.error(SYNTAX_ERROR);
     const asked = args.count === 2 ? ALL : askedRange(call, 2, false);
@@ -90,7 +90,7 @@ const bitpos: Row = {
     const range = bitRange(bytes, asked);
     if (range === undefined) return reply.integer(-1);
     const found = findBit(view.bytes, view.valueStart, range.first, range.last, bit);
-    // Without an end the string is taken to go on with zeros for ever.
+    // Without an end, the string counts as padded with zeros.
     reply.integer(found < 0 && bit === 0 && args.count < 5 ? bytes * 8 : found);
   },
 };

@@ -40,7 +40,7 @@ export const bitop: Row = {
   },
 };
 
-/** As long as the longest; what is shorter goes on with zeros. */
+/** Shorter sources are padded with zeros to the length of the longest. */
 function combined(operation: (typeof OPERATIONS)[number], sources: readonly Uint8Array[]): Uint8Array {
   const result = new Uint8Array(Math.max(...sources.map(({ length }) => length)));
   for (let at = 0; at < result.length; at += 1) {

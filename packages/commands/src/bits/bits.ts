@@ -6,7 +6,7 @@ import { clampToSafe, type Int64, parseInt64 } from '../values/int64.ts';
 /** Redis's own bound: 2^32 bits. */
 const MOST_BITS: number = 2 ** 32;
 
-/** The bit offset that an argument names; with `#` in front, if that is allowed, it counts in fields of `width` bits. */
+/** Parses a bit offset. With a leading `#`, where that is allowed, it counts fields of `width` bits. */
 export function bitOffset(call: Call, arg: number, width = 0): number | undefined {
   const { args } = call;
   let start = args.starts[arg] as number;
@@ -63,7 +63,7 @@ export interface BitRange {
   readonly last: number;
 }
 
-/** The bits that were asked for, of a string of so many bytes; `undefined` when there are none. */
+/** Resolves a range against a string of the given length; `undefined` if it is empty. */
 export function bitRange(bytes: number, { start, end, inBits }: AskedRange): BitRange | undefined {
   const total = inBits ? bytes * 8 : bytes;
   const from = clampToSafe(start);
@@ -81,8 +81,8 @@ export interface AskedRange {
 }
 
 /**
- * Arguments `from` and behind as start, end and unit; what is wrong with them, as a string. BITPOS looks at the unit before the
- * end; BITCOUNT last, and not at all when the range is turned around.
+ * Parses start, end and unit from argument `from` on; a string is an error reply. As in Redis, BITPOS checks the unit
+ * before the end, and BITCOUNT checks it last, and not at all if the range is reversed.
  */
 export function askedRange(call: Call, from: number, unitFirst: boolean): AskedRange | string {
   const { count } = call.args;

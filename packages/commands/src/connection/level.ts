@@ -25,7 +25,7 @@ const torcLevel: Row = {
   },
 };
 
-/** Sets both or none; answers what is wrong. */
+/** Sets both levels or neither. Returns an error reply. */
 function setLevels(call: Call): string | undefined {
   const wanted: { read?: Level; write?: Level } = {};
   for (let arg = 1; arg < call.args.count; arg += 2) {
@@ -65,7 +65,7 @@ const readwrite: Row = {
   },
 };
 
-/** ASKING: clients send it before a command that a node told them to ask of another one. */
+/** Clients send ASKING after an ASK redirection. */
 const asking: Row = {
   name: 'asking',
   flags: ['fast'],

@@ -1,11 +1,14 @@
-/** WAIT numreplicas timeout: blocks until so many followers have the recent writes of this connection on disk. */
+/** WAIT: blocks until a number of followers have the recent writes of this connection on disk. */
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { RingAccess } from '../ring-access.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
 
-/** Also for a timeout of 0: a blocked connection does not notice that its client has gone. Published in `docs/operating/limits.md`. */
+/**
+ * It also limits a timeout of 0, because a blocked connection does not notice that its client has gone. Published in
+ * `docs/operating/limits.md`.
+ */
 const MAX_WAIT_MS = 60_000;
 
 interface Request {
@@ -60,7 +63,7 @@ function parse(call: Call): Request | string {
   return { followers: clampToSafe(followers), timeoutMs: Math.min(clampToSafe(timeoutMs) || MAX_WAIT_MS, MAX_WAIT_MS) };
 }
 
-/** Without a write, the replicas that are up count, as in Redis: cluster clients ask every master and take the minimum. */
+/** Without a write it counts the replicas that are up, as Redis does: clients take the minimum over all masters. */
 function copiesOf({ db, session: { recentWrites } }: Call, { ring }: RingAccess): number {
   const { arcs } = recentWrites;
   if (arcs.length > 0) return recentWrites.copiesOf(ring.copies.replicasOf(arcs));

@@ -1,4 +1,4 @@
-/** EXPIRE and its kin: one rule, four ways to name the moment. PERSIST takes it back. */
+/** EXPIRE with its four ways to give the time, and PERSIST. */
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import { readKey, removeKey } from '../key-access.ts';
@@ -49,7 +49,7 @@ interface Conditions {
   lt: boolean;
 }
 
-/** Sets when argument 1 expires, to argument 2; 1 when it was set, 0 when not. A moment that has passed deletes the key. */
+/** Replies 1 if the expiry was set, otherwise 0. A time in the past deletes the key. */
 function expireKey(call: Call, option: ExpiryOption, command: string): void {
   const { reply, view } = call;
   const conditions = parse(call);
@@ -65,7 +65,7 @@ function expireKey(call: Call, option: ExpiryOption, command: string): void {
   reply.integer(1);
 }
 
-/** Without an expiry a key lives for ever: longer than any moment. */
+/** A key without an expiry counts as expiring later than any time. */
 function holds({ nx, xx, gt, lt }: Conditions, expiresAtMs: number, moment: number): boolean {
   const forEver = expiresAtMs === 0;
   if (nx && !forEver) return false;
@@ -74,7 +74,7 @@ function holds({ nx, xx, gt, lt }: Conditions, expiresAtMs: number, moment: numb
   return !(lt && !forEver && moment >= expiresAtMs);
 }
 
-/** The options, or what is wrong with them. */
+/** A string is an error reply. */
 function parse(call: Call): Conditions | string {
   const found: Conditions = { nx: false, xx: false, gt: false, lt: false };
   for (let at = 3; at < call.args.count; at += 1) {

@@ -1,4 +1,4 @@
-/** FLUSHDB and FLUSHALL: every key that is there when the command comes is deleted, page by page, beside other commands. */
+/** FLUSHDB and FLUSHALL delete the keys that exist when they begin, page by page, while other commands run. */
 import { reasonOf, Refusal } from '@torc/base/errors';
 import { WRITE } from '../acl/user.ts';
 import { SYNTAX_ERROR } from '../args.ts';
@@ -51,20 +51,20 @@ const BUCKETS_AT_ONCE = 4;
 const STRANDED =
   'UNAVAILABLE a flush would miss the writes that this node took without a majority: flush when a majority is back; nothing was deleted';
 
-/** Deletes all keys of these buckets. Resolves with an error of syntax when the arguments make no sense. */
+/** Deletes all keys of these databases. Resolves with an error reply if the arguments are invalid. */
 async function flush(call: Call, dbs: readonly number[]): Promise<string | undefined> {
   const { server, node } = call;
   if (!isSound(call)) return SYNTAX_ERROR;
   const refusedBefore = server.refusedBatches;
   for (const db of dbs) await node.deleteRange(db);
-  // The last batch is waited for like any other write's; of those before it only this tells.
+  // The reply waits for the last batch. Only this counter shows that an earlier one was refused.
   if (server.refusedBatches !== refusedBefore) {
     throw new Refusal('disk-full', 'the disk was full for a moment: some keys may not have been deleted; flush again');
   }
   return undefined;
 }
 
-/** The same on a ring: each key is deleted where it lives, by a tombstone. An error: some are deleted, and some not. */
+/** The same on a ring, where leaders write tombstones. After an error, some keys may remain. */
 async function flushThere(call: Call, ringHost: RingAccess, dbs: readonly number[]): Promise<Render> {
   if (!isSound(call)) return answerError(SYNTAX_ERROR);
   if (ringHost.ring.hasStrandedHints) return answerError(STRANDED);

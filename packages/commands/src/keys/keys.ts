@@ -4,7 +4,7 @@ import { answerError } from '../render.ts';
 import type { Row } from '../table/row.ts';
 import { deferred, eachKey, LAST_POSITION } from './walk.ts';
 
-/** An answer that would be longer is refused: it is held in memory as a whole. */
+/** The whole reply is held in memory, so a larger one is refused. */
 const MOST_KEYS = 1_000_000;
 const MOST_BYTES: number = 16 * 1024 * 1024;
 
@@ -48,7 +48,7 @@ const dbsize: Row = {
     call.reply.integer(call.node.engine.valueCount(call.db));
   },
   comesAfterAll: true,
-  /** Every key is walked: a count of what each node holds would count copies, and what it lacks. */
+  /** It scans all keys, because the nodes' own counts include replicas and may be behind. */
   async onRing(call) {
     let count = 0;
     const counted = (): boolean => {
@@ -61,7 +61,7 @@ const dbsize: Row = {
   },
 };
 
-/** From the random position so many keys are passed over, or fewer: keys that share a tag share a position. */
+/** RANDOMKEY skips up to this many keys, because keys that share a hash tag share a position. */
 const MOST_PASSED = 16;
 
 const randomkey: Row = {
@@ -70,7 +70,7 @@ const randomkey: Row = {
   tips: ['request_policy:all_shards', 'nondeterministic_output'],
   since: '1.0.0',
   summary: 'Returns a random key of the bucket.',
-  // Keys are not equally likely: that would take a look at all of them.
+  // The choice is not uniform, which would take a full scan.
   ...deferred(async (call) => {
     const from = Math.floor(call.server.random() * (LAST_POSITION + 1));
     let passing = Math.floor(call.server.random() * MOST_PASSED);

@@ -4,7 +4,7 @@ import { parseInt64 } from '../values/int64.ts';
 import { readKey, stampOfKey } from '../key-access.ts';
 import type { Container } from '../table/row.ts';
 
-/** Redis keeps what is short in one piece with its header. */
+/** Redis calls a string up to this length `embstr`. */
 const MOST_EMBEDDED_BYTES = 44;
 
 const NO_LFU =

@@ -1,4 +1,4 @@
-/** RENAME, RENAMENX, COPY and MOVE: a value and its expiry under another key, and gone from the first one or not, at once. */
+/** RENAME, RENAMENX, COPY and MOVE: atomically copy or move a value with its expiry. */
 import { equalBytes } from '@torc/base/bytes';
 import type { EngineKey } from '@torc/storage/key';
 import { type CommandArgs, isWord, numbersAt, SYNTAX_ERROR } from '../args.ts';
@@ -76,7 +76,7 @@ function copyDatabases(args: CommandArgs, db: number): number[] {
   return databases;
 }
 
-/** The options, or what is wrong with them. */
+/** A string is an error reply. */
 function parse(call: Call): { readonly db: number; readonly replaces: boolean } | string {
   let { db } = call;
   let replaces = false;
@@ -130,7 +130,7 @@ function isSameKey({ args }: Call, a: number, b: number): boolean {
   return equalBytes(bytes, aStart, aEnd, bytes, bStart, bEnd);
 }
 
-/** Copies what `from` has to `to`, and deletes it there if asked: both or none. `false`: there is nothing. */
+/** Copies a key, and deletes the source if `removes`. Returns false if there is no source. */
 function copyKey(call: Call, from: Place, to: Place, removes: boolean): boolean {
   const { next, view } = call;
   if (!readKey(call, from.arg, from.db)) return false;

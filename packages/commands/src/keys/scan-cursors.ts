@@ -1,13 +1,12 @@
 /**
- * Cursors of SCAN: numbers below 2^53 that say where to go on. `position * 2^21 + token`; 0 begins, and ends.
+ * Cursors of SCAN: `position * 2^21 + token`, which is below 2^53. Cursor 0 begins and ends a scan.
  *
- * Keys stand in the order (position, key). Nearly every position has one key or few, and a page ends with a position: then the
- * token is 0 and the cursor says all. Only inside a large tag, whose keys share a position, does a page end in the middle: the
- * place is kept here under a token. A token that is not known any more (it was given long ago, or by an earlier process) begins
- * the tag anew: keys are shown again, none is left out.
+ * Keys are ordered by position, then by their bytes. A page normally ends with a position, and the token is 0. Only
+ * within a large hash tag, whose keys share a position, does a page end earlier; that place is stored here under a
+ * token. An unknown token restarts the tag, so keys may be repeated but are never skipped.
  *
- * Tokens are given in turn and again from the start when all have been given. An old cursor can be taken for a newer one of the
- * same position only when `TOKENS` others were given in between, or one in `BOOTS` starts: published as a limit.
+ * Tokens wrap around. An old cursor can be mistaken for a newer one of the same position only after `TOKENS` other
+ * tokens or `BOOTS` restarts, which is a published limit.
  */
 import type { ScanPlace } from '@torc/node/node';
 
@@ -46,7 +45,7 @@ export class ScanCursors {
     this.#bootBits = (boot % BOOTS) * 2 ** COUNT_BITS;
   }
 
-  /** Where a cursor goes on; `undefined` when that is behind the last position. */
+  /** The place at which a cursor resumes; `undefined` after the last position. */
   start(db: number, cursor: number): ScanStart | undefined {
     const position = Math.floor(cursor / TOKEN_RANGE);
     if (position >= POSITIONS) return undefined;

@@ -21,7 +21,7 @@ const DEFAULT_COUNT = 10;
 /** COUNT is a hint: no page looks at more records. */
 const MOST_COUNT = 10_000;
 
-/** A page ends behind so many bytes of keys. */
+/** A page ends after this many bytes of keys. */
 const MOST_BYTES: number = 1024 * 1024;
 
 export const scan: Row = {
@@ -34,7 +34,7 @@ export const scan: Row = {
   ...deferred(async (call) => {
     const asked = parse(call);
     if (typeof asked === 'string') return answerError(asked);
-    // No cursor beyond 2^53 was ever issued: such a one is behind the end.
+    // No cursor above 2^53 is ever issued, so such a cursor is past the end.
     if (!Number.isSafeInteger(asked.cursor)) return page(0, []);
     const { db, ringHost } = call;
     const { readLevel } = call.session;
@@ -103,7 +103,7 @@ function parse(call: Call): Asked | string {
   return asked;
 }
 
-/** Any number of 64 bits is a cursor: one that was never given, too. */
+/** As in Redis, any 64-bit number is accepted. */
 function cursorAt(call: Call): number | undefined {
   const text = call.text(1);
   if (!/^[+-]?\d{1,20}$/.test(text)) return undefined;

@@ -1,4 +1,4 @@
-/** TTL and its kin: when a key expires. */
+/** TTL and its variants. */
 import { lookUpKey } from '../key-access.ts';
 import type { Row } from '../table/row.ts';
 

@@ -18,8 +18,8 @@ export function deferred<Server extends CommandServer = CommandServer>(
 }
 
 /**
- * Visits the keys that the user may read, in the order of their positions, until `visitor` returns true; their bytes
- * are valid during the call. A walk without `to` is subject to `--key-scope`. Resolves with the error reply if the walk failed.
+ * Visits the keys that the user may read, in the order of their positions, until `visitor` returns true. Their bytes
+ * are valid during the call. Without `to`, `--key-scope` applies. Resolves with the error reply of a failure.
  */
 export async function eachKey(
   call: Call,
@@ -42,10 +42,9 @@ export async function eachKey(
   return failed && failure(failed);
 }
 
-/** Keys asked for at once. */
 const PAGE_KEYS = 1024;
 
-/** So long one command may walk. Published in `docs/operating/limits.md`. */
+/** The time limit of one command. Published in `docs/operating/limits.md`. */
 const MOST_WALK_MS = 60_000;
 
 const TOO_LONG: Rejected = {
@@ -57,11 +56,11 @@ const ENDED: Rejected = { outcome: 'rejected', code: 'stopped', text: 'the conne
 
 export interface Walk {
   readonly db: number;
-  /** The first position; 0 without. */
+  /** The first position. Default: 0. */
   readonly from?: number;
-  /** Whose keys are wanted; all without. */
+  /** Default: all positions. */
   readonly isWanted?: IsWanted | undefined;
-  /** Of each page, in order of positions; `true`: that is enough. */
+  /** Receives each page in order, and returns true to stop. */
   readonly take: (keys: readonly Uint8Array[]) => boolean | Promise<boolean>;
 }
 

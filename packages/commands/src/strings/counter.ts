@@ -1,6 +1,6 @@
 /**
- * INCR and its kin: one addition to a whole number of 64 bits, exact. The hot path makes no object but the closure: digits are
- * read from the stored bytes and written into one buffer that the write copies from at once.
+ * INCR and its variants: exact 64-bit addition. The hot path allocates only a closure: digits are parsed from the
+ * stored bytes and written into a shared buffer, which the write copies.
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { NOT_AN_INTEGER } from '../args.ts';
@@ -55,7 +55,7 @@ const incrbyfloat: Row = {
 /** The longest is `-9223372036854775808`. */
 const DIGITS = new Uint8Array(20);
 
-/** Adds to argument 1, of which nothing counts as 0, and answers the sum. Its expiry stays. */
+/** Adds to the key in argument 1 and replies with the sum. A missing key counts as 0, and an expiry is kept. */
 function addToCounter(call: Call, by: Int64): void {
   let sum: Int64 | undefined = 0;
   let isNumber = true;

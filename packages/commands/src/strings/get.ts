@@ -43,7 +43,7 @@ const getdel: Row = {
   },
 };
 
-/** Used within one call at a time, by all calls. */
+/** Shared by all calls, which use it synchronously. */
 const options = new StringOptions();
 
 const getex: Row = {
@@ -68,7 +68,7 @@ const getex: Row = {
   },
 };
 
-/** The same value with another expiry; gone at once when that has passed. */
+/** Rewrites a value with another expiry, or deletes it if that has passed. */
 function renew(call: Call, value: Uint8Array, expiresAtMs: number): void {
   const isOver = expiresAtMs !== 0 && expiresAtMs <= call.node.wallMs();
   updateKey(call, 1, (current, next) => {

@@ -1,7 +1,7 @@
 /**
- * The floating-point numbers of INCRBYFLOAT. Redis adds in the 80-bit format of x86 (64 bits of mantissa) and prints 17 digits
- * behind the point without trailing zeros; a double has not enough bits for the same answers, so it is done here in whole
- * numbers: a value is `mantissa * 2^exponent`, rounded to the nearest, ties to even.
+ * The floating-point numbers of INCRBYFLOAT. Redis adds in x86's 80-bit format and prints 17 decimal places without
+ * trailing zeros. A double has too few bits to give the same results, so this uses integers: a value is `mantissa *
+ * 2^exponent`, rounded to nearest, ties to even.
  */
 export interface LongDouble {
   readonly mantissa: bigint;
@@ -14,7 +14,7 @@ const MANTISSA_BITS = 64;
 const HIGHEST = 16384;
 const LOWEST = -16445;
 
-/** Redis takes no longer text. */
+/** Redis rejects longer input. */
 const MOST_CHARS = 5 * 1024 - 1;
 
 const ZERO: LongDouble = { mantissa: 0n, exponent: 0 };
@@ -22,7 +22,7 @@ const ZERO: LongDouble = { mantissa: 0n, exponent: 0 };
 const DECIMAL = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 const HEXADECIMAL = /^([+-]?)0x([0-9a-f]*)\.?([0-9a-f]*)(?:p([+-]?\d+))?$/i;
 
-/** `undefined`: no number, or one that the format has not; `'infinite'`: written out as such. */
+/** `undefined`: invalid or out of range. `'infinite'`: a literal infinity. */
 export function parseLongDouble(bytes: Uint8Array, start: number, end: number): LongDouble | 'infinite' | undefined {
   if (end - start > MOST_CHARS || end === start) return undefined;
   let text = '';
@@ -78,7 +78,7 @@ export function longDoubleText({ mantissa, exponent }: LongDouble): string {
 }
 
 function divided(numerator: bigint, denominator: bigint): LongDouble {
-  // So many bits more that the quotient has all of the mantissa, and one more to tell a tie from what is above it.
+  // The quotient needs all bits of the mantissa, and one more to detect a tie.
   const extra = Math.max(0, MANTISSA_BITS + 2 + bitsOf(denominator) - bitsOf(numerator));
   const shifted = numerator << BigInt(extra);
   const whole = shifted / denominator;
@@ -91,14 +91,14 @@ function rounded(value: bigint, exponent: number): LongDouble {
   if (value === 0n) return ZERO;
   const drop = Math.max(bitsOf(value) - MANTISSA_BITS, LOWEST - exponent);
   if (drop <= 0) return { mantissa: value, exponent };
-  // Nothing is left of it; and no number of that many bits is built to find that out.
+  // It underflows to zero. Checking here avoids building a huge number.
   if (drop > bitsOf(value) + 1) return ZERO;
   const negative = value < 0n;
   const kept = quotient(negative ? -value : value, 1n << BigInt(drop));
   return { mantissa: negative ? -kept : kept, exponent: exponent + drop };
 }
 
-/** To the nearest, ties to even; of positive numbers. */
+/** Rounds a positive number to nearest, ties to even. */
 function quotient(numerator: bigint, denominator: bigint): bigint {
   const whole = numerator / denominator;
   const twice = (numerator - whole * denominator) * 2n;

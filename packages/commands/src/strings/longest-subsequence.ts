@@ -1,6 +1,6 @@
-/** LCS: a longest common subsequence of two strings, with the table of lengths that Redis builds, so that ties fall alike. */
+/** The longest common subsequence of two strings. It uses Redis's table of lengths, so ties are broken alike. */
 
-/** Cells of the table: 4 bytes each. More are refused, since building them holds up everybody. */
+/** A cell has 4 bytes. Larger tables are refused, because building them blocks all clients. */
 export const MOST_LCS_CELLS: number = 8 * 1024 * 1024;
 
 export interface CommonRange {
@@ -59,7 +59,7 @@ export function commonSubsequence(a: Uint8Array, b: Uint8Array): CommonSubsequen
   return { length, bytes, ranges };
 }
 
-/** For every two heads of the strings the length of their longest common subsequence. */
+/** The length of the longest common subsequence of every pair of prefixes. */
 function lengthsOf(a: Uint8Array, b: Uint8Array): Uint32Array {
   const width = b.length + 1;
   const lengths = new Uint32Array(lcsCells(a, b));

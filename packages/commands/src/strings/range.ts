@@ -24,10 +24,10 @@ const substr: Row = {
   summary: 'Returns a part of a value: the old name of GETRANGE.',
 };
 
-/** Beyond this Redis speaks of its own limit; Torc's own is lower, and named where it is met. */
+/** Above this offset the error is Redis's. Torc's own limit is lower, and has its own error. */
 const REDIS_MOST_BYTES = 512 * 1024 * 1024;
 
-/** SETRANGE key offset value: writes over a part, with zeros in front where it was shorter. */
+/** SETRANGE pads a shorter value with zeros. */
 const setrange: Row = {
   name: 'setrange',
   writes: true,

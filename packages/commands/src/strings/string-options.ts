@@ -1,4 +1,4 @@
-/** The options that SET and GETEX share, read as Redis reads them: which of them go together, and which may be repeated. */
+/** The options that SET and GETEX share, with Redis's rules for combining and repeating them. */
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import { badExpiry, expiryOption, type ExpiryOption, expiryTime } from '../values/expiry.ts';
@@ -12,7 +12,7 @@ export class StringOptions {
   /** The argument that has the amount. */
   amountArg = 0;
 
-  /** Reads the arguments from `from` on; `false` when they make no sense together. */
+  /** Parses the arguments from `from` on; `false` is a syntax error. */
   parse(call: Call, from: number, isSet: boolean): boolean {
     this.condition = undefined;
     this.answersOld = false;
@@ -50,7 +50,7 @@ export class StringOptions {
     return true;
   }
 
-  /** When it is to expire, 0 for never; or what is wrong with the amount. */
+  /** The expiry time, 0 for none, or an error reply. */
   expiresAtMs(call: Call, command: string): number | string {
     if (this.unit === undefined) return 0;
     const amount = call.int64(this.amountArg);

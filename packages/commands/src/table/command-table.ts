@@ -1,6 +1,4 @@
-/**
- * Finds the row of a command by the bytes of its name, without making a string.
- */
+/** Finds a command by the bytes of its name, without creating a string. */
 import type { Command } from '../command.ts';
 
 const BUCKETS = 512;

@@ -12,7 +12,7 @@
 import { type ReplyValue, StatusLine } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '../command.ts';
 
-/** The types that an argument may have: redis-cli warns at the start of each session of any other. */
+/** The types of arguments that redis-cli knows. It prints a warning for any other. */
 const NAMED_TYPES = ['string', 'integer', 'double', 'key', 'pattern', 'unix-time'] as const;
 
 export type ArgumentType = (typeof NAMED_TYPES)[number] | 'pure-token' | 'oneof' | 'block';

@@ -1,4 +1,4 @@
-/** Times to live on the wire: relative or absolute, seconds or milliseconds, never past what a number holds. */
+/** Expiry times in arguments: relative or absolute, in seconds or milliseconds. */
 import type { Call } from '../call.ts';
 import { type Int64, INT64_MIN } from './int64.ts';
 

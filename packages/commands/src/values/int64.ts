@@ -1,20 +1,17 @@
-/**
- * Whole numbers of 64 bits with a sign, as Redis reads and writes them: a number while it has at most 15 digits, which is
- * nearly always, and a bigint beyond, so that none is rounded.
- */
+/** Signed 64-bit integers as Redis parses and prints them: a number up to 15 digits, and a bigint beyond. */
 export type Int64 = number | bigint;
 
 export const INT64_MAX: bigint = (1n << 63n) - 1n;
 export const INT64_MIN: bigint = -(1n << 63n);
 
-/** So many digits are a safe integer, and so is the sum of two of them. */
+/** A number of this many digits is a safe integer, and so is the sum of two. */
 const SAFE_DIGITS = 15;
 const MOST_DIGITS = 19;
 
 const MINUS = 0x2d;
 const ZERO = 0x30;
 
-/** `undefined` for all that is not the one way to write a number: no blanks, no plus, no leading zeros, no `-0`. */
+/** Accepts only the canonical form: no spaces, no plus, no leading zeros, no `-0`. */
 export function parseInt64(bytes: Uint8Array, start: number, end: number): Int64 | undefined {
   const negative = start < end && bytes[start] === MINUS;
   const first = negative ? start + 1 : start;
@@ -25,7 +22,7 @@ export function parseInt64(bytes: Uint8Array, start: number, end: number): Int64
   for (let at = first; at < end; at += 1) {
     const digit = (bytes[at] as number) - ZERO;
     if (digit < 0 || digit > 9) return undefined;
-    // Inexact from the sixteenth digit on; then only the look at each digit counts.
+    // It is inexact from the sixteenth digit on, where the loop only validates.
     value = value * 10 + digit;
   }
   if (digits <= SAFE_DIGITS) return negative ? -value : value;
@@ -39,7 +36,7 @@ function parseLong(bytes: Uint8Array, first: number, end: number, negative: bool
   return value > INT64_MAX || value < INT64_MIN ? undefined : value;
 }
 
-/** The sum, or `undefined` when it has no room in 64 bits. */
+/** `undefined` on overflow. */
 export function addInt64(a: Int64, b: Int64): Int64 | undefined {
   if (typeof a === 'number' && typeof b === 'number') {
     const sum = a + b;
@@ -49,7 +46,7 @@ export function addInt64(a: Int64, b: Int64): Int64 | undefined {
   return sum > INT64_MAX || sum < INT64_MIN ? undefined : sum;
 }
 
-/** The nearest safe integer: for amounts of which the caller only asks whether they are far too large. */
+/** The nearest safe integer. */
 export function clampToSafe(value: Int64): number {
   if (typeof value === 'number') return value;
   if (value > BigInt(Number.MAX_SAFE_INTEGER)) return Number.MAX_SAFE_INTEGER;

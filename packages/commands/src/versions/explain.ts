@@ -1,4 +1,4 @@
-/** TORC.EXPLAIN key [LEVEL level]: how a read of the key goes; on a ring also where it lives, and what each replica holds. */
+/** TORC.EXPLAIN: traces a read of a key. On a ring it also shows the key's replicas and what each holds. */
 import { DamageError } from '@torc/base/errors';
 import type { TorcNode } from '@torc/node/node';
 import { EngineKey } from '@torc/storage/key';
@@ -32,12 +32,12 @@ export const torcExplain: Row = {
   },
 };
 
-/** How this node reads its own copy, if it has one; the key itself is told already. */
+/** The trace of this node's own copy, without the line that names the key. */
 async function explainHere(node: TorcNode, db: number, key: Uint8Array): Promise<string[]> {
   try {
     await node.load([new EngineKey().aim(db, key, 0, key.length)]);
   } catch (error) {
-    // It is told where it is met.
+    // The trace reports the damage.
     if (!(error instanceof DamageError)) throw error;
   }
   return node.withLoaded(() => node.explain(db, key, 0, key.length)).slice(1);

@@ -82,7 +82,7 @@ const torcResolve: Row = {
   },
 };
 
-/** As UNKNOWN shows it: digits behind 0x, or the client's own word. */
+/** Parses an ID as UNKNOWN prints it: hexadecimal after `0x`, or the client's own text. */
 function idBytes(text: Uint8Array): Uint8Array {
   const digits = HEX.exec(latin1Text(text))?.[1];
   return (digits === undefined ? undefined : hexBytes(digits)) ?? text;

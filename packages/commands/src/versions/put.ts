@@ -61,7 +61,7 @@ interface Options {
 
 type Option = Partial<Options> | { readonly problem: string };
 
-/** Each option once, in any order; or what is wrong with them. */
+/** Each option may appear once, in any order. */
 function readOptions(call: Call, count: number): Options | { readonly problem: string } {
   let options: Options = { expiresAtMs: 0 };
   const seen = new Set<string>();
@@ -96,8 +96,8 @@ function readOption(call: Call, arg: number): Option {
 }
 
 /**
- * A write gets a stamp above its context, and the node's stamps never go back. So a context may move them no further than
- * a peer's clock may. Stamps that the node or the record already has move nothing.
+ * A write gets a stamp above its context, and stamps never go back. So a context may advance them no further than a
+ * peer's clock may. Stamps that the node or the record already has are always accepted.
  */
 function isCredible(call: Call, stamp: number): boolean {
   if (stamp <= Math.max(stampAt(call.node.wallMs() + SKEW_MS), call.keyspace.lastStamp)) return true;
