@@ -6,10 +6,8 @@ import { argv, env, exitCode, stderr } from 'node:process';
 import { CommanderError } from 'commander';
 import { relaunch } from '@torc/server/process/relaunch';
 import { setExitCode } from './exit.ts';
-import { loadProblem } from './load-problem.ts';
-import { torcProgram } from './program.ts';
+import { torcProgram, loadProblem, asNamed } from './program.ts';
 import { watchReader } from './reader.ts';
-import { asNamed } from './typed.ts';
 import { dropServiceLinks } from './settings/service-links.ts';
 
 const FAILED = 1;

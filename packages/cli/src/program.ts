@@ -97,3 +97,27 @@ export async function torcProgram(main: string, asked?: string): Promise<Command
   }
   return program;
 }
+
+/** Explains a failure to load the command for lack of file descriptors: Node 20 opens all modules at once. */
+export function loadProblem(error: unknown): string | undefined {
+  const code = error instanceof Error && 'code' in error ? error.code : undefined;
+  if (code !== 'EMFILE' && code !== 'ENFILE') return undefined;
+  return `too few files may be open to load the command (${code}): raise the limit to 256 or more (ulimit -n, LimitNOFILE= of systemd, --ulimit nofile= of a container), or take a newer Node`;
+}
+
+const NAMES: ReadonlyMap<string, string> = new Map([
+  ['-v', '--version'],
+  ['-V', '--version'],
+  ['version', '--version'],
+  ['set', 'put'],
+  ['delete', 'del'],
+]);
+
+/** Accepts the spellings of other programs: `torc help get` is `torc get --help`, `torc set k v` is `torc put k v`. */
+export function asNamed([first, ...rest]: readonly string[]): readonly string[] {
+  if (first === undefined) return [];
+  // Redis's commands are often typed in capitals.
+  const word = /^[A-Z]+$/.test(first) ? first.toLowerCase() : first;
+  if (word !== 'help') return [NAMES.get(word) ?? word, ...rest];
+  return [...asNamed(rest.slice(0, 1)), '--help'];
+}

@@ -1,5 +1,5 @@
 /** What a server has as a member of a ring, from its start or since it was a lone node: peers, addresses and clocks. */
-import type { Refused } from '@torc/node/admin/growth-types';
+import type { Refused } from '@torc/node/admin/change-results';
 import { RingApi } from '@torc/node/admin/ring-api';
 import type { Autoscaler } from '@torc/node/autoscale/autoscaler';
 import { hintPolicyOf } from '@torc/node/hints/hint-policy';

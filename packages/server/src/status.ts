@@ -1,5 +1,5 @@
 /** The JSON of TORC.STATUS, which `torc status`, `torc ring` and starting members read. Its names are published. */
-import type { ChangeStatus, Refused } from '@torc/node/admin/growth-types';
+import type { ChangeStatus, Refused } from '@torc/node/admin/change-results';
 import type { RingStatus } from '@torc/node/admin/ring-status';
 import type { MemberAddress } from './join/peer-list.ts';
 import type { CertificateDays } from './tls/expiry.ts';

@@ -5,11 +5,12 @@
 import type { Job } from '@torc/base/ports/executor';
 import { compactJob } from './jobs/compact-job.ts';
 import { flushJob } from './jobs/flush-job.ts';
+import { decodeJob, encodeJob, type RemoveJob } from './jobs/job-codec.ts';
 import { Receptions } from './jobs/receive-job.ts';
-import { removeJob } from './jobs/remove-job.ts';
 import { sampleJob } from './jobs/sample-job.ts';
 import { scrubJob } from './jobs/scrub-job.ts';
 import { withKnown, type JobPorts } from './jobs/job-parts.ts';
+import { removeIfPossible } from './remove-files.ts';
 import { PieceMemory } from './sstable/piece-memory.ts';
 
 export function storageJobs(
@@ -25,4 +26,10 @@ export function storageJobs(
     sample: (input, shared = []) => sampleJob(ports, input, shared),
     scrub: (input, shared = []) => scrubJob(ports, input, shared),
   };
+}
+
+/** Removing files, in the worker: to free a large file's blocks takes a file system milliseconds. */
+function removeJob({ disk }: JobPorts, input: Uint8Array): Uint8Array {
+  removeIfPossible(disk, decodeJob<RemoveJob>(input).paths);
+  return encodeJob({});
 }

@@ -222,3 +222,25 @@ class MemtableSink implements EntrySink {
     this.#put(memtable.kindOf(found), key, found, merged, 0, merged.length);
   }
 }
+
+/** The log segments, and in old directories memory images, that are numbered below `belowSegment`. */
+export function replayableNames(disk: Disk, belowSegment: number): string[] {
+  const names = disk.list('');
+  const below = (number: number): boolean => number < belowSegment;
+  return [
+    ...logNumbers(names).filter(below).map(logName),
+    ...checkpointNumbers(names).filter(below).map(checkpointName),
+  ];
+}
+
+/**
+ * Keeps damaged files aside under a second name before what a salvage saved goes into tables: no crash on the way lets
+ * the next start remove them for good.
+ */
+export function linkAside(disk: Disk, belowSegment: number): void {
+  const names = disk.list('');
+  for (const name of replayableNames(disk, belowSegment)) {
+    if (!names.includes(`salvaged-${name}`)) disk.link(name, `salvaged-${name}`);
+  }
+  disk.syncDirectory('');
+}

@@ -1,11 +1,13 @@
 /** `torc get`: the value of a key; or all versions of it. */
 import process from 'node:process';
+import type { Level } from '@torc/base/level';
+import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
+import { ask, type Asked } from '../ask-node.ts';
 import { addKeyOptions, keyOf, type KeyFlags } from '../flags/data-flags.ts';
 import { jsonBytes, quoted } from '../keys/shown-bytes.ts';
 import { shownReading } from '../keys/shown-reading.ts';
-import { liveOf, versionsOf, type Version } from '../keys/versions.ts';
 import { withStore } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { renderTable, type TableRow } from '../table.ts';
@@ -80,4 +82,45 @@ function versionRow({ dot, value, expiresAtMs }: Version): TableRow {
 
 function versionJson({ dot, value, expiresAtMs }: Version): object {
   return { dot, value: value === undefined ? null : jsonBytes(value), expiresAtMs };
+}
+
+interface Version {
+  /** The writer and the time: `node:stamp`. */
+  readonly dot: string;
+  /** `undefined`: a deletion. */
+  readonly value: Uint8Array | undefined;
+  /** 0: never. */
+  readonly expiresAtMs: number;
+}
+
+/**
+ * All versions of a key, including those that a read hides. `alone`: an old standalone node without `TORC.SIBLINGS`.
+ */
+async function versionsOf(
+  asked: Asked,
+  key: Uint8Array,
+  level: Level | undefined,
+): Promise<readonly Version[] | 'alone'> {
+  const reply = await ask(asked, ['TORC.SIBLINGS', key, ...(level === undefined ? [] : ['LEVEL', String(level)])]);
+  if (reply instanceof ErrorReply) {
+    if (reply.text.includes('this node is alone')) return 'alone';
+    throw new AskError(`TORC.SIBLINGS: ${reply.text}`);
+  }
+  return listOf(reply).map((version) => {
+    const [dot, value, expiresAtMs] = listOf(version);
+    return {
+      dot: dot instanceof Uint8Array ? Buffer.from(dot).toString('latin1') : '?',
+      value: value instanceof Uint8Array ? value : undefined,
+      expiresAtMs: Number(expiresAtMs),
+    };
+  });
+}
+
+/** Of these, values that a reader could be shown. */
+function liveOf(versions: readonly Version[], nowMs: number): readonly Version[] {
+  return versions.filter(({ value, expiresAtMs }) => value !== undefined && (expiresAtMs === 0 || expiresAtMs > nowMs));
+}
+
+function listOf(reply: Reply): readonly Reply[] {
+  return Array.isArray(reply) ? (reply as readonly Reply[]) : [];
 }

@@ -3,10 +3,10 @@ import type { Credentials } from '@torc/client/connection/setup';
 import { AskError } from '@torc/server/net/ask-server';
 import type { Status } from '@torc/server/status';
 import { askStatus, type AskedStatus } from '../ask-node.ts';
+import { durationText } from '../duration-text.ts';
 import { countText } from '../table.ts';
 import { certificateProblems } from './certificate-text.ts';
 import { clockProblem, setBackProblem } from './clock-text.ts';
-import { silenceProblem } from './gossip-text.ts';
 
 export type Ring = NonNullable<Status['ring']>;
 
@@ -106,5 +106,17 @@ function leaderProblems(node: string, leaders: Ring['leaders'], { members }: Rin
       ([name, count]) =>
         `${name} has different records than ${node} in ${countText(count, 'partition')}: run torc repair --wait`,
     ),
+  ];
+}
+
+type MemberStatus = NonNullable<Status['ring']>['members'][number];
+
+/** The problems that gossip shows. Names a member that is marked down, and says since when it has been silent. */
+export function silenceProblem({ node, gossip }: MemberStatus): string[] {
+  if (gossip?.health !== 'down') return [];
+  // The node that answers may have started after the member fell silent.
+  const span = `${durationText(gossip.silentMs / 1000)} or more`;
+  return [
+    `${node} has been silent for ${span}, and ${gossip.accusers.join(' and ')} marked it down: the ring keeps all newer tombstones until it is back`,
   ];
 }

@@ -1,7 +1,7 @@
 /** The problems that `torc status` takes from gossip. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { silenceProblem } from '../../src/ring-text/gossip-text.ts';
+import { silenceProblem } from '../../src/ring-text/cluster-view.ts';
 
 type Member = Parameters<typeof silenceProblem>[0];
 

@@ -2,12 +2,12 @@
  * The library's interface, the same for an embedded node, an in-process cluster and a remote ring. It checks and copies
  * arguments, and handles contexts, siblings, deadlines and signals.
  */
+import { groupBy } from '@torc/base/group-by';
 import { bufferOf, bytesOf, nameOf, type Bytes, type NodeBuffer } from './bytes.ts';
 import { Call, type CallClock, type CallOptions } from './call.ts';
 import { Context } from './context.ts';
 import type { Applied, Reading, Resolution, StoreDriver, WriteHow } from './driver.ts';
 import { TorcError } from './errors.ts';
-import { runInKeyOrder } from './key-order.ts';
 import type { Resolver } from './resolvers.ts';
 import { Session } from './session.ts';
 
@@ -221,4 +221,24 @@ function copyOf(operation: BatchOperation): BatchOperation & { readonly key: Uin
 /** A value of another type is rejected where it is used. */
 function ownBytes(bytes: Bytes): Bytes {
   return bytes instanceof Uint8Array ? new Uint8Array(bytes) : bytes;
+}
+
+/** Runs operations side by side, those on one key one after the other, in the order in which they were given. */
+export async function runInKeyOrder<O, R>(
+  operations: readonly O[],
+  nameOf: (operation: O) => string,
+  window: number,
+  run: (operation: O, at: number) => Promise<R>,
+): Promise<readonly R[]> {
+  const chains = groupBy([...operations.keys()], (at) => nameOf(operations[at] as O));
+  const results = new Array<R>(operations.length);
+  const waiting = [...chains.values()];
+  let next = 0;
+  const lane = async (): Promise<void> => {
+    for (let chain = waiting[next++]; chain !== undefined; chain = waiting[next++]) {
+      for (const at of chain) results[at] = await run(operations[at] as O, at);
+    }
+  };
+  await Promise.all(Array.from({ length: Math.min(window, waiting.length) }, lane));
+  return results;
 }

@@ -5,6 +5,7 @@
  * any node takes any command, so a table that is behind costs a hop and nothing else.
  */
 import { CodecError } from '@torc/base/errors';
+import { positionOf, SLOT_COUNT, slotOf } from '@torc/base/position';
 import { ErrorReply } from '@torc/wire/resp/reply';
 import { Call } from '../api/call.ts';
 import { TorcError } from '../api/errors.ts';
@@ -12,13 +13,14 @@ import { ConnectionLost, PipelineFull, type PipelineLimits } from '../connection
 import type { Machine } from '../connection/machine.ts';
 import { isDenial, type Setup } from '../connection/setup.ts';
 import { Endpoint } from './endpoint.ts';
-import { ReadTurns } from './read-turns.ts';
 import { SlotTable } from './slot-table.ts';
 
 /** Published in `docs/operating/limits.md`. */
 const TABLE_MS = 5000;
 const LEARN_WITHIN_MS = 2000;
 const MOST_ENDPOINTS = 1024;
+
+const STAY_MS = 1000;
 
 export interface EndpointsOptions {
   readonly seeds: readonly string[];
@@ -186,5 +188,31 @@ export class Endpoints {
       this.#endpoints.delete(address);
       endpoint.close();
     }
+  }
+}
+
+/**
+ * Shares reads at level `one` among the replicas of their key, so that a hot key is read from all of them.
+ *
+ * For a second after this client has written to a slot, its reads there stay with the node that took the write. The
+ * level does not promise that a client reads its own write, but a program that does so at once expects it.
+ */
+class ReadTurns {
+  /** By slot. */
+  readonly #stayUntilMs = new Float64Array(SLOT_COUNT);
+  readonly #fraction: () => number;
+
+  constructor(fraction: () => number) {
+    this.#fraction = fraction;
+  }
+
+  wrote(key: Uint8Array, nowMs: number): void {
+    this.#stayUntilMs[slotOf(positionOf(key, 0, key.length))] = nowMs + STAY_MS;
+  }
+
+  /** The replica to ask first; undefined: the leader. It is drawn, since a counter could keep step with the keys. */
+  pick(key: Uint8Array, replicas: readonly string[], nowMs: number): string | undefined {
+    if (nowMs < (this.#stayUntilMs[slotOf(positionOf(key, 0, key.length))] as number)) return undefined;
+    return replicas[Math.floor(this.#fraction() * replicas.length)];
   }
 }

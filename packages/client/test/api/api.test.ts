@@ -7,10 +7,10 @@ import { bytesOf } from '../../src/api/bytes.ts';
 import { Context } from '../../src/api/context.ts';
 import type { Applied, Reading } from '../../src/api/driver.ts';
 import { TorcError } from '../../src/api/errors.ts';
-import { runInKeyOrder } from '../../src/api/key-order.ts';
 import { checkLevel } from '../../src/api/levels.ts';
 import { latest, unionOfSets } from '../../src/api/resolvers.ts';
 import { Session } from '../../src/api/session.ts';
+import { runInKeyOrder } from '../../src/api/store.ts';
 import { RetryBudget } from '../../src/ring/retry-budget.ts';
 import { SlotTable } from '../../src/ring/slot-table.ts';
 

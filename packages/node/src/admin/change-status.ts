@@ -4,7 +4,7 @@ import { leaverOf, type Remainder, remainderOf } from '@torc/cluster/moves/open-
 import { isOpen, type MemberChange } from '@torc/cluster/topology/member-change';
 import { holdsReplicas } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
-import type { ChangeStatus } from './growth-types.ts';
+import type { ChangeStatus } from './change-results.ts';
 
 type View = Pick<Member, 'gossip' | 'mover' | 'ring'>;
 

@@ -8,8 +8,7 @@ import type { Topology } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
 import { AskedChange, askerOf } from './asked-change.ts';
 import type { GrowthApi } from './growth-api.ts';
-import type { ChangePlan, ChangeStatus, Refused } from './growth-types.ts';
-import { refusing } from './refusing.ts';
+import { type ChangePlan, type ChangeStatus, type Refused, refusing } from './change-results.ts';
 
 export { DC_ACTIONS, type DcAction } from '@torc/cluster/moves/dc-requests';
 

@@ -2,8 +2,7 @@
 import { planChange, type Stock } from '@torc/cluster/moves/change-plan';
 import type { NewMember } from '@torc/cluster/topology/edits';
 import { firstTopology } from '../membership/first-topology.ts';
-import type { ChangePlan, JoiningNode, Refused } from './growth-types.ts';
-import { refusing } from './refusing.ts';
+import { type ChangePlan, type JoiningNode, type Refused, refusing } from './change-results.ts';
 
 /** The plan that a ring of `founder` alone would make for adding `joiner`, or its refusal. */
 export function planFirstAddition(

@@ -9,23 +9,25 @@ import { openChanges } from '@torc/cluster/moves/open-changes';
 import { type Asker, cancelChange, ChangeRefusal, named, pauseChange, startChange } from '@torc/cluster/moves/requests';
 import { changeMember, edited } from '@torc/cluster/topology/edits';
 import { labelOf, withLabel } from '@torc/cluster/topology/labels';
-import { canGrow, memberNamed, type Topology } from '@torc/cluster/topology/topology';
+import { canGrow, memberNamed, type Topology, GROWTH_FORMAT, isAgreed } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
+import type { GossipHost } from '../membership/gossip-host.ts';
+import type { RingView } from '../membership/ring-view.ts';
 import type { TopologyChange } from '../membership/topology-changes.ts';
-import { requireGrowth } from '../moves/growth-gate.ts';
-import { MOVES_FORMAT } from '../moves/mover.ts';
+import { MOVES_FORMAT, type Mover } from '../moves/mover.ts';
+import type { Peers } from '../peers/peers.ts';
 import { AskedChange, askerOf } from './asked-change.ts';
 import { changeStatus } from './change-status.ts';
-import type {
-  Admission,
-  ChangeOptions,
-  ChangePlan,
-  ChangeRequest,
-  ChangeStatus,
-  JoiningNode,
-  Refused,
-} from './growth-types.ts';
-import { refusing } from './refusing.ts';
+import {
+  type Admission,
+  type ChangeOptions,
+  type ChangePlan,
+  type ChangeRequest,
+  type ChangeStatus,
+  type JoiningNode,
+  type Refused,
+  refusing,
+} from './change-results.ts';
 
 /** A request is tried for so long, with this pause: the node that moves replicas competes for the voters. */
 const WITHIN_MS = 5000;
@@ -260,4 +262,35 @@ function withAddresses(topology: Topology, { addresses = {} }: ChangeOptions): T
     return address === undefined ? member : { ...member, address };
   });
   return { ...withHomePlan(topology), members };
+}
+
+interface GateParts {
+  readonly ring: RingView;
+  readonly peers: Peers;
+  readonly gossip: Pick<GossipHost, 'statusOf'>;
+  readonly mover: Mover;
+}
+
+/**
+ * Throws a `ChangeRefusal` unless the ring may take the topology format that lets members change. Earlier releases
+ * cannot read it, so it is taken only when first needed. The members named in `excused` need not be up.
+ */
+async function requireGrowth(parts: GateParts, excused: readonly string[]): Promise<void> {
+  const { gossip, mover, peers, ring } = parts;
+  const { topology } = ring;
+  if (canGrow(topology)) return;
+  const surveys = topology.formatNumber < MOVES_FORMAT ? await mover.inquiries.survey([]) : undefined;
+  for (const { actor, id } of topology.members) {
+    const isUp = actor === ring.actor || (peers.isConnected(actor) && !peers.isDown(actor));
+    if (!isUp && excused.includes(id)) continue;
+    const isKnown = surveys === undefined && (gossip.statusOf(actor).facts?.formatNumber ?? 0) >= GROWTH_FORMAT;
+    if (!isUp && !isKnown) {
+      const why = `${id} does not answer, and the first change of a ring needs every member: start it, or replace it`;
+      throw new ChangeRefusal('unavailable', why);
+    }
+    if (surveys !== undefined && surveys.get(actor)?.hasOldCopies !== false) {
+      throw new ChangeRefusal('unavailable', `${id} is still starting: try again`);
+    }
+  }
+  if (!isAgreed(topology)) throw new ChangeRefusal('unavailable', 'the voters have not taken over yet: try again');
 }

@@ -4,8 +4,7 @@ import { named } from '@torc/cluster/moves/requests';
 import { quiescedOf, withQuiesced } from '@torc/cluster/topology/out-of-service';
 import type { Member } from '../member.ts';
 import type { GrowthApi } from './growth-api.ts';
-import type { Refused } from './growth-types.ts';
-import { refusing } from './refusing.ts';
+import { type Refused, refusing } from './change-results.ts';
 import { keepsMajority, surveyReplicasOf } from './replica-survey.ts';
 
 /** Spares stay away meanwhile, so a node that was forgotten must not be waited for without an end. */

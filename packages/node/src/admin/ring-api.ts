@@ -9,13 +9,12 @@ import type { ScaledRing } from '../autoscale/scaled-ring.ts';
 import type { Member } from '../member.ts';
 import type { GossipFigures } from '../membership/gossip-host.ts';
 import type { Rejected } from '../outcome.ts';
-import type { LinkFigures } from '../peers/peer-link.ts';
+import type { LinkFigures } from '../peers/peers.ts';
 import type { Recovery } from '../replication/recovery/recovery.ts';
 import { CopyCounts } from './copy-counts.ts';
 import { DcApi } from './dc-api.ts';
 import { GrowthApi } from './growth-api.ts';
-import type { ChangeStatus } from './growth-types.ts';
-import { type HeldPositions, heldPositions } from './held-positions.ts';
+import type { ChangeStatus } from './change-results.ts';
 import { type WaitingHints, waitingHints } from './hint-status.ts';
 import { type MoveStatus, moveStatus } from './move-status.ts';
 import { QuiesceApi } from './quiesce-api.ts';
@@ -38,7 +37,7 @@ import {
 import { surveyReplicasOf } from './replica-survey.ts';
 import { type RolloutStatus, rolloutStatus } from './rollout.ts';
 import { ScaledMember } from './scaled-member.ts';
-import { slotRanges, type SlotRange } from './slot-ranges.ts';
+import { slotRanges, type SlotRange, type HeldPositions, heldPositions } from './slot-ranges.ts';
 import { TopologyApi } from './topology-api.ts';
 
 export { firstCursor, levelText, LevelError, parseLevel };

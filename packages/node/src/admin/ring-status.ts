@@ -175,3 +175,16 @@ export function memberStatuses({ gossip, ring, peers }: Pick<Member, 'gossip' | 
     ...(held.get(actor) ?? { seats: 0, firstSeats: 0, fillingSeats: 0 }),
   }));
 }
+
+export interface Unconverged {
+  /** Followers of this node's partitions that are not level: one for each partition and follower. */
+  readonly behind: number;
+  /** Replicas here that know no leader. */
+  readonly leaderless: number;
+  readonly hints: number;
+}
+
+/** One node's share of the count that `torc converge` waits for. */
+export function unconvergedOf({ behind, leaderless, hints }: LeaderStatus): Unconverged {
+  return { behind: Object.values(behind).reduce((sum, count) => sum + count, 0), leaderless, hints };
+}

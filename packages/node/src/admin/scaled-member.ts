@@ -1,9 +1,9 @@
 /** The ring of a member, for its autoscaler and for those who ask for advice. */
+import type { Observation } from '@torc/cluster/autoscale/decide';
 import { lostSpread } from '@torc/cluster/autoscale/lost-spread';
 import type { GrowthApi } from './growth-api.ts';
-import type { LoadSurvey } from '../balancing/load-survey.ts';
+import { type LoadSurvey, type MemberLoad, ringHeat } from '../balancing/load-survey.ts';
 import type { RingView } from '../membership/ring-view.ts';
-import { loadObservation } from '../autoscale/observation.ts';
 import type { ScaledRing, Sight } from '../autoscale/scaled-ring.ts';
 
 /** The label of the topology that has the name of the member. */
@@ -71,4 +71,34 @@ export class ScaledMember implements ScaledRing {
     const change = await this.#growth.apply({ kind: 'remove', node: member });
     return 'refused' in change ? change.message : undefined;
   }
+}
+
+/** The inputs of a scaling decision. `loads` are those of the members that answered, out of `nodes` members. */
+function loadObservation(
+  nodes: number,
+  loads: readonly MemberLoad[],
+): Omit<Observation, 'isChanging' | 'isReplicated'> {
+  const most = (valueOf: (load: MemberLoad) => number): number => Math.max(0, ...loads.map(valueOf));
+  const mean = (valueOf: (load: MemberLoad) => number): number => sum(loads.map(valueOf)) / Math.max(1, loads.length);
+  const heat = [...ringHeat(loads).values()];
+  const hottest = heat.reduce((max, one) => Math.max(max, one), 0);
+  // Reads of copies are no partition's heat, and more nodes take more of them.
+  const allHeat = Math.max(1, sum(heat), sum(loads.map(({ commandsPerSecond }) => commandsPerSecond)));
+  return {
+    nodes,
+    silent: nodes - loads.length,
+    disk: thousandths(most(({ dataBytes, freeBytes }) => dataBytes / Math.max(1, dataBytes + freeBytes))),
+    eventLoop: thousandths(mean(({ busyPermille }) => busyPermille / 1000)),
+    p99Ms: most(({ p99Us }) => p99Us / 1000),
+    commands: Math.round(mean(({ commandsPerSecond }) => commandsPerSecond)),
+    hotPartition: thousandths(hottest / allHeat),
+  };
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
+}
+
+function thousandths(share: number): number {
+  return Math.round(1000 * share) / 1000;
 }

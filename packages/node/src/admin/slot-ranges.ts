@@ -1,5 +1,5 @@
-/** Placements as Redis Cluster clients understand them: ranges of slots, and who holds each. */
-import { SLOT_COUNT } from '@torc/base/position';
+/** Views of the placements by key position: slot ranges for Redis Cluster clients, and the keys that a member holds. */
+import { SLOT_COUNT, partitionOf } from '@torc/base/position';
 import { classOf, type Topology } from '@torc/cluster/topology/topology';
 
 export interface SlotRange {
@@ -30,4 +30,18 @@ export function slotRanges(topology: Topology, db: number, isDown: (actor: numbe
     else ranges.push({ from, to, replicas });
   }
   return ranges;
+}
+
+export type HeldPositions = (db: number, position: number) => boolean;
+
+/** Selects the keys of which a member has a replica, including replicas that are still being filled. */
+export function heldPositions(topology: Topology, actor: number): HeldPositions {
+  return (db, position) => {
+    const bucket = topology.buckets.find((one) => one.db === db);
+    if (bucket === undefined) return false;
+    const placement = classOf(topology, bucket.placementClass).placements[
+      partitionOf(position, topology.partitionBits)
+    ];
+    return placement?.replicas.some((replica) => replica.actor === actor) === true;
+  };
 }

@@ -10,9 +10,8 @@ import type { LeaderPlacement } from '../request.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import { refused } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
-import type { HeatMeter } from './heat-meter.ts';
+import { type HeatMeter, partitionHeat } from './heat-meter.ts';
 import type { LeaderAffinity } from './leader-affinity.ts';
-import { partitionHeat } from './partition-heat.ts';
 
 const ANSWER_MS = 2000;
 

@@ -9,8 +9,9 @@
  * starts, its own and those of its peers. So members that were restored together accept each other, whatever happened
  * between their backups, while a member that kept running objects to a restored one, which is then rebuilt.
  */
-import { DamageError } from '@torc/base/errors';
+import { DamageError, CodecError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
+import { decodeVote } from '@torc/cluster/agreement/codec';
 import type { Vote } from '@torc/cluster/agreement/messages';
 import { NO_VOTE } from '@torc/cluster/agreement/voter';
 import { encodeTopology } from '@torc/cluster/topology/codec';
@@ -19,7 +20,6 @@ import { HeardStarts } from './heard-starts.ts';
 import { OwnStarts } from './own-starts.ts';
 import { AtomicFile } from './atomic-file.ts';
 import { storedTopology, TOPOLOGY_FILE } from './topology-file.ts';
-import { storedVote, VOTE_FILE } from './vote-file.ts';
 
 export const STARTS_FILE = 'cluster/starts';
 export const HEARD_FILE = 'cluster/heard';
@@ -27,6 +27,8 @@ export const HEARD_FILE = 'cluster/heard';
 const RESTORED_FILE = 'cluster/restored';
 /** The content of a marker file. */
 export const MARK: Uint8Array = Uint8Array.of(1);
+
+export const VOTE_FILE = 'cluster/vote';
 
 export interface ClusterFiles {
   /** The newest document that is known: the stored one, or the one that was given. */
@@ -103,5 +105,18 @@ function readable<T>(salvage: boolean, read: () => T): T | undefined {
   } catch (error) {
     if (!(error instanceof DamageError) || !salvage) throw error;
     return undefined;
+  }
+}
+
+/**
+ * Decodes `cluster/vote` (`docs/formats/vote.md`). Without the file a member has never voted. Throws a `DamageError`.
+ */
+export function storedVote(bytes: Uint8Array | undefined): Vote {
+  if (bytes === undefined) return NO_VOTE;
+  try {
+    return decodeVote(bytes);
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    throw new DamageError(VOTE_FILE, 0, error.message);
   }
 }

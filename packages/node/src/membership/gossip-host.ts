@@ -6,8 +6,8 @@ import { decodeGossip, encodeGossip } from '@torc/cluster/gossip/codec';
 import { isLater, unheardEntry } from '@torc/cluster/gossip/entries';
 import { Gossip } from '@torc/cluster/gossip/gossip';
 import type { Entry, Facts, GossipMessage, Health } from '@torc/cluster/gossip/messages';
-import { decoded } from '../peers/decoded.ts';
 import type { Peers } from '../peers/peers.ts';
+import { decoded } from '../peers/receive-message.ts';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { RingView } from './ring-view.ts';
 

@@ -11,13 +11,13 @@ import { Voter } from '@torc/cluster/agreement/voter';
 import type { VotersPlan } from '@torc/cluster/agreement/voters-plan';
 import { edited } from '@torc/cluster/topology/edits';
 import { recorded } from '@torc/cluster/topology/history';
-import { changeReplicas } from '@torc/cluster/topology/replica-edits';
+import { changeReplicas, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
 import { isAgreed, TopologyError, type Topology } from '@torc/cluster/topology/topology';
 import { runAside } from '@torc/storage/run-aside';
-import { decoded } from '../peers/decoded.ts';
+import type { ChangeReplicas, ReplicaName } from '@torc/wire/peer/messages';
 import { refused, type Answer } from '../peers/peer-request.ts';
+import { decoded } from '../peers/receive-message.ts';
 import { FixedAuthority, type AuthorityParts } from './authority.ts';
-import { isLoss, requestedEdits, type ReplicasRequest } from './requested-edits.ts';
 import { announceTopology, exchangeTopologies } from './spread-topology.ts';
 import type { TopologyChange, TopologyChanges } from './topology-changes.ts';
 import { voterHost, type VoterHostParts } from './voter-host.ts';
@@ -129,4 +129,44 @@ export class TopologyMaker implements TopologyChanges {
     if (ring.epoch > epoch) announceTopology(ring, peers, stamps);
     return isAgreedOn;
   }
+}
+
+type ReplicasRequest = Pick<ChangeReplicas, 'change' | 'replicas'>;
+
+/** Whether the sender reports a lost disk. That creates a new epoch even without edits. */
+function isLoss({ change, replicas }: ReplicasRequest): boolean {
+  return change === 'rebuilding' && replicas.length === 0;
+}
+
+function requestedEdits(topology: Topology, from: number, request: ReplicasRequest): readonly ReplicaEdit[] {
+  if (isLoss(request)) return lossEdits(topology, from);
+  return flagEdits(topology, from, request.replicas, request.change === 'rebuilding');
+}
+
+/** The node's promises are lost with its disk, so each of its partitions gets a new number. */
+function lossEdits(topology: Topology, actor: number): readonly ReplicaEdit[] {
+  const edits: ReplicaEdit[] = [];
+  for (const { name, placements } of topology.classes) {
+    for (const [partition, { replicas }] of placements.entries()) {
+      // A single replica has no other to be rebuilt from.
+      if (replicas.length < 2 || !replicas.some((replica) => replica.actor === actor)) continue;
+      edits.push({ kind: 'rebuilding', placementClass: name, partition, actor });
+    }
+  }
+  return edits;
+}
+
+function flagEdits(
+  topology: Topology,
+  actor: number,
+  names: readonly ReplicaName[],
+  rebuilding: boolean,
+): readonly ReplicaEdit[] {
+  return names.flatMap(({ placementClass, partition, placement }): ReplicaEdit[] => {
+    const now = topology.classes.find(({ name }) => name === placementClass)?.placements[partition];
+    const replica = now?.replicas.find((one) => one.actor === actor);
+    // An added replica is counted by the word of its leader, not by its own.
+    if (now?.number !== placement || replica?.rebuilding !== !rebuilding || !replica.counted) return [];
+    return [{ placementClass, partition, actor, kind: 'flag', rebuilding }];
+  });
 }

@@ -1,10 +1,16 @@
 /** Asks all members at once, this one too. Those that are down or late give no answer. */
+import { DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
-import type { Survey, Surveyed, TakeStock } from '@torc/wire/peer/move-messages';
-import type { Answer } from '../peers/peer-request.ts';
+import type { Disk } from '@torc/base/ports/disk';
+import { reserveBytes } from '@torc/cluster/moves/change-plan';
+import type { Room } from '@torc/cluster/moves/next-steps';
+import { leaverOf, openChanges } from '@torc/cluster/moves/open-changes';
+import type { Engine } from '@torc/storage/engine';
+import type { Survey, Surveyed, TakeStock, Stock } from '@torc/wire/peer/move-messages';
+import type { RingView } from '../membership/ring-view.ts';
+import { type Answer, refused } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
-import { answerStock, type StockAnswer, type StockParts } from './stock.ts';
-import { answerSurvey } from './survey.ts';
+import type { LeaderRing } from '../replication/leader-ring.ts';
 
 const WITHIN_MS = 1000;
 
@@ -80,5 +86,66 @@ export class Inquiries {
     };
     await Promise.all(ring.topology.members.map(({ actor }) => ask(actor)));
     return answers;
+  }
+}
+
+type StockAnswer = Omit<Stock, 'id' | 'stamp'>;
+
+interface StockParts extends SurveyParts {
+  readonly ring: RingView;
+}
+
+/** This member's size, and whether it may be removed. `hasDrained`: it has been draining for long enough. */
+function answerStock(parts: StockParts, partitions: readonly number[], hasDrained: boolean): Answer {
+  const { engine, leaders } = parts;
+  const maintenance = leaders.trusted?.maintenance;
+  if (maintenance === undefined) return refused('rebuilding', 'this node does not trust its disk yet');
+  const reached = partitions.flatMap((partition) => {
+    const report = maintenance.reportOf(partition);
+    return report?.state === 'whole' ? [{ partition, placement: report.position.term.placement }] : [];
+  });
+  const storedBytes = engine.parts.shelf.liveBytes + engine.parts.memtables.usedBytes;
+  const drainedFor = hasDrained && leaders.hintCount === 0 ? leavingChange(parts.ring) : 0;
+  return { kind: 'stock', storedBytes, freeBytes: freeBytesOf(parts), drainedFor, reached };
+}
+
+/** The change names the promise: after a cancel the member takes hints again, and a late answer must not remove it. */
+function leavingChange(ring: RingView): number {
+  return openChanges(ring.topology).find((change) => leaverOf(ring.topology, change)?.actor === ring.actor)?.id ?? 0;
+}
+
+function freeBytesOf({ disk, engine }: StockParts): number {
+  try {
+    return engine.isFull ? 0 : Math.floor(Math.min(Math.max(disk.freeBytes(), 0), Number.MAX_SAFE_INTEGER));
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    return 0;
+  }
+}
+
+interface SurveyParts {
+  readonly disk: Pick<Disk, 'freeBytes'>;
+  readonly engine: Engine;
+  readonly leaders: Pick<LeaderRing, 'hintCount' | 'trusted'>;
+}
+
+/** A member's answer to the node that moves replicas: its room, and the partitions that it serves as their leader. */
+function answerSurvey(parts: SurveyParts, partitions: readonly number[]): Answer {
+  const maintenance = parts.leaders.trusted?.maintenance;
+  if (maintenance === undefined) return refused('rebuilding', 'this node does not trust its disk yet');
+  const served = partitions.flatMap((partition) => {
+    const report = maintenance.servedOf(partition);
+    return report === undefined ? [] : [{ partition, ...report }];
+  });
+  return { kind: 'surveyed', room: roomOf(parts), hasOldCopies: maintenance.hasOldCopies, served };
+}
+
+function roomOf({ disk, engine }: SurveyParts): Room {
+  if (engine.isFull) return 'none';
+  try {
+    return disk.freeBytes() >= reserveBytes(engine.parts.shelf.liveBytes) ? 'enough' : 'little';
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    return 'little';
   }
 }

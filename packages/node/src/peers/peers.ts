@@ -19,7 +19,6 @@ import type { StampSource } from '../time/stamp-source.ts';
 import type { Deadlines } from '../time/deadlines.ts';
 import { PeerHandlers } from './peer-handlers.ts';
 import { receiveMessage } from './receive-message.ts';
-import { closedLink, figuresOf, type Link, type LinkFigures } from './peer-link.ts';
 import {
   Waiting,
   type Answer,
@@ -381,4 +380,37 @@ export class Peers {
     const lagMs = Math.min(Math.floor(clock.lagMs()), 0xffffffff);
     return { kind: 'beat', stamp: stamps.last, epoch: ring.epoch, boot, lagMs, nowMs: Math.floor(clock.monotonicMs()) };
   }
+}
+
+/** A connection to a peer that this node opened, or opens again. */
+interface Link {
+  readonly actor: number;
+  readonly address: string;
+  connection: Connection | undefined;
+  isOpen: boolean;
+  /** Something was sent in this round, or gossip doubts the peer: it is asked for a sign of life. */
+  isWanted: boolean;
+  backoffMs: number;
+  retry: Timer | undefined;
+  readonly waiting: Map<number, Waiting>;
+}
+
+/** What a node knows of its connection to a peer. */
+function closedLink(actor: number, address: string, backoffMs: number): Link {
+  const state = { connection: undefined, isOpen: false, isWanted: false, retry: undefined };
+  return { actor, address, backoffMs, waiting: new Map(), ...state };
+}
+
+/** How full a connection to a peer is. */
+export interface LinkFigures {
+  readonly actor: number;
+  readonly isOpen: boolean;
+  /** Bytes that were sent and have not gone out. */
+  readonly queuedBytes: number;
+  /** Requests that have no reply yet. */
+  readonly waiting: number;
+}
+
+function figuresOf({ actor, isOpen, connection, waiting }: Link): LinkFigures {
+  return { actor, isOpen, queuedBytes: connection?.queuedBytes ?? 0, waiting: waiting.size };
 }

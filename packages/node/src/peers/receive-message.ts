@@ -1,16 +1,16 @@
-/** A message as it comes from a peer, and the time that it tells. */
+/** Decodes messages from peers, and adopts their stamps. */
 import { CodecError } from '@torc/base/errors';
 import { cutCopy } from '@torc/base/slab';
 import { decodeMessage } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { StampSource } from '../time/stamp-source.ts';
 
-/** Further ahead than this a peer's stamp is not adopted as time. */
+/** A peer's stamp that is further ahead than this is not adopted as time. */
 export const SKEW_MS = 60_000;
 
 /**
- * Decodes a copy, because requests outlive the call. A message about leaders stays in place, since its own codec copies
- * the parts that are kept, and so does a slice of tables, which its receiver copies. Bytes that are no message end the connection: `undefined`.
+ * Returns `undefined` for a malformed message. Decodes a copy, because requests outlive the call. Replication messages
+ * and table slices are decoded in place, because their receivers copy what they keep.
  */
 export function receiveMessage(
   bytes: Uint8Array,
@@ -24,6 +24,16 @@ export function receiveMessage(
       message = decodeMessage(cutCopy(bytes, start, end), 0, end - start);
     stamps.adopt(message.stamp, SKEW_MS);
     return message;
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    return undefined;
+  }
+}
+
+/** Runs the decoder of a message body. Returns `undefined` if the body is malformed. */
+export function decoded<T>(decode: () => T): T | undefined {
+  try {
+    return decode();
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
     return undefined;

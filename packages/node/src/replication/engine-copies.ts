@@ -14,19 +14,18 @@ import type { PartitionMark, QuietSpan, StreamMark } from '@torc/cluster/replica
 import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import type { Position } from '@torc/cluster/replication/position';
 import { EMPTY_COPY } from '@torc/cluster/replication/replica';
-import { copyKeys } from '@torc/storage/commit-log/entry-keys';
+import { copyKeys } from '@torc/storage/commit-log/entry';
 import type { NodeParts } from '../node-parts.ts';
 import { RecordPutter } from '../store/record-putter.ts';
 import { keyList, keysIn } from './copies/change-list.ts';
 import { DroppedPartitions } from './copies/dropped-partitions.ts';
 import { HintRecords } from './copies/hint-records.ts';
 import { Loads } from './copies/loads.ts';
-import { LogTail } from './copies/log-tail.ts';
+import { readQuiet, writeQuiet } from './copies/mark-codec.ts';
 import { type FoundRecord, MarkRecords } from './copies/mark-records.ts';
 import { Marks } from './copies/marks.ts';
 import { PartitionRecords } from './copies/partition-records.ts';
-import { QuietRecords } from './copies/quiet-records.ts';
-import { TailArchive } from './copies/tail-archive.ts';
+import { TailArchive, LogTail } from './copies/tail-archive.ts';
 import { Tails } from './copies/tail-keys.ts';
 import type { Partitions } from './partitions.ts';
 
@@ -274,5 +273,37 @@ export class EngineCopies implements Copies {
     }
     const marks = new Marks({ engine, records, partitions: this.#partitions, node: identity.actor }, found);
     return [marks, new HintRecords(records, this.#partitions, found), new TailArchive(engine, records, found)];
+  }
+}
+
+/**
+ * The quiet spans of partitions, from a clean stop to the next start. Without them the replicas of a ring that was
+ * stopped as a whole would be compared by Merkle trees before they serve. To lose one costs only that time.
+ */
+class QuietRecords {
+  readonly #records: MarkRecords;
+  readonly #partitions: () => Partitions;
+
+  constructor(records: MarkRecords, partitions: () => Partitions) {
+    this.#records = records;
+    this.#partitions = partitions;
+  }
+
+  of(partition: number): QuietSpan | undefined {
+    try {
+      const value = this.#records.get(this.#records.quietKey(this.#partitions().nameOf(partition)));
+      return value && readQuiet(value);
+    } catch (error) {
+      if (error instanceof DamageError) return undefined;
+      throw error;
+    }
+  }
+
+  /** Into the open batch. */
+  note(spans: ReadonlyMap<number, QuietSpan>): void {
+    for (const [partition, span] of spans) {
+      const key = this.#records.quietKey(this.#partitions().nameOf(partition));
+      this.#records.put(key, (writer) => writeQuiet(writer, span));
+    }
   }
 }

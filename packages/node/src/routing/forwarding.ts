@@ -3,10 +3,12 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { Peers } from '../peers/peers.ts';
 import { encodeCommands, encodeResults, HEAD_BYTES, type SentCommand, type SentEnd } from './command-codec.ts';
-import { PeerClockBounds } from './peer-clock-bounds.ts';
 
 /** A message has about so much, or one item. */
 const MESSAGE_BYTES = 512 * 1024;
+
+/** A peer's clock is taken to run at least so fast, compared with this node's. */
+const LEAST_RATE = 0.99;
 
 export interface ForwardingParts {
   readonly clock: Clock;
@@ -88,4 +90,27 @@ function sendAll<T extends SentCommand | SentEnd>(items: readonly T[], send: (so
     [from, bytes] = [at + 1, 0];
   }
   return items.slice(from);
+}
+
+/**
+ * Lower bounds of the monotonic clocks of peers. A forwarded command says by its receiver's own clock when it was sent,
+ * so a leader can tell one that was under way for too long, however the wall clocks differ.
+ */
+class PeerClockBounds {
+  readonly #readings = new Map<number, { readonly theirsMs: number; readonly oursMs: number }>();
+
+  /** A time that the peer's clock has passed; 0 before the peer told any. */
+  at(node: number, nowMs: number): number {
+    const readings = this.#readings.get(node);
+    return readings === undefined ? 0 : readings.theirsMs + LEAST_RATE * (nowMs - readings.oursMs);
+  }
+
+  heard(node: number, theirsMs: number, nowMs: number): void {
+    if (theirsMs > this.at(node, nowMs)) this.#readings.set(node, { theirsMs, oursMs: nowMs });
+  }
+
+  /** The next connection may reach another process, with another clock. */
+  forget(node: number): void {
+    this.#readings.delete(node);
+  }
 }

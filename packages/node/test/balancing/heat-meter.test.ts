@@ -1,8 +1,7 @@
 /** Rates and waits over the two windows. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { HeatMeter, type SampledKey } from '../../src/balancing/heat-meter.ts';
-import { partitionHeat } from '../../src/balancing/partition-heat.ts';
+import { HeatMeter, type SampledKey, partitionHeat } from '../../src/balancing/heat-meter.ts';
 
 const A: SampledKey = { db: 0, slot: 1, name: 'a', access: 'write' };
 const LONG: SampledKey = { db: 0, slot: 2, name: undefined, access: 'copy' };

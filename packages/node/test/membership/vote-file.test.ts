@@ -8,9 +8,8 @@ import { SimClock } from '@torc/sim/clock';
 import { SimDisk } from '@torc/sim/disk/disk';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
-import { type ClusterFiles, openClusterFiles } from '../../src/membership/cluster-files.ts';
+import { type ClusterFiles, openClusterFiles, VOTE_FILE } from '../../src/membership/cluster-files.ts';
 import { firstTopology } from '../../src/membership/first-topology.ts';
-import { VOTE_FILE } from '../../src/membership/vote-file.ts';
 
 test('a damaged vote refuses the start, and a salvage makes the member one that lost its disk', async () => {
   const scheduler = new Scheduler();

@@ -11,6 +11,7 @@
  * Caveat: a holder that is paused between such a look and the write behind it. Its bytes then go to files that the new
  * holder has replaced, and is acknowledged to nobody once it looks again.
  */
+import process from 'node:process';
 import { randomBytes } from 'node:crypto';
 import { close, openSync, read, unlinkSync, write, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,7 +21,6 @@ import { Reserve } from '@torc/storage/reserve';
 import { asDiskError } from '../ports/disk-fs-file.ts';
 import { FsDisk, makeDurably } from '../ports/disk-fs.ts';
 import { codeOf } from '../process/error-code.ts';
-import { requireSupportedPlatform } from '../process/platform.ts';
 import { guarded, guardText, readText, removeGuard } from './lock-guard.ts';
 import { type Holder, holderText, LOCK_NAME, nameOf, parseHolder, stateOf, thisProcess } from './lock-holder.ts';
 import { BEAT_MS, sightHolder, type Sighting, type Watched } from './lock-watch.ts';
@@ -31,6 +31,9 @@ const [readFrom, writeTo, closeLater] = [promisify(read), promisify(write), prom
 
 /** Times that a start begins anew because the lock changed while it looked. */
 const MOST_TRIES = 8;
+
+/** WSL reports `linux`. Durability needs POSIX renames, hard links and directory syncs, and is not tested elsewhere. */
+const SUPPORTED: readonly NodeJS.Platform[] = ['linux', 'darwin'];
 
 export class DirectoryLock {
   /** The question that the disk asks before it changes anything. */
@@ -204,4 +207,12 @@ function removeIfThere(path: string): void {
   } catch (error: unknown) {
     if (codeOf(error) !== 'ENOENT') throw error;
   }
+}
+
+/** The operating systems on which Torc opens a data directory. Clients and in-memory rings run anywhere. */
+function requireSupportedPlatform(directory: string): void {
+  const { platform } = process;
+  if (SUPPORTED.includes(platform)) return;
+  const problem = platform === 'win32' ? 'not on Windows itself: run it inside WSL' : `not on ${platform}`;
+  throw new DiskError('io', directory, `Torc stores data on Linux, macOS and WSL, ${problem}`);
 }

@@ -1,10 +1,13 @@
-/** The copies that checkpoints leave in the data directory, as folders: which there are, and how one goes. */
+/** Lists, removes and checks the copies that checkpoints leave in the data directory. */
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DiskError } from '@torc/base/errors';
-import { CHECKPOINTS } from '@torc/storage/care/checkpoint';
+import { MembershipError } from '@torc/node/membership/enrol';
+import { CHECKPOINTS, isCheckpoint } from '@torc/storage/care/checkpoint';
+import type { FilePorts } from '@torc/storage/commit-log/log-file';
+import { manifestNumbers } from '@torc/storage/commit-log/names';
 import { codeOf } from '../process/error-code.ts';
-import type { SavePorts } from './saves.ts';
+import { type SavePorts, SAVE_NAME } from './saves.ts';
 
 export function savedCopies(dataDirectory: string): Pick<SavePorts, 'list' | 'remove'> {
   const folder = join(dataDirectory, CHECKPOINTS);
@@ -17,4 +20,17 @@ export function savedCopies(dataDirectory: string): Pick<SavePorts, 'list' | 're
 
 function refuse(folder: string, error: unknown): never {
   throw new DiskError('io', folder, (error as Error).message);
+}
+
+/**
+ * Throws a `MembershipError` if the directory contains a nested backup and no node has run in it yet. `cp -R save-N
+ * backup` creates one if `backup` exists. Restoring that would silently start with the older data, or with none.
+ */
+export function requireNoNestedSave(ports: FilePorts): void {
+  const names = ports.disk.list('');
+  const nested = names.findLast((name) => SAVE_NAME.test(name));
+  if (nested === undefined || (manifestNumbers(names).length > 0 && !isCheckpoint(ports))) return;
+  throw new MembershipError(
+    `it contains another backup, ${nested}, which was copied into an existing directory: restore from ${nested} instead (a member also needs identity and cluster), or move it away to start without it`,
+  );
 }

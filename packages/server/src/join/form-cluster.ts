@@ -7,8 +7,15 @@
  * 2. Either is durable before it is given back: before anything acts by it, or tells it.
  * 3. Only a directory that can become a member's asks: the list may be closed, or the node added, with that question.
  */
+import { CodecError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { MembershipError, requireUnused } from '@torc/node/membership/enrol';
+import type { PeerIdentity } from '@torc/base/ports/transport';
+import { MembershipError, requireUnused, enrolAdmitted, requireNotRemoved } from '@torc/node/membership/enrol';
+import { readIdentity } from '@torc/node/membership/identity-file';
+import { readTopology, storedTopology } from '@torc/node/membership/topology-file';
+import { HELLO } from '@torc/wire/frame/frame';
+import { FRAME, FrameReader, MORE } from '@torc/wire/frame/frame-reader';
+import { decodeHello } from '@torc/wire/frame/hello';
 import { DirectoryLock } from '../directory/directory-lock.ts';
 import { nameOf } from '../directory/lock-holder.ts';
 import type { NodeLog } from '../log/node-log.ts';
@@ -22,15 +29,17 @@ import { clientTls } from '../tls/node-tls.ts';
 import { type Joined, Joiner } from './ask-until-joined.ts';
 import { FormingServer } from './forming-server.ts';
 import { Founding } from './founding.ts';
-import { joinReply } from './join-answer.ts';
-import { keepJoined, type KnownMembers, knownMembers } from './known-members.ts';
+import { joinReply, JoinRefusal } from './join-answer.ts';
+import { readMembers, type StoredMembers, writeMembers } from './members-file.ts';
 import { parseAddress } from './node-address.ts';
 import { type AddressOptions, formingHost, ownAddress, type OwnAddress } from './own-address.ts';
 import { type OwnAttributes, ownEntry, usualPeerPort } from './own-entry.ts';
 import { memberText, type ListedMember } from './peer-list.ts';
 import type { Peering } from './peering.ts';
 import { candidateLine, parseQuestion } from './questions.ts';
-import { onStranger } from './stranger.ts';
+import { hasAddresses, rosterOf } from './roster.ts';
+
+const SILENCE_MS = 3000;
 
 interface JoinVia {
   readonly join: string;
@@ -198,5 +207,73 @@ async function openPorts(options: FormOptions, { certificates, peers }: NodeCred
       // A free port whose peer port is taken, or none at all: another one.
       if (port !== 0 || attempt === MOST_PICKS) throw error;
     }
+  }
+}
+
+interface KnownMembers extends StoredMembers {
+  /** They come from the topology of a ring whose members have changed. */
+  readonly hasChanged: boolean;
+}
+
+/**
+ * The members by the directory's topology if that has addresses, else by the founders' list, else `undefined`. Throws a
+ * `MembershipError` if this node was removed.
+ */
+function knownMembers(disk: Disk): KnownMembers | undefined {
+  requireNotRemoved(disk);
+  const identity = readIdentity(disk);
+  const topology = identity && readTopology(disk);
+  if (identity !== undefined && topology !== undefined && hasAddresses(topology)) {
+    return { node: identity.node, members: rosterOf(topology), hasChanged: true };
+  }
+  const stored = readMembers(disk);
+  return stored && { ...stored, hasChanged: false };
+}
+
+/** Settles when the answer is durable. */
+async function keepJoined(disk: Disk, node: string, joined: Joined): Promise<KnownMembers> {
+  if (joined.state === 'formed') {
+    await writeMembers(disk, { node, members: joined.members });
+    return { node, members: joined.members, hasChanged: false };
+  }
+  const bytes = new Uint8Array(Buffer.from(joined.topology, 'base64'));
+  const topology = storedTopology(bytes);
+  const actor = topology?.members.find(({ id }) => id === node)?.actor;
+  if (topology === undefined || actor === undefined || !hasAddresses(topology)) {
+    throw new JoinRefusal('refused', `the topology that it was given lacks ${node}, or the address of a member`);
+  }
+  await enrolAdmitted(disk, node, { actor, topology: bytes });
+  return { node, members: rosterOf(topology), hasChanged: true };
+}
+
+/**
+ * Detects peers that connect to a founding node. Nobody can have been told of this place yet, unless there is a cluster
+ * already in which this node was a member: its disk is new, the cluster is not, and a second one must not be founded
+ * beside it.
+ */
+function onStranger(port: PeerPort, found: (who: PeerIdentity) => void): void {
+  port.gate.taker = ({ socket, head }) => {
+    const reader = new FrameReader();
+    socket.setTimeout(SILENCE_MS, () => socket.destroy());
+    const received = (chunk: Uint8Array): void => {
+      reader.feed(chunk);
+      const progress = reader.next();
+      if (progress === MORE) return;
+      // Anything but a handshake of this version is ignored.
+      const who = progress === FRAME && reader.kind === HELLO ? identityIn(reader) : undefined;
+      socket.destroy();
+      if (who !== undefined) found(who);
+    };
+    socket.on('data', received).resume();
+    if (head !== undefined) received(head);
+  };
+}
+
+function identityIn({ bytes, start, end }: FrameReader): PeerIdentity | undefined {
+  try {
+    return decodeHello(bytes, start, end).identity;
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    return undefined;
   }
 }

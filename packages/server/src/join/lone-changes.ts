@@ -3,7 +3,7 @@
  * back, so every check that the ring would make comes first.
  */
 import { planFirstAddition } from '@torc/node/admin/first-addition';
-import type { ChangeStatus, Refused } from '@torc/node/admin/growth-types';
+import type { ChangeStatus, Refused } from '@torc/node/admin/change-results';
 import { FIRST_PARTITIONS } from '@torc/node/membership/first-topology';
 import type { TorcNode } from '@torc/node/node';
 import { PeerDialer } from '../peer-auth/peer-dialer.ts';

@@ -1,5 +1,5 @@
 /** Changes of members as an operator orders them: a new node is named by its address, and asked for the rest. */
-import type { ChangePlan, ChangeRequest, ChangeStatus, Refused } from '@torc/node/admin/growth-types';
+import type { ChangePlan, ChangeRequest, ChangeStatus, Refused } from '@torc/node/admin/change-results';
 import { AskError } from '../net/ask-server.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { askCandidate } from './ask-candidate.ts';

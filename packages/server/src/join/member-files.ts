@@ -4,12 +4,11 @@
  */
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { HEARD_FILE, STARTS_FILE } from '@torc/node/membership/cluster-files';
+import { HEARD_FILE, STARTS_FILE, storedVote, VOTE_FILE } from '@torc/node/membership/cluster-files';
 import { IDENTITY_FILE, readIdentity } from '@torc/node/membership/identity-file';
 import { readSmallFile } from '@torc/node/membership/small-file';
 import { readTopology } from '@torc/node/membership/topology-file';
 import { decodeStarts } from '@torc/node/membership/start-list';
-import { storedVote, VOTE_FILE } from '@torc/node/membership/vote-file';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { readUsersFile, USERS_FILE } from '../acl/users-file.ts';
 import { MEMBERS_FILE, readMembers } from './members-file.ts';

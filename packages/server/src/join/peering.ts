@@ -1,5 +1,6 @@
 /** The place of a server in a ring: its port for peers, its credentials, and the addresses of the other members. */
 import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { assert } from '@torc/base/assert';
 import type { Bucket } from '@torc/node/bucket';
 import { enrol, MembershipError, REJOIN_ADVICE, requireNotRemoved } from '@torc/node/membership/enrol';
@@ -12,15 +13,18 @@ import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
 import { PeerDialer, type PeerPlace } from '../peer-auth/peer-dialer.ts';
 import { PeerPort, tcpTransport } from '../ports/transport-tcp.ts';
 import { joinReply } from './join-answer.ts';
+import { addressText } from './node-address.ts';
 import { type AddressOptions, ownAddress, type OwnAddress } from './own-address.ts';
 import { expectedMembers, type ListedMember, type MemberAddress, PeerListError } from './peer-list.ts';
 import { parseQuestion } from './questions.ts';
 import { RingChanges } from './ring-changes.ts';
 import { RollCall } from './roll-call.ts';
-import { requireNoTwin } from './twin.ts';
 
 export { MembershipError, REJOIN_ADVICE, requireNotRemoved };
 export { SupersededError } from '@torc/node/membership/start-check';
+
+/** A member that is cut off must not hold up the start. */
+const WAIT_MS = 1000;
 
 export interface Peering {
   readonly node: string;
@@ -134,4 +138,31 @@ export class PeerSide {
   }
 
   readonly #unproved = (node: string, why: string): void => this.#refused({ node }, why);
+}
+
+/**
+ * Throws a `MembershipError` if this member already runs elsewhere, for example from a copy of its directory. Both
+ * would create dots as one actor, and mistake each other's writes for their own. Before it announces its address, the
+ * node asks the members where they expect it, and asks the node there for its name.
+ *
+ * This misses a twin that is paused, cut off, starting at the same moment, or at an address that no running member
+ * knows. Then the earlier of the two stops when it next greets a peer (`@torc/node/membership/start-check`).
+ */
+async function requireNoTwin(roll: RollCall, node: string, own: MemberAddress): Promise<void> {
+  const others = Object.entries(roll.addresses.all).filter(([name]) => name !== node);
+  await inTime(Promise.all(others.map(([name, address]) => roll.callAt(address, name))));
+  const elsewhere = roll.addresses.candidates(node).filter((place) => addressText(place) !== addressText(own));
+  const calls = elsewhere.map(async (place) => {
+    const twin = await roll.callAt(place, node);
+    if (twin === undefined) return;
+    const where = addressText(place).replace(/@\d+$/, '');
+    throw new MembershipError(
+      `${node} runs already, at ${where}, as process ${twin.processId}: stop that one first. Two of one name would lose writes`,
+    );
+  });
+  await inTime(Promise.all(calls));
+}
+
+async function inTime(work: Promise<unknown>): Promise<void> {
+  await Promise.race([work, sleep(WAIT_MS, undefined, { ref: false })]);
 }

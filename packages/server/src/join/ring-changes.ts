@@ -4,7 +4,7 @@
  * 1. Only a node that has proved itself on the peer port is added, and by its own request only if `mayJoin` agrees.
  * 2. Every change writes the addresses of all members into the topology, so a node that is admitted needs no list.
  */
-import type { ChangeOptions, ChangeRequest, ChangeStatus, Refused } from '@torc/node/admin/growth-types';
+import type { ChangeOptions, ChangeRequest, ChangeStatus, Refused } from '@torc/node/admin/change-results';
 import type { RingApi } from '@torc/node/admin/ring-api';
 import type { RingView } from '@torc/node/membership/ring-view';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';

@@ -4,22 +4,26 @@
  */
 import { setMaxListeners } from 'node:events';
 import { pid } from 'node:process';
+import { asciiBytes } from '@torc/base/bytes';
 import { DiskError } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import type { Topology } from '@torc/node/admin/ring-api';
+import { readSmallText, replaceSmallFile, withChecksum } from '@torc/node/membership/small-file';
 import type { NodeLog } from '../log/node-log.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
-import { readMoves, writeMoves } from './addresses-file.ts';
 import { callMember } from './ask-member.ts';
-import { MemberAddresses } from './member-addresses.ts';
-import { addressText } from './node-address.ts';
-import type { ListedMember, MemberAddress } from './peer-list.ts';
+import { MemberAddresses, type Move } from './member-addresses.ts';
+import { addressText, parseAddress } from './node-address.ts';
+import { type ListedMember, type MemberAddress, MOST_MEMBERS, PeerListError } from './peer-list.ts';
 import { type Presence, presenceLine, type Question } from './questions.ts';
 import { rosterOf } from './roster.ts';
 
 /** Published in `docs/operating/limits.md`. `ClockSkewMonitor` calls the members that do answer. */
 const RECALL_MS = 1000;
+
+const ADDRESSES_FILE = 'cluster/addresses';
+const MOST_BYTES = MOST_MEMBERS * 1024;
 
 export interface RollCallParts {
   readonly node: string;
@@ -187,4 +191,34 @@ export class RollCall {
     this.#recalling.add(name);
     void call().finally(() => this.#recalling.delete(name));
   }
+}
+
+/**
+ * Reads the addresses of members that have moved (`docs/formats/addresses.md`). `undefined` if the file is damaged,
+ * which does not prevent a start: the members announce their addresses again.
+ */
+export function readMoves(disk: Disk): readonly Move[] | undefined {
+  const text = readSmallText(disk, ADDRESSES_FILE, MOST_BYTES);
+  if (text === undefined) return [];
+  try {
+    const moves = [...text.matchAll(/^moved (\S+) (\S+) (\S+)$/gm)].map(([, node = '', listed = '', now = '']) => ({
+      node,
+      listed: parseAddress(listed),
+      now: parseAddress(now),
+    }));
+    return textOf(moves) === text ? moves : undefined;
+  } catch (error) {
+    if (!(error instanceof PeerListError)) throw error;
+    return undefined;
+  }
+}
+
+/** Settles when it is durable. */
+export function writeMoves(disk: Disk, moves: readonly Move[]): Promise<void> {
+  return replaceSmallFile(disk, ADDRESSES_FILE, asciiBytes(textOf(moves)));
+}
+
+function textOf(moves: readonly Move[]): string {
+  const lines = moves.map(({ node, listed, now }) => `moved ${node} ${addressText(listed)} ${addressText(now)}\n`);
+  return withChecksum(`torc addresses 1\n${lines.join('')}`);
 }

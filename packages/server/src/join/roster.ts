@@ -3,7 +3,7 @@
  * from its list; the first change of members writes them all into it.
  */
 import type { Topology } from '@torc/node/admin/ring-api';
-import type { JoiningNode } from '@torc/node/admin/growth-types';
+import type { JoiningNode } from '@torc/node/admin/change-results';
 import { addressText, parseAddress } from './node-address.ts';
 import type { ListedMember } from './peer-list.ts';
 

@@ -1,5 +1,5 @@
 /** Logs changes of members and the members that come and go, from the figures that `NodeWatch` polls. */
-import type { ChangeStatus } from '@torc/node/admin/growth-types';
+import type { ChangeStatus } from '@torc/node/admin/change-results';
 import type { NodeLog } from './node-log.ts';
 
 export class ChangeWatch {

@@ -7,11 +7,12 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import type { RingApi } from '@torc/node/admin/ring-api';
+import type { RolloutStatus } from '@torc/node/admin/rollout';
 import { listen } from '../net/listen.ts';
 import { MetricsPortError } from './metrics-port-error.ts';
 import { isReady, type Observed } from './observation.ts';
 import { CONTENT_TYPE, renderPage } from './page.ts';
-import { RolloutProbes } from './rollout-probes.ts';
 
 /** Published in `docs/operating/limits.md`. */
 const MOST_CONNECTIONS = 32;
@@ -124,4 +125,36 @@ function cachedPage(observed: Observed): () => Promise<string> {
     if (last === undefined || atMs - last.atMs >= FRESH_MS) last = { atMs, text: renderPage(observed) };
     return last.text;
   };
+}
+
+/** The verdicts of `/caught-up` and `/can-stop`. Each is the reason for a 503, or `undefined` for a 200. */
+class RolloutProbes {
+  readonly #observed: Observed;
+  #survey: Promise<RolloutStatus> | undefined;
+
+  constructor(observed: Observed) {
+    this.#observed = observed;
+  }
+
+  async whyNotCaughtUp(): Promise<string | undefined> {
+    const { ring } = this.#observed;
+    if (ring === undefined) return undefined;
+    if (!ring.isReady) return 'it is not ready';
+    const { behind } = await this.#status(ring);
+    return behind === 0 ? undefined : `${behind} of its replicas are behind or have no leader`;
+  }
+
+  async whyNeeded(): Promise<string | undefined> {
+    const { ring } = this.#observed;
+    // A member whose disk the others have not accepted is part of no majority.
+    if (ring?.recoveryStatus !== 'sound') return undefined;
+    const { needed } = await this.#status(ring);
+    return needed === 0 ? undefined : `${needed} partitions have no majority without it`;
+  }
+
+  /** A survey asks every member, so concurrent requests share one. */
+  #status(ring: RingApi): Promise<RolloutStatus> {
+    this.#survey ??= ring.rolloutStatus().finally(() => (this.#survey = undefined));
+    return this.#survey;
+  }
 }

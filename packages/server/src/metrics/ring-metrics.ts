@@ -1,5 +1,5 @@
 /** Metrics of a member of a ring: the others as it sees them, its replicas, what became of requests, how full its queues are. */
-import { unconvergedOf } from '@torc/node/admin/unconverged';
+import { unconvergedOf } from '@torc/node/admin/ring-status';
 import type { EndedHow, RequestKind } from '@torc/node/routing/request-counts';
 import { REJECTION_CODES } from '@torc/commands/render';
 import { type Metric, metricsOf, type Sample, withZeros } from './metric.ts';

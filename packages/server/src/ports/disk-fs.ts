@@ -10,6 +10,9 @@
  * cannot be synced, as in folders shared with a virtual machine, a power loss of the host may take back the name of a
  * file.
  */
+import process from 'node:process';
+import fs, { type StatsFs } from 'node:fs';
+import { spawnSync } from 'node:child_process';
 import {
   closeSync,
   constants,
@@ -28,12 +31,15 @@ import { assert } from '@torc/base/assert';
 import type { CreateOptions, Disk, DiskFile } from '@torc/base/ports/disk';
 import { copyAccess, PRIVATE_MODE } from '../process/file-access.ts';
 import { asDiskError, asLinkError, FsFile } from './disk-fs-file.ts';
-import { FreeSpace } from './free-space.ts';
 import { keepSpareFiles, withSpareFiles } from '../process/spare-files.ts';
 import { syncDirectory, syncDirectoryOnPool } from '../process/sync-directory.ts';
 
 const MODE = 0o644;
 const CREATE = constants.O_RDWR | constants.O_CREAT | constants.O_EXCL;
+
+/** A `bsize` up to this is the block size of a local file system, not a transfer size. */
+const PAGE_BYTES = 4096;
+const STAT_TIMEOUT_MS = 2000;
 
 export class FsDisk implements Disk {
   readonly #root: string;
@@ -221,5 +227,34 @@ function openUntimed(absolute: string, flags: number, mode?: number): number {
   } catch (error: unknown) {
     if (!(error instanceof Error && 'code' in error && error.code === 'EPERM')) throw error;
     return openSync(absolute, flags, mode);
+  }
+}
+
+/**
+ * The free space of a file system. Linux counts its blocks in fragments (`frsize`), and reports the preferred size of a
+ * transfer as `bsize`. The two differ on virtiofs and other FUSE mounts, by a factor of up to 256.
+ */
+class FreeSpace {
+  readonly #directory: string;
+  #fragmentBytes: number | undefined;
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  /** Bytes available to this user; infinite where the file system does not say. Throws the errors of `statfs`. */
+  bytes(): number {
+    const { blocks, bavail, bsize, frsize }: StatsFs & { frsize?: number } = fs.statfsSync(this.#directory);
+    if (blocks === 0) return Number.POSITIVE_INFINITY;
+    this.#fragmentBytes ??= frsize || this.#askStat(bsize) || bsize;
+    return bavail * this.#fragmentBytes;
+  }
+
+  /** Older versions of Node do not report `frsize`, but `stat` of coreutils and BusyBox does. 0: unknown or not needed. */
+  #askStat(bsize: number): number {
+    if (process.platform !== 'linux' || bsize <= PAGE_BYTES) return 0;
+    const options = { encoding: 'utf8', timeout: STAT_TIMEOUT_MS } as const;
+    const { status, stdout } = spawnSync('stat', ['-f', '-c', '%S', this.#directory], options);
+    return status === 0 ? Number(stdout) : 0;
   }
 }

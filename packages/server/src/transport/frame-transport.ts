@@ -14,7 +14,6 @@ import type {
 } from '@torc/base/ports/transport';
 import { HEADER_BYTES } from '@torc/wire/frame/frame';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import { absentLink } from './absent-link.ts';
 import type { ByteLink, LinkNetwork } from './link.ts';
 import { PeerConnection, type ConnectionOwner } from './peer-connection.ts';
 
@@ -148,4 +147,14 @@ export class FrameTransport implements Transport, ConnectionOwner {
       for (const connection of this.#connections) connection.review(nowMs, nowMs - dueMs);
     });
   }
+}
+
+/** The link to somebody whom nobody knows: refused. */
+function absentLink(clock: Clock): ByteLink {
+  return {
+    begin: (events) => clock.onTurnEnd(() => events.ended('refused')),
+    write: () => {},
+    finish: () => {},
+    cut: () => {},
+  };
 }

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { readSmallText, replaceSmallFile } from '@torc/node/membership/small-file';
-import { readMoves, writeMoves } from '../../src/join/addresses-file.ts';
 import { answerOfMember } from '../../src/join/join-answer.ts';
 import { AWAY_MS, MemberAddresses } from '../../src/join/member-addresses.ts';
 import { addressText, parseAddress, parseAdvertised } from '../../src/join/node-address.ts';
 import { formingHost, ownAddress } from '../../src/join/own-address.ts';
 import { memberText, parseMember, parsePeerList } from '../../src/join/peer-list.ts';
 import { parsePresence, parseQuestion } from '../../src/join/questions.ts';
+import { readMoves, writeMoves } from '../../src/join/roll-call.ts';
 import { MemoryDisk } from '../../src/ports/disk-memory.ts';
 
 const MEMBERS = parsePeerList('n1=db1:17379,n2=db2:17379,n3=[2001:db8::3]:17379');

@@ -1,7 +1,7 @@
 /** The events of a change of members, each once. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ChangeStatus } from '@torc/node/admin/growth-types';
+import type { ChangeStatus } from '@torc/node/admin/change-results';
 import { ChangeWatch } from '../../src/log/change-watch.ts';
 
 function change(id: number, state: ChangeStatus['state']): ChangeStatus {

@@ -2,7 +2,7 @@
 import { openChanges } from '@torc/cluster/moves/open-changes';
 import { memberOf } from '@torc/cluster/topology/topology';
 import { GrowthApi } from '@torc/node/admin/growth-api';
-import type { ChangeStatus, JoiningNode, Refused } from '@torc/node/admin/growth-types';
+import type { ChangeStatus, JoiningNode, Refused } from '@torc/node/admin/change-results';
 import type { SimRandom } from '../random.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { ChangeKind } from './fault-plan.ts';

@@ -18,10 +18,11 @@ import type {
 } from '@torc/base/ports/transport';
 import type { SimClock } from '../clock.ts';
 import type { SimRandom } from '../random.ts';
-import { handOver, Inbox } from './inbox.ts';
 import type { Host, Path } from './path.ts';
 import { Pipe } from './pipe.ts';
 import { MESSAGE_OVERHEAD_BYTES, type NetworkSettings } from './settings.ts';
+
+const MOST_PREFIX_BYTES = 7;
 
 /** The network and the transport, as one end of a connection sees them. */
 export interface ConnectionOwner {
@@ -321,5 +322,45 @@ export class SimConnection implements Connection {
     if (!this.#owesDrained || this.#state !== 'open' || this.#pipe.queuedBytes > highWaterBytes / 2) return;
     this.#owesDrained = false;
     this.#inbox.push(() => this.#handler?.drained());
+  }
+}
+
+/**
+ * The pending callbacks of a connection, in order, each in its own event on the node's clock: a blocked node gets them
+ * late, a killed one never.
+ *
+ * Order is this list's, not the timers': a block that grows meanwhile moves timers past each other.
+ */
+class Inbox {
+  readonly #clock: SimClock;
+  #calls: (() => void)[] = [];
+
+  constructor(clock: SimClock) {
+    this.#clock = clock;
+  }
+
+  push(call: () => void): void {
+    this.#calls.push(call);
+    this.#clock.setTimer(0, () => this.#calls.shift()?.());
+  }
+
+  /** Drops the pending callbacks. Later ones are delivered. */
+  clear(): void {
+    this.#calls = [];
+  }
+}
+
+/**
+ * Hands a message over in a buffer with something before and after it, and spoils the buffer afterwards: that exposes a
+ * handler that keeps it or assumes offset 0.
+ */
+function handOver(handler: ConnectionHandler, message: Uint8Array): void {
+  const start = message.length % (MOST_PREFIX_BYTES + 1);
+  const buffer = new Uint8Array(start + message.length + 1).fill(0xa5);
+  buffer.set(message, start);
+  try {
+    handler.received(buffer, start, start + message.length);
+  } finally {
+    buffer.fill(0xdb);
   }
 }

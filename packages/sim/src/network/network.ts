@@ -20,7 +20,6 @@ import { SimConnection } from './connection.ts';
 import { judge, knock, type Dialed } from './dial.ts';
 import { type CutKind, type Host, Path, type Slowness } from './path.ts';
 import { CALM_NETWORK, checkSettings, type NetworkSettings } from './settings.ts';
-import type { TraceSink } from './trace.ts';
 import { SimTransport } from './transport.ts';
 
 export interface SimNetworkPorts {
@@ -297,4 +296,10 @@ export class SimNetwork {
   *#allPaths(): Iterable<Path> {
     for (const paths of this.#paths.values()) yield* paths.values();
   }
+}
+
+/** The receiver of a simulated network's events. Without a sink nothing is told, and no text is made. */
+export interface TraceSink {
+  /** `timeMs` is virtual. */
+  event(timeMs: number, text: string): void;
 }

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { decodeTopology } from '@torc/cluster/topology/codec';
 import { memberOf } from '@torc/cluster/topology/topology';
 import { GrowthApi } from '@torc/node/admin/growth-api';
-import type { ChangeRequest, ChangeStatus, JoiningNode, Refused } from '@torc/node/admin/growth-types';
+import type { ChangeRequest, ChangeStatus, JoiningNode, Refused } from '@torc/node/admin/change-results';
 import { isWhole, unhealed } from '../../src/cluster/healed.ts';
 import { askGrowth } from '../../src/cluster/operator.ts';
 import { nodesOf, Story, type StoryShape, valuesOf } from './story.ts';

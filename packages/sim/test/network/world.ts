@@ -2,9 +2,8 @@
 import type { Connection, ConnectionHandler, ConnectionKind } from '@torc/base/ports/transport';
 import { asciiBytes } from '@torc/base/bytes';
 import { SimClock } from '../../src/clock.ts';
-import { type HostOptions, SimNetwork } from '../../src/network/network.ts';
+import { type HostOptions, SimNetwork, type TraceSink } from '../../src/network/network.ts';
 import type { NetworkSettings } from '../../src/network/settings.ts';
-import type { TraceSink } from '../../src/network/trace.ts';
 import type { SimTransport } from '../../src/network/transport.ts';
 import { SimRandom } from '../../src/random.ts';
 import { Scheduler } from '../../src/scheduler.ts';

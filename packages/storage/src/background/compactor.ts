@@ -8,14 +8,14 @@ import type { Timer } from '@torc/base/ports/clock';
 import type { DroppedCount } from '../compaction/count-dropped.ts';
 import { LeanTables } from '../compaction/covered.ts';
 import type { ForgetRule } from '../compaction/forget-rule.ts';
-import { editOf } from '../compaction/plan-edit.ts';
 import { ReplacedBytes } from '../compaction/replaced.ts';
 import { bytesOutsideHoles } from '../compaction/spread.ts';
 import { planCompaction, type CompactionPlan } from '../compaction/planner.ts';
 import { inputOf, type CompactJob, type CompactResult } from '../jobs/job-codec.ts';
 import type { KeyRange } from '../key.ts';
-import type { PlacedTable } from '../manifest/edit.ts';
-import { isKnownDamage, withRange } from '../version/key-ranges.ts';
+import type { PlacedTable, VersionEdit } from '../manifest/edit.ts';
+import type { TableMeta } from '../sstable/table-meta.ts';
+import { isKnownDamage, withRange, coversAll } from '../version/key-ranges.ts';
 import { tableNumbers } from '../sstable/names.ts';
 import type { LiveTable, Run } from '../version/version.ts';
 import { compactionRate } from './job-rates.ts';
@@ -348,4 +348,31 @@ function mostOutputs({ inputs }: CompactionPlan, tableBytes: number): number {
       bytes += meta.fileBytes + meta.keyBytes + meta.recordBytes;
   }
   return 4 + 2 * Math.ceil(bytes / tableBytes);
+}
+
+/**
+ * The edit of a finished compaction step: its outputs come; an input goes when nothing of it is left outside the range,
+ * else it gets the range as a hole.
+ */
+export function editOf(
+  plan: CompactionPlan,
+  outputs: readonly TableMeta[],
+  current: ReadonlyMap<number, PlacedTable>,
+): Required<Pick<VersionEdit, 'put' | 'removed'>> {
+  const put: PlacedTable[] = outputs.map((meta) => ({ rank: plan.outputRank, meta, holes: [], damaged: [] }));
+  const removed: number[] = [];
+  for (const { tables } of plan.inputs) {
+    for (const { placed } of tables) {
+      const now = current.get(placed.meta.number) ?? placed;
+      const holes = isAll(plan.range) ? undefined : withRange(now.holes, plan.range);
+      const { firstKey, lastKey, number } = now.meta;
+      if (holes === undefined || coversAll(holes, firstKey, lastKey)) removed.push(number);
+      else put.push({ ...now, holes });
+    }
+  }
+  return { put, removed };
+}
+
+function isAll({ from, to }: KeyRange): boolean {
+  return from.length === 0 && to === undefined;
 }

@@ -8,7 +8,7 @@
  * `whole`: the record stands for all that came before it under the key. `part`: merge it with what lies below (data that
  * arrive by transfer). The change says what the entry did to the number of values in its bucket. `state`: one of the engine's own numbers; the "key" is its one-byte name, the "record" a u64.
  */
-import { readU32, readU53, writeU32, writeU53 } from '@torc/base/bytes';
+import { readU32, readU53, writeU32, writeU53, copyWords } from '@torc/base/bytes';
 
 export const ENTRY_HEADER_BYTES = 8;
 export const ENTRY_WHOLE = 1;
@@ -94,4 +94,23 @@ export function readEntries(bytes: Uint8Array, start: number, end: number, count
     at = recordEnd;
   }
   return at === end;
+}
+
+type KeyRoom = { readonly words: DataView; readonly roomBytes: number };
+
+/**
+ * Copies the entries in `[start, end)` to `at` without their records, as far as they fit. Returns where they would end.
+ */
+export function copyKeys(entries: DataView, start: number, end: number, into: KeyRoom, at: number): number {
+  let to = at;
+  for (let from = start; from < end; ) {
+    const length = ENTRY_HEADER_BYTES + (entries.getUint32(from, true) & 0xffffff);
+    if (to + length <= into.roomBytes) {
+      copyWords(entries, from, from + length, into.words, to);
+      into.words.setUint32(to + 4, 0);
+    }
+    to += length;
+    from += length + entries.getUint32(from + 4, true);
+  }
+  return to;
 }

@@ -11,7 +11,7 @@ import type { ByteWriter } from '@torc/base/byte-writer';
 import { CodecError } from '@torc/base/errors';
 import type { KeyRange } from '../key.ts';
 import { META_NUMBERS, type MetaNumbers } from '../sstable/table-meta.ts';
-import { splitState, stateWithEnd } from './clean-end-state.ts';
+import { STATE_END_BATCH, STATE_END_BYTES, STATE_END_CHECKSUM, STATE_END_SEGMENT } from '../state-names.ts';
 import type { PlacedTable, VersionEdit } from './edit.ts';
 
 export const TAG_HASH_KEYS = 1;
@@ -211,4 +211,36 @@ function readSigned(reader: ByteReader): number {
   const magnitude = reader.varint();
   reader.require(sign === 0 || (sign === 1 && magnitude > 0), 'a sign is wrong');
   return sign === 1 ? -magnitude : magnitude;
+}
+
+/**
+ * The clean end of the log is stored among the engine's state numbers, not as an item of its own, so that older
+ * releases can open the directory. They carry the numbers on unchanged, but by then a later segment makes them
+ * obsolete.
+ */
+function stateWithEnd({ state, cleanEnd }: VersionEdit): ReadonlyMap<number, number> | undefined {
+  if (state === undefined || cleanEnd === undefined) return state;
+  const { segment, endBytes, nextBatch, checksum } = cleanEnd;
+  return new Map([
+    ...state,
+    [STATE_END_SEGMENT, segment],
+    [STATE_END_BYTES, endBytes],
+    [STATE_END_BATCH, nextBatch],
+    [STATE_END_CHECKSUM, checksum],
+  ]);
+}
+
+/** The way back. */
+function splitState(pairs: ReadonlyMap<number, number> | undefined): Pick<VersionEdit, 'state' | 'cleanEnd'> {
+  if (pairs === undefined) return {};
+  const segment = pairs.get(STATE_END_SEGMENT);
+  const endBytes = pairs.get(STATE_END_BYTES);
+  const nextBatch = pairs.get(STATE_END_BATCH);
+  const checksum = pairs.get(STATE_END_CHECKSUM);
+  if (segment === undefined || endBytes === undefined || nextBatch === undefined || checksum === undefined) {
+    return { state: pairs };
+  }
+  const state = new Map(pairs);
+  for (const name of [STATE_END_SEGMENT, STATE_END_BYTES, STATE_END_BATCH, STATE_END_CHECKSUM]) state.delete(name);
+  return { state, cleanEnd: { segment, endBytes, nextBatch, checksum } };
 }

@@ -15,13 +15,12 @@
  */
 import { assert } from '@torc/base/assert';
 import { copyBytes, copyWords, equalBytes } from '@torc/base/bytes';
-import { isTombstoneIn } from '@torc/base/record/in-place';
+import { isTombstoneIn, siblingCountIn, winnerExpiresIn } from '@torc/base/record/in-place';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
 import { keyHash } from '../key-hash.ts';
-import { Arena, offsetOf, paddedBytes, prefetch } from './arena.ts';
+import { Arena, offsetOf, paddedBytes, prefetch, chunkOf } from './arena.ts';
 import { BatchUndo, type Undoable } from './batch-undo.ts';
 import { BucketParts, MEMTABLE_PARTS } from './bucket-parts.ts';
-import { ChunkExpiries } from './chunk-expiries.ts';
 import type { ChunkPool } from './chunk-pool.ts';
 import { DEAD_BIT, ENTRY_HEAD_BYTES, entryHasKey, entryKind, KEY_LENGTH_MASK, PART_BIT } from './entry-layout.ts';
 import { RefTable } from './ref-table.ts';
@@ -390,4 +389,28 @@ export class Memtable implements Undoable {
 /** Whether a batch is above another, given the low 32 bits of both: a memtable never spans 2^31 batches. */
 function isAbove(batch: number, other: number): boolean {
   return ((batch - other) | 0) > 0;
+}
+
+/** A lower bound of the expiries in each chunk of the arena, so that a search reads only chunks that are due. */
+class ChunkExpiries {
+  /** Indexed by chunk, in ms since 1970. Ends with the last chunk that has ever held an expiring value. */
+  readonly earliestMs: number[] = [];
+
+  /** Called for every record that is written. */
+  note(ref: number, words: DataView, recordAt: number): void {
+    // Decoding siblings is left to the search, so their chunk is due at once.
+    const expiryMs = siblingCountIn(words, recordAt) > 1 ? 1 : winnerExpiresIn(words, recordAt);
+    if (expiryMs !== 0) this.#lower(chunkOf(ref), expiryMs);
+  }
+
+  /** Makes every chunk due that has ever held an expiring value. */
+  rewind(): void {
+    this.earliestMs.fill(1);
+  }
+
+  #lower(chunk: number, expiryMs: number): void {
+    const { earliestMs } = this;
+    while (earliestMs.length <= chunk) earliestMs.push(Number.POSITIVE_INFINITY);
+    if (expiryMs < (earliestMs[chunk] as number)) earliestMs[chunk] = expiryMs;
+  }
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { BLOCK_OVERHEAD_BYTES, BlockCache } from '../../src/cache/block-cache.ts';
-import { SLAB_CELLS } from '../../src/cache/block-slabs.ts';
+import { SLAB_CELLS } from '../../src/cache/block-memory.ts';
 
 const LIMIT = 2 * 2 ** 20;
 const OFFSETS = 3000;

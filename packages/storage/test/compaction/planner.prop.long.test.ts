@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
+import { editOf } from '../../src/background/compactor.ts';
 import { LeanTables } from '../../src/compaction/covered.ts';
-import { editOf } from '../../src/compaction/plan-edit.ts';
 import { planCompaction, type CompactionPlan, type PlanOptions } from '../../src/compaction/planner.ts';
 import { NO_REQUEST } from '../../src/compaction/sweep-request.ts';
 import type { PlacedTable } from '../../src/manifest/edit.ts';

@@ -12,7 +12,7 @@ import type { Engine } from '@torc/storage/engine';
 import { EngineKey, FIRST_SYSTEM_BUCKET, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import { bucketRange } from '../../store/ranges.ts';
-import { NOBODY, type RecordPutter } from '../../store/record-putter.ts';
+import { NOBODY, RecordPutter } from '../../store/record-putter.ts';
 import type { PartitionName } from '../partitions.ts';
 import { keyText } from './change-list.ts';
 import { eachRecordNow } from './record-scan.ts';
@@ -167,4 +167,9 @@ function namedKey(kind: number, { placementClass, bits, index }: PartitionName):
 
 function keyAt(bytes: Uint8Array): EngineKey {
   return new EngineKey().aim(LEADER_BUCKET, bytes, 0, bytes.length);
+}
+
+/** Whether an engine has been a member's: only leaders and followers write marks. */
+export function hasMarks(engine: Engine): boolean {
+  return new MarkRecords(engine, new RecordPutter(engine)).load().length > 0;
 }

@@ -4,6 +4,7 @@
 import { compareBytes } from '@torc/base/bytes';
 import { DamageError, Refusal } from '@torc/base/errors';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
+import { sameDot, type TorcRecord } from '@torc/base/record/record';
 import { type Changes, changesIn, type Keys, type Page } from '@torc/cluster/replication/changes';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey, type KeyRange } from '@torc/storage/key';
@@ -12,7 +13,6 @@ import { RecordView } from '@torc/storage/read/record-view';
 import { isAbsent, type RecordPutter } from '../../store/record-putter.ts';
 import type { RecordStore } from '../../store/record-store.ts';
 import { ChangeReader, ChangeWriter, keyList, keysIn, keyText, rangesIn } from './change-list.ts';
-import { withoutDeadSiblings } from './dead-siblings.ts';
 import type { Loads } from './loads.ts';
 import { PageWalk } from './page-walk.ts';
 import { eachRecordNow } from './record-scan.ts';
@@ -205,4 +205,17 @@ function rangesFrom(ranges: readonly KeyRange[], from: Uint8Array): KeyRange[] {
   if (first === undefined) return [];
   const isInside = compareBytes(first.from, 0, first.from.length, from, 0, from.length) < 0;
   return [isInside ? { ...first, from } : first, ...others];
+}
+
+/**
+ * Removes dead siblings from a hint. A hint carries the siblings that its writer did not supersede. One of them may
+ * have been deleted since, and its tombstone purged. Every version below the horizon has reached the leader, so one
+ * that the leader lacks is dead. The hint's own version, the newest, always stays.
+ */
+function withoutDeadSiblings(hint: TorcRecord, local: TorcRecord | undefined, horizon: number): TorcRecord {
+  const least = Math.min(horizon, Math.max(...hint.siblings.map(({ dot }) => dot.stamp)));
+  const siblings = hint.siblings.filter(
+    ({ dot }) => dot.stamp >= least || local?.siblings.some((kept) => sameDot(kept.dot, dot)) === true,
+  );
+  return siblings.length === hint.siblings.length ? hint : { vector: hint.vector, siblings };
 }

@@ -1,6 +1,6 @@
 /** The answer to TORC.HOT. The names of the fields are published. */
 import { positionOf } from '@torc/base/position';
-import { partitionHeat } from '@torc/node/balancing/partition-heat';
+import { partitionHeat } from '@torc/node/balancing/heat-meter';
 import type { AdminCall } from '../server-info.ts';
 import { shownKey } from './sampled-keys.ts';
 

@@ -2,7 +2,7 @@
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
 import { RING_ONLY } from '@torc/commands/errors';
 import { answerError, type Render } from '@torc/commands/render';
-import type { Refused } from '@torc/node/admin/growth-types';
+import type { Refused } from '@torc/node/admin/change-results';
 import type { Order } from '../../join/member-changes.ts';
 import { parseAddress } from '../../join/node-address.ts';
 import { PeerListError } from '../../join/peer-list.ts';

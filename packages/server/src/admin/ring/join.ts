@@ -1,6 +1,6 @@
 /** TORC.JOIN member: a node that wants to belong to this ring asks what it has to know. */
 import { RING_ONLY } from '@torc/commands/errors';
-import type { Refused } from '@torc/node/admin/growth-types';
+import type { Refused } from '@torc/node/admin/change-results';
 import { answerAsker } from '../../join/forming-server.ts';
 import { answerOfMember } from '../../join/join-answer.ts';
 import { LoneChanges } from '../../join/lone-changes.ts';

@@ -1,7 +1,8 @@
-/** The values of `GrowthApi`: plain JSON, whose field names are published. */
+/** The results of changes to the members or the topology. They are plain JSON, and their field names are published. */
 import type { ChangePlan } from '@torc/cluster/moves/change-plan';
-import type { ChangeRequest, JoiningNode, RefusalCode } from '@torc/cluster/moves/requests';
+import { type ChangeRequest, type JoiningNode, type RefusalCode, ChangeRefusal } from '@torc/cluster/moves/requests';
 import type { MemberChange } from '@torc/cluster/topology/member-change';
+import { TopologyError } from '@torc/cluster/topology/topology';
 
 export type { ChangePlan, ChangeRequest, JoiningNode };
 
@@ -45,4 +46,14 @@ export interface ChangeOptions {
   readonly addresses?: Readonly<Record<string, string>>;
   /** On the disk of the joining node. */
   readonly freeBytes?: number;
+}
+
+/** Turns an edit of the topology that breaks a rule into a value. */
+export async function refusing<T>(work: () => Promise<T>): Promise<T | Refused> {
+  try {
+    return await work();
+  } catch (error) {
+    if (!(error instanceof TopologyError)) throw error;
+    return { refused: error instanceof ChangeRefusal ? error.code : 'invalid', message: error.message };
+  }
 }

@@ -1,0 +1,21 @@
+/** The spellings that the command line accepts, and its message when it cannot be loaded. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { loadProblem, asNamed } from '../src/program.ts';
+
+test('too few open files to load the command', () => {
+  for (const code of ['EMFILE', 'ENFILE']) {
+    const problem = loadProblem(Object.assign(new Error('open'), { code }));
+    assert.match(problem ?? '', new RegExp(`^too few files may be open .*${code}.*: raise the limit .*ulimit -n`));
+  }
+  assert.equal(loadProblem(Object.assign(new Error('x'), { code: 'ERR_MODULE_NOT_FOUND' })), undefined);
+  assert.equal(loadProblem('text'), undefined);
+});
+
+test('words of redis-cli and of other programs are understood, in capitals too', () => {
+  assert.deepEqual(asNamed(['SET', 'K', 'V']), ['put', 'K', 'V']);
+  assert.deepEqual(asNamed(['GET', 'k']), ['get', 'k']);
+  assert.deepEqual(asNamed(['HELP', 'set']), ['put', '--help']);
+  assert.deepEqual(asNamed(['-V']), ['--version']);
+  assert.deepEqual(asNamed(['nosuch']), ['nosuch']);
+});
