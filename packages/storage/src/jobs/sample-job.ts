@@ -59,12 +59,14 @@ function* sampleTable(
   if (offsets.length === 0) return;
   const table = Table.open(disk, tableName(number), number, compressor);
   try {
-    let last: { readonly offset: number; readonly bytes: Uint8Array } | undefined;
+    let last: { readonly block: TableBlock; readonly bytes: Uint8Array } | undefined;
     for (const offset of offsets) {
-      const block = dataBlockAt(table, offset, compressor);
-      const blockBytes = last?.offset === block.offset ? 0 : block.storedBytes;
-      if (last?.offset !== block.offset) {
-        last = { offset: block.offset, bytes: readBlockNow(table.file, table, block, compressor) };
+      // In a small table many offsets fall into one block, and each lookup would read the index again.
+      const known = last !== undefined && offset < last.block.offset + last.block.storedBytes ? last.block : undefined;
+      const block = known ?? dataBlockAt(table, offset, compressor);
+      const blockBytes = last?.block.offset === block.offset ? 0 : block.storedBytes;
+      if (last?.block.offset !== block.offset) {
+        last = { block, bytes: readBlockNow(table.file, table, block, compressor) };
       }
       yield { entry: entryAt(table, block, last.bytes, offset), blockBytes };
     }
