@@ -45,20 +45,20 @@ export const layers: readonly Layer[] = [
     entries: ['main.ts'],
   },
   {
+    name: 'sim',
+    about: 'simulator, workloads, checkers',
+    imports: ['server', 'node', 'client', 'cluster', 'storage', 'wire', 'base'],
+    testsMay: ['commands'],
+    pure: false,
+    entries: [],
+  },
+  {
     name: 'server',
     about: 'sockets, files, signals, workers: the I/O shell',
     imports: ['commands', 'node', 'storage', 'wire', 'base'],
     testsMay: ['sim', 'client', 'cluster'],
     pure: false,
     entries: ['ports/executor-worker-entry.ts', 'engine-jobs.ts'],
-  },
-  {
-    name: 'sim',
-    about: 'simulator, workloads, checkers',
-    imports: ['node', 'client', 'cluster', 'storage', 'wire', 'base'],
-    testsMay: [],
-    pure: false,
-    entries: [],
   },
   {
     name: 'client',

@@ -88,6 +88,7 @@ export const PLANTED_BUGS = [
   'accusation-undeniable',
   'tombstone-purged-by-age',
   'hint-below-horizon-merged',
+  'ring-replies-not-counted',
 ] as const;
 
 export type PlantedBug = (typeof PLANTED_BUGS)[number];

@@ -13,6 +13,7 @@ import { CROSS_SLOT } from './shared-arc.ts';
 import { commandReply } from './outcome-reply.ts';
 import { readMany } from './read-many.ts';
 import { runOnValues } from './read-values.ts';
+import { isError } from './reply-parts.ts';
 import { send, sendAll } from './send.ts';
 import { joinReplies, type Part, partsOf } from './split.ts';
 
@@ -47,6 +48,7 @@ class ForwardedCall {
     for (const one of outcomes) {
       if (one.outcome === 'answered') tookUs = Math.max(tookUs, tookUsOf(one.reply));
       else if (one.outcome !== 'done') render.hasFailed = true;
+      else if (!isError(reply)) this.#call.node.probe.reached('reply reconstructed');
     }
     settle(render, tookUs, this);
   }

@@ -270,6 +270,7 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'accusation-undeniable': gossipRun,
   'tombstone-purged-by-age': resurrectionRun,
   'hint-below-horizon-merged': resurrectionRun,
+  'ring-replies-not-counted': clusterRun,
 };
 
 export interface Catch {

@@ -1,4 +1,7 @@
-/** The buckets of a simulated ring, and the names of their keys in verdicts. */
+/** The buckets of a simulated ring, the names of their keys in verdicts, and access to a node's own copy of a key. */
+import { asciiBytes } from '@torc/base/bytes';
+import type { TorcRecord } from '@torc/base/record/record';
+import type { TorcNode } from '@torc/node/node';
 
 export const LATEST_DB = 0;
 export const SIBLINGS_DB = 1;
@@ -17,4 +20,13 @@ export function nameOf({ db, key }: BucketKey): string {
 /** Whether a key of this name answers one value. */
 export function isLatest(name: string): boolean {
   return !name.startsWith(`${SIBLINGS_DB}/`);
+}
+
+/** Reads a node's own copy of a key, blocking for the disk if need be. */
+export function recordAt(node: TorcNode, { db, key }: BucketKey): TorcRecord | undefined {
+  return node.withLoaded(() => node.keyspace.record(db, asciiBytes(key), 0, key.length));
+}
+
+export function textOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 }

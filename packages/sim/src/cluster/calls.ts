@@ -3,7 +3,8 @@ import { groupBy } from '@torc/base/group-by';
 import type { Moment } from '../checkers/history.ts';
 import { nameOf } from './buckets.ts';
 import type { ClusterWorld } from './cluster-world.ts';
-import type { Answer, SimRequest } from './sim-server.ts';
+import type { Answer, SimRequest } from './requests.ts';
+import type { SimConnection } from './sim-connection.ts';
 import type { SimMember } from './sim-member.ts';
 
 export interface Intent extends SimRequest {
@@ -12,6 +13,8 @@ export interface Intent extends SimRequest {
   readonly use: 'register' | 'counter' | 'mixed';
   /** The answer that the context of a write came with. */
   readonly saw?: Answer | undefined;
+  /** Shared by the requests that were sent together on one connection. */
+  readonly pipeline?: string | undefined;
 }
 
 export interface Span {
@@ -44,11 +47,11 @@ export class CallLog {
     this.#world = world;
   }
 
-  async ask(at: SimMember, intent: Intent, timeoutMs?: number): Promise<Call> {
+  async ask(at: SimMember, intent: Intent, timeoutMs?: number, connection?: SimConnection): Promise<Call> {
     const invoked = this.now();
     const hadCopy = at.hasCopy(intent);
     const before = this.#world.placements.settledSinceMs(intent);
-    const answer = await at.ask(intent, timeoutMs);
+    const answer = await (connection ?? at).ask(intent, timeoutMs);
     const isAtReplica = hadCopy && at.hasCopy(intent);
     const placedMs = this.#world.placements.settledSinceMs(intent) === before ? before : undefined;
     const call = { ...intent, node: at.id, dc: at.dc, isAtReplica, placedMs, invoked, replied: this.now(), answer };
@@ -79,7 +82,7 @@ export class CallLog {
   contended(): readonly string[] {
     return [...this.byKey()].flatMap(([name, calls]) => {
       const writes = calls.filter(({ kind }) => kind !== 'read');
-      return writes.some((write, at) => at > 0 && !precedes(writes[at - 1] as Call, write)) ? [name] : [];
+      return writes.some((write, at) => at > 0 && !isOrdered(writes[at - 1] as Call, write)) ? [name] : [];
     });
   }
 }
@@ -89,13 +92,20 @@ export function precedes(first: Span, second: Span): boolean {
   return first.replied.sequence < second.invoked.sequence;
 }
 
-/** A leader answered it. */
-export function isStrong({ answer }: Call): boolean {
-  return answer.outcome === 'applied' && answer.isWeak !== true;
+/** For two calls on one key: a pipeline also orders them, since it sees its own writes. */
+export function isOrdered(first: Call, second: Call): boolean {
+  if (first.pipeline === undefined || first.pipeline !== second.pipeline) return precedes(first, second);
+  return first.invoked.sequence < second.invoked.sequence;
 }
 
-export function describeCall({ client, node, kind, value, level, saw, answer, invoked, replied }: Call): string {
-  const asked = [client, 'at', node, kind, value, saw && `over (${saw.values.join()})`, level];
+/** The client knows that a leader answered it. */
+export function isStrong({ answer }: Call): boolean {
+  return answer.outcome === 'applied' && answer.isWeak === false;
+}
+
+export function describeCall(call: Call): string {
+  const { client, node, kind, form, value, level, saw, answer, invoked, replied } = call;
+  const asked = [client, 'at', node, form, kind, value, saw && `over (${saw.values.join()})`, level];
   const answered = [answer.outcome, answer.isWeak && 'without a leader', answer.code, answer.values.join()];
   const time = `${invoked.atMs.toFixed(1)} to ${replied.atMs.toFixed(1)} ms`;
   return `[${[...asked, '->', ...answered].filter(Boolean).join(' ')}, ${time}]`;

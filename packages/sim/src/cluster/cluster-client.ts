@@ -1,5 +1,6 @@
-/** A client of a simulated ring: one request after the other, each at a node of its choice. */
+/** A client of a simulated ring. It sends one request or one pipeline at a time, each to a node of its choice. */
 import type { Level } from '@torc/base/level';
+import type { Probe } from '@torc/base/ports/probe';
 import type { SimRandom } from '../random.ts';
 import { LATEST_DB, nameOf, OTHER_DB, SIBLINGS_DB } from './buckets.ts';
 import { describeCall, isStrong, type Call, type CallLog, type Intent } from './calls.ts';
@@ -8,7 +9,8 @@ import type { FaultRunner } from './fault-runner.ts';
 import type { DiskSample } from './on-disks.ts';
 import { scanBucket, type Scan } from './scans.ts';
 import type { ClientPlan, ClusterPlan } from './plan.ts';
-import type { Answer } from './sim-server.ts';
+import type { Answer } from './requests.ts';
+import type { SimConnection } from './sim-connection.ts';
 import type { SimMember } from './sim-member.ts';
 
 const HURRIED_MS = 50;
@@ -20,6 +22,11 @@ const CALLS_PER_KEY = 40;
 /** The shares of requests after which a client scans, or samples the disks. */
 const SCANS = 0.003;
 const SAMPLES = 0.005;
+/** The share of sends that are pipelines, and the most requests in one. */
+const PIPELINES = 0.12;
+const MOST_PIPELINED = 6;
+/** The longest pause between WATCH and EXEC. */
+const MOST_THINK_MS = 40;
 
 /** With these levels half of the requests go to registers and counters. */
 const STRONG: ReadonlySet<Level> = new Set(['quorum', 'strict', 'all']);
@@ -31,6 +38,7 @@ export interface ClientWorld {
   readonly world: ClusterWorld;
   readonly log: CallLog;
   readonly faults: FaultRunner;
+  readonly probe: Probe;
   /** The clients add to these. */
   readonly scans: Scan[];
   readonly samples: DiskSample[];
@@ -41,8 +49,9 @@ export class ClusterClient {
   readonly #plan: ClientPlan;
   readonly #run: ClientWorld;
   readonly #random: SimRandom;
-  /** The last answer to a read, by key. */
+  /** The last answer with a context, by key. */
   readonly #read = new Map<string, Answer>();
+  readonly #connections = new Map<SimMember, SimConnection>();
 
   constructor(plan: ClientPlan, run: ClientWorld, random: SimRandom) {
     this.#plan = plan;
@@ -59,37 +68,67 @@ export class ClusterClient {
       const near = world.members.filter((member) => member.dc === dc);
       return this.#random.pick(near.length > 0 ? near : world.members);
     };
-    for (let done = 0; done < operations; done += 1) {
+    for (let done = 0, count = 1; done < operations; done += count) {
+      count = this.#random.chance(PIPELINES)
+        ? Math.min(2 + this.#random.below(MOST_PIPELINED - 1), operations - done)
+        : 1;
       const untilBurstMs = burst > 0 ? beganMs + Math.floor(done / burst) * everyMs - world.scheduler.nowMs() : 0;
-      await world.sleep(Math.max(0, untilBurstMs) + this.#random.fraction() * 2 * pauseMs);
+      await world.sleep(Math.max(0, untilBurstMs) + this.#random.fraction() * 2 * pauseMs * count);
       let at = anyMember();
       for (let looks = 0; at.member === undefined && looks < MOST_LOOKS; looks += 1) {
         await world.sleep(LOOK_MS);
         at = anyMember();
       }
       if (at.member === undefined) continue;
-      await (this.#random.chance(SAMPLES) ? this.#sample(at, `${name}.${done}`) : this.#ask(at, `${name}.${done}`));
-      const scan = this.#random.chance(SCANS) ? await scanBucket(world, this.#run.log, this.#random) : undefined;
+      if (count === 1 && this.#random.chance(SAMPLES)) await this.#sample(at, `${name}.${done}`);
+      else await this.#send(at, done, count);
+      const scan = this.#random.chance(SCANS * count)
+        ? await scanBucket(world, this.#run.log, this.#random)
+        : undefined;
       if (scan !== undefined) this.#run.scans.push(scan);
     }
   }
 
-  async #ask(at: SimMember, value: string): Promise<void> {
+  /** Sends `count` requests together, and waits for their answers. */
+  async #send(at: SimMember, first: number, count: number): Promise<void> {
     const random = this.#random;
     const { name, reads, writes, hurry } = this.#plan;
-    const isRead = random.chance(0.45);
-    const level = random.pick(isRead ? reads : writes);
-    const read = STRONG.has(level) && random.chance(0.5) ? this.#strongRead() : this.#mixedRead();
-    const intent = { ...(isRead ? read : this.#write(read, value, at)), client: name, level };
-    const isHurried = random.chance(hurry);
-    const call = await this.#run.log.ask(at, intent, isHurried ? HURRIED_MS : undefined);
-    if (call.answer.outcome === 'applied') {
-      if (isRead) this.#read.set(nameOf(call), call.answer);
-    } else if (!isHurried && this.#wasOwed(at, call)) {
+    const writeLevel = random.pick(writes);
+    // TORC.LEVEL waits for the commands before it, so a pipeline keeps one level if it can.
+    const readLevel = count > 1 && reads.includes(writeLevel) ? writeLevel : random.pick(reads);
+    const pipeline = count > 1 ? `${name}.${first}` : undefined;
+    const intents = Array.from({ length: count }, (_, n): Intent => {
+      const isRead = random.chance(0.45);
+      const level = isRead ? readLevel : writeLevel;
+      const read = STRONG.has(level) && random.chance(0.5) ? this.#strongRead() : this.#mixedRead();
+      return { ...(isRead ? read : this.#write(read, `${name}.${first + n}`, at)), client: name, level, pipeline };
+    });
+    const timeoutMs = random.chance(hurry) ? HURRIED_MS : undefined;
+    if (this.#connections.get(at)?.isOpen !== true) this.#connections.set(at, at.connect());
+    const [only] = intents as [Intent];
+    if (count === 1 && only.kind === 'compare-and-set') return this.#watchAndSet(at, only, timeoutMs);
+    if (count > 1) this.#run.probe.reached('clients: pipeline');
+    await Promise.all(intents.map((intent) => this.#ask(at, intent, timeoutMs)));
+  }
+
+  /** Replaces the value that a read after WATCH returns, unless another client writes first. */
+  async #watchAndSet(at: SimMember, write: Intent, timeoutMs: number | undefined): Promise<void> {
+    const read = await this.#ask(at, { ...write, kind: 'read', form: 'watch', value: undefined }, timeoutMs);
+    if (read.outcome !== 'applied') return;
+    await this.#run.world.sleep(this.#random.fraction() * MOST_THINK_MS);
+    await this.#ask(at, { ...write, form: 'multi', expected: read.values[0] }, timeoutMs);
+  }
+
+  async #ask(at: SimMember, intent: Intent, timeoutMs: number | undefined): Promise<Answer> {
+    const call = await this.#run.log.ask(at, intent, timeoutMs, this.#connections.get(at));
+    const { answer } = call;
+    if (answer.context !== undefined) this.#read.set(nameOf(call), answer);
+    if (answer.outcome !== 'applied' && timeoutMs === undefined && this.#wasOwed(at, call)) {
       this.#run.violations.push(
         `key ${nameOf(call)}: ${describeCall(call)} failed, although enough nodes were in reach`,
       );
     }
+    return answer;
   }
 
   /** Availability: a majority serves every command, and any node serves plain commands at `one` and `quorum`. */
@@ -97,7 +136,7 @@ export class ClusterClient {
     const { level, kind, db, isPlain, answer } = call;
     if (this.#run.plan.shape.isCruel === true) return false;
     const reached = this.#run.faults.reachable(at, call.invoked.atMs);
-    if (reached === undefined || ![undefined, 'unavailable', 'timed-out'].includes(answer.code)) return false;
+    if (reached === undefined || ![undefined, 'UNKNOWN', 'UNAVAILABLE', 'TIMEOUT'].includes(answer.code)) return false;
     const replicas = this.#run.world.replicasOf(call);
     const { length } = replicas.filter((replica) => reached.includes(replica));
     // After a step of a move the followers join anew, and levels beyond a majority are refused until they have.
@@ -114,8 +153,8 @@ export class ClusterClient {
   async #sample(at: SimMember, value: string): Promise<void> {
     const { log, samples, world } = this.#run;
     const level = this.#random.pick(this.#plan.writes);
-    const key = { db: LATEST_DB, key: `sample-${value}`, use: 'mixed', isPlain: true } as const;
-    const write = await log.ask(at, { ...key, client: this.#plan.name, kind: 'write', value, level });
+    const key = { db: LATEST_DB, key: `sample-${value}`, use: 'mixed', isPlain: false } as const;
+    const write = await log.ask(at, { ...key, client: this.#plan.name, kind: 'swap', value, level });
     const replicas = world.replicasOf(write);
     if (
       !isStrong(write) ||
@@ -132,26 +171,33 @@ export class ClusterClient {
     const key = `{${sort}-${n}}`;
     const db = n % 3 === 2 ? this.#otherDb() : LATEST_DB;
     const twin = sort === 'pair' ? `${key}twin` : undefined;
-    return { kind: 'read', db, key, twin, use: sort === 'counter' ? sort : 'register', isPlain: false };
+    const form = this.#random.chance(0.25) ? 'multi' : undefined;
+    return { kind: 'read', db, key, twin, form, use: sort === 'counter' ? sort : 'register', isPlain: false };
   }
 
   #mixedRead(): Drawn {
     const { plan, log } = this.#run;
     const n = Math.floor(log.calls.length / CALLS_PER_KEY) + this.#random.below(Math.ceil(plan.workload.keys / 3));
     const db = this.#random.chance(0.5) ? SIBLINGS_DB : n % 3 === 2 ? this.#otherDb() : LATEST_DB;
-    return { kind: 'read', db, key: `mixed-${n}`, use: 'mixed', isPlain: true };
+    const form = this.#random.chance(0.6) ? 'torc' : undefined;
+    return { kind: 'read', db, key: `mixed-${n}`, form, use: 'mixed', isPlain: true };
   }
 
   #write(read: Drawn, fresh: string, at: SimMember): Drawn {
     const random = this.#random;
     const saw = this.#read.get(nameOf(read));
-    const write: Drawn = { ...read, kind: 'write', value: random.chance(0.15) ? undefined : fresh };
+    // A DEL removes all siblings, so frequent ones would hide lost writes.
+    const isDelete = random.chance(read.db === SIBLINGS_DB ? 0.05 : 0.15);
+    const write: Drawn = { ...read, kind: 'write', value: isDelete ? undefined : fresh };
     if (read.use === 'counter') return { ...read, kind: 'increment' };
-    if (read.use === 'mixed')
-      return read.db === SIBLINGS_DB || random.chance(0.2) ? { ...write, saw, context: saw?.context ?? [] } : write;
+    if (read.use === 'mixed') {
+      const hasContext = !isDelete && (read.db === SIBLINGS_DB || random.chance(0.2));
+      return hasContext ? { ...write, saw, context: saw?.context ?? [] } : write;
+    }
     if (read.key.includes('expiring') && random.chance(0.3))
       return { ...write, value: fresh, expiresAtMs: at.clock.wallMs() + random.below(1000) };
-    if (random.chance(0.3)) return { ...read, kind: 'compare-and-set', expected: saw?.values[0], value: fresh };
+    // In a pipeline this sets the key if it is absent. Alone it uses WATCH.
+    if (random.chance(0.3)) return { ...read, kind: 'compare-and-set', form: undefined, value: fresh };
     return random.chance(0.4) ? { ...write, kind: 'swap' } : write;
   }
 

@@ -126,7 +126,7 @@ export class ClusterRun {
     this.#faults.begin(plan.faults);
     this.beganMs = world.scheduler.nowMs();
     const found = { scans: this.#scans, samples: this.#samples, violations: this.#violations };
-    const shared = { plan, world, log: this.log, faults: this.#faults, ...found };
+    const shared = { plan, world, log: this.log, faults: this.#faults, probe: this.#probe, ...found };
     const clients = plan.workload.clients.map(
       (client) => new ClusterClient(client, shared, this.#random.fork(`client ${client.name}`)),
     );

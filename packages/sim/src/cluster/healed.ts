@@ -3,10 +3,9 @@ import { DamageError } from '@torc/base/errors';
 import { openChanges } from '@torc/cluster/moves/open-changes';
 import { memberOf } from '@torc/cluster/topology/topology';
 import type { Member } from '@torc/node/member';
-import { nameOf, type BucketKey } from './buckets.ts';
+import { nameOf, recordAt, textOf, type BucketKey } from './buckets.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { SimMember } from './sim-member.ts';
-import { recordAt, textOf } from './sim-runner.ts';
 
 /** Lists how the ring still differs from that state. */
 export function unhealed(world: ClusterWorld, keys: readonly BucketKey[]): readonly string[] {

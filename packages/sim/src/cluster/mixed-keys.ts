@@ -10,22 +10,24 @@
  * A read without a leader may return a version that is never committed. If its command runs again at the next leader,
  * the value exists as two versions. Such a read may return both, and its context may supersede the wrong one. The next
  * leader may also refuse the command for want of room.
+ *
+ * The replies to GET, SET and DEL do not say whether a leader served them. Only what both cases promise is checked.
  */
 import { SIBLINGS_DB } from './buckets.ts';
-import { describeCall, isStrong, LAST_READER, precedes, type Call } from './calls.ts';
+import { describeCall, isOrdered, isStrong, LAST_READER, type Call } from './calls.ts';
 
 /** `lostAtMs`: when a disk last lost data. Earlier hints may have been on it. */
 export function judgeMixed(calls: readonly Call[], lostAtMs: number): readonly string[] {
   const reads = calls.filter(({ kind, answer }) => kind === 'read' && answer.outcome === 'applied');
   const writes = calls.filter(({ kind, answer }) => kind !== 'read' && answer.outcome !== 'rejected');
-  const refused = calls.filter(({ kind, answer }) => kind !== 'read' && answer.code === 'disk-full');
+  const refused = calls.filter(({ kind, answer }) => kind !== 'read' && answer.code === 'DISKFULL');
   const kept = writes.filter((write) => isStrong(write) || write.invoked.atMs > lostAtMs);
   const strongReads = reads.filter(isStrong);
   return reads.flatMap((read) => {
     const { values } = read.answer;
-    const begun = writes.filter((write) => !precedes(read, write));
+    const begun = writes.filter((write) => !isOrdered(read, write));
     const shown = begun.filter((write) => shows(read, write.value));
-    const undone = isStrong(read) ? [] : refused.filter((write) => !precedes(read, write) && shows(read, write.value));
+    const undone = isStrong(read) ? [] : refused.filter((write) => !isOrdered(read, write) && shows(read, write.value));
     if (undone.length > 0) return [];
     if (shown.length < (isStrong(read) ? values.length : new Set(values).size))
       return [`${describeCall(read)} returns a value twice, or one that nobody wrote`];
@@ -45,10 +47,11 @@ function saw(write: Call, { value }: Call): boolean {
 
 /** A committed write binds reads at a leader. A hint binds reads at the node that took it. After healing, all writes bind. */
 function isBound(read: Call, write: Call): boolean {
-  if (write.answer.outcome !== 'applied' || !precedes(write, read)) return false;
+  if (write.answer.outcome !== 'applied' || !isOrdered(write, read)) return false;
   if (sharesReplica(read, write)) return true;
   if (isStrong(write)) return isStrong(read);
-  return read.client === LAST_READER || (read.node === write.node && (read.isAtReplica || isStrong(read)));
+  if (read.client === LAST_READER) return true;
+  return read.node === write.node && (isStrong(read) || (read.isAtReplica && write.answer.isWeak === true));
 }
 
 /**
@@ -65,21 +68,25 @@ function reflects(read: Call, shown: readonly Call[], write: Call, begun: readon
   const isCommitted = isStrong(read) && write.saw?.isWeak !== true;
   if (shown.some((other) => saw(write, other) && (isCommitted || other.answer.isWeak === true))) return false;
   if (shown.includes(write)) return true;
-  // Every write to a `siblings` bucket has a context, so only a writer who saw a value can remove it.
-  if (write.db === SIBLINGS_DB) return write.value === undefined || begun.some((other) => saw(other, write));
+  if (write.db === SIBLINGS_DB) {
+    // A value goes only with a write whose client saw it, or with a DEL, which removes all values that its node has.
+    if (write.value === undefined)
+      return !shown.some((other) => [other, write, read].every(isStrong) && isOlder(other, write));
+    return begun.some((other) => saw(other, write) || (other.value === undefined && !isOlder(other, write)));
+  }
   const winners = shown.length > 0 ? shown : begun.filter(({ value }) => value === undefined);
   return winners.some((winner) => !isOlder(winner, write));
 }
 
 /** Clocks differ, so real time orders two writes only if both went through a leader or both through the same node. */
 function isOlder(first: Call, second: Call): boolean {
-  if (first.answer.outcome !== 'applied' || !precedes(first, second)) return false;
+  if (first.answer.outcome !== 'applied' || !isOrdered(first, second)) return false;
   return (isStrong(first) && isStrong(second)) || first.node === second.node;
 }
 
 function cameBack(value: string, read: Call, reads: readonly Call[]): readonly string[] {
   const first = reads.find((other) => shows(other, value)) ?? read;
-  const gone = reads.find((other) => precedes(first, other) && precedes(other, read) && !shows(other, value));
+  const gone = reads.find((other) => isOrdered(first, other) && isOrdered(other, read) && !shows(other, value));
   return gone === undefined
     ? []
     : [`${describeCall(read)} returns ${value} again, which was gone in ${describeCall(gone)}`];

@@ -13,9 +13,8 @@ import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { drawEngineOptions, enginePorts } from '../runs/engine-setting.ts';
 import { Scheduler } from '../scheduler.ts';
-import { nameOf } from './buckets.ts';
+import { nameOf, recordAt } from './buckets.ts';
 import type { Intent } from './calls.ts';
-import { recordAt } from './sim-runner.ts';
 
 export interface DiskSample {
   /** The only write of its key. */

@@ -1,9 +1,10 @@
 /** A scan of a whole bucket while other clients write, with each page asked of another node, and its checker. */
+import type { Reply } from '@torc/wire/resp/reply';
 import type { SimRandom } from '../random.ts';
 import { LATEST_DB } from './buckets.ts';
 import { isStrong, precedes, type Call, type CallLog, type Span } from './calls.ts';
 import type { ClusterWorld } from './cluster-world.ts';
-import { textOf } from './sim-runner.ts';
+import { textsOf, type Answer } from './requests.ts';
 
 const MOST_FAILURES = 3;
 
@@ -11,18 +12,26 @@ const MOST_FAILURES = 3;
 export async function scanBucket(world: ClusterWorld, log: CallLog, random: SimRandom): Promise<Scan | undefined> {
   const invoked = log.now();
   const keys = new Set<string>();
-  const asked = { bucket: LATEST_DB, count: random.pick([3, 10, 100]), level: 'strict' } as const;
-  for (let cursor = 0, failures = 0; failures < MOST_FAILURES; ) {
+  const count = random.pick(['3', '10', '100']);
+  for (let cursor = '0', failures = 0; failures < MOST_FAILURES; ) {
     const at = random.pick(world.members);
-    const from = { ...asked, cursor };
-    const page = at.member && (await at.serve((deadlineMs) => at.running.scans.page({ ...from, deadlineMs })));
-    if (page?.outcome === 'scanned') {
-      for (const key of page.keys) keys.add(textOf(key));
-      cursor = page.cursor;
-      if (cursor === 0) return { keys, invoked, replied: log.now() };
+    const connection = at.member && at.connect();
+    const step = { args: ['SCAN', cursor, 'COUNT', count], parse: parsePage };
+    const [page] = (await connection?.send({ db: LATEST_DB, level: 'strict' }, [step])) ?? [];
+    connection?.close();
+    if (page?.outcome === 'applied') {
+      for (const key of page.values.slice(1)) keys.add(key);
+      cursor = page.values[0] as string;
+      if (cursor === '0') return { keys, invoked, replied: log.now() };
     } else failures += 1;
   }
   return undefined;
+}
+
+/** The values of the answer are the next cursor, then the keys. */
+function parsePage(reply: Reply): Answer | undefined {
+  const values = Array.isArray(reply) ? textsOf(reply.flat()) : undefined;
+  return values && { outcome: 'applied', values };
 }
 
 export interface Scan extends Span {

@@ -2,7 +2,9 @@
  * One member of a simulated cluster through its lives: a disk that outlives them, a clock that lies, a place in the network.
  */
 import { assert } from '@torc/base/assert';
+import { asciiBytes } from '@torc/base/bytes';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
+import { positionOf } from '@torc/base/position';
 import type { NodeListener } from '@torc/node/node-parts';
 import type { NodeOptions } from '@torc/node/options';
 import { compose } from '@torc/node/compose';
@@ -18,13 +20,12 @@ import type { SimRandom } from '../random.ts';
 import { enginePorts } from '../runs/engine-setting.ts';
 import type { Scheduler } from '../scheduler.ts';
 import type { TimerSlack } from '../timer-slack.ts';
-import { SimServer, type Answer, type SimRequest } from './sim-server.ts';
-import { SimRunner } from './sim-runner.ts';
+import type { BucketKey } from './buckets.ts';
+import { MemberServer, TIMEOUT_MS } from './member-server.ts';
+import type { Answer, SimRequest } from './requests.ts';
+import { PATIENCE_MS, SimConnection } from './sim-connection.ts';
 
 const WALL_START_MS = 1_800_000_000_000;
-const TIMEOUT_MS = 2500;
-/** A client gives up so long after the deadline that it gave the node. */
-const PATIENCE_MS = 500;
 /** Short, so that the hints of a member that leaves decide when it may go. */
 const DRAIN_MS = 50;
 
@@ -69,7 +70,7 @@ export class SimMember {
   #clock: SimClock;
   #disk: SimDisk;
   #member: Member | undefined;
-  #server: SimServer | undefined;
+  #server: MemberServer | undefined;
   #lives = 0;
   #isStarting = false;
   #isRotten = false;
@@ -110,15 +111,24 @@ export class SimMember {
     return this.#clock;
   }
 
-  hasCopy(request: SimRequest): boolean {
-    return this.#member?.leaders.hasCopy((this.#server as SimServer).partitionOf(request)) === true;
+  hasCopy({ db, key }: BucketKey): boolean {
+    const member = this.#member;
+    return (
+      member?.leaders.hasCopy(member.router.partitionAt(db, positionOf(asciiBytes(key), 0, key.length)) as number) ===
+      true
+    );
   }
 
-  /** A client's request. */
-  async ask(request: SimRequest, timeoutMs: number = TIMEOUT_MS): Promise<Answer> {
-    const server = this.#server as SimServer;
-    const answer = await this.serve((deadlineMs) => server.ask(request, deadlineMs), timeoutMs);
-    return answer ?? { outcome: 'silent', values: [] };
+  connect(): SimConnection {
+    const { probe, slack } = this.#options;
+    const accuse = (what: string): void => this.#options.accuse(`at ${this.id}, ${what}`);
+    return new SimConnection({ server: this.#member && this.#server, clock: this.#clock, slack, probe, accuse });
+  }
+
+  /** Sends one request on a connection of its own. */
+  ask(request: SimRequest, timeoutMs?: number): Promise<Answer> {
+    const connection = this.connect();
+    return connection.ask(request, timeoutMs).finally(() => connection.close());
   }
 
   /** Runs `work` as an event of this node, so not while the node is paused. Undefined: no answer came in time. */
@@ -157,12 +167,13 @@ export class SimMember {
     };
     this.#options.note(() => `${this.id} starts, life ${life}`);
     try {
-      let server: SimServer | undefined;
+      let server: MemberServer | undefined;
       const events: NodeListener = {
-        durable: (batch) => server?.onCommitted(batch),
-        abandoned: (above) => server?.onAbandoned(above),
-        refused: () => {},
+        durable: (batch) => server?.resp.durable(batch),
+        abandoned: (above) => server?.resp.abandoned(above),
+        refused: (batch) => server?.resp.refused(batch),
         stopped: (error) => {
+          server?.resp.stopped();
           this.#options.note(() => `${this.id} stops: ${error.message}`);
           // A process whose log has stopped ends itself.
           clock.onTurnEnd(() => disk.crash('its log stopped'));
@@ -187,9 +198,8 @@ export class SimMember {
       assert(member !== undefined, 'a node with a membership is a member');
       this.#options.adopted(member.ring.topology);
       member.ring.onChange((newer) => this.#options.adopted(newer));
-      const runner = new SimRunner(member.node);
-      server = new SimServer(member.router, runner, ports.clock);
-      member.begin(runner);
+      server = new MemberServer(member, clock, random.fork(`server ${life}`));
+      member.begin(server.resp.runner);
       if (life === this.#lives && disk.crashed === undefined) [this.#member, this.#server] = [member, server];
     } catch (error) {
       this.#explain(error);
@@ -226,6 +236,8 @@ export class SimMember {
     if (member === undefined) return;
     this.#options.note(() => `${this.id} is asked to stop`);
     this.#member = undefined;
+    // A real node first waits a while for the commands under way. This is the harder case, in which they outlast that.
+    this.#server?.resp.finish();
     await disk.alive(member.node.close()).catch((error: unknown) => {
       if (!(error instanceof Crash || error instanceof DiskError || error instanceof Refusal)) throw error;
     });
@@ -291,6 +303,7 @@ export class SimMember {
     if (this.#losesPower) this.#options.network.powerOff(this.host);
     else this.#options.network.kill(this.id);
     if (life !== this.#lives) return;
+    this.#server?.resp.stopped();
     this.#member = undefined;
     this.#isStarting = false;
   }

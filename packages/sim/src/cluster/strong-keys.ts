@@ -1,8 +1,8 @@
 /** Checkers for keys that are used at strong levels only: registers are linearizable, and counters are exact. */
 import type { Operation, Reply, Request } from '../checkers/history.ts';
 import { checkRegister, type RegisterVerdict } from '../checkers/linearizability.ts';
-import { describeCall, precedes, type Call } from './calls.ts';
-import { CONDITION_FAILED } from './sim-runner.ts';
+import { describeCall, isOrdered, type Call } from './calls.ts';
+import { CONDITION_FAILED } from './requests.ts';
 
 export type RegisterCounts = Record<RegisterVerdict['verdict'], number>;
 
@@ -26,10 +26,10 @@ export function judgeCounter(calls: readonly Call[]): readonly string[] {
   const countOf = ({ answer }: Call): number => Number(answer.values[0] ?? 0);
   return applied.flatMap((call) => {
     const step = call.kind === 'increment' ? 1 : 0;
-    const most = increments.filter((other) => !precedes(call, other)).length;
+    const most = increments.filter((other) => !isOrdered(call, other)).length;
     if (countOf(call) > most) return [`${describeCall(call)} counts more than the ${most} increments so far`];
     const missed = applied.find((other) =>
-      precedes(other, call)
+      isOrdered(other, call)
         ? countOf(call) < countOf(other) + step
         : other !== call && step === 1 && other.kind === 'increment' && countOf(other) === countOf(call),
     );

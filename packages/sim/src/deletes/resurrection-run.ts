@@ -9,14 +9,13 @@
 import type { Level } from '@torc/base/level';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { VersionVector } from '@torc/base/record/version-vector';
-import { LATEST_DB, SIBLINGS_DB } from '../cluster/buckets.ts';
+import { LATEST_DB, recordAt, SIBLINGS_DB, textOf } from '../cluster/buckets.ts';
 import { ClusterWorld } from '../cluster/cluster-world.ts';
 import { compactAll } from '../cluster/compact-all.ts';
 import { unhealed } from '../cluster/healed.ts';
 import { planTopology } from '../cluster/plan-topology.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { recordAt, textOf } from '../cluster/sim-runner.ts';
-import type { Answer, SimRequest } from '../cluster/sim-server.ts';
+import type { Answer, SimRequest } from '../cluster/requests.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 
@@ -127,20 +126,26 @@ export class ResurrectionRun {
   /** Answers the context of a client that has read the value. */
   async #writeDoomed(level: Level): Promise<VersionVector> {
     await this.#ask(this.#away, { kind: 'write', value: DOOMED, context: [], level });
-    return (await this.#ask(this.#away, { kind: 'read', level })).context ?? [];
+    return (await this.#ask(this.#away, { kind: 'read', form: 'torc', level })).context ?? [];
   }
 
   async #deleteAndWait(context: VersionVector): Promise<void> {
     await this.#world.pass(1500);
-    await this.#ask(this.#other, { kind: 'write', context, level: 'strict' });
+    await this.#delete(KEY, context);
     // Tombstones of the same slot lie beside it in a table, and make that worth compacting.
     for (let n = 0; n < NEIGHBOURS; n += 1) {
-      await this.#ask(this.#other, { kind: 'write', key: `{${KEY}}${n}`, context: [], level: 'strict' });
+      await this.#delete(`{${KEY}}${n}`, []);
       // An engine waits for several runs before its first sweep.
       if (n % 5 === 0) await compactAll(this.#world);
     }
     await this.#world.pass(LONG_MS);
     await compactAll(this.#world);
+  }
+
+  /** DEL takes no context and ignores an absent key, so a write with the context comes first. */
+  async #delete(key: string, context: VersionVector): Promise<void> {
+    await this.#ask(this.#other, { kind: 'write', key, value: 'superseding', context, level: 'strict' });
+    await this.#ask(this.#other, { kind: 'write', key, level: 'strict' });
   }
 
   async #judge(): Promise<void> {

@@ -9,7 +9,7 @@ import { ringStatus } from '@torc/node/admin/ring-status';
 import { RecordPutter } from '@torc/node/store/record-putter';
 import { EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { runReturningFollower } from '../../src/bugs/returning-follower.ts';
-import { recordAt } from '../../src/cluster/sim-runner.ts';
+import { recordAt } from '../../src/cluster/buckets.ts';
 import { LATEST, type Story } from '../cluster/story.ts';
 import { assertHeld, damage, isCaughtUp, rangeOfKey, startRing, underLoad } from '../recovery/ring.ts';
 

@@ -49,8 +49,8 @@ test('a write through the leader is at so many replicas when it is answered, thr
       assert.ok(story.replicas(key).filter((id) => story.held(id, key).length > 0).length >= count, key);
     }
   }
-  assert.equal((await story.write('b1', 'never', 'v', 10)).code, 'level-impossible');
-  assert.equal((await story.read('b1', 'never', 10)).code, 'level-impossible');
+  assert.equal((await story.write('b1', 'never', 'v', 10)).code, 'LEVEL');
+  assert.equal((await story.read('b1', 'never', 10)).code, 'LEVEL');
 });
 
 test('one data centre cut off: each_quorum writes stop, local_quorum goes on on both sides, and nothing is lost', async () => {
@@ -64,7 +64,7 @@ test('one data centre cut off: each_quorum writes stop, local_quorum goes on on 
     const refused = await story.write('a1', key, 'never', 'each_quorum');
     // Now and then a packet between data centres takes longer than anybody waits: then nobody can say.
     if (refused.outcome === 'unknown') silent += 1;
-    else assert.equal(refused.code, 'unavailable', 'nothing was written, and it says so');
+    else assert.equal(refused.code, 'UNAVAILABLE', 'nothing was written, and it says so');
     // What each_quorum wrote, a majority of any one data centre shows.
     for (const at of ['a2', 'b3', 'c1']) {
       assert.deepEqual(valuesOf(await story.read(at, key, 'local_quorum')), ['before']);
@@ -78,7 +78,7 @@ test('one data centre cut off: each_quorum writes stop, local_quorum goes on on 
     // Five of nine are on the larger side.
     const quorum = await story.read('a1', key, 'strict');
     assert.equal(quorum.outcome, 'applied');
-    assert.equal((await story.read('c1', key, 'strict')).code, 'unavailable');
+    assert.equal((await story.read('c1', key, 'strict')).code, 'UNAVAILABLE');
   }
   cut.heal();
   await world.pass(5000);
@@ -119,8 +119,8 @@ test('a local level where the partition has no replica is impossible, and no oth
   const members = [...nodesOf('a', 3), ...nodesOf('b', 1)];
   const story = await Story.start({ seed: 'none here', members, copies: 3, copiesByDc: [{ dc: 'a', copies: 3 }] });
   for (const level of ['local_one', 'local_quorum'] as const) {
-    assert.equal((await story.write('b1', 'key', 'v', level)).code, 'level-impossible');
-    assert.equal((await story.read('b1', 'key', level)).code, 'level-impossible');
+    assert.equal((await story.write('b1', 'key', 'v', level)).code, 'LEVEL');
+    assert.equal((await story.read('b1', 'key', level)).code, 'LEVEL');
   }
   const wrote = await story.write('b1', 'key', 'v', 'quorum');
   assert.ok(wrote.outcome === 'applied');
@@ -133,7 +133,7 @@ test('a node that has just started does not leave a local level to a leader else
   const at = story.replicas('key').at(-1) as string;
   story.sim(at).crash('process');
   await story.world.settle(story.sim(at).start());
-  const { outcome, isWeak } = await story.write(at, 'key', 'v', 'local_quorum');
+  const { outcome, isWeak } = await story.write(at, 'key', 'v', 'local_quorum', { form: 'torc' });
   assert.deepEqual([outcome, isWeak], ['applied', true]);
   assert.deepEqual(valuesOf(await story.read(at, 'key', 'local_quorum')), ['v']);
 });

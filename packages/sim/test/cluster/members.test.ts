@@ -131,7 +131,7 @@ test('a member that leaves is not removed before it has handed over its hints', 
   const story = await ringOf(4);
   const { id } = await apply(story, 'a1', { kind: 'remove', node: 'a4' });
   const cut = story.cutOff('a4');
-  assert.equal((await story.write('a4', 'late', 'kept', 'one')).isWeak, true);
+  assert.equal((await story.write('a4', 'late', 'kept', 'one', { form: 'torc' })).isWeak, true);
   await story.world.pass(10_000);
   assert.match(listAt(story, 'a1')[id - 1]?.waitsFor ?? '', /a4 to answer and hand over its hints/);
   cut.heal();

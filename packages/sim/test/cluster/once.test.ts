@@ -2,11 +2,14 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { RequestLog } from '@torc/cluster/replication/request-log';
+import { Transaction } from '@torc/commands/transaction';
 import { HintMaker } from '@torc/node/hints/hint-maker';
 import { RunningCommand } from '@torc/node/store/running-command';
 import { Routes } from '@torc/node/routing/routes';
 import { CallLog, type Call, type Intent } from '../../src/cluster/calls.ts';
 import { judgeMixed } from '../../src/cluster/mixed-keys.ts';
+import { ABORTED } from '../../src/cluster/requests.ts';
+import type { SimConnection } from '../../src/cluster/sim-connection.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { judgeCounter, judgeRegister } from '../../src/cluster/strong-keys.ts';
 import { LATEST, nodesOf, SIBLINGS, Story, valuesOf } from './story.ts';
@@ -17,7 +20,8 @@ interface Stage {
   readonly story: Story;
   readonly leader: string;
   readonly follower: string;
-  readonly ask: (id: string, more?: Partial<Intent>) => Promise<Call>;
+  readonly log: CallLog;
+  readonly ask: (id: string, more?: Partial<Intent>, connection?: SimConnection) => Promise<Call>;
   /** Sends a write through the follower, and returns when the leader has run it, before its answer. */
   readonly forward: (more: Partial<Intent>) => Promise<{ readonly call: Promise<Call> }>;
 }
@@ -30,13 +34,14 @@ async function play(script: (stage: Stage) => Promise<void>): Promise<readonly C
   await world.pass(1000);
   const leader = story.leader('k') as string;
   const follower = story.replicas('k').find((id) => id !== leader) as string;
-  const ask: Stage['ask'] = (id, more) => world.settle(log.ask(story.sim(id), { ...READ, ...more }));
+  const ask: Stage['ask'] = (id, more, connection) =>
+    world.settle(log.ask(story.sim(id), { ...READ, ...more }, undefined, connection));
   const forward: Stage['forward'] = async (more) => {
     const call = log.ask(story.sim(follower), { ...READ, ...more });
     assert.ok(await world.scheduler.runUntil(() => story.held(leader, 'k').length > 0, 1000));
     return { call };
   };
-  await script({ story, leader, follower, ask, forward });
+  await script({ story, leader, follower, log, ask, forward });
   await world.pass(3000);
   assert.equal((await ask(story.leader('k') as string)).answer.outcome, 'applied');
   return log.calls;
@@ -64,7 +69,7 @@ test('an increment or a swap whose answer was lost is sent again, and runs once'
 
 test('a write that was both forwarded and kept as a hint takes effect once', async (t) => {
   const script = async ({ story, leader, follower, ask, forward }: Stage): Promise<void> => {
-    const { call } = await forward({ kind: 'write', value: 'first', level: 'quorum', isPlain: true });
+    const { call } = await forward({ kind: 'write', value: 'first', level: 'quorum', isPlain: true, form: 'torc' });
     const cut = story.cutOff(follower);
     await ask(leader);
     await ask(leader, { kind: 'write', value: 'second' });
@@ -179,3 +184,42 @@ for (const aheadMs of [30_000, 7_200_000]) {
     assert.deepEqual([valuesOf(await story.read(asked.id, 'k', 'strict')), outcome], [['1'], 'unknown']);
   });
 }
+
+test('a SET whose reply was lost with its leader is answered OK', async () => {
+  await play(async ({ story, leader, follower, forward }) => {
+    const { call } = await forward({ kind: 'write', value: 'v' });
+    const other = story.replicas('k').find((id) => id !== leader && id !== follower) as string;
+    story.world.network.cut([story.sim(leader).host], [story.sim(follower).host], 'stall');
+    await story.until(() => story.held(other, 'k').length > 0);
+    await story.world.pass(50);
+    story.sim(leader).crash('process');
+    assert.equal((await story.world.settle(call)).answer.outcome, 'applied');
+    assert.equal(story.probe.counts.get('reply reconstructed'), 1);
+  });
+});
+
+test('EXEC does nothing after another client has written a watched key', async (t) => {
+  const script = async ({ follower, leader, ask, story }: Stage): Promise<void> => {
+    const connection = story.sim(follower).connect();
+    await ask(follower, { form: 'watch' }, connection);
+    await ask(leader, { kind: 'write', value: 'other' });
+    await ask(follower, { kind: 'compare-and-set', form: 'multi', value: 'mine' }, connection);
+  };
+  const calls = await play(script);
+  assert.deepEqual([calls[2]?.answer.code, judgeRegister(calls).verdict], [ABORTED, 'legal']);
+  t.mock.method(Transaction.prototype, 'watch', () => true);
+  assert.equal(judgeRegister(await play(script)).verdict, 'illegal');
+});
+
+test('the checkers order the commands of a pipeline on one key', async () => {
+  const calls = await play(async ({ story, follower, log }) => {
+    const connection = story.sim(follower).connect();
+    const send = (more: Partial<Intent>): Promise<Call> =>
+      log.ask(story.sim(follower), { ...READ, pipeline: 'p', ...more }, undefined, connection);
+    await story.world.settle(Promise.all([send({ kind: 'increment' }), send({})]));
+  });
+  assert.deepEqual(judgeCounter(calls), []);
+  const stale = calls.map((call, at) => (at === 1 ? { ...call, answer: { ...call.answer, values: [] } } : call));
+  assert.match(judgeCounter(stale).join(), /does not count/);
+  assert.deepEqual(judgeCounter(stale.map((call) => ({ ...call, pipeline: undefined }))), []);
+});

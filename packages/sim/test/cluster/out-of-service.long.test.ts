@@ -103,7 +103,7 @@ async function fenceHalf(): Promise<Story> {
   behind.heal();
   await story.world.pass(10_000);
   const { dcs } = apisAt(story, 'b1');
-  assert.equal((await story.write('b1', 'other', 'v', 'strict')).code, 'unavailable');
+  assert.equal((await story.write('b1', 'other', 'v', 'strict')).code, 'UNAVAILABLE');
   assert.equal((await story.write('b1', 'local', 'v', 'local_quorum')).outcome, 'applied');
   const plan = await granted(story, dcs.plan({ action: 'fence', dc: 'a' }));
   assert.deepEqual([plan.fenced, plan.atRisk, plan.replacesVoters], [4, 0, true]);
@@ -169,7 +169,7 @@ for (const [name, copies] of [
     await granted(story, apisAt(story, 'b1').dcs.apply({ action: 'fence', dc: 'a' }));
     await done(story, 'b1');
     await writeAll(story, 'b1', 'b');
-    assert.equal((await story.read('a1', KEYS[0] as string, 'strict')).code, 'unavailable');
+    assert.equal((await story.read('a1', KEYS[0] as string, 'strict')).code, 'UNAVAILABLE');
     isOver = true;
     const [strict, local, ...others] = await story.world.settle(Promise.all(writers));
     const afterCut = (keys = new Map<string, number>()): number => [...keys.values()].filter((ms) => ms > cutMs).length;
@@ -206,7 +206,7 @@ test('a fence is refused while the data centre answers, and of a majority until 
 test('after the fence of one data centre of three, each_quorum means the two that are left', async () => {
   const story = await startDcs('fence third', { a: 2, b: 2, c: 2 });
   await lose(story, 'c1', 'c2');
-  assert.equal((await story.write('a1', 'k', 'v', 'each_quorum')).code, 'unavailable');
+  assert.equal((await story.write('a1', 'k', 'v', 'each_quorum')).code, 'UNAVAILABLE');
   await granted(story, apisAt(story, 'a1').dcs.apply({ action: 'fence', dc: 'c' }));
   await story.world.pass(5000);
   assert.equal((await story.write('a1', 'k', 'v', 'each_quorum')).outcome, 'applied');

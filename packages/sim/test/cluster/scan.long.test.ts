@@ -5,7 +5,7 @@ import { asciiBytes } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
 import type { Level } from '@torc/base/level';
 import type { RingScan } from '@torc/node/scan/ring-scan';
-import type { SimRequest } from '../../src/cluster/sim-server.ts';
+import type { SimRequest } from '../../src/cluster/requests.ts';
 import { LATEST, nodesOf, Story } from './story.ts';
 
 interface Scanned {

@@ -9,8 +9,8 @@ import type { Level } from '@torc/base/level';
 import type { HintPolicy } from '@torc/node/hints/hint-policy';
 import type { Member } from '@torc/node/member';
 import { type ClusterShape, ClusterWorld, topologyOf } from '../../src/cluster/cluster-world.ts';
-import type { Answer, SimRequest } from '../../src/cluster/sim-server.ts';
-import { recordAt, valuesIn } from '../../src/cluster/sim-runner.ts';
+import type { Answer, SimRequest } from '../../src/cluster/requests.ts';
+import { recordAt, textOf } from '../../src/cluster/buckets.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { SimProbe } from '../../src/probe.ts';
 import { SimRandom } from '../../src/random.ts';
@@ -114,7 +114,9 @@ export class Story {
 
   /** The live values in one node's own copy. */
   held(id: string, key: string, db = LATEST): readonly string[] {
-    return valuesIn(db, recordAt(this.node(id).node, { db, key }));
+    const versions =
+      recordAt(this.node(id).node, { db, key })?.siblings.slice(0, db === SIBLINGS ? undefined : 1) ?? [];
+    return versions.filter(({ tombstone }) => tombstone !== true).map(({ value }) => textOf(value));
   }
 
   /** Cuts these nodes off from all others. */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { compactAll } from '../../src/cluster/compact-all.ts';
-import { recordAt } from '../../src/cluster/sim-runner.ts';
+import { recordAt } from '../../src/cluster/buckets.ts';
 import { ResurrectionRun, RETURNS } from '../../src/deletes/resurrection-run.ts';
 import { LATEST, nodesOf, Story, valuesOf } from '../cluster/story.ts';
 

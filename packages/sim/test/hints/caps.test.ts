@@ -24,7 +24,7 @@ test('beyond the cap on bytes weak writes are refused, and all that were taken a
     const { code, outcome } = await story.write('a1', key, 'v', 'quorum');
     outcomes.push(code ?? outcome);
   }
-  assert.deepEqual(outcomes, ['applied', 'applied', 'applied', 'memory-full']);
+  assert.deepEqual(outcomes, ['applied', 'applied', 'applied', 'OOM']);
   await heal();
   for (const key of ['a', 'b', 'c']) assert.deepEqual(valuesOf(await story.read('a2', key, 'strict')), ['v']);
   assert.equal((await story.write('a1', 'd', 'v', 'one')).outcome, 'applied');
@@ -36,11 +36,11 @@ test('beyond the cap on age weak writes are refused, also after a restart; reads
   await story.world.pass(4000);
   assert.equal((await story.write('a1', 'in time', 'v', 'one')).outcome, 'applied');
   await story.world.pass(1100);
-  assert.equal((await story.write('a1', 'late', 'v', 'one')).code, 'unavailable');
+  assert.equal((await story.write('a1', 'late', 'v', 'one')).code, 'UNAVAILABLE');
   story.sim('a1').crash('process');
   await story.world.settle(story.sim('a1').start());
   await story.world.pass(2000);
-  assert.equal((await story.write('a1', 'late', 'v', 'quorum')).code, 'unavailable');
+  assert.equal((await story.write('a1', 'late', 'v', 'quorum')).code, 'UNAVAILABLE');
   assert.deepEqual(valuesOf(await story.read('a1', 'old', 'one')), ['v']);
   await heal();
   assert.deepEqual(valuesOf(await story.read('a2', 'old', 'strict')), ['v']);

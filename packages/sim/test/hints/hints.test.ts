@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { Execution, type ForwardedRequest } from '@torc/node/routing/execution';
-import { recordAt } from '../../src/cluster/sim-runner.ts';
+import { recordAt } from '../../src/cluster/buckets.ts';
 import { LATEST, nodesOf, SIBLINGS, Story, valuesOf } from '../cluster/story.ts';
 
 /** A ring in which the key `k` has a value and a leader. */
@@ -23,7 +23,7 @@ async function afterLateArrival(): Promise<readonly string[]> {
   const [asked = ''] = followers;
   await story.read(asked, 'k', 'strict');
   const cut = story.cutOff(asked);
-  assert.equal((await story.write(asked, 'k', 'late', 'quorum')).isWeak, true);
+  assert.equal((await story.write(asked, 'k', 'late', 'quorum', { form: 'torc' })).isWeak, true);
   assert.equal((await story.write(leader, 'k', 'later', 'strict')).outcome, 'applied');
   cut.heal();
   await delivered(story);
@@ -82,7 +82,7 @@ test('a hint replaces an earlier write through its node, also under a leader who
   const deaf = mock.method(story.node(asked).leaders.recovery, 'receive', () => true);
   await story.write(leader, 'k', 'between', 'strict');
   assert.equal((await story.write(asked, 'k', 'earlier', 'strict')).outcome, 'applied');
-  assert.equal((await story.write(asked, 'k', 'later', 'one')).isWeak, true);
+  assert.equal((await story.write(asked, 'k', 'later', 'one', { form: 'torc' })).isWeak, true);
   await story.world.pass(200);
   assert.deepEqual(valuesOf(await story.read(other, 'k', 'strict')), ['later']);
   deaf.mock.restore();

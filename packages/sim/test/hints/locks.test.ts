@@ -28,7 +28,7 @@ for (const [, level = '', reply, fate] of rows) {
     await story.world.pass(100);
     assert.deepEqual(story.held('a3', 'lock'), []);
     const { outcome, code } = await story.write('a3', 'lock', undefined, level as Level);
-    assert.equal(code ?? outcome, reply === '0' ? 'applied' : 'unavailable');
+    assert.equal(code ?? outcome, reply === '0' ? 'applied' : 'UNAVAILABLE');
     cut.heal();
     await story.until(() => story.node('a3').leaders.hintCount === 0);
     assert.deepEqual(valuesOf(await story.read('a1', 'lock', 'strict')), fate === 'kept' ? ['owner'] : []);

@@ -57,7 +57,7 @@ for (const [name, aheadMs, restarts] of [
     story.cutOff('a1');
     await world.pass(1200);
     assert.deepEqual([story.held('a2', 'k'), story.held('a3', 'k')], [[], []], 'the story wants both without it');
-    assert.equal((await story.write('a2', 'k', 'new', 'quorum')).isWeak, true);
+    assert.equal((await story.write('a2', 'k', 'new', 'quorum', { form: 'torc' })).isWeak, true);
     world.network.heal();
     await story.until(() => unhealed(world, []).length === 0);
     assert.deepEqual(valuesOf(await story.read('a1', 'k', 'strict')), ['new']);

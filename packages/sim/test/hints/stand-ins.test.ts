@@ -38,7 +38,7 @@ test('with no replica left, a write through any node is read through any other',
     for (const reader of others) assert.deepEqual(valuesOf(await story.read(reader, KEY, 'quorum')), [writer]);
   }
   const absent = await story.read(others[0] as string, `{${KEY}}other`, 'quorum');
-  assert.equal(absent.code, 'unavailable', 'a stand-in cannot tell that a key is absent');
+  assert.equal(absent.code, 'UNAVAILABLE', 'a stand-in cannot tell that a key is absent');
 });
 
 test('trap: reads leave nothing at a stand-in, so it hands back no more than was written', async () => {

@@ -155,10 +155,10 @@ test('a node that starts with damaged marks is rebuilt like a lost disk', async 
 test('a single copy answers damaged for good, and serves its other keys', async () => {
   const story = await startRing('single', { copies: 1, partitionBits: 0 });
   await damage(story, story.leader(KEY) as string, rangeOfKey(KEY));
-  assert.equal((await story.read('a2', KEY, 'quorum')).code, 'damaged');
+  assert.equal((await story.read('a2', KEY, 'quorum')).code, 'DAMAGED');
   await story.world.pass(3000);
   const answers = new Set<string | undefined>();
   for (const key of KEYS)
     answers.add(await story.read('a2', key, 'quorum').then(({ code, values }) => code ?? values[0]));
-  assert.deepEqual(answers, new Set(['a', 'damaged']));
+  assert.deepEqual(answers, new Set(['a', 'DAMAGED']));
 });

@@ -32,7 +32,7 @@ for (const full of [
     const makeRoom = full.map((id) => fill(t, story, id));
     await story.world.pass(200);
     for (let n = 0; n < 12; n += 1) {
-      assert.equal((await story.write(`a${1 + (n % 3)}`, `key-${n}`, 'b', 'quorum')).code, 'disk-full');
+      assert.equal((await story.write(`a${1 + (n % 3)}`, `key-${n}`, 'b', 'quorum')).code, 'DISKFULL');
     }
     await assertRead(story, 'a1', 'a');
     await writeAll(story, 'a1', undefined, ['key-0']);
@@ -64,7 +64,7 @@ test('a leader whose memory is full refuses writes, and no follower gets them', 
   const story = await startRing('memory', { partitionBits: 0 });
   const [leader = '', follower = ''] = story.replicas('key-0');
   const { mock } = t.mock.getter(story.node(leader).node.engine.parts.memtables, 'usedBytes', () => MIB);
-  assert.equal((await story.write(follower, 'key-0', 'b', 'quorum')).code, 'memory-full');
+  assert.equal((await story.write(follower, 'key-0', 'b', 'quorum')).code, 'OOM');
   await assertRead(story, follower, 'a');
   assertHeld(story, follower, 'a');
   mock.restore();

@@ -1,0 +1,83 @@
+/** The shipped RESP server of one simulated process. It never listens: its clients connect through in-memory sockets. */
+import { EventEmitter } from 'node:events';
+import type { Socket } from 'node:net';
+import type { Clock } from '@torc/base/ports/clock';
+import { DEFAULT_RING_API, RingApi } from '@torc/node/admin/ring-api';
+import type { Member } from '@torc/node/member';
+import { RespServer } from '@torc/server/resp/resp-server';
+import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
+import type { SimRandom } from '../random.ts';
+
+export const TIMEOUT_MS = 2500;
+
+export class MemberServer {
+  readonly resp: RespServer;
+  readonly #ringOptions = { ...DEFAULT_RING_API, deadlineMs: TIMEOUT_MS };
+
+  constructor(member: Member, clock: Clock, random: SimRandom) {
+    const ring = new RingApi(member, clock, this.#ringOptions);
+    this.resp = new RespServer(member.node, clock, {
+      host: 'sim',
+      port: 0,
+      maxConnections: Number.POSITIVE_INFINITY,
+      limits: DEFAULT_RESP_LIMITS,
+      version: 'sim',
+      runId: 'sim',
+      directory: '',
+      sync: 'always',
+      debugAllowed: false,
+      saves: { list: () => Promise.resolve([]), remove: () => Promise.resolve() },
+      random: () => random.fraction(),
+      shutdown: () => {},
+      memoryBytes: 0,
+      ringHost: { ring, leaders: member.router, listed: [], placeOf: () => undefined },
+    });
+  }
+
+  accept(socket: SimSocket): void {
+    this.resp.accept(socket as unknown as Socket);
+  }
+
+  /**
+   * RESP has no timeout per command, so this sets the node's. A short one applies only to the commands that begin at
+   * once, because it must not affect other clients.
+   */
+  deliver(socket: SimSocket, bytes: Uint8Array, timeoutMs: number): void {
+    if (socket.destroyed) return;
+    this.#ringOptions.deadlineMs = timeoutMs;
+    socket.emit('data', bytes);
+    this.#ringOptions.deadlineMs = Math.max(timeoutMs, TIMEOUT_MS);
+  }
+}
+
+/** The server's end of a connection. Node's streams schedule work outside virtual time, so this is not one. */
+export class SimSocket extends EventEmitter {
+  readonly writableLength = 0;
+  readonly writableNeedDrain = false;
+  destroyed = false;
+  /** The client takes every reply at once. */
+  readonly write: (bytes: Uint8Array) => void;
+  readonly #clock: Clock;
+
+  constructor(clock: Clock, write: (bytes: Uint8Array) => void) {
+    super();
+    this.#clock = clock;
+    this.write = write;
+  }
+
+  setNoDelay(): void {}
+
+  /** A client sends nothing while it waits for replies, so there is nothing to hold back. */
+  pause(): void {}
+
+  resume(): void {}
+
+  end(): void {
+    this.destroy();
+  }
+
+  destroy(): void {
+    if (!this.destroyed) this.#clock.setTimer(0, () => this.emit('close'));
+    this.destroyed = true;
+  }
+}

@@ -1,0 +1,184 @@
+/**
+ * The requests of simulated clients, the RESP commands that carry them, and the meaning of the replies.
+ *
+ * An answer contains only what a real client can learn from the replies. Errors are classified as
+ * `docs/operating/errors.md` promises: `UNKNOWN` may have been applied, and every other error wrote nothing.
+ */
+import { assert } from '@torc/base/assert';
+import { hexBytes, hexText } from '@torc/base/hex';
+import { levelText, type Level } from '@torc/base/level';
+import { decodeVector, encodeVector } from '@torc/base/record/vector-codec';
+import type { VersionVector } from '@torc/base/record/version-vector';
+import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { SIBLINGS_DB, textOf, type BucketKey } from './buckets.ts';
+
+export interface SimRequest extends BucketKey {
+  /** `swap` returns the old value; `increment` returns the new one. */
+  readonly kind: 'read' | 'write' | 'swap' | 'compare-and-set' | 'increment';
+  readonly level: Level;
+  /** A read or write that may be served without a leader, if its level allows that. */
+  readonly isPlain: boolean;
+  /**
+   * The default is one Redis command, where one fits. `torc`: TORC.GET or TORC.PUT, whose replies say whether a leader
+   * served them. `multi`: a transaction. `watch`: a read after WATCH, for a compare-and-set in the form `multi`.
+   */
+  readonly form?: 'torc' | 'multi' | 'watch' | undefined;
+  /** A write without a value deletes. */
+  readonly value?: string | undefined;
+  readonly expected?: string | undefined;
+  readonly context?: VersionVector | undefined;
+  readonly expiresAtMs?: number | undefined;
+  /** A second key in the same slot. It is read and written together with the first, so both always hold the same. */
+  readonly twin?: string | undefined;
+}
+
+export interface Answer {
+  /** `silent`: the node never answered. */
+  readonly outcome: 'applied' | 'rejected' | 'unknown' | 'silent';
+  /** The live values that were returned: at most one in a `latest` bucket. */
+  readonly values: readonly string[];
+  readonly context?: VersionVector | undefined;
+  /** The code of the error reply, or one of the three below. */
+  readonly code?: string;
+  /** Whether it was served without a leader, from copies and hints. Undefined: the client cannot tell. */
+  readonly isWeak?: boolean | undefined;
+}
+
+export const CONDITION_FAILED = 'condition-failed';
+/** EXEC did nothing, because a watched key had changed. */
+export const ABORTED = 'aborted';
+/** The node stepped down in some partition, which fails all replies that wait for the same batches. */
+const ABANDONED = 'abandoned';
+
+/** One command. `parse` returns undefined for a reply that this command cannot have. */
+export interface Step {
+  readonly args: readonly string[];
+  readonly parse: (reply: Reply) => Answer | undefined;
+}
+
+const WEAK_LEVELS: ReadonlySet<Level> = new Set([1, 'one', 'quorum', 'local_one', 'local_quorum']);
+
+/** The errors that a well-formed command may get. A context is ahead of the clock after a clock jump. */
+const EXPECTED_ERROR =
+  /^(UNKNOWN|UNAVAILABLE|TIMEOUT|LEVEL|DISKFULL|OOM|DAMAGED|IOERR|SIBLINGS|STOPPED|EXECABORT|ERR the context is ahead)/;
+
+/** Whether the request may be served without a leader. */
+export function mayBeWeak({ isPlain, level }: SimRequest): boolean {
+  return isPlain && WEAK_LEVELS.has(level);
+}
+
+/** The commands that put a connection into the state that the request needs. */
+export function setupOf({ db, level }: Pick<SimRequest, 'db' | 'level'>): readonly Step[] {
+  const levels = ['TORC.LEVEL', 'READ', levelText(level), 'WRITE', levelText(level)];
+  return [
+    { args: ['SELECT', String(db)], parse: parseOk },
+    { args: levels, parse: (reply) => (textsOf(reply)?.[0] === 'read' ? applied() : undefined) },
+  ];
+}
+
+/** The commands of a request. The reply to the last one is its answer. */
+export function stepsOf(request: SimRequest): readonly Step[] {
+  const { form, isPlain, key, kind, level, twin, value } = request;
+  const keys = twin === undefined ? [key] : [key, twin];
+  // GETEX reads like GET, but only at a leader.
+  const getAtLeader: Step = { args: ['GETEX', key], parse: parseValue };
+  if (form === 'watch') return [{ args: ['WATCH', ...keys], parse: parseOk }, getAtLeader];
+  if (form === 'multi') return transactionOf(request, keys);
+  if (kind === 'compare-and-set') return [setIfAbsent(request, keys)];
+  if (kind !== 'read' && kind !== 'write')
+    return twin === undefined ? [stepOf(request, key)] : transactionOf(request, keys);
+  if (!isPlain && WEAK_LEVELS.has(level))
+    return kind === 'read' && twin === undefined ? [getAtLeader] : transactionOf(request, keys);
+  if (twin === undefined) return [stepOf(request, key)];
+  if (kind === 'read') return [{ args: ['MGET', ...keys], parse: (reply) => parseTwins(reply, 2, parseValue) }];
+  if (value === undefined) return [{ args: ['DEL', ...keys], parse: parseCount }];
+  return [{ args: ['MSET', key, value, twin, value], parse: parseOk }];
+}
+
+/** Undefined: the reply cannot belong to this command. */
+export function answerOf({ parse }: Pick<Step, 'parse'>, reply: Reply): Answer | undefined {
+  if (!(reply instanceof ErrorReply)) return parse(reply);
+  if (!EXPECTED_ERROR.test(reply.text)) return undefined;
+  const code = reply.text.includes('stopped leading') ? ABANDONED : reply.code;
+  return { outcome: reply.code === 'UNKNOWN' ? 'unknown' : 'rejected', values: [], code };
+}
+
+/** The elements of an array of bulk strings. */
+export function textsOf(reply: Reply | undefined): string[] | undefined {
+  return Array.isArray(reply) && reply.every((item) => item instanceof Uint8Array) ? reply.map(textOf) : undefined;
+}
+
+function stepOf({ context, db, expiresAtMs, form, kind, value }: SimRequest, key: string): Step {
+  const isTorc = form === 'torc' || db === SIBLINGS_DB || context !== undefined;
+  if (kind === 'read')
+    return isTorc ? { args: ['TORC.GET', key, 'MET'], parse: parseTorcGet } : { args: ['GET', key], parse: parseValue };
+  if (kind === 'increment')
+    return { args: ['INCR', key], parse: (reply) => (typeof reply === 'number' ? applied(String(reply)) : undefined) };
+  if (kind === 'swap')
+    return { args: value === undefined ? ['GETDEL', key] : ['SET', key, value, 'GET'], parse: parseValue };
+  if (value === undefined) return { args: ['DEL', key], parse: parseCount };
+  const expiry = expiresAtMs === undefined ? [] : ['PXAT', String(expiresAtMs)];
+  if (!isTorc) return { args: ['SET', key, value, ...expiry], parse: parseOk };
+  const seen = context === undefined ? [] : ['CONTEXT', hexText(encodeVector(context))];
+  return { args: ['TORC.PUT', key, value, ...seen, ...expiry, 'MET'], parse: parseTorcPut };
+}
+
+function setIfAbsent({ expected, value }: SimRequest, keys: readonly string[]): Step {
+  assert(expected === undefined && value !== undefined, 'without WATCH, the only condition is that the key is absent');
+  const args = [keys.length > 1 ? 'MSETNX' : 'SETNX', ...keys.flatMap((key) => [key, value])];
+  return { args, parse: (reply) => (reply === 1 ? applied() : reply === 0 ? rejected(CONDITION_FAILED) : undefined) };
+}
+
+function transactionOf(request: SimRequest, keys: readonly string[]): readonly Step[] {
+  const queued = keys.map((key) => stepOf(request, key));
+  const { parse } = queued[0] as Step;
+  const mayAbort = request.kind === 'compare-and-set';
+  return [
+    { args: ['MULTI'], parse: parseOk },
+    ...queued.map(({ args }): Step => ({ args, parse: (reply) => (reply === 'QUEUED' ? applied() : undefined) })),
+    {
+      args: ['EXEC'],
+      parse: (reply) => (reply === null && mayAbort ? rejected(ABORTED) : parseTwins(reply, keys.length, parse)),
+    },
+  ];
+}
+
+/** One reply for each key. Twins that differ give a value that nobody wrote, which the checker reports. */
+function parseTwins(reply: Reply, count: number, parse: Step['parse']): Answer | undefined {
+  if (!Array.isArray(reply) || reply.length !== count) return undefined;
+  const [first, second] = [answerOf({ parse }, reply[0]), answerOf({ parse }, reply.at(-1))];
+  if (first === undefined || first.outcome !== second?.outcome) return undefined;
+  return first.values[0] === second.values[0] ? first : applied(`torn(${first.values[0]},${second.values[0]})`);
+}
+
+function parseOk(reply: Reply): Answer | undefined {
+  return reply === 'OK' ? applied() : undefined;
+}
+
+function parseCount(reply: Reply): Answer | undefined {
+  return typeof reply === 'number' ? applied() : undefined;
+}
+
+function parseValue(reply: Reply): Answer | undefined {
+  return reply === null ? applied() : reply instanceof Uint8Array ? applied(textOf(reply)) : undefined;
+}
+
+function parseTorcGet(reply: Reply): Answer | undefined {
+  const [met, hex = '', ...values] = textsOf(reply) ?? [];
+  const context = hexBytes(hex);
+  if ((met !== 'eventual' && met !== 'linearizable') || context === undefined) return undefined;
+  return { outcome: 'applied', values, context: decodeVector(context), isWeak: met === 'eventual' };
+}
+
+function parseTorcPut(reply: Reply): Answer | undefined {
+  const [field, met] = (Array.isArray(reply) && textsOf(reply.slice(-2))) || [];
+  return field === 'met' ? { ...applied(), isWeak: met === 'eventual' } : undefined;
+}
+
+function applied(...values: string[]): Answer {
+  return { outcome: 'applied', values };
+}
+
+function rejected(code: string): Answer {
+  return { outcome: 'rejected', values: [], code };
+}

@@ -1,0 +1,125 @@
+/**
+ * A client's RESP connection to one simulated process. Commands that are sent in the same event form a pipeline.
+ *
+ * It checks that every command gets exactly one reply of its own: a surplus reply, a reply of the wrong type, and a
+ * reply that a running node never sends are violations. The checkers of values find replies that were swapped.
+ */
+import { inspect } from 'node:util';
+import type { Timer } from '@torc/base/ports/clock';
+import type { Probe } from '@torc/base/ports/probe';
+import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
+import type { SimClock } from '../clock.ts';
+import type { TimerSlack } from '../timer-slack.ts';
+import { SimSocket, TIMEOUT_MS, type MemberServer } from './member-server.ts';
+import { answerOf, mayBeWeak, setupOf, stepsOf, type Answer, type SimRequest, type Step } from './requests.ts';
+
+/** A client gives up on a dead node this long after the command's deadline. */
+export const PATIENCE_MS = 500;
+/** A running node has lost a reply that is this late: no pause or slow disk lasts as long. */
+const OVERDUE_MS = 20_000;
+
+const SILENT: Answer = { outcome: 'silent', values: [] };
+
+export interface ConnectionOptions {
+  /** Undefined: the node is down. */
+  readonly server: Pick<MemberServer, 'accept' | 'deliver'> | undefined;
+  /** The node's clock: a paused node reads no commands. */
+  readonly clock: SimClock;
+  readonly slack: TimerSlack | undefined;
+  readonly probe: Probe;
+  accuse(what: string): void;
+}
+
+export class SimConnection {
+  readonly #options: ConnectionOptions;
+  readonly #socket: SimSocket;
+  readonly #decoder = new ReplyDecoder();
+  /** Commands without a reply, oldest first. */
+  readonly #pending: { readonly step: Step; readonly resolve: (answer: Answer) => void }[] = [];
+  readonly #unsent: Uint8Array[] = [];
+  /** The setup commands that were sent last. */
+  readonly #setup: string[] = [];
+  #timeoutMs = TIMEOUT_MS;
+  #timer: Timer | undefined;
+
+  constructor(options: ConnectionOptions) {
+    this.#options = options;
+    this.#socket = new SimSocket(options.clock, (bytes) => this.#receive(bytes));
+    if (options.server === undefined) this.#socket.destroy();
+    else options.server.accept(this.#socket);
+  }
+
+  get isOpen(): boolean {
+    return !this.#socket.destroyed;
+  }
+
+  async ask(request: SimRequest, timeoutMs: number = TIMEOUT_MS): Promise<Answer> {
+    const steps = stepsOf(request);
+    const answers = await this.send(request, steps, timeoutMs);
+    const failedWatch = request.form === 'watch' ? answers.find(({ outcome }) => outcome !== 'applied') : undefined;
+    // A later transaction on this connection must not inherit the watched keys.
+    if (failedWatch !== undefined) this.close();
+    const answer = failedWatch ?? (answers.at(-1) as Answer);
+    if (steps.at(-1)?.args[0] === 'EXEC') this.#options.probe.reached(`exec: ${answer.code ?? answer.outcome}`);
+    return answer.outcome !== 'applied' || mayBeWeak(request) ? answer : { isWeak: false, ...answer };
+  }
+
+  /** Sends the commands, preceded by those that select the bucket and the level if these have changed. */
+  send(
+    where: Pick<SimRequest, 'db' | 'level'>,
+    steps: readonly Step[],
+    timeoutMs: number = TIMEOUT_MS,
+  ): Promise<Answer[]> {
+    this.#timeoutMs = timeoutMs;
+    for (const [at, step] of setupOf(where).entries()) {
+      // The setting takes effect even if a failover replaces the reply by an error.
+      if (this.#setup[at] !== step.args.join()) void this.#send(step);
+      this.#setup[at] = step.args.join();
+    }
+    const answers = Promise.all(steps.map((step) => this.#send(step)));
+    return this.#options.slack?.during(answers) ?? answers;
+  }
+
+  close(): void {
+    this.#socket.destroy();
+    this.#timer?.cancel();
+    for (const { resolve } of this.#pending.splice(0)) resolve(SILENT);
+  }
+
+  #send(step: Step): Promise<Answer> {
+    const { clock, server } = this.#options;
+    if (this.#unsent.push(commandBytes(step.args)) === 1)
+      clock.setTimer(0, () => server?.deliver(this.#socket, Buffer.concat(this.#unsent.splice(0)), this.#timeoutMs));
+    if (this.#pending.length === 0) this.#awaitReply();
+    return new Promise((resolve) => void this.#pending.push({ step, resolve }));
+  }
+
+  #receive(bytes: Uint8Array): void {
+    this.#decoder.push(bytes);
+    for (let reply = this.#decoder.next(); reply !== undefined; reply = this.#decoder.next()) {
+      const step = this.#pending[0]?.step;
+      const answer = step && answerOf(step, reply);
+      if (answer === undefined) return this.#fail(`got the reply ${inspect(reply)}`);
+      this.#pending.shift()?.resolve(answer);
+    }
+    this.#timer?.cancel();
+    if (this.#pending.length > 0) this.#awaitReply();
+  }
+
+  #awaitReply(waitedMs = 0): void {
+    const { clock } = this.#options;
+    const waitMs = this.#timeoutMs + PATIENCE_MS;
+    this.#timer = clock.scheduler.at(clock.monotonicMs() + waitMs, () => {
+      if (!this.isOpen) this.close();
+      else if (waitedMs < OVERDUE_MS) this.#awaitReply(waitedMs + waitMs);
+      else this.#fail('got no reply');
+    });
+  }
+
+  #fail(what: string): void {
+    const command = this.#pending[0]?.step.args.join(' ') ?? 'no command';
+    this.#options.accuse(`replies do not match commands: [${command}] ${what}`);
+    this.close();
+  }
+}

@@ -1,0 +1,59 @@
+/** The client's side of a connection, against a server that sends scripted bytes. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { asciiBytes } from '@torc/base/bytes';
+import { SILENT_PROBE } from '@torc/base/ports/probe';
+import { SimClock } from '../../src/clock.ts';
+import type { SimRequest } from '../../src/cluster/requests.ts';
+import { SimConnection, type ConnectionOptions } from '../../src/cluster/sim-connection.ts';
+import { Scheduler } from '../../src/scheduler.ts';
+
+/** The replies to SELECT and TORC.LEVEL. */
+const SETUP = '+OK\r\n*1\r\n$4\r\nread\r\n';
+const SET: SimRequest = { kind: 'write', db: 0, key: 'k', value: 'v', level: 'strict', isPlain: true };
+
+async function exchange(request: SimRequest, replies: string, { dies = false } = {}) {
+  const clock = new SimClock(new Scheduler());
+  const violations: string[] = [];
+  const server: ConnectionOptions['server'] = {
+    accept: () => {},
+    deliver(socket) {
+      socket.write(asciiBytes(SETUP + replies));
+      if (dies) socket.destroy();
+    },
+  };
+  const accuse = (what: string): void => void violations.push(what);
+  const connection = new SimConnection({ server, clock, slack: undefined, probe: SILENT_PROBE, accuse });
+  return { ...(await clock.scheduler.settle(connection.ask(request))), violations: violations.join() };
+}
+
+test('a surplus reply, a reply of another command and a missing reply are violations', async () => {
+  assert.equal((await exchange(SET, '+OK\r\n')).violations, '');
+  assert.match((await exchange(SET, '+OK\r\n+OK\r\n')).violations, /\[no command\] got the reply 'OK'/);
+  assert.match((await exchange(SET, ':1\r\n')).violations, /\[SET k v\] got the reply 1/);
+  assert.match((await exchange(SET, '-ERR syntax error\r\n')).violations, /syntax error/);
+  assert.match((await exchange(SET, '')).violations, /\[SET k v\] got no reply/);
+});
+
+test('a node that has died owes no reply', async () => {
+  assert.deepEqual(await exchange(SET, '', { dies: true }), { outcome: 'silent', values: [], violations: '' });
+});
+
+test('only UNKNOWN leaves the outcome of a write open', async () => {
+  assert.equal((await exchange(SET, '-UNKNOWN no answer came\r\n')).outcome, 'unknown');
+  assert.equal((await exchange(SET, '-TIMEOUT it was not begun\r\n')).outcome, 'rejected');
+});
+
+test('a client does not assume that a leader served a SET at quorum', async () => {
+  assert.equal((await exchange(SET, '+OK\r\n')).isWeak, false);
+  assert.equal((await exchange({ ...SET, level: 'quorum' }, '+OK\r\n')).isWeak, undefined);
+});
+
+test('a transaction that is seen in part returns a value that nobody wrote, or is a violation', async () => {
+  const read: SimRequest = { ...SET, kind: 'read', twin: '{k}twin', form: 'multi' };
+  const queued = '+OK\r\n+QUEUED\r\n+QUEUED\r\n';
+  assert.deepEqual((await exchange(read, `${queued}*2\r\n$1\r\na\r\n$1\r\na\r\n`)).values, ['a']);
+  assert.deepEqual((await exchange(read, `${queued}*2\r\n$1\r\na\r\n$1\r\nb\r\n`)).values, ['torn(a,b)']);
+  const { violations } = await exchange({ ...read, kind: 'write' }, `${queued}*2\r\n+OK\r\n-DISKFULL no room\r\n`);
+  assert.match(violations, /\[EXEC\] got the reply/);
+});
