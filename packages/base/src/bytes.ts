@@ -181,7 +181,6 @@ export function asciiBytes(text: string): Uint8Array {
   return bytes;
 }
 
-/** A string with one character for each byte. */
 export function latin1Text(bytes: Uint8Array, start = 0, end: number = bytes.length): string {
   let text = '';
   for (let at = start; at < end; at += TEXT_CHUNK_BYTES) {

@@ -26,7 +26,6 @@ export function cutBytes(length: number): Uint8Array {
   return slab.subarray(start, used);
 }
 
-/** A copy of a range. */
 export function cutCopy(bytes: Uint8Array, start: number, end: number): Uint8Array {
   if (end - start > LONGEST_CUT) return bytes.slice(start, end);
   const copy = cutBytes(end - start);

@@ -1,10 +1,8 @@
 /**
- * Composes a node out of ports. No I/O of its own: the same function makes the node of a server, of a test and of the
- * simulator.
+ * Composes a node from ports. The server, the tests and the simulator all use this function.
  *
- * Every node has the same records and runs the same commands on them. A membership adds replication. Without one the
- * node is the only replica of every partition and always leads: a durable batch is committed. Such a node can be given
- * a membership later, while it serves.
+ * A standalone node is the only replica of every partition, so a durable batch is committed. A membership adds
+ * replication, and can be given to a standalone node while it serves.
  */
 import type { NodeListener, NodeParts } from './node-parts.ts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from './options.ts';
@@ -38,12 +36,12 @@ import { joinRing, type Member, type Membership } from './member.ts';
 
 export type NodePorts = EnginePorts;
 
-/** The first node of a cluster; later ones are given theirs when they join. */
+/** The actor of a cluster's first node. Later nodes are assigned theirs when they join. */
 const FIRST_ACTOR = 1;
 
 /**
- * Opens the node on its disk and makes it ready to serve. Rejects with `DamageError` when acknowledged bytes are damaged
- * (`options.engine.salvage` goes on past them), with `DiskError` when the disk does not do its part.
+ * Opens the node on its disk. Rejects with a `DamageError` if acknowledged data is damaged and `options.engine.salvage`
+ * is off, and with a `DiskError` if the disk fails.
  */
 export async function compose(
   ports: NodePorts,
@@ -74,18 +72,18 @@ export async function compose(
       own.restored.remove();
     }
     parts.stamps.enterRing();
-    // A lone node that becomes a member has been serving: its stamps have not leapt.
+    // A standalone node that becomes a member has been serving, so its stamps have not jumped ahead.
     const delayMs = role.isAlone ? 0 : parts.stamps.startDelayMs;
     if (delayMs > 0) await sleep(ports.clock, delayMs);
     const start = { boot: node.identity.boot, life: random.fork('life').uint32() };
     await own.starts.add(start);
     return () => {
-      // Writes that were made alone are in no frame, so they are answered while durable still means committed.
+      // Standalone writes are in no frame, so they must be answered while durable still means committed.
       const wasAlone = role.isAlone;
       if (wasAlone) parts.engine.settleNow();
       role.isAlone = false;
       member = joinRing({ node, parts, files: own, start, listener, random, disk }, joining);
-      // There is nobody to meet, and clients wait.
+      // There are no peers to wait for, and clients are waiting.
       if (wasAlone) member.recoveryStatus.look();
       return member;
     };
@@ -117,11 +115,11 @@ function throughLeaders(
 }
 
 interface Role {
-  /** Given to it when it first starts on this disk; later it is what it was. */
+  /** Used only for a new disk. Later starts read the actor from the disk. */
   readonly actor: number;
-  /** No other node holds any of its data. It ends when a lone node becomes a member. */
+  /** True until a standalone node becomes a member. */
   readonly isAlone: boolean;
-  /** The number of this start is at least this: where it is also kept elsewhere. */
+  /** A lower bound for the number of this start. */
   readonly boot?: number;
 }
 
@@ -166,7 +164,7 @@ export async function composeParts(
   );
   const actor = engine.state(STATE_ACTOR) || role.actor;
   const boot = Math.max(engine.state(STATE_BOOT) + 1, role.boot ?? 1);
-  // Above every stamp that an earlier start may have given: what was written then may have been forgotten.
+  // Above every stamp of an earlier start, whose writes may have been lost.
   const lineageFloor = keepFloor ? 0 : stamps.last + 1;
   const { limits, buckets } = options;
   const recordStore = new RecordStore(
@@ -198,7 +196,7 @@ function ceilingsIn(engine: Engine, clock: ExpiryClock): CeilingStore {
       try {
         engine.setStatesLater([[STATE_HEARD_STAMP, stamp]], settled);
       } catch (error) {
-        // A log that has stopped takes nothing more; nor does this node take any record.
+        // A stopped log accepts no records either, so the stamp is not needed.
         if (!(error instanceof Refusal)) throw error;
       }
     },

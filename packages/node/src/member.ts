@@ -47,7 +47,7 @@ export interface Membership {
   readonly topology: Topology;
   /** A lower bound for the number of this start, if that is also stored outside the engine. */
   readonly boot?: number;
-  /** The version of the program, which gossip tells the other members. */
+  /** The version of the program, for gossip. */
   readonly release?: string;
   readonly hintPolicy?: HintPolicy | undefined;
   readonly withoutMajority?: WithoutMajority | undefined;
@@ -87,7 +87,7 @@ export interface Member {
   leave(): Promise<void>;
 }
 
-/** A node whose disk is open, and has this start recorded. */
+/** A node whose disk is open and has recorded this start. */
 interface Opened {
   readonly node: TorcNode;
   readonly parts: NodeParts;
@@ -166,7 +166,6 @@ function moverOf(
   return new Mover({ ...member, clock: ports.clock, probe: ports.probe, disk, engine, spareAfterMs, drainMs });
 }
 
-/** Gossip, and the horizon that rests on it. */
 function gossipOf(
   { parts, start, random, disk }: Opened,
   { ring, peers, leaders, router }: Pick<Member, 'ring' | 'peers' | 'leaders' | 'router'>,
@@ -226,7 +225,7 @@ function ringView({ identity, ports, recordStore, stamps }: NodeParts, files: Cl
   stamps.believeAll(ring.isRebuildingAnywhere);
   ring.onChange(() => stamps.believeAll(ring.isRebuildingAnywhere));
   let held = ring.heldReplicas;
-  // What is acquired was written elsewhere meanwhile; what is dropped may come back, and others know more of it by then.
+  // An acquired replica was written elsewhere meanwhile, and a dropped one may come back with newer history.
   ring.onChange(() => {
     if (ring.heldReplicas === held) return;
     held = ring.heldReplicas;

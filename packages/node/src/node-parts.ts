@@ -24,7 +24,6 @@ export interface NodeListener {
 export interface NodeIdentity {
   /** Assigned once and never reused. It is the first half of every dot that this node creates. */
   readonly actor: number;
-  /** The number of this start. */
   readonly boot: number;
 }
 

@@ -1,7 +1,6 @@
 /** Why a client's request on a ring was rejected. A rejected request has written nothing. */
 import type { RefusalCode } from '@torc/base/errors';
 
-/** Why a request was rejected, beside what a replica refuses. */
 export type RejectionCode =
   | RefusalCode
   /** Too few replicas can be reached for the level. */
@@ -10,11 +9,10 @@ export type RejectionCode =
   | 'level-impossible'
   /** The deadline passed before anything was begun, or while reading. */
   | 'timed-out'
-  /** There is no such bucket. */
   | 'no-bucket'
   /** A stored block of this key is damaged, and no other replica could answer for it. */
   | 'damaged'
-  /** A number that no scan gave. */
+  /** A cursor that no scan returned. */
   | 'bad-cursor'
   /** More keys or bytes in one call than a batch may have. */
   | 'batch-too-large';

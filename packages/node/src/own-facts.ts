@@ -1,14 +1,14 @@
-/** The facts that a member tells about itself by gossip. */
-import { DiskError } from '@torc/base/errors';
+/** The facts that a member gossips about itself. */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import type { Facts } from '@torc/cluster/gossip/messages';
+import { freeBytesOf } from './free-bytes.ts';
 import type { HorizonKeeper } from './replication/horizon-keeper.ts';
 import type { LeaderRing } from './replication/leader-ring.ts';
 import type { RingView } from './membership/ring-view.ts';
 import type { Router } from './routing/router.ts';
 
-/** Load and free space are measured so often. */
+/** Interval between measurements of load and free space. */
 const MEASURE_MS = 5000;
 
 export interface OwnFactsParts {
@@ -54,11 +54,7 @@ export class OwnFacts {
     this.#commandsPerSecond = Math.round((1000 * (commands - this.#commands)) / (nowMs - this.#measuredMs));
     this.#commands = commands;
     this.#measuredMs = nowMs;
-    try {
-      this.#freeMiB = Math.min(Math.floor(this.#parts.disk.freeBytes() / 2 ** 20), Number.MAX_SAFE_INTEGER);
-    } catch (error) {
-      // The last figure stays: the engine reports a disk that fails.
-      if (!(error instanceof DiskError)) throw error;
-    }
+    const freeBytes = freeBytesOf(this.#parts.disk);
+    if (freeBytes !== undefined) this.#freeMiB = Math.floor(freeBytes / 2 ** 20);
   }
 }

@@ -1,6 +1,4 @@
-/**
- * A client's command on its way to the leader of its keys: the server that was asked gives it, the server of the leader's node carries it out.
- */
+/** The interface between a server and routing: requests for the leader of some keys, and their outcomes. */
 import type { Level } from '@torc/base/level';
 import type { EngineKey } from '@torc/storage/key';
 import type { Keyspace } from './store/keyspace.ts';
@@ -8,31 +6,31 @@ import type { Rejected } from './outcome.ts';
 
 export { LEADER_PLACEMENTS, type LeaderPlacement } from '@torc/cluster/balancing/gathering';
 
-/** Whether plain commands at `quorum` are served by copies and hints while no majority can be reached. */
+/** Whether reads and blind writes at `quorum` are served from copies and hints while no majority is reachable. */
 export const WITHOUT_MAJORITY = ['serve', 'refuse'] as const;
 export type WithoutMajority = (typeof WITHOUT_MAJORITY)[number];
 
 export interface RoutedRequest {
-  /** Where all of its keys are: from `LeaderApi.arcAt`. */
+  /** The arc that holds all of the command's keys, from `LeaderApi.arcAt`. */
   readonly arc: number;
-  /** For the server at the leader, which alone reads it. An empty read only asks whether the leader leads. */
+  /** Opaque to routing: only the leader's server decodes it. An empty read just confirms the leader. */
   readonly body: Uint8Array;
   readonly writes: boolean;
   readonly level: Level;
 }
 
 /**
- * An empty read with a numeric level asks the leader to wait until so many replicas have the partition's last change.
- * The reply is one byte: the number that have it.
+ * An empty read with a numeric level makes the leader wait until that many replicas have the partition's last change.
+ * The reply is one byte: the number of replicas that have it.
  */
 export function isCopyCount({ body, level }: Pick<RoutedRequest, 'body' | 'level'>): boolean {
   return body.length === 0 && typeof level === 'number';
 }
 
 /**
- * - `answered`: with its reply. `isWeak`: it was served beside the leader. At least `disks` disks have what it wrote.
- * - `done`: it ran once, and is committed, but the reply was lost with the leader that wrote it.
- * - `unknown`: it may have run, or may not.
+ * - `answered`: it ran. `isWeak` if without the leader. At least `disks` disks have its writes.
+ * - `done`: it ran once and is committed, but its reply was lost in a failover.
+ * - `unknown`: it may or may not have run.
  * - `rejected`: it did not run.
  */
 export type RequestOutcome =
@@ -45,25 +43,24 @@ export function unknownOutcome(why: string): RequestOutcome {
   return { outcome: 'unknown', text: `${why}; the write may have been carried out, or may be yet` };
 }
 
-/** What a command did on the records of this node. */
 export interface CommandResult {
   readonly reply: Uint8Array;
-  /** The reply rests on what this batch wrote; 0: on nothing that is not committed. */
+  /** The batch that the reply depends on, or 0 if it depends only on committed data. */
   readonly pendingBatch: number;
-  /** The reply once it is known which nodes hold what it tells of, for commands that say so. */
+  /** Builds the final reply of a command that reports which nodes hold its data. */
   readonly heldBy?: ((nodes: readonly number[]) => Uint8Array) | undefined;
-  /** The node that was asked knows the reply without being told, if the command changed something: it need not be kept for a failover. */
+  /** Whether the forwarding node can reconstruct the reply of a write, so that it need not be kept for a failover. */
   readonly isForeseen: boolean;
 }
 
-/** Carries commands out on the records of this node: a server does. */
+/** Executes commands on this node's records. The server implements it. */
 export interface CommandRunner {
   /**
-   * Runs a command in this turn, all of it. A promise: something has to be loaded first, and nothing was done; `run` is to be called again when the promise has
-   * settled. `keyspace`: in place of the node's own, for a command that runs beside the leader.
+   * Runs a whole command synchronously. If it returns a promise, nothing was done: call it again once the promise has
+   * settled and the keys are loaded. `keyspace` replaces the node's own for a command that runs without the leader.
    */
   run(body: Uint8Array, keyspace?: Keyspace): CommandResult | Promise<void>;
-  /** The keys of a command that may run beside the leader: a read, or a write that depends on nothing. Else undefined. */
+  /** The keys of a read or a blind write, which may run without the leader. `undefined` for any other command. */
   hintableKeys(body: Uint8Array): readonly EngineKey[] | undefined;
 }
 
@@ -82,17 +79,16 @@ export interface LocalApi {
   cancel(): void;
 }
 
-/** What a server asks of a node whose partitions have leaders. */
+/** The router, as a server sees it. */
 export interface LeaderApi {
   /** Undefined: there is no such bucket. */
   partitionAt(db: number, position: number): number | undefined;
-  /** As `partitionAt`, of the part of the ring that a command names: keys of one arc stay together when partitions double. */
+  /** The arc of a key. Keys of one arc stay in one partition when partitions split. */
   arcAt(db: number, position: number): number | undefined;
-  /** Brings a command to the leader. `ended` is called once, unless the node is going down. */
+  /** Sends a command to its leader. `ended` is called once, unless the node is shutting down. */
   run(command: RoutedRequest, deadlineMs: number, ended: (outcome: RequestOutcome) => void): void;
   /** The node that leads more than its share for now, because nearly all clients ask there. */
   readonly gatheredAt?: number | undefined;
-  /** For commands that need not go by way of `run`. */
   readonly local: LocalApi;
   /** The actor of the node that leads a partition, as far as this node knows. */
   leaderOf(partition: number): number | undefined;

@@ -38,7 +38,6 @@ export interface Status {
   readonly timeMs?: number;
   /** How far that clock is ahead of the machine's, which has been set back. */
   readonly clockAheadMs?: number;
-  /** Of a node that has a certificate. */
   readonly tls?: CertificateDays;
   /** Where the members are, by their names; on a ring. */
   readonly places?: Readonly<Record<string, MemberAddress>>;

@@ -37,7 +37,6 @@ export interface EngineFigures {
   readonly syncP99Ms: number;
   readonly readP99Ms: number;
   readonly diskFull: boolean;
-  /** Ranges of tables that are marked damaged. */
   readonly damagedRanges: number;
 }
 

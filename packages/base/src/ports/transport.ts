@@ -119,7 +119,6 @@ export interface PeerIdentity {
 }
 
 export interface TransportLimits {
-  /** The longest message. */
   readonly messageBytes: number;
   /** From so many queued bytes on `send` answers `slow`. Below `queueBytes`. */
   readonly highWaterBytes: number;

@@ -36,7 +36,6 @@ export function hintActorOf(actor: number): number {
   return FIRST_HINT_ACTOR + actor;
 }
 
-/** The actor of the node that gave a dot. */
 export function nodeOfDot({ actor }: Dot): number {
   return actor % FIRST_HINT_ACTOR;
 }

@@ -15,7 +15,6 @@ import type { Dot } from './dot.ts';
 import { pruneVector } from './prune.ts';
 import { compareSiblings, orderStamp, type Sibling, type TorcRecord } from './record.ts';
 
-/** A version before it has a dot. */
 export type NewVersion = Omit<Sibling, 'dot'>;
 
 export interface WriteOptions {

@@ -76,7 +76,6 @@ async function askMember({ host, port, credentials }: NodeFlags, ...words: reado
   throw new AskError(`${addressOf(host, port)} refused: ${answer.slice(1)}`, next);
 }
 
-/** The history of the topology and the state of its voters, for people. */
 function historyText({ epoch, voters, isAgreed, changes }: TopologyHistory): string {
   if (!isAgreed) {
     return `Epoch ${epoch}. ${voters[0]} changes the topology alone, and keeps no history. The voters take over when every member runs this release.\n`;

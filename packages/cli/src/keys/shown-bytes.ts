@@ -24,7 +24,6 @@ export function printable(bytes: Uint8Array): string {
   return text === undefined || CONTROL.test(text.replaceAll(/[\n\t]/g, '')) ? quoted(bytes) : text;
 }
 
-/** On one line, in quotes. */
 export function quoted(bytes: Uint8Array): string {
   const text = textOf(bytes);
   const parts = text === undefined ? [...bytes].map(byteText) : Array.from(text, characterText);

@@ -24,7 +24,6 @@ export function clockProblem(
   ];
 }
 
-/** Of one node by itself. */
 export function setBackProblem(node: string, { clockAheadMs = 0 }: Status): readonly string[] {
   if (clockAheadMs < CLOCKS_DIFFER_MS) return [];
   const seconds = (clockAheadMs / 1000).toFixed(1);

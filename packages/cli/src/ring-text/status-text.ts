@@ -46,7 +46,6 @@ export function statusText(view: ClusterView): string {
   return `${head}${renderTable(rows)}\n${changeNotes(view)}${quiesceNotes(ring)}${moveNotes(ring)}${pendingLine(view)}${verdict(problems)}`;
 }
 
-/** A node that is alone. */
 export function aloneText(status: Status): string {
   const { version, engine, uptimeSeconds, connections, diskBytes = engine.tableBytes } = status;
   const facts = [

@@ -41,7 +41,6 @@ export interface DigestKey {
   readonly key1: number;
 }
 
-/** Where a key and its record stand. */
 export interface KeyedRecord {
   readonly keyBytes: Uint8Array;
   readonly keyStart: number;

@@ -6,7 +6,6 @@
  */
 import { levelText, type Level } from '@torc/base/level';
 
-/** A replica that counts for majorities. */
 export interface CountedReplica {
   readonly node: number;
   readonly dc: string;

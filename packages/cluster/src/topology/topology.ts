@@ -85,7 +85,6 @@ export interface Bucket {
   /** The number in front of every key, and Redis's database number: u16. */
   readonly db: number;
   readonly conflict: ConflictRule;
-  /** The name of a placement class. */
   readonly placementClass: string;
 }
 

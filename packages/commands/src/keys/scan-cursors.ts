@@ -8,7 +8,7 @@
  * Tokens wrap around. An old cursor can be mistaken for a newer one of the same position only after `TOKENS` other
  * tokens or `BOOTS` restarts, which is a published limit.
  */
-import type { ScanPlace } from '@torc/node/node';
+import type { ScanPlace } from '@torc/node/store/record-walk';
 
 const TOKEN_BITS = 21;
 const TOKEN_RANGE: number = 2 ** TOKEN_BITS;

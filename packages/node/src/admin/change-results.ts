@@ -8,7 +8,7 @@ export type { ChangePlan, ChangeRequest, JoiningNode };
 
 export interface Refused {
   readonly refused: RefusalCode;
-  /** Says what would do. */
+  /** Says what to do instead. */
   readonly message: string;
 }
 

@@ -6,8 +6,8 @@ import type { FollowerVerdict } from '../anti-entropy/anti-entropy.ts';
 import { Partitions } from '../replication/partitions.ts';
 import type { Member } from '../member.ts';
 
-/** Of one follower. */
-const MOST_NAMED_KEYS = 100;
+/** The limit for each follower. */
+const MAX_NAMED_KEYS = 100;
 
 export interface NamedKey extends Pick<KeyDifference, 'lacking'> {
   readonly db: number;
@@ -46,7 +46,7 @@ export async function comparePartition(
       node: node.nameOf(one.follower),
       verdict: one.verdict,
       leaves,
-      keys: keys.slice(0, MOST_NAMED_KEYS).map(named),
+      keys: keys.slice(0, MAX_NAMED_KEYS).map(named),
     };
   });
   return { isLeader: verdicts !== undefined, followers };

@@ -32,7 +32,6 @@ export interface DcPlan extends ChangePlan {
   readonly replacesVoters: boolean;
 }
 
-/** The members' answers. */
 interface Look {
   readonly stocks: ReadonlyMap<string, Stock>;
   readonly sound: ReadonlySet<number>;

@@ -1,7 +1,4 @@
-/**
- * Why a key of a ring is answered as it is: where it lives, who leads it, what each of its replicas holds, asked one by
- * one, and what a read at a level meets.
- */
+/** Explains a key on a ring: where it lives, its leader, what each replica holds, and what a read would find. */
 import { CodecError } from '@torc/base/errors';
 import { positionOf, slotOf } from '@torc/base/position';
 import { decodeRecord } from '@torc/base/record/codec';
@@ -45,7 +42,7 @@ export async function explainOnRing(
   const term = leaders.leadership?.termOf(led);
   const termText = term === undefined ? '' : `, term ${term.placement}.${term.count}`;
   const leaderLine =
-    leader === undefined ? 'leader: this node knows of none' : `leader: ${nameOf(member, leader)}${termText}`;
+    leader === undefined ? 'leader: this node knows of none' : `leader: ${member.ring.nameOf(leader)}${termText}`;
   const impossible = router.routes.impossible(led, level);
   const read =
     impossible === undefined
@@ -75,7 +72,7 @@ function ledReadLines(
     if (demand.weak !== undefined) return isMet(demand.weak, agreeing);
     return agreeing.length >= demand.disks && demand.beyond.every((quorum) => isMet(quorum, agreeing));
   });
-  const names = agreeing.map((actor) => nameOf(member, actor));
+  const names = agreeing.map((actor) => member.ring.nameOf(actor));
   return [`read: at ${levelText(level)}: ${answered}`, `homes: ${names.join(', ')}`, `met: ${met.join(', ')}`];
 }
 
@@ -123,8 +120,4 @@ function recordText(member: Member, record: TorcRecord | undefined): string {
 
 function dotText({ ring }: Member, { actor, stamp }: Dot): string {
   return `${ring.member(actor)?.id ?? actor}:${stamp}`;
-}
-
-function nameOf({ ring }: Member, actor: number): string {
-  return ring.member(actor)?.id ?? String(actor);
 }

@@ -1,6 +1,4 @@
-/**
- * Why a key is answered as it is: one read of it, told step by step by the very path that every read takes.
- */
+/** Explains a read of a key step by step, by tracing the real read path. */
 import { slotOf } from '@torc/base/position';
 import { DamageError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
@@ -12,7 +10,7 @@ import type { EngineKey } from '@torc/storage/key';
 import type { ReadTrace, TableVerdict } from '@torc/storage/read/read-trace';
 import { RecordView } from '@torc/storage/read/record-view';
 
-/** One line each, to be read by a person; `name: what` so that a program can cut them. */
+/** Returns lines of the form `name: text`, for people and programs. */
 export function explainKey(engine: Engine, clock: Clock, wallMs: number, key: EngineKey): string[] {
   const trace = new Trace();
   const view = new RecordView();

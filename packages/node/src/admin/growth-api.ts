@@ -6,16 +6,14 @@ import type { Clock } from '@torc/base/ports/clock';
 import { planChange, replicaBytesOf, type Stock } from '@torc/cluster/moves/change-plan';
 import { withHomePlan } from '@torc/cluster/moves/home';
 import { openChanges } from '@torc/cluster/moves/open-changes';
-import { type Asker, cancelChange, ChangeRefusal, named, pauseChange, startChange } from '@torc/cluster/moves/requests';
-import { changeMember, edited } from '@torc/cluster/topology/edits';
+import { type Asker, cancelChange, ChangeRefusal, pauseChange, startChange } from '@torc/cluster/moves/requests';
+import { edited } from '@torc/cluster/topology/edits';
 import { labelOf, withLabel } from '@torc/cluster/topology/labels';
 import { canGrow, memberNamed, type Topology, GROWTH_FORMAT, isAgreed } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
-import type { GossipHost } from '../membership/gossip-host.ts';
-import type { RingView } from '../membership/ring-view.ts';
 import type { TopologyChange } from '../membership/topology-changes.ts';
-import { MOVES_FORMAT, type Mover } from '../moves/mover.ts';
-import type { Peers } from '../peers/peers.ts';
+import { MOVES_FORMAT } from '../moves/mover.ts';
+import { sleep } from '../time/sleep.ts';
 import { AskedChange, askerOf } from './asked-change.ts';
 import { changeStatus } from './change-status.ts';
 import {
@@ -29,7 +27,7 @@ import {
   refusing,
 } from './change-results.ts';
 
-/** A request is tried for so long, with this pause: the node that moves replicas competes for the voters. */
+/** Timeout and retry interval of a request, which competes for the voters with the node that moves replicas. */
 const WITHIN_MS = 5000;
 const AGAIN_MS = 100;
 
@@ -129,13 +127,6 @@ export class GrowthApi {
     return memberNamed(this.#member.ring.topology, name)?.address;
   }
 
-  setAddress(name: string, address: string): Promise<Refused | undefined> {
-    return this.edit((now) => {
-      const member = named(now, name);
-      return member.address === address ? undefined : changeMember(now, member.actor, { address });
-    });
-  }
-
   label(key: string): string | undefined {
     return labelOf(this.#member.ring.topology, key);
   }
@@ -163,7 +154,7 @@ export class GrowthApi {
     });
   }
 
-  /** Has any edit agreed, of a document in that format. `change` runs again after a try that may have succeeded. */
+  /** Proposes an edit in the format that lets members change. `change` may run again after a try that succeeded. */
   edit(change: TopologyChange, excused: readonly string[] = []): Promise<Refused | undefined> {
     return refusing(async () => {
       await this.#pass(() => [...excused, ...this.#excused(undefined)]);
@@ -243,9 +234,9 @@ export class GrowthApi {
     throw new ChangeRefusal('unavailable', NO_MAJORITY);
   }
 
-  /** Pauses before another try. False: there is to be none. */
+  /** Pauses before a retry. Resolves to false if there is no time left for one. */
   async #waitsUntil(deadlineMs: number): Promise<boolean> {
-    await new Promise<void>((resolve) => void this.#clock.setTimer(AGAIN_MS, resolve));
+    await sleep(this.#clock, AGAIN_MS);
     return this.#clock.monotonicMs() < deadlineMs && !this.#member.peers.isClosed;
   }
 
@@ -264,19 +255,11 @@ function withAddresses(topology: Topology, { addresses = {} }: ChangeOptions): T
   return { ...withHomePlan(topology), members };
 }
 
-interface GateParts {
-  readonly ring: RingView;
-  readonly peers: Peers;
-  readonly gossip: Pick<GossipHost, 'statusOf'>;
-  readonly mover: Mover;
-}
-
 /**
  * Throws a `ChangeRefusal` unless the ring may take the topology format that lets members change. Earlier releases
  * cannot read it, so it is taken only when first needed. The members named in `excused` need not be up.
  */
-async function requireGrowth(parts: GateParts, excused: readonly string[]): Promise<void> {
-  const { gossip, mover, peers, ring } = parts;
+async function requireGrowth({ gossip, mover, peers, ring }: Member, excused: readonly string[]): Promise<void> {
   const { topology } = ring;
   if (canGrow(topology)) return;
   const surveys = topology.formatNumber < MOVES_FORMAT ? await mover.inquiries.survey([]) : undefined;

@@ -22,7 +22,7 @@ export function moveStatus({
   const { buckets, classes } = ring.topology;
   const [displaced, spares] = [new Map<string, number>(), new Map<string, number>()];
   const count = (counts: Map<string, number>, actor: number): void => {
-    const name = ring.member(actor)?.id ?? String(actor);
+    const name = ring.nameOf(actor);
     counts.set(name, (counts.get(name) ?? 0) + 1);
   };
   let [underWay, ledAwayFromHome] = [0, 0];

@@ -7,8 +7,8 @@ import type { GrowthApi } from './growth-api.ts';
 import { type Refused, refusing } from './change-results.ts';
 import { keepsMajority, surveyReplicasOf } from './replica-survey.ts';
 
-/** Spares stay away meanwhile, so a node that was forgotten must not be waited for without an end. */
-export const MOST_QUIESCE_MS: number = 24 * 3_600_000;
+/** No spare replaces a quiesced member, so a forgotten one must not stay quiesced for ever. */
+export const MAX_QUIESCE_MS: number = 24 * 3_600_000;
 
 export interface QuiesceStatus {
   readonly node: string;
@@ -16,7 +16,7 @@ export interface QuiesceStatus {
   readonly untilMs: number | null;
   /** The partitions that it still leads. */
   readonly leads: number;
-  /** The partitions that have no level majority without it and the other quiesced members. */
+  /** The partitions that have no caught-up majority without it and the other quiesced members. */
   readonly needed: number;
 }
 
@@ -31,7 +31,7 @@ export class QuiesceApi {
     this.#clock = clock;
   }
 
-  /** From now on for so long; 0 ends it. */
+  /** Quiesces a member for `forMs` from now. 0 ends it. */
   async set(name: string, forMs: number): Promise<QuiesceStatus | Refused> {
     const wallMs = this.#clock.wallMs();
     const refusal = await this.#growth.edit((now) => withQuiesced(now, named(now, name).actor, wallMs + forMs, wallMs));

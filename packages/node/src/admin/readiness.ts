@@ -1,4 +1,4 @@
-/** When a member that has started can serve. */
+/** Conditions for the readiness of a member after its start. */
 import type { PlacedReplica } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
 import { canElect } from '../peers/reachable.ts';
@@ -18,7 +18,7 @@ export function isBalanced(member: Member): boolean {
   return everyPartition(member, (partition, [first]) => member.router.routes.to(partition) === first?.actor);
 }
 
-/** Whether it can serve, is connected to these members, and has brought them level wherever it leads. */
+/** Whether it can serve, is connected to these members, and they have caught up in every partition that it leads. */
 export function hasMet(member: Member, names: readonly string[]): boolean {
   const { leaders, peers, ring } = member;
   const others = ring.topology.members.filter(({ actor, id }) => actor !== ring.actor && names.includes(id));

@@ -47,10 +47,9 @@ export type { HeldPositions, Level, Rejected, SlotRange, Topology };
 const BALANCE_MS = 15_000;
 
 export interface RingApiOptions {
-  /** For what a client gives no level. */
+  /** The levels of commands that name none. */
   readonly readLevel: Level;
   readonly writeLevel: Level;
-  /** How long a request may take. */
   readonly deadlineMs: number;
 }
 
@@ -58,10 +57,9 @@ export const DEFAULT_RING_API: RingApiOptions = { readLevel: 'quorum', writeLeve
 
 export interface RingFigures {
   readonly members: readonly MemberStatus[];
-  /** What this member thinks of itself. */
   readonly recoveryStatus: RecoveryState;
   readonly epoch: number;
-  /** Joins with a leader since the start, by how they ended. */
+  /** Catch-ups of this node's replicas since the start, by outcome. */
   readonly exchanges: ReadonlyMap<string, number>;
   readonly requests: RequestCounts;
   readonly links: readonly LinkFigures[];
@@ -87,7 +85,7 @@ export class RingApi {
   readonly #clock: Clock;
   #hasServed = false;
   #metMs: number | undefined;
-  /** Parsed once for each topology, since reads ask. */
+  /** Cached for each topology, because reads use it. */
   #quiesced: { readonly topology: Topology; readonly untilMs: ReadonlyMap<number, number> } | undefined;
 
   constructor(member: Member, clock: Clock, options: RingApiOptions = DEFAULT_RING_API) {
@@ -113,7 +111,7 @@ export class RingApi {
     return this.#member.scans.page({ bucket, cursor, count, level, isWanted, deadlineMs: this.#deadlineMs() });
   }
 
-  /** Where a key lives, what each of its replicas holds, and what a read at this level meets: lines for a person. */
+  /** Describes where a key lives, what each replica holds, and what a read at this level would find. */
   explain(bucket: number, key: Uint8Array, level: Level): Promise<string[]> {
     return explainOnRing(this.#member, bucket, key, level, this.#deadlineMs());
   }
@@ -123,7 +121,7 @@ export class RingApi {
     return comparePartition(this.#member, placementClass, index, aim);
   }
 
-  /** Begins to compare and repair all partitions that this node leads. Gives how many wait for that. */
+  /** Starts to compare and repair all partitions that this node leads. Returns the number that are queued. */
   repairAll(): number {
     return this.#member.leaders.antiEntropy.repairAll();
   }
@@ -183,7 +181,6 @@ export class RingApi {
     return untilMs !== undefined && untilMs > this.#clock.wallMs();
   }
 
-  /** What this member thinks of itself. */
   get recoveryStatus(): RecoveryState {
     return this.#member.recoveryStatus.state;
   }
@@ -210,7 +207,7 @@ export class RingApi {
     return rolloutStatus(held, this.actor, quiescedOf(this.#member.ring.topology, this.#clock.wallMs()));
   }
 
-  /** Whether plain commands are served from copies and hints while a partition has no majority. */
+  /** Whether reads and blind writes are served from copies and hints while a partition has no majority. */
   get servesWithoutMajority(): boolean {
     return this.#member.router.withoutMajority === 'serve';
   }
@@ -220,12 +217,11 @@ export class RingApi {
     return this.#member.router.hasStrandedHints;
   }
 
-  /** Everything that people may want to see of the ring. */
   status(): RingStatus {
     return ringStatus(this.#member);
   }
 
-  /** What is counted and measured of the ring here: for metrics and logs, which ask often. */
+  /** Cheaper than `status`, for metrics and logs. */
   figures(): RingFigures {
     const { leaders, peers, recoveryStatus, ring, router } = this.#member;
     return {

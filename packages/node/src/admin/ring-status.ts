@@ -1,7 +1,6 @@
 /**
- * The cluster as one member sees it, as plain data for people and tools: who belongs to it, who is up, who holds which
- * replicas and how many of them are rebuilding, and what this member's joins came to. The names of the fields
- * are published: `seats` are replicas, `filling` is rebuilding, and `standing` is the recovery status.
+ * The cluster as one member sees it, as plain data. The field names are published: `seats` are replicas, `filling` is
+ * rebuilding, `exchanges` are catch-ups, and `standing` is the recovery status.
  */
 import { type DcOut, dcsOutOf, quiescedOf } from '@torc/cluster/topology/out-of-service';
 import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
@@ -24,7 +23,7 @@ export interface MemberStatus {
   readonly quiescedUntilMs?: number;
   /** While its data centre is out of service. */
   readonly dcState?: DcOut;
-  /** Absent in the answers of releases without gossip. */
+  /** Absent in the answers of release ec3adf9. */
   readonly gossip?: GossipStatus;
   /**
    * Replicas it holds, over all classes; of how many partitions it is the first replica; how many of its replicas are
@@ -45,19 +44,18 @@ export interface ClassStatus {
   readonly leaders?: readonly number[];
 }
 
-/** What a member leads and follows. */
 export interface LeaderStatus {
   readonly leads: number;
   readonly follows: number;
   /** Partitions of which it has a copy, and knows no leader. */
   readonly leaderless: number;
-  /** By name: in how many partitions that it leads a follower is not level with it. */
+  /** By name: the partitions led here in which that follower is not caught up. */
   readonly behind: Readonly<Record<string, number>>;
   /** By name: the writes that those partitions took without that follower, at least. Absent in earlier releases. */
   readonly missed?: Readonly<Record<string, number>>;
   /** By name: in how many partitions a comparison found that member to differ from this one. Absent in earlier releases. */
   readonly differing?: Readonly<Record<string, number>>;
-  /** The number of its last frame, and up to which one its level followers lack nothing. Absent in earlier releases. */
+  /** Its last frame, and the last one that all caught-up followers have. Absent in earlier releases. */
   readonly frames?: { readonly last: number; readonly replicated: number };
   /** How often it began to lead a partition since it started. */
   readonly terms: number;
@@ -72,20 +70,19 @@ export interface RingStatus {
   readonly epoch: number;
   readonly node: string;
   readonly actor: number;
-  /** What this member thinks of itself: `new`, `sound` or `suspect`. */
+  /** `new`, `sound` or `suspect`. */
   readonly standing: string;
   readonly partitions: number;
   readonly members: readonly MemberStatus[];
   readonly classes: readonly ClassStatus[];
-  /** Its joins with a leader since it started, by how they ended. */
+  /** Catch-ups of its replicas since it started, by outcome. */
   readonly exchanges: Readonly<Record<string, number>>;
   /** Absent in the answers of release ec3adf9. */
   readonly leaders?: LeaderStatus;
-  /** Those that it holds. Absent in the answers of releases without gossip, as is the next. */
+  /** Absent in the answers of release ec3adf9, as are the next two. */
   readonly hints?: readonly WaitingHints[];
   /** It forgets tombstones from before this time, in ms since 1970; 0: none. */
   readonly horizonMs?: number;
-  /** Absent in the answers of releases whose replicas do not move. */
   readonly moves?: MoveStatus;
 }
 
@@ -132,7 +129,7 @@ export function leaderStatus({ leaders, ring, router }: Member): LeaderStatus {
   const { antiEntropy, hintCount, overview } = leaders;
   const { behind, follows, frames, leaderless, leads, missed } = overview;
   const named = (counts: ReadonlyMap<number, number>): Record<string, number> =>
-    Object.fromEntries([...counts].map(([actor, count]) => [ring.member(actor)?.id ?? String(actor), count]));
+    Object.fromEntries([...counts].map(([actor, count]) => [ring.nameOf(actor), count]));
   return {
     leads,
     follows,
@@ -147,7 +144,7 @@ export function leaderStatus({ leaders, ring, router }: Member): LeaderStatus {
   };
 }
 
-/** How each member is. Goes through the placements once, however many members there are: it is asked for at every scrape. */
+/** Runs at every scrape of the metrics, so it passes over the placements only once. */
 export function memberStatuses({ gossip, ring, peers }: Pick<Member, 'gossip' | 'ring' | 'peers'>): MemberStatus[] {
   const { members, classes } = ring.topology;
   const held = new Map(members.map(({ actor }) => [actor, { seats: 0, firstSeats: 0, fillingSeats: 0 }]));
@@ -177,7 +174,7 @@ export function memberStatuses({ gossip, ring, peers }: Pick<Member, 'gossip' | 
 }
 
 export interface Unconverged {
-  /** Followers of this node's partitions that are not level: one for each partition and follower. */
+  /** Followers of this node's partitions that are not caught up, counted once for each partition. */
   readonly behind: number;
   /** Replicas here that know no leader. */
   readonly leaderless: number;

@@ -1,4 +1,4 @@
-/** The ring of a member, for its autoscaler and for those who ask for advice. */
+/** A member's ring as the autoscaler sees it. */
 import type { Observation } from '@torc/cluster/autoscale/decide';
 import { lostSpread } from '@torc/cluster/autoscale/lost-spread';
 import type { GrowthApi } from './growth-api.ts';

@@ -1,5 +1,5 @@
 /**
- * Anti-entropy: a leader compares its partitions with their followers by Merkle trees, and mends what differs.
+ * Anti-entropy: a leader compares its partitions with their followers by Merkle trees, and repairs differences.
  *
  * Replicas at the same log position are equal unless a disk or the code is at fault, so a difference is counted and
  * logged. Each partition is compared once a day in the background, one after the other, and whenever an operator asks.
@@ -17,14 +17,13 @@ import { LeaderTrees, type LeaderTreesParts, type Urgency } from './leader-trees
 /** All partitions are compared once in this time. */
 const ROUND_MS = 24 * 3_600_000;
 
-/** In some simulations, so that comparisons meet every fault. */
+/** A short interval for simulations, so that comparisons meet every fault. */
 const CRUEL_REST_MS = 2000;
 
 /** Interval between checks whether a repair has finished. */
 const REPAIR_POLL_MS = 1000;
 
 export interface AntiEntropyParts extends LeaderTreesParts {
-  /** The protocol has something to do. */
   wake(): void;
 }
 
@@ -40,14 +39,13 @@ export type FollowerVerdict =
     };
 
 export interface ComparisonFigures extends Readonly<Record<FollowerVerdict['verdict'], number>> {
-  /** The last difference that was found. */
   readonly last?: { readonly partition: number; readonly follower: number; readonly leaves: number };
 }
 
 export class AntiEntropy {
   readonly follower: FollowerTrees;
   readonly differences: KnownDifferences;
-  /** Comparisons with level followers since the start. */
+  /** Comparisons with caught-up followers since the start. */
   figures: ComparisonFigures = { equal: 0, differs: 0, unknown: 0 };
   /** Partitions that are to be compared and repaired as soon as possible. */
   readonly #due = new Set<number>();
@@ -57,7 +55,7 @@ export class AntiEntropy {
   readonly #digests: Digests;
   readonly #trees: LeaderTrees;
   readonly #catchUp: CatchUpComparer;
-  /** Counts the steps of the round. It begins anywhere, so that a node that restarts often still gets around. */
+  /** Starts at a random partition, so that a node that restarts often still covers all of them. */
   #step: number;
   readonly #comparesOften: boolean;
   #timer: Timer | undefined;
@@ -89,7 +87,6 @@ export class AntiEntropy {
     this.#timer = clock.setTimer(restMs, () => void runAside(clock, step()));
   }
 
-  /** For the protocol: `ContextParts.compare`. */
   compare(partition: number, follower: number): Comparison {
     return this.#catchUp.compare(partition, follower);
   }

@@ -19,14 +19,14 @@ import { hullOf, isBelow } from '../store/ranges.ts';
 import { isAbsent } from '../store/record-putter.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 
-/** The clock is looked at after so many bytes of records, or so many steps. */
+/** The clock is checked after this many bytes of records, or this many steps. */
 const LOOK_BYTES = 16 * 1024;
 const STEP_BYTES = 256;
 
-/** A list of keys is cut when it has so many bytes. */
+/** The maximum size of a list of keys. */
 const LISTED_BYTES = 1024 * 1024;
 
-/** Both replicas of a comparison read by the same. */
+/** Parameters that both replicas of a comparison share. */
 export interface Reading extends DigestKey {
   /** Tombstones with smaller stamps are left out, since each replica forgets them when it compacts. */
   readonly horizon: number;

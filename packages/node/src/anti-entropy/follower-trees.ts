@@ -10,8 +10,8 @@ import { type Answer, refused } from '../peers/peer-request.ts';
 import type { Digests } from './digests.ts';
 import { rangesBelow, type ReplicaParts } from './replica-parts.ts';
 
-/** Of one leader. It compares a few partitions at a time, so an older tree belongs to a comparison that is over. */
-const MOST_KEPT = 16;
+/** Trees kept for each leader. It compares a few partitions at a time, so an older tree is no longer needed. */
+const MAX_KEPT = 16;
 
 const NOT_FOLLOWING = refused('not-replica', 'this replica does not follow that leader in that way');
 const UNREADABLE = refused('damaged', 'the records of this replica cannot be read');
@@ -46,7 +46,7 @@ export class FollowerTrees {
     if (request.isCaughtUp) this.#onCompared(partition);
     const kept = this.#kept.get(from) ?? new Map<number, MerkleTree>();
     this.#kept.set(from, kept.set(key0, tree));
-    for (const oldest of kept.keys()) if (kept.size > MOST_KEPT) kept.delete(oldest);
+    for (const oldest of kept.keys()) if (kept.size > MAX_KEPT) kept.delete(oldest);
     return { kind: 'tree-nodes', nodes: tree.childrenOf([ROOT]) };
   }
 

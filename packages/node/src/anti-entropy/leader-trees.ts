@@ -1,8 +1,8 @@
 /**
- * The leader's end of comparisons: builds its tree while a follower builds its own, and descends to what differs.
+ * The leader's end of a comparison: builds its tree while a follower builds its own, and descends to the differences.
  *
- * A comparison with a level follower is exact, also under load. The leader commits what is open, which sends its frames,
- * takes its snapshot, and sends the request behind those frames, all in one step.
+ * A comparison with a caught-up follower is exact even under load. In one step the leader commits the open batch, which
+ * sends its frames, takes its snapshot, and sends the request after those frames.
  */
 import type { Random } from '@torc/base/ports/random';
 import { compareTerms } from '@torc/cluster/replication/term';
@@ -16,11 +16,11 @@ import type { Peers } from '../peers/peers.ts';
 import type { Digests } from './digests.ts';
 import { rangesBelow, type ReplicaParts } from './replica-parts.ts';
 
-/** A follower has so long to read a partition. A follower that falls silent loses its connection much sooner. */
+/** Timeout for a follower to read a partition. A silent follower loses its connection much sooner. */
 const READ_MS = 3_600_000;
 const OPEN_MS = 10_000;
 
-/** Keys are named for so many of the leaves that differ. */
+/** The number of differing leaves whose keys are reported. */
 const NAMED_LEAVES = 64;
 
 export interface LeaderTreesParts extends ReplicaParts {
@@ -32,7 +32,7 @@ export interface LeaderTreesParts extends ReplicaParts {
 /** `urgent`: an operator waits. */
 export type Urgency = 'urgent' | 'background';
 
-/** `copy`: the follower's copy is being replaced. Otherwise the follower is level. */
+/** `copy`: the follower's copy is being replaced. Otherwise the follower is caught up. */
 export type Purpose = 'copy' | Urgency;
 
 export class LeaderTrees {
@@ -60,7 +60,7 @@ export class LeaderTrees {
     );
   }
 
-  /** The keys in which a level follower differs below the first of these leaves, by a comparison of their own. */
+  /** The keys in which a caught-up follower differs, below the first of these leaves. */
   async keys(partition: number, follower: number, all: readonly number[]): Promise<KeyDifference[] | undefined> {
     const subject = this.#subjectNow(partition, 'urgent');
     if (subject === undefined) return undefined;
@@ -82,7 +82,7 @@ export class LeaderTrees {
     const term = leadership?.termOf(partition);
     if (term?.node !== node.identity.actor || this.#parts.isUnsteady(partition)) return undefined;
     const isCaughtUp = purpose !== 'copy';
-    // A copy gets all that the leader has. A level follower may have forgotten other tombstones than the leader.
+    // A new copy gets everything. A caught-up follower may have purged other tombstones than the leader.
     const horizon = isCaughtUp ? (leadership?.horizonOf(partition) ?? 0) : 0;
     const isUrgent = purpose !== 'background';
     return { partition, term, isCaughtUp, isUrgent, horizon, key0: random.uint32(), key1: random.uint32() };

@@ -1,12 +1,11 @@
-/** What both ends of a comparison need of their node. */
+/** The dependencies of both ends of a comparison. */
 import type { Leadership } from '@torc/cluster/leadership';
 import { arcsOf } from '@torc/cluster/merkle/tree';
 import type { KeyRange } from '@torc/storage/key';
 import { positionRange } from '../store/ranges.ts';
 
-/** The partitions of the ring, as the protocol of leaders numbers them. */
+/** The part of `replication/partitions.ts` that comparisons use. */
 export interface Partitions {
-  /** There are 2^`bits` partitions in each class. */
   readonly bits: number;
   all(): Iterable<{ readonly partition: number }>;
   nameOf(partition: number): { readonly bits: number; readonly index: number };
@@ -16,9 +15,9 @@ export interface Partitions {
 
 export interface ReplicaParts {
   partitions(): Partitions;
-  /** Undefined: the protocol knows more than the disk has. */
+  /** `undefined` after a rollback, and after `close`. */
   leadership(): Leadership | undefined;
-  /** Whether records of the partition may vanish here by other means than a leader's word. */
+  /** Whether records of the partition may vanish here without the leader's knowledge, by damage or a drop. */
   isUnsteady(partition: number): boolean;
 }
 

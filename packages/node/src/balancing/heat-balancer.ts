@@ -1,9 +1,8 @@
 /**
- * Spreads leaders by heat: the clock and the messages around `@torc/cluster/balancing/spread-leaders`.
+ * Spreads leaders by load: the timers and messages around `@torc/cluster/balancing/spread-leaders`.
  *
- * The node that leads the topology asks the members for their heat while gossip shows load, and tells all of them which
- * partitions are to be led elsewhere. That holds for three rounds and is kept nowhere, so leaders return by themselves
- * when the load or that node is gone.
+ * While gossip shows load, the node that leads the topology collects the members' heat and announces which partitions
+ * should be led elsewhere. That lapses after three rounds, so leaders return when the load or that node is gone.
  */
 import type { Timer } from '@torc/base/ports/clock';
 import { NO_STEERING, SPREAD, spreadLeaders, type Steering } from '@torc/cluster/balancing/spread-leaders';

@@ -14,8 +14,8 @@ export { heaviest, HeavyHitters };
 /** Published in `docs/operating/limits.md`. */
 const WINDOW_MS = 5000;
 const SKETCH_KEYS = 512;
-const MOST_WAITS = 4096;
-const MOST_DATABASES = 64;
+const MAX_WAITS = 4096;
+const MAX_DATABASES = 64;
 
 /** A percentile of fewer waits would be the slowest one. */
 const LEAST_WAITS = 100;
@@ -47,13 +47,13 @@ class Window {
   /** By database: a row of accesses for each slot. */
   readonly slots = new Map<number, Float32Array>();
   readonly keys = new HeavyHitters(SKETCH_KEYS);
-  /** The latest ones. */
-  readonly waitsMs = new Float64Array(MOST_WAITS);
+  /** A ring buffer of the latest latencies. */
+  readonly waitsMs = new Float64Array(MAX_WAITS);
   waits = 0;
 
   add({ db, slot, name, access }: SampledKey, accesses: number): void {
     let rows = this.slots.get(db);
-    if (rows === undefined && this.slots.size >= MOST_DATABASES) return;
+    if (rows === undefined && this.slots.size >= MAX_DATABASES) return;
     if (rows === undefined) this.slots.set(db, (rows = new Float32Array(ROW * SLOT_COUNT)));
     if (name !== undefined && (this.keys.size < SKETCH_KEYS || hasHeat(rows, slot))) this.keys.add(name, accesses);
     const at = ROW * slot + COLUMNS[access];
@@ -74,17 +74,17 @@ export class HeatMeter {
     this.#openedMs = nowMs;
   }
 
-  /** The sample stands for so many commands, and each of its keys for so many accesses. */
+  /** Adds a sample that represents `commands` commands, and `accesses` accesses to each of its keys. */
   add(keys: readonly SampledKey[], commands: number, accesses: number, nowMs: number): void {
     this.#roll(nowMs);
     this.#open.commands += commands;
     for (const key of keys) this.#open.add(key, accesses);
   }
 
-  /** The reply of a sampled command was ready after so long. */
+  /** Records the latency of a sampled command. */
   waited(waitMs: number, nowMs: number): void {
     this.#roll(nowMs);
-    this.#open.waitsMs[this.#open.waits % MOST_WAITS] = waitMs;
+    this.#open.waitsMs[this.#open.waits % MAX_WAITS] = waitMs;
     this.#open.waits += 1;
   }
 

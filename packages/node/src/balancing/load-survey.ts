@@ -1,10 +1,10 @@
 /** Reports this member's load to peers, and collects the load of all members. */
-import { DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import type { Engine } from '@torc/storage/engine';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { Load } from '@torc/wire/peer/load-messages';
+import { freeBytesOf } from '../free-bytes.ts';
 import type { LeaderRing } from '../replication/leader-ring.ts';
 import type { LeaderPlacement } from '../request.ts';
 import type { RingView } from '../membership/ring-view.ts';
@@ -80,23 +80,14 @@ export class LoadSurvey {
       busyPermille: u32(1000 * this.source.loop.share),
       p99Us: u32(1000 * meter.p99Ms(nowMs)),
       dataBytes: engine.parts.shelf.liveBytes,
-      freeBytes: this.#freeBytes(),
+      // A failing disk does not count as full, because adding nodes would not fix it.
+      freeBytes: freeBytesOf(this.#parts.disk) ?? Number.MAX_SAFE_INTEGER,
       leads,
       lagging: [...behind.values()].reduce((sum, count) => sum + count, leaders.trusted === undefined ? 1 : leaderless),
       refusesSteering: leaderPlacement === 'spread' || affinity.gatheredAt !== undefined,
       canAutoscale,
       partitions: partitions.slice(0, PEER_LIMITS.replicas),
     };
-  }
-
-  /** A failing disk does not count as full, because adding nodes would not fix it. */
-  #freeBytes(): number {
-    try {
-      return Math.min(this.#parts.disk.freeBytes(), Number.MAX_SAFE_INTEGER);
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      return Number.MAX_SAFE_INTEGER;
-    }
   }
 }
 

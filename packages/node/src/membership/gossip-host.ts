@@ -19,7 +19,6 @@ export interface GossipHostParts {
   readonly peers: Peers;
   readonly stamps: StampSource;
   readonly boot: number;
-  /** Asked once a round. */
   facts(): Facts;
 }
 
@@ -34,7 +33,7 @@ export interface GossipStatus {
   readonly heartbeat: number;
   /** Since this node saw that counter rise; if it never did, since this node started. */
   readonly silentMs: number;
-  /** As it last told them. Absent: it has told nothing since this node started. */
+  /** The member's latest facts. Absent if none have arrived since this node started. */
   readonly facts?: Facts;
 }
 
@@ -77,7 +76,7 @@ export class GossipHost {
     return {
       health: entry.health,
       gossips: true,
-      accusers: entry.accusers.map((accuser) => ring.member(accuser)?.id ?? String(accuser)).sort(),
+      accusers: entry.accusers.map((accuser) => ring.nameOf(accuser)).sort(),
       incarnation: entry.incarnation,
       heartbeat: entry.counter,
       silentMs: isSelf ? 0 : Math.round(clock.monotonicMs() - (this.#roseMs.get(actor) ?? this.#beganMs)),
@@ -112,7 +111,7 @@ export class GossipHost {
   #changed(entry: Entry, before: Entry): void {
     const { clock, peers } = this.#parts;
     if (isLater(entry, before) && entry.health === 'alive') this.#roseMs.set(entry.actor, clock.monotonicMs());
-    // Hearsay takes no member out of the routes: this node tries for itself.
+    // Gossip alone removes no member from the routes: this node probes it directly.
     if (entry.health !== before.health) peers.check(entry.actor);
   }
 }

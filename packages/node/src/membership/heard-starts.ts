@@ -1,8 +1,6 @@
 /**
- * The starts of its peers that this node has heard of, on its disk: by it a disk that went back in time is told.
- *
- * A start is noted after the one that was known before, and only when the peer's disk knows of that one, too. So what is
- * known here is never written over by a disk that has forgotten it, however often that starts.
+ * Stores the last known start of each peer, to detect a peer's disk that went back in time. A start replaces the known
+ * one only if the peer's disk knows that one too, so a disk that has forgotten it can never overwrite it.
  */
 import type { StartName } from '@torc/wire/peer/messages';
 import type { AtomicFile } from './atomic-file.ts';
@@ -11,7 +9,7 @@ import { decodeStarts, encodeStarts, sameStart } from './start-list.ts';
 export class HeardStarts {
   readonly #file: AtomicFile;
   readonly #heard = new Map<number, StartName>();
-  /** How often something was heard, and up to which of these all is durable. */
+  /** Counts changes. The next field is the count that is durable. */
   #version = 0;
   #savedVersion = 0;
 
@@ -29,8 +27,8 @@ export class HeardStarts {
   }
 
   /**
-   * A peer has started. Settles with `undefined` when that is noted, durably; else with the start that is known and that
-   * the peer has not said it knows of. `DiskError`: nobody can say whether it is noted.
+   * Resolves to `undefined` once the peer's start is durable, or to the known start that the peer has not confirmed.
+   * After a `DiskError` the start may or may not be stored.
    */
   async record(actor: number, start: StartName, after: StartName | undefined): Promise<StartName | undefined> {
     const known = this.#heard.get(actor);

@@ -19,13 +19,13 @@ export interface DirectoryIdentity {
   readonly boot: number;
 }
 
-const MOST_BYTES = 512;
+const MAX_BYTES = 512;
 const FORM =
   /^torc identity 1\ncluster ([!-~]{1,64})\nnode ([!-~]{1,64})\nactor ([1-9]\d{0,9})\nboot ([1-9]\d{0,15})\nsum ([\da-f]{8})\n$/;
 
 /** `undefined`: the directory belongs to no cluster. Anything but what was written is a `DamageError`. */
 export function readIdentity(disk: Disk): DirectoryIdentity | undefined {
-  const text = readSmallText(disk, IDENTITY_FILE, MOST_BYTES);
+  const text = readSmallText(disk, IDENTITY_FILE, MAX_BYTES);
   if (text === undefined) return undefined;
   requireVersion(IDENTITY_FILE, text, 1);
   const [, clusterId = '', node = '', actor = '', boot = '', sum] = FORM.exec(text) ?? [];

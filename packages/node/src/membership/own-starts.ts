@@ -1,12 +1,10 @@
-/**
- * The starts that this disk has seen, newest last. A peer that knows of another one knows of a disk that this one is not.
- */
+/** The starts that this disk has recorded, newest last. A peer that knows another start has met a different disk. */
 import type { StartName } from '@torc/wire/peer/messages';
 import type { AtomicFile } from './atomic-file.ts';
 import { decodeStarts, encodeStarts, sameStart, type NamedStart } from './start-list.ts';
 
 /** Older ones are forgotten; a peer that knows one of them is believed to be behind. */
-const MOST_STARTS = 1024;
+const MAX_STARTS = 1024;
 
 export class OwnStarts {
   readonly #file: AtomicFile;
@@ -32,13 +30,13 @@ export class OwnStarts {
 
   knows(start: StartName): boolean {
     const [oldest] = this.#starts;
-    if (this.#starts.length === MOST_STARTS && oldest !== undefined && start.boot < oldest.boot) return true;
+    if (this.#starts.length === MAX_STARTS && oldest !== undefined && start.boot < oldest.boot) return true;
     return this.#starts.some((own) => sameStart(own, start));
   }
 
   /** Another start, this one or one that was forgotten. Durable when it settles. `DiskError`. */
   async add({ boot, life }: StartName): Promise<void> {
-    const starts = [...this.#starts, { actor: this.#actor, boot, life }].slice(-MOST_STARTS);
+    const starts = [...this.#starts, { actor: this.#actor, boot, life }].slice(-MAX_STARTS);
     await this.#save(starts, this.#hasMet);
   }
 

@@ -1,7 +1,4 @@
-/**
- * How a node has the states of its own replicas changed: it asks a voter, which may be itself, and adopts the
- * resulting topology.
- */
+/** Changes the states of this node's replicas: asks a voter, which may be this node, and adopts the new topology. */
 import type { Clock } from '@torc/base/ports/clock';
 import type { ChangeReplicas, ReplicaName } from '@torc/wire/peer/messages';
 import type { Peers } from '../peers/peers.ts';

@@ -1,6 +1,4 @@
-/**
- * The topology as this node knows it, and who holds a key by it. Only ever goes forward, epoch by epoch.
- */
+/** This node's view of the topology, and the location of keys in it. Its epoch never decreases. */
 import { assert } from '@torc/base/assert';
 import { CodecError, DiskError } from '@torc/base/errors';
 import { partitionOf, positionOf } from '@torc/base/position';
@@ -16,7 +14,6 @@ import {
   type Topology,
 } from '@torc/cluster/topology/topology';
 
-/** Where a key lives, by one epoch. */
 export interface KeyLocation {
   readonly bucket: Bucket;
   readonly partition: number;
@@ -30,7 +27,7 @@ export class RingView {
   #isDraining: boolean;
   readonly #listeners: ((topology: Topology) => void)[] = [];
   readonly #save: (bytes: Uint8Array) => Promise<void>;
-  /** Documents are taken one after the other. */
+  /** Serializes adoptions. */
   #turn: Promise<unknown> = Promise.resolve();
   readonly #alwaysKeepsHints: boolean;
 
@@ -51,7 +48,6 @@ export class RingView {
     return this.#topology.epoch;
   }
 
-  /** The document, encoded. */
   get bytes(): Uint8Array {
     this.#bytes ??= encodeTopology(this.#topology);
     return this.#bytes;
@@ -61,7 +57,6 @@ export class RingView {
     return memberOf(this.#topology, this.actor);
   }
 
-  /** The actors of all other members. */
   get others(): number[] {
     return this.#topology.members.map(({ actor }) => actor).filter((actor) => actor !== this.actor);
   }
@@ -78,6 +73,11 @@ export class RingView {
 
   member(actor: number): Member | undefined {
     return memberOf(this.#topology, actor);
+  }
+
+  /** The member's name, or its actor number if it is no member. */
+  nameOf(actor: number): string {
+    return this.member(actor)?.id ?? String(actor);
   }
 
   /** The data centre of a member; empty for one that is none. */
@@ -97,16 +97,10 @@ export class RingView {
       .join('; ');
   }
 
-  /** Whether any replica of any node is rebuilding. */
   get isRebuildingAnywhere(): boolean {
     return this.#topology.classes.some(({ placements }) =>
       placements.some(({ replicas }) => replicas.some(({ rebuilding }) => rebuilding)),
     );
-  }
-
-  /** `undefined`: there is no such class or partition. */
-  placementOf(placementClass: string, partition: number): Placement | undefined {
-    return this.#topology.classes.find(({ name }) => name === placementClass)?.placements[partition];
   }
 
   /** Where a key lives; `undefined`: there is no such bucket. */
@@ -124,15 +118,15 @@ export class RingView {
     return { bucket, partition, placement };
   }
 
-  /** Told of every newer topology, after it was adopted. */
+  /** The listener is called after each adoption of a newer topology. */
   onChange(listener: (topology: Topology) => void): void {
     this.#listeners.push(listener);
   }
 
   /**
-   * Takes a newer document of the same cluster: first to the disk, then into use, since a node that went back to an older
-   * placement would accept what it has refused. Settles with whether this one, or a newer one, is in use. A disk that does
-   * not take it changes nothing: gossip brings it again.
+   * Adopts a newer topology of the same cluster. It is made durable first, because a node that went back to an older
+   * placement would accept what it has refused. Resolves to whether this topology or a newer one is in use. After a
+   * disk error nothing changes, and gossip brings the topology again.
    */
   adopt(topology: Topology): Promise<boolean> {
     if (topology.clusterId !== this.#topology.clusterId) return Promise.resolve(false);

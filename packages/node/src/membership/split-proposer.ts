@@ -1,4 +1,4 @@
-/** Has the partitions of the ring doubled while there are fewer than 16 for each member: `docs/concepts/doubling.md`. */
+/** Proposes a split of all partitions while there are fewer than 16 for each member (`docs/concepts/doubling.md`). */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
 import { wantedBits } from '@torc/cluster/ring/doubling';
@@ -9,7 +9,7 @@ import type { RingView } from './ring-view.ts';
 import type { TopologyChanges } from './topology-changes.ts';
 import type { Peers } from '../peers/peers.ts';
 
-/** A doubling has been due for so long before it happens: commands from before, whose arcs are too wide, have ended. */
+/** Delay before a split, so that earlier commands, whose arcs are too wide, have ended. */
 const DUE_MS = 3000;
 const PROPOSE_MS = 5000;
 
@@ -66,7 +66,7 @@ export class SplitProposer {
   }
 }
 
-/** Until the ring can grow a member may run a release that cannot double. */
+/** Splits need the topology format that lets members change. */
 function isDue(topology: Topology, bits: number): boolean {
   return canGrow(topology) && topology.partitionBits < bits;
 }

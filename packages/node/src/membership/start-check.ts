@@ -1,11 +1,10 @@
 /**
- * A start among its peers: it greets each of them, and hears from them whether its disk went back in time. If so, it
- * has the voters make all its replicas rebuilding, and acts for nothing before (`recovery-status.ts`).
+ * Detects a disk that went back in time. The node greets each peer, which replies with any start of this node that the
+ * disk does not know. The node then has the voters mark all its replicas as rebuilding, and serves nothing until they
+ * have (`recovery-status.ts`). Afterwards it stores those starts, so that the next start is not suspected.
  *
- * Afterwards its disk knows of the starts that it had forgotten, so that the next one is not suspected again.
- *
- * A peer that has accepted this start, and later knows one that was not made on this disk, has met another process under
- * this node's name meanwhile. That process has the member's newer votes and writes, so this one stops.
+ * If a peer accepted this start and later knows one from another disk, a second process runs under this node's name.
+ * That process has the member's newer votes and writes, so this one stops.
  */
 import { DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
@@ -22,7 +21,7 @@ import type { OwnStarts } from './own-starts.ts';
 import { sameStart } from './start-list.ts';
 import type { RecoveryStatus } from '../store/recovery-status.ts';
 
-/** How often it is looked who was not greeted yet. */
+/** Interval between checks for peers that were not greeted yet. */
 const LOOK_MS = 250;
 const GREET_WITHIN_MS = 2000;
 
@@ -39,16 +38,12 @@ export interface StartCheckParts {
   readonly heard: HeardStarts;
   readonly starts: OwnStarts;
   readonly requests: PlacementRequests;
-  /** There while this disk may lack something and its replicas may not be rebuilding yet. */
+  /** Exists while this disk may lack data and its replicas may not be marked as rebuilding yet. */
   readonly marker: AtomicFile;
-  /** This start. */
   readonly start: StartName;
-  /**
-   * Dots that this node gave may be unknown to its disk: none is given again, and no interval of its own is extended, by later starts
-   * neither. `false`: that could not be made durable, and has to be tried again.
-   */
+  /** Durably ensures that no forgotten dot is issued again or covered by an interval. False: retry later. */
   forgotDots(): boolean;
-  /** Marks this node's copies as empty, durably. `false`: as above. */
+  /** Durably marks this node's copies as empty. False: retry later. */
   forgetCopies(): boolean;
   /** The node has to stop. Called at most once. */
   onSuperseded(error: SupersededError): void;
@@ -59,14 +54,14 @@ export class StartCheck {
   readonly #greeted = new Set<number>();
   /** Peers that have accepted this start at any time. */
   readonly #acceptedBy = new Set<number>();
-  /** How often each was reached. */
+  /** By peer: the number of connections so far. */
   readonly #reached = new Map<number, number>();
   readonly #greeting = new Set<number>();
   /** Starts of this node that its disk does not know of. */
   #forgotten: StartName[] = [];
   /** All starts that peers have named and the disk did not know, also after they were added to it. */
   readonly #foreign: StartName[] = [];
-  /** The newest topology that was told of. */
+  /** The newest epoch that a peer has reported. */
   #epoch = 0;
   /** The placement numbers were raised for the present doubt. */
   #isRaised = false;
@@ -88,7 +83,7 @@ export class StartCheck {
     this.#isClosed = true;
   }
 
-  /** A peer is reached, for the first time or again: it may have another disk by now, which knows nothing of this start. */
+  /** After a reconnect the peer may have a new disk, which does not know this start. */
   #onReached(actor: number): void {
     this.#reached.set(actor, (this.#reached.get(actor) ?? 0) + 1);
     this.#greeted.delete(actor);
@@ -124,7 +119,7 @@ export class StartCheck {
       const greet = { kind: 'greet', ...start, ...(after === undefined ? {} : { after }) } as const;
       const reply = await peers.ask(actor, greet, clock.monotonicMs() + GREET_WITHIN_MS);
       if (this.#isClosed || typeof reply === 'string') return;
-      // It has nothing against this start, and no room to note it: it is asked again, and nobody waits for that.
+      // The peer has no objection, but no room to store this start. It is greeted again in the background.
       if (reply.kind === 'refused' && reply.code === 'disk-full') recoveryStatus.met(actor);
       if (reply.kind !== 'greeted') return;
       this.#epoch = Math.max(this.#epoch, reply.epoch);
@@ -142,10 +137,10 @@ export class StartCheck {
         if (!this.#parts.forgotDots()) return;
         await starts.add(knows);
       } else if (!starts.knows(knows)) {
-        // It is told again and again while most voters are down, which may be for days.
+        // This repeats for as long as most voters are down, which may be days.
         if (!this.#forgotten.some((start) => sameStart(start, knows))) this.#forgotten.push(knows);
         recoveryStatus.suspect('forgot');
-        // The next start may meet nobody who knows better.
+        // The next start may not meet any peer that knows of this.
         if (marker.read() === undefined) await marker.save(MARK);
         return;
       }
@@ -162,7 +157,7 @@ export class StartCheck {
 
   #stopSuperseded(witness: number): void {
     const { ring } = this.#parts;
-    const [own, peer] = [ring.actor, witness].map((actor) => ring.member(actor)?.id ?? String(actor));
+    const [own, peer] = [ring.actor, witness].map((actor) => ring.nameOf(actor));
     this.close();
     this.#parts.onSuperseded(new SupersededError(`${peer} has met a newer start of ${own}`));
   }

@@ -26,7 +26,6 @@ import { voterHost, type VoterHostParts } from './voter-host.ts';
 const WITHIN_MS = 5000;
 
 export interface TopologyMakerParts extends AuthorityParts, VoterHostParts {
-  /** The vote on the disk. */
   readonly vote: Vote;
 }
 
@@ -165,7 +164,7 @@ function flagEdits(
   return names.flatMap(({ placementClass, partition, placement }): ReplicaEdit[] => {
     const now = topology.classes.find(({ name }) => name === placementClass)?.placements[partition];
     const replica = now?.replicas.find((one) => one.actor === actor);
-    // An added replica is counted by the word of its leader, not by its own.
+    // An added replica is promoted by its leader's report, not by its own.
     if (now?.number !== placement || replica?.rebuilding !== !rebuilding || !replica.counted) return [];
     return [{ placementClass, partition, actor, kind: 'flag', rebuilding }];
   });

@@ -31,7 +31,6 @@ export interface UsersReplica {
 export interface UsersExchangeParts {
   readonly clock: Clock;
   readonly peers: Pick<Peers, 'ask' | 'handlers' | 'hasFeature'>;
-  /** The actors of the other members. */
   readonly others: () => readonly number[];
   readonly replica: UsersReplica;
 }

@@ -1,5 +1,4 @@
-/** Asks all members at once, this one too. Those that are down or late give no answer. */
-import { DiskError } from '@torc/base/errors';
+/** Surveys all members, including this one, and answers their surveys. Members that are down or late are left out. */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import { reserveBytes } from '@torc/cluster/moves/change-plan';
@@ -7,6 +6,7 @@ import type { Room } from '@torc/cluster/moves/next-steps';
 import { leaverOf, openChanges } from '@torc/cluster/moves/open-changes';
 import type { Engine } from '@torc/storage/engine';
 import type { Survey, Surveyed, TakeStock, Stock } from '@torc/wire/peer/move-messages';
+import { freeBytesOf } from '../free-bytes.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import { type Answer, refused } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -17,10 +17,14 @@ const WITHIN_MS = 1000;
 /** Clients read the slots every 5 s, and load balancers need as long to see that a node is not ready. */
 export const DEFAULT_DRAIN_MS = 6000;
 
-export interface InquiriesParts extends StockParts {
+export interface InquiriesParts {
+  readonly disk: Pick<Disk, 'freeBytes'>;
+  readonly engine: Engine;
+  readonly leaders: Pick<LeaderRing, 'hintCount' | 'trusted'>;
+  readonly ring: RingView;
   readonly clock: Clock;
   readonly peers: Peers;
-  /** So long a member that leaves stays after its last replica has gone. */
+  /** Time that a leaving member stays after its last replica has gone. */
   readonly drainMs: number;
 }
 
@@ -91,12 +95,8 @@ export class Inquiries {
 
 type StockAnswer = Omit<Stock, 'id' | 'stamp'>;
 
-interface StockParts extends SurveyParts {
-  readonly ring: RingView;
-}
-
 /** This member's size, and whether it may be removed. `hasDrained`: it has been draining for long enough. */
-function answerStock(parts: StockParts, partitions: readonly number[], hasDrained: boolean): Answer {
+function answerStock(parts: InquiriesParts, partitions: readonly number[], hasDrained: boolean): Answer {
   const { engine, leaders } = parts;
   const maintenance = leaders.trusted?.maintenance;
   if (maintenance === undefined) return refused('rebuilding', 'this node does not trust its disk yet');
@@ -106,7 +106,8 @@ function answerStock(parts: StockParts, partitions: readonly number[], hasDraine
   });
   const storedBytes = engine.parts.shelf.liveBytes + engine.parts.memtables.usedBytes;
   const drainedFor = hasDrained && leaders.hintCount === 0 ? leavingChange(parts.ring) : 0;
-  return { kind: 'stock', storedBytes, freeBytes: freeBytesOf(parts), drainedFor, reached };
+  const freeBytes = engine.isFull ? 0 : (freeBytesOf(parts.disk) ?? 0);
+  return { kind: 'stock', storedBytes, freeBytes, drainedFor, reached };
 }
 
 /** The change names the promise: after a cancel the member takes hints again, and a late answer must not remove it. */
@@ -114,23 +115,8 @@ function leavingChange(ring: RingView): number {
   return openChanges(ring.topology).find((change) => leaverOf(ring.topology, change)?.actor === ring.actor)?.id ?? 0;
 }
 
-function freeBytesOf({ disk, engine }: StockParts): number {
-  try {
-    return engine.isFull ? 0 : Math.floor(Math.min(Math.max(disk.freeBytes(), 0), Number.MAX_SAFE_INTEGER));
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    return 0;
-  }
-}
-
-interface SurveyParts {
-  readonly disk: Pick<Disk, 'freeBytes'>;
-  readonly engine: Engine;
-  readonly leaders: Pick<LeaderRing, 'hintCount' | 'trusted'>;
-}
-
-/** A member's answer to the node that moves replicas: its room, and the partitions that it serves as their leader. */
-function answerSurvey(parts: SurveyParts, partitions: readonly number[]): Answer {
+/** This member's free space, and the state of the partitions that it leads. */
+function answerSurvey(parts: InquiriesParts, partitions: readonly number[]): Answer {
   const maintenance = parts.leaders.trusted?.maintenance;
   if (maintenance === undefined) return refused('rebuilding', 'this node does not trust its disk yet');
   const served = partitions.flatMap((partition) => {
@@ -140,12 +126,7 @@ function answerSurvey(parts: SurveyParts, partitions: readonly number[]): Answer
   return { kind: 'surveyed', room: roomOf(parts), hasOldCopies: maintenance.hasOldCopies, served };
 }
 
-function roomOf({ disk, engine }: SurveyParts): Room {
+function roomOf({ disk, engine }: InquiriesParts): Room {
   if (engine.isFull) return 'none';
-  try {
-    return disk.freeBytes() >= reserveBytes(engine.parts.shelf.liveBytes) ? 'enough' : 'little';
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    return 'little';
-  }
+  return (freeBytesOf(disk) ?? 0) >= reserveBytes(engine.parts.shelf.liveBytes) ? 'enough' : 'little';
 }

@@ -31,7 +31,9 @@ export const DEFAULT_SPARE_AFTER_MS = 60_000;
  */
 export const MOVES_FORMAT = 3;
 
-/** Between two looks: at rest, and for a while after a step. Each epoch costs every member several syncs, so steps gather. */
+/**
+ * Check intervals at rest and shortly after a step. Each epoch costs every member several syncs, so steps are batched.
+ */
 const LOOK_MS = { resting: 500, moving: 200, movingFor: 2000 };
 const PROPOSE_MS = 5000;
 
@@ -40,7 +42,7 @@ export interface MoverParts extends InquiriesParts {
   readonly probe: Probe;
   readonly gossip: Pick<GossipHost, 'statusOf'>;
   readonly changes: TopologyChanges;
-  /** So long a member is down before spares take its replicas. Infinite: they never do. */
+  /** Time that a member must be down before spares take its replicas. Infinity disables spares. */
   readonly spareAfterMs: number;
 }
 

@@ -14,7 +14,7 @@ export const SLICE_MS = 1;
 export const WINDOW_MS = 250;
 
 /** A slice may have waited for the disk or a processor, which is no reason for a longer rest. */
-const MOST_COUNTED_MS = 8;
+const MAX_COUNTED_MS = 8;
 
 /** A window keeps its slowest samples only: enough for the p99 of 3,200. */
 const KEPT_SAMPLES = 32;
@@ -138,7 +138,7 @@ export class Pacer {
     const lane = this.#lanes[kind];
     const nowMs = this.#clock.monotonicMs();
     // Work takes no simulated time, so without this no kind would ever rest there.
-    const tookMs = this.#probe.cruel('slice-is-long') ? SLICE_MS : Math.min(nowMs - beganMs, MOST_COUNTED_MS);
+    const tookMs = this.#probe.cruel('slice-is-long') ? SLICE_MS : Math.min(nowMs - beganMs, MAX_COUNTED_MS);
     lane.restEndMs = Math.max(lane.restEndMs, nowMs - tookMs) + tookMs / this.#shareAt(kind, nowMs);
     lane.workedMs += nowMs - beganMs;
     lane.lastMs = nowMs;

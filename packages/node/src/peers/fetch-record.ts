@@ -1,4 +1,4 @@
-/** The record that this node holds of a key, committed or not: `TORC.EXPLAIN` shows that of each replica. */
+/** Serves this node's record of a key, committed or not, for `TORC.EXPLAIN`. */
 import { DamageError, DiskError } from '@torc/base/errors';
 import { encodeRecord } from '@torc/base/record/codec';
 import { EngineKey } from '@torc/storage/key';

@@ -1,4 +1,4 @@
-/** Requests between nodes before they are sent, and while their replies are waited for. */
+/** The types of requests between nodes, and a request that awaits its reply. */
 import type { Reply, Request } from '@torc/wire/peer/envelope';
 import type { PeerMessage, PeerRefusalCode } from '@torc/wire/peer/messages';
 import { Deadline, type Deadlines } from '../time/deadlines.ts';
@@ -19,10 +19,9 @@ export function refused(code: PeerRefusalCode, text: string): Extract<Answer, { 
   return { kind: 'refused', code, text };
 }
 
-/** What hears the reply to a request, or why there is none: once. */
+/** Called once, with the reply or the reason why there is none. */
 export type OnReply = (reply: PeerReply | NoReply) => void;
 
-/** A request that was sent, among those of its connection. */
 export class Waiting extends Deadline {
   readonly #among: Map<number, Waiting>;
   readonly #id: number;

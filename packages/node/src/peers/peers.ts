@@ -1,10 +1,8 @@
 /**
- * The other nodes: a connection to each, requests and their replies, and which of them are reached.
+ * The connections to the other members, requests and replies over them, and which members are reachable.
  *
- * Requests go out on the connection that this node opened; replies come back on it. What a peer asks comes in on the
- * connection that the peer opened. Nothing is retried here: a request whose connection is lost may have been carried out.
- *
- * A beat asks a peer for a sign of life. It goes only to peers that are in use or owe an answer.
+ * A node sends requests on the connection that it opened, and replies return on it. Nothing is retried here, because a
+ * request whose connection is lost may have been executed. Heartbeats go only to peers that are in use or owe a reply.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Random } from '@torc/base/ports/random';
@@ -33,16 +31,16 @@ import { Speaking } from './speaking.ts';
 import { memberActor, strangerHandler } from './strangers.ts';
 
 const FIRST_BACKOFF_MS = 50;
-const MOST_BACKOFF_MS = 2000;
+const MAX_BACKOFF_MS = 2000;
 
-/** Requests of one peer that are carried out at a time, and requests to one peer that wait for their replies. */
-const MOST_SERVED = 4096;
-const MOST_WAITING = 16_384;
+/** Limits for each peer: its requests in progress here, and this node's requests that await its reply. */
+const MAX_SERVED = 4096;
+const MAX_WAITING = 16_384;
 
-/** Messages of usual length are written here one after the other: sending copies them at once. */
+/** The encoding buffer for ordinary messages. It can be reused at once, because sending copies. */
 const OUT = new Uint8Array(512 * 1024);
 
-/** The body of a `lead` message that is written here, right before it is sent, stands in its place already. */
+/** A `lead` body that is encoded here just before sending is already in place, and needs no copy. */
 export const LEAD_ROOM: Uint8Array = OUT.subarray(LEAD_BODY_AT);
 
 export interface PeersPorts {
@@ -65,7 +63,7 @@ export class Peers {
   readonly #parts: PeersParts;
   readonly #links = new Map<number, Link>();
   readonly speaking: Speaking;
-  /** Members that run a release without leaders: nothing is said to them. */
+  /** Members that run a release without leaders. The handshake with them fails. */
   readonly unlike: Set<number> = new Set();
   /** By actor, how many of its requests are under way here. */
   readonly #served = new Map<number, number>();
@@ -82,7 +80,6 @@ export class Peers {
     parts.ring.onChange(() => this.#meetMembers());
   }
 
-  /** Takes connections, and opens one to each member. */
   begin(): void {
     this.#ports.transport.listen((connection) => this.#incoming(connection));
     this.#meetMembers();
@@ -94,17 +91,17 @@ export class Peers {
     return this.#parts.detector.isDown(actor, this.#ports.clock.monotonicMs());
   }
 
-  /** Whether there is an open connection to it. */
   isConnected(actor: number): boolean {
     return this.#links.get(actor)?.isOpen === true;
   }
 
-  /** Of the connection to every other member. */
   links(): readonly LinkFigures[] {
-    return [...this.#links.values()].map(figuresOf);
+    return Array.from(this.#links.values(), ({ actor, isOpen, connection, waiting }) => {
+      return { actor, isOpen, queuedBytes: connection?.queuedBytes ?? 0, waiting: waiting.size };
+    });
   }
 
-  /** Asks a peer. Settles with its reply, or why there is none; never rejects. */
+  /** Sends a request. Resolves to the reply or the reason why there is none, and never rejects. */
   ask(actor: number, ask: Ask, deadlineMs: number): Promise<PeerReply | NoReply> {
     return new Promise((resolve) => this.request(actor, ask, deadlineMs, resolve));
   }
@@ -115,7 +112,7 @@ export class Peers {
     const remainingMs = Math.floor(deadlineMs - this.#ports.clock.monotonicMs());
     if (remainingMs <= 0) return onReply('timed-out');
     if (link?.connection === undefined || !link.isOpen) return onReply('unreachable');
-    if (link.waiting.size >= MOST_WAITING) return onReply('unreachable');
+    if (link.waiting.size >= MAX_WAITING) return onReply('unreachable');
     const id = this.#nextId();
     const request = { ...ask, id, remainingMs, stamp: this.#parts.stamps.last } as PeerRequest;
     const waiting = new Waiting(link.waiting, id, this.#parts.deadlines, onReply);
@@ -125,7 +122,7 @@ export class Peers {
     if (!this.#send(link.connection, request)) waiting.resolve('unreachable');
   }
 
-  /** Tells a peer something that has no reply; it may not arrive. False: it will not. */
+  /** Sends a one-way message, which may be lost. Returns false if it was not sent. */
   send(actor: number, message: PeerMessage): boolean {
     const link = this.#links.get(actor);
     if (link?.isOpen !== true) return false;
@@ -146,13 +143,13 @@ export class Peers {
     if (wantsAnswer) this.#asked(link);
   }
 
-  /** Finds out within a second whether the peer is reached. */
+  /** Probes the peer, so that `isDown` is current within a second. */
   check(actor: number): void {
     const link = this.#links.get(actor);
     if (link !== undefined) link.isWanted = true;
   }
 
-  /** As `tell`, on the connection that the peer opened and spoke on last: in order with what came there. */
+  /** Like `send`, on the connection that the peer opened and last sent frames or commands on. */
   sendBack(actor: number, message: PeerMessage): boolean {
     return this.#sendNow(this.speaking.of(actor), message);
   }
@@ -164,7 +161,7 @@ export class Peers {
   close(): void {
     this.#isClosed = true;
     this.#round?.cancel();
-    // What was asked may have been carried out: who waits must not say that nothing was sent.
+    // Pending requests may have been executed, so they end as `lost`, not `unreachable`.
     for (const link of this.#links.values()) this.#drop(link, 'lost');
     this.#links.clear();
   }
@@ -186,14 +183,14 @@ export class Peers {
     try {
       encodeMessageInto(message, bytes, 0);
     } catch (error) {
-      // A record that grew beyond every limit: it cannot be sent, and whoever wanted it is told so.
+      // The message exceeds a limit of the format.
       if (!(error instanceof CodecError)) throw error;
       return false;
     }
     return connection.send(bytes, 0, length) !== 'refused';
   }
 
-  /** A link to each member; none to those that have gone, and none at all from a node that has. */
+  /** Keeps one link to each other member. A removed node has none. */
   #meetMembers(): void {
     if (this.#isClosed) return;
     const { ring } = this.#parts;
@@ -209,7 +206,8 @@ export class Peers {
     }
     for (const [actor, address] of members) {
       if (this.#links.has(actor)) continue;
-      const link = closedLink(actor, address, FIRST_BACKOFF_MS);
+      const closed = { connection: undefined, isOpen: false, isWanted: false, retry: undefined };
+      const link: Link = { actor, address, backoffMs: FIRST_BACKOFF_MS, waiting: new Map(), ...closed };
       this.#links.set(actor, link);
       this.#connect(link);
     }
@@ -251,9 +249,9 @@ export class Peers {
 
   #connectLater(link: Link): void {
     if (this.#isClosed || this.#links.get(link.actor) !== link) return;
-    // Half to one and a half: nodes that lost each other do not come back in step.
+    // Jitter keeps nodes that lost each other from redialling in step.
     const delayMs = link.backoffMs * (0.5 + this.#ports.random.fraction());
-    link.backoffMs = Math.min(link.backoffMs * 2, MOST_BACKOFF_MS);
+    link.backoffMs = Math.min(link.backoffMs * 2, MAX_BACKOFF_MS);
     link.retry = this.#ports.clock.setTimer(delayMs, () => this.#connect(link));
   }
 
@@ -273,7 +271,7 @@ export class Peers {
       return;
     }
     this.#heard(link.actor);
-    // Not when it opens: a peer that takes connections and ends them would be dialled without a pause.
+    // Not reset on open: a peer that accepts and then closes connections would be redialled without a pause.
     link.backoffMs = FIRST_BACKOFF_MS;
     if ('id' in message && !('remainingMs' in message)) link.waiting.get(message.id)?.resolve(message);
     else if (!this.handlers.deliver(link.actor, message)) link.connection?.close();
@@ -310,7 +308,7 @@ export class Peers {
 
   #serve(from: number, connection: Connection, request: PeerRequest): void {
     const underWay = (): number => this.#served.get(from) ?? 0;
-    if (underWay() >= MOST_SERVED) {
+    if (underWay() >= MAX_SERVED) {
       const text = 'too many requests of this peer are under way';
       return this.#answer(connection, request, { kind: 'refused', code: 'too-busy', text });
     }
@@ -335,10 +333,10 @@ export class Peers {
   #answer(connection: Connection, request: PeerRequest, answer: Answer): void {
     if (this.#isClosed) return;
     const { stamps } = this.#parts;
-    // Who greets may have forgotten stamps that it gave, further ahead than anybody adopts as time.
+    // A greeting peer may have forgotten stamps that it issued, too far ahead to have been adopted as time.
     const head = { id: request.id, stamp: answer.kind === 'greeted' ? stamps.highest : stamps.last };
     if (this.#send(connection, { ...answer, ...head })) return;
-    // A refusal says that nothing was done. Where something may have been, silence is all that is true.
+    // A refusal promises that nothing was done, and this request may have had an effect.
     if (request.kind === 'change-replicas') return connection.close();
     this.#send(connection, { kind: 'refused', code: 'too-busy', text: 'the answer does not fit', ...head });
   }
@@ -361,7 +359,7 @@ export class Peers {
         if (!link.isOpen || detector.owesAnswer(link.actor)) this.#sendBeat(link);
       }
       this.handlers.round();
-      // A ping of gossip does for a beat.
+      // A gossip ping replaces a heartbeat.
       for (const link of this.#links.values()) {
         if (link.isWanted && !detector.owesAnswer(link.actor)) this.#sendBeat(link);
         link.isWanted = false;
@@ -382,35 +380,23 @@ export class Peers {
   }
 }
 
-/** A connection to a peer that this node opened, or opens again. */
+/** This node's outgoing connection to a peer, across reconnects. */
 interface Link {
   readonly actor: number;
   readonly address: string;
   connection: Connection | undefined;
   isOpen: boolean;
-  /** Something was sent in this round, or gossip doubts the peer: it is asked for a sign of life. */
+  /** Whether the peer gets a heartbeat in this round, because it is in use or gossip suspects it. */
   isWanted: boolean;
   backoffMs: number;
   retry: Timer | undefined;
   readonly waiting: Map<number, Waiting>;
 }
 
-/** What a node knows of its connection to a peer. */
-function closedLink(actor: number, address: string, backoffMs: number): Link {
-  const state = { connection: undefined, isOpen: false, isWanted: false, retry: undefined };
-  return { actor, address, backoffMs, waiting: new Map(), ...state };
-}
-
-/** How full a connection to a peer is. */
 export interface LinkFigures {
   readonly actor: number;
   readonly isOpen: boolean;
-  /** Bytes that were sent and have not gone out. */
   readonly queuedBytes: number;
   /** Requests that have no reply yet. */
   readonly waiting: number;
-}
-
-function figuresOf({ actor, isOpen, connection, waiting }: Link): LinkFigures {
-  return { actor, isOpen, queuedBytes: connection?.queuedBytes ?? 0, waiting: waiting.size };
 }

@@ -1,6 +1,6 @@
 /**
- * On which connection each peer speaks of leaders: one that the peer opened. What answers that goes back on the same one, so the peer notices when an answer is
- * lost.
+ * Tracks the incoming connection on which each peer sends frames and commands. Acknowledgements and results return on
+ * the same connection, so that the peer notices when one is lost.
  */
 import type { Connection } from '@torc/base/ports/transport';
 
@@ -8,7 +8,7 @@ export class Speaking {
   readonly #connections = new Map<number, Connection>();
   readonly #left: (actor: number) => void;
 
-  /** `left`: nothing more comes on the connection on which the peer spoke. */
+  /** `left` is called when a peer's connection has closed or was replaced. */
   constructor(left: (actor: number) => void) {
     this.#left = left;
   }
@@ -22,13 +22,13 @@ export class Speaking {
     if (before === connection) return;
     this.#connections.set(actor, connection);
     if (before === undefined) return;
-    // A late message on a dead connection may displace the live one. Its peer has to learn that the stream has ended
-    // here, or it would send frames for ever that nobody takes.
+    // A late message on a dead connection may displace the live one. Closing it tells the peer that its stream has
+    // ended. Otherwise the peer would keep sending frames that are ignored.
     before.close();
     this.#left(actor);
   }
 
-  /** Peers begin anew, and say everything again. */
+  /** Closes all connections, so that the peers begin new streams. */
   cut(): void {
     for (const connection of this.#connections.values()) connection.close();
   }

@@ -1,9 +1,9 @@
 /**
- * Tells members from other nodes of the cluster. A name may be given again after a removal, so each node announces its
- * actor number among its features.
+ * Distinguishes members from other nodes of the cluster. A name may be reused after a removal, so each node announces
+ * its actor number among its features.
  *
- * 1. A node that was removed is sent the topology, from which it learns that, and nothing that it says is heard.
- * 2. A node that has joined since this node's topology is asked for its own, and is heard on its next connection.
+ * 1. A removed node is sent the topology, from which it learns of its removal. Its messages are ignored.
+ * 2. A node that joined after this node's topology is asked for its own, and is accepted on its next connection.
  */
 import type { Connection, ConnectionHandler, PeerIdentity } from '@torc/base/ports/transport';
 import { memberNamed, type Topology } from '@torc/cluster/topology/topology';
@@ -31,7 +31,7 @@ export interface StrangerParts {
   readonly handlers: PeerHandlers;
 }
 
-/** For a connection that no member has opened. */
+/** Handles a connection from a node that is no member. */
 export function strangerHandler(
   connection: Connection,
   parts: StrangerParts,

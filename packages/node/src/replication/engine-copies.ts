@@ -1,12 +1,12 @@
 /**
- * The records of a node's partitions and their marks, as the protocol of leaders reaches them: on the node's own engine, in ordinary records.
+ * The protocol's storage: the records of this node's partitions and their marks, all as records of the node's engine.
  *
- * The host
- * - has the engine keep all of its log (`keptLog`) from the turn in which the node's parts are composed: this says from then on what of it is needed;
- * - has `begin` and `written` around each command that runs here;
- * - calls `refused` when the engine has taken a batch back, and then asks anew for what it finds.
+ * The host must
+ * - make the engine keep its whole log (`keptLog`) until this is constructed and says how much of it is needed;
+ * - call `begin` and `written` around each command that runs here;
+ * - call `refused` after the engine has rolled a batch back, and then read the partitions again with `found`.
  */
-import { DamageError, DiskError, Refusal } from '@torc/base/errors';
+import { DiskError, Refusal } from '@torc/base/errors';
 import type { ChangeRange, Changes, Copies, Keys, Page, Range } from '@torc/cluster/replication/changes';
 import { type Entries, unpack } from '@torc/cluster/replication/codec/entries';
 import type { StoredPartition } from '@torc/cluster/leadership';
@@ -15,6 +15,7 @@ import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import type { Position } from '@torc/cluster/replication/position';
 import { EMPTY_COPY } from '@torc/cluster/replication/replica';
 import { copyKeys } from '@torc/storage/commit-log/entry';
+import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
 import { RecordPutter } from '../store/record-putter.ts';
 import { keyList, keysIn } from './copies/change-list.ts';
@@ -22,7 +23,7 @@ import { DroppedPartitions } from './copies/dropped-partitions.ts';
 import { HintRecords } from './copies/hint-records.ts';
 import { Loads } from './copies/loads.ts';
 import { readQuiet, writeQuiet } from './copies/mark-codec.ts';
-import { type FoundRecord, MarkRecords } from './copies/mark-records.ts';
+import { MarkRecords, commitOpenBatch, unlessDamaged } from './copies/mark-records.ts';
 import { Marks } from './copies/marks.ts';
 import { PartitionRecords } from './copies/partition-records.ts';
 import { TailArchive, LogTail } from './copies/tail-archive.ts';
@@ -31,23 +32,23 @@ import type { Partitions } from './partitions.ts';
 
 export class EngineCopies implements Copies {
   readonly copyKeys: Copies['copyKeys'] = copyKeys;
-  /** A record that no command wrote leaves with this frame: its readers have to wait for that. */
+  /** Called when a merged record is sent in this frame. Readers of the record must wait for that frame. */
   onMerged: (number: number) => void = () => {};
-  /** Partitions in which a damaged block kept a piece from being put in place. The host discards their copies. */
+  /** Partitions whose changes could not be applied because of a damaged block. The host discards their copies. */
   readonly spoiled: number[] = [];
-  /** A block of the marks was damaged when they were read, so none was found. */
+  /** Whether the marks could not be read because of a damaged block. */
   areMarksLost = false;
   readonly #parts: NodeParts;
   readonly #partitions: () => Partitions;
   readonly #putter: RecordPutter;
   readonly #records: PartitionRecords;
-  readonly #quiet: QuietRecords;
+  readonly #quiet: MarkRecords;
   readonly #dropped: DroppedPartitions;
   #marks: Marks;
   #hints: HintRecords;
   #archive: TailArchive;
   #lastNeededBatch = 0;
-  /** The engine's count when the marks were read. */
+  /** The engine's count of refused batches when the marks were read. */
   #refusedBatches = 0;
   /** Read when the first partition is asked for. */
   #tail: LogTail | undefined;
@@ -58,7 +59,7 @@ export class EngineCopies implements Copies {
     this.#partitions = partitions;
     this.#putter = new RecordPutter(engine);
     this.#records = new PartitionRecords(engine, this.#putter, new Loads(ports.clock));
-    this.#quiet = new QuietRecords(new MarkRecords(engine, this.#putter), partitions);
+    this.#quiet = new MarkRecords(engine, this.#putter);
     parts.recordStore.running.onCut = () => this.#marks.writes();
     this.#dropped = new DroppedPartitions(engine, ports.clock, {
       isDropped: (partition) => this.#marks.isDropped(partition),
@@ -75,7 +76,6 @@ export class EngineCopies implements Copies {
     );
   }
 
-  /** What a start finds of them. */
   get hints(): readonly Hint[] {
     return this.#hints.all();
   }
@@ -88,41 +88,40 @@ export class EngineCopies implements Copies {
     return this.#parts.engine.openBatch;
   }
 
-  /** Where the writes of a command begin. */
   begin(sentStamp = 0): void {
     this.#marks.writes();
     this.#parts.recordStore.running.begin(sentStamp);
   }
 
-  /** What was written since `begin`: whole records of clients' buckets. Undefined: nothing. */
+  /** The records of client buckets that were written since `begin`, if any. */
   written(): ChangeRange | undefined {
     const changes = this.#parts.recordStore.running.end();
     if (changes === undefined) this.#marks.wroteNothing();
     return changes;
   }
 
-  /** Whether a partition has records from before there were leaders, or may have: nothing is written down of it, or just that. */
+  /** Whether the partition may have records from before there were leaders: its mark says so, or it has none. */
   isOld(partition: number): boolean {
     return (this.#marks.found(partition)?.copy.state ?? 'old') === 'old';
   }
 
-  /** What a start finds of a partition; undefined: nothing is written down of it. */
+  /** The stored state of a partition, or `undefined` if it has no mark. */
   found(partition: number): StoredPartition | undefined {
     const mark = this.#marks.found(partition);
     if (mark === undefined) return undefined;
     this.#tail ??= this.#readTail();
     const backlog = this.#tail.of(partition, mark.copy.at);
     if (backlog === undefined) return { mark: { ...mark, copy: EMPTY_COPY }, backlog: [] };
-    return { mark, backlog, quiet: this.#quiet.of(partition) };
+    return { mark, backlog, quiet: this.#quietSpanOf(partition) };
   }
 
-  /** The engine took a batch back, and the marks in it. */
+  /** Reloads the marks after the engine has rolled a batch back. */
   refused(): void {
     [this.#marks, this.#hints, this.#archive] = this.#read();
     this.#tail = undefined;
   }
 
-  /** Partitions have doubled: the marks of each become those of its halves, in the open batch. */
+  /** Replaces the marks of each partition by those of its halves, in the open batch. */
   onSplit(): void {
     this.#marks.split();
     this.#tail = undefined;
@@ -130,19 +129,18 @@ export class EngineCopies implements Copies {
     this.#dropAll();
   }
 
-  /** Makes the open batch durable in this turn. False: the disk refused it. */
+  /** Makes the open batch durable in this turn. Returns false if the disk refused it. */
   commit(): boolean {
-    const { engine } = this.#parts;
-    const batch = engine.openBytes > 0 ? engine.openBatch : 0;
-    engine.settleNow();
-    return engine.durableBatch >= batch;
+    return commitOpenBatch(this.#parts.engine);
   }
 
-  /** Writes down what lets the next start join its peers without a comparison. */
+  /**
+   * Stores the quiet spans, without which a ring that was stopped as a whole needs Merkle comparisons before it serves.
+   */
   noteStop(spans: ReadonlyMap<number, QuietSpan>): void {
     try {
       this.#marks.writeCommits();
-      this.#quiet.note(spans);
+      for (const [partition, span] of spans) this.#quiet.put(this.#quietKey(partition), (to) => writeQuiet(to, span));
     } catch (error) {
       // The node may be stopping because its disk has failed.
       if (!(error instanceof DiskError || error instanceof Refusal)) throw error;
@@ -227,12 +225,21 @@ export class EngineCopies implements Copies {
     return merged;
   }
 
+  #quietKey(partition: number): EngineKey {
+    return this.#quiet.quietKey(this.#partitions().nameOf(partition));
+  }
+
+  #quietSpanOf(partition: number): QuietSpan | undefined {
+    const value = unlessDamaged(() => this.#quiet.get(this.#quietKey(partition)));
+    return value && readQuiet(value);
+  }
+
   #tails(): Tails {
     return new Tails(this.#partitions(), this.#marks.tails());
   }
 
   #readTail(): LogTail {
-    // The planted bug: what was not committed passes for committed.
+    // The planted bug treats uncommitted changes as committed.
     const isForgotten = this.#parts.ports.probe.planted('leader-tail-forgotten');
     const tails = isForgotten ? new Tails(this.#partitions(), new Map()) : this.#tails();
     return new LogTail(this.#archive, tails, (keys) => this.#records.valuesNow(keys));
@@ -263,47 +270,10 @@ export class EngineCopies implements Copies {
     const { engine, identity } = this.#parts;
     const records = new MarkRecords(engine, this.#putter);
     this.#refusedBatches = engine.refusedBatches;
-    let found: FoundRecord[] = [];
-    try {
-      found = records.load();
-      this.areMarksLost = false;
-    } catch (error) {
-      if (!(error instanceof DamageError)) throw error;
-      this.areMarksLost = true;
-    }
+    const loaded = unlessDamaged(() => records.load());
+    const found = loaded ?? [];
+    this.areMarksLost = loaded === undefined;
     const marks = new Marks({ engine, records, partitions: this.#partitions, node: identity.actor }, found);
     return [marks, new HintRecords(records, this.#partitions, found), new TailArchive(engine, records, found)];
-  }
-}
-
-/**
- * The quiet spans of partitions, from a clean stop to the next start. Without them the replicas of a ring that was
- * stopped as a whole would be compared by Merkle trees before they serve. To lose one costs only that time.
- */
-class QuietRecords {
-  readonly #records: MarkRecords;
-  readonly #partitions: () => Partitions;
-
-  constructor(records: MarkRecords, partitions: () => Partitions) {
-    this.#records = records;
-    this.#partitions = partitions;
-  }
-
-  of(partition: number): QuietSpan | undefined {
-    try {
-      const value = this.#records.get(this.#records.quietKey(this.#partitions().nameOf(partition)));
-      return value && readQuiet(value);
-    } catch (error) {
-      if (error instanceof DamageError) return undefined;
-      throw error;
-    }
-  }
-
-  /** Into the open batch. */
-  note(spans: ReadonlyMap<number, QuietSpan>): void {
-    for (const [partition, span] of spans) {
-      const key = this.#records.quietKey(this.#partitions().nameOf(partition));
-      this.#records.put(key, (writer) => writeQuiet(writer, span));
-    }
   }
 }

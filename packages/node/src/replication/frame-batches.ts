@@ -1,17 +1,15 @@
-/**
- * Which frame has what a batch of the log wrote. A read that shows a record waits for the record's frame; the engine knows only the record's batch.
- */
+/** Maps commit log batches to frames. A read must wait for its record's frame, but the engine knows only the batch. */
 
 interface Framed {
   readonly batch: number;
-  /** The last frame with anything of the batch. */
+  /** The last frame that carries changes of the batch. */
   number: number;
 }
 
 export class FrameBatches {
-  /** Records of batches up to this one may be shown at once. Every read looks at it. */
+  /** Records in batches up to this one may be read at once. Every read checks it. */
   agreedBatch: number;
-  /** In order; those that are committed are gone. */
+  /** Uncommitted batches, in order. */
   readonly #framed: Framed[] = [];
   #durableBatch: number;
 
@@ -20,7 +18,7 @@ export class FrameBatches {
     this.agreedBatch = durableBatch;
   }
 
-  /** Changes of a command are in this batch, and leave with this frame. */
+  /** Notes that changes in this batch are sent in this frame. */
   wrote(batch: number, number: number): void {
     const last = this.#framed.at(-1);
     if (last?.batch === batch) last.number = number;
@@ -29,8 +27,8 @@ export class FrameBatches {
   }
 
   /**
-   * The frame that a reader waits for to whom the engine named this batch; 0: none. Of a record in a table the engine knows only by when it was
-   * written: so that is the last frame with anything of the batch, or of an earlier one.
+   * The frame that a reader of this batch waits for, or 0. For a record in a table the engine knows only an upper bound
+   * of the batch, so this is the last frame of that batch or an earlier one.
    */
   frameOf(batch: number): number {
     for (let i = this.#framed.length - 1; i >= 0; i -= 1) {
@@ -53,7 +51,6 @@ export class FrameBatches {
     this.#agree();
   }
 
-  /** Nothing is led here any more. */
   clear(): void {
     this.#framed.length = 0;
     this.#agree();

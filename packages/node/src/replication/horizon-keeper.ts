@@ -1,14 +1,14 @@
 /**
- * Decides which tombstones a member of a ring may forget: `docs/concepts/deletes.md`. Each member tells two stamps by
- * gossip, and a member that tells nothing counts as 0.
+ * Decides which tombstones a member may purge (`docs/concepts/deletes.md`). Each member gossips two stamps, and a
+ * silent member counts as 0.
  *
- * 1. `oldestStamp` is a promise to bring no older write to any leader. The lowest of all is the horizon, which leaders
- *    put into their frames. A leader takes no hint below the horizon of its copy.
- * 2. The promise holds across restarts: it is below the durable ceiling of stamps, above which the next start begins.
- * 3. A disk that went back has forgotten its ceiling, and only the wall clock keeps its stamps up. So the promise stays
- *    a grace period behind that clock.
- * 4. `horizon` is the lowest horizon of the member's copies. Tombstones go below the lowest of all of these: every
- *    replica has them then, so no read that merges copies finds a value without its tombstone.
+ * 1. `oldestStamp` promises to send no older write to any leader. The lowest promise is the horizon, which leaders put
+ *    into their frames. A leader accepts no hint below the horizon of its copy.
+ * 2. The promise survives restarts, because it is below the durable stamp ceiling, where the next start begins.
+ * 3. A disk that went back in time has lost its ceiling, and only the wall clock keeps its stamps up. So the promise
+ *    stays a grace period behind that clock.
+ * 4. `horizon` is the lowest horizon of the member's copies. Tombstones below the lowest of these are purged: every
+ *    replica has them by then, so no read that merges copies finds a value without its tombstone.
  */
 import { Refusal } from '@torc/base/errors';
 import { stampAt, wallMsOf } from '@torc/base/record/dot';
@@ -31,7 +31,7 @@ export interface HorizonKeeperParts {
   leadership(): Leadership | undefined;
   /** The stamp of the oldest write that this node has sent to a leader and not answered. */
   oldestUnanswered(): number;
-  /** The facts of all other members, as they last told them. */
+  /** The latest gossip of all other members. */
   others(): readonly (HorizonFacts | undefined)[];
 }
 
@@ -59,13 +59,13 @@ export class HorizonKeeper {
     return Math.min(this.#parts.leadership()?.lowestHorizon ?? 0, this.#lowest('horizon'));
   }
 
-  /** The same as a time, in ms since 1970; 0: none are dropped. */
+  /** `forgetsBelow` in ms since 1970, or 0. */
   get forgetsBeforeMs(): number {
     const stamp = Math.min(this.forgetsBelow, this.#parts.node.stamps.last);
     return stamp === 0 ? 0 : wallMsOf(stamp);
   }
 
-  /** To be asked once a round of gossip. */
+  /** Call once in each round of gossip. */
   facts(): HorizonFacts {
     const nowMs = this.#parts.node.ports.clock.monotonicMs();
     const leadership = this.#parts.leadership();

@@ -1,6 +1,4 @@
-/**
- * The partitions of a ring as the protocol of leaders numbers them: one row for all placement classes, since each class has leaders of its own.
- */
+/** The partitions of a ring as the replication protocol numbers them: one sequence for all placement classes. */
 import { assert } from '@torc/base/assert';
 import { readU32BigEndian } from '@torc/base/bytes';
 import { partitionOf } from '@torc/base/position';
@@ -11,19 +9,17 @@ import type { Placement, Topology } from '@torc/cluster/topology/topology';
 import { bucketAt, type KeyRange } from '@torc/storage/key';
 import { positionRange } from '../store/ranges.ts';
 
-/** More than a class ever has. */
 const PER_CLASS = 1 << CLASS_SHIFT;
 
-/** A partition as the disk knows it. */
+/** Identifies a partition on disk. Unlike its number, this is stable when placement classes are added or removed. */
 export interface PartitionName {
   readonly placementClass: string;
-  /** There are 2^`bits` of them in the class. */
   readonly bits: number;
   readonly index: number;
 }
 
 export class Partitions {
-  /** There are 2^this in each class. */
+  /** Each class has 2^`bits` partitions. */
   readonly bits: number;
   readonly #arcBits: number;
   /** By bucket: the number of the first partition of its class. */
@@ -51,12 +47,12 @@ export class Partitions {
     return first === undefined ? undefined : arcOf(first + partitionOf(position, this.#arcBits), this.#arcBits);
   }
 
-  /** Undefined: the arc is from before a doubling that its maker did not know to be due. */
+  /** `undefined` if the arc spans several partitions, because its sender did not expect a split. */
   ofArc(arc: number): number | undefined {
     return partitionOfArc(arc, this.bits);
   }
 
-  /** Of an engine's key as it stands in bytes. */
+  /** The partition of the engine key at `start`. */
   ofKey(bytes: Uint8Array, start: number): number | undefined {
     return this.at(bucketAt(bytes, start), readU32BigEndian(bytes, start + 2));
   }
@@ -65,7 +61,6 @@ export class Partitions {
     return this.#topology.buckets.map(({ db }) => db);
   }
 
-  /** Every partition of every class, with who has replicas of it. */
   *all(): Generator<{ readonly partition: number; readonly placement: Placement }> {
     for (const [i, { placements }] of this.#topology.classes.entries()) {
       for (const [partition, placement] of placements.entries())
@@ -73,7 +68,6 @@ export class Partitions {
     }
   }
 
-  /** What does not change when other classes come or go. */
   nameOf(partition: number): PartitionName {
     const placed = this.#topology.classes[Math.floor(partition / PER_CLASS)];
     assert(placed !== undefined, 'the partition belongs to a class');
@@ -97,7 +91,7 @@ export class Partitions {
     return replicas.filter(({ counted }) => counted).map(({ actor }) => actor);
   }
 
-  /** The actors that take its hints in the place of replicas, in order of preference. */
+  /** The actors that take the partition's hints in place of unreachable replicas, in order of preference. */
   standInsOf(partition: number): readonly number[] {
     const { classes, members } = this.#topology;
     let standIns = this.#standIns.get(partition);

@@ -1,8 +1,8 @@
 /**
- * Gives the protocol the partitions of this node: who holds which, as of the newest topology, and what a start finds of them.
+ * Passes the placements of the newest topology to the protocol, with the state of each partition on this disk.
  *
- * A replica that counts and has no mark is from before there were leaders, or belongs to a new ring: the protocol treats both alike. Before the first such
- * partition is placed all records are read once, so that replicas which are the same need not be compared.
+ * A counted replica without a mark predates leaders or belongs to a new ring, and the protocol treats both alike.
+ * Before the first such partition is placed, all records are hashed once, so that equal replicas need no comparison.
  */
 import { DiskError, Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
@@ -23,26 +23,24 @@ export interface PlacingParts {
   readonly ring: RingView;
   readonly recoveryStatus: RecoveryStatus;
   readonly engine: Engine;
-  /** Partitions double so many times. `renumber` puts the new numbers in force here, and is to be called once. */
+  /** Splits all partitions `times` times, and calls `renumber` once to put the new numbers in force. */
   split(times: number, renumber: () => void): void;
 }
 
 const UNMARKED: StoredPartition = { mark: { promised: NO_TERM, copy: OLD_COPY }, backlog: [] };
 
-/** A new placement number waits at most so long for the commands that run under the old one. */
+/** The longest time that a new placement or a split waits for running commands. */
 const DRAIN_MS = 500;
 
 export class Placing {
-  /** As of the newest topology that was looked at. */
   partitions: Partitions;
   readonly #parts: PlacingParts;
   #looked: Topology;
   #placed: Topology | undefined;
   #old: { readonly topology: Topology; readonly records: OldRecords | undefined } | undefined;
   #isReading = false;
-  /** A doubling waits until then, at most, for commands that are under way. */
   #doublesAtMs: number | undefined;
-  /** The newest number of each partition that the protocol has, or that waits in `#draining`. */
+  /** By partition: the newest placement number that the protocol has, or that waits in `#draining`. */
   readonly #numbers = new Map<number, number>();
   readonly #draining = new Map<number, { readonly placement: Placement; readonly untilMs: number }>();
 
@@ -52,12 +50,12 @@ export class Placing {
     this.partitions = new Partitions(this.#looked);
   }
 
-  /** Whether a new placement waits for something that any turn may bring. */
+  /** Whether a new placement is pending, so that `place` should be called in every turn. */
   get isWaiting(): boolean {
     return this.#placed !== undefined && (this.#draining.size > 0 || this.#placed !== this.#parts.ring.topology);
   }
 
-  /** The next `place` gives all partitions to a protocol that knows none. */
+  /** Prepares for a new protocol instance: the next `place` passes all partitions to it. */
   reset(): void {
     this.#placed = undefined;
     this.#old = undefined;
@@ -65,7 +63,7 @@ export class Placing {
     this.#draining.clear();
   }
 
-  /** The marks of this disk are not to be believed: all copies that others can rebuild become empty. */
+  /** Marks every copy that other replicas can rebuild as empty, because this disk cannot be trusted. */
   forget(copies: EngineCopies): void {
     for (const partition of this.#shared()) copies.markPartition(partition, { promised: NO_TERM, copy: EMPTY_COPY });
     for (const { partition, placement } of this.partitions.all()) {
@@ -74,7 +72,7 @@ export class Placing {
     }
   }
 
-  /** Whether promises to other replicas are lost with a damaged block. */
+  /** Whether a damaged block has lost votes that were given to other replicas. */
   lacksMarks(copies: EngineCopies): boolean {
     return copies.areMarksLost && this.#shared().length > 0;
   }
@@ -164,7 +162,7 @@ export class Placing {
     return found === undefined || base === undefined ? found : { ...found, base };
   }
 
-  /** Whether the records are known of all partitions where that matters. */
+  /** Whether the hashes of all unmarked partitions are known. If not, starts reading them. */
   #hasRead(copies: EngineCopies): boolean {
     if (this.#old?.topology === this.#looked) return true;
     const { ring } = this.#parts;
@@ -182,11 +180,11 @@ export class Placing {
     this.#isReading = true;
     const [topology, partitions] = [this.#looked, this.partitions];
     try {
-      // Not from within this call: it commits what is open.
+      // Reading commits the open batch, which must not happen inside the protocol's turn.
       await Promise.resolve();
       this.#old = { topology, records: await readOldRecords(this.#parts.engine, partitions) };
     } catch (error) {
-      // It is tried again.
+      // The next `place` retries.
       if (!(error instanceof DiskError || error instanceof Refusal)) throw error;
     } finally {
       this.#isReading = false;

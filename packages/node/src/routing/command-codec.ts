@@ -18,7 +18,7 @@ const IS_FETCH = 4;
 export const HEAD_BYTES = 40;
 
 export interface SentCommand {
-  /** Counts the commands of the node that was asked, since its start: with that node and start, the command's name. */
+  /** The sender's request counter since its start. With the sender and its start it forms the request id. */
   readonly count: number;
   /** Counts how often it was sent: only the end of the last attempt is its end. */
   readonly attempt: number;

@@ -3,7 +3,7 @@
  * gone, or is served beside the leader where its level allows that.
  *
  * 1. Commands of a partition go in the order in which they came, and behind the hints that this node held then.
- * 2. A command that a leader may have run keeps its name and its first stamp, so no leader runs it a second time.
+ * 2. A command that a leader may have run keeps its id and its first stamp, so no leader runs it a second time.
  * 3. A write becomes a hint only when no leader can begin it any more: begun after its answer, it would replace later
  *    writes.
  * 4. Each ends by its deadline. One that no leader had is refused; a write that one may have had is unknown.
@@ -24,7 +24,7 @@ import { SerialMap } from './serial-map.ts';
 import { Silence } from './silence.ts';
 
 /** So often a command goes at once where another node sends it; then it waits for a tick, since the two may disagree. */
-const MOST_HOPS = 3;
+const MAX_HOPS = 3;
 
 const TOO_LARGE: RequestOutcome = rejected(
   'batch-too-large',
@@ -145,7 +145,7 @@ export class Commands {
       case 'elsewhere':
         this.#parts.routes.heard(partition, leader, node);
         this.#hold(request);
-        if (leader !== 0 && attempt <= MOST_HOPS) this.goOn(partition);
+        if (leader !== 0 && attempt <= MAX_HOPS) this.goOn(partition);
     }
   }
 
@@ -171,7 +171,6 @@ export class Commands {
     this.#sift(partition, (request, isFirst) => isFirst && this.#go(request));
   }
 
-  /** Partitions have other numbers from now on. */
   onSplit(partitionOf: (arc: number) => number | undefined): void {
     const held = [...this.held.values()].flat();
     this.held.clear();

@@ -1,11 +1,11 @@
 /**
- * Commands at the node that leads their partition: run on its own records, answered when the protocol allows it.
+ * Runs commands at the leader of their partition, and answers them when the protocol allows it.
  *
- * 1. A command runs in one turn, and all that it changed is one entry.
- * 2. A command that was sent before runs only if its name is new here: so it is done once, whatever became of the
- *    leader that had it first. A small reply has come here with its changes, and is given once more.
- * 3. A command does not begin when its time is up, nor when it was sent before this node began to lead: its sender may
- *    have had it run elsewhere since. A sender that still wants it sends it again.
+ * 1. A command runs within one turn, and all its changes form one entry.
+ * 2. A retried command runs only if its request id is new here, so it takes effect once across failovers. A small reply
+ *    is replicated with its changes, and is returned again.
+ * 3. A command does not begin after its deadline, or if it was sent before this node began to lead: its sender may have
+ *    retried it elsewhere.
  * 4. A command that finds an expired value deletes it, and is answered when that is committed. So the value stays gone
  *    under the next leader's clock.
  */
@@ -24,7 +24,7 @@ import type { CommandEnd, SentCommand } from './command-codec.ts';
 import type { Routes } from './routes.ts';
 import { SerialMap } from './serial-map.ts';
 
-/** A command where it is to run. */
+/** A request at the leader, from a peer or from this node's own clients. */
 export interface ForwardedRequest {
   readonly command: SentCommand;
   readonly id: RequestId;
@@ -40,7 +40,7 @@ export interface ExecutionParts {
   readonly frames: FrameBatches;
   readonly routes: Pick<Routes, 'demandOf' | 'hasMajority' | 'isReachable'>;
   runner(): CommandRunner;
-  /** Undefined: its knowledge is void for now, and nothing runs here. */
+  /** `undefined` between a rollback and the next restart. Nothing runs here then. */
   leadership(): Leadership | undefined;
   /** The turn of the protocol is to end with that of the event loop. */
   wake(): void;
@@ -74,7 +74,7 @@ export class Execution {
   #beyond: Waiting[] = [];
   /** By partition that is led here. */
   readonly #servedSinceMs = new Map<number, number>();
-  /** Commands whose keys are being loaded, by name. A later attempt takes the place of an earlier one. */
+  /** Commands whose keys are being loaded, by request id. A later attempt replaces an earlier one. */
   readonly #loading = new Map<string, ForwardedRequest>();
   #tokens = 0;
 

@@ -1,4 +1,4 @@
-/** A command that this node was asked for, from then until its answer. */
+/** A request of one of this node's clients, from its arrival until its outcome. */
 import type { RequestId } from '@torc/cluster/replication/messages';
 import type { Demand } from '@torc/cluster/quorum/demand';
 import type { WeakCommand } from '../hints/weak-command.ts';

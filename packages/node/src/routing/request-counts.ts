@@ -16,7 +16,7 @@ export type EndedHow = 'applied' | 'answered' | 'unknown' | 'other' | RejectionC
 type RetiredEnd = 'needs-register' | 'elsewhere';
 
 /** Codes come from other nodes, too, and a newer one may have others. */
-const MOST_ENDS = 32;
+const MAX_ENDS = 32;
 
 export class RequestCounts {
   readonly #ends = { read: new Map<EndedHow, number>(), write: new Map<EndedHow, number>() };
@@ -45,7 +45,7 @@ export class RequestCounts {
 
   endedSo(kind: RequestKind, code: EndedHow, times: number = 1): void {
     const ends = this.#ends[kind];
-    const how = ends.has(code) || ends.size < MOST_ENDS ? code : 'other';
+    const how = ends.has(code) || ends.size < MAX_ENDS ? code : 'other';
     ends.set(how, (ends.get(how) ?? 0) + times);
   }
 

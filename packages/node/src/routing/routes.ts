@@ -7,14 +7,14 @@ import { rejected, type Rejected } from '../outcome.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { RingView } from '../membership/ring-view.ts';
 
-/** So long a command waits for a leader before it does without, and a node for a majority before none waits. */
+/** Time that a command waits for a leader, or for a majority to return, before it runs without one. */
 export const LEADER_PATIENCE_MS = 1000;
 
 export interface RoutesParts {
-  readonly ring: Pick<RingView, 'actor' | 'member' | 'dcOf' | 'topology'>;
+  readonly ring: Pick<RingView, 'actor' | 'member' | 'nameOf' | 'dcOf' | 'topology'>;
   readonly peers: Pick<Peers, 'isConnected' | 'isDown' | 'unlike'>;
   partitions(): Partitions;
-  /** Undefined: its knowledge is void for now. */
+  /** `undefined` between a rollback and the next restart. */
   leadership(): Pick<Leadership, 'canRun' | 'hasCopy' | 'leaderOf'> | undefined;
 }
 
@@ -116,7 +116,7 @@ export class Routes {
     const replicas = this.#parts.partitions().countedOf(partition);
     const others = replicas.filter((actor) => peers.unlike.has(actor));
     if (others.length === 0 || replicas.length - others.length > replicas.length / 2) return undefined;
-    const names = others.map((actor) => ring.member(actor)?.id ?? String(actor));
+    const names = others.map((actor) => ring.nameOf(actor));
     return rejected(
       'unavailable',
       `${names.sort().join(', ')} run without leaders, and this node with them: stop all nodes of the ring, then start them all alike`,

@@ -10,7 +10,7 @@
 const LEAST_MS = 250;
 
 /** The limit does not grow beyond this. */
-const MOST_MS = 2000;
+const MAX_MS = 2000;
 
 /** A tick that comes later counts as one that came after so long. */
 const LATE_MS = 25;
@@ -30,7 +30,7 @@ export class Silence {
   }
 
   get limitMs(): number {
-    return Math.min(Math.max(2 * this.#slowestMs, LEAST_MS), MOST_MS);
+    return Math.min(Math.max(2 * this.#slowestMs, LEAST_MS), MAX_MS);
   }
 
   tick(nowMs: number): void {

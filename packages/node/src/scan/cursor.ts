@@ -35,7 +35,6 @@ export class Cursors {
   }
 }
 
-/** The cursor of a scan that begins at a position. */
 export function firstCursor(position: number): number {
   return position * PLACES;
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
+import { scanValues } from '@torc/testkit/scan-values';
 import type { TorcNode } from '../../src/node.ts';
 import { NodeWorld } from '../support/node-world.ts';
 
@@ -24,7 +25,7 @@ test('a bucket is deleted like keys are: counted and durable', async () => {
   assert.equal(await world.scheduler.settle(node.deleteRange(0)), 120);
   await world.turn();
   const again = await world.restart('dropped');
-  await world.scheduler.settle(again.scanValues(0, undefined, 1, () => assert.fail('a key is left')));
+  await world.scheduler.settle(scanValues(again, 0, undefined, 1, () => assert.fail('a key is left')));
   assert.equal(again.figures().keysByDb.get(0), 0);
 });
 

@@ -4,8 +4,9 @@ import { test } from 'node:test';
 import { compareBytes } from '@torc/base/bytes';
 import { positionOf } from '@torc/base/position';
 import { SimRandom } from '@torc/sim/random';
-import type { ScanPlace } from '../../src/node.ts';
+import { scanValues } from '@torc/testkit/scan-values';
 import type { NodeOptions } from '../../src/options.ts';
+import type { ScanPlace } from '../../src/store/record-walk.ts';
 import { NextVersion } from '../../src/store/views.ts';
 import { asBytes, NodeWorld, OPTIONS } from '../support/node-world.ts';
 
@@ -15,7 +16,7 @@ async function scanAll(world: NodeWorld, limit: number, between: () => void = ()
   let after: ScanPlace | undefined;
   for (let pages = 0; pages < 1000; pages += 1) {
     let shown = 0;
-    const page = world.node.scanValues(0, after, limit, (bytes, start, end, value, from, to) => {
+    const page = scanValues(world.node, 0, after, limit, (bytes, start, end, value, from, to) => {
       keys.push(bytes.slice(start, end));
       shown += 1;
       assert.ok(from <= to && to <= value.length);
@@ -86,14 +87,14 @@ test('keys that stay are shown once, whatever is written and deleted between two
 test('a scan goes on where it stood after its last key was deleted, and after a restart', async () => {
   const { world, keys } = await filled();
   const first: Uint8Array[] = [];
-  const page = world.node.scanValues(0, undefined, 30, (bytes, start, end) => first.push(bytes.slice(start, end)));
+  const page = scanValues(world.node, 0, undefined, 30, (bytes, start, end) => first.push(bytes.slice(start, end)));
   const after = await world.scheduler.settle(page);
   assert.deepEqual(first, keys.slice(0, 30));
   world.remove(keys[29] as Uint8Array);
   await world.turn();
   await world.restart();
   const rest: Uint8Array[] = [];
-  const last = world.node.scanValues(0, after, 1000, (bytes, start, end) => rest.push(bytes.slice(start, end)));
+  const last = scanValues(world.node, 0, after, 1000, (bytes, start, end) => rest.push(bytes.slice(start, end)));
   assert.equal(await world.scheduler.settle(last), undefined);
   assert.deepEqual(rest, keys.slice(30));
 });
@@ -151,7 +152,7 @@ test('keys in tables, in blocks that are read on the pool, in the memtable: in o
 test('a page shows one moment: what is written while it waits for the disk is not in it', async () => {
   const { world, keys } = await filledTables(OPTIONS, 1);
   const shown: Uint8Array[] = [];
-  const page = world.node.scanValues(0, undefined, 1000, (bytes, start, end) => shown.push(bytes.slice(start, end)));
+  const page = scanValues(world.node, 0, undefined, 1000, (bytes, start, end) => shown.push(bytes.slice(start, end)));
   await world.load(asBytes('{0}new'));
   world.node.withLoaded(() => world.write('{0}new', 'v'));
   await world.turn();

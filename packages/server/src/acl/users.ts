@@ -101,7 +101,6 @@ export class Users {
     return this.accounts.filter(({ user }) => user.isOn && user.isNopass).map(({ name }) => name);
   }
 
-  /** Whether every client needs a password. */
   get needsPassword(): boolean {
     return this.openUsers.length === 0;
   }

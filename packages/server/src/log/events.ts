@@ -9,7 +9,6 @@ export interface Event {
   readonly level: Level;
   /** The message for people. */
   readonly text: string;
-  /** The description of each field. */
   readonly fields: Readonly<Record<string, string>>;
 }
 

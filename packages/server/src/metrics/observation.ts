@@ -15,7 +15,6 @@ export interface Observed {
   /** Background jobs, by kind. */
   readonly jobs: ReadonlyMap<string, JobCounts>;
   readonly logOutput?: LogOutput | undefined;
-  /** Of a member of a ring. */
   readonly ring?: RingApi | undefined;
 }
 

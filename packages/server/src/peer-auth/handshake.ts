@@ -45,7 +45,6 @@ export interface Step {
   readonly end?: { readonly peer: string } | { readonly refusal: Refusal };
 }
 
-/** What a side has for one connection. */
 export interface Side {
   readonly secrets: readonly string[];
   /** Only in TLS: the node that the other side's verified certificate names, if any. */

@@ -73,7 +73,6 @@ export class FsDisk implements Disk {
     });
   }
 
-  /** How many are open. */
   get openFiles(): number {
     return this.#open.size;
   }

@@ -66,7 +66,6 @@ export class MemoryNetwork implements Deliveries {
     }
   }
 
-  /** Whether nobody is at this address. */
   isGone(address: string): boolean {
     return !this.#takers.has(address);
   }

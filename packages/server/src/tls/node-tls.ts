@@ -27,7 +27,6 @@ export interface ClientTls {
   readonly port: number;
   readonly certificates: Certificates;
   readonly authClients: ClientCertificates;
-  /** A handshake failed. */
   readonly failed: (client: string, why: string) => void;
 }
 

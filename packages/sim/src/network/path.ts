@@ -29,7 +29,6 @@ export interface Cut {
 export interface Slowness {
   /** Latencies are multiplied by it. */
   readonly latencyFactor: number;
-  /** The bandwidth is multiplied by it. */
   readonly bandwidthFactor: number;
 }
 

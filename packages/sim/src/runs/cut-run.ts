@@ -14,7 +14,6 @@ const STEP_BYTES = 7;
 
 export interface CutResult {
   readonly cuts: number;
-  /** Openings that were refused. */
   readonly refused: number;
   readonly violations: readonly string[];
 }

@@ -43,7 +43,6 @@ export interface EngineRunOptions {
 export interface EngineRunResult {
   readonly violations: readonly string[];
   readonly reached: ReadonlyMap<string, number>;
-  /** Answers that were "damaged". */
   readonly damaged: number;
 }
 

@@ -99,7 +99,6 @@ export class NodeLedger {
     });
   }
 
-  /** Judges one read of a running node. */
   async read(node: TorcNode, key: number, settle: Settle): Promise<void> {
     const checks = this.#checks(key);
     await retryAfterLoad(node, [keyBytes(key)], settle, () => {

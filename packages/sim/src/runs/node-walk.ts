@@ -30,7 +30,6 @@ export class NodeWalk {
     this.#walk = new RecordWalk(node.engine, this.#snapshot, bucketRange(0));
   }
 
-  /** Goes on for so many entries. */
   async go(entries: number, settle: Settle): Promise<void> {
     for (let left = entries; left > 0 && !this.#ended; left -= 1) {
       const more = this.#begun

@@ -67,7 +67,6 @@ export class Reclaimer {
     });
   }
 
-  /** Size of all files of the commit log. */
   logFileBytes(): number {
     const { disk } = this.#context;
     let bytes = 0;

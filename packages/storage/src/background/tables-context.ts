@@ -27,7 +27,6 @@ export interface TablesContext {
   readonly isFull: () => boolean;
   /** The forget rule of a compaction at the bottom; asked when one begins. */
   readonly forgetRule: () => ForgetRule | Promise<ForgetRule>;
-  /** The version changed. */
   readonly changed: () => void;
   /**
    * A compaction dropped these keys' versions, values that had expired. Answers what that does to the number of values by
@@ -38,7 +37,6 @@ export interface TablesContext {
   readonly damagedRange: (table: number, offset: number) => KeyRange | undefined;
   /** Runs something that nobody waits for: what is not a failure of the disk is thrown where it is seen. */
   readonly aside: (work: Promise<void>) => void;
-  /** The segment of the log that takes writes. */
   readonly logSegment: () => number;
   /** Lets other users of the log copy out what they need below this segment. */
   readonly archiveLog: (floor: number) => Promise<void>;

@@ -7,7 +7,6 @@
  */
 import { KEPT_PIECES_BYTES } from '../sstable/piece-memory.ts';
 
-/** Of what the caches get. */
 const RECORD_CACHE_SHARE = 1 / 4;
 
 /** Each cache has at least this, or that share of the budget if it is less. */

@@ -50,7 +50,6 @@ export interface FileHeader {
   readonly olderBytes: number;
 }
 
-/** A header as it was read. */
 export interface ReadFileHeader extends FileHeader {
   readonly version: number;
   /** Of the checksums of the file's frames. */

@@ -42,7 +42,6 @@ export interface LogListener {
   stopped(error: Error): void;
 }
 
-/** The refusal of a log that has stopped. */
 export function stoppedBy(error: Error): Refusal {
   return new Refusal('stopped', `the log stopped: ${error.message}`);
 }

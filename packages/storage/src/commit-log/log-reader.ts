@@ -109,7 +109,6 @@ export interface Walk {
   readonly endBytes: number;
   /** The highest offset that a sound frame calls durable. */
   readonly syncedBytes: number;
-  /** The batch expected next. */
   readonly nextBatch: number;
 }
 

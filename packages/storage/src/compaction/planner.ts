@@ -214,7 +214,6 @@ function planRequested(bottom: Run | undefined, options: PlanOptions): Compactio
   return undefined;
 }
 
-/** The step that rewrites one table of the bottom. */
 function rewriteOf(live: LiveTable, why: CompactionPlan['why'], bytes: number): CompactionPlan {
   const run: Run = { rank: 0, tables: [live], bytes: live.placed.meta.fileBytes };
   return { why, inputs: [run], range: { from: NO_KEY }, atBottom: true, outputRank: 0, bytes };

@@ -19,7 +19,6 @@ const MIN_BITS = 64;
 const TWO_32 = 4294967296;
 const STIR = 0x9e3779b1;
 
-/** How many probes are best for so many bits a key. */
 export function probesFor(bitsPerKey: number): number {
   return Math.min(MAX_PROBES, Math.max(1, Math.round(bitsPerKey * Math.LN2)));
 }

@@ -47,7 +47,6 @@ export function placedFaultText(error: DamageError | DiskError): string {
   return error instanceof DamageError ? `damaged at byte ${error.offset}: ${faultText(error)}` : faultText(error);
 }
 
-/** The number of the manifest that counts, if there is one. */
 export function newestManifest(disk: Disk): number | undefined {
   return manifestNumbers(disk.list('')).at(-1);
 }

@@ -153,7 +153,6 @@ export interface Place {
   readonly offset?: number;
 }
 
-/** Gathers findings. */
 export class Findings {
   readonly all: Finding[] = [];
 

@@ -70,7 +70,6 @@ export class Manifest {
     return new Manifest(ports, recovered, rollAboveBytes);
   }
 
-  /** The durable contents. */
   get contents(): ManifestContents {
     return this.#contents;
   }

@@ -13,7 +13,6 @@ const MAX_SPARES = 64;
 /** The array of every empty table: an engine opens with hundreds. Nothing is ever written here. */
 const NOTHING = new Uint32Array(2);
 
-/** Of a table with one pair. */
 export const SMALLEST_TABLE_BYTES: number = FIRST_CAPACITY * 2 * Uint32Array.BYTES_PER_ELEMENT;
 
 export class RefTable {

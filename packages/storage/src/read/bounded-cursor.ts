@@ -114,7 +114,6 @@ export class BoundedCursor implements Cursor {
   }
 }
 
-/** Whether the key is at or above the window's end. */
 function isOver(window: KeyRange | undefined, bytes: Uint8Array, start: number, end: number): boolean {
   return window?.to !== undefined && compareKey(bytes, start, end, window.to) >= 0;
 }

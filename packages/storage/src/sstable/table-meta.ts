@@ -22,7 +22,6 @@ export interface TableMeta {
   /** Bytes of engine's keys and of records, before compression. */
   readonly keyBytes: number;
   readonly recordBytes: number;
-  /** Blocks of data. */
   readonly blocks: number;
   readonly filterBytes: number;
   readonly indexBytes: number;

@@ -31,7 +31,6 @@ interface Read {
   readonly at: number;
 }
 
-/** Whether the tables of a snapshot have at least so much in a range. */
 export function hasTableBytes(snapshot: Snapshot, range: KeyRange, compressor: Compressor, least: number): boolean {
   let bytes = 0;
   for (const run of snapshot.runs) {

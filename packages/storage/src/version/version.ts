@@ -60,7 +60,6 @@ export function tableFor(run: Run, key: Uint8Array, start: number, end: number):
   return compareBytes(firstKey, 0, firstKey.length, key, start, end) <= 0 ? found : undefined;
 }
 
-/** Whether a key lies in one of the ranges. */
 export function isInRanges(ranges: readonly KeyRange[], key: Uint8Array, start: number, end: number): boolean {
   for (const { from, to } of ranges) {
     if (compareBytes(from, 0, from.length, key, start, end) > 0) continue;

@@ -7,7 +7,6 @@ const REASONS = [
   'closed',
   /** It takes no connections, or has as many as it takes. */
   'refused',
-  /** The handshake is of another cluster. */
   'another-cluster',
   /** The handshake is of a node with its own name. */
   'same-name',

@@ -55,7 +55,6 @@ export class FrameReader {
     this.#messageBytes = mostBytes;
   }
 
-  /** Bytes held for an unfinished frame. */
   get heldBytes(): number {
     return this.#kept.length;
   }

@@ -18,7 +18,6 @@ export interface Load extends Reply {
   /** Of its tables, and free on their disk: u53. */
   readonly dataBytes: number;
   readonly freeBytes: number;
-  /** The partitions that it leads. */
   readonly leads: number;
   /** Replicas that it knows to lack a leader, or to be behind it. */
   readonly lagging: number;

@@ -132,7 +132,6 @@ export interface GossipEnvelope extends Sent {
   readonly body: Uint8Array;
 }
 
-/** One start of a node. */
 export interface StartName {
   /** How often it had started on its disk: u53. */
   readonly boot: number;

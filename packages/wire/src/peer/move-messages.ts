@@ -11,7 +11,6 @@ export interface Survey extends Request {
   readonly partitions: readonly number[];
 }
 
-/** A partition that the sender leads and serves. */
 export interface ServedPartition {
   readonly partition: number;
   /** The placement number of its term: u32. */

@@ -6,8 +6,9 @@
  */
 import { SILENT_PROBE } from '@torc/base/ports/probe';
 import { compose } from '@torc/node/compose';
-import type { ScanPlace, TorcNode } from '@torc/node/node';
+import type { TorcNode } from '@torc/node/node';
 import type { NodeListener } from '@torc/node/node-parts';
+import type { ScanPlace } from '@torc/node/store/record-walk';
 import { NextVersion, ReadView } from '@torc/node/store/views';
 import { SystemClock } from '@torc/server/ports/clock-system';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
@@ -17,6 +18,7 @@ import { WorkerExecutor } from '@torc/server/ports/executor-worker';
 import { SystemRandom } from '@torc/server/ports/random-system';
 import { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
+import { scanValues } from '@torc/testkit/scan-values';
 import { SCOUT_COMMANDS } from '@torc/wire/resp/key-scout';
 import { DataSet, keyBytes } from '../data.ts';
 import type { BenchStore, FillWay, GetWay, OpenOptions, PutWay, ScanWay } from '../store.ts';
@@ -211,7 +213,7 @@ class TorcStore implements BenchStore {
     let place: ScanPlace | undefined;
     do {
       const most = Math.min(pageKeys, limit - count);
-      place = await this.#node.scanValues(db, place, most, (key, start, end, value, from, to) => {
+      place = await scanValues(this.#node, db, place, most, (key, start, end, value, from, to) => {
         data.checkPair(key, start, end, value, from, to);
         count += 1;
       });

@@ -1,8 +1,8 @@
 /**
- * Changes as bytes: entries as the log has them (`storage/commit-log/entry.ts`), and two more things that can be said.
+ * Encodes lists of changes. They are commit log entries (`storage/commit-log/entry.ts`), with two extensions:
  *
- * 1. A key without a record is absent. A list of keys is a list of such entries.
- * 2. A range, from its key up to what stands in the place of the record: nothing is there but what follows in the list.
+ * 1. An entry without a record says that its key is absent. A list of keys is a list of such entries.
+ * 2. A range entry, with its end in place of the record, says that the range holds only the records that follow.
  */
 import { readU32 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
@@ -10,21 +10,20 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import { ENTRY_HEADER_BYTES, ENTRY_WHOLE, SAME_VALUES, writeEntryHeader } from '@torc/storage/commit-log/entry';
 import type { KeyRange } from '@torc/storage/key';
 
-/** Never in a log. */
+/** The entry kind of a range. It never occurs in a commit log. */
 const RANGE = 15;
 
 const HEADER = new Uint8Array(ENTRY_HEADER_BYTES);
 
-/** At one entry after the other. */
 export class ChangeReader {
   readonly bytes: Uint8Array;
   /** The engine's key, prefix and all. */
   keyStart = 0;
   keyEnd = 0;
-  /** The record stands behind the key: none where the key is absent. Of a range: its end. */
+  /** The end of the record, which follows the key. For a range, the end of its upper bound. */
   end = 0;
   isRange = false;
-  /** Of an entry from a log: its effect on the number of values there. */
+  /** The entry's effect on the count of values, if it comes from a commit log. */
   change = 0;
 
   constructor(bytes: Uint8Array) {
@@ -65,7 +64,7 @@ export class ChangeWriter {
     return this.#writer.written;
   }
 
-  /** `key`: the engine's, prefix and all. */
+  /** `key` includes the engine's prefix. */
   record(key: Uint8Array, record: Uint8Array): void {
     this.#entry(ENTRY_WHOLE, key, record);
   }
@@ -78,7 +77,6 @@ export class ChangeWriter {
     this.#entry(RANGE, from, to);
   }
 
-  /** All of another list. */
   list(changes: Uint8Array): void {
     this.#writer.raw(changes);
   }
@@ -100,7 +98,7 @@ export function keyList(keys: readonly Uint8Array[]): Uint8Array {
   return writer.written;
 }
 
-/** For sets of keys. */
+/** A string for use as the key of a `Map` or `Set`. */
 export function keyText(bytes: Uint8Array, start: number, end: number): string {
   let text = '';
   for (let at = start; at < end; at += 1) text += String.fromCharCode(bytes[at] as number);

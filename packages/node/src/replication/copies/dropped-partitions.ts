@@ -1,6 +1,6 @@
 /**
- * Partitions that this node has no replica of any more: their records leave the tables. A partition that comes back
- * before its turn keeps what is there, and its leader replaces it.
+ * Deletes the records of partitions that have moved away. A partition that comes back first keeps its records, and its
+ * leader replaces them.
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
@@ -10,19 +10,19 @@ import type { Engine } from '@torc/storage/engine';
 import { RangeScan } from './record-scan.ts';
 
 const RETRY_MS = 5000;
-/** So many partitions share one flush, which takes up to a second under load. */
-const MOST_AT_ONCE = 16;
+/** Partitions that share one flush, which takes up to a second under load. */
+const MAX_AT_ONCE = 16;
 
 interface Dropped {
-  /** Undefined: partitions have doubled since, and its halves stand behind it. */
+  /** `undefined` after a split. Its halves are then later in the queue. */
   partition: number | undefined;
   readonly ranges: readonly KeyRange[];
 }
 
 export interface DroppedHooks {
-  /** False: it came back, or the disk still has the mark of a copy, which must not outlive its records. */
+  /** False if the partition came back, or the disk still has its copy's mark, which must not outlive the records. */
   isDropped(partition: number): boolean;
-  /** Nothing of it is left, unless it came back. */
+  /** Called when the partition's records are gone, unless it came back. */
   isGone(partition: number): void;
 }
 
@@ -31,7 +31,7 @@ export class DroppedPartitions {
   readonly #clock: Clock;
   readonly #hooks: DroppedHooks;
   readonly #dropped: Dropped[] = [];
-  /** So many of the first are being dropped. */
+  /** The number of queue entries that are being dropped. */
   #begun = 0;
   #isRunning = false;
 
@@ -47,7 +47,7 @@ export class DroppedPartitions {
     if (!this.#isRunning) void runAside(this.#clock, this.#run());
   }
 
-  /** Partitions have other numbers from now on. A drop that is under way goes to its end. */
+  /** Empties the queue after a split. Drops in progress run to their end. */
   clear(): void {
     this.#dropped.splice(this.#begun);
     for (const dropped of this.#dropped) dropped.partition = undefined;
@@ -59,7 +59,7 @@ export class DroppedPartitions {
 
   async #run(): Promise<void> {
     this.#isRunning = true;
-    // Not from within this call: a drop commits what is open.
+    // A drop commits the open batch, which must not happen inside the protocol's turn.
     await Promise.resolve();
     try {
       while (this.#dropped.length > 0) await this.#dropSome();
@@ -80,7 +80,7 @@ export class DroppedPartitions {
   async #dropSome(): Promise<void> {
     // Tables that came for a copy may be on their way into the manifest.
     await this.#engine.parts.dropping.ended;
-    this.#begun = Math.min(this.#dropped.length, MOST_AT_ONCE);
+    this.#begun = Math.min(this.#dropped.length, MAX_AT_ONCE);
     const drops = this.#dropped.slice(0, this.#begun).flatMap((dropped, at) =>
       dropped.ranges
         // Most buckets have nothing there.

@@ -1,4 +1,4 @@
-/** Hints on this node's disk, and by key in memory: for reads beside the leader. */
+/** Stores hints on disk, and indexes them by key in memory for reads without a leader. */
 import { decodeRecord } from '@torc/base/record/codec';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
@@ -11,7 +11,7 @@ import { ChangeReader, keyText } from './change-list.ts';
 import { readHint, type StoredHint, writeHint } from './mark-codec.ts';
 import type { FoundRecord, MarkRecords } from './mark-records.ts';
 
-/** The memory that a hint takes beside its bytes, about. */
+/** The approximate memory that a hint takes in addition to its bytes. */
 const OVERHEAD_BYTES = 1024;
 
 interface Kept {
@@ -54,7 +54,7 @@ export class HintRecords {
     return this.#byKey.get(textOfKey(key))?.record;
   }
 
-  /** Also one that is here already: the batch that is open has it then. */
+  /** A hint that is already kept is written again, so that the open batch has it. */
   keep(hint: Hint): void {
     const { place } = this.#kept.get(requestIdText(hint.id)) ?? this.#add(hint, this.#records.place('hint'));
     this.#records.put(place, (writer) => writeHint(writer, hint));
@@ -86,13 +86,12 @@ export class HintRecords {
   }
 }
 
-/** The hint with the partition that its key has here: its sender may count partitions otherwise. */
+/** The hint with its partition as numbered here. During a split its sender may number partitions differently. */
 export function placedHint(hint: Hint, partitions: Partitions): Hint {
   const partition = partitions.ofKey(hint.changes, ENTRY_HEADER_BYTES) ?? hint.partition;
   return partition === hint.partition ? hint : { ...hint, partition };
 }
 
-/** For maps by key. */
 export function textOfKey({ bucket, bytes, start, end }: EngineKey): string {
   return `${bucket} ${keyText(bytes, start, end)}`;
 }

@@ -1,4 +1,4 @@
-/** What has to come from the disk before an answer can be given: asked for once, and there at a later call, for all that ask in its turn. */
+/** Lets the synchronous protocol read from disk: a first call starts the load, and a later call gets the result. */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import { runAside } from '@torc/storage/run-aside';
@@ -6,7 +6,7 @@ import { NEEDS_LOAD } from '@torc/storage/read/needs-disk';
 
 export class Loads {
   readonly #clock: Clock;
-  /** Whether it has arrived, by what it is for. */
+  /** By name: whether the load has finished. */
   readonly #arrived = new Map<string, boolean>();
 
   constructor(clock: Clock) {
@@ -14,7 +14,8 @@ export class Loads {
   }
 
   /**
-   * What `work` gives; undefined: `load` is bringing what it lacks. Once that is there `work` may wait for the disk: it finds nearly everything in memory.
+   * Returns the result of `work`, or `undefined` while `load` is fetching what it needs. After the load, `work` may
+   * block on the disk, because nearly everything is in memory by then.
    */
   answer<T>(name: string, work: (mayWait: boolean) => T, load: () => Promise<void>): T | undefined {
     const hasArrived = this.#arrived.get(name);
@@ -38,12 +39,12 @@ export class Loads {
 
   async #load(name: string, load: () => Promise<void>): Promise<void> {
     try {
-      // Not from within this call: it may commit what is open, and a turn of the protocol is under way.
+      // Loading may commit the open batch, which must not happen inside the protocol's turn.
       await Promise.resolve();
       await load();
       this.#arrived.set(name, true);
     } catch (error) {
-      // It is asked for again.
+      // The next call retries.
       this.#arrived.delete(name);
       if (!(error instanceof DamageError)) throw error;
     }

@@ -1,7 +1,6 @@
 /**
- * What leaders and followers write down, as the values of records of a bucket of the node's own. Byte by byte in `docs/formats/leader-marks.md`.
- *
- * Beside each mark stands the first batch of the log that may hold what is not committed: there a start finds it again.
+ * Encodes marks and hints as record values (`docs/formats/leader-marks.md`). Each mark includes `sinceBatch`, the first
+ * batch of the log that may hold uncommitted changes.
  */
 import { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
@@ -12,14 +11,13 @@ import type { Term } from '@torc/cluster/replication/term';
 
 const STATES: readonly CopyState[] = ['whole', 'behind', 'empty', 'old', 'damaged'];
 
-/** Of a stream: who sends it, and its name. */
 export interface StreamId {
   readonly from: number;
   readonly name: StreamName;
 }
 
 export interface StoredPartition {
-  /** `stream`: the mark of the stream has how far it goes. */
+  /** The stream's position is stored in the stream's own mark. */
   readonly mark: Omit<PartitionMark, 'copy'> & { readonly copy: Omit<PartitionMark['copy'], 'stream'> };
   readonly stream: StreamId | undefined;
   readonly sinceBatch: number;
@@ -30,7 +28,7 @@ export interface StoredStream {
   readonly sinceBatch: number;
 }
 
-/** Whose partition it is, its key says. */
+/** The partition follows from the hint's key. */
 export type StoredHint = Omit<Hint, 'partition'>;
 
 export function writePartition(writer: ByteWriter, { mark, stream, sinceBatch }: StoredPartition): void {

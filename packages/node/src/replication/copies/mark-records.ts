@@ -1,10 +1,11 @@
 /**
- * The bucket in which a node keeps what it writes down as a leader and follower: it never leaves the node, and nobody else reads it.
+ * The system bucket that holds this node's replication state. It never leaves the node.
  *
- * Each record is written over in place. Streams and hints come and go, so they have places with numbers that are used again: else each of them would leave
- * a tombstone behind.
+ * Each record is overwritten in place. Streams and hints come and go, so they get numbered places that are reused.
+ * Otherwise each would leave a tombstone behind.
  */
 import { asciiBytes, readU32BigEndian, writeU32, writeU32BigEndian } from '@torc/base/bytes';
+import { DamageError } from '@torc/base/errors';
 import { encodeRecord } from '@torc/base/record/codec';
 import { winnerIsTombstone, winnerValueAt } from '@torc/base/record/single';
 import { ByteWriter } from '@torc/base/byte-writer';
@@ -19,7 +20,7 @@ import { eachRecordNow } from './record-scan.ts';
 
 export const LEADER_BUCKET: number = FIRST_SYSTEM_BUCKET;
 
-/** A key begins with one of these. */
+/** The first byte of a key. */
 const PARTITION = 0x70;
 const QUIET = 0x71;
 const TAIL_SPAN = 0x61;
@@ -27,20 +28,20 @@ const PLACES = { stream: 0x73, hint: 0x68, tail: 0x74 } as const;
 
 export type PlaceKind = keyof typeof PLACES;
 
-/** A record that a start finds. What it is given is its own. */
+/** A record read at start. Its bytes are copies. */
 export interface FoundRecord {
   readonly kind: PlaceKind | 'tail-span' | PartitionName;
   readonly key: EngineKey;
   readonly value: Uint8Array;
 }
 
-/** All that stands before a value. */
+/** The bytes of a record that precede its value. */
 const HEAD: Uint8Array = encodeRecord({
   vector: [{ actor: NOBODY.actor, since: NOBODY.stamp, upto: NOBODY.stamp }],
   siblings: [{ dot: NOBODY, value: new Uint8Array(0) }],
 }).slice();
 
-/** Where the length of the value stands. */
+/** The offset of the value's length. */
 const VALUE_BYTES_AT = 8;
 
 export class MarkRecords {
@@ -58,7 +59,7 @@ export class MarkRecords {
     this.#putter = putter;
   }
 
-  /** All that is there: for a start, which waits for the disk. */
+  /** Reads all records, blocking on the disk. */
   load(): FoundRecord[] {
     const found: FoundRecord[] = [];
     eachRecordNow(this.#engine, [bucketRange(LEADER_BUCKET)], (at) => {
@@ -96,7 +97,7 @@ export class MarkRecords {
     return keyAt(Uint8Array.of(TAIL_SPAN));
   }
 
-  /** The key of a place that nothing is in. */
+  /** Allocates a free place, and returns its key. */
   place(kind: PlaceKind): EngineKey {
     const bytes = new Uint8Array(5);
     bytes[0] = PLACES[kind];
@@ -104,7 +105,6 @@ export class MarkRecords {
     return keyAt(bytes);
   }
 
-  /** `write` writes the value. */
   put(key: EngineKey, write: (writer: ByteWriter) => void): void {
     const writer = this.#writer;
     writer.end = 0;
@@ -114,12 +114,12 @@ export class MarkRecords {
     this.#engine.withLoaded(() => this.#putter.put(key, writer.bytes, 0, writer.end));
   }
 
-  /** Whether the record is there, with a value of no bytes. */
+  /** Whether the record exists and its value is empty. */
   isEmpty(key: EngineKey): boolean {
     return this.get(key)?.length === 0;
   }
 
-  /** In place. Undefined: there is no such record. */
+  /** The record's value, not copied, or `undefined`. */
   get(key: EngineKey): Uint8Array | undefined {
     const view = new RecordView();
     if (!this.#engine.withLoaded(() => this.#engine.read(key, view))) return undefined;
@@ -133,7 +133,7 @@ export class MarkRecords {
   }
 }
 
-/** Numbers that are in use, from 0 on, without many between them that are not. */
+/** Allocates small numbers, reusing freed ones first. */
 class Places {
   readonly #found = new Set<number>();
   readonly #freed: number[] = [];
@@ -172,4 +172,21 @@ function keyAt(bytes: Uint8Array): EngineKey {
 /** Whether an engine has been a member's: only leaders and followers write marks. */
 export function hasMarks(engine: Engine): boolean {
   return new MarkRecords(engine, new RecordPutter(engine)).load().length > 0;
+}
+
+/** Makes the open batch durable in this turn. Returns false if the disk refused it. */
+export function commitOpenBatch(engine: Engine): boolean {
+  const batch = engine.openBytes > 0 ? engine.openBatch : 0;
+  engine.settleNow();
+  return engine.durableBatch >= batch;
+}
+
+/** The result of `read`, or `undefined` if it met a damaged block. */
+export function unlessDamaged<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof DamageError)) throw error;
+    return undefined;
+  }
 }

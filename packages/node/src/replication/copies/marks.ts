@@ -1,10 +1,10 @@
 /**
- * The marks of this node's partitions and streams, in memory and in records, and from where on the log may hold what is not committed.
+ * The marks of this node's partitions and streams (votes, log positions, commits), in memory and on disk.
  *
- * 1. A mark goes into the batch that is open: that of the data which it speaks of.
- * 2. What came after a partition's last known commit stands in the log from its `tail` on. A stream tells that for all partitions that follow it and
- *    whose join is committed; the others have one of their own.
- * 3. When partitions double, the topology is durable first. A start that finds the mark of a whole partition splits it then.
+ * 1. A mark is written to the open batch, together with the data that it describes.
+ * 2. A partition's *tail* is the first batch that may hold changes after its last known commit. Partitions that follow
+ *    a stream, and whose catch-up is committed, share the stream's tail. The others have their own.
+ * 3. In a split the topology is durable first. A start that finds the mark of an unsplit partition splits it.
  */
 import type { PartitionMark, StreamMark } from '@torc/cluster/replication/marks';
 import { commitOf, compareStreams, positionOf, stopped } from '@torc/cluster/replication/marks';
@@ -16,7 +16,7 @@ import type { PartitionName, Partitions } from '../partitions.ts';
 import { readPartition, readStream, type StreamId, writePartition, writeStream } from './mark-codec.ts';
 import type { FoundRecord, MarkRecords } from './mark-records.ts';
 
-/** Nothing is missing from what is committed. */
+/** The tail of a partition without uncommitted changes. */
 const NO_TAIL: number = Number.POSITIVE_INFINITY;
 
 interface Held {
@@ -29,12 +29,11 @@ interface Held {
 
 interface Stream {
   readonly key: EngineKey;
-  /** As the protocol has it: it goes on. */
+  /** The protocol's own object, which it keeps updating. */
   live: StreamMark;
-  /** As it was written last. */
   written: StreamMark;
   sinceBatch: number;
-  /** Frames that are not committed, and from which batch on their changes are in the log. */
+  /** Uncommitted frames, with the first batch that holds their changes. */
   readonly open: { readonly number: number; readonly batch: number }[];
   followers: number;
 }
@@ -56,14 +55,14 @@ export class Marks {
   /** By node: the newest stream. */
   readonly #newest = new Map<number, Stream>();
   readonly #node: number;
-  /** The last changes that were put in place. */
+  /** The last changes that were applied. */
   #put: { readonly partition: number; readonly at: Position } | undefined;
-  /** The batches since which changes wait for their mark: what commands did here, and what came in frames. */
+  /** The first batch with changes that have no mark yet: from local commands, and from frames. */
   readonly #unmarked = { own: NO_TAIL, others: NO_TAIL };
   /** Whether earlier changes of this node waited for their mark at the last `writes`. */
   #hadUnmarkedWrites = false;
 
-  /** As `neededBatch` said last. */
+  /** The last result of `neededBatch`. */
   #needed = 0;
 
   constructor({ engine, records, partitions, node }: MarksParts, found: readonly FoundRecord[]) {
@@ -83,8 +82,8 @@ export class Marks {
   }
 
   /**
-   * Replaces the marks of partitions that have doubled by those of their halves. Marks of smaller partitions than the
-   * topology has are removed: a salvage has given up that topology, and the node trusts none of its copies.
+   * Replaces the marks of split partitions by those of their halves. Marks of smaller partitions than the topology has
+   * are removed: a salvage has discarded that topology, and the node trusts none of its copies.
    */
   split(): void {
     const { bits } = this.#partitions();
@@ -107,13 +106,13 @@ export class Marks {
     }
   }
 
-  /** The copy as it stands: it follows nobody now. */
+  /** The partition's mark, detached from its stream. */
   found(partition: number): PartitionMark | undefined {
     const held = this.#held.get(this.#textOf(partition));
     return held === undefined ? undefined : { ...held.mark, copy: stopped(held.mark.copy) };
   }
 
-  /** From which batch on the log has what may not be committed, for the partitions where there is such a thing. */
+  /** By partition: its tail, if it has one. */
   tails(): Map<number, number> {
     const tails = new Map<number, number>();
     for (const { partition } of this.#partitions().all()) {
@@ -139,13 +138,13 @@ export class Marks {
     if (!this.#hadUnmarkedWrites) this.#unmarked.own = NO_TAIL;
   }
 
-  /** Changes that came from elsewhere are about to be put in place. */
+  /** Changes from a leader are about to be applied. */
   puts(partition: number, at: Position): void {
     this.putsEntries();
     this.#put = { partition, at };
   }
 
-  /** As `puts`, of entries for partitions that have joined. */
+  /** Like `puts`, for entries of partitions that are caught up. */
   putsEntries(): void {
     this.#unmarked.others = Math.min(this.#unmarked.others, this.#openBatch());
     this.#put = undefined;
@@ -156,7 +155,7 @@ export class Marks {
     const before = this.#held.get(text);
     const key = before?.key ?? this.#keyOf(partition);
     const { at, stream } = mark.copy;
-    // A join has all that came after the last commit; without one that stays where it was.
+    // A catch-up includes everything after the last commit. Without one, the tail stays where it was.
     const isJoined =
       this.#put?.partition === partition && comparePositions(this.#put.at, at) === 0 && stream !== undefined;
     const tail = isJoined || before === undefined ? NO_TAIL : tailOf(before);
@@ -181,7 +180,7 @@ export class Marks {
     this.#writeStream(stream, number);
   }
 
-  /** A leader that has nothing more to say has not written down what became committed since. */
+  /** Writes the commit numbers of all streams, which an idle leader has not stored yet. */
   writeCommits(): void {
     for (const stream of this.#streams.values()) this.#writeStream(stream, stream.written.number);
   }
@@ -194,7 +193,7 @@ export class Marks {
     }
   }
 
-  /** This node has no replica of it any more. Until `forget` the disk says that its records may still be there. */
+  /** Marks a partition as dropped. Until `forget`, the disk says that its records may still be there. */
   drop(partition: number): void {
     const text = this.#textOf(partition);
     const held = this.#held.get(text);
@@ -206,25 +205,25 @@ export class Marks {
     this.#markDropped(this.#partitions().nameOf(partition));
   }
 
-  /** Whether the disk says so, durably. Memory may say more: the log can refuse the batch with that mark. */
+  /** Whether the drop is durable. Memory may be ahead, because the log can refuse the batch with that mark. */
   isDropped(partition: number): boolean {
     this.#engine.settleNow();
     return !this.holds(partition) && this.#records.isEmpty(this.#keyOf(partition));
   }
 
-  /** No record of it is left, unless it came back. */
+  /** Removes the mark of a dropped partition once its records are gone, unless the partition has come back. */
   forget(partition: number): void {
     if (!this.isDropped(partition)) return;
     this.#dropped.delete(this.#textOf(partition));
     this.#records.remove(this.#keyOf(partition));
   }
 
-  /** The first batch of the log that somebody needs; durable marks say so. */
+  /** The first batch of the log that is still needed, according to durable marks. */
   neededBatch(): number {
     this.writeCommits();
     const batch = this.#engine.openBytes > 0 ? this.#engine.openBatch : this.#engine.durableBatch;
     this.#engine.commitNow();
-    // Without room for them the disk has older marks, which need more.
+    // The disk was full, so it has older marks, which need more of the log.
     if (this.#engine.durableBatch < batch) return this.#needed;
     this.#needed = this.#openBatch() - 1;
     for (const held of this.#held.values()) this.#needed = Math.min(this.#needed, tailOf(held));
@@ -236,14 +235,14 @@ export class Marks {
     this.#records.put(this.#records.partitionKey(name), () => {});
   }
 
-  /** A part with a mark of its own keeps it: the older mark of the whole may show again where a block was given up. */
+  /** A part keeps its own mark: the older mark of the whole may reappear after a damaged block was dropped. */
   #unmarkedParts(whole: PartitionName, bits: number): PartitionName[] {
     const indexes = bits > whole.bits ? partsOf(whole.index, bits - whole.bits) : [];
     const parts = indexes.map((index) => ({ ...whole, bits, index }));
     return parts.filter((name) => !this.#held.has(nameText(name)) && !this.#dropped.has(nameText(name)));
   }
 
-  /** By the numbers in the log's segments: those are the ones that a start finds. */
+  /** Numbered as in the log's segments, which is what a start reads. */
   #openBatch(): number {
     return this.#engine.log.end.nextFrame;
   }
@@ -266,7 +265,7 @@ export class Marks {
 
   #streamOf(mark: StreamMark): Stream {
     const newest = this.#newest.get(mark.from);
-    // With every frame, so no name is put together for it.
+    // Fast path for every frame: avoids building the stream's name.
     if (newest?.live === mark) return newest;
     const text = streamText(mark);
     let stream = this.#streams.get(text);
@@ -281,7 +280,7 @@ export class Marks {
     return stream;
   }
 
-  /** The older streams of its node end. */
+  /** A new stream ends the older streams of its node. */
   #begins(stream: Stream): void {
     const before = this.#newest.get(stream.live.from);
     if (before !== undefined && compareStreams(before.live.name, stream.live.name) > 0) return;
@@ -289,7 +288,7 @@ export class Marks {
     if (before !== undefined) this.#letGo(before);
   }
 
-  /** A stream that is over, and that no partition refers to, is forgotten. */
+  /** Removes a stream that has ended and that no partition refers to. */
   #letGo(stream: Stream): void {
     if (stream.followers > 0 || this.#newest.get(stream.live.from) === stream) return;
     if (this.#streams.delete(streamText(stream.live))) this.#records.remove(stream.key, 'stream');
@@ -325,14 +324,14 @@ export class Marks {
   }
 }
 
-/** From which batch on the log has what came after the copy's last known commit. */
+/** The first batch with changes after the copy's last known commit. */
 function tailOf({ mark, stream, sinceBatch }: Held): number {
   const { copy } = mark;
   if (stream === undefined) return comparePositions(copy.commit, copy.at) < 0 ? sinceBatch : NO_TAIL;
   const asWritten = { ...copy, stream: stream.written };
   const isJoinCommitted = stream.written.committed >= copy.at.number;
   if (isJoinCommitted) return stream.sinceBatch;
-  // What comes while a copy is replaced may be all that a start finds of its tail.
+  // While a copy is being replaced, the changes that arrive may be all that a start finds of its tail.
   const isOpen =
     (copy.state !== 'whole' && copy.state !== 'old') ||
     comparePositions(commitOf(asWritten), positionOf(asWritten)) < 0;

@@ -1,6 +1,6 @@
 /**
- * Records from before there were leaders: what a partition has of them, as a number. Replicas with the same number have the same records, byte by byte, so
- * they need not send them to each other when their first leader begins.
+ * Hashes each partition's records from before there were leaders. Replicas with the same hash have the same records, so
+ * they need not exchange them when their first leader begins.
  */
 import { DamageError } from '@torc/base/errors';
 import { hash32 } from '@torc/base/hash';
@@ -11,13 +11,13 @@ import type { Engine } from '@torc/storage/engine';
 import type { Cursor } from '@torc/storage/cursor';
 import type { Partitions } from '../partitions.ts';
 
-/** So many records are read before others have their turn. */
+/** Records between yields to the event loop. */
 const PAUSE_EVERY = 256;
 
 const LOW_SEED = 0x6f6c6400;
 const HIGH_SEED = 0x6f6c6401;
 
-/** Of a partition without records. 0 stands for a number that is not known. */
+/** The hash of an empty partition. 0 stands for an unknown hash. */
 const NONE = 1;
 
 /** Sums of hashes, so that the order of records does not matter. */
@@ -40,7 +40,7 @@ export class OldRecords {
   }
 }
 
-/** Reads all records of clients, beside everything else. Undefined: some are damaged, and nobody can say. */
+/** Hashes all client records in the background. Resolves to `undefined` if some are damaged. */
 export async function readOldRecords(engine: Engine, partitions: Partitions): Promise<OldRecords | undefined> {
   const records = new OldRecords();
   const snapshot = engine.snapshots.take();

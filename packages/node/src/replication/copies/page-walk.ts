@@ -1,8 +1,8 @@
 /**
- * A page of a partition: its records as they are in this turn, about 256 KiB of them, and the ranges that it replaces.
+ * Reads a page of a partition: about 256 KiB of its current records, and the ranges that they replace.
  *
- * Blocks that are not in memory are read in the turn where it has room for them. Otherwise a walk of its own brings them first, over a snapshot and as
- * long as that takes; what has changed meanwhile the page has as it is then.
+ * Missing blocks are read within the turn if its budget allows. Otherwise `load` fetches them first, over a snapshot,
+ * and the page is then read from the current records.
  */
 import type { Page } from '@torc/cluster/replication/changes';
 import type { Engine } from '@torc/storage/engine';
@@ -21,7 +21,7 @@ const NO_END = new Uint8Array(0);
 export class PageWalk {
   readonly #engine: Engine;
   readonly #ranges: readonly KeyRange[];
-  /** Where the first range begins that is left for the next page. */
+  /** The start of the first range that is left for the next page. */
   readonly #rest: Uint8Array | undefined;
 
   constructor(engine: Engine, ranges: readonly KeyRange[]) {
@@ -30,7 +30,7 @@ export class PageWalk {
     this.#rest = ranges[PAGE_RANGES]?.from;
   }
 
-  /** Throws `NEEDS_LOAD` when the turn has no room for what has to be read. */
+  /** Throws `NEEDS_LOAD` when the turn's budget for disk reads is spent. */
   read(mayWait: boolean): Page {
     const scan = new RangeScan(this.#engine, this.#ranges, mayWait);
     const [ranges, records] = [new ChangeWriter(), new ChangeWriter()];
@@ -44,7 +44,6 @@ export class PageWalk {
     return { changes: ranges.written, next: next ?? this.#rest };
   }
 
-  /** Brings what the page needs into memory. */
   async load(): Promise<void> {
     const snapshot = this.#engine.snapshots.take();
     try {
@@ -70,7 +69,7 @@ export class PageWalk {
   }
 }
 
-/** Gives the key with which the next page begins, if the page is full before the range ends. */
+/** Returns the first key of the next page, if this page fills up before the range ends. */
 function readRange(scan: RangeScan, range: KeyRange, records: ChangeWriter): Uint8Array | undefined {
   for (let more = scan.begin(range); more; more = scan.next()) {
     const { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd } = scan.cursor;

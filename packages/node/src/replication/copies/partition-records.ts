@@ -1,6 +1,4 @@
-/**
- * The records of a partition as the protocol of leaders moves them: put in place, named by their keys, or page by page.
- */
+/** Reads and writes a partition's records for replication: by list of changes, by key, or page by page. */
 import { compareBytes } from '@torc/base/bytes';
 import { DamageError, Refusal } from '@torc/base/errors';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
@@ -14,6 +12,7 @@ import { isAbsent, type RecordPutter } from '../../store/record-putter.ts';
 import type { RecordStore } from '../../store/record-store.ts';
 import { ChangeReader, ChangeWriter, keyList, keysIn, keyText, rangesIn } from './change-list.ts';
 import type { Loads } from './loads.ts';
+import { unlessDamaged } from './mark-records.ts';
 import { PageWalk } from './page-walk.ts';
 import { eachRecordNow } from './record-scan.ts';
 
@@ -32,8 +31,8 @@ export class PartitionRecords {
   }
 
   /**
-   * False: a range that they replace has a damaged block, and only some of them are in place. `isCaughtUp`: they come from
-   * the log of a copy that had the same records, and say what they replace, so no table is read.
+   * Applies changes. Returns false if a damaged block stopped that part-way. If `isCaughtUp`, they come from the log of
+   * an equal copy and say what they replace, so no table is read.
    */
   put(changes: Changes, isCaughtUp = false): boolean {
     try {
@@ -60,7 +59,7 @@ export class PartitionRecords {
     }
   }
 
-  /** Aims at the next few keys, and has their memory fetched side by side. Answers how many. */
+  /** Prefetches the memtable entries of the next few keys. Returns their number. */
   #fetch(scout: ChangeReader): number {
     let count = 0;
     while (count < FETCH_KEYS && scout.next())
@@ -69,7 +68,9 @@ export class PartitionRecords {
     return count;
   }
 
-  /** Makes absent what is here in the ranges of a list, and not in it. Writes last, since a write unsorts the memtable. */
+  /**
+   * Deletes the records in the list's ranges that the list lacks. Writes come last, because they unsort the memtable.
+   */
   #clear(changes: Changes): void {
     const ranges = rangesIn(changes);
     if (ranges.length === 0) return;
@@ -101,15 +102,10 @@ export class PartitionRecords {
     );
   }
 
-  /** As `valuesOf`, and waits for the disk. */
+  /** Like `valuesOf`, but blocks on the disk. */
   valuesNow(keys: Keys): Changes {
-    try {
-      return this.#engine.withLoaded(() => this.#valuesOf(keysIn([keys])));
-    } catch (error) {
-      if (!(error instanceof DamageError)) throw error;
-      // A damaged copy is never copied to a follower, and a join reads the values anew.
-      return keys;
-    }
+    // A damaged copy is never sent to a follower, and a catch-up reads the values again.
+    return unlessDamaged(() => this.#engine.withLoaded(() => this.#valuesOf(keysIn([keys])))) ?? keys;
   }
 
   #valuesOf(keys: readonly Uint8Array[]): Changes {
@@ -123,7 +119,7 @@ export class PartitionRecords {
     return writer.written;
   }
 
-  /** By record rules, with what is here. */
+  /** Merges a hint with the local record. */
   merge(changes: Changes, recordStore: RecordStore, horizon: number): Changes | 'had' | 'loading' {
     const reader = new ChangeReader(changes);
     if (!reader.next()) return 'had';
@@ -150,15 +146,14 @@ export class PartitionRecords {
       return merged === undefined ? 'loading' : ((written && changesIn(written)) ?? 'had');
     } catch (error) {
       recordStore.running.end();
-      // There is no room for it now.
+      // The disk or the memtable is full.
       if (error instanceof Refusal) return 'loading';
       throw error;
     }
   }
 
   /**
-   * By record rules, with what is here, one record of a page after the other; waits for the disk. `changed` is given what came of each. False: there was no room
-   * for the rest.
+   * Merges a page with the local records, blocking on the disk, and reports each change. False: it stopped part-way.
    */
   gather(page: Changes, recordStore: RecordStore, changed: (changes: Changes) => void): boolean {
     for (const reader = new ChangeReader(page); reader.next(); ) {
@@ -186,7 +181,7 @@ export class PartitionRecords {
     else recordStore.mergeBytes(key, bytes.subarray(start, end));
   }
 
-  /** `ranges`: of the partition, in the order of their keys. */
+  /** `ranges` are in key order. */
   page(partition: number, ranges: readonly KeyRange[], from: Uint8Array | undefined): Page | undefined {
     const left = from === undefined ? ranges : rangesFrom(ranges, from);
     const walk = new PageWalk(this.#engine, left);

@@ -1,4 +1,4 @@
-/** Walks over records as they are at this moment, what is not durable yet included, within one turn. */
+/** Synchronous scans of the current records, including those that are not durable yet. */
 import type { Engine } from '@torc/storage/engine';
 import { AT_ENTRY, type BlockWant, type Cursor, type CursorCode, NEEDS_DISK } from '@torc/storage/cursor';
 import type { KeyRange } from '@torc/storage/key';
@@ -7,8 +7,7 @@ import { currentCursor } from '@torc/storage/read/snapshot';
 import { hullOf, isBelow } from '../../store/ranges.ts';
 
 /**
- * One cursor for several ranges in ascending order, since a cursor costs far more than a record. Nothing is to be written
- * while it is in use.
+ * One cursor for several ascending ranges, because a cursor is expensive. Nothing may be written while it is in use.
  */
 export class RangeScan {
   readonly cursor: Cursor;
@@ -17,18 +16,18 @@ export class RangeScan {
   #range: KeyRange | undefined;
   #code: CursorCode | undefined;
 
-  /** Without `mayWait` its calls throw `NEEDS_LOAD` when the turn has no room for another block from the disk. */
+  /** Unless `mayWait`, calls throw `NEEDS_LOAD` when the turn's budget for disk reads is spent. */
   constructor(engine: Engine, ranges: readonly KeyRange[], mayWait: boolean) {
     this.cursor = currentCursor(engine.parts, hullOf(ranges));
     this.#engine = engine;
     this.#mayWait = mayWait;
   }
 
-  /** To the first record of the next range, tombstones included. Whether there is one. */
+  /** Moves to the first record of the next range, tombstones included. Returns whether there is one. */
   begin(range: KeyRange): boolean {
     const { from } = range;
     this.#range = range;
-    // The record behind the last range is often in this one, or behind it.
+    // The cursor is often already in this range, or beyond it.
     if (this.#code === undefined || (this.#code === AT_ENTRY && isBelow(this.cursor, from))) {
       do this.#code = this.cursor.seek(from, 0, from.length);
       while (this.#provided());
@@ -55,7 +54,7 @@ export class RangeScan {
   }
 }
 
-/** Hands every record of these ranges to `visit`, and waits for the disk where it has to. */
+/** Visits every record in the ranges, blocking on the disk if necessary. */
 export function eachRecordNow(engine: Engine, ranges: readonly KeyRange[], visit: (at: Cursor) => void): void {
   const scan = new RangeScan(engine, ranges, true);
   for (const range of ranges) for (let more = scan.begin(range); more; more = scan.next()) visit(scan.cursor);

@@ -22,7 +22,7 @@ import { keyList } from './change-list.ts';
 import type { FoundRecord, MarkRecords } from './mark-records.ts';
 import { type TailKey, TailKeys, type Tails } from './tail-keys.ts';
 
-/** A record ends with the key that makes it this large. */
+/** A record is closed once it reaches this size. */
 const RECORD_BYTES = 256 * 1024;
 
 interface Span {
@@ -94,7 +94,6 @@ export class TailArchive {
     }
   }
 
-  /** Writes all records again. */
   rewrite(): void {
     for (const { place, value } of this.#kept) this.#records.put(place, (writer) => writer.raw(value));
     if (this.endBatch > 0) this.#putSpan(this.#span);
@@ -135,10 +134,8 @@ function hasTailKey(value: Uint8Array, tails: Tails): boolean {
 }
 
 /**
- * The changes after each copy's last known commit, as a start finds them: their keys come from the log and the archive
- * (`tail-archive.ts`), their current values from the engine.
- *
- * They stand behind the copy's position, later than they were made: so more of them is sent to those that join, never less.
+ * The changes after each copy's last known commit, rebuilt at start: keys from the log and the archive, values from the
+ * engine. They are dated after the copy's position, so a catch-up may send too many of them but never too few.
  */
 export class LogTail {
   readonly #tails: Tails;
@@ -153,7 +150,7 @@ export class LogTail {
     this.#keys = keys && groupBy(keys, ({ partition }) => partition);
   }
 
-  /** Undefined: the log does not go back so far, and nobody can say what of this copy is committed. */
+  /** `undefined` if the log no longer reaches back far enough to tell what this copy has committed. */
   of(partition: number, { term, number }: Position): BacklogEntry[] | undefined {
     if (!this.#tails.has(partition)) return [];
     if (this.#keys === undefined) return undefined;

@@ -1,11 +1,11 @@
 /**
- * Damaged blocks of this node, where other replicas exist. The order keeps a damaged key from being read as absent:
+ * Repairs damaged blocks from other replicas. This order keeps a damaged key from being read as absent:
  *
- * 1. Damage is marked in the manifest, so a start goes on where the last one stopped. Reads there fail as damaged.
- * 2. Each partition that the block may have keys of is handed over, and its copy here is durably marked as damaged.
- * 3. The block is given up. Only then do those replicas follow again, and their leaders copy them.
+ * 1. The damage is marked in the manifest, so that a restart continues the repair. Reads of the block fail.
+ * 2. Each partition that may have keys in the block is handed over, and its copy is durably marked as damaged.
+ * 3. The block is dropped. Only then do those replicas follow again, and are rebuilt by their leaders.
  *
- * A block with keys of a partition that has one replica stays damaged, since nobody could bring them back.
+ * A block with keys of a partition that has only one replica stays damaged, because they could not be restored.
  */
 import { type DamageError, DiskError } from '@torc/base/errors';
 import type { Leadership } from '@torc/cluster/leadership';
@@ -32,7 +32,7 @@ export class DamageCare {
   readonly #parts: DamageCareParts;
   /** By block: damage that a read has met, and that the manifest does not have yet. */
   readonly #unmarked = new Map<string, KeyRange>();
-  /** Of the whole ring. */
+  /** Caches the partitions of the ring that overlap a range. */
   #partitionsOf = new WeakMap<KeyRange, readonly number[]>();
   #damaged = new Set<number>();
   #dueMs = 0;
@@ -48,7 +48,6 @@ export class DamageCare {
     return this.#damaged.has(partition);
   }
 
-  /** Partitions have other numbers from now on. */
   onSplit(): void {
     this.#partitionsOf = new WeakMap();
     this.#look();

@@ -1,6 +1,6 @@
 /**
- * Keeps the topology's `rebuilding` flags of this node's replicas true, for operators. Safety does not rest on the flags:
- * the marks on the disk say whether a copy is whole. So a flag changes without a new term, and may be late.
+ * Keeps the topology's `rebuilding` flags of this node's replicas up to date, for operators. Safety depends only on the
+ * marks on disk, so a flag changes without a new term and may lag.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
@@ -38,7 +38,7 @@ export class RebuildFlags {
     for (const { partition, placement } of partitions.all()) {
       const own = placement.replicas.find(({ actor }) => actor === ring.actor);
       const state = maintenance.stateOf(partition);
-      // An added replica is counted by the word of its leader.
+      // An added replica is promoted by its leader's report, not by its own.
       if (own?.counted !== true || state === undefined || state === 'old' || own.rebuilding === (state !== 'whole'))
         continue;
       const { placementClass, index } = partitions.nameOf(partition);

@@ -1,4 +1,4 @@
-/** Looks after this node's replicas when its disk is lost, damaged or full, and hands them over before it stops. */
+/** Protects this node's replicas when its disk is lost, damaged or full, and hands leadership over before it stops. */
 import { Refusal } from '@torc/base/errors';
 import { DISK_FULL, type Hint, type HintMessage, type Message, STOPPING } from '@torc/cluster/replication/messages';
 import type { Leadership } from '@torc/cluster/leadership';
@@ -14,7 +14,7 @@ import type { Placing } from '../placing.ts';
 import { DamageCare } from './damage-care.ts';
 import { RebuildFlags, type RebuildFlagsParts } from './rebuild-flags.ts';
 
-/** A stop waits at most so long for other replicas to take over. */
+/** The longest time that a stop waits for other replicas to take over. */
 const HAND_OVER_MS = 1500;
 const LOOK_MS = 5;
 
@@ -63,7 +63,7 @@ export class Recovery {
     this.damage.tick(leadership, nowMs);
   }
 
-  /** Gives a message to the protocol, if this node may take it. False: its stream has to end, since it has no holes. */
+  /** Passes a message to the protocol if allowed. Returns false if a frame was dropped, which must end its stream. */
   receive(leadership: Leadership, from: number, message: Message): boolean {
     const { clock, copies, node, placing, recoveryStatus } = this.#parts;
     // This peer may know that the disk is an old copy.
@@ -80,7 +80,7 @@ export class Recovery {
     return true;
   }
 
-  /** This disk is not the one that the ring knew: its copies become empty. False: it has to be tried again. */
+  /** Durably marks the copies as empty, because this is not the disk that the ring knew. False: retry later. */
   forgetCopies(): boolean {
     const { copies, placing } = this.#parts;
     if (this.#parts.leadership() === undefined) return false;
@@ -124,7 +124,7 @@ export class Recovery {
     });
   }
 
-  /** Takes a step that an operator has agreed to, durably. Gives the number of replicas that took it. */
+  /** Durably applies a step that an operator has confirmed. Returns the number of replicas that took it. */
   recover(step: RecoveryStep, placementClass: string, indexes: readonly number[]): number {
     const { copies, placing, ring } = this.#parts;
     const bits = ring.topology.partitionBits;

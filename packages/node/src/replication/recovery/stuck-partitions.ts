@@ -1,4 +1,4 @@
-/** The partitions that can elect no leader, by what all members report of their replicas. */
+/** Finds the partitions that cannot elect a leader, from the replica reports of all members. */
 import { planRecovery, RECOVERY_STEPS, type RecoveryStep } from '@torc/cluster/replication/recovery-plan';
 import type { NamedReport } from './recovery.ts';
 
@@ -8,7 +8,7 @@ export interface StuckPartition {
   /** The members with a whole copy, and those without. */
   readonly left: readonly string[];
   readonly lost: readonly string[];
-  /** What helps, and at which members. */
+  /** The recovery step, and the members that have to take it. */
   readonly step: RecoveryStep;
   readonly at: readonly string[];
 }
@@ -17,7 +17,7 @@ export function stepNamed(name: string): RecoveryStep | undefined {
   return RECOVERY_STEPS.find((step) => step === name.toLowerCase());
 }
 
-/** `reports`: by member, of every member. */
+/** `reports` has an entry for every member, by name. */
 export function stuckPartitions(reports: ReadonlyMap<string, readonly NamedReport[]>): StuckPartition[] {
   const partitions = new Map<string, (NamedReport & { readonly node: string })[]>();
   for (const [node, own] of reports) {

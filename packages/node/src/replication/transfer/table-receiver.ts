@@ -1,9 +1,9 @@
 /**
- * The follower's end of a transfer of tables (`docs/concepts/filling.md`).
+ * The follower's end of a table transfer (`docs/concepts/filling.md`).
  *
- * 1. A range is taken only while this copy is being replaced by the sender, since the frame that it names, and only
- *    where nothing of the range is here. Both are checked again when the tables are put in place.
- * 2. A refusal costs nothing but time: the leader then compares the copy and sends records.
+ * 1. A range is accepted only while the sender is replacing this copy, from the frame that it names, and only if the
+ *    range is empty here. Both conditions are checked again when the tables are installed.
+ * 2. A refusal only costs time: the leader then compares the copy and sends records.
  */
 import { DamageError, DiskError, ExecutorError, Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
@@ -16,10 +16,10 @@ import type { ReplicaParts } from '../../anti-entropy/replica-parts.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { type Answer, refused } from '../../peers/peer-request.ts';
 
-/** Ranges that arrive at a time, from all leaders together: each takes about 2 MiB. */
-const MOST_OPEN = 128;
+/** The maximum number of ranges in transit, from all leaders together. Each takes about 2 MiB. */
+const MAX_OPEN = 128;
 
-/** A range whose next slice has not come for so long is given up. */
+/** Timeout between two slices of a range. */
 const IDLE_MS = 30_000;
 
 const TAKEN: Answer = { kind: 'slice-taken' };
@@ -32,15 +32,13 @@ export interface TableReceiverParts extends ReplicaParts {
 interface Receiving {
   readonly name: string;
   readonly range: RangeImport;
-  /** Of the next slice. */
   index: number;
-  /** Slices are taken one after the other. False: the range is over. */
+  /** Serializes the slices. Resolves to false once the range has ended. */
   turn: Promise<boolean>;
   idle: Timer | undefined;
 }
 
 export class TableReceiver {
-  /** Of the slices that were taken since the start. */
   receivedBytes = 0;
   readonly #parts: TableReceiverParts;
   readonly #open = new Map<string, Receiving>();
@@ -74,7 +72,7 @@ export class TableReceiver {
 
   #begin(name: string, request: PutSlice): Receiving | undefined {
     const { engine } = this.#parts.node;
-    if (!this.#waitsFor(request) || this.#open.size >= MOST_OPEN) return undefined;
+    if (!this.#waitsFor(request) || this.#open.size >= MAX_OPEN) return undefined;
     const ranges = this.#parts.partitions().rangesOf(request.partition);
     const range = ranges.find(({ from }) => bucketAt(from, 0) === request.bucket);
     try {
@@ -109,7 +107,7 @@ export class TableReceiver {
     }
   }
 
-  /** Tables that are not in place are removed, after the slice that is being taken. */
+  /** Removes the tables that were not installed, after the current slice. */
   #end(receiving: Receiving): void {
     receiving.idle?.cancel();
     if (!this.#open.delete(receiving.name)) return;

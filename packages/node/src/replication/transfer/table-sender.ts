@@ -1,23 +1,23 @@
 /**
- * The leader's end of a transfer of tables (`docs/concepts/filling.md`). Partitions wait in line for each follower. Each
- * is read from one snapshot, bucket by bucket, and its slices are paced as `catch-up`.
+ * The leader's end of a table transfer (`docs/concepts/filling.md`). Partitions are queued for each follower. Each is
+ * read from one snapshot, bucket by bucket, and its slices are paced as `catch-up` work.
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Transfer, TransferOrder } from '@torc/cluster/replication/changes';
 import { bucketAt, type KeyRange } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
-import { runAside } from '@torc/storage/run-aside';
 import { hasTableBytes, RangeExport } from '@torc/storage/transfer/range-export';
 import type { NodeParts } from '../../node-parts.ts';
+import { FollowerQueues } from '../../pacing/follower-queues.ts';
 import type { Peers } from '../../peers/peers.ts';
 import type { Partitions } from '../partitions.ts';
 
-/** For one follower: while one partition's tables are synced and named, the next one keeps the follower busy. */
-const MOST_AT_ONCE = 2;
+/** Transfers for each follower. While one partition's tables are synced, the next keeps the follower busy. */
+const MAX_AT_ONCE = 2;
 
 /** A slice fits the buffer that messages are written in. Frames wait behind the slices that are under way. */
 const SIZES = { sliceBytes: 480 * 1024, windowBytes: 2 * 480 * 1024, leastBytes: 256 * 1024 };
-/** In some simulations, whose tables are tiny. */
+/** Sizes for simulations, whose tables are tiny. */
 const CRUEL_SIZES = { sliceBytes: 256, windowBytes: 1024, leastBytes: 1 };
 
 /** The last slice may wait for a compaction. A follower that falls silent loses its connection much sooner. */
@@ -27,7 +27,6 @@ export interface TableSenderParts {
   readonly node: NodeParts;
   readonly peers: Peers;
   partitions(): Partitions;
-  /** The protocol has something to do. */
   wake(): void;
 }
 
@@ -38,22 +37,16 @@ interface Sending extends Transfer {
   left: Transfer['left'];
 }
 
-interface Line {
-  /** By partition, the oldest first. */
-  readonly waiting: Map<number, Sending>;
-  running: number;
-}
-
 export class TableSender {
-  /** Of the slices that followers have taken since the start. */
   sentBytes = 0;
   readonly #parts: TableSenderParts;
   readonly #sizes: typeof SIZES;
-  readonly #lines = new Map<number, Line>();
+  readonly #queues: FollowerQueues;
   #isClosed = false;
 
   constructor(parts: TableSenderParts) {
     this.#parts = parts;
+    this.#queues = new FollowerQueues(parts.node.ports.clock, MAX_AT_ONCE);
     this.#sizes = parts.node.ports.probe.cruel('small-ranges-go-as-tables') ? CRUEL_SIZES : SIZES;
   }
 
@@ -64,33 +57,18 @@ export class TableSender {
 
   /** Called from within the protocol's turn, so nothing is read or committed before this returns. */
   send(order: TransferOrder): Transfer {
-    const { ports } = this.#parts.node;
     const { follower, partition } = order;
-    const line = this.#lines.get(follower) ?? { waiting: new Map<number, Sending>(), running: 0 };
-    this.#lines.set(follower, line);
     const ranges = this.#parts.partitions().rangesOf(partition);
     const sending: Sending = { order, ranges, hasBegun: false, left: undefined };
-    line.waiting.set(partition, sending);
-    if (line.running < MOST_AT_ONCE) void runAside(ports.clock, this.#work(line));
+    this.#queues.add(follower, partition, async () => {
+      sending.left = await this.#sendAll(sending);
+      this.#parts.wake();
+    });
     return sending;
   }
 
   close(): void {
     this.#isClosed = true;
-  }
-
-  async #work(line: Line): Promise<void> {
-    line.running += 1;
-    try {
-      await Promise.resolve();
-      for (const [partition, sending] of line.waiting) {
-        line.waiting.delete(partition);
-        sending.left = await this.#sendAll(sending);
-        this.#parts.wake();
-      }
-    } finally {
-      line.running -= 1;
-    }
   }
 
   async #sendAll(sending: Sending): Promise<Transfer['left']> {
@@ -107,7 +85,7 @@ export class TableSender {
       }
       return left;
     } catch (error) {
-      // The records that follow meet the same trouble, and it is dealt with there.
+      // The fallback to records meets the same error, and handles it.
       if (error instanceof DamageError || error instanceof DiskError || error instanceof Refusal) return 'failed';
       throw error;
     } finally {
@@ -115,7 +93,7 @@ export class TableSender {
     }
   }
 
-  /** Whether the follower has all of it in place. */
+  /** Resolves to whether the follower has installed the whole range. */
   async #sendRange(sending: Sending, snapshot: Snapshot, range: KeyRange): Promise<boolean> {
     const { engine, pacer, ports } = this.#parts.node;
     const { sliceBytes, windowBytes } = this.#sizes;

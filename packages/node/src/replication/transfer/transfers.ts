@@ -1,4 +1,4 @@
-/** Both ends of the transfer of tables on one node, as the protocol of leaders reaches them. */
+/** The sender and the receiver of table transfers, behind the protocol's `Tables` port. */
 import type { Tables, Transfer, TransferOrder } from '@torc/cluster/replication/changes';
 import { overlap } from '../../store/ranges.ts';
 import { TableReceiver, type TableReceiverParts } from './table-receiver.ts';

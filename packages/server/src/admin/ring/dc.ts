@@ -3,7 +3,7 @@ import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
 import { RING_ONLY } from '@torc/commands/errors';
 import { answerError } from '@torc/commands/render';
 import { DC_ACTIONS } from '@torc/node/admin/dc-api';
-import { MOST_QUIESCE_MS } from '@torc/node/admin/quiesce-api';
+import { MAX_QUIESCE_MS } from '@torc/node/admin/quiesce-api';
 import { timed } from '../../join/member-changes.ts';
 import type { AdminContainer, AdminRow, AdminSubcommand } from '../server-info.ts';
 import { answerOf } from './change.ts';
@@ -41,7 +41,7 @@ export const torcQuiesce: AdminRow = {
     const node = call.text(1, MOST_CHARS);
     if (call.args.count === 2) return answerOf(await ring.quiesce.status(node));
     const forMs = call.integer(2) ?? -1;
-    if (forMs < 0 || forMs > MOST_QUIESCE_MS) return answerError(NOT_AN_INTEGER);
+    if (forMs < 0 || forMs > MAX_QUIESCE_MS) return answerError(NOT_AN_INTEGER);
     return answerOf(await ring.quiesce.set(node, forMs));
   },
 };

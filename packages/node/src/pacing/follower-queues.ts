@@ -1,0 +1,41 @@
+/** Queues one job for each follower and partition, and runs a limited number at a time for each follower. */
+import type { Clock } from '@torc/base/ports/clock';
+import { runAside } from '@torc/storage/run-aside';
+
+interface Queue {
+  /** By partition, the oldest first. */
+  readonly waiting: Map<number, () => Promise<void>>;
+  running: number;
+}
+
+export class FollowerQueues {
+  readonly #clock: Clock;
+  readonly #maxRunning: number;
+  readonly #queues = new Map<number, Queue>();
+
+  constructor(clock: Clock, maxRunning: number) {
+    this.#clock = clock;
+    this.#maxRunning = maxRunning;
+  }
+
+  /** The job never starts inside this call. It replaces a waiting job of the partition, whose catch-up was abandoned. */
+  add(follower: number, partition: number, job: () => Promise<void>): void {
+    const queue: Queue = this.#queues.get(follower) ?? { waiting: new Map(), running: 0 };
+    this.#queues.set(follower, queue);
+    queue.waiting.set(partition, job);
+    if (queue.running < this.#maxRunning) void runAside(this.#clock, drain(queue));
+  }
+}
+
+async function drain(queue: Queue): Promise<void> {
+  queue.running += 1;
+  try {
+    await Promise.resolve();
+    for (const [partition, job] of queue.waiting) {
+      queue.waiting.delete(partition);
+      await job();
+    }
+  } finally {
+    queue.running -= 1;
+  }
+}

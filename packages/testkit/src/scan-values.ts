@@ -1,0 +1,53 @@
+/** A paged scan of keys with their values, for tests and benchmarks of the record walk. */
+import { winnerIsLive, winnerValueAt, winnerValueBytes } from '@torc/base/record/single';
+import type { TorcNode } from '@torc/node/node';
+import { bucketRange } from '@torc/node/store/ranges';
+import { RecordWalk, type ScanPlace } from '@torc/node/store/record-walk';
+
+/** Receives a key and its value as byte ranges, which are valid only during the call. */
+type ValueVisit = (
+  key: Uint8Array,
+  keyStart: number,
+  keyEnd: number,
+  value: Uint8Array,
+  valueStart: number,
+  valueEnd: number,
+) => void;
+
+/** Records between yields to the event loop. */
+const PAUSE_EVERY = 1024;
+
+/**
+ * Visits at most `limit` live keys of a `latest` bucket after `after`, from one snapshot, by position and then key.
+ * Returns where to continue, or `undefined` at the end.
+ */
+export async function scanValues(
+  node: TorcNode,
+  db: number,
+  after: ScanPlace | undefined,
+  limit: number,
+  visit: ValueVisit,
+): Promise<ScanPlace | undefined> {
+  const { engine } = node;
+  const wallMs = node.wallMs();
+  const snapshot = engine.snapshots.take();
+  try {
+    const walk = new RecordWalk(engine, snapshot, bucketRange(db));
+    let left = limit;
+    let last: ScanPlace | undefined;
+    for (let more = await walk.begin(after); more; more = walk.nextNow() ?? (await walk.next())) {
+      if (left === 0) return last;
+      if (!winnerIsLive(walk.recordBytes, walk.recordStart, wallMs)) continue;
+      const { key, recordBytes, recordStart } = walk;
+      const value = winnerValueAt(recordBytes, recordStart);
+      visit(key.bytes, key.start, key.end, recordBytes, value, value + winnerValueBytes(recordBytes, recordStart));
+      left -= 1;
+      // Copied only where it may be needed: at the last one.
+      if (left === 0) last = walk.place();
+      else if (left % PAUSE_EVERY === 0) await engine.pause();
+    }
+    return undefined;
+  } finally {
+    snapshot.close();
+  }
+}
