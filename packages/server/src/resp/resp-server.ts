@@ -1,6 +1,4 @@
-/**
- * The RESP server: listens, keeps its connections, and tells those that hold replies when batches end.
- */
+/** The RESP server: listens, owns the connections, and notifies those with held replies when a batch ends. */
 import type { Socket } from 'node:net';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Command } from '@torc/commands/command';
@@ -35,10 +33,10 @@ import { TurnQueue } from './connection/turn-queue.ts';
 import type { RespServerOptions } from './resp-server-options.ts';
 import { announceWhenDraining } from './ring/departure.ts';
 
-/** How long commands that are under way when the server closes may take to end. */
+/** Time limit for commands in progress when the server closes. */
 const IDLE_MS = 5000;
 
-/** How long connections may take to end when the server closes; then they are cut. */
+/** Time limit for connections to end when the server closes. */
 const CLOSE_MS = 2000;
 
 const MONITOR = COMMANDS.named('monitor') as Command;
@@ -46,18 +44,18 @@ const MONITOR = COMMANDS.named('monitor') as Command;
 /** Interval between samples for the peak of memory. */
 const MEMORY_SAMPLE_MS = 1000;
 
-/** Clients that are told at a time that there is no room for them. */
+/** The number of clients that are sent "max number of clients reached" at a time. */
 const MOST_TOLD = 16;
 
-/** Of all connections together, beyond which those that stand still are cut. Of commands it is half of the memory budget, in these bounds. */
+/** Memory limits of all connections together. Input may take half of the memory budget, within these bounds. */
 const LEAST_UNFINISHED_BYTES: number = 64 * 1024 * 1024;
 const MOST_UNFINISHED_BYTES: number = 256 * 1024 * 1024;
 const MOST_UNSENT_BYTES: number = 48 * 1024 * 1024;
 
-/** One connection may keep this share of that in commands that wait because their replies are not taken. */
+/** The share of that limit that one connection may fill with commands behind unread replies. */
 const WAITING_SHARE = 0.25;
 
-/** Replies gathered by all connections before they are sent without waiting for the end of the turn: clients go on meanwhile. */
+/** Replies of all connections are sent before the end of the turn at this size, so clients can work meanwhile. */
 const FLUSH_BYTES = 64 * 1024;
 
 export class RespServer implements NodeListener, ConnectionHost {
@@ -78,14 +76,14 @@ export class RespServer implements NodeListener, ConnectionHost {
   readonly #resume = (): void => {
     this.#resumeIsSet = false;
     const { turnWork } = this.node;
-    // An answer since the last turn's end does not wait for those that go on now.
+    // Replies that are ready must not wait for the connections that resume now.
     this.#flushNow();
     const areAll = this.#parked.run(
       (connection) => connection.resume(),
       () => !turnWork.isOver,
       () => this.#flushNow(),
     );
-    // They had their share; what arrives now has its own.
+    // The resumed connections have used the budget, so new input gets a budget of its own.
     if (turnWork.isOver) turnWork.beginShare();
     if (!areAll) this.#resumeLater();
   };
@@ -101,7 +99,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   #memorySampler: NodeJS.Timeout | undefined;
   #underWay = 0;
   #whenIdle: (() => void)[] = [];
-  /** Sockets that the server gave and that have not closed: it counts none that is read in place. */
+  /** Open sockets. Node's server does not count those that are read in place. */
   #open = 0;
   /** Called when none is left. */
   #whenEmpty: () => void = () => {};
@@ -190,7 +188,7 @@ export class RespServer implements NodeListener, ConnectionHost {
     return this.#runner;
   }
 
-  /** The node is a member from now on. The connections of a lone node stay, with their transactions and watched keys. */
+  /** The node has become a member. Connections stay open, with their transactions and watched keys. */
   enterRing(ringHost: RingHost): void {
     this.info.ringHost = ringHost;
     for (const connection of this.#connections.values()) connection.enterRing();
@@ -205,7 +203,7 @@ export class RespServer implements NodeListener, ConnectionHost {
     return bound.port;
   }
 
-  /** Only sends what may leave now: this is called from within the log, where no command may run. */
+  /** Only sends released replies: it is called from within the log, where no command may run. */
   durable(batch: number): void {
     let kept = 0;
     for (const connection of this.#waiting) {
@@ -224,13 +222,13 @@ export class RespServer implements NodeListener, ConnectionHost {
     this.#resumeLater();
   }
 
-  /** What stands above this batch may be undone: this node has stopped leading. */
+  /** This node has stopped leading, so batches above this one may be undone. */
   abandoned(above: number): void {
     for (const connection of this.#waiting) connection.refuse(above, true);
     this.#resumeLater();
   }
 
-  /** Nothing more can be promised: no answer leaves, every connection is cut. */
+  /** The node has failed: no reply is sent, and every connection is closed. */
   stopped(): void {
     for (const connection of this.#connections.values()) connection.socket.destroy();
     void this.ports.close();
@@ -291,7 +289,7 @@ export class RespServer implements NodeListener, ConnectionHost {
     if (this.#underWay === 0) for (const resolve of this.#whenIdle.splice(0)) resolve();
   }
 
-  /** Settles when no command is under way any more, in the ring or with the disk; when one takes too long, without it. */
+  /** Resolves when no command is in progress, or after `IDLE_MS`. */
   async idle(): Promise<void> {
     if (this.#underWay === 0) return;
     await new Promise<void>((resolve) => {
@@ -350,7 +348,7 @@ export class RespServer implements NodeListener, ConnectionHost {
 
   #refuse(socket: Socket, canBeTold: boolean): void {
     this.info.refusedConnections += 1;
-    // Each has a file open until it has closed: where those are short, not all are told.
+    // A refused socket holds a file descriptor until it closes, so only a few get the error.
     if (!canBeTold || this.#open + this.ports.waiting > this.#fileRoom() + MOST_TOLD) return void socket.destroy();
     socket.on('error', () => socket.destroy());
     socket.write('-ERR max number of clients reached\r\n');

@@ -1,4 +1,4 @@
-/** What a connection may ask of the server that has it. */
+/** The server as a connection sees it. */
 import type { Clock } from '@torc/base/ports/clock';
 import type { TorcNode } from '@torc/node/node';
 import type { RespLimits } from '@torc/wire/resp/limits';
@@ -15,24 +15,24 @@ export interface ConnectionHost {
   /** Unfinished commands and transactions; replies that were not taken. */
   readonly unfinished: HeldMemory<Connection>;
   readonly unsent: HeldMemory<Connection>;
-  /** Of commands that one connection keeps because their replies are not taken. */
+  /** The limit of the commands that one connection buffers behind unread replies. */
   readonly mostWaitingBytes: number;
   /** Without one, commands wait for as long as it takes. */
   readonly budget: LatencyBudget | undefined;
   readonly info: ServerInfo;
-  /** The connection ends for the memory that it takes. */
+  /** The connection is closed for its memory use. */
   onCut(connection: Connection, why: ClientCut['why'], heldBytes: number): void;
-  /** The client sent all that may wait, and has taken no reply for a while: the connection ends. */
+  /** The client's input buffer is full and it has read nothing for a while, so the connection ends. */
   stalled(connection: Connection): void;
   /** Calls `flush` at the end of the turn: replies of one turn leave together, so that clients wake up together. */
   sendLater(connection: Connection): void;
   /** The connection holds replies: tell it when batches end. */
   waits(connection: Connection): void;
-  /** The connection stopped for what waits for a sync: resume it when a batch ends, in a turn of its own. */
+  /** The connection has stopped until a batch ends, and is resumed in a later turn. */
   parked(connection: Connection): void;
-  /** The connection stopped because the turn has had its time: resume it in the next; if it had a share of this one, behind those that had none. */
+  /** The turn's budget is used up. The connection resumes in the next turn, last if it had a share of this one. */
   parkedForTurn(connection: Connection, hadShare: boolean): void;
   gone(connection: Connection): void;
-  /** So many more commands are under way, in the ring or with the disk. */
+  /** The number of commands that wait for the ring or the disk has changed by `more`. */
   underWay(more: number): void;
 }

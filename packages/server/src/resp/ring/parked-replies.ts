@@ -1,13 +1,13 @@
 /**
- * Replies of one connection that are not there yet, in the order of their commands. Commands whose keys have nothing to do
- * with each other are carried out side by side; their replies leave in order all the same.
+ * The pending replies of one connection. Commands on unrelated keys run concurrently, and their replies are still sent
+ * in order.
  *
- * 1. A command begins only when no command before it that is under way writes one of its keys, or reads one that it writes.
- *    So a pipeline sees its own writes, as on one node.
- * 2. Behind one that concerns all keys nothing begins until it is there.
- * 3. What is written into the connection's replies while others are parked is parked behind them.
- * 4. The larger the replies, the fewer commands are under way: about `MOST_BYTES` of replies, guessed by those that came last. Where there
- *    is no answer the guess doubles: values that come too late are brought all the same, and asking for more of them would choke the ring.
+ * 1. A command begins only when no earlier one in progress writes one of its keys, or reads one that it writes. So a
+ *    pipeline sees its own writes, as on one node.
+ * 2. After a command that concerns all keys, nothing begins until it is answered.
+ * 3. A reply that is ready at once is parked behind the pending ones.
+ * 4. The larger the replies, the fewer commands are in progress: about `MOST_BYTES` of replies, estimated from the last
+ *    ones. After a timeout the estimate doubles, because late replies still load the ring.
  */
 import type { Render } from '@torc/commands/render';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
@@ -23,11 +23,11 @@ const FIRST_GUESS_BYTES: number = MOST_BYTES;
 
 export interface Slot {
   render: Render | undefined;
-  /** Numbers that are alike when the keys are. Where others are, too, one command waits for another without need. */
+  /** Hashes of its keys. A collision only makes a command wait needlessly. */
   readonly keys: readonly number[];
   readonly writes: boolean;
   readonly isAlone: boolean;
-  /** Of a command that ran here at once: the batch that its reply rests on. */
+  /** The batch that the reply depends on, if the command ran on this node at once. */
   readonly batch: number;
   /** Set with `batch`: whether that command was a read. */
   readonly isRead: boolean;
@@ -51,12 +51,12 @@ export class ParkedReplies {
     return length >= MOST_UNDER_WAY || length * this.#guessBytes >= MOST_BYTES || this.#heldBytes >= MOST_BYTES;
   }
 
-  /** One is under way behind which nothing may begin. */
+  /** A command is in progress after which nothing may begin. */
   get isHeldUp(): boolean {
     return this.#alone > 0;
   }
 
-  /** Of replies that are there and have not left. */
+  /** The size of the replies that have arrived and are not written yet. */
   get heldBytes(): number {
     return this.#heldBytes;
   }
@@ -93,7 +93,7 @@ export class ParkedReplies {
     }
   }
 
-  /** A reply that was there at once, behind others that are not. */
+  /** Parks a ready reply behind the pending ones. */
   add(render: Render, batch = 0, isRead = false): void {
     this.#slots.push({ render, keys: [], writes: false, isAlone: false, batch, isRead });
     this.#heldBytes += render.heldBytes ?? 0;
@@ -108,7 +108,7 @@ export class ParkedReplies {
     }
   }
 
-  /** Writes the replies that are next in order and there, until the buffer has `enoughBytes`. `true`: there are more. */
+  /** Writes the replies that are next in order, up to `enoughBytes`. Returns whether more are ready. */
   drain(reply: ReplyBuffer, enoughBytes: number = Infinity): boolean {
     let done = 0;
     let isMore = false;

@@ -1,6 +1,6 @@
 /**
- * What one connection has under way in the ring: begins its commands there, keeps the order of the replies, and says when the next
- * command has to wait.
+ * The commands of one connection that are in progress in the ring: starts them, keeps their replies in order, and
+ * decides when the next command has to wait.
  */
 import { cutCopy } from '@torc/base/slab';
 import type { Command } from '@torc/commands/command';
@@ -41,7 +41,7 @@ export class RingLine {
     this.#listener = listener;
   }
 
-  /** Whether no command may begin now, whatever it is. */
+  /** Whether no command at all may begin now. */
   mustWait(): boolean {
     if (this.#replies.isFull || this.#replies.isHeldUp) this.isWaiting = true;
     return this.isWaiting;
@@ -112,7 +112,7 @@ export class RingLine {
     void onRing(call, host.ring, host).then(answered, (error: unknown) => answered(thrown(error)));
   }
 
-  /** Moves the bytes from `began` on, which are so many replies, behind the replies that are still to come. */
+  /** Moves the replies from offset `began` on behind those that are still pending. */
   line(began: number, batch = 0, isRead = false, replies = 1): void {
     const { reply } = this.#call;
     if (!this.#replies.any || reply.end === began) return;
@@ -125,7 +125,7 @@ export class RingLine {
     this.#replies.add(holding(bytes.length, write), batch, isRead);
   }
 
-  /** Batches that are not committed may be undone: the parked replies that rest on them become errors. */
+  /** Uncommitted batches may be undone, so the parked replies that depend on them become errors. */
   abandon(): void {
     this.#replies.replaceAbove(this.#call.node.agreedBatch, (isRead) => (reply) => {
       reply.error(abandonedReply(isRead));
@@ -133,20 +133,20 @@ export class RingLine {
     });
   }
 
-  /** Writes the replies that are next in order and there, until `enoughBytes` wait to be sent. `true`: there are more. */
+  /** Writes the replies that are next in order, up to `enoughBytes`. Returns whether more are ready. */
   drain(enoughBytes: number = Infinity): boolean {
     const isMore = this.#replies.drain(this.#call.reply, enoughBytes);
     this.any = this.#replies.any;
     return isMore;
   }
 
-  /** Of replies that are there and have not left. */
+  /** The size of the replies that have arrived and are not written yet. */
   get heldBytes(): number {
     return this.#replies.heldBytes;
   }
 }
 
-/** One that turns out to be too long becomes an error. */
+/** A reply that turns out to be too long becomes an error. */
 function renderWhole(render: Render, reply: ReplyBuffer): void {
   const begin = reply.end;
   try {
