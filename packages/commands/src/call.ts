@@ -111,7 +111,7 @@ export class Call<Server extends CommandServer = CommandServer> {
 
   /** The reply depends on every write so far, of any client. */
   waitForAll(): void {
-    const { openBatch, openBytes } = this.node;
+    const { openBatch, openBytes } = this.node.engine;
     this.waitBatch = openBytes > 0 ? openBatch : Math.max(this.waitBatch, openBatch - 1);
   }
 

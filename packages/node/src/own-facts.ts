@@ -1,20 +1,17 @@
 /** The facts that a member gossips about itself. */
-import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import type { Facts } from '@torc/cluster/gossip/messages';
 import { freeBytesOf } from './free-bytes.ts';
 import type { HorizonKeeper } from './replication/horizon-keeper.ts';
 import type { LeaderRing } from './replication/leader-ring.ts';
-import type { RingView } from './membership/ring-view.ts';
 import type { Router } from './routing/router.ts';
+import type { Needs } from './shared-parts.ts';
 
 /** Interval between measurements of load and free space. */
 const MEASURE_MS = 5000;
 
-export interface OwnFactsParts {
-  readonly clock: Clock;
+export interface OwnFactsParts extends Needs<'clock' | 'ring'> {
   readonly disk: Disk;
-  readonly ring: RingView;
   readonly leaders: LeaderRing;
   readonly router: Router;
   readonly horizon: HorizonKeeper;

@@ -84,7 +84,7 @@ export class TorcServer {
   readonly tlsPort: number | undefined;
   readonly metricsHost: string;
   readonly metricsPort: number | undefined;
-  readonly recovery: TorcNode['recovery'];
+  readonly recovery: TorcNode['engine']['recovery'];
   /** Resolves with the error when the disk fails in a way after which nothing can be promised. */
   readonly failed: Promise<Error>;
   /** Resolves when a client asked for the end with SHUTDOWN: `close` is to be called then. */
@@ -111,7 +111,7 @@ export class TorcServer {
     this.port = port;
     this.metricsHost = metrics?.host ?? host;
     this.metricsPort = metrics?.port;
-    this.recovery = resp.node.recovery;
+    this.recovery = resp.node.engine.recovery;
     this.failed = runtime.failed;
     this.asked = runtime.asked;
     this.removed = new Promise((resolve) => {
@@ -159,7 +159,7 @@ export class TorcServer {
       const membership = enrolled && membershipOf(enrolled, options, access.users);
       const node = await compose(ports, runtime.listener, runtime.options, membership);
       taken.push(node);
-      runtime.report(node.recovery);
+      runtime.report(node.engine.recovery);
       if (node.member?.isRestored === true) log.emit('restored', {});
       const ring = node.member && peers && new RingSide(node.member, peers, runtime, options);
       const resp = new RespServer(node, ports.clock, { ...serving, access, ...(ring && { ringHost: ring.host }) });

@@ -103,7 +103,7 @@ export class EmbeddedCommands {
     const reply = this.#reply.take();
     if (call.failure !== undefined) throw call.failure as Error;
     caller.mayHaveBegun = true;
-    if (call.waitBatch <= call.node.durableBatch) return reply;
+    if (call.waitBatch <= call.node.engine.durableBatch) return reply;
     return this.batches.wait(call.waitBatch).then((isDurable) => {
       if (isDurable) return reply;
       if (command.writes) throw new Refusal('disk-full', 'the disk is full: nothing was written');

@@ -65,7 +65,7 @@ const exec: Row = {
     const { transaction } = session;
     if (transaction?.isOpen !== true) return reply.error('ERR EXEC without MULTI');
     // Commands such as CONFIG SET cannot be undone, so a load must be found necessary before the first one runs.
-    const keys = node.isInMemory ? [] : transactionKeys(call);
+    const keys = node.engine.isInMemory ? [] : transactionKeys(call);
     for (const { bucket, bytes, start, end } of keys) keyspace.read(bucket, bytes, start, end, view);
     session.transaction = undefined;
     if (transaction.hasFailed) return reply.error('EXECABORT Transaction discarded because of previous errors.');
@@ -113,7 +113,7 @@ function runQueue(outer: Call, queue: readonly Queued<Command>[]): void {
       reply.error(`ERR the replies before this one have more than ${MAX_REPLY_BYTES} bytes: this command was not run`);
       continue;
     }
-    if (command.readsEngine === true && keyspace.applyPending()) outer.waitBatch = node.openBatch;
+    if (command.readsEngine === true && keyspace.applyPending()) outer.waitBatch = node.engine.openBatch;
     call.begin();
     call.args = args;
     call.db = db ?? session.db;

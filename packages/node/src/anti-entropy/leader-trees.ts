@@ -4,15 +4,13 @@
  * A comparison with a caught-up follower is exact even under load. In one step the leader commits the open batch, which
  * sends its frames, takes its snapshot, and sends the request after those frames.
  */
-import type { Random } from '@torc/base/ports/random';
 import { compareTerms } from '@torc/cluster/replication/term';
 import { Descent } from '@torc/cluster/merkle/descent';
 import { type KeyDifference, keyDifferences } from '@torc/cluster/merkle/key-differences';
 import type { MerkleTree } from '@torc/cluster/merkle/tree';
 import type { TreeSubject } from '@torc/wire/peer/tree-messages';
-import type { NodeParts } from '../node-parts.ts';
 import type { Ask, NoReply, PeerReply } from '../peers/peer-request.ts';
-import type { Peers } from '../peers/peers.ts';
+import type { Needs } from '../shared-parts.ts';
 import type { Digests } from './digests.ts';
 import { rangesBelow, type ReplicaParts } from './replica-parts.ts';
 
@@ -23,11 +21,7 @@ const OPEN_MS = 10_000;
 /** The number of differing leaves whose keys are reported. */
 const NAMED_LEAVES = 64;
 
-export interface LeaderTreesParts extends ReplicaParts {
-  readonly node: NodeParts;
-  readonly peers: Peers;
-  readonly random: Random;
-}
+export type LeaderTreesParts = ReplicaParts & Needs<'node' | 'peers' | 'random'>;
 
 /** `urgent`: an operator waits. */
 export type Urgency = 'urgent' | 'background';

@@ -1,15 +1,12 @@
 /** Reports this member's load to peers, and collects the load of all members. */
-import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
-import type { Engine } from '@torc/storage/engine';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { Load } from '@torc/wire/peer/load-messages';
 import { freeBytesOf } from '../free-bytes.ts';
 import type { LeaderRing } from '../replication/leader-ring.ts';
 import type { LeaderPlacement } from '../request.ts';
-import type { RingView } from '../membership/ring-view.ts';
 import { refused } from '../peers/peer-request.ts';
-import type { Peers } from '../peers/peers.ts';
+import type { Needs } from '../shared-parts.ts';
 import { type HeatMeter, partitionHeat } from './heat-meter.ts';
 import type { LeaderAffinity } from './leader-affinity.ts';
 
@@ -27,12 +24,8 @@ export interface LoadSource {
   readonly loop: { readonly share: number; close(): void };
 }
 
-export interface LoadParts {
-  readonly clock: Clock;
+export interface LoadParts extends Needs<'clock' | 'engine' | 'ring' | 'peers'> {
   readonly disk: Pick<Disk, 'freeBytes'>;
-  readonly engine: Engine;
-  readonly ring: RingView;
-  readonly peers: Peers;
   readonly leaders: LeaderRing;
   readonly affinity: LeaderAffinity;
   readonly leaderPlacement: LeaderPlacement;

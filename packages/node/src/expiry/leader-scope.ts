@@ -7,11 +7,9 @@
  */
 import { TIME } from '@torc/base/ports/transport';
 import type { EngineKey, KeyRange } from '@torc/storage/key';
-import type { Clock } from '@torc/base/ports/clock';
 import type { LeaderRing } from '../replication/leader-ring.ts';
-import type { RingView } from '../membership/ring-view.ts';
-import type { Peers } from '../peers/peers.ts';
 import type { Router } from '../routing/router.ts';
+import type { Needs } from '../shared-parts.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import type { ExpiryScope } from './expiry-scope.ts';
 
@@ -21,11 +19,8 @@ const ASK_TIMEOUT_MS = 1000;
 
 const POSITIONS = 2 ** 32;
 
-export interface LeaderScopeParts {
-  readonly clock: Clock;
+export interface LeaderScopeParts extends Needs<'clock' | 'ring' | 'peers'> {
   readonly expiryClock: ExpiryClock;
-  readonly ring: RingView;
-  readonly peers: Peers;
   readonly leaders: LeaderRing;
   readonly router: Router;
 }

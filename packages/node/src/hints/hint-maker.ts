@@ -22,7 +22,7 @@ import { textOfKey } from '../replication/copies/hint-records.ts';
 import { requireFewSiblings } from '../store/record-store.ts';
 import type { NextVersion } from '../store/views.ts';
 
-/** For so many keys without a copy here the last hint is remembered. */
+/** The number of keys without a local copy whose last hint is remembered. */
 const REMEMBERED_KEYS = 4096;
 
 export interface HintedWrite {

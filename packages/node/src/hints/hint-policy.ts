@@ -3,11 +3,11 @@
 const HOUR_MS = 3_600_000;
 
 export interface HintPolicy {
-  /** A node makes no new hints while those that it holds take so much memory. */
+  /** A node creates no new hints while its hints take this much memory. */
   readonly hintBytes: number;
-  /** Nor for a partition whose oldest hint has waited so long for a leader. */
+  /** A node creates no new hints for a partition whose oldest hint has waited this long. */
   readonly hintAgeMs: number;
-  /** The horizon stays so far behind the wall clock of each member. */
+  /** The distance that the horizon stays behind each member's wall clock. */
   readonly tombstoneGraceMs: number;
 }
 
@@ -17,7 +17,6 @@ export const DEFAULT_HINT_POLICY: HintPolicy = {
   tombstoneGraceMs: HOUR_MS,
 };
 
-/** The policy among a server's options, with the defaults. */
 export function hintPolicyOf(given: Partial<HintPolicy>): HintPolicy {
   const usual = DEFAULT_HINT_POLICY;
   const { hintBytes = usual.hintBytes, hintAgeMs = usual.hintAgeMs, tombstoneGraceMs = usual.tombstoneGraceMs } = given;

@@ -29,7 +29,7 @@ import type { HintPolicy } from './hint-policy.ts';
 import type { Nearby } from './nearby.ts';
 import { Overlay } from './overlay.ts';
 
-/** A sloppy level waits so long in each step for peers that seem to be up. */
+/** Time that a sloppy level waits in each step for peers that seem to be up. */
 const PATIENCE_MS = 500;
 
 const TOO_OLD =
@@ -54,7 +54,6 @@ export interface WeakHost {
 
 export interface WeakAsk {
   readonly command: RoutedRequest;
-  /** Of the command, as of now. */
   partition(): number;
   readonly id: RequestId;
   readonly keys: readonly EngineKey[];
@@ -124,7 +123,6 @@ export class WeakCommand {
     } else if (this.#step === 'keeps') this.#endKeeping(waits && !isLate);
   }
 
-  /** The command has its answer. */
   close(): void {
     this.#step = 'over';
     for (const id of this.#kept?.ids ?? []) this.#kept?.hints.release(id);

@@ -8,14 +8,10 @@
  * 2. An authority that doubts its disk first hears from every member: a single one may know that the voters took over.
  * 3. By rule 1 its lost disk knew one more change at most. It skips that epoch and its numbers.
  */
-import type { Clock } from '@torc/base/ports/clock';
 import { skipEpochs } from '@torc/cluster/topology/edits';
 import { isAgreed } from '@torc/cluster/topology/topology';
 import type { StartName } from '@torc/wire/peer/messages';
-import type { Peers } from '../peers/peers.ts';
-import type { RecoveryStatus } from '../store/recovery-status.ts';
-import type { StampSource } from '../time/stamp-source.ts';
-import type { RingView } from './ring-view.ts';
+import type { Needs } from '../shared-parts.ts';
 import { announceTopology } from './spread-topology.ts';
 import type { TopologyChange } from './topology-changes.ts';
 
@@ -23,12 +19,7 @@ import type { TopologyChange } from './topology-changes.ts';
 const CONFIRM_MS = 1000;
 const AGAIN_MS = 10;
 
-export interface AuthorityParts {
-  readonly clock: Clock;
-  readonly ring: RingView;
-  readonly peers: Peers;
-  readonly stamps: StampSource;
-  readonly recoveryStatus: RecoveryStatus;
+export interface AuthorityParts extends Needs<'clock' | 'ring' | 'peers' | 'stamps' | 'recoveryStatus'> {
   readonly start: StartName;
 }
 

@@ -1,23 +1,12 @@
 /** Gossip on a member: the state machine of `@torc/cluster/gossip` with the node's connections, clock and topology. */
-import type { Clock } from '@torc/base/ports/clock';
-import type { Probe } from '@torc/base/ports/probe';
-import type { Random } from '@torc/base/ports/random';
 import { decodeGossip, encodeGossip } from '@torc/cluster/gossip/codec';
 import { isLater, unheardEntry } from '@torc/cluster/gossip/entries';
 import { Gossip } from '@torc/cluster/gossip/gossip';
 import type { Entry, Facts, GossipMessage, Health } from '@torc/cluster/gossip/messages';
-import type { Peers } from '../peers/peers.ts';
 import { decoded } from '../peers/receive-message.ts';
-import type { StampSource } from '../time/stamp-source.ts';
-import type { RingView } from './ring-view.ts';
+import type { Needs } from '../shared-parts.ts';
 
-export interface GossipHostParts {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly probe: Probe;
-  readonly ring: RingView;
-  readonly peers: Peers;
-  readonly stamps: StampSource;
+export interface GossipHostParts extends Needs<'clock' | 'random' | 'probe' | 'ring' | 'peers' | 'stamps'> {
   readonly boot: number;
   facts(): Facts;
 }

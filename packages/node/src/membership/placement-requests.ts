@@ -1,16 +1,11 @@
 /** Changes the states of this node's replicas: asks a voter, which may be this node, and adopts the new topology. */
-import type { Clock } from '@torc/base/ports/clock';
 import type { ChangeReplicas, ReplicaName } from '@torc/wire/peer/messages';
-import type { Peers } from '../peers/peers.ts';
-import type { RingView } from './ring-view.ts';
+import type { Needs } from '../shared-parts.ts';
 import type { TopologyMaker } from './topology-maker.ts';
 
 const WITHIN_MS = 5000;
 
-export interface PlacementRequestsParts {
-  readonly clock: Clock;
-  readonly ring: RingView;
-  readonly peers: Peers;
+export interface PlacementRequestsParts extends Needs<'clock' | 'ring' | 'peers'> {
   readonly changes: TopologyMaker;
 }
 

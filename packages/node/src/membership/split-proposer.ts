@@ -1,11 +1,9 @@
 /** Proposes a split of all partitions while there are fewer than 16 for each member (`docs/concepts/doubling.md`). */
-import type { Clock } from '@torc/base/ports/clock';
-import type { Probe } from '@torc/base/ports/probe';
 import { wantedBits } from '@torc/cluster/ring/doubling';
 import { doublePartitions } from '@torc/cluster/topology/edits';
 import { canGrow, type Placement, type Topology } from '@torc/cluster/topology/topology';
 import { runAside } from '@torc/storage/run-aside';
-import type { RingView } from './ring-view.ts';
+import type { Needs } from '../shared-parts.ts';
 import type { TopologyChanges } from './topology-changes.ts';
 import type { Peers } from '../peers/peers.ts';
 
@@ -13,10 +11,7 @@ import type { Peers } from '../peers/peers.ts';
 const DUE_MS = 3000;
 const PROPOSE_MS = 5000;
 
-export interface SplitProposerParts {
-  readonly clock: Clock;
-  readonly probe: Probe;
-  readonly ring: RingView;
+export interface SplitProposerParts extends Needs<'clock' | 'probe' | 'ring'> {
   readonly peers: Pick<Peers, 'handlers' | 'isDown'>;
   readonly changes: TopologyChanges;
   /** Fewer than the usual 16, for simulations. */

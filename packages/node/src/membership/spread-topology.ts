@@ -1,6 +1,6 @@
 /** Spreads a newer topology: beats and gossip name the epoch, and a node that is behind asks for the document. */
-import type { Clock } from '@torc/base/ports/clock';
 import { runAside } from '@torc/storage/run-aside';
+import type { Needs } from '../shared-parts.ts';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { RingView } from './ring-view.ts';
@@ -11,12 +11,7 @@ export function announceTopology(ring: RingView, peers: Peers, stamps: StampSour
   for (const { actor } of ring.topology.members) peers.send(actor, message);
 }
 
-interface ExchangeParts {
-  readonly clock: Clock;
-  readonly ring: RingView;
-  readonly peers: Peers;
-  readonly stamps: StampSource;
-}
+type ExchangeParts = Needs<'clock' | 'ring' | 'peers' | 'stamps'>;
 
 /** Registers the handlers that request, send and adopt newer documents. */
 export function exchangeTopologies({ clock, peers, ring, stamps }: ExchangeParts): void {

@@ -7,19 +7,16 @@
  * That process has the member's newer votes and writes, so this one stops.
  */
 import { DiskError } from '@torc/base/errors';
-import type { Clock } from '@torc/base/ports/clock';
 import { runAside } from '@torc/storage/run-aside';
 import type { Greet, StartName } from '@torc/wire/peer/messages';
+import type { Needs } from '../shared-parts.ts';
 import type { AtomicFile } from './atomic-file.ts';
 import { MARK } from './cluster-files.ts';
 import type { Answer } from '../peers/peer-request.ts';
-import type { Peers } from '../peers/peers.ts';
-import type { RingView } from './ring-view.ts';
 import type { PlacementRequests } from './placement-requests.ts';
 import type { HeardStarts } from './heard-starts.ts';
 import type { OwnStarts } from './own-starts.ts';
 import { sameStart } from './start-list.ts';
-import type { RecoveryStatus } from '../store/recovery-status.ts';
 
 /** Interval between checks for peers that were not greeted yet. */
 const LOOK_MS = 250;
@@ -30,11 +27,7 @@ export class SupersededError extends Error {
   override readonly name = 'SupersededError';
 }
 
-export interface StartCheckParts {
-  readonly clock: Clock;
-  readonly ring: RingView;
-  readonly peers: Peers;
-  readonly recoveryStatus: RecoveryStatus;
+export interface StartCheckParts extends Needs<'clock' | 'ring' | 'peers' | 'recoveryStatus'> {
   readonly heard: HeardStarts;
   readonly starts: OwnStarts;
   readonly requests: PlacementRequests;

@@ -1,24 +1,15 @@
 /** The agreement of `@torc/cluster/agreement` with the node's connections, files and recovery status. */
 import { DiskError } from '@torc/base/errors';
-import type { Clock } from '@torc/base/ports/clock';
-import type { Probe } from '@torc/base/ports/probe';
-import type { Random } from '@torc/base/ports/random';
 import { decodeReply, encodeRequest, encodeVote } from '@torc/cluster/agreement/codec';
 import type { AgreementHost, Trust } from '@torc/cluster/agreement/host';
 import type { AgreementReply, AgreementRequest, Vote } from '@torc/cluster/agreement/messages';
 import type { Peers } from '../peers/peers.ts';
 import { decoded } from '../peers/receive-message.ts';
+import type { Needs } from '../shared-parts.ts';
 import type { RecoveryStatus } from '../store/recovery-status.ts';
 import type { AtomicFile } from './atomic-file.ts';
-import type { RingView } from './ring-view.ts';
 
-export interface VoterHostParts {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly probe: Probe;
-  readonly ring: RingView;
-  readonly peers: Peers;
-  readonly recoveryStatus: RecoveryStatus;
+export interface VoterHostParts extends Needs<'clock' | 'random' | 'probe' | 'ring' | 'peers' | 'recoveryStatus'> {
   readonly voteFile: AtomicFile;
 }
 

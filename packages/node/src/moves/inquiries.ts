@@ -1,29 +1,23 @@
 /** Surveys all members, including this one, and answers their surveys. Members that are down or late are left out. */
-import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import { reserveBytes } from '@torc/cluster/moves/change-plan';
 import type { Room } from '@torc/cluster/moves/next-steps';
 import { leaverOf, openChanges } from '@torc/cluster/moves/open-changes';
-import type { Engine } from '@torc/storage/engine';
 import type { Survey, Surveyed, TakeStock, Stock } from '@torc/wire/peer/move-messages';
 import { freeBytesOf } from '../free-bytes.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import { type Answer, refused } from '../peers/peer-request.ts';
-import type { Peers } from '../peers/peers.ts';
 import type { LeaderRing } from '../replication/leader-ring.ts';
+import type { Needs } from '../shared-parts.ts';
 
 const WITHIN_MS = 1000;
 
 /** Clients read the slots every 5 s, and load balancers need as long to see that a node is not ready. */
 export const DEFAULT_DRAIN_MS = 6000;
 
-export interface InquiriesParts {
+export interface InquiriesParts extends Needs<'engine' | 'ring' | 'clock' | 'peers'> {
   readonly disk: Pick<Disk, 'freeBytes'>;
-  readonly engine: Engine;
   readonly leaders: Pick<LeaderRing, 'hintCount' | 'trusted'>;
-  readonly ring: RingView;
-  readonly clock: Clock;
-  readonly peers: Peers;
   /** Time that a leaving member stays after its last replica has gone. */
   readonly drainMs: number;
 }

@@ -5,8 +5,7 @@
  * Every member watches who is down. The one that leads the topology asks the others for their reports and proposes the
  * next steps, and sends nothing while no partition and no change has a step to take.
  */
-import type { Clock, Timer } from '@torc/base/ports/clock';
-import type { Probe } from '@torc/base/ports/probe';
+import type { Timer } from '@torc/base/ports/clock';
 import { hasEnds, nextEnd } from '@torc/cluster/moves/change-ends';
 import { hasSpares, type HomePlan, homePlanKey, homePlanOf } from '@torc/cluster/moves/home';
 import { type MoveFlaws, nextSteps, type Reports, type Situation, unsettled } from '@torc/cluster/moves/next-steps';
@@ -21,6 +20,7 @@ import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { Partitions } from '../replication/partitions.ts';
 import type { GossipHost } from '../membership/gossip-host.ts';
 import type { TopologyChanges } from '../membership/topology-changes.ts';
+import type { Needs } from '../shared-parts.ts';
 import { Inquiries, type InquiriesParts, type Stocks, type Surveys } from './inquiries.ts';
 
 export const DEFAULT_SPARE_AFTER_MS = 60_000;
@@ -37,9 +37,7 @@ export const MOVES_FORMAT = 3;
 const LOOK_MS = { resting: 500, moving: 200, movingFor: 2000 };
 const PROPOSE_MS = 5000;
 
-export interface MoverParts extends InquiriesParts {
-  readonly clock: Clock;
-  readonly probe: Probe;
+export interface MoverParts extends InquiriesParts, Needs<'clock' | 'probe'> {
   readonly gossip: Pick<GossipHost, 'statusOf'>;
   readonly changes: TopologyChanges;
   /** Time that a member must be down before spares take its replicas. Infinity disables spares. */

@@ -1,13 +1,9 @@
 /** The replicas of a partition that are up, by this node's failure detector, and have their data. */
 import { isMet, majorityOf } from '@torc/cluster/quorum/demand';
 import type { PlacedReplica } from '@torc/cluster/topology/topology';
-import type { Peers } from './peers.ts';
-import type { RingView } from '../membership/ring-view.ts';
+import type { Needs } from '../shared-parts.ts';
 
-interface View {
-  readonly ring: RingView;
-  readonly peers: Peers;
-}
+type View = Needs<'ring' | 'peers'>;
 
 /** Their actors, this node's included. A replica that is rebuilding does not count. */
 export function reachableReplicas({ peers, ring }: View, replicas: readonly PlacedReplica[]): number[] {

@@ -9,9 +9,7 @@
  *    not vote.
  */
 import { assert } from '@torc/base/assert';
-import type { Clock, Timer } from '@torc/base/ports/clock';
-import type { Probe } from '@torc/base/ports/probe';
-import type { Random } from '@torc/base/ports/random';
+import type { Timer } from '@torc/base/ports/clock';
 import type { Comparison } from '@torc/cluster/replication/changes';
 import { decodeLeader, encodeLeader } from '@torc/cluster/replication/codec/codec';
 import type { Notice } from '@torc/cluster/replication/outbox';
@@ -20,12 +18,10 @@ import { Leadership } from '@torc/cluster/leadership';
 import type { Message } from '@torc/cluster/replication/messages';
 import { NO_OVERVIEW, type Overview } from '@torc/cluster/replication/overview';
 import { AntiEntropy, type AntiEntropyParts } from '../anti-entropy/anti-entropy.ts';
-import type { NodeParts } from '../node-parts.ts';
-import { LEAD_ROOM, type Peers } from '../peers/peers.ts';
-import type { RingView } from '../membership/ring-view.ts';
+import { LEAD_ROOM } from '../peers/peers.ts';
 import type { PlacementRequests } from '../membership/placement-requests.ts';
 import { decoded } from '../peers/receive-message.ts';
-import type { RecoveryStatus } from '../store/recovery-status.ts';
+import type { Needs } from '../shared-parts.ts';
 import { placedHint } from './copies/hint-records.ts';
 import { EngineCopies } from './engine-copies.ts';
 import { FrameBatches } from './frame-batches.ts';
@@ -46,14 +42,8 @@ const RETRY_MS = 100;
 /** A stream id combines epoch and boot. A replaced disk counts boots from 1, but in a later epoch, so ids still rise. */
 const BOOTS_PER_EPOCH = 2 ** 20;
 
-export interface LeaderRingParts {
-  readonly node: NodeParts;
-  readonly clock: Clock;
-  readonly probe: Probe;
-  readonly random: Random;
-  readonly ring: RingView;
-  readonly peers: Peers;
-  readonly recoveryStatus: RecoveryStatus;
+export interface LeaderRingParts
+  extends Needs<'node' | 'clock' | 'probe' | 'random' | 'ring' | 'peers' | 'recoveryStatus'> {
   readonly requests: PlacementRequests;
   /** A majority has all batches up to this one, so their writes may be answered. */
   onCommitted(batch: number): void;

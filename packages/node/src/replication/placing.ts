@@ -5,24 +5,17 @@
  * Before the first such partition is placed, all records are hashed once, so that equal replicas need no comparison.
  */
 import { DiskError, Refusal } from '@torc/base/errors';
-import type { Clock } from '@torc/base/ports/clock';
 import type { StoredPartition, Leadership } from '@torc/cluster/leadership';
 import { EMPTY_COPY, OLD_COPY, type Placement } from '@torc/cluster/replication/replica';
 import { NO_TERM } from '@torc/cluster/replication/term';
 import { isUnanimous, type Topology } from '@torc/cluster/topology/topology';
 import { runAside } from '@torc/storage/run-aside';
-import type { Engine } from '@torc/storage/engine';
-import type { RingView } from '../membership/ring-view.ts';
-import type { RecoveryStatus } from '../store/recovery-status.ts';
+import type { Needs } from '../shared-parts.ts';
 import { type OldRecords, readOldRecords } from './copies/old-records.ts';
 import type { EngineCopies } from './engine-copies.ts';
 import { Partitions } from './partitions.ts';
 
-export interface PlacingParts {
-  readonly clock: Clock;
-  readonly ring: RingView;
-  readonly recoveryStatus: RecoveryStatus;
-  readonly engine: Engine;
+export interface PlacingParts extends Needs<'clock' | 'ring' | 'recoveryStatus' | 'engine'> {
   /** Splits all partitions `times` times, and calls `renumber` once to put the new numbers in force. */
   split(times: number, renumber: () => void): void;
 }

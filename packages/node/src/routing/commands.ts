@@ -8,13 +8,12 @@
  *    writes.
  * 4. Each ends by its deadline. One that no leader had is refused; a write that one may have had is unknown.
  */
-import type { Clock } from '@torc/base/ports/clock';
 import type { Hints } from '@torc/cluster/hints/hints';
 import { LEADER_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { RequestId } from '@torc/cluster/replication/messages';
 import type { WeakCommand } from '../hints/weak-command.ts';
 import { isCopyCount, type RoutedRequest, type RequestOutcome, unknownOutcome } from '../request.ts';
-import type { Deadlines } from '../time/deadlines.ts';
+import type { Needs } from '../shared-parts.ts';
 import { rejected } from '../outcome.ts';
 import type { EndedHow, RequestCounts } from './request-counts.ts';
 import { PendingRequest } from './pending-request.ts';
@@ -23,7 +22,7 @@ import { LEADER_PATIENCE_MS, type Routes } from './routes.ts';
 import { SerialMap } from './serial-map.ts';
 import { Silence } from './silence.ts';
 
-/** So often a command goes at once where another node sends it; then it waits for a tick, since the two may disagree. */
+/** Redirects that are followed at once. After that a command waits for a tick, because two nodes may disagree. */
 const MAX_HOPS = 3;
 
 const TOO_LARGE: RequestOutcome = rejected(
@@ -34,18 +33,15 @@ const NO_MAJORITY = "no majority of the key's replicas can be reached";
 export const DOUBLED = 'partitions have doubled while the command waited';
 const NO_LEADER = 'no leader of the key could be reached before the deadline';
 
-export interface CommandsParts {
-  readonly clock: Clock;
-  readonly deadlines: Deadlines;
+export interface CommandsParts extends Needs<'clock' | 'deadlines'> {
   readonly counts: RequestCounts;
   readonly routes: Pick<Routes, 'to' | 'heard' | 'leaderOf' | 'isReachable' | 'hasMajority' | 'demandOf'>;
-  /** This node, and the name of its start. */
   readonly node: number;
   readonly life: number;
   /** A stamp above all that this node knows of. */
   stamp(): number;
   hints(): Pick<Hints, 'serial' | 'areDelivered'>;
-  /** Brings a command to a node, which may be this one. Its end comes to `took`. */
+  /** Sends a command to a node, which may be this one. Its result arrives at `took`. */
   send(node: number, command: SentCommand, nowMs: number): void;
   /** Prepares to serve a command beside the leader. `never`: only a leader can run it. */
   weaken(request: PendingRequest, onEnd: (outcome: RequestOutcome) => void): WeakCommand | 'never' | 'later';
@@ -55,9 +51,9 @@ export interface CommandsParts {
 
 export class Commands {
   readonly #parts: CommandsParts;
-  /** All that have no end yet, by their count, oldest first. */
+  /** Requests without an outcome, by their count, oldest first. */
   readonly #open = new SerialMap<PendingRequest>();
-  /** By partition, in order: those that wait for a leader. */
+  /** By partition, in order: the requests that wait for a leader. */
   readonly held: Map<number, PendingRequest[]> = new Map();
   readonly #weak = new Set<WeakCommand>();
   readonly #silence = new Silence();
@@ -114,12 +110,12 @@ export class Commands {
     return oldest;
   }
 
-  /** A node said something, whatever it was. */
+  /** Notes a sign of life from a node. */
   heard(node: number): void {
     this.#silence.heard(node);
   }
 
-  /** The end of a command at the node that had it. */
+  /** Handles the result of a command from the node that it was sent to. */
   took(
     node: number,
     { attempt, count }: Pick<SentCommand, 'attempt' | 'count'>,
@@ -149,7 +145,7 @@ export class Commands {
     }
   }
 
-  /** These never left. */
+  /** Takes back commands that did not fit the connection. */
   unsent(node: number, commands: readonly SentCommand[]): void {
     for (const { count } of commands) {
       const request = this.#open.get(count);
@@ -158,7 +154,7 @@ export class Commands {
     }
   }
 
-  /** Nothing that this node was sent will be answered. */
+  /** Takes back the commands that were sent to a node whose connection is lost. */
   lost(node: number): void {
     this.#open.forEach((request) => {
       if (request.at === node) this.#takeBack(request);
@@ -278,7 +274,7 @@ export class Commands {
     return true;
   }
 
-  /** Too few followers are level. They are waited for while they can be reached: a join takes a moment. */
+  /** Too few followers are caught up. A catch-up is quick, so the request waits while they are reachable. */
   #short(request: PendingRequest): void {
     const { routes } = this.#parts;
     const { command, demand } = request;
@@ -299,7 +295,7 @@ export class Commands {
     held.splice(at, 0, request);
   }
 
-  /** The node that has it is not waited for any more. The next leader may know what became of it. */
+  /** Stops waiting for the node that has the request. The next leader may know its outcome. */
   #takeBack(request: PendingRequest): void {
     request.isAgain = true;
     if (request.command.writes) request.strayUntilMs = request.beginByMs;

@@ -1,13 +1,13 @@
-/** Commands and their ends between this node and others: gathered during a turn, and sent in few messages at its end. */
+/** Batches forwarded commands and their results during a turn, and sends them in few messages at its end. */
 import type { Clock } from '@torc/base/ports/clock';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { Peers } from '../peers/peers.ts';
 import { encodeCommands, encodeResults, HEAD_BYTES, type SentCommand, type SentEnd } from './command-codec.ts';
 
-/** A message has about so much, or one item. */
+/** The approximate size limit of a message. A larger item is sent alone. */
 const MESSAGE_BYTES = 512 * 1024;
 
-/** A peer's clock is taken to run at least so fast, compared with this node's. */
+/** The assumed minimum speed of a peer's clock, relative to this node's. */
 const LEAST_RATE = 0.99;
 
 export interface ForwardingParts {
@@ -45,13 +45,11 @@ export class Forwarding {
     else results.push(end);
   }
 
-  /** The connection for this node's commands is gone. */
   lost(node: number): void {
     this.#leaving.delete(node);
     this.clocks.forget(node);
   }
 
-  /** The connection on which a peer's commands came is gone. */
   left(node: number): void {
     this.#results.delete(node);
   }
@@ -79,7 +77,7 @@ export class Forwarding {
   }
 }
 
-/** Sends message after message, and answers the items from the first one on that was refused. */
+/** Sends the items in batches. Returns those that were not sent. */
 function sendAll<T extends SentCommand | SentEnd>(items: readonly T[], send: (some: readonly T[]) => boolean): T[] {
   let [from, bytes] = [0, 0];
   for (let at = 0; at < items.length; at += 1) {

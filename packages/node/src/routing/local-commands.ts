@@ -31,7 +31,7 @@ export class LocalCommands implements LocalApi {
   #partition = 0;
   /** A majority has to confirm the leader, should the command change nothing. */
   #isStrict = false;
-  /** Of the last `onFrame`. */
+  /** The arguments of the last `onFrame`. */
   #batch = 0;
   #number = 0;
 

@@ -12,14 +12,14 @@ type Head = Pick<
 
 export class PendingRequest extends Deadline {
   readonly command: RoutedRequest;
-  /** That its arc lies in. It changes when partitions double. */
+  /** Changes when partitions split. */
   partition: number;
   readonly id: RequestId;
   readonly demand: Demand;
   /** By `Silence.awakeMs`. */
   readonly receivedMs: number;
   readonly deadlineMs: number;
-  /** The leader gets it behind this node's hints up to this serial. */
+  /** The request is sent after this node's hints up to this serial. */
   readonly afterHint: number;
   readonly onEnd: (outcome: RequestOutcome) => void;
   /** The node that has it; undefined: it is held here, or served beside the leader. */
@@ -28,9 +28,9 @@ export class PendingRequest extends Deadline {
   sentMs: number;
   /** This node's stamp when it was first sent to a leader that may have run it. */
   firstSent = 0;
-  /** The node that it was sent to last does not begin it after this. */
+  /** The deadline for the current recipient to begin the command. */
   beginByMs = 0;
-  /** The same of all nodes that had it and did not answer. */
+  /** The latest such deadline of earlier recipients that never answered. */
   strayUntilMs = 0;
   attempt = 0;
   /** A leader may have run it. */

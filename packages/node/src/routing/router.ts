@@ -13,17 +13,13 @@ import { HintMaker } from '../hints/hint-maker.ts';
 import type { HintPolicy } from '../hints/hint-policy.ts';
 import { Nearby } from '../hints/nearby.ts';
 import { WeakCommand, type WeakHost } from '../hints/weak-command.ts';
-import type { NodeParts } from '../node-parts.ts';
 import type { LeaderRing, ReplicationObserver } from '../replication/leader-ring.ts';
 import type { CommandRunner, RoutedRequest, RequestOutcome, WithoutMajority, LeaderApi } from '../request.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import { rejected } from '../outcome.ts';
-import type { Deadlines } from '../time/deadlines.ts';
+import type { Needs } from '../shared-parts.ts';
 import { SKEW_MS, decoded } from '../peers/receive-message.ts';
-import type { Peers } from '../peers/peers.ts';
 import { RequestCounts } from './request-counts.ts';
-import type { RingView } from '../membership/ring-view.ts';
-import type { RecoveryStatus } from '../store/recovery-status.ts';
 import type { PendingRequest } from './pending-request.ts';
 import { Execution, endWithout, type ForwardedRequest, type ExpireOutcome } from './execution.ts';
 import { type CommandsMessage, decodeCommandMessage, type SentCommand } from './command-codec.ts';
@@ -33,12 +29,7 @@ import type { LeaderAffinity } from '../balancing/leader-affinity.ts';
 import { LocalCommands } from './local-commands.ts';
 import { Routes } from './routes.ts';
 
-export interface RouterParts {
-  readonly node: NodeParts;
-  readonly ring: RingView;
-  readonly peers: Peers;
-  readonly deadlines: Deadlines;
-  readonly recoveryStatus: RecoveryStatus;
+export interface RouterParts extends Needs<'node' | 'ring' | 'peers' | 'deadlines' | 'recoveryStatus'> {
   readonly leaders: LeaderRing;
   readonly affinity: LeaderAffinity;
   /** Identifies this start. The boot number would not do, because it starts from 1 again on a new disk. */

@@ -6,16 +6,15 @@
  * 3. Where answers took long lately, the limit is longer: a busy machine must not change its leaders all the time.
  */
 
-/** After so long without a word a leader may be dead, or cut off. */
+/** The minimum silence after which a leader is suspected. */
 const LEAST_MS = 250;
 
-/** The limit does not grow beyond this. */
 const MAX_MS = 2000;
 
-/** A tick that comes later counts as one that came after so long. */
+/** The most time that one tick counts for. */
 const LATE_MS = 25;
 
-/** The slowest answer counts for half as much after so long. */
+/** Half-life of the slowest reply time. */
 const HALVED_MS = 10_000;
 
 export class Silence {

@@ -5,16 +5,15 @@
  * The page then has every committed key, and nothing that a later leader could undo.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
-import type { Clock } from '@torc/base/ports/clock';
 import { arcOf } from '@torc/cluster/ring/doubling';
 import type { Engine } from '@torc/storage/engine';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { LeaderRing } from '../replication/leader-ring.ts';
 import type { Router } from '../routing/router.ts';
+import type { Needs } from '../shared-parts.ts';
 import { positionRange } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 import { refused, type Answer, type Ask } from '../peers/peer-request.ts';
-import type { RingView } from '../membership/ring-view.ts';
 import { END, firstCursor, lastPositionOf, PLACES, type Cursors } from './cursor.ts';
 import { KeyPage } from './key-page.ts';
 
@@ -39,9 +38,7 @@ interface ScannedNode {
   whileOpen<T>(work: Promise<T>): Promise<T>;
 }
 
-export interface ScanParts {
-  readonly clock: Clock;
-  readonly ring: RingView;
+export interface ScanParts extends Needs<'clock' | 'ring'> {
   readonly node: ScannedNode;
   readonly leaders: LeaderRing;
   readonly router: Router;

@@ -68,7 +68,7 @@ test('a refused write drops the earlier ones', async () => {
   };
   assert.throws(() => keyspace.atomically(work), { code: 'value-too-long' });
   assert.equal(world.value('a'), undefined);
-  assert.equal(world.node.openBytes, 0);
+  assert.equal(world.node.engine.openBytes, 0);
 });
 
 test('a key that is written many times is logged once', async () => {

@@ -105,10 +105,10 @@ test('a delete of a key that is absent, deleted or expired writes nothing', asyn
   world.write('expired', 'v', { expiresAtMs: world.node.wallMs() + 1 });
   await world.pass(5);
   const { operations } = world.disk;
-  const { openBatch } = world.node;
+  const { openBatch } = world.node.engine;
   for (const key of ['never', 'deleted', 'expired']) assert.equal(world.remove(key), false);
   await world.turn();
-  assert.deepEqual([world.disk.operations, world.node.openBatch], [operations, openBatch]);
+  assert.deepEqual([world.disk.operations, world.node.engine.openBatch], [operations, openBatch]);
 });
 
 test('a read that sees a write that is not durable says which batch it waits for', async () => {
@@ -118,13 +118,13 @@ test('a read that sees a write that is not durable says which batch it waits for
     world.node.keyspace.prepare();
     assert.deepEqual(world.read('a'), { value: undefined, pendingBatch: 0 });
     world.write('a', 'v');
-    const batch = world.node.openBatch;
+    const batch = world.node.engine.openBatch;
     assert.deepEqual(world.read('a'), { value: 'v', pendingBatch: batch });
     await world.turn();
     assert.equal(world.read('a').pendingBatch, cruelty === 0 ? 0 : batch, 'until the sync has landed');
     await world.pass(100);
     assert.deepEqual(world.read('a'), { value: 'v', pendingBatch: 0 });
-    assert.equal(world.node.durableBatch, batch);
+    assert.equal(world.node.engine.durableBatch, batch);
   }
 });
 
@@ -135,9 +135,9 @@ test('absence waits, too: after a delete that is not durable a read and a second
   const seen = new ReadView();
   assert.equal(world.remove('a', seen), true);
   assert.equal(seen.pendingBatch, 0, 'what was deleted was durable');
-  assert.deepEqual(world.read('a'), { value: undefined, pendingBatch: world.node.openBatch });
+  assert.deepEqual(world.read('a'), { value: undefined, pendingBatch: world.node.engine.openBatch });
   assert.equal(world.remove('a', seen), false);
-  assert.equal(seen.pendingBatch, world.node.openBatch);
+  assert.equal(seen.pendingBatch, world.node.engine.openBatch);
   await world.turn();
   assert.deepEqual(world.read('a'), { value: undefined, pendingBatch: 0 });
 });

@@ -250,7 +250,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   }
 
   sendLater(connection: Connection): void {
-    if (this.node.openBytes >= this.node.engine.log.pace.limits.earlyBytes) this.node.engine.commitSoon();
+    if (this.node.engine.openBytes >= this.node.engine.log.pace.limits.earlyBytes) this.node.engine.commitSoon();
     if (connection.dirty) return;
     connection.dirty = true;
     if (!this.#flushIsSet) {
@@ -406,7 +406,7 @@ export class RespServer implements NodeListener, ConnectionHost {
 
 function savesOf(node: TorcNode, { saves }: RespServerOptions): Saves {
   const writes = (): number => node.engine.publishedRecords;
-  return new Saves({ ...saves, checkpoint: node.checkpoint.bind(node), wallMs: () => node.wallMs(), writes });
+  return new Saves({ ...saves, checkpoint: node.engine.checkpoint.bind(node), wallMs: () => node.wallMs(), writes });
 }
 
 function openToAll(clock: Clock): ClientAccess {

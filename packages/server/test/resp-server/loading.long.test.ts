@@ -28,7 +28,7 @@ async function coldWorld(options: RespWorldOptions = ON_THE_POOL): Promise<RespW
   await replies(world, client, KEYS);
   await world.scheduler.settle(world.node.flush());
   const { tables, memtableKeys } = world.node.figures().engine;
-  assert.deepEqual([tables, memtableKeys, world.node.isInMemory], [1, 0, false]);
+  assert.deepEqual([tables, memtableKeys, world.node.engine.isInMemory], [1, 0, false]);
   return world;
 }
 

@@ -165,7 +165,7 @@ test('while the disk stalls, a connection that waits for it begins no more write
     client.send('INCR a');
     await world.scheduler.runFor(2 * BUDGET_MS);
   }
-  durable(world.node.durableBatch);
+  durable(world.node.engine.durableBatch);
   await world.scheduler.runFor(10);
   assert.deepEqual(
     client.replies.map((reply) => REFUSAL.test(reply) || reply),

@@ -112,8 +112,8 @@ test('connections that only read, and stopped because too much waits for a sync,
   for (let n = 0; n < 5; n += 1) writer.send(set(`big ${n}`, 2 * MIB));
   // In this world every command has a turn of its own.
   await world.scheduler.runFor(1);
-  assert.ok(world.node.openBytes >= 8 * MIB);
-  assert.ok(world.node.openBytes < 11 * MIB);
+  assert.ok(world.node.engine.openBytes >= 8 * MIB);
+  assert.ok(world.node.engine.openBytes < 11 * MIB);
   reader.send(get('nokey'), get('nokey'));
   idle.send(PING, get('nokey'));
   await world.scheduler.runFor(1);

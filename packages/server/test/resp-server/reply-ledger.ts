@@ -42,7 +42,7 @@ export class ReplyLedger {
       const key = textOf(bytes, start, end);
       const value = textOf(next.bytes, next.valueStart, next.valueEnd);
       const stamp = write(db, bytes, start, end, next, context);
-      this.#sets.set(setOf(value), this.#tried(key, value, node.openBatch));
+      this.#sets.set(setOf(value), this.#tried(key, value, node.engine.openBatch));
       return stamp;
     };
     keyspace.remove = (db, bytes, start, end, seen) => {
@@ -57,7 +57,7 @@ export class ReplyLedger {
         if (error instanceof NeedsDisk) deletions.pop();
         throw error;
       }
-      if (found) deletions[place] = this.#tried(key, undefined, node.openBatch);
+      if (found) deletions[place] = this.#tried(key, undefined, node.engine.openBatch);
       return found;
     };
     keyspace.read = (db, bytes, start, end, into) => {

@@ -22,7 +22,7 @@ async function coldWorld(): Promise<RespWorld> {
   client.send(...Array.from({ length: KEYS }, (_, n) => `SET k${n} ${valueOf(n)}`));
   await until(world, client, KEYS);
   await world.scheduler.settle(world.node.flush());
-  assert.equal(world.node.isInMemory, false);
+  assert.equal(world.node.engine.isInMemory, false);
   return world;
 }
 

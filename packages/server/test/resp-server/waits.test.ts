@@ -71,5 +71,5 @@ function runFresh(world: RespWorld, row: Command, words: Buffer[]): Run {
   const reply = new ReplyBuffer();
   const call = new Call(server.info, new Session(reply), decoder);
   assert.equal(execute(call, row, {}), undefined);
-  return { session: { waitBatch: call.waitBatch, openBatch: node.openBatch }, isError: reply.bytes[0] === DASH };
+  return { session: { waitBatch: call.waitBatch, openBatch: node.engine.openBatch }, isError: reply.bytes[0] === DASH };
 }

@@ -73,7 +73,7 @@ export class FlipRun {
       const node = await scheduler.settle(this.#directory.open(disk, ports.clock));
       const damaged = this.#directory.compareAll(node, flip);
       const { manifest, scrubber } = node.engine.parts;
-      const cut = node.recovery.cutBytes + manifest.recovered.cutBytes;
+      const cut = node.engine.recovery.cutBytes + manifest.recovered.cutBytes;
       if (damaged > 0) this.#damagedReads += 1;
       else if (cut === 0) {
         const { damagedBlocks } = await scheduler.settle(scrubber.scrubAll());

@@ -130,7 +130,7 @@ export class NodeSteps {
     const before = node.keyspace.record(0, bytes, 0, bytes.length);
     node.keyspace.write(0, bytes, 0, bytes.length, next);
     const stamp = node.keyspace.lastStamp;
-    this.#ledger.wrote(key, { stamp, value, expiresAtMs, batch: node.openBatch }, node.identity.actor, before);
+    this.#ledger.wrote(key, { stamp, value, expiresAtMs, batch: node.engine.openBatch }, node.identity.actor, before);
     this.#maybeShipEarly(key);
   }
 
@@ -152,7 +152,7 @@ export class NodeSteps {
     const before = node.keyspace.record(0, bytes, 0, bytes.length);
     if (!node.keyspace.update(0, bytes, 0, bytes.length, change, this.#view)) return;
     const stamp = node.keyspace.record(0, bytes, 0, bytes.length)?.siblings[0]?.dot.stamp ?? 0;
-    const attempt = { stamp, value, expiresAtMs: 0, batch: node.openBatch };
+    const attempt = { stamp, value, expiresAtMs: 0, batch: node.engine.openBatch };
     this.#ledger.wrote(key, attempt, node.identity.actor, before);
   }
 

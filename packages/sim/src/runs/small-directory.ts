@@ -97,8 +97,8 @@ export class SmallDirectory {
     this.#expected.set(key, expected);
     if (this.#clean) return;
     // A new batch: those before it are vouched for by its frame, and only what it holds may be taken for a tail.
-    if (node.openBatch !== this.#lastBatch) for (const other of this.#expected.values()) other.mayMiss = 0;
-    this.#lastBatch = node.openBatch;
+    if (node.engine.openBatch !== this.#lastBatch) for (const other of this.#expected.values()) other.mayMiss = 0;
+    this.#lastBatch = node.engine.openBatch;
     expected.mayMiss += 1;
   }
 

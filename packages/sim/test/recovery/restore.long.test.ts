@@ -18,7 +18,7 @@ function filesOf(story: Story, id: string, from: string, to: string): [string, U
 }
 
 async function backUp(story: Story, id: string): Promise<Backup> {
-  const { path } = await story.world.settle(story.node(id).node.checkpoint('backup'));
+  const { path } = await story.world.settle(story.node(id).node.engine.checkpoint('backup'));
   return new Map([...filesOf(story, id, path, ''), ...filesOf(story, id, 'cluster', 'cluster/')]);
 }
 

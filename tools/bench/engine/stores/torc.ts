@@ -157,7 +157,7 @@ class TorcStore implements BenchStore {
   }
 
   async #put(number: number): Promise<void> {
-    const batch = this.#tryWrite(number) ? this.#node.openBatch : await this.#writeLoaded(number);
+    const batch = this.#tryWrite(number) ? this.#node.engine.openBatch : await this.#writeLoaded(number);
     await this.#durability.of(batch);
   }
 
@@ -166,9 +166,11 @@ class TorcStore implements BenchStore {
     let batch = 0;
     for (let i = start; i < end; i += 1) {
       const number = numbers[i] as number;
-      if (!node.turnWork.mayGoOn(this.#value.length)) await node.pause();
-      batch = this.#tryWrite(number) ? node.openBatch : await this.#writeLoaded(number, numbers.subarray(i + 1, end));
-      if (node.openBytes >= commitBytes) node.engine.commitSoon();
+      if (!node.turnWork.mayGoOn(this.#value.length)) await node.engine.pause();
+      batch = this.#tryWrite(number)
+        ? node.engine.openBatch
+        : await this.#writeLoaded(number, numbers.subarray(i + 1, end));
+      if (node.engine.openBytes >= commitBytes) node.engine.commitSoon();
     }
     await this.#durability.of(batch);
   }
@@ -190,7 +192,7 @@ class TorcStore implements BenchStore {
     await this.#node.load([this.#keyOf(number)], ahead);
     this.#number = number;
     this.#node.withLoaded(this.#writeOne);
-    return this.#node.openBatch;
+    return this.#node.engine.openBatch;
   }
 
   #keyOf(number: number): EngineKey {

@@ -2,23 +2,18 @@
  * Keeps the topology's `rebuilding` flags of this node's replicas up to date, for operators. Safety depends only on the
  * marks on disk, so a flag changes without a new term and may lag.
  */
-import type { Clock } from '@torc/base/ports/clock';
-import type { Probe } from '@torc/base/ports/probe';
 import type { ReplicaMaintenance } from '@torc/cluster/replication/replica-maintenance';
 import { runAside } from '@torc/storage/run-aside';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { ChangeReplicas, ReplicaName } from '@torc/wire/peer/messages';
-import type { RingView } from '../../membership/ring-view.ts';
 import type { PlacementRequests } from '../../membership/placement-requests.ts';
+import type { Needs } from '../../shared-parts.ts';
 import type { Partitions } from '../partitions.ts';
 
 /** Each change is a new topology on every disk, so changes are gathered for this long. */
 const LOOK_MS = 500;
 
-export interface RebuildFlagsParts {
-  readonly clock: Clock;
-  readonly probe: Probe;
-  readonly ring: RingView;
+export interface RebuildFlagsParts extends Needs<'clock' | 'probe' | 'ring'> {
   readonly requests: PlacementRequests;
 }
 

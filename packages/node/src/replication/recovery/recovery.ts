@@ -3,9 +3,8 @@ import { Refusal } from '@torc/base/errors';
 import { DISK_FULL, type Hint, type HintMessage, type Message, STOPPING } from '@torc/cluster/replication/messages';
 import type { Leadership } from '@torc/cluster/leadership';
 import type { RecoveryStep, ReplicaReport } from '@torc/cluster/replication/recovery-plan';
-import type { NodeParts } from '../../node-parts.ts';
 import { SKEW_MS } from '../../peers/receive-message.ts';
-import type { RecoveryStatus } from '../../store/recovery-status.ts';
+import type { Needs } from '../../shared-parts.ts';
 import { sleep } from '../../time/sleep.ts';
 import { placedHint } from '../copies/hint-records.ts';
 import type { EngineCopies } from '../engine-copies.ts';
@@ -18,9 +17,7 @@ import { RebuildFlags, type RebuildFlagsParts } from './rebuild-flags.ts';
 const HAND_OVER_MS = 1500;
 const LOOK_MS = 5;
 
-export interface RecoveryParts extends RebuildFlagsParts {
-  readonly recoveryStatus: RecoveryStatus;
-  readonly node: NodeParts;
+export interface RecoveryParts extends RebuildFlagsParts, Needs<'recoveryStatus' | 'node'> {
   readonly copies: EngineCopies;
   readonly placing: Placing;
   partitions(): Partitions;

@@ -7,9 +7,8 @@ import type { Transfer, TransferOrder } from '@torc/cluster/replication/changes'
 import { bucketAt, type KeyRange } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { hasTableBytes, RangeExport } from '@torc/storage/transfer/range-export';
-import type { NodeParts } from '../../node-parts.ts';
 import { FollowerQueues } from '../../pacing/follower-queues.ts';
-import type { Peers } from '../../peers/peers.ts';
+import type { Needs } from '../../shared-parts.ts';
 import type { Partitions } from '../partitions.ts';
 
 /** Transfers for each follower. While one partition's tables are synced, the next keeps the follower busy. */
@@ -23,9 +22,7 @@ const CRUEL_SIZES = { sliceBytes: 256, windowBytes: 1024, leastBytes: 1 };
 /** The last slice may wait for a compaction. A follower that falls silent loses its connection much sooner. */
 const TAKE_MS = 3_600_000;
 
-export interface TableSenderParts {
-  readonly node: NodeParts;
-  readonly peers: Peers;
+export interface TableSenderParts extends Needs<'node' | 'peers'> {
   partitions(): Partitions;
   wake(): void;
 }

@@ -155,7 +155,7 @@ function torcSection(
     fields: {
       torc_boot: node.identity.boot,
       torc_actor: node.identity.actor,
-      torc_durable_batch: node.durableBatch,
+      torc_durable_batch: node.engine.durableBatch,
       torc_sync_p99_ms: engine.syncP99Ms.toFixed(3),
       torc_read_p99_ms: engine.readP99Ms.toFixed(3),
       torc_memory_budget_bytes: engine.memoryBytes,

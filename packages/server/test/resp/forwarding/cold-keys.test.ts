@@ -21,7 +21,7 @@ async function coldWorld(): Promise<RespWorld> {
   client.send(...Array.from({ length: KEYS }, (_, n) => `SET k${n} ${valueOf(n)}`));
   assert.ok(await world.scheduler.runUntil(() => client.replies.length === KEYS, 60_000));
   await world.scheduler.settle(world.node.flush());
-  assert.equal(world.node.isInMemory, false);
+  assert.equal(world.node.engine.isInMemory, false);
   return world;
 }
 

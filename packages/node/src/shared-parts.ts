@@ -1,0 +1,27 @@
+/** The dependencies that many parts of a member have in common. `member.ts` supplies them. */
+import type { Clock } from '@torc/base/ports/clock';
+import type { Probe } from '@torc/base/ports/probe';
+import type { Random } from '@torc/base/ports/random';
+import type { Engine } from '@torc/storage/engine';
+import type { RingView } from './membership/ring-view.ts';
+import type { NodeParts } from './node-parts.ts';
+import type { Peers } from './peers/peers.ts';
+import type { RecoveryStatus } from './store/recovery-status.ts';
+import type { Deadlines } from './time/deadlines.ts';
+import type { StampSource } from './time/stamp-source.ts';
+
+interface SharedParts {
+  readonly clock: Clock;
+  readonly probe: Probe;
+  readonly random: Random;
+  readonly node: NodeParts;
+  readonly engine: Engine;
+  readonly stamps: StampSource;
+  readonly deadlines: Deadlines;
+  readonly recoveryStatus: RecoveryStatus;
+  readonly ring: RingView;
+  readonly peers: Peers;
+}
+
+/** A part names the ones that it needs, so that its tests have to supply no others. */
+export type Needs<Name extends keyof SharedParts> = Pick<SharedParts, Name>;
