@@ -83,7 +83,6 @@ type Outcome = Pick<DecisionRecord, 'outcome' | 'node' | 'problem'>;
 
 export class Autoscaler {
   readonly #parts: AutoscalerParts;
-  /** Without those that only repeat the one before. */
   readonly #decisions: DecisionRecord[] = [];
   #latest: DecisionRecord | undefined;
   /** Undefined: another member is named, or none. */
@@ -117,10 +116,8 @@ export class Autoscaler {
     const { clock, policy } = this.#parts;
     if (this.#isClosed) return;
     this.#timer = clock.setTimer(policy.everyMs, () => {
-      void runAside(
-        clock,
-        (this.#isNamed ? this.#scale() : this.#standBy()).finally(() => this.begin()),
-      );
+      const round = (this.#isNamed ? this.#scale() : this.#standBy()).finally(() => this.begin());
+      void runAside(clock, round);
     });
   }
 

@@ -8,7 +8,6 @@ export interface Sight {
 }
 
 export interface ScaledRing {
-  /** The names of this member, and of all. */
   readonly self: string;
   readonly members: readonly string[];
   /** The member that the topology names as the autoscaler. */

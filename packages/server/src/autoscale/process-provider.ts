@@ -44,11 +44,11 @@ export class ProcessProvider implements Provider {
   }
 
   start(node: ProvidedNode): Promise<void> {
-    return asProvider(this.#start(node));
+    return this.#start(node).catch(throwAsProviderError);
   }
 
   stop({ name }: ProvidedNode): Promise<void> {
-    return asProvider(stopNode(join(this.#settings.directory, name)));
+    return stopNode(join(this.#settings.directory, name)).catch(throwAsProviderError);
   }
 
   async #start({ name, number }: ProvidedNode): Promise<void> {
@@ -88,11 +88,7 @@ export async function stopNode(data: string): Promise<void> {
   await rm(data, { recursive: true, force: true, maxRetries: 3 });
 }
 
-async function asProvider(work: Promise<void>): Promise<void> {
-  try {
-    await work;
-  } catch (error) {
-    if (codeOf(error) === '') throw error;
-    throw new ProviderError((error as Error).message);
-  }
+function throwAsProviderError(error: unknown): never {
+  if (codeOf(error) === '') throw error;
+  throw new ProviderError((error as Error).message);
 }
