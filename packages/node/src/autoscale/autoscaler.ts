@@ -168,8 +168,7 @@ export class Autoscaler {
     const inputs = isBusy || isOutdated ? { ...sight.observation, isChanging: true } : sight.observation;
     const { decision, memory } = decide(policy, before, inputs, clock.monotonicMs());
     this.#memory = memory;
-    const timeMs = clock.wallMs();
-    this.#record({ timeMs, ...decision, ...(await this.#act(decision)), inputs });
+    this.#record({ timeMs: clock.wallMs(), ...decision, ...(await this.#act(decision)), inputs });
   }
 
   #beginTerm(): Memory {

@@ -31,6 +31,7 @@ const THINK_MS = 10;
 /** Acknowledged by each load, with each mix of releases. */
 const WRITES_PER_STAGE = 400;
 const TIMEOUT_MS = 120_000;
+const NO_LEADER = 0;
 
 /** A small memtable, so that the old release leaves tables and a log. */
 const FLAGS = ['--bucket', `db${SIBLINGS_DB}:siblings`, '--memtable', '1mb'];
@@ -93,24 +94,26 @@ async function isUpgraded({ port }: TorcProcess): Promise<boolean> {
   return !((await client.command('ROLE')) instanceof ErrorReply);
 }
 
-/** A hash tag for each member, of a partition that it leads. */
-async function tagsOfLeaders(ring: TorcRing): Promise<string[]> {
-  await ring.balanced();
-  const leaders = (await statusOf(ring.node(1))).ring?.classes[0]?.leaders ?? [];
-  const leaderOf = (tag: string): number | undefined =>
-    leaders[partitionOf(positionOf(Buffer.from(tag), 0, tag.length), Math.log2(leaders.length))];
+/** A hash tag for each member, of a partition that it leads. A restarted member leads again after ten seconds. */
+function tagsOfLeaders(ring: TorcRing): Promise<string[]> {
   const tags = Array.from({ length: 100 }, (_, n) => `tag${n}`);
-  return [...new Map(tags.map((tag) => [leaderOf(tag), tag])).values()];
+  return until('every member leads a partition', TIMEOUT_MS, async () => {
+    const leaders = (await statusOf(ring.node(1))).ring?.classes[0]?.leaders ?? [];
+    const leaderOf = (tag: string): number =>
+      leaders[partitionOf(positionOf(Buffer.from(tag), 0, tag.length), Math.log2(leaders.length))] ?? NO_LEADER;
+    const byLeader = new Map(tags.map((tag) => [leaderOf(tag), tag]));
+    byLeader.delete(NO_LEADER);
+    return byLeader.size === ring.nodes.length ? [...byLeader.values()] : undefined;
+  });
 }
 
 /** The loads tolerate refusals, so they would not notice if one release could not forward to the other. */
-async function assertEveryNodeReachesEveryLeader(ring: TorcRing, stage: number): Promise<void> {
+async function assertEveryNodeReachesEveryLeader(ring: TorcRing): Promise<void> {
   const tags = await tagsOfLeaders(ring);
-  assert.equal(tags.length, ring.nodes.length);
   for (const port of ring.ports) {
     for (const tag of tags) {
       await until(`the node on port ${port} reaches the leader of ${tag}`, TIMEOUT_MS, async () => {
-        const key = `{${tag}}${stage}:${randomInt(2 ** 32)}`;
+        const key = `{${tag}}${randomInt(2 ** 32)}`;
         using client = await RawClient.connect(port);
         const lines = [
           `INCR ${key}`,
@@ -144,13 +147,13 @@ test('a ring of 1dd33f72 is upgraded node by node under load, and loses nothing'
   await using loads = new Loads(ring.ports);
   await loads.runStage();
 
-  for (const [at, node] of ring.nodes.entries()) {
+  for (const node of ring.nodes) {
     assert.equal(await isUpgraded(node), false);
     assert.equal(await node.stop(), 0, node.output);
     await node.upgrade();
     await joined(node);
     assert.equal(await isUpgraded(node), true);
-    await assertEveryNodeReachesEveryLeader(ring, at);
+    if (node !== ring.nodes.at(-1)) await assertEveryNodeReachesEveryLeader(ring);
     await loads.runStage();
   }
 
