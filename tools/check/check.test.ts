@@ -1,7 +1,9 @@
 /** The gate's own logic: what is selected, what waits for what, what is counted, and what the last line says. */
 import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
 import { describe, it } from 'node:test';
 import { needsOwnProcess } from './own-process.ts';
+import reporter from './reporter.ts';
 import { schedule } from './schedule.ts';
 import { select, type Step, upToTier } from './step.ts';
 import { emptyTally, sum, summaryLine } from './tally.ts';
@@ -106,6 +108,17 @@ describe('test lines', () => {
     assert.deepEqual(report.tally, { passed: 1, failed: 1, skipped: ['x.test.ts: c (no redis)'] });
     assert.equal(report.failures, 'FAIL x.test.ts: b\n    Error: no\n      at x\n');
   });
+});
+
+it('a skipped suite is reported with its reason, and one that ran is not counted', async () => {
+  const suite = { nesting: 0, details: { type: 'suite' } };
+  const events = [
+    { ...suite, name: 'a', skip: 'no redis' },
+    { ...suite, name: 'b' },
+  ].map((data) => ({ type: 'test:pass', data }));
+  let text = '';
+  for await (const line of reporter(Readable.from(events))) text += line;
+  assert.deepEqual(readTestLines(text).tally, { passed: 0, failed: 0, skipped: [': a (no redis)'] });
 });
 
 describe('a process of its own', () => {

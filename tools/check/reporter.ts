@@ -49,7 +49,9 @@ function lineFor(type: string, data: TestData, parents: readonly string[]): Test
     return { kind: 'fail', name: 'activity after the end of a test', file, error: data.message };
   }
   if (type !== 'test:pass' && type !== 'test:fail') return undefined;
-  if (data.details?.type === 'suite' && data.details.error?.failureType !== 'hookFailed') return undefined;
+  // The tests of a suite speak for it, unless they never ran.
+  const hasRun = (data.skip ?? false) === false && data.details?.error?.failureType !== 'hookFailed';
+  if (data.details?.type === 'suite' && hasRun) return undefined;
   const name = [...parents.slice(0, data.nesting), data.name].join(' > ');
   // With no test inside, the file itself is reported as a test that passed.
   const isFile = data.nesting === 0 && data.line === 1 && data.column === 1 && data.name.endsWith('.test.ts');

@@ -87,7 +87,7 @@ test('of six that find a stale lock at once, one gets it', async (context) => {
 });
 
 test('a pid that was given to another process is not its old holder', {
-  skip: process.platform !== 'linux',
+  skip: process.platform !== 'linux' && 'it needs Linux',
 }, async (context) => {
   const directory = directoryFor(context);
   writeFileSync(join(directory, 'LOCK'), JSON.stringify({ pid: process.pid, startTime: '1', bootId: 'b', nonce: 'n' }));
@@ -95,7 +95,7 @@ test('a pid that was given to another process is not its old holder', {
 });
 
 test('a lock from before a restart of the machine is stale', {
-  skip: process.platform !== 'linux',
+  skip: process.platform !== 'linux' && 'it needs Linux',
 }, async (context) => {
   const directory = directoryFor(context);
   await DirectoryLock.acquire(directory);

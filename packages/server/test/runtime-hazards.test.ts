@@ -49,7 +49,7 @@ test('later calls share four pool threads with others, end in any order, and all
 });
 
 test('a read notes no time: the note would wait for the file system\u2019s journal', {
-  skip: process.platform !== 'linux',
+  skip: process.platform !== 'linux' && 'it needs Linux',
 }, (context) => {
   const root = rootFor(context);
   const disk = new FsDisk(root);

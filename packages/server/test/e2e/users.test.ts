@@ -112,7 +112,8 @@ describe('a node with users', { skip: torcOnly }, () => {
     const replies = await Promise.all(asked.map((line) => say(admin, line)));
     assert.match(replies.join(), /AUTH \(redacted\).*user=logged/s);
     await node.says(/"command":"config\|set"/);
-    const files = [`/proc/${node.pid}/cmdline`, join(node.folder, 'users')].map((path) => readFileSync(path, 'latin1'));
+    const commandLine = process.platform === 'linux' ? [`/proc/${node.pid}/cmdline`] : [];
+    const files = [...commandLine, join(node.folder, 'users')].map((path) => readFileSync(path, 'latin1'));
     assert.doesNotMatch([...replies, node.output, ...files].join('\n'), /-secret/);
     await node.says(/"event":"access-denied","user":"default","client":"127[^"]*","reason":"auth"/);
     await node.says(/"event":"rules-without-effect","user":"app","rules":"\+hset"/);

@@ -64,7 +64,9 @@ function textOf(path: string): string {
   return readFileSync(join(root, 'packaging', path), 'utf8');
 }
 
-describe('the image runs a ring with TLS and users', { skip: noHosts || machine === undefined }, () => {
+describe('the image runs a ring with TLS and users', {
+  skip: noHosts || (machine === undefined && 'there is no Node on the PATH'),
+}, () => {
   let folder = '';
   let image: Image | undefined;
   before(async () => {
