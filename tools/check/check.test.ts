@@ -125,7 +125,7 @@ describe('a process of its own', () => {
   it('is for tests that start others, by whatever helper, and for those that change the runtime', () => {
     const needs = (file: string): boolean => needsOwnProcess(`packages/server/test/${file}.test.ts`);
     assert.deepEqual(
-      ['e2e/restart', 'directory-lock', 'small-heap', 'resp/command-table', 'resp-server/turns'].map(needs),
+      ['e2e/info', 'directory-lock', 'small-heap', 'resp/command-table', 'resp-server/turns'].map(needs),
       [true, true, true, false, false],
     );
   });
