@@ -1,7 +1,6 @@
 /** Runs a scenario and prints what clients of each data centre could do in each of its phases, and the verdict. */
 import process from 'node:process';
-import { runScenario as carryOut, type ScenarioRow } from '@torc/sim/cluster/scenario-run';
-import { SCENARIOS } from '@torc/sim/cluster/scenarios/scenarios';
+import { runScenario as carryOut, type ScenarioRow, SCENARIOS } from '@torc/sim/cluster/scenario-run';
 
 /** Whether everything was as expected. */
 export async function runScenario(name: string, isVerbose: boolean): Promise<boolean> {

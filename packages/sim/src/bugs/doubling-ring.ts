@@ -3,13 +3,13 @@
  * each doubling. No acknowledged write may be lost or done twice, and all replicas must end up equal.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { ClusterWorld, topologyOf } from '../cluster/cluster-world.ts';
+import type { ClusterWorld } from '../cluster/cluster-world.ts';
 import { unhealed } from '../cluster/healed.ts';
 import { askGrowth } from '../cluster/operator.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
-import { SimProbe } from '../probe.ts';
-import { SimRandom } from '../random.ts';
+import type { SimRandom } from '../random.ts';
+import { smallRing } from './small-ring.ts';
 
 /** Four members want 16 partitions. */
 const BITS = { first: 1, last: 4 };
@@ -36,7 +36,7 @@ export function runDoublingRing(options: DoublingOptions): Promise<DoublingResul
 class DoublingRing {
   readonly #random: SimRandom;
   readonly #world: ClusterWorld;
-  readonly #violations: string[] = [];
+  readonly #violations: string[];
   /** By key: how often it was counted for sure, and how often perhaps. */
   readonly #counts = new Map<string, { sure: number; unsure: number }>();
   /** Keys that were written once, at `one`, with their names as values. */
@@ -46,22 +46,15 @@ class DoublingRing {
   #isOver = false;
 
   constructor({ planted = [], seed }: DoublingOptions) {
-    const random = new SimRandom(seed).fork('doubling ring');
-    const topology = topologyOf({
-      members: ['a1', 'a2', 'a3', 'a4'].map((id) => ({ id, host: id, rack: 'r', dc: 'a', weight: 100 })),
+    const shape = {
+      racks: ['r', 'r', 'r', 'r'],
       partitionBits: BITS.first,
-      classes: [{ name: 'main', copies: 3, copiesByDc: [] }],
-      buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'main' }],
-    });
-    this.#random = random;
-    this.#world = new ClusterWorld({
-      random,
-      probe: new SimProbe({ random: random.fork('probe'), cruelty: 0.1, planted }),
-      topology,
-      roomyShare: 1,
       partitionsPerMember: PARTITIONS_PER_MEMBER,
-      accuse: (what) => this.#violations.push(what),
-    });
+    };
+    const { random, world, violations } = smallRing(seed, 'doubling ring', { ...shape, planted });
+    this.#random = random;
+    this.#world = world;
+    this.#violations = violations;
   }
 
   async run(hasFaults: boolean): Promise<DoublingResult> {

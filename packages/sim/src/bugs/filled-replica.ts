@@ -3,12 +3,12 @@
  * moment. Then it must have its leaders' records, their count of values, and no file that nothing names.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { ClusterWorld, topologyOf } from '../cluster/cluster-world.ts';
+import type { ClusterWorld } from '../cluster/cluster-world.ts';
 import { unhealed } from '../cluster/healed.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
-import { SimProbe } from '../probe.ts';
-import { SimRandom } from '../random.ts';
+import type { SimRandom } from '../random.ts';
+import { smallRing } from './small-ring.ts';
 
 const KEYS = Array.from({ length: 240 }, (_, n) => ({ db: n % 8 === 0 ? 1 : 0, key: `key-${n}` }));
 const HEALED_WITHIN_MS = 60_000;
@@ -26,17 +26,9 @@ export interface FillResult {
 }
 
 export async function runFilledReplica({ crashes = 0, planted = [], seed }: FillOptions): Promise<FillResult> {
-  const random = new SimRandom(seed).fork('filled replica');
-  const violations: string[] = [];
   const always = ['small-ranges-go-as-tables'];
-  const probe = new SimProbe({ random: random.fork('probe'), cruelty: 0.1, always, planted });
-  const topology = topologyOf({
-    members: ['a1', 'a2', 'a3'].map((id) => ({ id, host: id, rack: id, dc: 'a', weight: 100 })),
-    partitionBits: 2,
-    classes: [{ name: 'main', copies: 3, copiesByDc: [] }],
-    buckets: [0, 1].map((db) => ({ name: `db${db}`, db, conflict: 'latest', placementClass: 'main' })),
-  });
-  const world = new ClusterWorld({ random, probe, topology, roomyShare: 0.5, accuse: (what) => violations.push(what) });
+  const shape = { racks: ['a1', 'a2', 'a3'], partitionBits: 2, buckets: ['db0', 'db1'], roomyShare: 0.5 };
+  const { random, probe, world, violations } = smallRing(seed, 'filled replica', { ...shape, always, planted });
   const [first, second, filled] = world.members as [SimMember, SimMember, SimMember];
   const change = (key: (typeof KEYS)[number]): Promise<unknown> => {
     const value = random.chance(0.2) ? undefined : `v${random.uint32()}`;

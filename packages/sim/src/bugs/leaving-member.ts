@@ -1,27 +1,16 @@
 /** A client writes at `one` to a member that is being removed, until it has stopped. Every answered write has to stay. */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { ClusterWorld, topologyOf } from '../cluster/cluster-world.ts';
 import { unhealed } from '../cluster/healed.ts';
 import { askGrowth } from '../cluster/operator.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { SimProbe } from '../probe.ts';
-import { SimRandom } from '../random.ts';
+import { smallRing } from './small-ring.ts';
 
 const WITHIN_MS = 30_000;
 const PLAIN = { db: 0, isPlain: true } as const;
 
 export async function runLeavingMember(seed: number, planted: readonly PlantedBug[]): Promise<readonly string[]> {
-  const random = new SimRandom(seed).fork('leaving member');
-  const violations: string[] = [];
-  const probe = new SimProbe({ random: random.fork('probe'), cruelty: 0.1, planted });
-  const topology = topologyOf({
-    members: ['a1', 'a2', 'a3', 'a4'].map((id) => ({ id, host: id, rack: 'r', dc: 'a', weight: 100 })),
-    partitionBits: 3,
-    classes: [{ name: 'main', copies: 3, copiesByDc: [] }],
-    buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'main' }],
-  });
-  const accuse = (what: string): void => void violations.push(what);
-  const world = new ClusterWorld({ random, probe, topology, roomyShare: 1, lingersMs: 500, accuse });
+  const options = { planted, racks: ['r', 'r', 'r', 'r'], partitionBits: 3, lingersMs: 500 };
+  const { world, violations } = smallRing(seed, 'leaving member', options);
   const [first, , , leaver] = world.members as [SimMember, SimMember, SimMember, SimMember];
   await world.start();
   await world.pass(1000);

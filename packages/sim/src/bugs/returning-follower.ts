@@ -3,11 +3,10 @@
  * lacks. Then it must have its leaders' records, and comparisons under the same load must find no difference.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { ClusterWorld, topologyOf } from '../cluster/cluster-world.ts';
+import type { ClusterWorld } from '../cluster/cluster-world.ts';
 import { unhealed } from '../cluster/healed.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { SimProbe } from '../probe.ts';
-import { SimRandom } from '../random.ts';
+import { smallRing } from './small-ring.ts';
 
 const KEYS = Array.from({ length: 120 }, (_, n) => ({ db: 0, key: `key-${n}` }));
 /** The load during the return keeps to these, so that it does not write over what the follower missed. */
@@ -16,21 +15,9 @@ const PARTITION_BITS = 1;
 const HEALED_WITHIN_MS = 30_000;
 
 export async function runReturningFollower(seed: number, planted: readonly PlantedBug[]): Promise<readonly string[]> {
-  const random = new SimRandom(seed).fork('returning follower');
-  const violations: string[] = [];
-  const probe = new SimProbe({
-    random: random.fork('probe'),
-    cruelty: 0.1,
-    always: ['trees-for-small-copies'],
-    planted,
-  });
-  const topology = topologyOf({
-    members: ['a1', 'a2', 'a3'].map((id) => ({ id, host: id, rack: id, dc: 'a', weight: 100 })),
-    partitionBits: PARTITION_BITS,
-    classes: [{ name: 'main', copies: 3, copiesByDc: [] }],
-    buckets: [{ name: 'default', db: 0, conflict: 'latest', placementClass: 'main' }],
-  });
-  const world = new ClusterWorld({ random, probe, topology, roomyShare: 1, accuse: (what) => violations.push(what) });
+  const always = ['trees-for-small-copies'];
+  const options = { always, planted, racks: ['a1', 'a2', 'a3'], partitionBits: PARTITION_BITS };
+  const { random, probe, world, violations } = smallRing(seed, 'returning follower', options);
   const [first, second, away] = world.members as [SimMember, SimMember, SimMember];
   const change = (keys: typeof KEYS): Promise<unknown> => {
     const value = random.chance(0.3) ? undefined : `v${random.uint32()}`;

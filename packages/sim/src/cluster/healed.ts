@@ -1,5 +1,5 @@
 /** The state that a ring must reach by itself once all faults have ended. */
-import { DamageError } from '@torc/base/errors';
+import { DamageError, DiskError } from '@torc/base/errors';
 import { openChanges } from '@torc/cluster/moves/open-changes';
 import { memberOf } from '@torc/cluster/topology/topology';
 import type { Member } from '@torc/node/member';
@@ -41,6 +41,20 @@ export function retireForgotten(world: ClusterWorld): void {
   const isMember = ({ actor }: { readonly actor: number }): boolean => memberOf(world.topology, actor) !== undefined;
   for (const sim of world.members)
     if (sim.member?.ring.topology.members.some(isMember) === false) void world.retire(sim);
+}
+
+/** Flushes and compacts all running members, so that they drop every tombstone that they may. */
+export async function compactAll(world: ClusterWorld): Promise<void> {
+  for (const { member, disk } of world.members) {
+    if (member === undefined) continue;
+    const compacted = disk.alive(member.node.flush().then(() => member.node.engine.compact()));
+    await world.settle(
+      compacted.catch((error: unknown) => {
+        // The member has noted the damage, and is rebuilt.
+        if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
+      }),
+    );
+  }
 }
 
 /** The node runs, trusts its disk, and knows of no replica that is being rebuilt. */

@@ -6,7 +6,10 @@ import { groupBy } from '@torc/base/group-by';
 import type { Level } from '@torc/base/level';
 import { LAST_READER, type Call } from './calls.ts';
 import { ClusterRun } from './cluster-run.ts';
+import { dcLoss } from './scenarios/dc-loss.ts';
 import type { Expectation, Scenario } from './scenarios/scenario.ts';
+
+export const SCENARIOS: readonly Scenario[] = [dcLoss];
 
 /** Requests of one kind at one level by the clients of one data centre in one phase. */
 export interface ScenarioRow {

@@ -4,12 +4,17 @@
  * An error that nobody expected is one, too: it must not end those who run thousands of seeds.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
+import { isLatest } from './buckets.ts';
 import { ClusterRun, type ClusterRunResult } from './cluster-run.ts';
-import { lacksOf } from './coverage.ts';
 import type { ClusterPlan } from './plan.ts';
 
 /** Every so many seeds one runs twice. */
 const TWICE_EVERY = 5;
+
+const LEAST_NODES = 3;
+const LEAST_PARTITIONS = 8;
+const LEAST_OPERATIONS = 2000;
+const LEAST_FAULTS = 10;
 
 export interface SeedRun extends Omit<ClusterRunResult, 'contended' | 'faults' | 'reached'> {
   readonly seed: number;
@@ -81,4 +86,26 @@ export function brokenRun({ seed, shape }: ClusterPlan, error: unknown): SeedRun
     virtualMs: 0,
     hash: '',
   };
+}
+
+/** Why the run is too uneventful to count as evidence. These are reported beside the verdict, and are no violations. */
+export function lacksOf(result: ClusterRunResult): readonly string[] {
+  const { nodes, partitions, contended, operations, faults, reached } = result;
+  const asked = operations.reads + operations.writes;
+  const struck = [...faults.values()].reduce((sum, count) => sum + count, 0);
+  const branches = [...reached].filter(([, times]) => times > 0).map(([branch]) => branch);
+  return [
+    ...atLeast(LEAST_NODES, nodes, 'nodes'),
+    ...atLeast(LEAST_PARTITIONS, partitions, 'partitions'),
+    ...atLeast(1, contended.filter(isLatest).length, 'contended keys that answer the latest'),
+    ...atLeast(1, contended.filter((key) => !isLatest(key)).length, 'contended keys that show siblings'),
+    ...atLeast(LEAST_OPERATIONS, asked, 'operations'),
+    ...atLeast(LEAST_FAULTS, struck, 'faults'),
+    ...atLeast(1, branches.filter((branch) => branch === 'memtable-flushed').length, 'flushes'),
+    ...atLeast(1, branches.filter((branch) => branch.startsWith('compacted-')).length, 'compactions'),
+  ];
+}
+
+function atLeast(least: number, count: number, what: string): readonly string[] {
+  return count >= least ? [] : [`${count} ${what}, not ${least}`];
 }

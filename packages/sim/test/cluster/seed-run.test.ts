@@ -2,10 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterRunResult } from '../../src/cluster/cluster-run.ts';
-import { lacksOf } from '../../src/cluster/coverage.ts';
 import { drawPlan } from '../../src/cluster/plan-draw.ts';
 import { RunTotals, type TotalsData } from '../../src/cluster/run-totals.ts';
-import { runSeed } from '../../src/cluster/seed-run.ts';
+import { lacksOf, runSeed } from '../../src/cluster/seed-run.ts';
 
 const ENOUGH: ClusterRunResult = {
   violations: [],

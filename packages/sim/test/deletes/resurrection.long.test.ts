@@ -1,7 +1,7 @@
 /** Traps of forgotten tombstones that other systems fell into, and what holds the horizon back. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compactAll } from '../../src/cluster/compact-all.ts';
+import { compactAll } from '../../src/cluster/healed.ts';
 import { recordAt } from '../../src/cluster/buckets.ts';
 import { ResurrectionRun, RETURNS } from '../../src/deletes/resurrection-run.ts';
 import { LATEST, nodesOf, Story, valuesOf } from '../cluster/story.ts';

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { moveStatus } from '@torc/node/admin/move-status';
-import { compactAll } from '../../src/cluster/compact-all.ts';
-import { unhealed } from '../../src/cluster/healed.ts';
+import { compactAll, unhealed } from '../../src/cluster/healed.ts';
 import { LATEST, nodesOf, Story, valuesOf } from '../cluster/story.ts';
 
 const KEYS = Array.from({ length: 24 }, (_, n) => `key-${n}`);

@@ -1,0 +1,35 @@
+/** The ring of the catchers that follow a script: members `a1`, `a2`, … in one data centre, with three copies. */
+import { ClusterWorld, topologyOf, type ClusterWorldOptions } from '../cluster/cluster-world.ts';
+import { SimProbe, type SimProbeOptions } from '../probe.ts';
+import { SimRandom } from '../random.ts';
+
+export interface SmallRing {
+  readonly random: SimRandom;
+  readonly probe: SimProbe;
+  readonly world: ClusterWorld;
+  readonly violations: string[];
+}
+
+type Options = Pick<SimProbeOptions, 'always' | 'planted'> &
+  Pick<ClusterWorldOptions, 'lingersMs' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'> & {
+    /** The rack of each member. */
+    readonly racks: readonly string[];
+    readonly partitionBits: number;
+    readonly buckets?: readonly string[];
+  };
+
+export function smallRing(seed: number, name: string, options: Options): SmallRing {
+  const { racks, partitionBits, buckets = ['default'] } = options;
+  const random = new SimRandom(seed).fork(name);
+  const probe = new SimProbe({ ...options, random: random.fork('probe'), cruelty: 0.1 });
+  const topology = topologyOf({
+    members: racks.map((rack, n) => ({ id: `a${n + 1}`, host: `a${n + 1}`, rack, dc: 'a', weight: 100 })),
+    partitionBits,
+    classes: [{ name: 'main', copies: 3, copiesByDc: [] }],
+    buckets: buckets.map((bucket, db) => ({ name: bucket, db, conflict: 'latest', placementClass: 'main' })),
+  });
+  const violations: string[] = [];
+  const accuse = (what: string): void => void violations.push(what);
+  const world = new ClusterWorld({ roomyShare: 1, ...options, random, probe, topology, accuse });
+  return { random, probe, world, violations };
+}
