@@ -103,9 +103,13 @@ export function answerOf({ parse }: Pick<Step, 'parse'>, reply: Reply): Answer |
   return { outcome: reply.code === 'UNKNOWN' ? 'unknown' : 'rejected', values: [], code };
 }
 
+export function isList(reply: Reply): reply is readonly Reply[] {
+  return Array.isArray(reply);
+}
+
 /** The elements of an array of bulk strings. */
-export function textsOf(reply: Reply | undefined): string[] | undefined {
-  return Array.isArray(reply) && reply.every((item) => item instanceof Uint8Array) ? reply.map(textOf) : undefined;
+export function textsOf(reply: Reply): string[] | undefined {
+  return isList(reply) && reply.every((item) => item instanceof Uint8Array) ? reply.map(textOf) : undefined;
 }
 
 function stepOf({ context, db, expiresAtMs, form, kind, value }: SimRequest, key: string): Step {
@@ -145,8 +149,9 @@ function transactionOf(request: SimRequest, keys: readonly string[]): readonly S
 
 /** One reply for each key. Twins that differ give a value that nobody wrote, which the checker reports. */
 function parseTwins(reply: Reply, count: number, parse: Step['parse']): Answer | undefined {
-  if (!Array.isArray(reply) || reply.length !== count) return undefined;
-  const [first, second] = [answerOf({ parse }, reply[0]), answerOf({ parse }, reply.at(-1))];
+  if (!isList(reply) || reply.length !== count) return undefined;
+  const answers = reply.map((item) => answerOf({ parse }, item));
+  const [first, second] = [answers[0], answers.at(-1)];
   if (first === undefined || first.outcome !== second?.outcome) return undefined;
   return first.values[0] === second.values[0] ? first : applied(`torn(${first.values[0]},${second.values[0]})`);
 }
@@ -171,7 +176,7 @@ function parseTorcGet(reply: Reply): Answer | undefined {
 }
 
 function parseTorcPut(reply: Reply): Answer | undefined {
-  const [field, met] = (Array.isArray(reply) && textsOf(reply.slice(-2))) || [];
+  const [field, met] = (isList(reply) && textsOf(reply.slice(-2))) || [];
   return field === 'met' ? { ...applied(), isWeak: met === 'eventual' } : undefined;
 }
 

@@ -4,7 +4,7 @@ import type { SimRandom } from '../random.ts';
 import { LATEST_DB } from './buckets.ts';
 import { isStrong, precedes, type Call, type CallLog, type Span } from './calls.ts';
 import type { ClusterWorld } from './cluster-world.ts';
-import { textsOf, type Answer } from './requests.ts';
+import { isList, textsOf, type Answer } from './requests.ts';
 
 const MOST_FAILURES = 3;
 
@@ -30,7 +30,7 @@ export async function scanBucket(world: ClusterWorld, log: CallLog, random: SimR
 
 /** The values of the answer are the next cursor, then the keys. */
 function parsePage(reply: Reply): Answer | undefined {
-  const values = Array.isArray(reply) ? textsOf(reply.flat()) : undefined;
+  const values = isList(reply) ? textsOf(reply.flatMap((item) => (isList(item) ? item : [item]))) : undefined;
   return values && { outcome: 'applied', values };
 }
 

@@ -60,7 +60,7 @@ export class SimConnection {
     const failedWatch = request.form === 'watch' ? answers.find(({ outcome }) => outcome !== 'applied') : undefined;
     // A later transaction on this connection must not inherit the watched keys.
     if (failedWatch !== undefined) this.close();
-    const answer = failedWatch ?? (answers.at(-1) as Answer);
+    const answer = failedWatch ?? answers.at(-1) ?? SILENT;
     if (steps.at(-1)?.args[0] === 'EXEC') this.#options.probe.reached(`exec: ${answer.code ?? answer.outcome}`);
     return answer.outcome !== 'applied' || mayBeWeak(request) ? answer : { isWeak: false, ...answer };
   }
