@@ -183,7 +183,7 @@ export class Leadership {
     this.#context.outbox.repeatAcks(nowMs);
     if (nowMs < this.#trimMs) return;
     this.#trimMs = nowMs + TRIM_MS;
-    for (const replica of this.#context.replicas.values()) replica.trim(this.#context.options);
+    for (const replica of this.#context.replicas.values()) replica.trim(this.#context.options.backlogBytes);
   }
 
   /**

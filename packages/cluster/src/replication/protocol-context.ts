@@ -11,18 +11,15 @@ import { type StreamMark, stopped } from './marks.ts';
 import { Outbox } from './outbox.ts';
 import { AdaptiveTimeout } from './adaptive-timeout.ts';
 import type { Placement, Replica } from './replica.ts';
+import type { RequestLimits } from './request-log.ts';
 
-export interface LeaderOptions {
+export interface LeaderOptions extends RequestLimits {
   /** How long a follower votes for nobody else after an acknowledgement. Safety rests on it: it is the same on all nodes. */
   readonly leaseMs: number;
   /** A leader that has waited so long for a majority leads no more. */
   readonly stuckMs: number;
   /** What a partition remembers of its changes, for followers that return. */
   readonly backlogBytes: number;
-  /** How many commands of a partition are remembered by name. */
-  readonly commandNames: number;
-  /** What their replies take at most. */
-  readonly replyBytes: number;
   /** What a message carries at most, and so the most that one command may change. */
   readonly messageBytes: number;
 }

@@ -14,8 +14,7 @@
  */
 import type { Backlog, BacklogEntry } from './backlog.ts';
 import type { Changes, Keys } from './changes.ts';
-import { RequestLog } from './request-log.ts';
-import type { LeaderOptions } from './protocol-context.ts';
+import { type RequestLimits, RequestLog } from './request-log.ts';
 import { commitOf, type Copy, type PartitionMark, type QuietSpan, stopped } from './marks.ts';
 import type { FrameRequest, Inventory } from './messages.ts';
 import { comparePositions, NOWHERE, type Position } from './position.ts';
@@ -155,14 +154,14 @@ export class Replica {
   }
 
   /** Lets go of what followers that were away for long would need. */
-  trim({ backlogBytes }: LeaderOptions): void {
+  trim(backlogBytes: number): void {
     if (this.backlog.isOver(backlogBytes)) this.backlog.trim(commitOf(this.copy), backlogBytes);
   }
 
   /** A forwarded command ran. The oldest names and replies make room for it. */
-  logRequest({ id, reply }: FrameRequest, at: Position, stamp: number, options: LeaderOptions): void {
+  logRequest({ id, reply }: FrameRequest, at: Position, stamp: number, limits: RequestLimits): void {
     this.requests.add(id, at, stamp, reply);
-    this.requests.trim(options.commandNames, options.replyBytes);
+    this.requests.trim(limits.commandNames, limits.replyBytes);
   }
 
   /** How many replicas are to lead before this node, the one that led last left out. */

@@ -26,6 +26,13 @@ export type RequestOutcome =
   | { readonly was: 'new' | 'lost' }
   | { readonly was: 'done'; readonly at: Position; readonly reply: KeptReply };
 
+export interface RequestLimits {
+  /** Maximum number of request ids kept per partition. */
+  readonly commandNames: number;
+  /** Maximum total size of their replies. */
+  readonly replyBytes: number;
+}
+
 export class RequestLog {
   #rows = NO_ROWS;
   #count = 0;

@@ -161,7 +161,7 @@ export class Follower {
         this.#onEarlyEntry(incoming, { partition, changes: changes.subarray(start, end) }, number);
       } else {
         backlog.addRange(number, words, start, end);
-        if (backlog.isOver(options.backlogBytes)) replicas.get(partition)?.trim(options);
+        if (backlog.isOver(options.backlogBytes)) replicas.get(partition)?.trim(options.backlogBytes);
       }
       start = end;
     }

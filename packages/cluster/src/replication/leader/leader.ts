@@ -13,7 +13,6 @@ import type { ChangeRange } from '../changes.ts';
 import { NO_REPLY } from '../request-log.ts';
 import { Commits, isCommitted } from './commits.ts';
 import type { ProtocolContext } from '../protocol-context.ts';
-import { reviewWait } from './stuck.ts';
 import { LeaderState, type Wait } from './leader-state.ts';
 import { LEADER_LIMITS } from '../codec/limits.ts';
 import { compareStreams, stopped } from '../marks.ts';
@@ -139,7 +138,7 @@ export class Leader {
     state.writes += 1;
     group.touched = number;
     backlog.addRange(number, words, start, end);
-    if (backlog.isOver(options.backlogBytes)) replica.trim(options);
+    if (backlog.isOver(options.backlogBytes)) replica.trim(options.backlogBytes);
     const request = id && { partition, id, reply: reply.length > LEADER_LIMITS.replyBytes ? NO_REPLY : reply };
     if (request !== undefined) replica.logRequest(request, { term, number }, this.#context.stamp(), options);
     for (const stream of this.#streams) if (stream.carries(partition)) stream.addEntry(partition, changes, request);
@@ -311,7 +310,7 @@ export class Leader {
     if (nowMs >= this.#reviewMs) {
       this.#reviewMs = nowMs + options.leaseMs / 2;
       for (const state of this.#states) {
-        if (reviewWait(state, this.#context, stalledMs) === 'stuck') this.stepDown(state.replica);
+        if (this.#checkQuorum(state, stalledMs) === 'lost') this.stepDown(state.replica);
         else if (state.successor !== undefined) this.#settle(state);
         if (state.isHolding) this.#reviewMs = 0;
       }
@@ -322,6 +321,20 @@ export class Leader {
       const isQuiet = nowMs - stream.sentMs >= options.leaseMs / 4;
       if (isQuiet && (stream.sentCommit < committed || stream.sentMs < this.#readMs)) stream.isWanted = true;
     }
+  }
+
+  /** CheckQuorum */
+  #checkQuorum(state: LeaderState, stalledMs: number): 'held' | 'lost' {
+    const { nowMs, options, timeouts } = this.#context;
+    if (nowMs > state.handOverEndMs) state.successor = undefined;
+    // Patience covers
+    if (stalledMs > options.stuckMs) state.waitingSinceMs = nowMs;
+    // Not every host
+    const isWaiting = state.waits.length > 0 || (state.serves && !isCommitted(state, state.touched));
+    const waitedMs = isWaiting ? nowMs - Math.max(state.waitingSinceMs, state.group?.advancedMs ?? 0) : 0;
+    if (state.successor === undefined) state.isHolding = waitedMs > options.leaseMs + timeouts.extraMs;
+    const stuckMs = options.stuckMs + timeouts.extraMs + stalledMs;
+    return waitedMs > stuckMs || (!state.serves && nowMs - state.progressMs > stuckMs) ? 'lost' : 'held';
   }
 
   /** What became committed is answered; a handover that waited for it happens. */
