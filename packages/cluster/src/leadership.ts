@@ -1,17 +1,41 @@
 /**
- * Which partitions a node leads, which it follows, and what that makes of commands: Raft with two changes.
+ * The replication protocol of one node, for all its partitions. Each partition is a Raft group (Ongaro and Ousterhout,
+ * 2014) with PreVote, CheckQuorum, leases and leadership transfer. Torc differs from Raft in four ways:
  *
- * 1. Entries are whole records, and are applied when they arrive. A leader runs commands on its own records, as a lone node does.
- * 2. Frames and acknowledgements are for all partitions together: one frame a turn to each follower, one acknowledgement a sync.
+ * - Entries are whole records, applied on arrival instead of on commit. The leader thus runs commands like a standalone
+ *   node, and the engine needs no second store for uncommitted data. There is no log to truncate: catch-up undoes an
+ *   uncommitted entry by overwriting its keys with the leader's records.
+ * - A *frame* (AppendEntries) carries one event-loop turn's entries for all partitions, and its number is their log
+ *   index. So the number of messages does not grow with the partitions.
+ * - Frames travel on ordered, gapless streams, so they need no consistency check. A new stream starts with a probe.
+ * - Idle leaders send no heartbeats. An election starts when a connection closes or a request times out.
  *
- * This is a state machine: no clock, no timer, no I/O. Its host
+ * Invariants, which assertions cite by number:
  *
- * - may use the bytes of changes again once `receive` has returned; those of `wrote` once the turn's messages are sent;
- * - calls `receive`, `connected` and `disconnected` as the network has it, and `tick` every few milliseconds;
- * - runs commands where `canRun` says so, gives `wrote` what each changed, and answers when the tokens of `whenWritten` and `whenRead` come back;
- * - ends each turn with `flush`, and at once encodes and sends what `takeMessages` has, in order for each peer, and looks at `takeNotices`;
- * - says when batches are durable. All that a turn writes, commands and calls into `Copies` up to the end of `flush`, is in one batch: a crash must not keep
- *   a change and lose where it stands.
+ * I1. A replica's promised term never falls. It votes, campaigns and leads only in that term, under the current
+ *     placement.
+ * I2. A term has at most one leader: the node that it names, elected by a majority whose promises are durable.
+ * I3. After a promise, only the leader of the promised term, or of a higher one, changes the copy.
+ * I4. A leader's copy is complete, and at least as up to date as those of its voters, so it has every committed entry.
+ * I5. A replica votes for no other node while a lease that it granted runs, unless the leader has released it.
+ * I6. A copy takes entries in the order of their positions.
+ * I7. A frame is committed once a majority of caught-up, counted replicas has it on disk. The commit number never
+ *     falls.
+ * I8. Only a leader runs commands, and only after the first frame of its term is committed.
+ * I9. A follower is probed, then caught up, and only then counted.
+ *
+ * Assertions check local state only. Messages may be stale or duplicated, and are rejected or ignored instead.
+ *
+ * This is a state machine without clock, timer or I/O. Its host must
+ *
+ * - call `receive`, `connected` and `disconnected` on network events, `durable` after each sync, and `tick` every few
+ *   ms;
+ * - run commands only where `canRun` allows it, pass their changes to `wrote`, and reply when the token given to
+ *   `whenWritten` or `whenRead` comes back in a notice;
+ * - end each turn with `flush`, then at once send `takeMessages`, in order for each peer, and handle `takeNotices`;
+ * - put all writes of a turn into one batch, so that a crash cannot keep a change and lose its position;
+ * - leave the bytes given to `wrote` unchanged until the turn's messages are sent. Those given to `receive` are free
+ *   when it returns.
  */
 import { assert } from '@torc/base/assert';
 import { HandOvers } from './balancing/hand-overs.ts';
@@ -35,15 +59,14 @@ import { type Placement, Replica } from './replication/replica.ts';
 import { ReplicaMaintenance } from './replication/replica-maintenance.ts';
 import { compareTerms, type Term } from './replication/term.ts';
 
-/** What a start finds of a partition. */
+/** A partition's state as read from disk at startup. */
 export interface StoredPartition {
-  /** With the stream's mark as the disk has it. */
   readonly mark: PartitionMark;
-  /** All changes after `mark.copy.commit`, in the order of the log. */
+  /** All changes after `mark.copy.commit`, in log order. */
   readonly backlog: readonly BacklogEntry[];
-  /** As the last clean stop has noted it. */
+  /** Recorded by the last clean shutdown. */
   readonly quiet?: QuietSpan | undefined;
-  /** Of an old copy: its records as a number. */
+  /** Digest of an old copy's records. */
   readonly base?: number;
 }
 
@@ -53,7 +76,7 @@ export interface EarlierRequest {
   readonly reply: KeptReply;
 }
 
-/** Each write trims its backlog. The last one of a partition goes by this clock, once it is committed. */
+/** Interval for trimming idle backlogs. A write trims too, but cannot drop entries that are uncommitted at the time. */
 const TRIM_MS = 1000;
 
 export class Leadership {
@@ -67,7 +90,7 @@ export class Leadership {
   readonly #elections: Elections;
   #trimMs = 0;
 
-  /** `hints`: what a start finds of them. */
+  /** `hints`: those found on disk at startup. */
   constructor(parts: ProtocolParts, hints: readonly Hint[]) {
     const context = new ProtocolContext(parts);
     this.#context = context;
@@ -83,8 +106,8 @@ export class Leadership {
   }
 
   /**
-   * The replicas of a partition changed, or are heard of for the first time. `found` is what the disk has; `new` is a partition without any data yet,
-   * and without either the copy is empty until a leader has filled it.
+   * Applies a partition's first or changed placement, which ends the current term. `found` is the state on disk, or
+   * `new` for a partition without data anywhere. If it is undefined, the copy stays empty until a leader rebuilds it.
    */
   place(partition: number, placement: Placement, found: StoredPartition | 'new' | undefined, nowMs: number): void {
     this.#context.nowMs = nowMs;
@@ -107,7 +130,7 @@ export class Leadership {
     replica.placement = placement;
     replicas.set(partition, replica);
     if (known === undefined) this.#begin(replica, found);
-    // The node that led goes on at once, since those who gave it a lease may vote for it. So does its successor.
+    // The previous leader campaigns at once: the leases that it holds do not block votes for itself.
     if (goesOn) this.#elections.startElection(replica, undefined);
     this.#elections.onPlacement(replica);
   }
@@ -116,32 +139,32 @@ export class Leadership {
     this.#leader.connected(node);
   }
 
-  /** Neither node hears the other. */
+  /** Both directions of the connection are lost. */
   disconnected(node: number, nowMs: number): void {
     this.streamEnded(node, nowMs);
     this.leaderGone(node, nowMs);
   }
 
-  /** What this node sent last may not have arrived. */
+  /** The outgoing stream to `node` broke; its last frames may be lost. */
   streamEnded(node: number, nowMs: number): void {
     this.#context.nowMs = nowMs;
     this.#leader.disconnected(node);
   }
 
-  /** Nothing more comes on the connection on which this node's frames came. */
+  /** The incoming stream from `node` ended. */
   leaderGone(node: number, nowMs: number): void {
     this.#context.nowMs = nowMs;
     this.#follower.disconnected(node);
   }
 
-  /** The node that leads a partition of which this one has a replica, as far as it knows. */
+  /** The leader known to the local replica, if there is one. */
   leaderOf(partition: number): number | undefined {
     const role = this.#context.replicas.get(partition)?.role;
     if (role?.kind === 'leader') return this.#context.node;
     return role?.kind === 'follower' ? role.incoming.from : undefined;
   }
 
-  /** In which term that node leads it. */
+  /** The term of `leaderOf`. */
   termOf(partition: number): Term | undefined {
     const role = this.#context.replicas.get(partition)?.role;
     if (role?.kind === 'leader') return role.state.term;
@@ -152,19 +175,18 @@ export class Leadership {
     return overviewOf(this.#context);
   }
 
-  /** Whether this node knows the partitions of its ring. */
   get isPlaced(): boolean {
     return this.#context.placements.size > 0;
   }
 
-  /** Whether the copy here is whole, up to some position, and counts: no write waits for one that does not. */
+  /** Whether the local copy is complete and counted. Writes do not wait for an uncounted one, so it may be stale. */
   hasCopy(partition: number): boolean {
     const replica = this.#context.replicas.get(partition);
     const state = replica?.copy.state;
     return (state === 'whole' || state === 'old') && replica?.counts(this.#context.node) === true;
   }
 
-  /** Everything up to this frame is committed, in all partitions that this node leads. */
+  /** All frames up to this number are committed, in every partition that this node leads. */
   get committed(): number {
     return this.#context.ownStream.committed;
   }
@@ -187,8 +209,8 @@ export class Leadership {
   }
 
   /**
-   * A write that does not wait for a leader: kept on this disk, and on `disks - 1` of the `others`, until the leader has it. The token comes back when
-   * so many disks have it.
+   * Stores a write as a hint, locally and on `others`, until the leader has committed it. The token comes back once
+   * `disks` disks have it, including the local one.
    */
   keepHint(hint: Hint, disks: number, others: readonly number[], token: number): void {
     const { node, outbox } = this.#context;
@@ -200,18 +222,18 @@ export class Leadership {
     });
   }
 
-  /** The smallest of what all other nodes of the ring say; infinite where there are none. */
+  /** Takes the minimum of the horizons announced by all other nodes; infinite if there are none. */
   observeSmallest(stamp: number): void {
     this.#context.horizon.observe(stamp);
   }
 
-  /** Tombstones with smaller stamps count as absent, and need not be kept. */
+  /** Tombstones with smaller stamps count as absent and may be dropped. */
   horizonOf(partition: number): number {
     const replica = this.#context.replicas.get(partition);
     return replica === undefined ? 0 : horizonOf(replica.copy);
   }
 
-  /** Of all copies here: 0 while one is not whole, infinite where there is none. */
+  /** The minimum over the local copies: 0 while one is not whole, infinite if there are none. */
   get lowestHorizon(): number {
     const copies = [...this.#context.replicas.values()].map(({ copy }) => copy);
     return copies.reduce((least, copy) => Math.min(least, copy.state === 'whole' ? horizonOf(copy) : 0), Infinity);
@@ -225,19 +247,19 @@ export class Leadership {
     for (const message of outbox.release(batch, node)) this.#take(node, message);
   }
 
-  /** A command has waited for the leader of this partition for too long: somebody else may have to lead. */
+  /** A request to the partition's leader timed out. Starts a pre-vote, as Raft's election timeout does. */
   suspect(partition: number, nowMs: number): void {
     this.#context.nowMs = nowMs;
     const replica = this.#context.replicas.get(partition);
     if (replica?.role.kind === 'follower') this.#elections.startPreVote(replica);
   }
 
-  /** Whether commands run here now. Otherwise they are held, or forwarded to the leader. */
+  /** Whether commands may run here now. Otherwise the host holds or forwards them. */
   canRun(partition: number): boolean {
     return this.#ledAt(partition)?.runsCommands === true;
   }
 
-  /** As `canRun`, and a majority has answered lately. */
+  /** Like `canRun`, and a majority has also acknowledged a recent frame. */
   isFollowed(partition: number): boolean {
     const state = this.#ledAt(partition);
     if (state?.runsCommands !== true) return false;
@@ -247,36 +269,37 @@ export class Leadership {
   }
 
   /**
-   * A command changed records of a partition. Gives the number of its frame. `reply`, for a command that has a name: the next leader gives it back where this
-   * one dies first, unless it is too large.
+   * Replicates a command's changes, and returns the number of their frame. A forwarded request passes its id and its
+   * reply, which the next leader repeats if the request is retried after a failover.
    */
   wrote(partition: number, changes: ChangeRange, id?: RequestId, reply?: KeptReply): number {
     return this.#leader.append(this.#mustLead(partition), changes, id, reply);
   }
 
   /**
-   * What became of a forwarded command that is sent again: `new`, so it can run; `done`, and `number` is the frame to wait for before `reply` may be given, if
-   * it has been kept; or `lost`, when nobody can tell any more, and its outcome stays unknown.
+   * Looks up a retried request. `new`: it may run. `done`: it ran, and `reply` (if kept) may be sent once frame
+   * `number` is committed. `lost`: the request log does not reach back far enough, so the outcome is unknown.
    */
   earlier(partition: number, id: RequestId, firstSent: number): EarlierRequest {
     const { replica, term } = this.#mustLead(partition);
     const found = this.#context.flaws.requestsForgotten
       ? ({ was: 'new' } as const)
       : replica.requests.find(id, firstSent);
-    // What earlier terms did is committed since this node serves.
+    // Entries of earlier terms are already committed (I8), so they wait for frame 0.
     if (found.was !== 'done') return { was: found.was, number: 0, reply: NO_REPLY };
     const { at, reply, was } = found;
     return { was, number: compareTerms(at.term, term) === 0 ? at.number : 0, reply };
   }
 
-  /** Asks for a notice with this token when the frame is committed. */
+  /** Requests a notice with this token when the frame is committed. */
   whenWritten(partition: number, number: number, token: number): void {
     this.#leader.wait(this.#mustLead(partition), number, token);
   }
 
   /**
-   * The same for what changed nothing: when `number`, the last frame that touched what it saw, is committed, and it is certain that this node still
-   * leads. `isStrict`: by the word of a majority, and by no clock. To be called after the value was taken.
+   * Like `whenWritten`, for a read whose value has been taken. Waits until `number`, the last frame that changed its
+   * keys, is committed and leadership is confirmed: by leases, or else by a round trip (Raft's ReadIndex). `isStrict`
+   * never trusts leases.
    */
   whenRead(partition: number, number: number, token: number, isStrict: boolean, nowMs: number): void {
     this.#context.nowMs = nowMs;
@@ -285,7 +308,7 @@ export class Leadership {
     this.#leader.wait(state, isSure ? number : Math.max(number, this.#leader.confirm(state)), token);
   }
 
-  /** Whether commands run here, and leases say that this node led at `askedMs`: any time since the read arrived. */
+  /** Whether commands run here and leases covered `askedMs`, which may be any time since the read arrived. */
   isSure(partition: number, askedMs: number): boolean {
     const state = this.#ledAt(partition);
     return (
@@ -293,29 +316,29 @@ export class Leadership {
     );
   }
 
-  /** The last frame that changed a partition that is led here, or that began its term. */
+  /** The last frame that changed a led partition, or else the first frame of the term. */
   lastFrameOf(partition: number): number {
     return this.#mustLead(partition).touched;
   }
 
-  /** The nodes that are known to have a committed frame of a partition that is led here; without a number, all that is committed. */
+  /** The nodes known to have a committed frame of a led partition; by default, all committed frames. */
   replicasWith(partition: number, number: number = Number.POSITIVE_INFINITY): readonly number[] {
     const state = this.#ledAt(partition);
     return state === undefined ? [] : this.#leader.replicasWith(state, number);
   }
 
-  /** Whether, since this was asked last, this node stopped leading somewhere with changes that a majority is not known to have. */
+  /** Whether this node has stepped down with uncommitted entries since the last call. */
   takeAbandoned(): boolean {
     return this.#leader.takeAbandoned();
   }
 
-  /** Lets another replica lead, as soon as everything here is committed. */
+  /** Transfers leadership as soon as all entries are committed and the successor has them. */
   handOver(partition: number, successor: number): void {
     const state = this.#ledAt(partition);
     if (state !== undefined) this.#leader.handOver(state, successor);
   }
 
-  /** The turn ends. */
+  /** Ends the turn. */
   flush(nowMs: number): void {
     this.#context.nowMs = nowMs;
     this.#leader.flush();
@@ -345,7 +368,7 @@ export class Leadership {
     }
   }
 
-  /** Where a placement leaves this node without a vote: the first level follower that has one. */
+  /** If this node does not count in the new placement: the first caught-up follower that does. */
   #heirUnder(partition: number, { replicas }: Placement): number | undefined {
     const counted = replicas.filter(({ counts }) => counts).map(({ node }) => node);
     if (counted.includes(this.#context.node)) return undefined;
@@ -371,7 +394,7 @@ export class Leadership {
 
   #mustLead(partition: number): LeaderState {
     const state = this.#ledAt(partition);
-    assert(state !== undefined, 'commands run where the partition is led');
+    assert(state !== undefined, 'I8: commands run only at the leader');
     return state;
   }
 }

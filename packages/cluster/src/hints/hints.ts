@@ -1,16 +1,16 @@
 /**
- * Writes that were taken without the leader: kept apart from the records until the leader has committed them.
+ * Hinted handoff, as in Dynamo: writes accepted without the leader are kept apart from the records until the leader has
+ * committed them.
  *
- * 1. The node that was asked always holds one, and hears of each disk that has it.
- * 2. The leader alone merges hints, by record rules, and they leave it as whole records in a frame.
- * 3. "It is in" is said only when the leader has committed the hint, or what had replaced it. The holder still keeps it
- *    until its own copy has got that far: a reader here must not miss what was written here.
- * 4. A hint has the name of its command. A leader that has run the command does not merge the hint, nor the other way
- *    round.
- * 5. A node says up to which stamp it brings nothing more, and takes no hint below that from others.
- * 6. A command that became a hint is answered as one, whatever a leader says of it later: a `DEL` that found nothing
- *    left no trace there, and the hint is still to come.
- * 7. Only a backlog is paced. While new hints come, delivery has to keep up with them, and commands wait behind hints.
+ * 1. The node that received the command always holds the hint, and learns of each other disk that has it.
+ * 2. Only the leader merges hints. The result is replicated like any other entry.
+ * 3. The leader confirms a hint once it, or a newer write, is committed. The holder keeps it until its own copy has
+ *    reached that position, so that local reads never miss the write.
+ * 4. A hint has its request's id. The leader runs the request or merges the hint, never both.
+ * 5. A node accepts no hint from a peer below the horizon that it has announced.
+ * 6. A command that became a hint is answered as a hint, whatever a leader replies later: a `DEL` that found nothing
+ *    there left no trace, and its hint will still be merged.
+ * 7. Only a backlog is paced. While new hints arrive, delivery must keep up, because commands queue behind hints.
  */
 import { STAMPS_PER_MS } from '@torc/base/record/dot';
 import { rangeOf } from '../replication/changes.ts';
@@ -22,21 +22,21 @@ import type { RequestId, Hint, HintMessage, Taken } from '../replication/message
 import { sizeOf } from '../replication/codec/message-size.ts';
 import { comparePositions, NOWHERE, type Position } from '../replication/position.ts';
 
-/** Hints of one partition that are on their way to a leader that answers. */
+/** Maximum hints in flight per partition, while the leader responds. */
 const WINDOW = 128;
 
-/** So long after the last new hint, those that are left are a backlog. */
+/** The remaining hints count as a backlog this long after the last new one. */
 const BACKLOG_MS = 1000;
 
 interface Held {
   hint: Hint;
-  /** Counts the hints that this node has held. */
+  /** Sequence number among this node's hints. */
   readonly serial: number;
-  /** By the monotonic clock. Of a hint that a start found, it is worked out from its stamp. */
+  /** When the hint was accepted, by the monotonic clock. Derived from the stamp for a hint found at startup. */
   readonly sinceMs: number;
 }
 
-/** The hints that a node holds of one partition. */
+/** Figures on the hints held for one partition. */
 export interface HeldHints {
   readonly partition: number;
   readonly count: number;
@@ -48,53 +48,55 @@ export interface HeldHints {
 class Queue {
   /** Not committed yet, oldest first. */
   readonly open: Set<Held> = new Set();
-  /** Committed at these positions, which the copy here has not reached. */
+  /** Committed at these positions, which the local copy has not reached yet. */
   readonly taken: Map<Held, Position> = new Map();
-  /** Undefined: to all replicas, since this node has none and does not know the leader. */
+  /** Undefined means all replicas: this node has no replica, and so does not know the leader. */
   givenTo: number | undefined;
-  /** Open hints up to this serial are on their way. */
+  /** Open hints up to this serial are in flight. */
   given = 0;
-  /** Without an answer by then they are given again. */
+  /** When unconfirmed hints are sent again. */
   againMs: number = Number.POSITIVE_INFINITY;
   window: number = WINDOW;
-  /** Of the changes of all its hints. */
+  /** Total size of the hints' changes. */
   bytes = 0;
 }
 
 export class Hints {
-  /** By the node that gave them: hints that were merged here since the host cleared this. */
+  /** Hints merged here, counted by sender. The host clears it. */
   readonly merged: Map<number, number> = new Map();
   readonly #context: ProtocolContext;
   readonly #leader: Leader;
   readonly #held = new Map<string, Held>();
   readonly #queues = new Map<number, Queue>();
-  /** Partitions in which something can go on. */
+  /** Partitions that may have hints to send or to drop. */
   readonly #due = new Set<number>();
   readonly #onKept = new Map<string, (node: number) => void>();
-  /** The most that this node may have said before it started: it takes nothing older from others. */
+  /** Upper bound of any horizon announced before this start. Older hints from peers are refused. */
   readonly #startStamp: number;
-  /** When it last said what it may bring: writes that began in other nodes since then are not refused. */
+  /**
+   * The stamp at the previous announcement. The horizon lags by one round, so that peers' hints in flight are accepted.
+   */
   #saidAtStamp: number;
   #serial = 0;
   #newestMs: number = Number.NEGATIVE_INFINITY;
 
-  /** `hints`: those that a start finds. */
+  /** `hints`: those found on disk at startup. */
   constructor(context: ProtocolContext, leader: Leader, hints: readonly Hint[]) {
     this.#context = context;
     this.#leader = leader;
     this.#startStamp = context.stamp();
     this.#saidAtStamp = this.#startStamp;
-    // The disk has them in no order, and the first of a queue gives its age.
+    // The disk returns them unordered, and a queue's age is that of its first hint.
     for (const hint of hints.toSorted((a, b) => a.stamp - b.stamp))
       this.#enqueue(hint, Math.max(this.#startStamp - hint.stamp, 0) / STAMPS_PER_MS);
   }
 
-  /** Of the newest hint. */
+  /** The serial of the newest hint. */
   get serial(): number {
     return this.#serial;
   }
 
-  /** Keeps a write here and at `others`. Until `release`, `onKept` is given each node whose disk has it. */
+  /** Stores a hint locally and on `others`. Until `release`, `onKept` is called with each node that has it on disk. */
   keep(hint: Hint, others: readonly number[], onKept: (node: number) => void): void {
     const { node, outbox } = this.#context;
     this.#hold(hint);
@@ -107,7 +109,6 @@ export class Hints {
     this.#onKept.delete(requestIdText(id));
   }
 
-  /** The partitions of which hints are held. */
   get partitions(): Iterable<number> {
     return this.#queues.keys();
   }
@@ -143,12 +144,12 @@ export class Hints {
   }
 
   /**
-   * The smallest stamp that this node may still bring to a leader. `unanswered`: of its oldest forwarded write, or
-   * any lower limit that the host has.
+   * Announces the smallest stamp that this node may still send to a leader. `unanswered` is the stamp of its oldest
+   * unanswered forwarded write, or any lower bound that the host has.
    */
   smallestStamp(unanswered: number | undefined): number {
     const { flaws, horizon, replicas } = this.#context;
-    // An old copy may have anything.
+    // An old copy may hold writes of any age.
     for (const { copy } of replicas.values()) if (copy.state === 'old') return horizon.announce(0);
     let smallest = Math.min(this.#saidAtStamp, unanswered ?? Number.POSITIVE_INFINITY);
     for (const { hint } of this.#held.values())
@@ -170,7 +171,7 @@ export class Hints {
     for (const each of taken) this.#onTaken(each);
   }
 
-  /** Partitions have doubled: `placed` gives each hint its new one. */
+  /** Reassigns the hints after a split. `placed` returns a hint with its new partition. */
   regroup(placed: (hint: Hint) => Hint): void {
     const taken = new Map([...this.#queues.values()].flatMap((queue) => [...queue.taken]));
     this.#queues.clear();
@@ -188,7 +189,9 @@ export class Hints {
     this.deliver();
   }
 
-  /** Gives hints to their leaders, and lets go of those that are done. It writes, so no command may be running. */
+  /**
+   * Sends hints to their leaders, and drops the delivered ones. It writes, so it must not be called during a command.
+   */
   deliver(): void {
     if (this.#due.size > 0) this.#deliverDue();
   }
@@ -212,7 +215,7 @@ export class Hints {
     }
   }
 
-  /** Answers how many bytes left. */
+  /** Returns the number of bytes sent. */
   #give(partition: number, queue: Queue, roomBytes: number): number {
     const { node, nowMs, options, outbox, replicas } = this.#context;
     const role = replicas.get(partition)?.role;
@@ -220,7 +223,7 @@ export class Hints {
     const to = role?.kind === 'follower' ? role.incoming.from : role === undefined ? undefined : node;
     if (queue.givenTo !== to || nowMs >= queue.againMs) {
       if (this.#context.flaws.hintsDroppedAtError && queue.givenTo === to) this.#dropOldest(queue);
-      // A leader that did not answer gets one hint at a time until it does.
+      // An unresponsive leader gets one hint at a time.
       queue.window = queue.givenTo === to ? 1 : WINDOW;
       queue.givenTo = to;
       queue.given = 0;
@@ -229,7 +232,7 @@ export class Hints {
     let [left, bytes] = [queue.window, 0];
     for (const { hint, serial } of queue.open) {
       if (left === 0 || bytes >= roomBytes) break;
-      // The oldest one sets the time: newer ones must not put off its next try.
+      // Only the oldest hint sets the retry time, so that newer ones cannot postpone it.
       if (left === queue.window && serial > queue.given) queue.againMs = nowMs + options.leaseMs;
       left -= 1;
       if (serial <= queue.given) continue;
@@ -241,7 +244,7 @@ export class Hints {
     return bytes;
   }
 
-  /** Only as a planted bug. */
+  /** Used only by a planted bug. */
   #dropOldest({ open: [oldest] }: Queue): void {
     if (oldest !== undefined) this.#onTaken({ id: oldest.hint.id, at: NOWHERE });
   }
@@ -261,7 +264,7 @@ export class Hints {
   #hold(hint: Hint): void {
     this.#newestMs = this.#context.nowMs;
     if (!this.#held.has(requestIdText(hint.id))) this.#enqueue(hint, 0);
-    // Also one that is here already: so the batch that the answer waits for has it.
+    // Write a duplicate too, so that the batch that the confirmation waits for contains it.
     this.#context.copies.keepHint(hint);
   }
 
@@ -276,7 +279,7 @@ export class Hints {
     this.#queueFor(hint).open.add(held);
   }
 
-  /** The queue that a hint is about to enter, with its bytes counted. */
+  /** Returns the hint's queue, with the hint's size already added. */
   #queueFor({ changes, partition }: Hint): Queue {
     const queue = this.#queues.get(partition) ?? new Queue();
     this.#queues.set(partition, queue);
@@ -291,13 +294,13 @@ export class Hints {
     const role = replicas.get(partition)?.role;
     if (role?.kind !== 'leader' || !role.state.serves || role.state.isHolding) return;
     const { state } = role;
-    // Below the horizon it was delivered long ago, and what replaced it may be forgotten.
+    // A hint below the horizon was delivered long ago, and the tombstone that superseded it may be gone.
     const horizon = this.#context.flaws.horizonIgnored ? 0 : horizonOf(state.replica.copy);
     const isIn = hint.stamp < horizon || state.replica.requests.find(id, 0).was === 'done';
     const changes = isIn ? 'had' : copies.merge(partition, hint.changes, this.#leader.nextNumber(), horizon);
     if (changes === 'loading') return;
     if (!isIn) this.merged.set(from, (this.merged.get(from) ?? 0) + 1);
-    // The write that replaced it may not be committed yet.
+    // The write that superseded the hint may be uncommitted, so wait for the last frame.
     const number = changes === 'had' ? state.touched : this.#leader.append(state, rangeOf(changes), id);
     const say = (): void => {
       const taken: Taken = { id, at: { term: state.term, number } };

@@ -1,17 +1,17 @@
 /**
- * How much longer than on a healthy machine this node waits for elections and acknowledgements. With fixed times a busy
- * machine gives up each election before its votes are on disk, and so never gets a leader. Leases never stretch: safety
- * rests on them, and on nothing here.
+ * Extends election and acknowledgement timeouts on a slow machine. With fixed timeouts, a busy machine abandons each
+ * election before the votes are durable, and never gets a leader. Leases are never extended, so safety does not depend
+ * on this.
  */
 
-/** Delays up to this are usual. */
+/** Delays up to this length extend nothing. */
 const USUAL_MS = 30;
 
-/** A round has two syncs, and a turn of each event loop. */
+/** A round trip includes two syncs and a turn of each node's event loop. */
 const DELAYS_PER_ROUND = 4;
 const MOST_EXTRA_MS = 2000;
 
-/** A delay counts for half as much after so long. */
+/** Half-life of an observed delay. */
 const HALVED_MS = 2000;
 
 export class AdaptiveTimeout {
@@ -22,12 +22,12 @@ export class AdaptiveTimeout {
     return Math.floor(this.#extraMs);
   }
 
-  /** A tick or a commit took so long. */
+  /** Records the duration of a tick or a commit. */
   observe(tookMs: number): void {
     this.#extraMs = Math.max(this.#extraMs, Math.min(DELAYS_PER_ROUND * (tookMs - USUAL_MS), MOST_EXTRA_MS));
   }
 
-  /** Answers for how long this node stood still since the last tick. That time is no silence of others. */
+  /** Returns how long this process was paused since the last tick. Peers must not be blamed for that time. */
   tick(nowMs: number): number {
     const passedMs = nowMs - (this.#tickedMs ?? nowMs);
     this.#tickedMs = nowMs;

@@ -1,11 +1,13 @@
 /**
- * The keys that a copy of a partition changed lately: enough to say what a follower lacks without comparing everything.
+ * The keys of a copy's recent changes, by position. It takes the place of Raft's log in catch-up: the leader sends the
+ * current records of these keys instead of the entries.
  *
- * 1. It has the keys of every change after `since`. Its size is that of the changes, which a join would have to send.
- * 2. It goes back at least to the last commit that the copy knows: newer changes may have to be undone.
- * 3. Changes that came with a join stand at the join's position. That is later than they were made, so more is sent,
- *    never less.
- * 4. Keys are copied into chunks, which are used again. An object for each entry would keep the collector busy.
+ * 1. It has the keys of every change after `since`. Its size is that of the changes, which a catch-up would have to
+ *    send.
+ * 2. It reaches back at least to the last known commit, because later changes may have to be undone.
+ * 3. Changes received in a catch-up are filed at the catch-up's position. That is later than their true position, so a
+ *    later catch-up may send too much, but never too little.
+ * 4. Keys are copied into reusable chunks. An object per entry would burden the garbage collector.
  */
 import { assert } from '@torc/base/assert';
 import { readF64, readU32, wordsOf } from '@torc/base/bytes';
@@ -20,11 +22,11 @@ export interface BacklogEntry {
 
 export type KeyCopier = Pick<Copies, 'copyKeys'>;
 
-/** Before the keys of an entry: the number of its frame as f64, the size of its changes and its own end as u32. */
+/** An entry's header: its frame number (f64), the size of its changes (u32) and its end offset (u32). */
 const SIZE_AT = 8;
 const END_AT = 12;
 const HEAD_BYTES = 16;
-/** Chunks grow with the backlog, since most partitions of most rings change little. */
+/** Chunks start small, since most partitions change little. */
 const CHUNK_BYTES = { least: 256, most: 8 * 1024 };
 const MOST_SPARE = 3;
 
@@ -36,7 +38,7 @@ class Chunk {
   readonly roomBytes: number;
   start = 0;
   end = 0;
-  /** Of its last entry. */
+  /** The frame number of its last entry. */
   number = 0;
   sizeBytes = 0;
 
@@ -47,7 +49,6 @@ class Chunk {
     this.roomBytes = bytes.length;
   }
 
-  /** Empties it for the entries of a term. */
   reuse(term: Term): this {
     this.term = term;
     this.start = 0;
@@ -57,7 +58,7 @@ class Chunk {
     return this;
   }
 
-  /** Where its entries begin that come after a position. */
+  /** The offsets of the entries after a position. */
   startsAfter(position: Position): number[] {
     const starts: number[] = [];
     const last = compareTerms(this.term, position.term) > 0 ? -1 : position.number;
@@ -72,7 +73,6 @@ class Chunk {
 export class Backlog {
   readonly #copier: KeyCopier;
   #chunks: Chunk[] = [];
-  /** The chunk that takes entries. */
   #open: Chunk | undefined;
   readonly #spare: Chunk[] = [];
   #since: Position;
@@ -101,7 +101,7 @@ export class Backlog {
     return this.#sizeBytes;
   }
 
-  /** For a half of the partition. It names the keys of the other half, too, which `Copies.valuesOf` leaves out. */
+  /** A copy for a child of a split. It includes the other child's keys, which `Copies.valuesOf` skips. */
   copy(): Backlog {
     const copy = new Backlog(this.#copier, this.#since);
     copy.#chunks = this.#chunks.map(({ term, bytes, start, end, number, sizeBytes }) =>
@@ -117,19 +117,19 @@ export class Backlog {
     this.addRange(number, wordsOf(changes), 0, changes.length);
   }
 
-  /** Names the term of the next entries. */
+  /** Sets the term of the following entries. */
   beginTerm(term: Term): void {
     const last = this.#chunks.at(-1);
     const order = last === undefined ? -1 : compareTerms(last.term, term);
-    assert(order <= 0, 'a backlog grows at its end');
+    assert(order <= 0, 'I6: the terms in a backlog never fall');
     this.#open = order === 0 ? last : undefined;
     this.#term = term;
   }
 
-  /** As `add`, of a range of a frame's changes. */
+  /** Like `add`, for a range of a frame's changes in the current term. */
   addRange(number: number, changes: DataView, start: number, end: number): void {
     let chunk = this.#open ?? this.#nextChunk(0);
-    assert(chunk.number <= number, 'a backlog grows at its end');
+    assert(chunk.number <= number, 'I6: the frame numbers of a term never fall');
     let keysEnd = this.#copier.copyKeys(changes, start, end, chunk, chunk.end + HEAD_BYTES);
     if (keysEnd > chunk.roomBytes) {
       if (chunk.end === 0) this.#chunks.pop();
@@ -158,19 +158,19 @@ export class Backlog {
     return comparePositions(this.#since, position) <= 0;
   }
 
-  /** The keys of each entry, oldest first, in place: valid until the backlog changes. */
+  /** The keys of each later entry, oldest first. The arrays are views, valid until the backlog changes. */
   after(position: Position): Keys[] {
     return this.#chunks.flatMap((chunk) =>
       chunk.startsAfter(position).map((at) => chunk.bytes.subarray(at + HEAD_BYTES, readU32(chunk.bytes, at + END_AT))),
     );
   }
 
-  /** It is known now from where on it has every change. */
+  /** Declares the backlog complete from this position on. */
   begin(since: Position): void {
     this.#since = since;
   }
 
-  /** The changes after a commit were replaced by what the leader has. */
+  /** Replaces the entries after a commit by those of a catch-up, like Raft's log truncation. */
   replaceAfter(commit: Position, at: Position, changes: Changes): void {
     for (const chunk of this.#chunks) {
       for (const start of chunk.startsAfter(commit).reverse()) {
@@ -184,16 +184,16 @@ export class Backlog {
     if (changes.length > 0) this.add(at, changes);
   }
 
-  /** Whether there is so much more than `keepBytes` that `trim` pays. */
+  /** Allows a quarter of slack, so that trimming happens in batches. */
   isOver(keepBytes: number): boolean {
     return this.#sizeBytes > keepBytes + keepBytes / 4;
   }
 
-  /** Lets go of the oldest changes, down to so many bytes, but keeps all after the last known commit. */
+  /** Drops the oldest entries down to `keepBytes`, but none after `commit`. */
   trim(commit: Position, keepBytes: number): void {
     for (let first = this.#chunks[0]; first !== undefined && this.#sizeBytes > keepBytes; first = this.#chunks[0]) {
       const { bytes, sizeBytes, start, term } = first;
-      // A chunk that is a small part of the backlog goes as a whole, without being read.
+      // A chunk that is small relative to the backlog is dropped whole, without being read.
       const isWhole = sizeBytes <= keepBytes / 4 && comparePositions(first, commit) <= 0;
       const at = { term, number: isWhole ? first.number : readF64(bytes, start) };
       if (comparePositions(at, commit) > 0) return;

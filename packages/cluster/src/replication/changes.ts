@@ -1,6 +1,4 @@
-/**
- * What the protocol carries without looking at it, and the port through which it reaches the records of a partition.
- */
+/** The payloads that are opaque to the protocol, and the ports through which it reaches records and tables. */
 import { wordsOf } from '@torc/base/bytes';
 import type { Entries } from './codec/entries.ts';
 import type { PartitionMark, StreamMark } from './marks.ts';
@@ -8,10 +6,10 @@ import type { RequestId, Hint } from './messages.ts';
 import type { Position } from './position.ts';
 import type { Term } from './term.ts';
 
-/** Whole records of a partition, as bytes of the log; applied together or not at all. Also says which keys are absent. */
+/** Whole records of a partition in commit-log encoding, applied atomically. Can also state that keys are absent. */
 export type Changes = Uint8Array;
 
-/** Changes where they stand, among others: the hot path makes no array for each entry. */
+/** Changes as a range of a larger buffer, which saves an array per entry on the hot path. */
 export interface ChangeRange {
   readonly words: DataView;
   readonly start: number;
@@ -26,24 +24,24 @@ export function changesIn({ words, start, end }: ChangeRange): Changes {
   return new Uint8Array(words.buffer, words.byteOffset + start, end - start);
 }
 
-/** A list of keys. */
+/** An encoded list of keys. */
 export type Keys = Uint8Array;
 
-/** Memory for keys. Its size stands beside it, since `byteLength` is a call into the runtime. */
+/** A buffer for keys. The size is cached because `byteLength` is a call into the runtime. */
 export interface KeyRoom {
   readonly words: DataView;
   readonly roomBytes: number;
 }
 
-/** Keys from `from` up to, and without, `to`; without `to`, up to the end. */
+/** The keys in `[from, to)`; without `to`, up to the end. */
 export interface Range {
   readonly from: Uint8Array;
   readonly to?: Uint8Array;
 }
 
-/** A search for the differences between the leader's copy of a partition and a follower's, which goes on by itself. */
+/** A background search for the differences between the leader's copy and a follower's. */
 export interface Comparison {
-  /** In the order of their keys. `all`: the search failed, or is not worth it. Undefined: it is under way. */
+  /** Sorted by key. `all` if the search failed or is not worthwhile; undefined while it is running. */
   readonly differing: readonly Range[] | 'all' | undefined;
 }
 
@@ -52,78 +50,76 @@ export interface TransferOrder {
   readonly partition: number;
   readonly follower: number;
   readonly term: Term;
-  /** Of the frame with the first piece. The follower has acknowledged it. */
+  /** The frame with the first piece, which the follower has acknowledged. */
   readonly frame: number;
-  /** False: the copying has broken off, and nothing more is to be sent. */
+  /** False once the full copy is aborted. */
   isWanted(): boolean;
 }
 
-/** Tables on their way to a follower, by themselves. */
+/** A table transfer that runs in the background. */
 export interface Transfer {
   /** The snapshot is taken. */
   readonly hasBegun: boolean;
-  /** The follower has the snapshot, but for these ranges. Undefined: it is under way. */
+  /** The ranges that the tables did not fill. Undefined while the transfer is running. */
   readonly left: readonly Range[] | 'failed' | undefined;
 }
 
-/** How the host sends whole tables. */
 export interface Tables {
-  /** Whether this follower can take them, and there is enough here to make it worthwhile. */
+  /** Whether the follower accepts tables, and there is enough data to make them worthwhile. */
   suit(follower: number): boolean;
   send(order: TransferOrder): Transfer;
-  /** Whether tables are being put in place in the copy here: nothing else may be written to it now. */
+  /** Whether tables are being installed in the local copy, which must take no other writes meanwhile. */
   isInstalling(partition: number): boolean;
 }
 
 export interface Page {
-  /** Replaces everything in a range of the partition. */
+  /** Replaces all records in a range of the partition. */
   readonly changes: Changes;
-  /** Where the next page begins; undefined: this was the last. */
+  /** The first key of the next page; undefined on the last page. */
   readonly next: Uint8Array | undefined;
 }
 
 /**
- * The records and marks of the partitions on this node. Every write goes into the batch that is open; all writes of one call into
- * the protocol are in one batch, and a crash keeps all of them or none.
+ * The storage of this node's records, marks and hints. Writes go into the open batch. All writes of one call into the
+ * protocol share a batch, which survives a crash whole or not at all.
  */
 export interface Copies {
-  /** The batch that is open. Batches become durable in order; the protocol is told with `durable`. */
+  /** The open batch. Batches become durable in order, which the host reports with `Leadership.durable`. */
   readonly batch: number;
-  /** Puts changes in place. `at` is what a start needs to find them again in the log. */
+  /** Applies changes. `at` is logged with them, so that a restart can rebuild the backlog. */
   put(partition: number, changes: Changes, at: Position): void;
-  /** As `put` for each entry, in copies that are level with the leader's. */
+  /** Like `put` for each entry, on copies that are caught up. */
   putAll(entries: Entries, positionIn: (partition: number) => Position): void;
-  /** Writes the keys of the changes in `[start, end)` from `at` on, as far as they fit. Answers where they would end. */
+  /**
+   * Copies the keys of the changes in `[start, end)` to offset `at`, as far as they fit. Returns the end that all need.
+   */
   copyKeys(changes: DataView, start: number, end: number, into: KeyRoom, at: number): number;
-  /** The keys of several lists, each once. */
+  /** The union of several lists. */
   keysOf(lists: readonly Keys[]): Keys;
-  /** The same, in a list for each key. */
+  /** The union as one list per key. */
   eachKey(lists: readonly Keys[]): Keys[];
   /**
-   * What these keys have here now, absent ones too; undefined: something is being loaded, and is there at a later call.
-   * Keys of other partitions are left out: lists from before a doubling have some.
+   * The current records of these keys, including absences. Undefined while blocks are being loaded: retry later. Skips
+   * keys of other partitions, which lists from before a split contain.
    */
   valuesOf(partition: number, keys: readonly Keys[]): Changes | undefined;
-  /**
-   * A part of the whole partition, or of these ranges of it: from the beginning, or from `next` of the page before.
-   * Undefined as above.
-   */
+  /** One page of the partition, or of the given ranges, starting at `from`. Undefined while blocks are being loaded. */
   page(partition: number, from: Uint8Array | undefined, within?: readonly Range[]): Page | undefined;
   /**
-   * Merges every record of a page with the one that is here, by record rules. `changed` is given what that changed, record by record, and says with which
-   * frame it leaves. False: there was no room for all of them.
+   * Merges each record of a page into the local copy. `changed` receives each resulting change, and returns its frame
+   * number. Returns false if there was no room for all records.
    */
   gather(partition: number, page: Changes, changed: (changes: Changes) => number): boolean;
-  /** This node has no replica of the partition any more. */
+  /** Deletes the local copy. */
   drop(partition: number): void;
   markPartition(partition: number, mark: PartitionMark): void;
   markStream(mark: StreamMark): void;
   keepHint(hint: Hint): void;
   forgetHint(id: RequestId): void;
   /**
-   * Merges a hint's record with the one that is here. Gives what it changed; `had`: what is here is as new or newer; `loading`: to be tried again. A
-   * change leaves with frame `number`: a read of the key has to wait for that, as for what a command wrote.
-   * Older siblings in the hint that are below `horizon`, and not here, are left out.
+   * Merges a hint's record into the local copy. Returns the changes, `had` if the local record is at least as new, or
+   * `loading` to be retried. Reads of the key must wait for frame `number`. Siblings in the hint that are below
+   * `horizon` and absent here are skipped.
    */
   merge(partition: number, changes: Changes, number: number, horizon: number): Changes | 'had' | 'loading';
 }

@@ -1,4 +1,4 @@
-/** The rules of the protocol that a simulation can take away, to see that its checkers notice. */
+/** Planted bugs: each disables one rule of the protocol, so that the simulator can prove that it notices. */
 import type { Probe } from '@torc/base/ports/probe';
 
 const BUGS = {
@@ -30,7 +30,7 @@ const BUGS = {
   oldCopiesNotGathered: 'leader-old-copies-not-gathered',
 } as const;
 
-/** In production all are false. */
+/** All false in production. */
 export type Flaws = Readonly<Record<keyof typeof BUGS, boolean>>;
 
 export function flawsOf(probe: Probe): Flaws {

@@ -1,12 +1,12 @@
 /**
- * The smallest stamp that any node may still bring to a leader, by a hint or by a write that is not answered yet. Every node says its own to all, and never
- * goes below that. So a tombstone below the smallest of them has nothing left to hide, and a hint below it was delivered long ago.
+ * The smallest stamp that can still reach a leader, in a hint or an unanswered write. Each node announces its own lower
+ * bound, which never falls. Below the minimum of all bounds, tombstones may be dropped and hints are duplicates.
  */
 export class Horizon {
   #own = 0;
   #others = 0;
 
-  /** What this node says of itself. */
+  /** The bound that this node has announced. */
   get own(): number {
     return this.#own;
   }

@@ -1,67 +1,71 @@
 /**
- * What a node writes down of the protocol, in the same batch as the data that it speaks of.
+ * The protocol's persistent state. A *mark* is written in the same batch as the data that it describes.
  *
- * 1. One mark for each stream says how far all partitions go that follow it: a frame writes one mark, however many partitions it has.
- * 2. A copy that follows a stream goes as far as the stream's mark. When it stops following, its position is written down and stays.
- * 3. What a leader says to be committed is true of a partition only from the number of its join on.
+ * - A frame updates one stream mark, however many partitions it touches. A copy that follows the stream derives its
+ *   position and commit from that mark.
+ * - When a copy stops following, its position is frozen in its own partition mark.
+ * - A stream's commit number applies to a partition only from its catch-up frame on.
  */
 import { NOWHERE, type Position } from './position.ts';
 import type { Term } from './term.ts';
 
-/** The frames from one node to another, in order and without a hole. The higher name is the newer stream. */
+/** Identifies a stream: an ordered, gapless sequence of frames from one node to another. */
 export interface StreamName {
-  /** How often the sender has started. */
+  /** Rises with each start of the sender. */
   readonly boot: number;
-  /** Counts its streams since. */
+  /** Rises with each stream of that start. */
   readonly count: number;
 }
 
-/** Below 0: `a` is the older stream. */
+/** Negative if `a` is older. */
 export function compareStreams(a: StreamName, b: StreamName): number {
   return a.boot - b.boot || a.count - b.count;
 }
 
 export interface StreamMark {
-  /** The node whose frames they are; the node itself for its own. */
+  /** The sender. A node also keeps a mark for its own frames. */
   readonly from: number;
   readonly name: StreamName;
-  /** Of the last frame that was put in place. */
+  /** The last frame applied. */
   number: number;
-  /** Everything up to this number is committed, in all partitions that the sender leads. */
+  /** All frames up to this number are committed, in every partition that the sender leads. */
   committed: number;
-  /** Nobody brings a write with a smaller stamp any more: a tombstone below that counts as absent. */
+  /** No write with a smaller stamp can still arrive, so older tombstones count as absent. */
   horizon: number;
 }
 
 /**
- * `old`: it has what was written before there were leaders, and a leader may lack some of that (`old-copies.ts`). `whole`: it has everything up to its position. `behind`: a leader is replacing it, part by part; it has no position, so it votes but
- * cannot be elected. `empty`: its disk was lost, or never had it; it does not vote either. `damaged`: it has lost records, but
- * knows how far it went; it cannot be elected, and votes for no copy that is behind that position.
+ * - `whole`: has every entry up to its position.
+ * - `old`: written without leaders, or restored from a backup; may have records that the leader lacks
+ *   (`old-copies.ts`).
+ * - `behind`: is being overwritten by a leader. It has no position; it votes, but cannot be elected.
+ * - `empty`: new, or its disk was lost. It may have forgotten promises and entries, so it does not vote.
+ * - `damaged`: lost records, but knows its position. It votes by that position, but cannot be elected.
  */
 export type CopyState = 'whole' | 'behind' | 'empty' | 'old' | 'damaged';
 
 export interface Copy {
   readonly state: CopyState;
-  /** The position: where it stopped, or where it joined `stream`. */
+  /** The frozen position, or the one at which the copy began to follow `stream`. */
   readonly at: Position;
-  /** The last commit that was known before it joined. */
+  /** The last commit known before the copy began to follow `stream`. */
   readonly commit: Position;
-  /** As it was before it joined `stream`. */
+  /** The horizon before the copy began to follow `stream`. */
   readonly horizon: number;
-  /** What it follows; a leader's copy follows the leader's own frames. */
+  /** The stream that advances the copy. A leader's copy follows the node's own frames. */
   readonly stream: StreamMark | undefined;
 }
 
 export interface PartitionMark {
-  /** The highest term that this node promised: nothing of a lower one is taken. */
+  /** The highest term promised; messages of lower terms are rejected. */
   readonly promised: Term;
   readonly copy: Copy;
 }
 
 /**
- * No change of a partition was committed after `from`, up to and including `upTo`. That stays true whatever becomes of
- * the copy that noted it. Frames without changes move positions on, so replicas with equal records rarely have equal
- * commits; without this a start could not tell that they are equal.
+ * No change of the partition was committed in `(from, upTo]`. Empty frames advance positions, so replicas with equal
+ * records rarely have equal commits. After a restart this span lets the backlog reach back to the others' commits,
+ * which avoids a full copy.
  */
 export interface QuietSpan {
   readonly from: Position;
@@ -75,18 +79,18 @@ export function positionOf({ state, at, stream }: Copy): Position {
     : { term: at.term, number: Math.max(at.number, stream.number) };
 }
 
-/** Up to where a copy is known to be committed. */
+/** The position up to which a copy is known to be committed. */
 export function commitOf({ at, commit, stream }: Copy): Position {
   if (stream === undefined || stream.committed < at.number) return commit;
   return { term: at.term, number: Math.min(stream.committed, stream.number) };
 }
 
-/** It never falls. */
+/** A copy's horizon never falls. */
 export function horizonOf({ horizon, stream }: Copy): number {
   return Math.max(horizon, stream?.horizon ?? 0);
 }
 
-/** The copy as it stays when it stops following. */
+/** Detaches a copy from its stream, freezing its position, commit and horizon. */
 export function stopped(copy: Copy): Copy {
   const { state, stream } = copy;
   if (stream === undefined) return copy;

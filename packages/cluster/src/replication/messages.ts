@@ -1,8 +1,7 @@
 /**
- * What nodes say to each other about leaders. Claims, votes and refusals may be lost, late and doubled. A frame comes on a stream: in order,
- * and when one is missing the stream has ended. Acknowledgements of a stream come back in order, too.
- *
- * Each list is for many partitions, so an election of all partitions of a node is one message to each peer.
+ * The messages of the protocol. Ballots and hints may be lost, delayed or duplicated. Frames arrive in order, and a
+ * lost frame ends its stream; acknowledgements arrive in order too. Messages hold lists that cover many partitions, so
+ * electing leaders for all of them takes one message per peer and round.
  */
 import type { Changes, Keys } from './changes.ts';
 import type { Entries } from './codec/entries.ts';
@@ -10,23 +9,24 @@ import type { CopyState, StreamName } from './marks.ts';
 import type { Position } from './position.ts';
 import type { Term } from './term.ts';
 
+/** Raft's RequestVote. */
 export interface VoteRequest {
   readonly partition: number;
   readonly term: Term;
   readonly position: Position;
-  /** Whether the node would vote; nothing is promised. */
+  /** A pre-vote only asks whether the receiver would vote; neither side promises anything. */
   readonly isPreVote: boolean;
-  /** The leader of this term handed over: the leases that it had mean nothing any more. */
+  /** The leader of this term has handed over, which voids its leases. */
   readonly released: Term | undefined;
 }
 
-/** What a replica has. It stays true until the leader of the term that was promised changes it. */
+/** A replica's report to its new leader. It stays valid until that leader changes the copy (I3). */
 export interface Inventory {
   readonly state: CopyState;
   readonly commit: Position;
-  /** The keys in what it does not know to be committed. */
+  /** The keys changed after `commit`. These entries may have to be undone. */
   readonly tail: Keys;
-  /** Of an old copy: what it had when its node started, as a number (`Replica.base`). 0: that is not known. */
+  /** `Replica.base` of an old copy; 0 if unknown. */
   readonly base: number;
 }
 
@@ -34,119 +34,124 @@ export interface Vote {
   readonly partition: number;
   readonly term: Term;
   readonly isPreVote: boolean;
-  /** With a promise only. */
+  /** Undefined in a pre-vote. */
   readonly inventory: Inventory | undefined;
 }
 
 /**
- * `term`: a higher one is promised. `ahead`: the voter's copy goes further, and it claims now. `lease`: a leader may still count on the
- * voter. `placement`: one of the two knows newer replicas. `cannot`: the voter has no vote.
+ * - `term`: the voter has promised this term or a higher one.
+ * - `ahead`: the voter's copy is more up to date; the voter campaigns itself.
+ * - `lease`: a leader may still rely on the voter's lease.
+ * - `placement`: the two nodes have different placements.
+ * - `cannot`: the voter is not counted, or has lost its copy.
  */
 export type RefusalReason = 'term' | 'ahead' | 'lease' | 'placement' | 'cannot';
 
 export interface VoteRefusal {
   readonly partition: number;
-  /** Of the claim. */
+  /** The term that was requested. */
   readonly term: Term;
   readonly reason: RefusalReason;
-  /** The highest term that the voter knows. */
   readonly promised: Term;
-  /** The newest placement that the voter knows. */
+  /** The voter's placement number. */
   readonly placement: number;
-  /** With `lease`: how long it still runs. */
+  /** The remaining time of the lease, if that is the reason. */
   readonly waitMs: number;
 }
 
-/** Of a command that one node forwarded to another. It keeps its name when it is sent again. */
+/** Identifies a forwarded request across retries. */
 export interface RequestId {
   readonly node: number;
   readonly boot: number;
   readonly count: number;
 }
 
-/** What a command answered, as its leader wrote it. Empty: it is not kept, since it is large, or can be known without being told. */
+/** A request's reply, as the leader encoded it. Empty if it is too large to keep, or can be reconstructed. */
 export type KeptReply = Uint8Array;
 
 export interface LoggedRequest {
   readonly id: RequestId;
   readonly reply: KeptReply;
-  /** Of the leader that carried it out, or a later one. */
+  /** The leader's stamp when the request ran, or a later one. */
   readonly stamp: number;
 }
 
+/** Makes a follower's copy equal to the leader's as of this frame. */
 export interface CatchUp {
   readonly partition: number;
   readonly term: Term;
-  /** All that the follower lacked up to this commit of its own, and the keys of its tail as the leader has them. */
+  /**
+   * The follower's last known commit. `changes` has the leader's records for all keys that either side changed since.
+   */
   readonly since: Position;
   readonly changes: Changes;
-  /** What the leader knows to have been carried out after `since`, and from which stamp on it knows all. */
+  /** The requests that ran after `since`. The leader's request log is complete from stamp `requestsSince` on. */
   readonly requests: readonly LoggedRequest[];
   readonly requestsSince: number;
 }
 
-/** A part of a copy that is replaced as a whole. A `Join` ends it. */
+/** One chunk of a full copy, Raft's InstallSnapshot. A `CatchUp` follows the last piece. */
 export interface Piece {
   readonly partition: number;
   readonly term: Term;
-  /** None in the first one: what the leader does not know to be committed comes between that and the others. */
+  /** Empty in the first piece. The leader's uncommitted records travel between the first piece and the second. */
   readonly changes: Changes;
   readonly isFirst: boolean;
-  /** A majority without this follower has all that it ever acknowledged. Otherwise its old copy stays until all of the new one is there. */
+  /** A majority without this follower has all that it acknowledged. If false, the follower stages the pieces. */
   readonly inPlace: boolean;
 }
 
-/** "What do you have?": the follower promises the term, and then its inventory stays true. */
 export interface PartitionTerm {
   readonly partition: number;
   readonly term: Term;
 }
 
-/** What a leader asks: for an inventory, or for the records of an old copy. */
+/** Asks a follower to promise the term, and to report its inventory or a page of its old copy. */
 export interface ProbeRequest extends PartitionTerm {
-  /** The records from this key on are to come, or from the beginning where it has no bytes. Undefined: the inventory. */
+  /** The first key of the requested page; empty for the first page. Undefined requests the inventory. */
   readonly from: Uint8Array | undefined;
 }
 
 /** A page of an old copy. */
 export interface Offer extends PartitionTerm {
   readonly changes: Changes;
-  /** Where the next page begins; undefined: this was the last. */
+  /** The first key of the next page; undefined on the last page. */
   readonly next: Uint8Array | undefined;
 }
 
-/** A forwarded command whose changes are among the entries of the same frame. */
+/** A forwarded request whose changes are among the entries of the same frame. */
 export interface FrameRequest {
   readonly partition: number;
   readonly id: RequestId;
-  /** For the node that forwarded it, if this leader dies before it answers. */
+  /** Lets the next leader answer a retry. */
   readonly reply: KeptReply;
 }
 
+/** Raft's AppendEntries, for all partitions that the sender leads and the receiver replicates. */
 export interface Frame {
   readonly type: 'frame';
   readonly stream: StreamName;
   readonly number: number;
-  /** Everything up to here is committed in all partitions that the sender leads. */
+  /** Raft's `leaderCommit`, valid for every partition that the sender leads. */
   readonly committed: number;
-  /** The sender's monotonic clock. */
+  /** The sender's monotonic clock. The acknowledgement echoes it, and the leader measures the lease from it. */
   readonly sentMs: number;
-  /** Above every stamp that the sender gave before. */
+  /** Greater than every stamp that the sender has issued. */
   readonly stamp: number;
-  /** Of the stream, where it has risen; otherwise 0. */
+  /** The stream's horizon if it has risen; otherwise 0. */
   readonly horizon: number;
-  /** Partitions that the sender has stopped leading. Comes before everything else in the frame. */
+  /** Partitions in which the sender has stepped down. Processed before the rest of the frame. */
   readonly left: readonly number[];
   readonly entries: Entries;
   readonly requests: readonly FrameRequest[];
   readonly probes: readonly ProbeRequest[];
   readonly pieces: readonly Piece[];
   readonly catchUps: readonly CatchUp[];
-  /** Partitions that the receiver is to lead; the sender has stopped. */
+  /** The sender has stepped down, and the receiver should campaign at once: Raft's TimeoutNow. */
   readonly handOvers: readonly PartitionTerm[];
-  /** Old copies, of which everything is committed: they are whole with this frame, or are replaced from it on. */
+  /** Old copies whose records are all committed. From this frame on they are whole, or are being replaced. */
   readonly settled: readonly number[];
-  /** For the stream in the other direction: an acknowledgement that has nothing more to say. */
+  /** A piggybacked acknowledgement for the stream in the other direction. */
   receipt: Receipt | undefined;
 }
 
@@ -157,15 +162,15 @@ export const STOPPING = 2;
 export interface Ack {
   readonly type: 'ack';
   readonly stream: StreamName;
-  /** Everything up to here is on the disk, but for partitions in `apart`. */
+  /** All frames up to this number are durable, except in the partitions in `rejected`. */
   readonly number: number;
-  /** `sentMs` of the newest frame. */
+  /** `sentMs` of that frame. */
   readonly echoMs: number;
-  /** Partitions of this stream that the sender does not follow, and what it promised there. */
+  /** Partitions in which the sender does not follow this stream, each with its promised term. */
   readonly rejected: readonly PartitionTerm[];
   readonly inventories: readonly { readonly partition: number; readonly term: Term; readonly inventory: Inventory }[];
   readonly offers: readonly Offer[];
-  /** Of the sender: `DISK_FULL`, `STOPPING`, or 0. */
+  /** The sender's `DISK_FULL` and `STOPPING` bits. */
   readonly condition: number;
 }
 
@@ -178,30 +183,29 @@ export interface Ballot {
   readonly refusals: readonly VoteRefusal[];
 }
 
-/** A write that was taken without the leader. */
+/** A write that was accepted without the leader. */
 export interface Hint {
-  /** Of its command: whichever way it reaches the leader first, it is carried out once. */
+  /** The id of its request, so that the write takes effect once even if the request also reaches the leader. */
   readonly id: RequestId;
   readonly partition: number;
-  /** Of the write. */
   readonly stamp: number;
   /** The whole record. */
   readonly changes: Changes;
 }
 
-/** The leader has committed a hint, or something newer, at this position. */
+/** The leader has committed a hint, or a newer write, at this position. */
 export interface Taken {
   readonly id: RequestId;
   readonly at: Position;
 }
 
-/** Lost and doubled like ballots: hints are given again until they are taken. */
+/** May be lost or duplicated: a holder resends a hint until the leader has taken it. */
 export interface HintMessage {
   readonly type: 'hints';
-  /** For the receiver's disk, and what is on the sender's. */
+  /** `keep` asks the receiver to store hints; `kept` confirms that they are durable. */
   readonly keep: readonly Hint[];
   readonly kept: readonly RequestId[];
-  /** For a leader, and what it has. */
+  /** `give` delivers hints to the leader; `taken` confirms that they are committed. */
   readonly give: readonly Hint[];
   readonly taken: readonly Taken[];
 }

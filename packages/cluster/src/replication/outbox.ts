@@ -1,6 +1,6 @@
 /**
- * What leaves this node, and what becomes of commands. Claims and votes of one call are one message to each peer. A message that rests on something that is
- * not durable yet waits for its batch.
+ * Collects a turn's outgoing messages, and its notices for the host. Vote requests, votes and hints are batched per
+ * peer. A message that depends on a write is held until that write's batch is durable.
  */
 import type { Ack, VoteRequest, RequestId, Hint, Message, Receipt, VoteRefusal, Taken, Vote } from './messages.ts';
 import { splitMessage } from './codec/message-size.ts';
@@ -12,16 +12,16 @@ export interface Sent {
 }
 
 export type Notice =
-  /** Everything that a command waited for is on the disks of a majority. */
+  /** The frame that the token waited for is committed. */
   | { readonly type: 'committed'; readonly token: number }
-  /** This node leads no more: the next leader decides what became of it. */
+  /** The leader stepped down first, so the command's outcome is unknown. */
   | { readonly type: 'unknown'; readonly token: number }
-  /** Commands can run here. */
+  /** Commands may run here from now on. */
   | { readonly type: 'serves'; readonly partition: number; readonly term: Term }
   | { readonly type: 'left'; readonly partition: number }
-  /** A follower has everything, and its acknowledgements can count. */
+  /** A follower has acknowledged its catch-up. */
   | { readonly type: 'caught-up'; readonly partition: number; readonly node: number }
-  /** A peer knows a newer placement than this node, or an older one. */
+  /** A peer has a different placement of the partition. */
   | { readonly type: 'placement'; readonly partition: number; readonly node: number };
 
 interface MutableBallot {
@@ -50,7 +50,7 @@ export class Outbox {
   readonly #hints = new Map<number, MutableHints>();
   /** Acknowledgements of this turn. */
   readonly #acks: { readonly to: number; readonly message: Ack }[] = [];
-  /** By leader: the newest acknowledgement, if it rode on a frame. */
+  /** For each leader, the newest acknowledgement if it was piggybacked. */
   readonly #ridden = new Map<number, { readonly ack: Ack; readonly repeatMs: number }>();
   readonly #messageBytes: number;
 
@@ -67,9 +67,9 @@ export class Outbox {
   }
 
   /**
-   * Sends the turn's acknowledgements. One that only names a number rides on a frame to the same node, which halves the
-   * messages between nodes that both lead. That frame may be lost while the acknowledged stream goes on, so the newest
-   * is repeated by itself at `repeatMs`.
+   * Sends the turn's acknowledgements. One without reports is piggybacked on a frame to the same node, which halves the
+   * messages between nodes that both lead. That frame may be lost while the acknowledged stream continues, so the
+   * newest one is repeated on its own at `repeatMs`.
    */
   sendAcks(repeatMs: number): void {
     for (let sent = this.#acks.shift(); sent !== undefined; sent = this.#acks.shift()) {
@@ -98,7 +98,7 @@ export class Outbox {
     this.#notices.push(notice);
   }
 
-  /** Leaves when the promise that stands behind it is durable; a question promises nothing. */
+  /** Held until the candidate's promise is durable. A pre-vote promises nothing, and is sent at once. */
   requestVote(to: number, request: VoteRequest): void {
     ballotOf(request.isPreVote ? this.#now : this.#later, to).voteRequests.push(request);
   }
@@ -111,7 +111,7 @@ export class Outbox {
     ballotOf(this.#now, to).refusals.push(refusal);
   }
 
-  /** What is to be said about hints. That some are kept is said when they are durable. */
+  /** The hint message being assembled for a peer. Its `kept` list is held until the hints are durable. */
   hints(to: number): MutableHints {
     let hints = this.#hints.get(to);
     if (hints === undefined) {
@@ -121,7 +121,7 @@ export class Outbox {
     return hints;
   }
 
-  /** The call into the protocol ends; what it wrote is in this batch. */
+  /** Ends the turn, whose writes are in this batch. */
   seal(batch: number): void {
     if (this.#now.size + this.#later.size + this.#hints.size === 0) return;
     const most = this.#messageBytes;
@@ -140,7 +140,7 @@ export class Outbox {
     this.#hints.clear();
   }
 
-  /** What waited for this batch leaves. What the node has to say to itself is returned. */
+  /** Sends the messages that waited for this batch, and returns those addressed to this node itself. */
   release(durable: number, node: number): Message[] {
     let count = 0;
     while (count < this.#held.length && (this.#held[count] as Held).batch <= durable) count += 1;

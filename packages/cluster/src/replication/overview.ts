@@ -1,17 +1,17 @@
-/** What a node leads and follows, as figures for people. */
+/** Replication figures for status output and metrics. */
 import type { ProtocolContext } from './protocol-context.ts';
 
 export interface Overview {
-  /** Partitions that this node leads, and runs commands of. */
+  /** Partitions that this node leads and serves. */
   readonly leads: number;
   readonly follows: number;
-  /** It has a replica of them, and knows of no leader that serves. */
+  /** Local replicas that know of no serving leader. */
   readonly leaderless: number;
-  /** By node: in how many partitions that are led here its copy is not level yet. */
+  /** For each node, the number of partitions led here in which it is not caught up. */
   readonly behind: ReadonlyMap<number, number>;
-  /** By node: the writes that those partitions took without it. Writes of earlier terms are not counted. */
+  /** For each node, the writes of the current terms that it has missed in those partitions. */
   readonly missed: ReadonlyMap<number, number>;
-  /** The number of this node's last frame, and up to which one its level followers lack nothing. */
+  /** This node's last frame, and the last one that all caught-up followers have. */
   readonly frames: { readonly last: number; readonly replicated: number };
 }
 

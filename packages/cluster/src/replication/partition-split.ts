@@ -1,13 +1,14 @@
 /**
- * The replicas of a node when partitions double: each becomes two, and no record moves.
+ * Splits every local replica when the number of partitions doubles. No record moves.
  *
- * 1. Both halves keep the promise, the position, the backlog and the names of commands. The next placement number is
- *    above that of every partition before, so no term from before the doubling fits a partition after it.
- * 2. Both keep the lease that was given: a leader that has not heard of the doubling may still count on it.
- * 3. Leaders resign first, each when its commands are committed. A node doubles when it neither leads nor follows, so it
- *    takes no follower from a write that is under way.
- * 4. The node that resigned claims both halves at once.
+ * 1. The children inherit the promise, position, backlog and request log. Their placement number is above that of every
+ *    earlier partition, so no term from before the split is valid after it.
+ * 2. They inherit the lease too, because a leader that has not seen the split may still rely on it (I5).
+ * 3. Leaders resign first, each once its commands are committed. A node splits when it neither leads nor follows, so
+ *    that no write in progress loses a follower.
+ * 4. The node that resigned campaigns for the children at once.
  */
+import { assert } from '@torc/base/assert';
 import { partsOf } from '../ring/doubling.ts';
 import type { ProtocolContext } from './protocol-context.ts';
 import type { Leader } from './leader/leader.ts';
@@ -28,7 +29,7 @@ export class PartitionSplit {
     this.#maintenance = maintenance;
   }
 
-  /** Rule 3. True: no command would be cut off by a doubling now. */
+  /** Rule 3. Returns true once a split would interrupt no command. */
   resign(nowMs: number): boolean {
     this.#context.nowMs = nowMs;
     let isQuiet = true;
@@ -40,8 +41,8 @@ export class PartitionSplit {
   }
 
   /**
-   * `renumber` is called once all copies stand still: from then on `Copies` has the marks of the halves, and knows them
-   * by their numbers. The halves take part in nothing until the host has placed them.
+   * Calls `renumber` when all copies are frozen; it must switch `Copies` to the children's numbers and marks. The
+   * children stay inactive until the host has placed them.
    */
   apply(doublings: number, renumber: () => void, nowMs: number): void {
     const context = this.#context;
@@ -65,7 +66,7 @@ export class PartitionSplit {
     }
   }
 
-  /** Whether this node led the partition until the doubling. True once. */
+  /** Whether this node led the partition until the split. Returns true only once. */
   takeResigned(replica: Replica): boolean {
     return this.#resigned.delete(replica);
   }
@@ -77,6 +78,7 @@ export class PartitionSplit {
   }
 
   #childOf(whole: Replica, partition: number): Replica {
+    assert(whole.role.kind === 'leaderless', 'I3: a partition is split while no leader changes it');
     const half = new Replica(partition, NOT_PLACED, whole.requests.since, whole.backlog.copy());
     half.promised = whole.promised;
     half.highestSeen = whole.highestSeen;

@@ -1,6 +1,6 @@
 /**
- * How far a copy of a partition goes: the term whose leader wrote it last, and the number of the last frame of that leader that
- * arrived. Of two copies the one with the higher position has all that is committed in the lower one.
+ * A log position, Raft's (term, index): the term of the leader that last wrote a copy, and the number of the last frame
+ * received from it. The copy with the higher position has every committed entry of the other.
  */
 import { compareTerms, NO_TERM, type Term } from './term.ts';
 
@@ -9,10 +9,10 @@ export interface Position {
   readonly number: number;
 }
 
-/** A new partition, and a copy that is not whole. */
+/** The position of a new partition, and of an incomplete copy. */
 export const NOWHERE: Position = { term: NO_TERM, number: 0 };
 
-/** Below 0: `a` is behind. */
+/** Negative if `a` is behind. */
 export function comparePositions(a: Position, b: Position): number {
   return compareTerms(a.term, b.term) || a.number - b.number;
 }

@@ -1,6 +1,4 @@
-/**
- * What the parts of the protocol on one node share.
- */
+/** The options, ports and state that the parts of the protocol on one node share. */
 import type { Probe } from '@torc/base/ports/probe';
 import type { Comparison, Copies, Tables } from './changes.ts';
 import { type Flaws, flawsOf } from './flaws.ts';
@@ -14,13 +12,13 @@ import type { Placement, Replica } from './replica.ts';
 import type { RequestLimits } from './request-log.ts';
 
 export interface LeaderOptions extends RequestLimits {
-  /** How long a follower votes for nobody else after an acknowledgement. Safety rests on it: it is the same on all nodes. */
+  /** How long an acknowledgement bars a vote for another node. Safety requires the same value on all nodes. */
   readonly leaseMs: number;
-  /** A leader that has waited so long for a majority leads no more. */
+  /** A leader steps down after waiting this long for a majority. */
   readonly stuckMs: number;
-  /** What a partition remembers of its changes, for followers that return. */
+  /** Size of the recent changes whose keys a partition keeps for catch-up. */
   readonly backlogBytes: number;
-  /** What a message carries at most, and so the most that one command may change. */
+  /** Maximum payload of a message, and therefore of one command's changes. */
   readonly messageBytes: number;
 }
 
@@ -41,26 +39,26 @@ export interface ProtocolParts {
   readonly copies: Copies;
   readonly options: LeaderOptions;
   readonly probe: Probe;
-  /** A stamp above all that this node gave or heard of. */
+  /** Returns a stamp greater than all that this node has issued or seen. */
   readonly stamp: () => number;
   readonly nowMs: number;
-  /** How often the protocol has begun anew in this start of the node, because the disk took something back. */
+  /** How often the protocol was restarted in this process, because the disk refused a batch. */
   readonly begunAgain?: number;
-  /** A replica here has come level with a leader, with or without a change; or its copying broke off. */
+  /** A local replica caught up without changes (`equal`) or with some, or its full copy was aborted. */
   readonly onCatchUp?: (outcome: 'equal' | 'complete' | 'aborted') => void;
-  /** Whether the copy here has a damaged block that is not given up yet. */
+  /** Whether the local copy has a damaged block that has not been discarded yet. */
   readonly isDamaged?: (partition: number) => boolean;
-  /** Begins to compare the copy here with one that is being replaced by it. Without this all of it is sent. */
+  /** Starts to compare the local copy with a follower's. Default: everything differs. */
   readonly compare?: (partition: number, follower: number) => Comparison;
-  /** Without this every copy is sent as records. */
+  /** Default: full copies are sent as records. */
   readonly tables?: Tables;
-  /** Does a slice of background work, or answers false: then it is tried again by the next tick. Without this all is done at once. */
+  /** Runs `work` now, or returns false to have it retried on the next tick. Default: no pacing. */
   readonly pace?: (kind: PacedWork, work: () => void) => boolean;
-  /** Whether commands of this node's clients wait. They may wait for hints, so those are not paced then. */
+  /** Whether local clients' commands are waiting. They may be waiting for hints, so hints are not paced then. */
   readonly holdsCommands?: () => boolean;
 }
 
-/** So many streams begin between two beginnings at most. */
+/** Stream counts reserved for each restart of the protocol, so that stream names keep rising. */
 const STREAMS_EACH = 2 ** 24;
 
 export const ALL_DIFFERS: Comparison = { differing: 'all' };
@@ -80,7 +78,7 @@ function atOnce(_kind: PacedWork, work: () => void): boolean {
 
 export class ProtocolContext {
   readonly node: number;
-  /** Above that of every earlier start of this node, on whichever disk. */
+  /** Greater than in any earlier start of this node, even on another disk. */
   readonly boot: number;
   readonly copies: Copies;
   readonly options: LeaderOptions;
@@ -92,27 +90,27 @@ export class ProtocolContext {
   readonly pace: (kind: PacedWork, work: () => void) => boolean;
   readonly tables: Tables;
   readonly holdsCommands: () => boolean;
-  /** By node, this one too: its `Ack.condition`, unless that is 0. */
+  /** The non-zero `Ack.condition` of each node, including this one. */
   readonly conditions: Map<number, number> = new Map();
-  /** Nodes that lead only where no other can: quiesced ones, and those of a data centre that is out. */
+  /** Nodes that lead only as a last resort: quiesced, or in a data centre that is out of service. */
   avoided: ReadonlySet<number> = new Set();
   readonly flaws: Flaws;
   readonly replicas: Map<number, Replica> = new Map();
-  /** Of all partitions, also of those without a replica here. */
+  /** Includes partitions without a local replica. */
   readonly placements: Map<number, Placement> = new Map();
   readonly outbox: Outbox;
   readonly timeouts: AdaptiveTimeout = new AdaptiveTimeout();
   readonly horizon: Horizon = new Horizon();
-  /** The frames of this node: one row of numbers for all partitions and followers. */
+  /** This node's own frames: one sequence of numbers for all partitions and followers. */
   readonly ownStream: StreamMark;
-  /** This node's monotonic clock, as of the call that runs. */
+  /** The monotonic clock at the start of the current call. */
   nowMs = 0;
-  /** False: every replica here leads or follows, so a tick need not look for elections that are due. */
+  /** False if every replica leads or follows, so that ticks can skip the election timeouts. */
   mayLackLeaders = true;
-  /** Before this no vote is given: the node does not know whom it gave a lease before it started. */
+  /** No vote is granted before this time, because leases granted before a restart are not persisted (I5). */
   graceEndMs: number;
 
-  /** Streams that began before, at most. */
+  /** Upper bound of the stream counts used before the protocol was restarted. */
   readonly streamsBefore: number;
 
   constructor(parts: ProtocolParts) {
@@ -137,19 +135,19 @@ export class ProtocolContext {
     this.ownStream = new IncomingStream(node, { boot, count: this.streamsBefore }).mark;
   }
 
-  /** Who has a replica of a partition, this node left out. */
+  /** The other nodes with a replica of the partition. */
   replicasOf(partition: number): number[] {
     const replicas = this.placements.get(partition)?.replicas ?? [];
     return replicas.filter(({ node }) => node !== this.node).map(({ node }) => node);
   }
 
-  /** How long a step of an election may take. It doubles with each that failed: the other nodes may be the slow ones. */
+  /** The election timeout. It doubles after each failed election, since the other nodes may be slow. */
   electionMs({ electionAttempts }: Replica): number {
     const doublings = Math.min(Math.max(electionAttempts - 1, 0), MOST_DOUBLINGS);
     return Math.max(2 * this.options.leaseMs * 2 ** doublings, this.timeouts.extraMs);
   }
 
-  /** The copy stays as it is until the next leader changes it. */
+  /** Makes the replica leaderless and freezes its copy. It campaigns after `waitMs` unless a leader appears. */
   stopFollowing(replica: Replica, waitMs: number): void {
     if (replica.role.kind === 'follower') replica.role.incoming.rejected.add(replica.partition);
     if (replica.role.kind === 'follower' && replica.role.copying !== undefined) this.onCatchUp?.('aborted');

@@ -1,10 +1,10 @@
 /**
- * Whether a partition has lost too many copies to elect a leader, and what an operator can do about it.
+ * Plans the operator's recovery of a partition that has lost too many copies to elect a leader.
  *
- * 1. If a whole copy is left, just enough lost replicas get their vote back to make a majority. Every vote is needed
- *    then, so the best of the whole copies wins.
- * 2. If none is left, all replicas merge the records that they still have, as copies from before leaders do.
- * 3. A whole copy with a damaged block cannot rebuild others. If nothing better is left, it gives the block up first.
+ * 1. `vote`: if a whole copy is left, just enough lost replicas regain their vote to form a majority. Every vote is
+ *    then needed, so the most up-to-date whole copy wins.
+ * 2. `merge`: if none is left, all replicas become old copies and merge their remaining records.
+ * 3. `discard`: a copy with a damaged block cannot rebuild others. If no better one is left, it drops that block first.
  */
 import type { CopyState } from './marks.ts';
 import { comparePositions, type Position } from './position.ts';
@@ -15,19 +15,19 @@ export type RecoveryStep = (typeof RECOVERY_STEPS)[number];
 export interface ReplicaReport {
   readonly state: CopyState;
   readonly position: Position;
-  /** It has a damaged block that is not given up yet. */
+  /** The copy has a damaged block that has not been discarded yet. */
   readonly hasDamage: boolean;
 }
 
 export interface RecoveryPlan<T> {
-  /** The replicas with a whole copy. */
+  /** The replicas with a complete, undamaged copy. */
   readonly left: readonly T[];
   readonly step: RecoveryStep;
-  /** The replicas that take the step. After `discard` a new plan is due. */
+  /** The replicas that take the step. Plan again after `discard`. */
   readonly at: readonly T[];
 }
 
-/** `replicas`: all counted replicas of a partition. Undefined: they need no help. */
+/** Takes all counted replicas of a partition. Returns undefined if they can elect a leader unaided. */
 export function planRecovery<T extends ReplicaReport>(replicas: readonly T[]): RecoveryPlan<T> | undefined {
   const majority = (replicas.length >> 1) + 1;
   const electable = replicas.filter(({ state }) => state === 'whole' || state === 'old');

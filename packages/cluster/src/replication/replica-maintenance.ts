@@ -1,4 +1,4 @@
-/** What the host asks of single replicas, and does to them, when disks are lost, damaged or full. */
+/** The host's queries and operations on single replicas: for moves, repairs, and lost, damaged or full disks. */
 import { Backlog } from './backlog.ts';
 import { isCommitted } from './leader/commits.ts';
 import type { ProtocolContext } from './protocol-context.ts';
@@ -10,7 +10,7 @@ import { NOWHERE } from './position.ts';
 import type { RecoveryStep, ReplicaReport } from './recovery-plan.ts';
 import { compareTerms, type Term } from './term.ts';
 
-/** Replicas that merge what is left wait so long before an election, until the operator's word has reached them all. */
+/** Delay before a recovered replica campaigns, so that the operator's order reaches all replicas first. */
 const MERGE_AFTER_MS = 2000;
 
 export class ReplicaMaintenance {
@@ -26,12 +26,12 @@ export class ReplicaMaintenance {
     this.#follower = follower;
   }
 
-  /** Undefined: no replica of the partition is placed here. */
+  /** Undefined if the partition has no local replica. */
   stateOf(partition: number): CopyState | undefined {
     return this.#context.replicas.get(partition)?.copy.state;
   }
 
-  /** Notes the condition of a node, as in `Ack.condition`. Leaders hear at once of a change of this node's. */
+  /** Records a node's `Ack.condition`. A change of this node's own condition is reported to its leaders at once. */
   setCondition(node: number, condition: number): void {
     const { conditions } = this.#context;
     if ((conditions.get(node) ?? 0) === condition) return;
@@ -41,14 +41,14 @@ export class ReplicaMaintenance {
     if (node === this.#context.node) this.#follower.acknowledgeAgain();
   }
 
-  /** These nodes are to lead only where no other can. */
+  /** Sets the nodes that lead only as a last resort. */
   avoid(nodes: ReadonlySet<number>): void {
     this.#context.avoided = nodes;
   }
 
   /**
-   * Prepares for a new placement number, which ends the term. True: no command would be cut off now. A leader holds new
-   * commands from this call on, and a follower waits for its leader to leave.
+   * Prepares for a new placement, which ends the term: a leader holds new commands from now on, and a follower waits
+   * for its leader to step down. Returns true once no command would be interrupted.
    */
   drain(partition: number): boolean {
     const role = this.#context.replicas.get(partition)?.role;
@@ -59,8 +59,8 @@ export class ReplicaMaintenance {
   }
 
   /**
-   * Gives up a damaged copy as soon as another replica leads; until then it may be the best there is. True: it is given
-   * up, and records may vanish from it once the open batch is durable.
+   * Discards a damaged copy once another replica leads; until then it may be the best one left. If this returns true,
+   * its records may be removed when the open batch is durable.
    */
   discardIfLed(partition: number): boolean {
     const replica = this.#context.replicas.get(partition);
@@ -68,7 +68,7 @@ export class ReplicaMaintenance {
     return replica !== undefined && replica.copy.state !== 'whole';
   }
 
-  /** The records of this copy are not to be believed any more. Its promise and its position still are. */
+  /** Stops trusting the copy's records. Its promise and its position stay valid. */
   discard(partition: number): void {
     const { copies, replicas } = this.#context;
     const replica = replicas.get(partition);
@@ -76,18 +76,18 @@ export class ReplicaMaintenance {
     this.#leader.stepDown(replica);
     this.#context.stopFollowing(replica, 0);
     const { state } = replica.copy;
-    // An old copy has no position that could stand for what it acknowledged.
+    // An old copy has no position to vote by, so it loses its vote.
     replica.copy = { ...replica.copy, state: state === 'whole' ? 'damaged' : state === 'old' ? 'empty' : state };
     copies.markPartition(partition, replica.mark);
     this.#follower.acknowledgeAgain();
   }
 
-  /** The followers that have every frame of a partition which is led here, or will have without another step. */
+  /** The counted followers of a led partition that have acknowledged their catch-up. */
   caughtUpFollowers(partition: number): number[] {
     return this.#leader.byPartition.get(partition)?.group?.followers.map(({ to }) => to) ?? [];
   }
 
-  /** Of a partition that is served here: the placement of its term, and the replicas that are level, counted or not. */
+  /** The placement number and the caught-up replicas, counted or not, of a partition that this node serves. */
   servedOf(partition: number): { readonly placement: number; readonly caughtUp: readonly number[] } | undefined {
     const state = this.#leader.byPartition.get(partition);
     if (state?.serves !== true) return undefined;
@@ -97,7 +97,7 @@ export class ReplicaMaintenance {
     return { placement: state.term.placement, caughtUp };
   }
 
-  /** By partition that has other replicas: what a stop notes for the next start. */
+  /** The spans to persist at shutdown, for partitions with more than one replica. */
   get quietSpans(): Map<number, QuietSpan> {
     const spans = new Map<number, QuietSpan>();
     for (const { partition, placement, quietSpan } of this.#context.replicas.values()) {
@@ -106,26 +106,25 @@ export class ReplicaMaintenance {
     return spans;
   }
 
-  /** Whether a copy from before there were leaders is left here. */
   get hasOldCopies(): boolean {
     return [...this.#context.replicas.values()].some(({ copy }) => copy.state === 'old');
   }
 
-  /** How the replica here follows the leader of this term; undefined: it does not. */
+  /** How the local replica follows the leader of this term; undefined if it does not. */
   following(partition: number, term: Term): 'replicating' | 'copying' | undefined {
     const role = this.#context.replicas.get(partition)?.role;
     if (role?.kind !== 'follower' || compareTerms(role.term, term) !== 0) return undefined;
     return role.copying === undefined ? 'replicating' : 'copying';
   }
 
-  /** Whether the leader of this term replaces the copy here since this frame, and nothing rests on its records. */
+  /** Whether the full copy begun in this term and frame is still running, and the local records are dispensable. */
   takesTables(partition: number, term: Term, frame: number): boolean {
     const replica = this.#context.replicas.get(partition);
     if (replica?.role.kind !== 'follower' || compareTerms(replica.role.term, term) !== 0) return false;
     return replica.role.copying?.firstFrame === frame && ['empty', 'behind'].includes(replica.copy.state);
   }
 
-  /** A level follower has other records than its leader here. */
+  /** Repairs a caught-up follower whose records were found to differ from the leader's. */
   repair(partition: number, follower: number, how: Repair): void {
     this.#leader.diverged(partition, follower, how);
   }
@@ -137,7 +136,7 @@ export class ReplicaMaintenance {
     return { state: replica.copy.state, position: positionOf(replica.copy), hasDamage: isDamaged(partition) };
   }
 
-  /** Takes a step that an operator has agreed to (`recovery-plan.ts`). False: it does not fit the replica as it is now. */
+  /** Applies a step of `recovery-plan.ts` that an operator has confirmed. False if it no longer fits the replica. */
   recover(partition: number, step: RecoveryStep): boolean {
     const { copies, isDamaged, nowMs, replicas } = this.#context;
     const replica = replicas.get(partition);

@@ -1,17 +1,16 @@
 /**
- * A partition's replica at this node: what it has promised, how far its copy goes, and what it is doing.
+ * The local replica of one partition: its promised term, its copy and its role.
  *
  * ```
- *           a majority would vote        a majority has voted
- *   alone ────────────────────────▶ claims ───────────────▶ leads
- *     ▲ └── a leader's join or first piece ──▶ follows          │
- *     └────── the leader left or is gone, or a higher term is promised
+ *               pre-vote won               election won
+ *   leaderless ──────────────▶ candidate ──────────────▶ leader
+ *     ▲    └── catch-up or first piece ──▶ follower
+ *     └─────── from any role: a promise, a timeout, a new placement, or the end of the leader's stream
  * ```
  *
- * 1. Terms only rise. A promise is durable before anybody hears of it, and from then on the copy stays as it is until the leader of that term
- *    changes it.
- * 2. `lease` outlives the leader that it was given to: until it has run out nobody else gets a vote, whatever happened meanwhile.
+ * Raft's follower is two roles here: `leaderless` has an election timeout running, and `follower` has none.
  */
+import { assert } from '@torc/base/assert';
 import type { Backlog, BacklogEntry } from './backlog.ts';
 import type { Changes, Keys } from './changes.ts';
 import { type RequestLimits, RequestLog } from './request-log.ts';
@@ -22,11 +21,11 @@ import { compareTerms, NO_TERM, type Term } from './term.ts';
 import type { IncomingStream } from './follower/incoming-stream.ts';
 import type { LeaderState } from './leader/leader-state.ts';
 
-/** Who holds the partition, in order of preference. */
+/** A partition's replicas in order of preference: Raft's configuration. An uncounted replica is a learner. */
 export interface Placement {
   readonly number: number;
   readonly replicas: readonly { readonly node: number; readonly counts: boolean }[];
-  /** It follows on a fence, which took several replicas away at once. Only all together have every commit. */
+  /** Set after a fence removed several replicas at once. Only all survivors together are sure to have every commit. */
   readonly isUnanimous?: boolean;
 }
 
@@ -41,17 +40,15 @@ export type Role =
       readonly copying: Copying | undefined;
     };
 
-/** A leader replaces the whole copy, piece by piece. */
+/** A full copy in progress, at the follower. */
 export interface Copying {
-  /** The frame with the first piece. */
   readonly firstFrame: number;
-  /** All that came so far, where the old copy may still be needed; otherwise it is in place. */
+  /** The changes received so far, while the previous copy must stay intact. Undefined if they are applied in place. */
   readonly staged: Changes[] | undefined;
-  /** What the leader changed since the first piece, and what it did not know to be committed then. */
+  /** The leader's changes since the first piece, and those uncommitted at that time. Becomes the backlog. */
   readonly recent: Backlog;
 }
 
-/** A copy from before there were leaders. */
 export const OLD_COPY: Copy = { state: 'old', at: NOWHERE, commit: NOWHERE, horizon: 0, stream: undefined };
 
 export const EMPTY_COPY: Copy = { state: 'empty', at: NOWHERE, commit: NOWHERE, horizon: 0, stream: undefined };
@@ -62,26 +59,24 @@ export class Replica {
   promised: Term = NO_TERM;
   copy: Copy = EMPTY_COPY;
   /**
-   * What an old copy had when this node started, as a number: copies with the same one had the same records, and the backlog has every change since.
-   * 0: that is not known.
+   * Digest of an old copy's records at startup; 0 if unknown. Copies with equal digests differ only by their backlogs.
    */
   base = 0;
-  /** Replaced only while the replica neither leads nor has joined a leader. */
+  /** Leaders and streams cache this reference, so it is replaced only while the replica is not replicating. */
   backlog: Backlog;
   readonly requests: RequestLog;
   #role: Role = { kind: 'leaderless', dueMs: Number.POSITIVE_INFINITY };
-  /** Would a majority vote for this node? Nothing is promised yet, and the node goes on with its role meanwhile. */
+  /** The pre-vote in progress. It promises nothing, so the replica keeps its role meanwhile. */
   preVote: { readonly term: Term; readonly votes: Set<number> } | undefined;
-  /** It should not lead, and has let the other replicas try first. */
+  /** The replica is unfit to lead, and has skipped one election timeout in favour of the others. */
   hasYielded = false;
-  /** Terms that it promised since it last served, or followed a leader. */
+  /** Terms promised since the replica last served or followed a leader. */
   electionAttempts = 0;
-  /** The highest term that was heard of. */
   highestSeen: Term = NO_TERM;
-  /** The stream whose leader may still count on this node's vote. */
+  /** The stream whose leader holds this replica's lease. It outlives the follower role (I5). */
   lease: IncomingStream | undefined;
 
-  /** `stamp`: before it this node, which has just started, knows of no command. */
+  /** `stamp`: the request log starts empty, and is complete from this stamp on. */
   constructor(partition: number, placement: Placement, stamp: number, backlog: Backlog) {
     this.backlog = backlog;
     this.requests = new RequestLog(stamp);
@@ -94,6 +89,7 @@ export class Replica {
   }
 
   set role(role: Role) {
+    this.#assertTransition(role);
     if (this.#role.kind === 'follower') this.#role.incoming.replicating.set(this.partition, undefined);
     this.#role = role;
     if (role.kind === 'leader') this.backlog.beginTerm(role.state.term);
@@ -112,7 +108,7 @@ export class Replica {
     for (const { at, changes } of backlog) this.backlog.add(at, changes);
   }
 
-  /** Undefined: the copy is not whole, or its last change is not known to be committed. */
+  /** Undefined unless the copy is whole and its last change is known to be committed. */
   get quietSpan(): QuietSpan | undefined {
     const [from, upTo] = [this.backlog.lastChange, commitOf(this.copy)];
     return this.copy.state === 'whole' && comparePositions(from, upTo) < 0 ? { from, upTo } : undefined;
@@ -122,12 +118,12 @@ export class Replica {
     return { promised: this.promised, copy: this.copy };
   }
 
-  /** A term of replicas that this node does not know yet says nothing about the next one here. */
+  /** Ignores terms of placements that this node does not have yet: it cannot campaign in those. */
   observeTerm(term: Term): void {
     if (term.placement <= this.placement.number && compareTerms(term, this.highestSeen) > 0) this.highestSeen = term;
   }
 
-  /** What was taken since the last known commit may have to be undone. */
+  /** The keys changed after the last known commit. */
   tail(): Keys[] {
     return this.backlog.after(commitOf(this.copy));
   }
@@ -140,31 +136,29 @@ export class Replica {
     return this.placement.replicas.some((replica) => replica.node === node && replica.counts);
   }
 
-  /** How many replicas are more than half of those that count. */
   get majority(): number {
     let counted = 0;
     for (const { counts } of this.placement.replicas) if (counts) counted += 1;
     return (counted >> 1) + 1;
   }
 
-  /** How many votes elect a leader. */
   get votesNeeded(): number {
     const { isUnanimous, replicas } = this.placement;
     return isUnanimous === true ? replicas.filter(({ counts }) => counts).length : this.majority;
   }
 
-  /** Lets go of what followers that were away for long would need. */
+  /** Drops the oldest committed entries from the backlog. */
   trim(backlogBytes: number): void {
     if (this.backlog.isOver(backlogBytes)) this.backlog.trim(commitOf(this.copy), backlogBytes);
   }
 
-  /** A forwarded command ran. The oldest names and replies make room for it. */
+  /** Records that a forwarded request ran, evicting the oldest ids and replies. */
   logRequest({ id, reply }: FrameRequest, at: Position, stamp: number, limits: RequestLimits): void {
     this.requests.add(id, at, stamp, reply);
     this.requests.trim(limits.commandNames, limits.replyBytes);
   }
 
-  /** How many replicas are to lead before this node, the one that led last left out. */
+  /** How many counted replicas campaign before `node`, not counting the previous leader. */
   electionOrder(node: number): number {
     const others = this.placement.replicas.filter((replica) => replica.counts && replica.node !== this.lease?.from);
     return Math.max(
@@ -173,9 +167,23 @@ export class Replica {
     );
   }
 
-  /** How many others are asked to lead before this node. */
+  /** The index of `node` in the order of preference. */
   rank(node: number): number {
     const at = this.placement.replicas.findIndex((replica) => replica.node === node);
     return at < 0 ? this.placement.replicas.length : at;
+  }
+
+  #assertTransition(next: Role): void {
+    const { kind } = this.#role;
+    if (next.kind === 'leaderless') return;
+    assert(kind !== 'leader', 'I2: a leader steps down before it takes another role');
+    const term = next.kind === 'leader' ? next.state.term : next.term;
+    const order = compareTerms(term, this.promised);
+    assert(term.placement === this.placement.number, 'I1: a term belongs to the current placement');
+    assert(order <= 0, 'I1: a term is promised before a role is taken in it');
+    if (next.kind === 'follower') return;
+    assert(order === 0, 'I1: a candidate or leader has promised no higher term');
+    assert(kind === (next.kind === 'leader' ? 'candidate' : 'leaderless'), 'I2: a leader was a candidate first');
+    assert(this.copy.state === 'whole' || this.copy.state === 'old', 'I4: only a complete copy is elected');
   }
 }

@@ -1,13 +1,14 @@
 /**
- * Which commands a copy of a partition has seen carried out lately, so that none is carried out twice when a node sends it again after a failover.
+ * The ids and replies of the forwarded requests that recently changed a partition, so that a retry after a failover
+ * does not run twice. It plays the part of Raft's client sessions.
  *
- * 1. It has every command that changed something here after the stamp `since`. Names are not written down, so that begins anew when a node starts,
- *    above the stamps of all frames that its disk holds.
- * 2. A command is first sent at a stamp below the one at which it is carried out: every message raises the receiver's stamp. So one that was first sent
- *    after `since`, and is not here, was never carried out.
- * 3. What was never committed is no longer here once a join has replaced it, nor is what it answered.
- * 4. Small replies are kept with the names, the newest up to a limit for all of them: only what clients still wait for is ever asked for.
- * 5. A node keeps up to a million names, so they are rows of numbers: as objects they made collections pause it.
+ * 1. It has every such request that ran after stamp `since`. It is not persisted: at startup `since` is above the
+ *    stamps of all frames on disk.
+ * 2. Every message raises its receiver's stamp, so a request runs at a higher stamp than it was first sent at. A
+ *    request that was first sent after `since` and is not here therefore never ran.
+ * 3. A catch-up removes the requests whose entries it undoes, and their replies.
+ * 4. Only the newest small replies are kept: a reply is needed only while its client still waits.
+ * 5. A node keeps up to a million ids, so they are rows of a typed array. Objects would cause long collection pauses.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
 import type { RequestId, KeptReply, LoggedRequest } from './messages.ts';
@@ -16,12 +17,12 @@ import type { Term } from './term.ts';
 
 export const NO_REPLY: KeptReply = new Uint8Array(0);
 
-/** The fields of a row. `REPLY_AT` counts the bytes of all replies before this one. */
+/** The fields of a row. `REPLY_AT` is the total size of all earlier replies. */
 const [NODE, BOOT, COUNT, STAMP, NUMBER, REPLY_AT] = [0, 1, 2, 3, 4, 5] as const;
 const FIELDS = 6;
 const NO_ROWS = new Float64Array(0);
 
-/** `new`: it was never carried out. `done`: at this position, and with this reply. `lost`: nobody can tell any more. */
+/** `new`: the request never ran. `done`: it ran at this position. `lost`: the log does not reach back far enough. */
 export type RequestOutcome =
   | { readonly was: 'new' | 'lost' }
   | { readonly was: 'done'; readonly at: Position; readonly reply: KeptReply };
@@ -38,13 +39,13 @@ export class RequestLog {
   #count = 0;
   /** The first row of each term. */
   #terms: { readonly term: Term; readonly row: number }[] = [];
-  /** By `boot`: no row has a higher count. Nearly every hint has, and needs no search. */
+  /** The highest count for each `boot`. Nearly every hint has a higher one, and so needs no search. */
   readonly #highest = new Map<number, number>();
   #since: number;
   readonly #replies = new ByteWriter(NO_REPLY);
-  /** Bytes of replies that stood before those in `#replies`. */
+  /** Total size of the replies dropped from the front of `#replies`. */
   #droppedBytes = 0;
-  /** Rows before this one have no reply any more. */
+  /** Rows before this one have lost their replies. */
   #firstReply = 0;
 
   constructor(since: number) {
@@ -79,7 +80,6 @@ export class RequestLog {
     this.#count += 1;
   }
 
-  /** The commands that ran after a position. */
   after(position: Position): LoggedRequest[] {
     const requests: LoggedRequest[] = [];
     for (let row = this.#firstAfter(position); row < this.#count; row += 1) {
@@ -89,7 +89,7 @@ export class RequestLog {
     return requests;
   }
 
-  /** The leader's commands take the place of those after a commit. `since`: that of the leader. */
+  /** Replaces the requests after a commit by the leader's. `since` is that of the leader's log. */
   replaceAfter(commit: Position, at: Position, requests: readonly LoggedRequest[], since: number): void {
     const kept = this.#firstAfter(commit);
     const endBytes = this.#replyAt(kept);
@@ -112,10 +112,10 @@ export class RequestLog {
     return { was: firstSent > this.#since ? 'new' : 'lost' };
   }
 
-  /** Lets go of the oldest names, down to so many, and of the oldest replies, down to so many bytes. */
+  /** Evicts the oldest ids and replies that exceed the limits. */
   trim(most: number, replyBytes: number): void {
     while (this.replyBytes > replyBytes) this.#firstReply += 1;
-    // Memory moves in one go, now and then: each time costs as much as all that stays.
+    // Compact in batches, since each compaction copies all that remains.
     const unusedBytes = this.#replyAt(this.#firstReply);
     if (unusedBytes > replyBytes / 4) {
       this.#replies.bytes.copyWithin(0, unusedBytes, this.#replies.end);
@@ -129,7 +129,7 @@ export class RequestLog {
     if (this.#count > most) this.#drop(this.#count - most);
   }
 
-  /** This one is empty, and gets all that another has. */
+  /** Fills this log, which must be empty, from another. */
   copyFrom(other: RequestLog): void {
     this.#rows = other.#rows.slice(0, other.#count * FIELDS);
     this.#count = other.#count;

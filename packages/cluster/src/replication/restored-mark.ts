@@ -1,17 +1,16 @@
 /**
  * The mark of a replica that was restored from a backup.
  *
- * Log positions identify records only while no replica goes back in time. Backups of different members are taken at
- * different moments, so a majority may have forgotten commits and promises that another backup still has. Therefore:
+ * Positions identify records only as long as no replica goes back in time. Members are backed up at different moments,
+ * so a majority may have forgotten commits and promises that another backup still has. Therefore:
  *
- * 1. A restored copy has no position. It is an old copy: compared by digest, and merged by record rules where it differs
- *    (`old-copies.ts`).
- * 2. Its terms skip ahead, so that no term, and with it no frame number, from before the restore is used again.
+ * 1. A restored copy has no position. It is an old copy, merged with the others where they differ (`old-copies.ts`).
+ * 2. Its term skips ahead, so that no position from before the restore is used again.
  */
 import { type CopyState, horizonOf, type PartitionMark } from './marks.ts';
 import { OLD_COPY } from './replica.ts';
 
-/** Far more elections than one partition has while the backups of a ring are taken. */
+/** Far more elections than a partition has while the members of a ring are backed up. */
 const SKIPPED_TERMS = 2 ** 20;
 
 /** A damaged copy votes by its position, so without one it has no vote. */

@@ -1,28 +1,28 @@
 /**
- * The number of an election. Each has a higher one, and no two claims have the same: it contains who claims.
- *
- * The placement number comes first, so what a replica promised or had under earlier replicas of its partition is always lower.
+ * Raft's term, as a triple. It names its candidate, so two candidates never share a term, and one promised term
+ * replaces Raft's `currentTerm` and `votedFor`. The placement number is compared first, so a change of replicas
+ * supersedes all earlier terms.
  */
 import { assert } from '@torc/base/assert';
 
 export interface Term {
   readonly placement: number;
   readonly count: number;
-  /** The node that claims it. */
+  /** The candidate. */
   readonly node: number;
 }
 
-/** Before every election. */
+/** Lower than the term of any election. */
 export const NO_TERM: Term = { placement: 0, count: 0, node: 0 };
 
-/** Below 0: `a` is the lower one. */
+/** Negative if `a` is lower. */
 export function compareTerms(a: Term, b: Term): number {
   if (a === b) return 0;
   return a.placement - b.placement || a.count - b.count || a.node - b.node;
 }
 
-/** The term that a node claims when `highest` is the highest one that it has heard of. */
+/** The term in which `node` campaigns, given the highest term that it has seen. */
 export function termAfter(highest: Term, placement: number, node: number): Term {
-  assert(placement >= highest.placement, 'a claim is made under the newest placement that is known');
+  assert(placement >= highest.placement, 'I1: an election uses the newest known placement');
   return { placement, count: placement === highest.placement ? highest.count + 1 : 1, node };
 }

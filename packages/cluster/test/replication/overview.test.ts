@@ -10,6 +10,7 @@ import { NOWHERE } from '../../src/replication/position.ts';
 import { Replica } from '../../src/replication/replica.ts';
 
 const TERM = { placement: 1, count: 1, node: 1 };
+const INVENTORY = { state: 'whole', commit: NOWHERE, tail: new Uint8Array(0), base: 0 } as const;
 
 function replicaOf(partition: number): Replica {
   return new Replica(
@@ -20,14 +21,18 @@ function replicaOf(partition: number): Replica {
   );
 }
 
-/** Led by this node; only these followers are level. */
+/** Led by this node; only these followers are caught up. */
 function ledWith(partition: number, serves: boolean, ...caughtUp: readonly number[]): Replica {
   const replica = replicaOf(partition);
   const state = new LeaderState(replica, TERM, 1, 0);
   state.serves = serves;
+  replica.promised = TERM;
+  replica.copy = { ...replica.copy, state: 'whole' };
+  replica.role = { kind: 'candidate', term: TERM, votes: new Map(), dueMs: 0 };
   replica.role = { kind: 'leader', state };
   const streams = caughtUp.map((to) => new OutgoingStream(to, { boot: 1, count: to }));
   for (const stream of streams) {
+    stream.setProgress(partition, { phase: 'catching-up', inventory: INVENTORY });
     stream.setProgress(partition, { phase: 'replicating', number: 1 });
     stream.ack(1, 0);
   }

@@ -1,21 +1,21 @@
 /**
- * Anti-entropy, by log positions and without Merkle trees. Followers come level by the keys of the leader's backlog and
- * of their own tail, or piece by piece where that does not go back far enough or is too much for a frame.
+ * The leader's side of catch-up. Raft searches for the last matching entry and replays the log from there. Torc sends
+ * one `CatchUp` with the current records of all keys that either side changed since the follower's last known commit.
+ * If the backlog is too short or the message too large, a *full copy* in pieces comes first.
  *
- * 1. The leader asks what a follower has, unless its vote said so. The follower has promised the term by then, so its answer stays true.
- * 2. Values are read when the frame is put together, after the changes of the same turn; a key that has to be loaded is waited for.
- * 3. Pieces replace a copy in place only when a majority has everything without it. Otherwise the old copy may be the one that an
- *    acknowledged write rests on, and the follower puts all pieces in place together.
- * 4. Before the pieces the leader sends once more what it does not know to be committed. So the follower can name its own tail when the last piece is
- *    there, even if that is too much for the join that ends the pieces: however much there is, every frame is small enough.
- * 5. The pieces have only the ranges in which the two copies differ. They are compared once the follower takes the
- *    partition's changes, at any moments from then on: a key that changes afterwards travels in a frame, and a key that
- *    does not is equal if its range was.
- * 6. A copy that has diverged is gathered first, as an old one is, where the leader may be the replica at fault.
- * 7. Reading records for a follower is paced while the partition has a majority without it. Otherwise writes wait for it.
- *    A follower that only voted late is not paced either: its clients wait until it has joined.
- * 8. A copy that may have nothing is sent tables first, where the host can (`transferring.ts`).
+ * 1. The leader probes a follower unless its vote carried an inventory. The promise keeps the inventory valid (I3).
+ * 2. Records are read at the end of a turn, after that turn's entries. A step that needs a block from disk is retried.
+ * 3. Pieces overwrite a copy in place only if a majority has all entries without it. Otherwise an acknowledged write
+ *    may depend on that copy, so the follower stages the pieces and applies them atomically.
+ * 4. The leader's uncommitted records are sent before the pieces. The follower thus knows its tail afterwards, even if
+ *    the tail is too large for the final `CatchUp`.
+ * 5. Pieces cover only the ranges that differ. The comparison starts once the follower receives entries, and needs no
+ *    snapshot: a key that changes later travels in a frame, and any other key is equal if its range was.
+ * 6. A diverged copy is gathered first, like an old one, if the leader may be the faulty replica.
+ * 7. Catch-up is paced, unless writes are waiting for this follower or it has merely voted late.
+ * 8. An empty or `behind` copy is sent tables first, if the host supports it (`transfer-tracker.ts`).
  */
+import { assert } from '@torc/base/assert';
 import { type Changes, rangeOf } from '../changes.ts';
 import { isCommitted } from '../leader/commits.ts';
 import { ALL_DIFFERS, type ProtocolContext } from '../protocol-context.ts';
@@ -26,24 +26,25 @@ import { OldCopies } from './old-copies.ts';
 import { commitOf, type CopyState } from '../marks.ts';
 import type { OutgoingStream, Progress } from '../leader/outgoing-stream.ts';
 import type { Position } from '../position.ts';
+import { compareTerms } from '../term.ts';
 import { TransferTracker } from './transfer-tracker.ts';
 
 const NOTHING = new Uint8Array(0);
 
 /**
- * What a follower may have unacknowledged before the next piece, or the next join, waits. Commands share the connection
- * with them, and a queue that overflows ends the stream and begins every copy anew.
+ * Unacknowledged bytes per follower above which pieces, or catch-ups, wait. They share the connection with commands,
+ * and an overflow of its queue would end the stream and restart every copy.
  */
 const PIECES_BYTES: number = 1024 * 1024;
 const CATCH_UPS_BYTES: number = 4 * 1024 * 1024;
 
-/** With so much for one follower, the other partitions wait for the next turn: reading it takes a few ms. */
+/** Budget per follower and turn. Reading this much takes a few ms. */
 const TURN_BYTES: number = 64 * 1024;
 
-/** Pages, and joins that no write waits for, that are read from the disk for one follower at a time. Those reads are not paced. */
+/** Maximum background steps per follower that wait for the disk at once. Those reads are not paced. */
 const MOST_LOADING = 4;
 
-/** A follower that joins by the backlog so soon after a term began has missed little more than the election. */
+/** A follower that catches up from the backlog this early in a term has missed little more than the election. */
 const LATE_VOTER_MS = 500;
 
 /** Whether the next step reads records. */
@@ -75,7 +76,6 @@ export class CatchUpSender implements CatchUpDriver {
     this.#oldCopies.settle(state, streams);
   }
 
-  /** Puts into the next frame what brings the follower's partitions further. */
   advance(stream: OutgoingStream): void {
     const half = this.#context.options.messageBytes / 2;
     const { lagging } = stream;
@@ -87,7 +87,7 @@ export class CatchUpSender implements CatchUpDriver {
     let [loading, turnBytes] = [0, 0];
     for (const partition of lagging) {
       const before = stream.sizeBytes;
-      // The others follow with the next turns.
+      // The remaining partitions wait for a later turn.
       if (before > half) return;
       const role = this.#context.replicas.get(partition)?.role;
       const progress = stream.progressOf(partition);
@@ -98,7 +98,7 @@ export class CatchUpSender implements CatchUpDriver {
       }
       const isPiece = progress.phase === 'sending-pieces' && !progress.isLast;
       if (isPiece && progress.comparison !== undefined && progress.comparison.differing === undefined) {
-        // The comparison has a deadline, and ends with its connection.
+        // Waiting counts as progress: the comparison has its own deadline.
         role.state.progressMs = this.#context.nowMs;
         continue;
       }
@@ -118,7 +118,7 @@ export class CatchUpSender implements CatchUpDriver {
     }
   }
 
-  /** False: the step has to wait for its share of the node's time. */
+  /** Returns false if pacing has postponed the step. */
   #attempt(stream: OutgoingStream, state: LeaderState, progress: Progress): boolean {
     const isLateVoter =
       progress.phase === 'catching-up' &&
@@ -172,10 +172,10 @@ export class CatchUpSender implements CatchUpDriver {
         return this.#sendCatchUp(stream, state, inventory.commit, changes, isOld);
       probe.reached('leader: a join is too large');
     }
-    // The follower's copy would be replaced by a part of this one.
+    // A damaged copy must not overwrite the follower's.
     if (this.#context.isDamaged(state.partition)) return;
     const { touched, untilMs } = copy ?? { touched: state.touched, untilMs: nowMs + options.leaseMs };
-    // What replaces the records of an old copy has them: nothing is lost if it breaks off.
+    // The pieces include the old copy's gathered records, so an interruption loses nothing.
     const isMerge = isOld && state.replica.copy.state === 'old';
     const inPlace = isMerge || (state.serves && isCommitted(state, touched));
     if (!inPlace && (nowMs < untilMs || (isOld && state.serves)))
@@ -219,7 +219,7 @@ export class CatchUpSender implements CatchUpDriver {
   ): void {
     const { partition, term } = state;
     const { inPlace, number } = progress;
-    // The transfer has a deadline, and ends with its connection.
+    // Waiting counts as progress: the transfer has its own deadline.
     state.progressMs = this.#context.nowMs;
     if (stream.acked < number) return;
     if (progress.tracker === undefined) {
@@ -231,7 +231,7 @@ export class CatchUpSender implements CatchUpDriver {
     const remainder = progress.tracker.poll();
     if (remainder === undefined) return;
     if (remainder === 'failed') {
-      // From the question on: the follower may still be about to put the tables in place, and then takes no piece.
+      // Restart with a probe: the follower may still be installing the tables, and rejects pieces until it is done.
       stream.byRecords.add(partition);
       return stream.setProgress(partition, { phase: 'needs-probe', fromMs: 0 });
     }
@@ -247,18 +247,19 @@ export class CatchUpSender implements CatchUpDriver {
     const { copies, options } = this.#context;
     const { partition, replica, term } = state;
     const { inPlace, isOld, tail } = progress;
-    // A damaged copy cannot be read to its end. Without a majority its leader steps down, and a sound one may lead.
+    // A damaged copy cannot be read to its end. Without a majority this leader steps down, and a healthy one takes
+    // over.
     if (this.#context.isDamaged(partition)) return;
     state.progressMs = this.#context.nowMs;
     if (progress.isLast) {
       const since = commitOf(replica.copy);
       const recent = copies.valuesOf(partition, [copies.keysOf(replica.backlog.after(since))]);
       if (recent === undefined) return;
-      // The follower has it. Once more, and it need not look for it among all that came.
+      // The follower has these records already (rule 4). Repeating them, if they fit, saves it a search of the pieces.
       return this.#sendCatchUp(stream, state, since, recent.length > options.messageBytes ? NOTHING : recent, isOld);
     }
     if (tail.length > 0) {
-      // One record fits any frame. Its key stays in the tail while the record is being loaded.
+      // A single record fits any frame. Its key stays in the tail while the record is being loaded.
       for (let key = tail.at(-1); key !== undefined && stream.sizeBytes <= PIECES_BYTES; key = tail.at(-1)) {
         const changes = copies.valuesOf(partition, [key]);
         if (changes === undefined || (stream.sizeBytes > 0 && stream.sizeBytes + changes.length > options.messageBytes))
@@ -293,6 +294,8 @@ export class CatchUpSender implements CatchUpDriver {
     isOld: boolean,
   ): void {
     const { requests } = replica;
+    assert(replica.copy.state === 'whole' || replica.copy.state === 'old', 'I4: a leader has a complete copy');
+    assert(compareTerms(term, replica.promised) === 0, 'I1: a leader has promised no higher term');
     if (stream.sizeBytes + changes.length > this.#context.options.messageBytes) this.#leader.sendFrame();
     if (isOld && replica.copy.state !== 'old') stream.addSettled(partition);
     stream.addCatchUp({

@@ -1,11 +1,12 @@
 /**
- * Copies from before there were leaders, at their leader. They may differ, and each may have writes that were acknowledged and that the others lack.
+ * The leader's handling of *old* copies: those written without leaders, or restored from a backup. They have no
+ * positions, and each may hold acknowledged writes that the others lack. Raft has no such state.
  *
- * 1. Such a copy votes, and it may lead. But its first leader gathers all that it has, merged by record rules, before it replaces anything there. A leader
- *    whose own copy is old serves when a majority has the merge.
- * 2. Copies that had the same records when their nodes started (`Replica.base`) need none of that: they join by their backlogs, as others do.
- * 3. A copy stays old until everything that it had is committed: whatever breaks off before begins again, and nothing was taken away. `settled` says so, at
- *    the latest with the first change that a command made. So what an old copy offers is never a write that was undone elsewhere.
+ * 1. An old copy votes and may be elected. The leader *gathers* a follower's old copy, merging its records into its
+ *    own, before it overwrites that copy. A leader with an old copy serves once the merge is committed.
+ * 2. Copies with equal digests at startup (`Replica.base`) skip gathering, and catch up from their backlogs.
+ * 3. A copy stays old until all its records are committed, so an interrupted merge can start again. `Frame.settled`
+ *    ends that state no later than the first command's entry, so an old copy never offers a write that was undone.
  */
 import { rangeOf } from '../changes.ts';
 import type { ProtocolContext } from '../protocol-context.ts';
@@ -18,7 +19,7 @@ import { compareTerms } from '../term.ts';
 
 type Offering = Extract<Progress, { phase: 'gathering' }>;
 
-/** Pages that one follower is asked for at a time: each has about 256 KiB. */
+/** Maximum outstanding page requests per follower. A page has about 256 KiB. */
 const MOST_PAGES = 8;
 
 const FROM_BEGINNING = new Uint8Array(0);
@@ -32,7 +33,7 @@ export class OldCopies {
     this.#leader = leader;
   }
 
-  /** Whether a follower's copy differs from this one only by what the two backlogs have. */
+  /** Whether the two copies differ only by their backlogs. */
   isAlike({ base }: Replica, inventory: Inventory): boolean {
     return this.#context.flaws.oldCopiesAlike || (inventory.base !== 0 && inventory.base === base);
   }
@@ -43,7 +44,6 @@ export class OldCopies {
     stream.setProgress(partition, { phase: 'gathering', inventory, from: FROM_BEGINNING, number: 0, againMs: 0 });
   }
 
-  /** Asks for the next page. */
   requestPage(stream: OutgoingStream, state: LeaderState, progress: Offering): void {
     const { nowMs, options } = this.#context;
     const { partition, term } = state;
@@ -55,7 +55,7 @@ export class OldCopies {
       stream.setProgress(partition, { ...progress, number: this.#leader.openFrame(), againMs });
       return;
     }
-    // Others come first. Until then the follower hears that there is a leader, and looks for no other.
+    // Too many pages are outstanding. Probe instead, which keeps the follower from starting an election.
     stream.addProbe({ partition, term, from: undefined });
     stream.setProgress(partition, { ...progress, againMs });
     if (stream.ackedSentMs > nowMs - options.stuckMs) state.progressMs = nowMs;
@@ -70,7 +70,7 @@ export class OldCopies {
       probe.reached('leader: an old copy had more');
       return this.#leader.append(state, rangeOf(change));
     });
-    // It is asked for again.
+    // The page will be requested again.
     if (!isAll) return;
     state.progressMs = nowMs;
     if (next !== undefined) return stream.setProgress(partition, { ...progress, from: next, number: 0, againMs: 0 });
@@ -78,7 +78,7 @@ export class OldCopies {
     stream.setProgress(partition, { phase: 'catching-up', inventory: progress.inventory, isGathered: true });
   }
 
-  /** The leader serves: a majority has all that was gathered. */
+  /** Call when the leader starts to serve: all gathered records are committed then. */
   settle({ partition, replica }: LeaderState, streams: Iterable<OutgoingStream>): void {
     if (replica.copy.state !== 'old') return;
     replica.copy = { ...replica.copy, state: 'whole' };

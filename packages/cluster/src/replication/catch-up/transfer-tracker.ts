@@ -1,11 +1,9 @@
 /**
- * The leader's side of a copy that begins with tables. The host sends a snapshot beside the stream, and the follower
- * puts it into ranges that it has nothing of. Here the leader notes what the snapshot may lack.
+ * Tracks the keys that change while the host sends a follower a snapshot of tables, outside the stream.
  *
- * 1. The partition's changes do not travel meanwhile, so nothing else is written in those ranges.
- * 2. The keys of all changes are noted, from the last commit before the snapshot on. Their records follow when the tables
- *    are in place, and with them the follower has what the leader has.
- * 3. Where too many keys have changed for that, the two copies are compared instead.
+ * 1. The partition's entries are not sent meanwhile, so nothing else writes to the ranges that the tables fill.
+ * 2. All keys changed since the last commit before the snapshot are recorded. Their records are sent after the tables.
+ * 3. If too many keys change, the two copies are compared instead.
  */
 import type { Keys, Transfer } from '../changes.ts';
 import type { ProtocolContext } from '../protocol-context.ts';
@@ -14,17 +12,17 @@ import type { Remainder } from '../leader/outgoing-stream.ts';
 import { commitOf } from '../marks.ts';
 import type { Position } from '../position.ts';
 
-/** Making each key of them a list of its own takes one turn. */
+/** Bounds the work of splitting the keys into single lists, which happens in one turn. */
 const MOST_KEYS_BYTES = 1024 * 1024;
 
 export class TransferTracker {
   readonly #context: ProtocolContext;
   readonly #state: LeaderState;
   readonly #transfer: Transfer;
-  /** Undefined: some are missing. */
+  /** Undefined once keys have been missed. */
   #keys: Keys[] | undefined = [];
   #keysBytes = 0;
-  /** The keys of later changes are not noted yet. */
+  /** Keys are recorded up to this position. */
   #noted: Position;
 
   constructor(context: ProtocolContext, state: LeaderState, transfer: Transfer) {
@@ -34,7 +32,7 @@ export class TransferTracker {
     this.#noted = commitOf(state.replica.copy);
   }
 
-  /** At the end of each turn. Undefined: the transfer is under way. */
+  /** Call at the end of each turn. Returns undefined while the transfer is running. */
   poll(): Remainder | 'failed' | undefined {
     const { copies, probe } = this.#context;
     const { hasBegun, left } = this.#transfer;

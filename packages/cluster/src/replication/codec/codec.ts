@@ -1,9 +1,7 @@
 /**
- * The bytes of the messages about leaders: `docs/protocols/leader-messages.md`. What does not decode, or is beyond a
- * limit, is a `CodecError`; what decodes encodes to the same bytes.
- *
- * 1. A frame's entries are ranges of the decoded bytes. All other byte fields are copies.
- * 2. A new field of an item is a line where the item is written and one where it is read, at the same place in both.
+ * Encodes the protocol's messages as in `docs/protocols/leader-messages.md`. The encoding is canonical: a decoded
+ * message encodes to the same bytes. Malformed or oversized input throws a `CodecError`. A decoded frame's entries are
+ * views of the input; all other byte fields are copies.
  */
 import { CodecError } from '@torc/base/errors';
 import { ItemReader } from './item-reader.ts';
@@ -14,9 +12,9 @@ import type { StreamName } from '../marks.ts';
 import type { Ack, Ballot, Frame, HintMessage, Message, Receipt } from '../messages.ts';
 
 const VERSION = 1;
-/** In this order from 0 in the protocol. */
+/** The index is the code on the wire. */
 const TYPES = ['frame', 'ack', 'ballot', 'hints'] as const satisfies readonly Message['type'][];
-/** A message that fits `scratch` is written there, and is valid until that is used again. */
+/** If the message fits into `scratch`, the result is a view of it, valid until `scratch` is reused. */
 export function encodeLeader(message: Message, scratch?: Uint8Array): Uint8Array {
   const writer = new ItemWriter(scratch);
   writer.u8(VERSION);
@@ -27,7 +25,6 @@ export function encodeLeader(message: Message, scratch?: Uint8Array): Uint8Array
   return writer.written;
 }
 
-/** Throws a `CodecError`. */
 export function decodeLeader(bytes: Uint8Array): Message {
   const reader: ItemReader = new ItemReader(bytes);
   if (bytes.length > LIMITS.messageBytes) throw reader.error(`${bytes.length} bytes`);

@@ -1,15 +1,15 @@
 /**
- * The entries of a frame, as bytes from the leader's command to the follower's log. A node moves a hundred thousand a
- * second, and an object for each cost more than storing it.
+ * A frame's entries, which stay bytes from the leader's command to the follower's log. At 100,000 entries a second, an
+ * object for each would cost more than storing it.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
 import { readU32, writeU32 } from '@torc/base/bytes';
 import { type ChangeRange, type Changes, changesIn, rangeOf } from '../changes.ts';
 
 export interface Entries {
-  /** For each entry two u32: its partition, and where its changes end. */
+  /** Two u32 per entry: its partition, and the end offset of its changes. */
   readonly index: Uint8Array;
-  /** Of all entries, one behind the other. */
+  /** The changes of all entries, concatenated. */
   readonly changes: Changes;
 }
 
@@ -24,23 +24,25 @@ export const NO_ENTRIES: Entries = { index: new Uint8Array(0), changes: new Uint
 
 const NO_RANGE = rangeOf(NO_ENTRIES.changes);
 
-/** A writer that has grown beyond this is not used again. */
+/** A buffer that has grown beyond this size is not reused. */
 const KEEP_BYTES = 2 * 1024 * 1024;
 
 export class EntriesWriter {
   readonly #index = new ByteWriter();
   #changes = new ByteWriter();
-  /** Where the entries begin that were not taken yet. */
+  /** Offsets of the first entry not yet taken. */
   #indexAt = 0;
   #changesAt = 0;
-  /** The newest changes, not copied yet. Those of a turn follow each other in the log's batch, and are one range. */
+  /**
+   * The newest changes, not yet copied. A turn's changes are usually adjacent in the log's batch, and form one range.
+   */
   readonly #run = { ...NO_RANGE };
 
   get isEmpty(): boolean {
     return this.#index.end === this.#indexAt;
   }
 
-  /** The bytes stay as they are until the entries were taken and used. */
+  /** The caller must leave the bytes unchanged until the entries have been taken and sent. */
   add(partition: number, { words, start, end }: ChangeRange): void {
     const run = this.#run;
     if (words !== run.words || start !== run.end) {
@@ -54,7 +56,7 @@ export class EntriesWriter {
     writeU32(this.#index.bytes, at + 4, this.#changes.end - this.#changesAt + end - run.start);
   }
 
-  /** The entries since the last call, in place. */
+  /** The entries added since the last call, as views. */
   take(): Entries {
     if (this.isEmpty) return NO_ENTRIES;
     const index = this.#index.bytes.subarray(this.#indexAt, this.#index.end);
@@ -70,17 +72,17 @@ export class EntriesWriter {
     return { index, changes };
   }
 
-  /** Of the entries that were not taken yet. */
+  /** Removes a partition's entries from those not yet taken. */
   remove(partition: number): void {
     const [indexAt, changesAt] = [this.#indexAt, this.#changesAt];
     const kept = unpack(this.take()).filter((entry) => entry.partition !== partition);
     this.#goBack(indexAt, changesAt);
-    // Copies, since the next entries write over the memory that these are in.
+    // Copy them, because `add` overwrites the buffer that they point into.
     const copies = kept.map((entry) => ({ ...entry, changes: entry.changes.slice() }));
     for (const entry of copies) this.add(entry.partition, rangeOf(entry.changes));
   }
 
-  /** All entries were taken, and the next `add` may write over them. */
+  /** Call when all entries have been sent. The next `add` overwrites them. */
   rewind(): void {
     if (this.#changes.end > KEEP_BYTES) this.#changes = new ByteWriter();
     this.#goBack(0, 0);
@@ -94,7 +96,7 @@ export class EntriesWriter {
   }
 }
 
-/** As objects, off the hot path. */
+/** Allocates an object per entry; not for the hot path. */
 export function unpack({ index, changes }: Entries): Entry[] {
   const entries: Entry[] = [];
   for (let at = 0, start = 0; at < index.length; at += INDEX_BYTES) {

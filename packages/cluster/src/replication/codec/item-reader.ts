@@ -1,7 +1,4 @@
-/**
- * Reads what `ItemWriter` writes, and nothing else: a field that is there although it is as in the item before is
- * refused, so each item has one form.
- */
+/** Reads the format of `ItemWriter`. It rejects a field that could have been omitted, so each item has one encoding. */
 import { ByteReader } from '@torc/base/byte-reader';
 import { readU32 } from '@torc/base/bytes';
 import { type Entries, INDEX_BYTES, NO_ENTRIES } from './entries.ts';
@@ -28,7 +25,7 @@ export class ItemReader extends ByteReader {
     this.#bit = 1;
   }
 
-  /** All fields of the item are read. */
+  /** Ends an item, rejecting unknown fields. */
   tail(): void {
     this.require(this.#head < this.#bit, 'a field that is not known');
   }
@@ -36,7 +33,7 @@ export class ItemReader extends ByteReader {
   list<T>(read: ReadItem<T>): readonly T[] {
     if (!this.flag()) return EMPTY;
     const count = this.#count();
-    // Each has a byte at least.
+    // Each item takes at least one byte.
     this.need(count);
     const head = this.#head;
     const bit = this.#bit;
@@ -74,7 +71,7 @@ export class ItemReader extends ByteReader {
     return this.flag() ? this.#other(this.timeMs(), before) : before;
   }
 
-  /** Not negative, and with an end. */
+  /** A finite, non-negative time. */
   timeMs(): number {
     const value = this.f64();
     this.require(value >= 0 && value < Number.POSITIVE_INFINITY, 'a time that is none');
@@ -99,13 +96,13 @@ export class ItemReader extends ByteReader {
     return { term: this.term(before.term), number: this.number(before.number) };
   }
 
-  /** A copy. */
+  /** Returns a copy. */
   blob(): Uint8Array {
     if (!this.flag()) return NO_BYTES;
     return new Uint8Array(this.raw(this.#other(this.varint(), 0)));
   }
 
-  /** Ranges of the message. */
+  /** Returns views of the message. */
   entries(): Entries {
     if (!this.flag()) return NO_ENTRIES;
     const index = this.raw(this.#count() * INDEX_BYTES);

@@ -1,9 +1,7 @@
 /**
- * Lists of items. A head byte before each eight fields has a bit for each of them, in order, which says whether the
- * field follows. What is as in the item before takes no bytes, so hundreds of partitions with the same term cost a byte
- * or two each.
- *
- * Each method here has its counterpart in `ItemReader`, which has to be called at the same place.
+ * Writes delta-encoded lists of items. A head byte precedes every eight fields, with one presence bit for each. A field
+ * that equals the previous item's is omitted, so hundreds of partitions with the same term take a byte or two each.
+ * Every method has a counterpart in `ItemReader`, which must be called in the same order.
  */
 import { CodecError } from '@torc/base/errors';
 import { ByteWriter } from '@torc/base/byte-writer';
@@ -15,12 +13,12 @@ import { compareTerms, NO_TERM, type Term } from '../term.ts';
 export type WriteItem<T> = (writer: ItemWriter, item: T, before: T | undefined) => void;
 
 export class ItemWriter extends ByteWriter {
-  /** Where the head of the present item is, and the bit of its next field. */
+  /** Offset of the current head byte, and the bit of the next field. */
   #head = 0;
   #bit = 1;
   #items = 0;
 
-  /** Stands before the fields of a new item. */
+  /** Starts a new item. */
   head(): void {
     this.#head = this.end;
     this.#bit = 1;
@@ -56,7 +54,7 @@ export class ItemWriter extends ByteWriter {
     this.varint(count);
   }
 
-  /** Gives it back: whether something follows. */
+  /** Writes a presence bit, and returns it. */
   flag(isSet: boolean): boolean {
     if (this.#bit > 0x80) this.head();
     if (isSet) this.bytes[this.#head] = (this.bytes[this.#head] as number) | this.#bit;
@@ -68,7 +66,7 @@ export class ItemWriter extends ByteWriter {
     if (this.flag(value !== before)) this.varint(value);
   }
 
-  /** Mostly the one behind the last. */
+  /** Omitted if it is the successor of the previous partition. */
   partition(partition: number, before = -1): void {
     this.number(partition, before + 1);
   }
@@ -88,13 +86,13 @@ export class ItemWriter extends ByteWriter {
     this.varint(term.node);
   }
 
-  /** Two fields: partitions of one stream are equally far, each in its own term. */
+  /** Two fields, because the partitions of a stream share a frame number but differ in their terms. */
   position({ term, number }: Position, before: Position = NOWHERE): void {
     this.term(term, before.term);
     this.number(number, before.number);
   }
 
-  /** Never compared with the ones before. */
+  /** Omitted only if empty. */
   blob(bytes: Uint8Array): void {
     if (!this.flag(bytes.length > 0)) return;
     this.varint(bytes.length);

@@ -1,6 +1,6 @@
 /**
- * The items in lists of messages about leaders, each written and read field by field in the same order. `before` is the
- * item before in the same list: what is the same there is not written again.
+ * The encodings of list items. Each pair of functions writes and reads the same fields in the same order. `before` is
+ * the previous item of the list, whose values are the defaults.
  */
 import { assert } from '@torc/base/assert';
 import type { ItemReader } from './item-reader.ts';
@@ -28,10 +28,9 @@ import type {
 } from '../messages.ts';
 import { compareTerms, NO_TERM, type Term } from '../term.ts';
 
-/** What a follower has, in answer to a question. */
 type ProbeReply = Ack['inventories'][number];
 
-/** In this order from 0 in the protocol. */
+/** The index is the code on the wire. */
 const STATES: readonly [CopyState, ...CopyState[]] = ['whole', 'behind', 'empty', 'old', 'damaged'];
 const REASONS: readonly [RefusalReason, ...RefusalReason[]] = ['term', 'ahead', 'lease', 'placement', 'cannot'];
 
@@ -52,7 +51,7 @@ export function readVoteRequest(reader: ItemReader, before: VoteRequest | undefi
 }
 
 export function writeVote(writer: ItemWriter, vote: Vote, before: Vote | undefined): void {
-  assert(vote.isPreVote === (vote.inventory === undefined), 'a vote says what the voter has if it is a promise');
+  assert(vote.isPreVote === (vote.inventory === undefined), 'a vote has an inventory, and a pre-vote has none');
   writePartitionTerm(writer, vote, before);
   if (writer.flag(vote.inventory !== undefined)) writeInventory(writer, vote.inventory as Inventory, before?.inventory);
 }
@@ -201,7 +200,7 @@ export function readTaken(reader: ItemReader, before: Taken | undefined): Taken 
   return { id: readRequestId(reader, before?.id), at: reader.position(before?.at) };
 }
 
-/** Three fields. Commands of one node are counted, so the next one mostly says nothing of itself. */
+/** Three fields. A node's ids are consecutive, so most take only their head bits. */
 export function writeRequestId(writer: ItemWriter, id: RequestId, before: RequestId | undefined): void {
   writer.number(id.node, before?.node);
   writer.number(id.boot, before?.boot);
@@ -248,7 +247,6 @@ function readInventory(reader: ItemReader, before: Inventory | undefined): Inven
   };
 }
 
-/** A partition that a node leads no more. */
 export function writePartition(writer: ItemWriter, partition: number, before: number | undefined): void {
   writer.partition(partition, before);
 }
@@ -257,7 +255,7 @@ export function readPartition(reader: ItemReader, before: number | undefined): n
   return reader.partition(before);
 }
 
-/** No leader leads in `NO_TERM`: it stands for none. */
+/** `NO_TERM` encodes an absent term. */
 function someTerm(term: Term): Term | undefined {
   return compareTerms(term, NO_TERM) === 0 ? undefined : term;
 }

@@ -1,20 +1,11 @@
-/**
- * Limits of the messages about leaders. They are part of the protocol (`docs/protocols/leader-messages.md`): more is
- * neither sent nor taken.
- */
+/** Limits of the protocol's messages (`docs/protocols/leader-messages.md`), enforced by both sender and receiver. */
 export const LEADER_LIMITS = {
-  /** One MiB below what the transport takes, for what is put around it. */
+  /** One MiB below the transport's limit, which leaves room for the envelope. */
   messageBytes: 24_117_248,
-  /** What one command may change, as bytes of the log. The rest of a message is for what goes with it. */
+  /** Maximum size of one command's changes, in commit-log encoding. */
   changesBytes: 23_068_672,
-  /**
-   * A reply that travels with what its command changed. Counters, flags and short values fit; each copy keeps thousands of them, and a larger one is
-   * seldom missed.
-   */
+  /** Maximum size of a replicated reply. Counters and short values fit; each replica keeps thousands of replies. */
   replyBytes: 256,
-  /**
-   * In all lists of a message together: an item may have one byte, and takes a hundred times as much when it is
-   * decoded.
-   */
+  /** Maximum items in all lists of a message. It bounds memory: an item of one byte decodes to about a hundred. */
   items: 262_144,
 } as const;

@@ -1,11 +1,8 @@
-/**
- * How much goes into one message. What is too large for one goes in several: ballots and hints at once, acknowledgements too; of a frame the rest waits for
- * the next one.
- */
+/** Estimates the sizes of items, and splits ballots, hints and acknowledgements that exceed one message. */
 import type { Changes, Keys } from '../changes.ts';
 import type { KeptReply, LoggedRequest } from '../messages.ts';
 
-/** An item of a list has a few bytes, and takes so many once it is decoded. */
+/** Estimated size of a decoded item, without its payload. */
 export const ITEM_BYTES = 100;
 
 interface Item {
@@ -21,7 +18,7 @@ export function sizeOf({ changes, requests, inventory, reply }: Item): number {
   return bytes + (inventory?.tail.length ?? 0);
 }
 
-/** At most so many bytes each, but one item at least. */
+/** Each portion stays within the limit, unless it is a single item. */
 function* portions<T extends object>(items: readonly T[], mostBytes: number): Generator<T[]> {
   let portion: T[] = [];
   let bytes = 0;
@@ -37,7 +34,9 @@ function* portions<T extends object>(items: readonly T[], mostBytes: number): Ge
   if (portion.length > 0) yield portion;
 }
 
-/** The lists of a message together, where they fit; otherwise each by itself. Gives nothing for lists that are all empty. */
+/**
+ * Yields the lists together if they fit, and otherwise in portions of one list each. Yields nothing if all are empty.
+ */
 export function* splitMessage<T extends { readonly [name in keyof T]: readonly object[] }>(
   lists: T,
   mostBytes: number,

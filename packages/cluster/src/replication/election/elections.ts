@@ -1,14 +1,18 @@
 /**
- * Who leads: asking for votes, giving them, and the first moment of a term.
+ * Leader election (Raft §5.2 and §5.4.1), as candidate and as voter.
  *
- * 1. A node asks first whether a majority would vote for it, and disturbs nobody if not (Raft's PreVote). Then it promises the term to itself, then it claims.
- * 2. No vote for a copy that is behind the voter's. The voter says so, and claims itself.
- * 3. No vote while another leader may still count on this one: not before its lease has run out, or the leader has given it back.
- * 4. A promise is durable before the vote leaves.
- * 5. A replica that has lost its copy has no vote, except as one of two: then the other has all that was committed.
- * 6. An idle leader has no leases, and a node that returns must not depose it. Asked for a vote, the leader sends a frame,
- *    and its followers wait for that frame before they say yes.
+ * 1. A node first runs a pre-vote, which changes no state. Only if it wins does it promise a new term and request
+ *    votes.
+ * 2. A voter refuses a candidate whose copy is behind its own (I4), and campaigns itself.
+ * 3. A voter refuses while a lease that it granted to another leader runs (I5).
+ * 4. A vote is sent only when its promise is durable (I2).
+ * 5. A replica that lost its copy does not vote, unless it is one of two: then the other has every committed entry.
+ * 6. An idle leader holds no leases, yet a returning node must not depose it. On a pre-vote the leader sends a frame,
+ *    and its followers wait one lease for that frame before they agree.
+ *
+ * Timeouts are staggered by the order of preference. Raft randomises them instead, but has no preferred leader.
  */
+import { assert } from '@torc/base/assert';
 import type { ProtocolContext } from '../protocol-context.ts';
 import type { Follower } from '../follower/follower.ts';
 import type { IncomingStream } from '../follower/incoming-stream.ts';
@@ -30,9 +34,9 @@ export class Elections {
   readonly #context: ProtocolContext;
   readonly #leader: Leader;
   readonly #follower: Follower;
-  /** Leaders that another replica has doubted: the lease that they had then, and until when they may renew it. */
+  /** Rule 6: for each challenged leader, its lease when it was challenged, and its deadline to renew it. */
   readonly #doubted = new WeakMap<IncomingStream, { readonly leaseEndMs: number; readonly untilMs: number }>();
-  /** The last claim or question of each partition that came before its placement did. */
+  /** For each partition, the last vote request that arrived before its placement. */
   readonly #early = new Map<number, { readonly from: number; readonly startElection: VoteRequest }>();
 
   constructor(context: ProtocolContext, leader: Leader, follower: Follower) {
@@ -47,14 +51,14 @@ export class Elections {
     for (const refusal of ballot.refusals) this.#onRefusal(from, refusal);
   }
 
-  /** The replica has a new placement. A claim that was too early for it is answered now, as if it had been slow. */
+  /** Answers a vote request that was waiting for this placement, as if the network had delayed it. */
   onPlacement({ partition, placement }: Replica): void {
     const early = this.#early.get(partition);
     this.#early.delete(partition);
     if (early?.startElection.term.placement === placement.number) this.#onVoteRequest(early.from, early.startElection);
   }
 
-  /** `stalledMs`: so long this node stood still. Answers may be waiting to be read. */
+  /** Fires election timeouts. `stalledMs`, the time this process was paused, does not count: replies may be unread. */
   tick(stalledMs: number): void {
     if (!this.#context.mayLackLeaders) return;
     this.#context.mayLackLeaders = false;
@@ -66,7 +70,7 @@ export class Elections {
       const { leaseMs } = this.#context.options;
       const dueMs = this.#context.nowMs + leaseMs * (2 + replica.rank(this.#context.node));
       replica.role = { kind: 'leaderless', dueMs };
-      // A full, quiesced or damaged replica leads only if no other does.
+      // A full, quiesced or damaged replica skips every other timeout, so that a healthy one wins first.
       const { avoided, conditions, isDamaged, node } = this.#context;
       const isUnwanted = conditions.has(node) || avoided.has(node) || isDamaged(replica.partition);
       const isUnfit = replica.majority > 1 && isUnwanted;
@@ -75,13 +79,13 @@ export class Elections {
     }
   }
 
-  /** Would a majority vote for this node? Also asked while a leader is followed that has fallen silent. */
+  /** A follower whose leader has fallen silent also calls this, and keeps following meanwhile. */
   startPreVote(replica: Replica): void {
     const { node, nowMs } = this.#context;
     const waitMs = this.#leaseLeftMs(replica, node);
     if (!this.#isEligible(replica)) return;
     if (waitMs > 0) {
-      // Each further replica waits one lease longer, so that two rarely claim at once.
+      // Each replica waits one lease longer than the one before it, which makes split votes rare.
       const turnMs = this.#context.options.leaseMs * replica.electionOrder(node);
       if (replica.role.kind === 'leaderless') replica.role.dueMs = nowMs + waitMs + turnMs;
       return;
@@ -92,12 +96,13 @@ export class Elections {
     this.#requestVotes(replica, term, true, undefined);
   }
 
-  /** `released`: the leader of this term has stopped, and wants this node to lead. */
+  /** `released`: the term of a leader that has handed over to this node. */
   startElection(replica: Replica, released: Term | undefined): void {
     const { leaseMs } = this.#context.options;
     replica.preVote = undefined;
     if (!this.#isEligible(replica)) return;
     const term = this.#nextTerm(replica);
+    assert(compareTerms(term, replica.promised) > 0, 'I1: every election has a new term');
     this.#follower.promise(replica, term);
     const dueMs = this.#context.nowMs + this.#context.electionMs(replica) + leaseMs * replica.rank(this.#context.node);
     replica.role = { kind: 'candidate', term, votes: new Map(), dueMs };
@@ -115,7 +120,7 @@ export class Elections {
     };
     for (const { node: other, counts } of replica.placement.replicas)
       if (counts && other !== node) outbox.requestVote(other, request);
-    // Its own vote counts when its own promise is durable.
+    // The candidate's own vote goes through the outbox too, so that it counts only once it is durable.
     if (!isPreVote) outbox.vote(node, this.#voteFor(replica, request));
   }
 
@@ -144,11 +149,11 @@ export class Elections {
     if (replica === undefined || reason !== 'ahead') return;
     probe.reached('leader: a voter was ahead');
     if (replica.role.kind === 'leaderless') replica.role.dueMs = this.#context.nowMs;
-    // Its leader may be gone without a word, and the claimant cannot take over.
+    // The leader may have failed silently, and the candidate cannot replace it.
     else if (replica.role.kind === 'follower') this.startPreVote(replica);
   }
 
-  /** Rule 6: how much longer the present leader has to show that it leads. */
+  /** Rule 6: the time that the current leader has left to prove that it is alive. */
   #stickinessMs({ preVote, role }: Replica, candidate: number): number {
     const { flaws, nowMs, options, timeouts } = this.#context;
     if (flaws.leaseIgnored) return 0;
@@ -166,7 +171,7 @@ export class Elections {
     return Math.max(doubt.untilMs - nowMs, 0);
   }
 
-  /** Why this node does not vote for a claim. */
+  /** Undefined if the vote is granted. */
   #refusalReason(from: number, request: VoteRequest, replica: Replica | undefined): RefusalReason | undefined {
     const { flaws, node } = this.#context;
     if (replica === undefined || replica.placement.number !== request.term.placement) return 'placement';
@@ -177,12 +182,15 @@ export class Elections {
     if (compareTerms(request.term, replica.promised) <= 0) return 'term';
     const isReleased = request.released !== undefined && compareTerms(request.released, replica.promised) === 0;
     if (!isReleased && this.#leaseLeftMs(replica, from) > 0) return 'lease';
+    // With two replicas every commit is on both, so the candidate has all that the damaged copy had committed.
     if (isPair && state === 'damaged' && replica.placement.isUnanimous !== true) return undefined;
     if (comparePositions(request.position, positionOf(replica.copy)) < 0 && !flaws.worseCopyLeads) return 'ahead';
     return undefined;
   }
 
   #voteFor(replica: Replica, { partition, term, isPreVote }: VoteRequest): Vote {
+    assert(replica.counts(this.#context.node), 'I2: only counted replicas vote');
+    assert(isPreVote || compareTerms(term, replica.promised) === 0, 'I2: a vote is for the promised term');
     return { partition, term, isPreVote, inventory: isPreVote ? undefined : this.#follower.inventoryOf(replica) };
   }
 
@@ -215,18 +223,19 @@ export class Elections {
     const pending = role.kind === 'candidate' ? role.term : replica.preVote?.term;
     if (role.kind === 'leader' || role.kind === 'follower') return;
     if (pending === undefined || compareTerms(pending, term) !== 0) return;
-    // Each in the order of preference waits a little longer, so that two rarely claim at once.
+    // Staggered by preference, which makes split votes rare.
     const turnMs = (options.leaseMs / 4) * (1 + replica.rank(this.#context.node)) + this.#context.timeouts.extraMs / 2;
     if (reason === 'lease') role.dueMs = Math.min(role.dueMs, nowMs + waitMs + 1);
-    // A voter that lacks the placement answers when it has it. A new claim would make that vote worthless.
+    // No early retry after `placement`: the voter answers once it has the placement, and a new term would void that
+    // vote.
     else if (reason === 'term') role.dueMs = Math.min(role.dueMs, nowMs + turnMs);
   }
 
-  /** How long a leader other than this claimant may still count on this node. */
+  /** The remaining time of any lease that bars a vote for this candidate (I5). */
   #leaseLeftMs({ lease, role }: Replica, candidate: number): number {
     const { flaws, graceEndMs, nowMs, options } = this.#context;
     if (flaws.leaseIgnored) return 0;
-    // A leader that is asked while a majority follows it goes on leading.
+    // A leader does not vote against itself while it holds the leases of a majority.
     const ownMs = role.kind === 'leader' ? Math.min(this.#leader.leaseEndMs(role.state) - nowMs, options.leaseMs) : 0;
     const leaseMs = lease === undefined || lease.from === candidate ? 0 : lease.leaseEndMs - nowMs;
     return Math.max(ownMs, leaseMs, graceEndMs - nowMs, 0);

@@ -1,11 +1,13 @@
 /**
- * The partitions that follow a leader elsewhere: frames in, acknowledgements out.
+ * The follower's side of replication, for all partitions: applies frames and acknowledges them.
  *
- * 1. Changes are applied when they arrive, not when they are committed. What turns out never to have been committed is replaced by the next join.
- * 2. A frame is put in place as one batch with its stream's mark, and acknowledged when that is durable.
- * 3. Nothing of a term below the promised one is taken. Its partitions are named in every acknowledgement until the sender has reacted.
- * 4. A newer stream from a node ends the older one: what that still brings is ignored.
+ * 1. Entries are applied on arrival. The next catch-up overwrites those that were never committed.
+ * 2. A frame is written in one batch with its stream's mark, and acknowledged when that batch is durable.
+ * 3. Messages of a term below the promised one are rejected (I3). Every acknowledgement lists the rejected partitions
+ *    until the leader reacts.
+ * 4. A newer stream from a node ends the older one, whose late frames are ignored.
  */
+import { assert } from '@torc/base/assert';
 import { readU32, wordsOf } from '@torc/base/bytes';
 import { Backlog } from '../backlog.ts';
 import type { Changes } from '../changes.ts';
@@ -24,10 +26,10 @@ const NOTHING = new Uint8Array(0);
 export class Follower {
   readonly #context: ProtocolContext;
   readonly #leader: Leader;
-  /** A leader says that this node is to lead in its place. */
+  /** Called when a leader hands over to this node. */
   readonly #startElection: (replica: Replica, released: Term) => void;
   readonly #incoming = new Map<number, IncomingStream>();
-  /** The newest stream of each node that is over. */
+  /** The newest ended stream of each node. */
   readonly #ended = new Map<number, StreamName>();
 
   constructor(context: ProtocolContext, leader: Leader, request: (replica: Replica, released: Term) => void) {
@@ -54,7 +56,7 @@ export class Follower {
     for (const { partition, term } of frame.handOvers) this.#onHandOver(incoming, partition, term);
   }
 
-  /** The connection is gone. Nobody leads from there any more, but the lease that the node has runs on. */
+  /** Ends the stream from `node`. Its partitions become leaderless, but its lease keeps running. */
   disconnected(node: number): void {
     const incoming = this.#incoming.get(node);
     if (incoming === undefined) return;
@@ -63,7 +65,8 @@ export class Follower {
     const { nowMs, options, replicas } = this.#context;
     const leaseLeftMs = Math.max(incoming.leaseEndMs - nowMs, 0);
     for (const replica of replicas.values()) {
-      // All followers notice it together. They take turns, also where the lease has run out, or both would claim.
+      // All followers notice this at once. Stagger their elections even if the lease has expired, to avoid a split
+      // vote.
       if (this.#follows(replica, incoming))
         this.#context.stopFollowing(replica, leaseLeftMs + options.leaseMs * replica.electionOrder(this.#context.node));
     }
@@ -80,7 +83,7 @@ export class Follower {
     }
   }
 
-  /** Something has changed that leaders have to know, idle ones too. */
+  /** Repeats the last acknowledgements, so that idle leaders too learn of a new condition or rejection. */
   acknowledgeAgain(): void {
     const { copies } = this.#context;
     for (const incoming of this.#incoming.values()) {
@@ -89,15 +92,19 @@ export class Follower {
     }
   }
 
-  /** Another term is promised: from now on the copy stays as it is. */
+  /** Promises a term, which freezes the copy until that term's leader changes it (I3). */
   promise(replica: Replica, term: Term): void {
+    const { flaws } = this.#context;
+    assert(compareTerms(term, replica.promised) >= 0 || flaws.lowerTermsTaken, 'I1: the promised term never falls');
+    assert(term.placement === replica.placement.number, 'I1: a term belongs to the current placement');
     this.#leader.stepDown(replica);
     if (compareTerms(term, replica.promised) > 0) replica.electionAttempts += 1;
     replica.promised = term;
     replica.observeTerm(term);
-    // Late answers to an earlier question must not make this node disturb the election.
+    // Late pre-votes must not make this node disrupt the election.
     replica.preVote = undefined;
     this.#context.stopFollowing(replica, this.#context.electionMs(replica));
+    assert(replica.copy.stream === undefined || flaws.positionRises, 'I3: a promise freezes the position');
   }
 
   inventoryOf(replica: Replica): Inventory {
@@ -106,12 +113,12 @@ export class Follower {
     if (state === 'old') return this.#oldInventory(replica);
     const commit = commitOf(replica.copy);
     const tail = copies.keysOf(replica.tail());
-    // What cannot be named in a message cannot be mended key by key.
+    // A tail that does not fit into a message needs a full copy.
     if (tail.length > options.messageBytes) return { state: 'behind', commit, tail: NOTHING, base: 0 };
     return { state, commit, tail, base: 0 };
   }
 
-  /** All changes since this node started, if it can still name them. */
+  /** An old copy's tail is every key changed since startup. If that list is incomplete, its digest is withheld. */
   #oldInventory({ backlog, base }: Replica): Inventory {
     const { copies, options } = this.#context;
     const tail = copies.keysOf(backlog.after(NOWHERE));
@@ -138,15 +145,15 @@ export class Follower {
     const { replicas } = this.#context;
     const replica = replicas.get(partition);
     if (replica !== undefined && this.#follows(replica, incoming)) {
-      // A successor may be claiming already, and is not to be disturbed.
+      // A successor may be campaigning already; give it time.
       this.#context.stopFollowing(replica, this.#context.options.leaseMs + this.#context.timeouts.extraMs);
     }
-    // Also where the replica has stopped following by itself: the stream's other partitions would renew the lease for ever.
+    // Release the lease even if the replica had stopped following: other partitions' frames would renew it forever.
     if (replica?.lease === incoming) replica.lease = undefined;
     incoming.rejected.delete(partition);
   }
 
-  /** The entries of partitions that have joined this stream go into place together. Nearly always those are all. */
+  /** Applies the entries of all replicating partitions in one call. Usually the frame has no others. */
   #onEntries(incoming: IncomingStream, { requests, entries, number, stamp }: Frame): void {
     const { copies, options, replicas } = this.#context;
     const { changes, index } = entries;
@@ -174,7 +181,9 @@ export class Follower {
     }
   }
 
-  /** An entry for a copy that is being replaced, or that does not follow this stream. */
+  /**
+   * Handles an entry that arrives during a full copy, and rejects one for a partition that does not follow the stream.
+   */
   #onEarlyEntry(incoming: IncomingStream, { partition, changes }: Entry, number: number): void {
     const role = this.#context.replicas.get(partition)?.role;
     if (role?.kind !== 'follower' || role.incoming !== incoming || role.copying === undefined) {
@@ -184,13 +193,13 @@ export class Follower {
     const at = { term: role.term, number };
     const { recent, staged } = role.copying;
     recent.add(at, changes);
-    // The leader's word about commits holds from the first piece on.
+    // The stream's commit number applies from the first piece on.
     const { backlogBytes } = this.#context.options;
     if (recent.isOver(backlogBytes)) recent.trim({ ...at, number: incoming.mark.committed }, backlogBytes);
     this.#putOrStage(partition, changes, at, staged);
   }
 
-  /** The leader asks what there is. With the promise the answer stays true until the join comes. */
+  /** Promises the term before answering, so that the answer stays valid until the catch-up arrives. */
   #onProbe(incoming: IncomingStream, { partition, term, from }: ProbeRequest): void {
     const replica = this.#acceptable(incoming, partition, term);
     if (replica === undefined) return;
@@ -199,11 +208,11 @@ export class Follower {
     const { copies } = this.#context;
     if (from === undefined) return incoming.reportInventory(copies.batch, partition, term, this.inventoryOf(replica));
     const page = copies.page(partition, from.length === 0 ? undefined : from);
-    // Something is being loaded. The leader asks again.
+    // No page means that blocks are being loaded. The leader will ask again.
     if (page !== undefined) incoming.reportOffer(copies.batch, { partition, term, ...page });
   }
 
-  /** All that an old copy had is committed. */
+  /** All records of an old copy are committed. */
   #onSettled(incoming: IncomingStream, partition: number, number: number): void {
     const replica = this.#context.replicas.get(partition);
     if (replica?.copy.state !== 'old' || replica.role.kind !== 'follower' || !this.#follows(replica, incoming)) return;
@@ -213,8 +222,9 @@ export class Follower {
     this.#context.copies.markPartition(partition, replica.mark);
   }
 
-  /** From now on the copy is neither what it was nor what the leader has. */
+  /** The copy is about to be overwritten in place, so it loses its position. */
   #markBehind(replica: Replica, { mark }: IncomingStream, at: Position): void {
+    assert(replica.role.kind === 'follower', 'I3: only its leader replaces a copy');
     const { commit, horizon } = stopped(replica.copy);
     replica.copy = { state: 'behind', at, commit, horizon, stream: mark };
     this.#context.copies.markPartition(replica.partition, replica.mark);
@@ -229,7 +239,7 @@ export class Follower {
     if (replica === undefined) return;
     const at = { term, number };
     if (isFirst) {
-      // Only a copy that may be elected is worth keeping until the last piece.
+      // Only an electable copy is worth keeping intact until the last piece.
       const isStaged = !inPlace && (replica.copy.state === 'whole' || replica.copy.state === 'old');
       this.#becomeFollower(replica, incoming, term, {
         firstFrame: number,
@@ -237,7 +247,7 @@ export class Follower {
         recent: new Backlog(this.#context.copies, at),
       });
       replica.base = 0;
-      // What an old copy has is merged into what comes.
+      // Until it is settled, the pieces include the old copy's records, so it stays old.
       const isMerged = replica.copy.state === 'old' && !settled.includes(partition);
       if (inPlace && !isMerged) this.#markBehind(replica, incoming, at);
       else if (!inPlace && !isStaged) {
@@ -261,7 +271,7 @@ export class Follower {
     const replica = this.#acceptable(incoming, partition, term);
     if (replica === undefined) return;
     const { copies, flaws } = this.#context;
-    // The leader knows what this copy lacks because the copy was promised to it, and has not changed since.
+    // The catch-up was computed from this copy's inventory, which is valid only under the same promise.
     if (compareTerms(replica.promised, term) !== 0 && !flaws.inventoryUnpromised && !flaws.lowerTermsTaken) {
       incoming.rejected.add(partition);
       return;
@@ -283,9 +293,9 @@ export class Follower {
       if (changes.length > 0) copying.recent.add(at, changes);
       replica.backlog = copying.recent;
     }
-    // What was carried out before a copy that came whole is not known here.
+    // After a full copy, the requests that ran before it are unknown here.
     const known = copying === undefined ? catchUp.requestsSince : stamp;
-    // Then `since` is the leader's commit, and names below it may be of changes that the copy has undone.
+    // In that case `since` is the leader's commit, and earlier local ids may belong to entries that were undone.
     const trusted = copying === undefined || flaws.requestsOutliveCopy ? since : NOWHERE;
     replica.requests.replaceAfter(flaws.undoneRepliesKept ? at : trusted, at, requests, known);
     const state = isOld && !settled.includes(partition) ? 'old' : 'whole';
@@ -304,6 +314,8 @@ export class Follower {
   }
 
   #becomeFollower(replica: Replica, incoming: IncomingStream, term: Term, copying: Copying | undefined): void {
+    const isCurrent = compareTerms(term, replica.promised) >= 0;
+    assert(isCurrent || this.#context.flaws.lowerTermsTaken, 'I3: a leader of a lower term is not followed');
     this.#leader.stepDown(replica);
     if (compareTerms(term, replica.promised) > 0) replica.promised = term;
     replica.observeTerm(term);
@@ -314,12 +326,13 @@ export class Follower {
     incoming.rejected.delete(replica.partition);
   }
 
-  /** The replica, if the leader of this term may change it; otherwise the next acknowledgement names it. */
+  /** Returns the replica if the leader of this term may change it, and rejects the partition otherwise. */
   #acceptable(incoming: IncomingStream, partition: number, term: Term): Replica | undefined {
     const { flaws, isDamaged, outbox, replicas, tables } = this.#context;
     const replica = replicas.get(partition);
     const isCurrent = replica?.placement.number === term.placement;
-    // Pieces have to wait until the damaged block is gone: older records may show through where it was.
+    // Pieces wait until a damaged block is dropped, since that may expose older records, and while tables are
+    // installed.
     const isReady = replica?.copy.state === 'whole' || !(isDamaged(partition) || tables.isInstalling(partition));
     if (
       replica !== undefined &&
@@ -338,7 +351,7 @@ export class Follower {
   }
 }
 
-/** The term in which a replica follows this stream, once it has joined. */
+/** The term in which a replica follows this stream, if it has caught up. */
 function replicatedTerm(replica: Replica | undefined, incoming: IncomingStream): Term | undefined {
   const role = replica?.role;
   return role?.kind === 'follower' && role.incoming === incoming && role.copying === undefined ? role.term : undefined;

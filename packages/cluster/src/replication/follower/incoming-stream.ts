@@ -1,6 +1,4 @@
-/**
- * The stream of frames from one leader, as the follower sees it.
- */
+/** The follower's end of the stream from one leader: its lease, and the acknowledgements that wait for a sync. */
 import { PartitionMap } from '../../ring/partition-map.ts';
 import type { Backlog } from '../backlog.ts';
 import type { StreamMark, StreamName } from '../marks.ts';
@@ -17,11 +15,11 @@ interface Due {
 export class IncomingStream {
   readonly from: number;
   readonly mark: StreamMark;
-  /** Until then, by this node's clock, the leader may count on its vote. */
+  /** End of the lease granted to the leader, by this node's clock. */
   leaseEndMs = 0;
-  /** Partitions of this stream that are not followed: every acknowledgement names them, until the leader has drawn the consequence. */
+  /** Partitions that do not follow this stream. Every acknowledgement lists them until the leader reacts. */
   readonly rejected: Set<number> = new Set();
-  /** The backlogs of the replicas that follow this stream and have joined it. `Replica.role` keeps it up to date. */
+  /** The backlogs of the replicas that have caught up on this stream. Maintained by the setter of `Replica.role`. */
   readonly replicating: PartitionMap<Backlog> = new PartitionMap();
   #echoMs = 0;
   readonly #due: Due[] = [];
@@ -33,13 +31,12 @@ export class IncomingStream {
     this.mark = { from, name, number: 0, committed: 0, horizon: 0 };
   }
 
-  /** A frame is to be acknowledged when this batch is durable. */
+  /** Schedules a frame's acknowledgement for when `batch` is durable. */
   scheduleAck(batch: number, number: number, echoMs: number): void {
     this.#due.push({ batch, number, echoMs });
     this.#echoMs = echoMs;
   }
 
-  /** The last frame is to be acknowledged once more. */
   repeatAck(batch: number): void {
     this.scheduleAck(batch, this.mark.number, this.#echoMs);
   }
@@ -52,7 +49,7 @@ export class IncomingStream {
     this.#offers.push({ batch, offer });
   }
 
-  /** One acknowledgement for all that has become durable, if there is anything; several where it has more to say than a message may. */
+  /** One acknowledgement for all newly durable frames, if any; several if the reports exceed one message. */
   acks(durable: number, promisedIn: (partition: number) => Term, mostBytes: number, condition: number): Ack[] {
     const last = takeUntil(this.#due, durable).at(-1);
     if (last === undefined) return [];

@@ -1,11 +1,8 @@
 /**
- * Up to which frame everything is on the disks of a majority.
+ * Computes commit numbers from acknowledgements (I7).
  *
- * A leader may have thousands of partitions, and an acknowledgement concerns all of them. So partitions whose level followers are the same
- * form a group, and an acknowledgement is counted once for each group: on a quiet ring there are a handful.
- *
- * 1. A frame is committed in a partition when its own disk and level followers with it are a majority of the counted replicas.
- * 2. `upTo` never falls, and holds for all partitions that are led.
+ * A node may lead thousands of partitions, and each acknowledgement concerns all of them. So partitions with the same
+ * caught-up followers form a group, and the majority is computed once per group. A healthy ring has only a few groups.
  */
 import { assert } from '@torc/base/assert';
 import type { Flaws } from '../flaws.ts';
@@ -17,13 +14,13 @@ export class Group {
   readonly followers: readonly OutgoingStream[];
   readonly majority: number;
   readonly partitions: Set<LeaderState> = new Set();
-  /** Those of them for which the next commit matters. */
+  /** The partitions in which something waits for the next commit. */
   readonly busy: Set<LeaderState> = new Set();
   committed = 0;
   /** When `committed` last rose. */
   advancedMs = 0;
   touched = 0;
-  /** At this time or later a majority promised to vote for nobody else. */
+  /** A majority has acknowledged frames sent at this time or later. The leader's lease runs from here. */
   confirmedMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(key: string, followers: readonly OutgoingStream[], majority: number) {
@@ -33,7 +30,7 @@ export class Group {
     this.confirm();
   }
 
-  /** The highest number that a majority has. */
+  /** The highest frame number that a majority has on disk. */
   count(ownSynced: number): number {
     let committed = this.#havingAtLeast(ownSynced) + 1 >= this.majority ? ownSynced : 0;
     for (const { acked } of this.followers) {
@@ -51,7 +48,7 @@ export class Group {
 
   confirm(): void {
     let confirmedMs = this.majority === 1 ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY;
-    // Asked for each acknowledgement, of a few followers: so nothing is sorted.
+    // Runs for each acknowledgement, over a few followers: nested loops avoid the allocation of a sort.
     for (const { ackedSentMs } of this.followers) {
       let since = 1;
       for (const other of this.followers) if (other.ackedSentMs >= ackedSentMs) since += 1;
@@ -70,11 +67,11 @@ export class Commits {
     this.#flaws = flaws;
   }
 
-  /** Puts a partition where it belongs after the followers that are level there changed. */
+  /** Moves a partition to the group of its caught-up followers. */
   regroup(state: LeaderState, streams: Iterable<OutgoingStream>, ownSynced: number): void {
     const { replica } = state;
     const { countsBeforeCatchUp = false, countsRemoved = false } = this.#flaws;
-    // A node whose replica was dropped still acknowledges the frames of other partitions.
+    // A node whose replica was removed still acknowledges frames for other partitions, and must not be counted.
     const caughtUp = [...streams].filter((stream) =>
       replica.counts(stream.to)
         ? countsBeforeCatchUp || stream.isCaughtUp(replica.partition)
@@ -104,7 +101,7 @@ export class Commits {
     if (group.partitions.size === 0) this.#groups.delete(group.key);
     state.group = undefined;
     if (state.touched < group.touched) return;
-    // Its last write must not hold up `upTo`: the others may be idle, and would never notice a silent follower.
+    // The removed partition's last write must not hold back `upTo`: the others may be idle and never time out.
     group.touched = 0;
     for (const { touched } of group.partitions) {
       group.touched = Math.max(group.touched, touched);
@@ -112,12 +109,12 @@ export class Commits {
     }
   }
 
-  /** A follower has renewed its lease. */
+  /** Recomputes the leases after an acknowledgement. */
   confirm(): void {
     for (const group of this.#groups.values()) group.confirm();
   }
 
-  /** Counts again after an acknowledgement or a sync of this node, and gives the groups that got further. */
+  /** Recomputes the commits after acknowledgements or a local sync, and returns the groups that advanced. */
   advance(ownSynced: number): Group[] {
     const advanced: Group[] = [];
     for (const group of this.#groups.values()) {
@@ -129,11 +126,11 @@ export class Commits {
     return advanced;
   }
 
-  /** Everything up to here is committed in all partitions that are led; `last` is the number of the last frame. */
+  /** The commit number that holds for all led partitions. `last` is the number of the last frame. */
   upTo(last: number): number {
     let lowest = last;
     for (const { touched, committed } of this.#groups.values()) {
-      // What nothing was written to since is committed up to now.
+      // A group without uncommitted writes is committed up to `last`.
       if (committed < touched) lowest = Math.min(lowest, committed);
     }
     this.#upTo = Math.max(this.#upTo, lowest);
@@ -141,8 +138,8 @@ export class Commits {
   }
 }
 
-/** Whether a frame of this partition is on the disks of a majority. */
+/** Whether a frame is committed. As in Raft §5.4.2, nothing is until the first frame of the term is. */
 export function isCommitted({ first, group }: LeaderState, number: number): boolean {
-  assert(group !== undefined, 'a partition that is led is in a group');
+  assert(group !== undefined, 'I7: a led partition is in a commit group');
   return group.committed >= Math.max(first, number);
 }

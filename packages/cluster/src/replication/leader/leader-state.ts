@@ -1,6 +1,4 @@
-/**
- * A partition that this node leads: its term, and what waits for a commit.
- */
+/** The volatile state of one partition's leader, for one term. */
 import type { Backlog } from '../backlog.ts';
 import type { Group } from './commits.ts';
 import type { Replica } from '../replica.ts';
@@ -8,45 +6,43 @@ import type { Term } from '../term.ts';
 
 export interface Wait {
   readonly number: number;
-  /** What the host gave, or what the protocol itself does then. */
+  /** A token of the host, returned in a notice; or a callback of the protocol itself. */
   readonly token: number | (() => void);
 }
 
 export class LeaderState {
   readonly replica: Replica;
-  /** Of the replica; at hand here, since each write needs them. */
+  /** Cached from `replica`, because every write needs them. */
   readonly partition: number;
   readonly backlog: Backlog;
   readonly term: Term;
-  /** The frame with which the term began. When that is committed, so is all that earlier terms acknowledged. */
+  /** The term's first frame, Raft's no-op entry. Committing it commits all entries of earlier terms. */
   readonly first: number;
   readonly beganMs: number;
-  /** The last frame with anything that an old copy had: this node serves when it is committed, too. */
+  /** The last frame with records gathered from old copies. It too must be committed before the leader serves. */
   gathered = 0;
-  /** The last frame that changed something here. */
+  /** The last frame that changed the partition. */
   touched: number;
   group: Group | undefined;
-  /** Entries of this term. */
+  /** Number of entries in this term. */
   writes = 0;
-  /** By follower that is not level: `writes` when it last was, or 0. */
+  /** For each lagging follower, the value of `writes` when it was last caught up, or 0. */
   readonly absentSince: Map<number, number> = new Map();
   serves = false;
-  /** Takes no new commands: it hands over, or a majority has been silent for too long. */
+  /** Holds new commands during a hand-over, or while the majority is silent. */
   isHolding = false;
-  /** Takes no new commands either: the term is about to end. */
+  /** Holds new commands because a new placement is about to end the term. */
   isDraining = false;
-  /** Takes no new commands either: it has to hand over, and waits for a successor to answer. */
+  /** Holds new commands because it must hand over, and is waiting for a successor to respond. */
   isLeaving = false;
-  /** The hand-over is called off then. */
+  /** Deadline of the hand-over. */
   handOverEndMs = 0;
-  /** The successor, once leading is to be handed over. */
   successor: number | undefined;
-  /** In the order of their numbers. */
+  /** Sorted by frame number. */
   readonly waits: Wait[] = [];
-  /** When the oldest of `waits` began to wait. */
   waitingSinceMs = 0;
 
-  /** When it began, or when a follower whose copy is replaced last came further: without that follower nobody may be able to lead. */
+  /** When a catch-up last made progress. A leader that does not serve yet stays in office while this advances. */
   progressMs: number;
 
   constructor(replica: Replica, term: Term, first: number, sinceMs: number) {
@@ -64,7 +60,7 @@ export class LeaderState {
     return this.serves && !this.isHolding && !this.isDraining && !this.isLeaving;
   }
 
-  /** To be called when `group` has changed. */
+  /** Call after `group` has changed. */
   noteAbsences(leader: number): void {
     for (const { node } of this.replica.placement.replicas) {
       if (node === leader || this.group?.followers.some(({ to }) => to === node) === true)
@@ -73,7 +69,7 @@ export class LeaderState {
     }
   }
 
-  /** Whether the next commit matters to anybody. */
+  /** Whether anything waits for the next commit. */
   get isBusy(): boolean {
     return !this.serves || this.waits.length > 0 || this.successor !== undefined;
   }

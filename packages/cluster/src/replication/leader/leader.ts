@@ -1,11 +1,13 @@
 /**
- * The partitions that this node leads: frames out, acknowledgements in, answers when a majority has what they rest on.
+ * Log replication (Raft §5.3) for all partitions that this node leads: sends frames, counts acknowledgements, and
+ * notifies the host of commits.
  *
- * 1. All changes of a turn are one frame; `flush` ends the turn. The node numbers its frames in one row for all partitions and followers.
- * 2. A follower gets changes of a partition from its join on. The join has what it lacked, as it is at that moment.
- * 3. Frames leave before this node's own disk has them: all disks work at the same time.
- * 4. A partition that is led no more is named in the next frame of every stream that had it, before anything else: else "everything up to here is
- *    committed" would seem to speak of it, too.
+ * 1. A turn's entries form one frame, or several if they are large. All partitions and followers share one sequence of
+ *    frame numbers.
+ * 2. A follower receives a partition's entries from its catch-up, or the first piece of a full copy, onwards.
+ * 3. Frames are sent before the local disk has them, so all disks sync in parallel.
+ * 4. A step-down is announced in the next frame of every stream that had the partition. Otherwise the follower would
+ *    apply that frame's commit number to the abandoned entries too.
  */
 import { assert } from '@torc/base/assert';
 import { PartitionMap } from '../../ring/partition-map.ts';
@@ -21,7 +23,7 @@ import { OutgoingStream, type Repair } from './outgoing-stream.ts';
 import type { Replica } from '../replica.ts';
 import { compareTerms, type Term } from '../term.ts';
 
-/** A frame of this size takes no more entries: so it fits the buffers that both nodes use again. */
+/** A frame of this size takes no more entries, so that it fits the reusable buffers of both nodes. */
 const FULL_FRAME_BYTES = 96 * 1024;
 
 /** The leader's side of catch-up, implemented by `CatchUpSender`. */
@@ -41,7 +43,7 @@ interface Written {
 
 export class Leader {
   readonly byPartition: PartitionMap<LeaderState> = new PartitionMap();
-  /** When a read last rested on leases. */
+  /** When a read last asked for leases. */
   #readMs: number = Number.NEGATIVE_INFINITY;
   readonly #context: ProtocolContext;
   readonly #commits: Commits;
@@ -49,19 +51,18 @@ export class Leader {
   readonly #states = new Set<LeaderState>();
   #streams: readonly OutgoingStream[] = [];
   readonly #unsynced: Written[] = [];
-  /** Where something began to wait in this turn: it may be committed already. */
+  /** Partitions with a wait added in this turn. Its frame may be committed already. */
   readonly #waiting = new Set<LeaderState>();
   #streamCount: number;
-  /** When all partitions are looked at next: with each tick only while one of them holds commands. */
+  /** Time of the next quorum check. It runs on every tick while a partition holds commands. */
   #reviewMs = 0;
   #hasAbandoned = false;
-  /** This node's disk has its frames up to here. */
+  /** The last frame that is durable locally. */
   #synced = 0;
-  /** The frame that gathers has a number already. */
+  /** The frame being assembled has been given its number. */
   #isFrameOpen = false;
-  /** The turn has had a number: what it wrote is on this node's disk when its batch is. */
   #turnHasFrame = false;
-  /** The turn wrote something here. */
+  /** The turn wrote to the local disk. */
   #isDirty = false;
 
   constructor(context: ProtocolContext, createCatchUp: (leader: Leader) => CatchUpDriver) {
@@ -71,12 +72,12 @@ export class Leader {
     this.#catchUp = createCatchUp(this);
   }
 
-  /** A stream to this node begins; an earlier one is over. */
+  /** Starts a new stream to `node`, ending any previous one. */
   connected(node: number): void {
     this.disconnected(node);
     this.#streamCount += 1;
     const stream = new OutgoingStream(node, { boot: this.#context.boot, count: this.#streamCount });
-    // The follower learns from any frame that the older stream is over, and with it all that was led there.
+    // After a restart of the protocol, an empty frame tells the follower that the old stream and its terms have ended.
     stream.isWanted = this.#context.streamsBefore > 0;
     this.#streams = [...this.#streams, stream];
     for (const { partition, replica } of this.#states)
@@ -95,14 +96,18 @@ export class Leader {
     return this.#streams.find(({ to }) => to === node);
   }
 
-  /** A majority voted. This copy is what the partition is from now on. */
+  /** Starts a term. Followers that voted have sent their inventories; the others are probed. */
   becomeLeader(replica: Replica, term: Term, votes: ReadonlyMap<number, Inventory>): void {
     const { copies, node, nowMs, ownStream } = this.#context;
     const { partition } = replica;
+    assert(term.node === node, 'I2: a node leads only in its own terms');
+    assert(votes.size >= replica.votesNeeded && votes.has(node), 'I2: a majority has voted, including the leader');
+    assert(this.byPartition.get(partition) === undefined, 'I2: the previous term has ended');
+    assert(compareTerms(replica.copy.at.term, term) < 0, 'I6: a new term lies after the position of the copy');
     const first = this.openFrame();
     this.#isDirty = true;
     const copy = stopped(replica.copy);
-    // Followers that are copied from here lack the tombstones below it, so they have to know it.
+    // A full copy from here lacks the tombstones below this horizon, so followers must learn it.
     ownStream.horizon = Math.max(ownStream.horizon, copy.horizon);
     replica.copy = { ...copy, at: { term, number: first }, stream: ownStream };
     copies.markPartition(partition, replica.mark);
@@ -121,19 +126,19 @@ export class Leader {
     this.#regroup(partition);
   }
 
-  /** A command changed something. The answer has to wait for this frame. */
+  /** Appends a command's changes to the open frame, and returns the frame's number. */
   append(state: LeaderState, changes: ChangeRange, id?: RequestId, reply: KeptReply = NO_REPLY): number {
     const { backlog, partition, replica, term, group } = state;
     const { words, start, end } = changes;
     const { options } = this.#context;
     const { messageBytes } = options;
-    assert(group !== undefined, 'a partition that is led is in a group');
-    assert(end - start <= messageBytes, 'what a command changes fits into a frame');
-    // A turn has one frame, or several where that would be too large.
+    assert(group !== undefined, 'I7: a led partition is in a commit group');
+    assert(end - start <= messageBytes, 'the changes of one command fit into a frame');
     this.#makeRoom(messageBytes - (end - start));
     const number = this.openFrame();
     this.#isDirty = true;
     if (isCommitted(state, state.touched) && state.waits.length === 0) state.waitingSinceMs = this.#context.nowMs;
+    assert(number >= state.touched, 'I6: entries are appended in frame order');
     state.touched = number;
     state.writes += 1;
     group.touched = number;
@@ -145,11 +150,11 @@ export class Leader {
     return number;
   }
 
-  /** The token comes back when this frame is committed; a function is called. */
+  /** Returns the token in a notice, or calls it, when frame `number` is committed. */
   wait(state: LeaderState, number: number, token: Wait['token']): void {
     const { waits } = state;
     if (waits.length === 0) state.waitingSinceMs = this.#context.nowMs;
-    // A read waits for an earlier write than the last one, now and then.
+    // A read may wait for an earlier frame than the last write does.
     let at = waits.length;
     while (at > 0 && (waits[at - 1] as Wait).number > number) at -= 1;
     if (at === waits.length) waits.push({ number, token });
@@ -158,26 +163,26 @@ export class Leader {
     this.#waiting.add(state);
   }
 
-  /** For a read that no lease covers: the number of a frame whose acknowledgement says that this node still leads. */
+  /** Forces a frame, and returns its number. Its commit proves that this node still leads (Raft's ReadIndex). */
   confirm({ partition }: LeaderState): number {
     for (const stream of this.#streams) if (stream.carries(partition)) stream.isWanted = true;
     return this.openFrame();
   }
 
-  /** Whether a read may rest on leases. `askedMs`: any time since it arrived. */
+  /** Whether leases cover a read. `askedMs` may be any time since the read arrived. */
   hasLease(state: LeaderState, askedMs: number): boolean {
     this.#readMs = askedMs;
     return askedMs < this.leaseEndMs(state);
   }
 
-  /** Until then no majority can have voted for another node. A tenth is left for clocks that run at different speeds. */
+  /** No other leader can be elected before this time (I5). A tenth of the lease is a margin for clock drift. */
   leaseEndMs({ group }: LeaderState): number {
     return (group?.confirmedMs ?? Number.NEGATIVE_INFINITY) + 0.9 * this.#context.options.leaseMs;
   }
 
-  /** The nodes whose disks are known to have everything up to this frame; infinite: up to the commit. */
+  /** The nodes known to have frame `number` on disk. Infinity stands for the commit number. */
   replicasWith({ group }: LeaderState, number: number): number[] {
-    // A group's commit is no bound for a write: it falls when a follower that had the write leaves the group.
+    // The group's commit is no substitute for `number`: it falls when a follower that had the write leaves the group.
     const upTo = Number.isFinite(number) ? number : (group?.committed ?? 0);
     const followers = group?.followers.filter(({ acked }) => acked >= upTo) ?? [];
     return [...(this.#synced >= upTo ? [this.#context.node] : []), ...followers.map(({ to }) => to)];
@@ -207,11 +212,13 @@ export class Leader {
 
   durable(batch: number): void {
     while (this.#unsynced.length > 0 && (this.#unsynced[0] as Written).batch <= batch) {
-      this.#synced = (this.#unsynced.shift() as Written).number;
+      const { number } = this.#unsynced.shift() as Written;
+      assert(number >= this.#synced, 'I7: frames become durable in order');
+      this.#synced = number;
     }
   }
 
-  /** The turn ends: its frame leaves. */
+  /** Ends the turn: advances catch-ups and commits, and sends the open frame. */
   flush(): void {
     const { copies, ownStream } = this.#context;
     for (const stream of this.#streams) this.#catchUp.advance(stream);
@@ -224,7 +231,11 @@ export class Leader {
     }
     for (const state of this.#waiting) if (state.waits.length > 0) this.#settle(state);
     if (this.#waiting.size > 0) this.#waiting.clear();
-    ownStream.committed = this.#commits.upTo(ownStream.number);
+    const committed = this.#commits.upTo(ownStream.number);
+    assert(committed >= ownStream.committed, 'I7: the commit number never falls');
+    assert(committed <= ownStream.number, 'I7: only existing frames are committed');
+    assert(this.#synced <= ownStream.number, 'I7: only existing frames are durable');
+    ownStream.committed = committed;
     if (this.#isDirty) copies.markStream(ownStream);
     this.sendFrame();
     for (const stream of this.#streams) stream.endTurn();
@@ -232,12 +243,14 @@ export class Leader {
     this.#isDirty = false;
   }
 
-  /** The frame that gathers is never called committed, however empty: a write may still go into it. */
+  /** Excludes the open frame, which must not be reported as committed: a write may still be added to it. */
   #lastSent(): number {
     return this.#context.ownStream.number - (this.#isFrameOpen ? 1 : 0);
   }
 
-  /** An idle leader sends an empty frame for it: no tombstone goes anywhere before all copies have the horizon. */
+  /**
+   * An idle leader sends an empty frame for this, because tombstones are dropped only when all copies have the horizon.
+   */
   #raiseHorizon(): void {
     const { horizon, probe, ownStream } = this.#context;
     if (horizon.stamp <= ownStream.horizon) return;
@@ -249,7 +262,7 @@ export class Leader {
     this.#isDirty = true;
   }
 
-  /** The frame that has gathered leaves; what follows has the next number. */
+  /** Sends the open frame. Later entries get the next number. */
   sendFrame(): void {
     const { nowMs, outbox, ownStream } = this.#context;
     const { committed, horizon, number } = ownStream;
@@ -261,18 +274,22 @@ export class Leader {
     this.#isFrameOpen = false;
   }
 
-  /** A frame that has more than so much already leaves. */
+  /** Sends the open frame if it exceeds the given size on any stream. */
   #makeRoom(mostBytes: number): void {
     for (const { sizeBytes } of this.#streams) {
       if (sizeBytes > 0 && sizeBytes > Math.min(mostBytes, FULL_FRAME_BYTES)) return this.sendFrame();
     }
   }
 
-  /** Commands stop here. The next leader decides what becomes of those that wait. */
+  /** Ends the term. Waiting commands get an unknown outcome: the next leader may keep their entries or undo them. */
   stepDown(replica: Replica, successor?: number): void {
     const { role, partition } = replica;
     if (role.kind !== 'leader') return;
     const { state } = role;
+    assert(
+      compareTerms(state.term, replica.promised) === 0,
+      'I1: a leader steps down before it promises a higher term',
+    );
     const { flaws, outbox } = this.#context;
     if (state.touched > state.first && !isCommitted(state, state.touched)) this.#hasAbandoned = true;
     this.#commits.remove(state);
@@ -294,7 +311,9 @@ export class Leader {
     return hasAbandoned;
   }
 
-  /** Another node is to lead. That happens when everything here is committed and the successor has it, or not at all. */
+  /**
+   * Starts a leadership transfer. It completes once the successor has every entry and all are committed, or times out.
+   */
   handOver(state: LeaderState, successor: number): void {
     this.#reviewMs = 0;
     state.isHolding = true;
@@ -304,7 +323,7 @@ export class Leader {
     this.#settle(state);
   }
 
-  /** `stalledMs`: so long this node stood still. Acknowledgements may be waiting to be read. */
+  /** `stalledMs`, the time this process was paused, does not count as silence: acknowledgements may be unread. */
   tick(stalledMs: number): void {
     const { nowMs, options } = this.#context;
     if (nowMs >= this.#reviewMs) {
@@ -315,7 +334,7 @@ export class Leader {
         if (state.isHolding) this.#reviewMs = 0;
       }
     }
-    // A leader that has nothing more to say tells its last commit, and renews the leases that its readers use.
+    // An idle stream gets an empty frame to announce the last commit, or to renew the leases while reads use them.
     const committed = this.#commits.upTo(this.#lastSent());
     for (const stream of this.#streams) {
       const isQuiet = nowMs - stream.sentMs >= options.leaseMs / 4;
@@ -323,13 +342,15 @@ export class Leader {
     }
   }
 
-  /** CheckQuorum */
+  /**
+   * Raft's CheckQuorum. A leader whose majority is silent first holds new commands, and later has `lost` its quorum.
+   */
   #checkQuorum(state: LeaderState, stalledMs: number): 'held' | 'lost' {
     const { nowMs, options, timeouts } = this.#context;
     if (nowMs > state.handOverEndMs) state.successor = undefined;
-    // Patience covers
+    // The adaptive timeout covers a short pause. After a long one the wait restarts, or the next check would count it.
     if (stalledMs > options.stuckMs) state.waitingSinceMs = nowMs;
-    // Not every host
+    // An uncommitted write counts as waiting even if the host requested no notice for it.
     const isWaiting = state.waits.length > 0 || (state.serves && !isCommitted(state, state.touched));
     const waitedMs = isWaiting ? nowMs - Math.max(state.waitingSinceMs, state.group?.advancedMs ?? 0) : 0;
     if (state.successor === undefined) state.isHolding = waitedMs > options.leaseMs + timeouts.extraMs;
@@ -337,7 +358,7 @@ export class Leader {
     return waitedMs > stuckMs || (!state.serves && nowMs - state.progressMs > stuckMs) ? 'lost' : 'held';
   }
 
-  /** What became committed is answered; a handover that waited for it happens. */
+  /** Acts on commits: starts to serve, notifies waiters, and completes a pending hand-over. */
   #settle(state: LeaderState): void {
     const { flaws, nowMs, outbox } = this.#context;
     const { partition, successor, term, waits } = state;
@@ -361,19 +382,19 @@ export class Leader {
     if (!state.isBusy) state.group?.busy.delete(state);
   }
 
-  /** A level follower turned out to have other records: it counts no more until its copy is replaced. */
+  /** A caught-up follower's records differ from the leader's. It stops counting until its copy is replaced. */
   diverged(partition: number, follower: number, repair: Repair): void {
     if (this.streamTo(follower)?.diverge(partition, repair) === true) this.#regroup(partition);
   }
 
-  /** The follower does not follow in this partition. */
+  /** The follower rejected this partition: steps down if it has promised a higher term, and probes again otherwise. */
   #onRejected(stream: OutgoingStream, { partition, term }: PartitionTerm, acked: number): void {
     const state = this.byPartition.get(partition);
     const progress = stream.progressOf(partition);
     if (state === undefined || progress === undefined || this.#context.flaws.rejectionIgnored) return;
     state.replica.observeTerm(term);
     if (compareTerms(term, state.term) > 0) return this.stepDown(state.replica);
-    // It may have spoken before this join reached it.
+    // The rejection is stale: it was sent before the follower received the catch-up or the last piece.
     if (
       (progress.phase === 'replicating' ||
         progress.phase === 'sending-pieces' ||
@@ -382,7 +403,7 @@ export class Leader {
     )
       return;
     if (progress.phase === 'catching-up' || progress.phase === 'needs-probe') return;
-    // Not at once: while the two disagree about the replicas this would go back and forth as fast as messages travel.
+    // The delay avoids a busy loop of probes and rejections while the two nodes have different placements.
     stream.setProgress(partition, {
       phase: 'needs-probe',
       fromMs: this.#context.nowMs + this.#context.options.leaseMs / 10,
@@ -400,21 +421,24 @@ export class Leader {
     this.#settle(state);
   }
 
-  /** When this node's own disk has the frame of this turn. */
+  /** Records which batch makes this turn's frame durable locally. */
   #trackOwnSync(number: number): void {
     const last = this.#unsynced.at(-1);
     if (this.#isDirty) this.#unsynced.push({ batch: this.#context.copies.batch, number });
-    // Nothing was changed here, so the frame rests on what was written before it.
+    // The turn wrote nothing, so its frame is durable as soon as all earlier ones are.
     else if (last === undefined) this.#synced = number;
     else this.#unsynced[this.#unsynced.length - 1] = { batch: last.batch, number };
   }
 
-  /** Of the frame with the next change, of one record: that has at most 20 MiB, and a frame without so much room leaves first. */
+  /**
+   * The number of the frame that will take the next single record. Makes room first, since a record may have 20 MiB.
+   */
   nextNumber(): number {
     this.#makeRoom(this.#context.options.messageBytes / 16);
     return this.#context.ownStream.number + (this.#isFrameOpen ? 0 : 1);
   }
 
+  /** Returns the number of the open frame, opening one if necessary. */
   openFrame(): number {
     const { ownStream } = this.#context;
     if (!this.#isFrameOpen) ownStream.number += 1;

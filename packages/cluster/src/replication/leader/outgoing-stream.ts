@@ -1,10 +1,11 @@
 /**
- * The stream of frames to one other node, as the leader sees it.
+ * The leader's end of the stream to one node: the frame being assembled, and the follower's progress in each partition.
  *
- * A partition on it goes through these stages: `unknown` (what does the follower have?), `asked`, `known`, then either `joined` or, where too much
- * differs, `copied` piece by piece and then `joined`. A copy that may have nothing gets `tables` before the pieces.
- * It counts for majorities once the number of its join is acknowledged.
+ * The usual path is `needs-probe`, `probing`, `catching-up`, `replicating`. If the backlog does not suffice,
+ * `sending-pieces` comes before `replicating`, and for an empty copy `sending-tables` before that. A follower is
+ * *caught up*, and counts for commits, once it has acknowledged the frame in which `replicating` began.
  */
+import { assert } from '@torc/base/assert';
 import { PartitionMap } from '../../ring/partition-map.ts';
 import type { ChangeRange, Comparison, Keys } from '../changes.ts';
 import { EntriesWriter } from '../codec/entries.ts';
@@ -13,7 +14,7 @@ import type { Frame, FrameRequest, ProbeRequest, Inventory, CatchUp, Piece, Part
 import { ITEM_BYTES, sizeOf } from '../codec/message-size.ts';
 import type { Term } from '../term.ts';
 
-/** The records that are still to be sent once the tables are in place. */
+/** The records that remain to be sent after a table transfer. */
 export interface Remainder {
   readonly tail: Keys[];
   readonly comparison: Comparison | undefined;
@@ -22,28 +23,28 @@ export interface Remainder {
 export type Progress =
   | { readonly phase: 'needs-probe'; readonly fromMs: number }
   | { readonly phase: 'probing' }
-  /** An old copy: the leader gathers what it lacks of it, page by page. */
+  /** The leader reads the follower's old copy, page by page. */
   | {
       readonly phase: 'gathering';
       readonly inventory: Inventory;
-      /** Where the next page begins. */
+      /** The first key of the next page. */
       readonly from: Uint8Array;
-      /** Of the frame that asks for it; 0: none does yet. */
+      /** The frame that requested the page; 0 if none has yet. */
       readonly number: number;
-      /** It is asked for again then. */
+      /** When the request is repeated. */
       readonly againMs: number;
     }
   | {
       readonly phase: 'catching-up';
       readonly inventory: Inventory;
-      /** The leader has all that an old copy had. */
+      /** The leader has merged the follower's old copy. */
       readonly isGathered?: boolean;
-      /** It has to be copied: the last frame here when that was found, and until when a majority without the follower may still get it. */
+      /** A full copy is needed. It waits until `untilMs` for frame `touched` to commit, so that it can go in place. */
       readonly copy?: { readonly touched: number; readonly untilMs: number };
     }
   | {
       readonly phase: 'sending-tables';
-      /** Of the first piece. */
+      /** The frame with the first piece. */
       readonly number: number;
       readonly inPlace: boolean;
       /** Undefined until that piece is acknowledged. */
@@ -51,23 +52,34 @@ export type Progress =
     }
   | {
       readonly phase: 'sending-pieces';
-      /** Keys that were not known to be committed when it began: their records are sent once more, before the pieces. */
+      /** Keys that were uncommitted when the copy began. Their records are sent before the pieces. */
       readonly tail: Keys[];
-      /** Says which ranges the pieces have. Undefined: it begins when the follower takes this partition's changes. */
+      /** Selects the ranges to send. Undefined until the follower receives this partition's entries. */
       readonly comparison: Comparison | undefined;
-      /** Where the next piece begins. */
+      /** The first key of the next piece. */
       readonly from: Uint8Array | undefined;
-      /** All pieces are sent; the join is next. */
+      /** All pieces are sent; the catch-up message is next. */
       readonly isLast: boolean;
       readonly inPlace: boolean;
       readonly isOld: boolean;
-      /** Of the last piece: the next one waits until that is acknowledged. */
+      /** The frame with the last piece. The next piece waits for its acknowledgement. */
       readonly number: number;
     }
   | { readonly phase: 'replicating'; readonly number: number };
 
-/** `merge`: the leader takes what only the follower has, before it replaces the follower's copy. */
+/** With `merge`, the leader first gathers the records that only the follower has. */
 export type Repair = 'merge' | 'replace';
+
+/** The phases that may follow each phase. Any phase may also restart at `needs-probe`. */
+const NEXT_PHASES: Readonly<Record<Progress['phase'], readonly Progress['phase'][]>> = {
+  'needs-probe': ['probing'],
+  probing: ['catching-up'],
+  'catching-up': ['catching-up', 'gathering', 'sending-tables', 'sending-pieces', 'replicating'],
+  gathering: ['gathering', 'catching-up'],
+  'sending-tables': ['sending-tables', 'sending-pieces'],
+  'sending-pieces': ['sending-pieces', 'replicating'],
+  replicating: [],
+};
 
 const NONE: readonly never[] = [];
 
@@ -79,23 +91,23 @@ export class OutgoingStream {
   ackedSentMs: number = Number.NEGATIVE_INFINITY;
   /** When the newest frame was sent. */
   sentMs: number = Number.NEGATIVE_INFINITY;
-  /** A frame is wanted even if it carries nothing: for what its acknowledgement says. */
+  /** Send the next frame even if it is empty. */
   isWanted = false;
-  /** Partitions in which the follower was level, and had other records all the same. */
+  /** Partitions in which the follower was caught up, yet had different records. */
   readonly diverged: Map<number, Repair> = new Map();
-  /** Partitions whose tables did not arrive: the next copy is by records. */
+  /** Partitions whose table transfer failed. Their next full copy uses records only. */
   readonly byRecords: Set<number> = new Set();
-  /** A newer stream has taken its place, or its connection is gone. */
+  /** The stream was replaced, or its connection closed. */
   isOver = false;
   readonly #progress = new Map<number, Progress>();
-  /** Partitions that are not joined yet. */
+  /** Partitions that are not `replicating` yet. */
   readonly #lagging = new Set<number>();
-  /** Partitions whose join is not acknowledged yet. */
+  /** Partitions that are `replicating`, but whose catch-up is not acknowledged yet. */
   readonly #unconfirmed = new Set<number>();
   readonly #carried = new PartitionMap<boolean>();
   sentCommit = 0;
   #sentHorizon = 0;
-  /** Of what has gathered since the last frame. */
+  /** Estimated size of the open frame. */
   #sizeBytes = 0;
   readonly #entries = new EntriesWriter();
   #requests: FrameRequest[] = [];
@@ -124,6 +136,9 @@ export class OutgoingStream {
   }
 
   setProgress(partition: number, progress: Progress): void {
+    // A vote answers the probe in advance.
+    const allowed = NEXT_PHASES[this.#progress.get(partition)?.phase ?? 'probing'];
+    assert(progress.phase === 'needs-probe' || allowed.includes(progress.phase), 'I9: catch-up skips no phase');
     this.#progress.set(partition, progress);
     this.#carried.set(partition, progress.phase === 'replicating' || progress.phase === 'sending-pieces');
     if (progress.phase === 'replicating') {
@@ -135,7 +150,9 @@ export class OutgoingStream {
     }
   }
 
-  /** The partition begins anew, as one of `diverged`. False: it is not level, so its copy is being mended anyway. */
+  /**
+   * Restarts catch-up to repair the partition. False if the follower is not caught up, and so is being repaired anyway.
+   */
   diverge(partition: number, repair: Repair): boolean {
     if (!this.isCaughtUp(partition)) return false;
     this.diverged.set(partition, repair);
@@ -143,7 +160,7 @@ export class OutgoingStream {
     return true;
   }
 
-  /** The partition is led no more. False: it never was on this stream. */
+  /** Removes the partition, also from the open frame. False if it was not on this stream. */
   leave(partition: number): boolean {
     this.#lagging.delete(partition);
     this.#unconfirmed.delete(partition);
@@ -160,18 +177,18 @@ export class OutgoingStream {
     return this.#progress.delete(partition);
   }
 
-  /** Whether what it acknowledges counts in this partition. */
+  /** Whether the follower's acknowledgements count in this partition (I9). */
   isCaughtUp(partition: number): boolean {
     const progress = this.#progress.get(partition);
     return progress?.phase === 'replicating' && progress.number <= this.acked;
   }
 
-  /** Whether changes of this partition travel on it. */
+  /** Whether the partition's entries are sent on this stream. */
   carries(partition: number): boolean {
     return this.#carried.get(partition) === true;
   }
 
-  /** Takes an acknowledgement, and gives the partitions that are level now. */
+  /** Records an acknowledgement, and returns the partitions that it makes caught up. */
   ack(number: number, sentMs: number): readonly number[] {
     this.acked = Math.max(this.acked, number);
     this.ackedSentMs = Math.max(this.ackedSentMs, sentMs);
@@ -193,7 +210,7 @@ export class OutgoingStream {
     this.#requests.push(request);
   }
 
-  /** The turn's last frame has left. Its bytes stay as they are until the next entry. */
+  /** Call after the turn's last frame. Its bytes stay valid until the next entry is added. */
   endTurn(): void {
     this.#entries.rewind();
   }
@@ -212,18 +229,17 @@ export class OutgoingStream {
     this.#catchUps.push(catchUp);
   }
 
-  /** Everything that the old copy at the other end had is committed. */
   addSettled(partition: number): void {
     this.#settled.push(partition);
   }
 
-  /** This node leads the partition no more; the receiver shall, where it is said so. */
+  /** Announces a step-down. With `handedOver`, the receiver is the successor. */
   addLeft(partition: number, handedOver: Term | undefined): void {
     if (handedOver === undefined) this.#left.push(partition);
     else this.#handOvers.push({ partition, term: handedOver });
   }
 
-  /** What has gathered since the last frame; undefined: nothing. */
+  /** Takes the open frame; undefined if there is nothing to send. */
   frame(head: Pick<Frame, 'number' | 'committed' | 'sentMs' | 'stamp' | 'horizon'>): Frame | undefined {
     const notes = this.#probes.length + this.#left.length + this.#handOvers.length + this.#settled.length;
     const carried = this.#pieces.length + this.#catchUps.length;

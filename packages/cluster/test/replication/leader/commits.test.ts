@@ -20,20 +20,22 @@ function streams(...numbers: number[]): OutgoingStream[] {
   return numbers.map((to) => new OutgoingStream(to, { boot: 1, count: to }));
 }
 
-function join(stream: OutgoingStream, partition: number, number: number): void {
+function catchUp(stream: OutgoingStream, partition: number, number: number): void {
+  const inventory = { state: 'whole', commit: NOWHERE, tail: new Uint8Array(0), base: 0 } as const;
+  stream.setProgress(partition, { phase: 'catching-up', inventory });
   stream.setProgress(partition, { phase: 'replicating', number });
 }
 
-test('two disks of three are a majority, and a follower counts from its join on', () => {
+test('two disks of three are a majority, and a follower counts from its catch-up on', () => {
   const commits = new Commits();
   const [second, third] = streams(2, 3) as [OutgoingStream, OutgoingStream];
   const state = ledAt(7, 1);
-  join(second, 7, 5);
+  catchUp(second, 7, 5);
   commits.regroup(state, [second, third], 4);
   second.ack(4, 0);
   third.ack(9, 0);
   commits.regroup(state, [second, third], 4);
-  assert.equal(isCommitted(state, 1), false, 'neither of them has joined');
+  assert.equal(isCommitted(state, 1), false, 'neither of them has caught up');
   second.ack(5, 0);
   commits.regroup(state, [second, third], 4);
   assert.equal(isCommitted(state, 4), true);
@@ -47,8 +49,8 @@ test('one number says what is committed in all partitions, and never falls', () 
   const all = streams(2, 3);
   const quiet = ledAt(1, 1);
   const busy = ledAt(2, 1);
-  for (const stream of all) join(stream, 1, 1);
-  join(all[0] as OutgoingStream, 2, 1);
+  for (const stream of all) catchUp(stream, 1, 1);
+  catchUp(all[0] as OutgoingStream, 2, 1);
   for (const stream of all) stream.ack(1, 0);
   for (const state of [quiet, busy]) commits.regroup(state, all, 10);
   assert.equal(commits.upTo(10), 10, 'nothing was written since');
@@ -65,7 +67,7 @@ test('a partition that is led no more does not hold up the idle ones with the sa
   const commits = new Commits();
   const [silent] = streams(2) as [OutgoingStream];
   const [idle, left, waiting] = [ledAt(1, 1), ledAt(2, 1), ledAt(3, 1)];
-  for (const partition of [1, 2, 3]) join(silent, partition, 1);
+  for (const partition of [1, 2, 3]) catchUp(silent, partition, 1);
   silent.ack(1, 0);
   left.touched = 4;
   waiting.touched = 3;
