@@ -1,0 +1,160 @@
+/** One test per rule of replication and catch-up. I1 to I9 are the invariants in `leadership.ts`. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LEASE_MS, RaftGroup, term } from '../raft-group.ts';
+
+/** The keys in the catch-ups that one node has sent to another. The test store encodes changes as JSON. */
+function caughtUpKeys(group: RaftGroup, from: number, to: number): string[] {
+  const catchUps = group.frames(from, to).flatMap((frame) => frame.catchUps);
+  return catchUps.flatMap(({ changes }) => Object.keys(JSON.parse(new TextDecoder().decode(changes))));
+}
+
+/** Node 2 misses more writes than the leader's backlog holds. */
+function withFollowerBeyondBacklog(): RaftGroup {
+  const group = RaftGroup.elected({ backlogBytes: 16 });
+  group.isolate(2);
+  for (const value of ['x', 'y', 'z', 'last']) group.commit(0, 'a', value);
+  return group;
+}
+
+test('a write is acknowledged when a majority has it on disk, and not before (I7)', () => {
+  const group = RaftGroup.elected();
+  group.stalledDisks.add(1).add(2);
+  const isAcknowledged = group.write(0, 'a', 'second');
+  group.pass(LEASE_MS / 2);
+  assert.equal(isAcknowledged(), false);
+  group.stalledDisks.delete(1);
+  group.until(isAcknowledged);
+});
+
+test("the majority need not include the leader's own disk (I7)", () => {
+  const group = RaftGroup.elected();
+  group.stalledDisks.add(0).add(2);
+  const isAcknowledged = group.write(0, 'a', 'second');
+  group.pass(LEASE_MS / 2);
+  assert.equal(isAcknowledged(), false);
+  group.stalledDisks.delete(2);
+  group.until(isAcknowledged);
+});
+
+test('a learner receives entries, but does not count for commits (I7)', () => {
+  const group = RaftGroup.elected({ size: 4, learners: [3] });
+  group.stalledDisks.add(1).add(2);
+  const isAcknowledged = group.write(0, 'a', 'second');
+  group.pass(LEASE_MS / 2);
+  assert.deepEqual([group.valueAt(3, 'a'), isAcknowledged()], ['second', false]);
+});
+
+test('a follower applies an entry on arrival, before it is committed', () => {
+  const group = RaftGroup.elected();
+  group.stalledDisks.add(0).add(1).add(2);
+  group.write(0, 'a', 'second');
+  group.pass(1);
+  assert.equal(group.valueAt(1, 'a'), 'second');
+});
+
+test('a follower that has promised a higher term takes no entries of the old leader (I3)', () => {
+  const group = RaftGroup.elected();
+  const position = group.positionOf(2);
+  assert.equal(group.requestVote(2, term(2, 1)), 'granted');
+  group.write(0, 'a', 'second');
+  group.pass(5);
+  assert.deepEqual([group.valueAt(2, 'a'), group.positionOf(2)], ['first', position]);
+});
+
+test('late frames of an ended stream are ignored', () => {
+  const group = RaftGroup.elected();
+  group.commit(0, 'a', 'second');
+  const [late] = group.frames(0, 2);
+  assert.ok(late !== undefined);
+  group.isolate(2);
+  group.commit(0, 'a', 'third');
+  group.reconnect(2);
+  group.until(() => group.isCaughtUp(0, 2));
+  group.deliver(0, 2, late);
+  assert.deepEqual([group.valueAt(2, 'a'), group.termOf(2)], ['third', term(1, 0)]);
+});
+
+test('a vote carries an inventory, so a voter catches up without a probe', () => {
+  const group = RaftGroup.elected();
+  group.isolate(0);
+  group.until(() => group.serves(1));
+  const [first] = group.frames(1, 2);
+  assert.deepEqual([first?.probes.length, first?.catchUps.length], [0, 1]);
+});
+
+test('a returning follower is probed, and then receives only the keys that it missed (I9)', () => {
+  const group = RaftGroup.elected();
+  group.isolate(2);
+  group.commit(0, 'b', 'missed');
+  group.reconnect(2);
+  group.until(() => group.isCaughtUp(0, 2));
+  assert.equal(group.frames(0, 2)[0]?.probes.length, 1);
+  assert.deepEqual([caughtUpKeys(group, 0, 2), group.valueAt(2, 'b')], [['b'], 'missed']);
+});
+
+test('a follower counts for commits only when it has acknowledged its catch-up (I9)', () => {
+  const group = RaftGroup.elected();
+  group.isolate(2);
+  group.stalledDisks.add(1);
+  const isAcknowledged = group.write(0, 'a', 'second');
+  group.reconnect(2);
+  group.until(() => caughtUpKeys(group, 0, 2).length > 0);
+  group.stalledDisks.add(2);
+  group.pass(LEASE_MS / 2);
+  assert.deepEqual([group.isCaughtUp(0, 2), isAcknowledged()], [false, false]);
+  group.stalledDisks.delete(2);
+  group.until(isAcknowledged);
+});
+
+test('catch-up undoes the uncommitted writes of a deposed leader (§5.3)', () => {
+  const group = RaftGroup.elected();
+  group.isolate(0);
+  group.write(0, 'a', 'overwritten');
+  group.write(0, 'b', 'created');
+  group.until(() => group.serves(1));
+  group.reconnect(0);
+  group.until(() => group.isCaughtUp(1, 0));
+  assert.deepEqual([group.valueAt(0, 'a'), group.valueAt(0, 'b')], ['first', undefined]);
+});
+
+test('a new leader commits the uncommitted entries that it has from an earlier term (§5.4.2)', () => {
+  const group = RaftGroup.elected();
+  group.drops = ({ from, to }) => (from === 0 && to === 2) || to === 0;
+  const isAcknowledged = group.write(0, 'a', 'second');
+  group.pass(5);
+  group.isolate(0);
+  group.until(() => group.serves(1));
+  assert.deepEqual([isAcknowledged(), group.valueAt(2, 'a')], [false, 'second']);
+});
+
+test('a follower beyond the backlog gets a full copy, and has no position until that is complete', () => {
+  const group = withFollowerBeyondBacklog();
+  group.reconnect(2);
+  group.until(() => group.copyStateOf(2) === 'behind');
+  assert.equal(group.positionOf(2).number, 0);
+  group.until(() => group.isCaughtUp(0, 2));
+  assert.deepEqual([group.copyStateOf(2), group.valueAt(2, 'a')], ['whole', 'last']);
+});
+
+test('a full copy is staged while no majority exists without the follower', () => {
+  const group = withFollowerBeyondBacklog();
+  group.isolate(1);
+  const isAcknowledged = group.write(0, 'b', 'waiting');
+  group.reconnect(2);
+  group.until(() => group.frames(0, 2).some(({ pieces }) => pieces.some(({ changes }) => changes.length > 0)));
+  group.pass(1);
+  assert.deepEqual([group.copyStateOf(2), group.valueAt(2, 'a')], ['whole', 'first']);
+  group.until(isAcknowledged);
+  assert.equal(group.valueAt(2, 'a'), 'last');
+});
+
+test('a replica that lost its disk is rebuilt, and then votes again', () => {
+  const group = RaftGroup.elected();
+  group.restart(2, 'lost');
+  group.reconnect(2);
+  group.until(() => group.isCaughtUp(0, 2));
+  assert.equal(group.valueAt(2, 'a'), 'first');
+  group.isolate(0);
+  group.until(() => group.serves(1) || group.serves(2));
+});
