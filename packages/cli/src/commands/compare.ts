@@ -32,7 +32,7 @@ export function verifyCommand(): Command {
 
 export function repairCommand(): Command {
   const command = new Command('repair')
-    .summary('compare all replicas now, and mend what differs')
+    .summary('compare all replicas now, and repair what differs')
     .description(
       'Compares all replicas now, as leaders do by themselves once a day. A follower that differs gets the records of the majority; without such a majority, the records are merged.',
     );
@@ -41,7 +41,7 @@ export function repairCommand(): Command {
   command.option('--json', 'print it as JSON', false);
   teach(command, {
     examples: [
-      ['torc repair --wait', 'and say what was mended'],
+      ['torc repair --wait', 'and say what was repaired'],
       ['torc repair', 'goes on in the background'],
     ],
   });

@@ -29,7 +29,7 @@ export function comparisonText(results: readonly PartitionResult[]): string {
   const lines = [
     ...results.flatMap((result) => result.differences.flatMap((difference) => differenceLines(result, difference))),
     `${countText(equal, 'partition')} of ${results.length} equal on all replicas${repaired > 0 ? `, ${repaired} after a repair` : ''}.`,
-    ...(differ > 0 ? [`Partitions that differ: ${differ}. To mend them: torc repair --wait`] : []),
+    ...(differ > 0 ? [`Partitions that differ: ${differ}. To repair them: torc repair --wait`] : []),
     ...(unknown > 0
       ? [`Partitions not compared in full: ${unknown}, since ${why}. See torc status, and try again.`]
       : []),

@@ -4,10 +4,10 @@
  * 1. It has to go when its node stops or its copy is damaged.
  * 2. It has room on its disk exactly if a majority has. Otherwise a full replica leads, which refuses writes before they
  *    run and answers reads.
- * 3. A preferred replica gets its partitions back when it has been level for a while, a few at a time. A node that
+ * 3. A preferred replica gets its partitions back when it has been caught up for a while, a few at a time. A node that
  *    takes nearly all commands comes before it (`gathering.ts`), and so does the data centre that writes
  *    (`writing-dc.ts`). A node that an operator has taken out of service comes last.
- * 4. A successor first acknowledges a fresh frame, since an idle leader cannot tell a silent follower from a level one.
+ * 4. A successor first acknowledges a fresh frame, since an idle leader cannot tell a silent follower from a responsive one.
  */
 import type { ProtocolContext } from '../replication/protocol-context.ts';
 import type { Leader } from '../replication/leader/leader.ts';
@@ -17,7 +17,7 @@ import type { OutgoingStream } from '../replication/leader/outgoing-stream.ts';
 import type { Replica } from '../replication/replica.ts';
 
 const LOOK_MS = 100;
-/** How long a preferred replica is level before it leads again, and how many partitions return at one look. */
+/** How long a preferred replica is caught up before it leads again, and how many partitions return at one look. */
 const CAUGHT_UP_MS = 10_000;
 const MOST_RETURNED = 64;
 /** How long a successor has to answer, and the pause before a leader that has to go tries again. */
@@ -139,7 +139,7 @@ export class HandOvers {
     return this.#has(node, STOPPING) || isDamaged(state.partition) || !this.#suits(state, node);
   }
 
-  /** Level followers that are to lead rather than this node, the best first. */
+  /** Caught-up followers that are to lead rather than this node, the best first. */
   #successors(state: LeaderState): OutgoingStream[] {
     const { isDamaged, node } = this.#context;
     const { group, partition, replica } = state;

@@ -8,8 +8,8 @@
  *
  * 1. A step changes one replica of a partition, and follows only when a leader has served under the present placement.
  *    So majorities of any two placements that may be in use overlap.
- * 2. A replica is counted only when it is level with that leader.
- * 3. A level replica is dropped only while all that stay are level.
+ * 2. A replica is counted only when it is caught up with that leader.
+ * 3. A caught-up replica is dropped only while all that stay are caught up.
  * 4. Each step decides anew which replica is one too many. A move whose reason or receiver is gone is thereby undone.
  * 5. A dead one of two replicas is dropped without a leader, if the other has reached the present placement: that one
  *    is part of every majority.
@@ -260,7 +260,7 @@ function surplusOf(one: Reported, actors: readonly number[], outlook: Outlook): 
   return actors.toSorted((a, b) => rank(b) - rank(a)).find((actor) => without(actor) <= least) as number;
 }
 
-/** A leader that has the replica level knows better than the failure detector of another node. */
+/** A leader whose follower is caught up knows better than the failure detector of another node. */
 function isAway({ caughtUp }: Reported, actor: number, { away }: Outlook): boolean {
   return away.has(actor) && !caughtUp.includes(actor);
 }

@@ -50,7 +50,7 @@ export interface PlacedReplica {
 export interface Placement {
   /** 0: never placed. */
   readonly number: number;
-  /** In preference order: the first that is level leads. */
+  /** In preference order: the first that is caught up leads. */
   readonly replicas: readonly PlacedReplica[];
 }
 

@@ -137,7 +137,7 @@ describe('the steps of a replica that moves', () => {
     }
   });
 
-  it('counts no replica that is not level', () => {
+  it('counts no replica that is not caught up', () => {
     const ring = new Ring(4);
     const [a, b, c, s] = ring.cast;
     assert.deepEqual(ring.run({ away: [a], behind: [s] }), [`${a} ${b} ${c} (${s})`]);
@@ -151,7 +151,7 @@ describe('the steps of a replica that moves', () => {
     assert.deepEqual(ring.run({ fresh: [a] }), [`${a} ${b} ${c}`]);
   });
 
-  it('keeps a level spare until all that stay are level', () => {
+  it('keeps a caught-up spare until all that stay are caught up', () => {
     const ring = new Ring(4);
     const [a, b, c] = ring.cast;
     for (let step = 0; step < 2; step += 1) ring.step({ away: [a] });

@@ -19,7 +19,7 @@ export interface ProvidedNode {
   readonly number: number;
 }
 
-/** The message goes into the log, and says what to mend. */
+/** The message goes into the log, and says what to repair. */
 export class ProviderError extends Error {
   override readonly name = 'ProviderError';
 }

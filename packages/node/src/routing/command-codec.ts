@@ -44,7 +44,7 @@ export interface SentCommand {
  * - `unknown`: nobody can tell whether it ran.
  * - `elsewhere`: it did not run; `leader` leads the partition, or is 0.
  * - `left`: it ran at a leader that has stopped leading; the next one knows whether it counts.
- * - `short`: it did not run, since fewer followers are level than its level asks for.
+ * - `short`: it did not run, since fewer followers are caught up than its level asks for.
  * - `fetched`: the end of a fetch; the reply is empty where the node has no whole copy.
  */
 export const ENDS = ['answered', 'done', 'unknown', 'elsewhere', 'left', 'short', 'fetched'] as const;

@@ -60,7 +60,7 @@ interface Page {
   readonly next: number;
   /** A node stopped before the last partition of the round. */
   readonly isCut?: boolean;
-  /** A failure that another attempt would not mend. */
+  /** A failure that another attempt would not repair. */
   readonly failure?: Rejected | undefined;
 }
 

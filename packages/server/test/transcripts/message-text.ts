@@ -64,7 +64,7 @@ function leaderLines(message: Message): readonly string[] {
   if (message.type === 'ballot') return ballotLines(message);
   if (message.type === 'hints') return hintLines(message);
   return [
-    [`ack #${message.number}`, ...message.inventories.map(({ inventory: has }) => inventoryText(has))].join('; '),
+    [`ack #${message.number}`, ...message.inventories.map(({ inventory }) => inventoryText(inventory))].join('; '),
   ];
 }
 
@@ -75,14 +75,14 @@ function frameText(frame: Frame): string {
     ...frame.requests.filter(({ reply }) => reply.length > 0).map(({ reply }) => `its reply is ${replyText(reply)}`),
     ...frame.probes.map(() => 'how far is your copy?'),
     ...frame.pieces.map(({ changes, isFirst }) => (isFirst ? 'a copy begins' : `piece ${changesText(changes)}`)),
-    ...frame.catchUps.map(({ changes }) => `join ${changesText(changes)}`),
+    ...frame.catchUps.map(({ changes }) => `catch-up ${changesText(changes)}`),
   ].join('; ');
 }
 
-function ballotLines({ voteRequests: voteRequests, votes, refusals }: Ballot): readonly string[] {
+function ballotLines({ voteRequests, votes, refusals }: Ballot): readonly string[] {
   return [
     ...voteRequests.map(
-      ({ isPreVote: isPreVote, term, position }) =>
+      ({ isPreVote, term, position }) =>
         `${isPreVote ? 'pre-vote' : 'vote'} for me in ${termText(term)}? I have ${positionText(position)}`,
     ),
     ...votes.map(({ inventory }) => (inventory === undefined ? 'yes' : `yes; ${inventoryText(inventory)}`)),

@@ -99,7 +99,7 @@ export class Transcript {
 function describe(message: Message): string[] {
   if (message.type === 'ack') {
     const { rejected, inventories, number } = message;
-    const named = rejected.length === 0 ? '' : ', apart';
+    const named = rejected.length === 0 ? '' : ', rejected';
     return [`ack #${number}${named}${inventories.map(({ inventory: has }) => `, has ${inventory(has)}`).join('')}`];
   }
   if (message.type === 'hints') return [`hints: ${message.give.length} given, ${message.taken.length} taken`];
@@ -107,11 +107,11 @@ function describe(message: Message): string[] {
     return [
       ...message.voteRequests.map(
         (request) =>
-          `${request.isPreVote ? 'would you vote for' : 'vote for'} ${term(request.term)}? I have ${position(request.position)}`,
+          `${request.isPreVote ? 'pre-vote for' : 'vote for'} ${term(request.term)}? I have ${position(request.position)}`,
       ),
       ...message.votes.map((vote) =>
         vote.inventory === undefined
-          ? `would, for ${term(vote.term)}`
+          ? `pre-vote granted for ${term(vote.term)}`
           : `vote for ${term(vote.term)}, has ${inventory(vote.inventory)}`,
       ),
       ...message.refusals.map((refusal) => `no: ${refusal.reason}`),
@@ -119,10 +119,10 @@ function describe(message: Message): string[] {
   }
   const parts = [
     ...unpack(message.entries).map(({ changes }) => text(changes)),
-    ...message.probes.map(() => 'what do you have?'),
-    ...message.catchUps.map(({ changes, since }) => `join, since ${position(since)}: ${text(changes)}`),
+    ...message.probes.map(() => 'probe'),
+    ...message.catchUps.map(({ changes, since }) => `catch-up, since ${position(since)}: ${text(changes)}`),
     ...message.left.map(() => 'left'),
-    ...message.handOvers.map(() => 'yours'),
+    ...message.handOvers.map(() => 'hand-over'),
   ];
   return [`frame #${message.number}, committed to #${message.committed}${parts.map((part) => `; ${part}`).join('')}`];
 }

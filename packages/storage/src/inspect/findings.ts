@@ -94,7 +94,7 @@ const ADVICE: Readonly<Record<Advised, Advice>> = {
     severity: 'warning',
     means:
       'What the table says of itself is not what it holds: all its data are sound, plans of compactions may be poor',
-    next: 'Nothing to mend. Keep a copy of the file and report a bug.',
+    next: 'Nothing to repair. Keep a copy of the file and report a bug.',
   },
   markedDamaged: {
     severity: 'warning',

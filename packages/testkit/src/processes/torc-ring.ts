@@ -108,7 +108,7 @@ export async function joined(node: TorcProcess): Promise<void> {
 
 /** Waits until every partition has a leader, and every replica is whole, level and counted. */
 export async function level(nodes: readonly TorcProcess[]): Promise<void> {
-  await untilAll('all replicas are level', nodes, isCaughtUp);
+  await untilAll('all replicas are caught up', nodes, isCaughtUp);
 }
 
 export async function statusOf({ port }: TorcProcess): Promise<Status> {

@@ -38,7 +38,7 @@ export class NemesisRing {
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 3 });
   };
 
-  /** Resolves when all replicas are level. `remove` has to follow, after a failure too. */
+  /** Resolves when all replicas are caught up. `remove` has to follow, after a failure too. */
   async start({ nodes, hasProxies, hasSmallDisks, flags }: RingOptions): Promise<void> {
     process.once('exit', this.#abandon);
     const [peerPorts, ports] = [await freePorts(nodes), await freePorts(nodes)];
