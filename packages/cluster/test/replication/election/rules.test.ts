@@ -130,6 +130,8 @@ test('a restarted voter waits one lease, since it may have granted one before (I
 test('a hand-over releases the leases, so the successor is elected at once (I5)', () => {
   const group = RaftGroup.elected();
   group.commit(0, 'a', 'second');
+  // Node 1 never learns of the step-down from the leader itself.
+  group.drops = ({ from, to }) => from === 0 && to === 1;
   group.handOver(0, 2);
   group.until(() => group.ballots(1, 2).length > 0);
   assert.equal(group.ballots(1, 2)[0]?.votes.length, 1);
