@@ -1,6 +1,6 @@
 /**
- * A ring of leaders over the engines of real nodes: the same run and the same verdict as over small stores. In half of them the power fails for everybody now
- * and then, so that only the disks know what was acknowledged.
+ * Runs the protocol's simulation on real engines instead of small stores. In half of the runs all nodes lose power
+ * together at times, so that only the disks remember what was acknowledged.
  */
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
@@ -8,7 +8,7 @@ import { EngineStore } from './engine-store.ts';
 import { LeaderRun, type LeaderRunResult } from './leader-run.ts';
 import { COMMON_RING, type LeaderRunOptions } from './rings.ts';
 
-/** A little less than they have. */
+/** Slightly less than two records. */
 const TWO_RECORDS = 140;
 
 export async function runOnEngines(options: LeaderRunOptions): Promise<LeaderRunResult> {

@@ -1,6 +1,6 @@
 /**
- * The engine of a node under the protocol of leaders: composed as in production, on a simulated disk, with sizes so small that it flushes and compacts all
- * the time. It has a time of its own, which goes on in `rest`.
+ * A `LeaderStore` on the production engine and a simulated disk, sized so that it flushes and compacts constantly. Its
+ * clock advances only in `rest`.
  */
 import { assert } from '@torc/base/assert';
 import { asciiBytes } from '@torc/base/bytes';
@@ -188,7 +188,7 @@ function versionIn(record: Uint8Array): Version {
 
 const names = new Map<string, Uint8Array>();
 
-/** A key of this letter in this partition. */
+/** The engine key that stands for this letter in this partition. */
 function nameOf(partition: number, letter: string): Uint8Array {
   const text = `${partition}${letter}`;
   let name = names.get(text);
@@ -200,7 +200,6 @@ function nameOf(partition: number, letter: string): Uint8Array {
   return name;
 }
 
-/** As the engine has it. */
 function keyOf(partition: number, letter: string): Uint8Array {
   const name = nameOf(partition, letter);
   const key = new Uint8Array(KEY_PREFIX_BYTES + name.length);

@@ -1,7 +1,4 @@
-/**
- * Nodes tell each other the smallest stamp that they may still bring to a leader. Their messages arrive late, in any
- * order, or never.
- */
+/** Exchanges the nodes' horizons. Messages arrive late, out of order, or never. */
 import type { SimRandom } from '../random.ts';
 import type { LeaderNode } from './leader-node.ts';
 
@@ -15,7 +12,7 @@ export class Gossip {
   readonly #random: SimRandom;
   readonly #nodes: readonly LeaderNode[];
   readonly #unansweredOf: (node: LeaderNode) => number | undefined;
-  /** The stamps that each node heard of the others since it started. */
+  /** The horizons that each node has received since it started. */
   readonly #heard: Map<number, number>[];
   #underWay: Word[] = [];
 
@@ -27,7 +24,7 @@ export class Gossip {
     this.#heard = nodes.map(() => new Map<number, number>());
   }
 
-  /** One node speaks to all. As many words arrive meanwhile, or are lost. */
+  /** One node announces its horizon to all, and as many messages are delivered or lost. */
   say(speaker: LeaderNode): void {
     const stamp = speaker.leadership.hints.smallestStamp(this.#unansweredOf(speaker));
     for (const { node } of this.#nodes)

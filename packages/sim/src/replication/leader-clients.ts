@@ -1,6 +1,4 @@
-/**
- * The clients of a simulated ring of leaders: what they ask, what they were answered, and what has to be there because of it.
- */
+/** The clients of the protocol's simulation: their requests, the replies, and the writes that must therefore exist. */
 import type { Placement } from '@torc/cluster/replication/replica';
 import type { History, Request } from '../checkers/history.ts';
 import type { SimProbe } from '../probe.ts';
@@ -14,9 +12,9 @@ interface Weak {
   readonly key: string;
   readonly stamp: number;
   readonly node: number;
-  /** Of the partition, when it was written. */
+  /** The partition's placement number at the time of the write. */
   readonly placement: number;
-  /** So many have it at least. */
+  /** The minimum number of disks that have it. */
   disks: number;
   isAnswered: boolean;
 }
@@ -31,7 +29,7 @@ export interface ClientsParts {
 
 export class LeaderClients {
   readonly #parts: ClientsParts;
-  /** Each pending command, and the node that had it last; undefined: that one is gone. */
+  /** Each pending command and its latest node; undefined if that node is gone. */
   readonly #open = new Map<number, { readonly forwarded: Forwarded; at: LeaderNode | undefined }>();
   readonly #weak = new Map<number, Weak>();
   #values = 0;
@@ -52,7 +50,7 @@ export class LeaderClients {
     return { kind: 'compare-and-set', expected: `v${Math.max(1, this.#values - random.below(12))}`, value };
   }
 
-  /** Any node is asked, and forwards it to the leader. */
+  /** Sends a command to a random node, which forwards it to the leader. */
   ask(leader: LeaderNode, command: Omit<Forwarded, 'operation' | 'name' | 'firstSent'>, atMs: number): number {
     const forwarded = this.#named(this.#parts.random.pick(this.#parts.nodes), command, atMs);
     this.#open.set(forwarded.operation, { forwarded, at: leader });
@@ -60,7 +58,7 @@ export class LeaderClients {
     return forwarded.operation;
   }
 
-  /** A command whose leader died or fell silent goes to the next one. Sometimes the first one is still at it. */
+  /** Retries a command at the next leader. The previous leader may still be running it. */
   sendAgain(leader: LeaderNode, partition: number, atMs: number): boolean {
     const unanswered = [...this.#open.values()].filter(({ forwarded, at }) => {
       return forwarded.partition === partition && at !== leader;
@@ -73,7 +71,7 @@ export class LeaderClients {
     return true;
   }
 
-  /** A write at level one, or one whose leader has been silent for too long. Gives the node that has it. */
+  /** Hints a write at level `one`, or one whose leader is silent. Returns the node that holds it. */
   writeHint(partition: number, runs: (node: LeaderNode) => boolean, atMs: number): LeaderNode | undefined {
     const { nodes, probe, random } = this.#parts;
     const { number, replicas } = this.#placementOf(partition);
@@ -128,9 +126,9 @@ export class LeaderClients {
     if (isLost) for (const weak of this.#weak.values()) weak.disks -= 1;
   }
 
-  /** At the node that took a write, a read without a leader shows it, or something newer. Gives what is wrong. */
+  /** Checks that a leaderless read at the node that took a write sees it, or a newer one. Returns the violation. */
   readBack(): string | undefined {
-    // A replica that is still being copied answers nobody.
+    // A replica that is being copied serves no reads.
     const weak = [...this.#weak.values()].filter(({ node, partition, placement, isAnswered }) => {
       const { number, replicas } = this.#placementOf(partition);
       return isAnswered && number === placement && replicas.some((replica) => replica.node === node && replica.counts);
@@ -142,7 +140,7 @@ export class LeaderClients {
     return `a reader at n${node} misses what was written there to ${partition}/${key}`;
   }
 
-  /** Acknowledged hints that are nowhere, nor anything newer. */
+  /** Acknowledged hints that were lost without being superseded. */
   vanished(): string[] {
     const gone = [...this.#weak.values()].filter(({ partition, key, stamp, disks, isAnswered }) => {
       const { replicas } = this.#placementOf(partition);
@@ -172,7 +170,7 @@ export class LeaderClients {
   #named(asked: LeaderNode, command: Omit<Forwarded, 'operation' | 'name' | 'firstSent'>, atMs: number): Forwarded {
     const { partition, key, request } = command;
     const operation = this.#parts.history.invoke(`n${asked.node}`, `${partition}/${key}`, request, atMs);
-    // Names are never given twice, whatever happens to the node.
+    // Request ids are unique, even across lost disks.
     const name = { node: asked.node, boot: 1, count: operation };
     return { ...command, operation, name, firstSent: asked.stamp() };
   }

@@ -1,6 +1,4 @@
-/**
- * One node of a simulated ring of leaders: the protocol as it is shipped, a store, a clock of its own, and commands that wait for their answers.
- */
+/** A simulated node: the shipped protocol, a store, its own clock, and the commands that await replies. */
 import { decodeLeader, encodeLeader } from '@torc/cluster/replication/codec/codec';
 import { rangeOf } from '@torc/cluster/replication/changes';
 import { type EarlierRequest, type StoredPartition, Leadership } from '@torc/cluster/leadership';
@@ -16,10 +14,10 @@ import { SmallStore } from './small-store.ts';
 
 export interface LeaderNodeParts {
   readonly node: number;
-  /** A small one without. */
+  /** Default: a `SmallStore`. */
   readonly store?: LeaderStore | undefined;
   readonly probe: Probe;
-  /** How much faster than true time its clock runs, and how far ahead it is. */
+  /** The clock's rate and offset, relative to true time. */
   readonly rate: number;
   readonly offsetMs: number;
   readonly options?: Partial<LeaderOptions>;
@@ -29,7 +27,7 @@ export interface LeaderNodeParts {
   readonly deleted?: Map<string, number>;
 }
 
-/** A client's command as it is forwarded: every retry has the same name. */
+/** A forwarded request. Every retry has the same id. */
 export interface Forwarded {
   readonly operation: number;
   readonly partition: number;
@@ -42,7 +40,7 @@ export interface Forwarded {
 
 export interface Ended {
   readonly operation: number;
-  /** Undefined: nobody knows what became of it. */
+  /** Undefined if the outcome is unknown. */
   readonly reply: Reply | undefined;
 }
 
@@ -104,9 +102,9 @@ export class LeaderNode {
     return found?.mark.copy.state === 'old' ? { ...found, base: this.store.baseOf(partition) } : found;
   }
 
-  /** A stamp above all that it gave or heard of. */
+  /** Returns a stamp greater than all that this node has issued or seen. */
   readonly stamp = (): number => {
-    // No two nodes give the same one.
+    // The low bits make stamps unique across nodes.
     this.#stamp = (Math.floor(this.#stamp / 16) + 1) * 16 + this.node;
     return this.#stamp;
   };
@@ -115,7 +113,7 @@ export class LeaderNode {
     this.#stamp = Math.max(this.#stamp, stamp);
   }
 
-  /** Runs a command as a lone node does, and answers when that is allowed. `isAgain`: it may have been carried out before. */
+  /** Runs a command, and replies when the protocol allows it. `isAgain` marks a retry. */
   run(forwarded: Forwarded, isAgain: boolean, atMs: number): void {
     const { partition, key, request, operation, name, firstSent } = forwarded;
     const { leadership, store } = this;
@@ -130,7 +128,7 @@ export class LeaderNode {
     if (value === undefined) return this.#read(forwarded, replyOf(request, before), atMs);
     const replaced = store.versionOf(partition, key)?.[1] ?? 0;
     this.observe(replaced);
-    // One write has one stamp, given where it was asked for, unless it replaces something newer.
+    // A write keeps its original stamp, unless it replaces a newer version.
     const stamp = firstSent > replaced ? firstSent : this.stamp();
     const changes = store.write(partition, key, [value.written ?? null, stamp]);
     const reply = replyOf(request, before);
@@ -139,7 +137,7 @@ export class LeaderNode {
     leadership.whenWritten(partition, number, this.#token({ operation, reply }));
   }
 
-  /** A write or a delete that waits for no leader, on so many disks. A leader may have it already. */
+  /** Stores a write or delete as a hint on `disks` disks. A leader may have run it already. */
   keepHint(forwarded: Forwarded, disks: number, others: readonly number[]): void {
     const { partition, key, request, operation, name, firstSent } = forwarded;
     const written = valueAfter(request, 'anything')?.written ?? null;
@@ -149,7 +147,7 @@ export class LeaderNode {
     this.leadership.keepHint(hint, disks, others, token);
   }
 
-  /** The stamp of what a reader without a leader is shown, or of a tombstone that is forgotten. */
+  /** The stamp that a leaderless read would see, or that of a dropped tombstone. */
   newest(partition: number, key: string): number {
     const hinted = this.leadership.hints
       .of(partition)
@@ -158,7 +156,7 @@ export class LeaderNode {
     return Math.max(this.store.versionOf(partition, key)?.[1] ?? 0, deleted, ...hinted);
   }
 
-  /** It was carried out. For a plain write there is only one answer; of another one it came with the change. */
+  /** Answers a retry. A blind write has only one possible reply; other replies come from the request log. */
   #again({ operation, partition, request }: Forwarded, { was, number, reply: kept }: EarlierRequest): void {
     const reply = isPlain(request) ? APPLIED : replyIn(kept);
     if (was !== 'done' || reply === undefined) this.#ended.push({ operation, reply: undefined });
@@ -186,7 +184,7 @@ export class LeaderNode {
     this.leadership.durable(this.store.sync(), this.ownMs(atMs));
   }
 
-  /** Ends the turn. Gives what leaves, what the world has to know, and which commands have an end. */
+  /** Ends the turn, and returns its messages, notices and finished commands. */
   flush(atMs: number): { readonly sent: Sent[]; readonly notices: Notice[]; readonly ended: Ended[] } {
     this.leadership.flush(this.ownMs(atMs));
     const sent = [...this.#leaving.splice(0), ...this.leadership.takeMessages()];
@@ -219,11 +217,11 @@ export class LeaderNode {
       nowMs,
     };
     const leadership = new Leadership(parts, this.store.hints);
-    // Its marks go into the same batch as the changes that they describe, whatever triggers the write.
+    // Marks must share a batch with the changes that they describe, whatever triggers the write.
     this.#leaving = [];
     this.store.beforeBatch?.(() => {
       leadership.flush(this.ownMs(this.#atMs));
-      // Copies, since the next entry writes over the bytes of a frame. A real node sends them at once.
+      // Copy the messages, since the next entry overwrites a frame's bytes. A real node sends them at once.
       for (const { to, message } of leadership.takeMessages()) {
         this.#leaving.push({ to, message: decodeLeader(encodeLeader(message)) });
       }
@@ -242,7 +240,6 @@ function bytesOf(reply: Reply): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(reply));
 }
 
-/** Undefined: it is not kept any more. */
 function replyIn(kept: Uint8Array): Reply | undefined {
   return kept.length === 0 ? undefined : (JSON.parse(new TextDecoder().decode(kept)) as Reply);
 }

@@ -1,11 +1,10 @@
 /**
- * A ring of leaders under random interleavings, and a verdict.
+ * Simulates the protocol under random interleavings. Each step delivers a message, syncs a disk, passes time, runs a
+ * command or injects a fault: a crash, a pause, a lost disk, a broken connection, a new placement, a hand-over. Then
+ * all faults heal, and the run checks that
  *
- * Steps are drawn one by one: a message arrives, a disk syncs, time passes, a command comes; or a node crashes, stands still or loses its disk, a
- * connection breaks, replicas change, a leader hands over. Then everything is healed, and judged:
- *
- * 1. the history of every key is linearizable, so no acknowledged write is lost, and no deleted one returns;
- * 2. the replicas of a partition are equal;
+ * 1. every key's history is linearizable, so no acknowledged write is lost and no deleted one returns;
+ * 2. the replicas of each partition are equal;
  * 3. each partition has a leader that answers.
  */
 import { assert, InvariantError } from '@torc/base/assert';
@@ -48,9 +47,9 @@ export class LeaderRun {
   #nowMs = 1000;
   /** Nodes that crashed and are not up again. */
   readonly #restarting: Promise<void>[] = [];
-  /** The node that nobody can reach, and until when. */
+  /** The isolated node, and the end of its isolation. */
   #cut = { node: -1, untilMs: 0 };
-  /** The node whose disk was lost, and the partitions that it has not got back. One disk at a time. */
+  /** The node that lost its disk, and the partitions not yet rebuilt. Only one disk is lost at a time. */
   #lost = { node: -1, partitions: new Set<number>() };
 
   constructor(options: LeaderRunOptions) {
@@ -86,7 +85,7 @@ export class LeaderRun {
     return { violations: this.#violations, counts: this.#probe.counts };
   }
 
-  /** The whole run. Where stores take their time, it gives what has to settle before it goes on. */
+  /** Runs all steps, yielding the promises of asynchronous stores. */
   *live(): Wait {
     try {
       yield* this.#live();
@@ -149,12 +148,12 @@ export class LeaderRun {
     else if (this.#lost.partitions.size === 0 && this.#isSafeToLose()) this.#restart(node, true);
   }
 
-  /** With fewer than three replicas a lost disk takes the majority with it, and a person has to decide. */
+  /** With fewer than three replicas, a lost disk loses the majority and needs an operator. */
   #isSafeToLose(): boolean {
     return this.#placements.every(({ replicas }) => replicas.filter(({ counts }) => counts).length >= 3);
   }
 
-  /** Mostly a leader: it does not know yet, and others look for a new one. */
+  /** Usually isolates a leader, which keeps leading while the others elect a new one. */
   #cutOff(): void {
     const random = this.#random;
     const partition = random.below(this.#placements.length);
@@ -177,7 +176,7 @@ export class LeaderRun {
     node.pausedUntilMs = 0;
     if (isLost) {
       this.#lost = { node: node.node, partitions: new Set() };
-      // Its promises are gone with the disk: terms of the placement that it promised in must not count any more.
+      // The disk's promises are lost, so a new placement must void the terms that it promised.
       for (const [partition, placement] of this.#placements.entries()) {
         if (placement.replicas.some((replica) => replica.node === node.node)) {
           this.#placements[partition] = { ...placement, number: placement.number + 1 };
@@ -211,7 +210,7 @@ export class LeaderRun {
     }
   }
 
-  /** The node hears of the newest replicas. */
+  /** Gives the node the newest placement. */
   #learn(node: LeaderNode, isNew: boolean): void {
     for (const [partition, placement] of this.#placements.entries())
       node.place(partition, placement, isNew, this.#nowMs);
@@ -265,7 +264,7 @@ export class LeaderRun {
     const partition = contested.length > 0 ? random.pick(contested) : random.below(this.#placements.length);
     const leaders = leadersOf(partition);
     if (leaders.length === 0 || random.chance(this.#cut.node < 0 ? 0.1 : 0.4)) {
-      // Somebody who cannot reach the leader asks another replica.
+      // A client that cannot reach the leader asks another replica.
       return this.#suspect(partition);
     }
     if (leaders.length > 1) this.#probe.reached('two leaders');
@@ -302,7 +301,7 @@ export class LeaderRun {
     this.#flush(node);
   }
 
-  /** A batch ends with the turn, not within: what commands changed and where it stands are on the disk together. */
+  /** A batch ends only with the turn, so that changes and their positions are durable together. */
   #sync(node: LeaderNode): void {
     this.#when(node, () => this.#flush(node));
     this.#when(node, () => node.sync(this.#nowMs));
@@ -353,7 +352,7 @@ export class LeaderRun {
     }
   }
 
-  /** No more faults: leaders are found, everybody becomes level, and every key is read once more. */
+  /** Heals all faults, waits for leaders and catch-ups, and reads every key once more. */
   *#heal(): Wait {
     this.#cut = { node: -1, untilMs: 0 };
     for (const node of this.#nodes) node.pausedUntilMs = 0;

@@ -1,19 +1,16 @@
-/**
- * The records of a simulated node under the protocol of leaders: a few keys for each partition, and what a run asks of them. `small-store.ts` is one that does
- * nothing else; `engine-store.ts` is the engine of a node.
- */
+/** The storage of a simulated node, with a few keys per partition: `small-store.ts` or `engine-store.ts`. */
 import type { Changes, Copies } from '@torc/cluster/replication/changes';
 import type { StoredPartition } from '@torc/cluster/leadership';
 import type { Hint } from '@torc/cluster/replication/messages';
 
-/** In order: a page replaces what stands between its keys. */
+/** Sorted, because a page replaces a range of keys. */
 export const KEYS = ['a', 'b', 'c'] as const;
 
 /** A value, or null where it was deleted, and its stamp: the higher one wins. */
 export type Version = readonly [value: string | null, stamp: number];
 
 export interface LeaderStore extends Copies {
-  /** The hints that a start finds. */
+  /** The hints on disk at startup. */
   readonly hints: readonly Hint[];
   /** The last frame of this node that touched a key, by `partition/key`. */
   readonly touched: Map<string, number>;
@@ -21,20 +18,20 @@ export interface LeaderStore extends Copies {
   versionOf(partition: number, key: string): Version | undefined;
   /** A write from before there were leaders. */
   plant(partition: number, key: string, version: Version): void;
-  /** All records of a partition as a number. */
+  /** A digest of the partition's records. */
   baseOf(partition: number): number;
   /** A command's write, before it is reported to the protocol. */
   write(partition: number, key: string, version: Version): Changes;
-  /** One record, as hints have it, and the stamp in it: 0 when it is another key's. */
+  /** A record encoded as in a hint, and the stamp in one (0 for another key). */
   recordOf(partition: number, key: string, version: Version): Changes;
   stampIn(partition: number, changes: Changes, key: string): number;
-  /** Everything up to now is durable. Returns the batch. */
+  /** Makes all writes durable, and returns their batch. */
   sync(): number;
   /** The disk as the next start finds it; `isLost`: an empty one. */
   next(isLost: boolean): LeaderStore | Promise<LeaderStore>;
   /** Lets background work proceed. */
   rest?(): Promise<void>;
-  /** `listener` is called before a batch is written that nobody asked for. */
+  /** `listener` is called before the store writes a batch on its own initiative. */
   beforeBatch?(listener: () => void): void;
 }
 

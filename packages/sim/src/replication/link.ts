@@ -1,6 +1,6 @@
 /**
- * The connection between two nodes: what each sends arrives in order, until it breaks. Then the rest of what was under way is lost, and what is left of it may
- * still arrive while a newer connection is in use. Messages travel as bytes.
+ * A connection between two nodes. Messages travel as bytes, in order. When it breaks, some messages in flight are lost,
+ * and the others may still arrive while a newer connection is in use.
  */
 import { decodeLeader, encodeLeader } from '@torc/cluster/replication/codec/codec';
 import type { Message } from '@torc/cluster/replication/messages';
@@ -16,7 +16,7 @@ export interface Pipe {
 export class Links {
   readonly #random: SimRandom;
   #pipes: Pipe[] = [];
-  /** Copies of what has arrived already. */
+  /** Delivered messages, kept to be duplicated. */
   readonly #late: Pipe[] = [];
 
   constructor(random: SimRandom) {
@@ -48,12 +48,12 @@ export class Links {
     open?.queue.push(encodeLeader(message));
   }
 
-  /** A node that stopped reads nothing more of what was sent to it before. */
+  /** Drops the messages in flight to a stopped node. */
   forget(to: number): void {
     this.#pipes = this.#pipes.filter((pipe) => pipe.to !== to || !pipe.isBroken);
   }
 
-  /** The next message of a pipe drawn at random, from where it may arrive. */
+  /** The next deliverable message of a random pipe. */
   take(mayArrive: (pipe: Pipe) => boolean): { readonly pipe: Pipe; readonly message: Message } | undefined {
     if (this.#random.chance(0.01)) this.#pipes.push(...this.#late.splice(0, 1));
     this.#pipes = this.#pipes.filter(({ isBroken, queue }) => !isBroken || queue.length > 0);

@@ -1,6 +1,4 @@
-/**
- * The nodes that a simulation of leaders begins with: each with a clock of its own, and some with what was written before there were leaders.
- */
+/** Creates the simulation's nodes, each with its own clock, and some with old copies. */
 import type { Placement } from '@torc/cluster/replication/replica';
 import type { History, Request } from '../checkers/history.ts';
 import type { SimProbe } from '../probe.ts';
@@ -9,7 +7,6 @@ import { LeaderNode } from './leader-node.ts';
 import { KEYS } from './leader-store.ts';
 import type { COMMON_RING, LeaderRunOptions } from './rings.ts';
 
-/** Of each key. */
 const MOST_OLD_WRITES = 4;
 
 export function makeNodes(
@@ -29,9 +26,7 @@ export function makeNodes(
   });
 }
 
-/**
- * Writes and deletes that each replica has or lacks. A majority has what was acknowledged; the rest is on fewer, and may become of it what will.
- */
+/** Plants writes and deletes. Acknowledged ones are on a majority; the others may survive or not. */
 export function writeOld(
   nodes: readonly LeaderNode[],
   placements: readonly Placement[],

@@ -15,13 +15,13 @@ export interface LeaderRunOptions {
   readonly pace?: number;
   /** The limit of a message, and so of a command's changes. */
   readonly messageBytes?: number;
-  /** How often all nodes crash at once in a step: then only disks know what was acknowledged. */
+  /** Probability per step that all nodes crash at once. */
   readonly powerCuts?: number;
-  /** The nodes have data from before there were leaders, and find each other with all the faults of later. */
+  /** The nodes start with old copies, and merge them under faults. */
   readonly isOld?: boolean;
   readonly planted?: readonly PlantedBug[];
   readonly trace?: (line: string) => void;
-  /** By node; small ones without. Over those that take their time a run has to `settle`. */
+  /** The store of each node. Default: small stores. */
   readonly stores?: readonly LeaderStore[];
 }
 
@@ -38,15 +38,17 @@ export const COMMON_RING: Required<Omit<LeaderRunOptions, 'seed' | 'trace' | 'st
   planted: [],
 };
 
-/** A little less than two records of the small store have. */
+/** Slightly less than two records of the small store. */
 const TWO_RECORDS = 45;
 
-/** A seed of `npm run sim -- --leaders`. Every fourth ring has data from before there were leaders; that is soon written over, so the run is short. */
+/** The ring for a seed of `npm run sim -- --leaders`. Every fourth starts with old copies, and runs only briefly. */
 export function drawnRing(seed: number): Omit<LeaderRunOptions, 'seed'> {
   return seed % 4 === 0 ? { ...ringOf(seed / 4), isOld: true, steps: 600 } : ringOf(seed);
 }
 
-/** The rings differ: five copies have majorities without the leader and its first follower, and where time is slow a new leader is there before leases end. */
+/**
+ * Five replicas allow majorities without the leader and its first follower. Slow time allows elections within a lease.
+ */
 export function ringOf(seed: number): Required<Pick<LeaderRunOptions, 'nodes' | 'copies' | 'pace' | 'messageBytes'>> {
   return {
     nodes: seed % 2 === 0 ? 3 : 5,

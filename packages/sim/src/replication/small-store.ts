@@ -1,7 +1,4 @@
-/**
- * A disk with a few keys for each partition, behind the port through which the protocol of leaders reaches records. A crash takes back all batches that
- * were not synced, whole.
- */
+/** An in-memory `LeaderStore`. A crash discards every batch that was not synced. */
 import type { Changes, KeyRoom, Keys, Page } from '@torc/cluster/replication/changes';
 import { type Entries, unpack } from '@torc/cluster/replication/codec/entries';
 import type { StoredPartition } from '@torc/cluster/leadership';
@@ -31,7 +28,6 @@ type Operation = (image: Image) => void;
 
 export class SmallStore implements LeaderStore {
   batch = 1;
-  /** The last frame of this node that touched a key, by `partition/key`. */
   readonly touched: Map<string, number> = new Map();
   readonly #memory: Image = { partitions: new Map(), streams: new Map(), hints: new Map() };
   readonly #disk: Image = { partitions: new Map(), streams: new Map(), hints: new Map() };
@@ -41,7 +37,7 @@ export class SmallStore implements LeaderStore {
   /** The changes of this node's own commands in this turn. */
   #own: { readonly partition: number; readonly changes: Changes }[] = [];
 
-  /** `deleted` hears which tombstones are forgotten. */
+  /** `deleted` records the tombstones that are dropped. */
   constructor(node: number, deleted: Map<string, number> = new Map()) {
     this.#node = node;
     this.#deleted = deleted;
@@ -113,7 +109,7 @@ export class SmallStore implements LeaderStore {
     for (const { partition, changes } of unpack(entries)) this.put(partition, changes.slice(), positionIn(partition));
   }
 
-  /** Here a list of keys has values, too, which nobody reads. */
+  /** In this store a list of keys includes values, which are ignored. */
   copyKeys(changes: DataView, start: number, end: number, into: KeyRoom, at: number): number {
     if (at + end - start <= into.roomBytes) copyWords(changes, start, end, into.words, at);
     return at + end - start;
@@ -165,14 +161,13 @@ export class SmallStore implements LeaderStore {
       }
     });
     if (mark.from !== this.#node) return;
-    // The mark comes last in its batch, and says where everything stands that this node itself changed.
+    // The mark ends its batch, and gives this node's own changes their position.
     for (const { partition, changes } of this.#own.splice(0)) {
       const term = this.#memory.partitions.get(partition)?.mark?.copy.at.term;
       if (term !== undefined) this.#log(partition, changes, { term, number: mark.number });
     }
   }
 
-  /** Everything up to now is durable. Returns the batch. */
   sync(): number {
     for (const operation of this.#open) operation(this.#disk);
     this.#open = [];
@@ -202,7 +197,7 @@ export class SmallStore implements LeaderStore {
     return { mark: { promised, copy: { ...copy, stream } }, backlog };
   }
 
-  /** As a compaction would. */
+  /** Drops tombstones below the horizon, as a compaction would. */
   #forget(partition: number, { records }: Stored, horizon: number): void {
     for (const [key, version] of records) {
       if (!isForgotten(version, horizon)) continue;

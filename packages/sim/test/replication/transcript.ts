@@ -100,7 +100,7 @@ function describe(message: Message): string[] {
   if (message.type === 'ack') {
     const { rejected, inventories, number } = message;
     const named = rejected.length === 0 ? '' : ', rejected';
-    return [`ack #${number}${named}${inventories.map(({ inventory: has }) => `, has ${inventory(has)}`).join('')}`];
+    return [`ack #${number}${named}${inventories.map((reply) => `, has ${inventory(reply.inventory)}`).join('')}`];
   }
   if (message.type === 'hints') return [`hints: ${message.give.length} given, ${message.taken.length} taken`];
   if (message.type === 'ballot') {
