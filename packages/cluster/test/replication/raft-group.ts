@@ -80,7 +80,7 @@ export class RaftGroup {
   until(condition: () => boolean): number {
     const startMs = this.#nowMs;
     while (!condition()) {
-      assert.ok(this.#nowMs - startMs < 5000, `timed out: ${condition}`);
+      assert.ok(this.#nowMs - startMs < 5000, `timed out: ${String(condition)}`);
       this.pass(1);
     }
     return this.#nowMs - startMs;

@@ -6,7 +6,7 @@ import { LEASE_MS, RaftGroup, term } from '../raft-group.ts';
 /** The keys in the catch-ups that one node has sent to another. The test store encodes changes as JSON. */
 function caughtUpKeys(group: RaftGroup, from: number, to: number): string[] {
   const catchUps = group.frames(from, to).flatMap((frame) => frame.catchUps);
-  return catchUps.flatMap(({ changes }) => Object.keys(JSON.parse(new TextDecoder().decode(changes))));
+  return catchUps.flatMap(({ changes }) => Object.keys(JSON.parse(new TextDecoder().decode(changes)) as object));
 }
 
 /** Node 2 misses more writes than the leader's backlog holds. */
