@@ -11,11 +11,9 @@ const MAX_CIRCLE_FILES = 3;
 
 type ImportGraph = ReadonlyMap<string, readonly string[]>;
 
-/** One finding for each circle that is too large. Circles that touch a folder in `exempt` are skipped. */
-export function checkFileCircles(files: readonly SourceFile[], exempt: readonly string[] = []): readonly Finding[] {
+export function checkFileCircles(files: readonly SourceFile[]): readonly Finding[] {
   return components(importGraph(files))
     .filter((circle) => circle.length > MAX_CIRCLE_FILES)
-    .filter((circle) => !circle.some((path) => exempt.some((folder) => path.startsWith(`packages/${folder}/`))))
     .map((circle) => {
       const [path = '', ...others] = circle.sort();
       const names = others.map((other) => other.replace(/^packages\/[^/]+\/src\//, '')).join(', ');

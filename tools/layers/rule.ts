@@ -10,7 +10,7 @@ import { layerNamed, packageName, testImports } from './allowed.ts';
 import { checkCircles } from './circles.ts';
 import { diagram, withDiagram } from './diagram.ts';
 import { checkFileCircles } from './file-circles.ts';
-import { foldersWithLargeCircles, layers, toleratedCircles, type Layer } from './table.ts';
+import { layers, toleratedCircles, type Layer } from './table.ts';
 
 const tablePath = 'tools/layers/table.ts';
 
@@ -36,7 +36,7 @@ export const layering: Rule = {
       ...files.filter((file) => isTypeScript(file)).flatMap((file) => checkForeignTests(file)),
       ...checkOrder(),
       ...checkCircles(files, toleratedCircles),
-      ...checkFileCircles(files, foldersWithLargeCircles),
+      ...checkFileCircles(files),
       ...checkDiagram(byPath.get('ARCHITECTURE.md'), present),
     ];
   },

@@ -125,6 +125,3 @@ export const toleratedCircles: readonly FolderPair[] = [
   // The topology names the peers, and travels over their connections.
   ['node/src/membership', 'node/src/peers'],
 ];
-
-/** Folders below `packages` that still have import circles of more than three files (`file-circles.ts`). */
-export const foldersWithLargeCircles: readonly string[] = ['cluster/src'];
