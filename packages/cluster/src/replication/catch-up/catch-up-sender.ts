@@ -24,7 +24,7 @@ import type { CatchUpDriver, Leader } from '../leader/leader.ts';
 import type { Offer } from '../messages.ts';
 import { OldCopies } from './old-copies.ts';
 import { commitOf, type CopyState } from '../marks.ts';
-import type { OutgoingStream, Progress } from '../leader/outgoing-stream.ts';
+import type { InPhase, OutgoingStream, Progress } from '../leader/outgoing-stream.ts';
 import type { Position } from '../position.ts';
 import { compareTerms } from '../term.ts';
 import { TransferTracker } from './transfer-tracker.ts';
@@ -145,11 +145,7 @@ export class CatchUpSender implements CatchUpDriver {
     }
   }
 
-  #chooseMethod(
-    stream: OutgoingStream,
-    state: LeaderState,
-    progress: Extract<Progress, { phase: 'catching-up' }>,
-  ): void {
+  #chooseMethod(stream: OutgoingStream, state: LeaderState, progress: InPhase<'catching-up'>): void {
     const { flaws, nowMs, options, probe } = this.#context;
     const { copy, inventory, isGathered = false } = progress;
     const { backlog } = state.replica;
@@ -212,11 +208,7 @@ export class CatchUpSender implements CatchUpDriver {
     });
   }
 
-  #sendTables(
-    stream: OutgoingStream,
-    state: LeaderState,
-    progress: Extract<Progress, { phase: 'sending-tables' }>,
-  ): void {
+  #sendTables(stream: OutgoingStream, state: LeaderState, progress: InPhase<'sending-tables'>): void {
     const { partition, term } = state;
     const { inPlace, number } = progress;
     // Waiting counts as progress: the transfer has its own deadline.
@@ -239,11 +231,7 @@ export class CatchUpSender implements CatchUpDriver {
     stream.setProgress(partition, { phase: 'sending-pieces', ...remainder, ...pieces });
   }
 
-  #sendPieces(
-    stream: OutgoingStream,
-    state: LeaderState,
-    progress: Extract<Progress, { phase: 'sending-pieces' }>,
-  ): void {
+  #sendPieces(stream: OutgoingStream, state: LeaderState, progress: InPhase<'sending-pieces'>): void {
     const { copies, options } = this.#context;
     const { partition, replica, term } = state;
     const { inPlace, isOld, tail } = progress;

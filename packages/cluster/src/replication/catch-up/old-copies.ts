@@ -13,11 +13,9 @@ import type { ProtocolContext } from '../protocol-context.ts';
 import type { LeaderState } from '../leader/leader-state.ts';
 import type { Leader } from '../leader/leader.ts';
 import type { Inventory, Offer } from '../messages.ts';
-import type { OutgoingStream, Progress } from '../leader/outgoing-stream.ts';
+import type { InPhase, OutgoingStream } from '../leader/outgoing-stream.ts';
 import type { Replica } from '../replica.ts';
 import { compareTerms } from '../term.ts';
-
-type Offering = Extract<Progress, { phase: 'gathering' }>;
 
 /** Maximum outstanding page requests per follower. A page has about 256 KiB. */
 const MOST_PAGES = 8;
@@ -44,7 +42,7 @@ export class OldCopies {
     stream.setProgress(partition, { phase: 'gathering', inventory, from: FROM_BEGINNING, number: 0, againMs: 0 });
   }
 
-  requestPage(stream: OutgoingStream, state: LeaderState, progress: Offering): void {
+  requestPage(stream: OutgoingStream, state: LeaderState, progress: InPhase<'gathering'>): void {
     const { nowMs, options } = this.#context;
     const { partition, term } = state;
     const isAsked = progress.number > 0;

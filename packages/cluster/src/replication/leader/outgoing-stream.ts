@@ -67,6 +67,8 @@ export type Progress =
     }
   | { readonly phase: 'replicating'; readonly number: number };
 
+export type InPhase<P> = Extract<Progress, { phase: P }>;
+
 /** With `merge`, the leader first gathers the records that only the follower has. */
 export type Repair = 'merge' | 'replace';
 
