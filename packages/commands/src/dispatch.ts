@@ -18,13 +18,13 @@ export function dispatch(call: Call, table: CommandTable, begun?: Command): Comm
   const { args, session } = call;
   const base = table.find(args.bytes, args.starts[0] as number, args.ends[0] as number);
   const command = base?.subcommands === undefined || args.count < 2 ? base : subcommandOf(call, base);
-  if (command === undefined || !arityFits(command, args.count)) return void rejectMalformed(call, base, command);
+  if (command === undefined || !arityFits(command, args.count)) return rejectMalformed(call, base, command);
   if (session.isChecked && command !== begun) {
     const refusal = accessRefusal(call, command);
-    if (refusal !== undefined) return void reject(call, command, refusal);
+    if (refusal !== undefined) return reject(call, command, refusal);
   }
   if (session.transaction?.isOpen === true && command.skipsQueue !== true) {
-    return void enqueue(call, command, session.transaction);
+    return enqueue(call, command, session.transaction);
   }
   const isDefault = session.readLevel === 'quorum' && session.writeLevel === 'quorum';
   return isDefault || !refusesLevel(call, command) ? command : undefined;
@@ -40,7 +40,7 @@ export function subcommandOf(call: Call, container: Command): Command | undefine
   return container.subcommands?.find(({ name }) => call.isWord(1, name.slice(prefix)));
 }
 
-function rejectMalformed(call: Call, base: Command | undefined, command: Command | undefined): void {
+function rejectMalformed(call: Call, base: Command | undefined, command: Command | undefined): undefined {
   if (command !== undefined) reject(call, command, wrongArity(command));
   else if (base !== undefined) reject(call, command, unknownSubcommand(call.args, base));
   else if (isHttp(call)) call.session.closing = true;
@@ -56,7 +56,7 @@ function isHttp(call: Call): boolean {
 }
 
 /** A rejected command makes an open transaction fail, and a rejected EXEC ends it. */
-function reject(call: Call, command: Command | undefined, text: string): void {
+function reject(call: Call, command: Command | undefined, text: string): undefined {
   const { reply, server, session } = call;
   if (session.transaction?.isOpen === true) session.transaction.hasFailed = true;
   if (command?.runsQueue === true) session.transaction = undefined;
@@ -64,7 +64,7 @@ function reject(call: Call, command: Command | undefined, text: string): void {
   server.stats.rejected(command, call);
 }
 
-function enqueue(call: Call, command: Command, transaction: Transaction<Command>): void {
+function enqueue(call: Call, command: Command, transaction: Transaction<Command>): undefined {
   const { reply } = call;
   const needsBegin = command.begin !== undefined && command.mayQueue?.(call) !== true;
   if (needsBegin || command.flags.includes('no_multi')) {

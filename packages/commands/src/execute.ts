@@ -33,7 +33,7 @@ export function execute(
   prepared?: Prepared,
   keysAhead?: () => readonly EngineKey[],
 ): Promise<Prepared> | undefined {
-  if (prepared !== undefined) return void runPrepared(call, command, prepared);
+  if (prepared !== undefined) return runPrepared(call, command, prepared);
   const work = command.begin?.(call);
   if (work !== undefined) return work.then(begun, beginFailed);
   try {
@@ -77,7 +77,7 @@ function runOnSeveralKeys(call: Call, command: Command): void {
   }
 }
 
-function runPrepared(call: Call, command: Command, { result, failure }: Prepared): void {
+function runPrepared(call: Call, command: Command, { result, failure }: Prepared): undefined {
   call.result = result;
   if (failure === undefined) call.node.withLoaded(() => run(call, command));
   else fail(call, command, failure);

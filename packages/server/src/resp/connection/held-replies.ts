@@ -35,7 +35,7 @@ export class HeldReplies {
   }
 
   /** As `hold`, of a reply that waits no longer than the one before it, as most of a pipeline. False: it does. */
-  joins(batch: number, replies: 0 | 1, isRead = false): boolean {
+  sharesLastWait(batch: number, replies: 0 | 1, isRead = false): boolean {
     const last = this.#end - 1;
     if (last < this.#first) return batch === 0;
     if (batch > (this.#batch[last] as number)) return false;
@@ -46,7 +46,7 @@ export class HeldReplies {
 
   /** A reply that begins at `from` waits for `batch`; 0 means for nothing of its own. `replies`: 0 for a command without one. */
   hold(batch: number, from: number, replies: 0 | 1 = 1, isRead = false): void {
-    if (this.joins(batch, replies, isRead)) return;
+    if (this.sharesLastWait(batch, replies, isRead)) return;
     if (!this.any) this.#flagCount = 0;
     if (replies > 0) this.#addFlag(isRead);
     this.#batch[this.#end] = batch;
