@@ -5,13 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { asciiBytes } from '@torc/base/bytes';
-import { positionOf } from '@torc/base/position';
 import { SILENT_PROBE } from '@torc/base/ports/probe';
+import { positionOf } from '@torc/base/position';
 import { encodeRecord } from '@torc/base/record/codec';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
 import { FsDisk } from '@torc/server/ports/disk-fs';
 import { SystemRandom } from '@torc/server/ports/random-system';
-import { ENTRY_WHOLE } from '@torc/storage/commit-log/entry';
 import { LogRecovery } from '@torc/storage/commit-log/recovery';
 import { DamagePolicy } from '@torc/storage/commit-log/salvage';
 import { KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
@@ -75,7 +74,7 @@ function writeTable(disk: FsDisk, manifest: Manifest, number: number, from: numb
     const value = asciiBytes(`{"name":"somebody","number":${i},"likes":"keys and values, keys and values"}`);
     const vector = [{ actor: 1, since: 1, upto: dot.stamp }];
     const record = encodeRecord({ vector, siblings: [{ dot, value }] });
-    writer.add(ENTRY_WHOLE, key, 0, key.length, record, 0, record.length);
+    writer.add(key, 0, key.length, record, 0, record.length);
   }
   return writer.finish();
 }

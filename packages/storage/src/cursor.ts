@@ -29,8 +29,6 @@ export interface Cursor {
   readonly keyBytes: Uint8Array;
   readonly keyStart: number;
   readonly keyEnd: number;
-  /** `ENTRY_WHOLE` or `ENTRY_PART` (`commit-log/entry.ts`). */
-  readonly kind: number;
   readonly recordBytes: Uint8Array;
   readonly recordStart: number;
   readonly recordEnd: number;

@@ -1,29 +1,23 @@
-/**
- * Opening a directory: the manifest says which tables live, then the log behind its floor goes into a fresh memtable. Every
- * entry goes through record rules: a whole record stands for all before it, a part is merged with it.
- */
+/** Opens a directory: the manifest names the live tables, and the log after its floor is replayed into a memtable. */
 import { copyBytes } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { encodeRecord } from '@torc/base/record/codec';
-import { mergeRecords } from '@torc/base/record/merge';
 import { winnerIsTombstone } from '@torc/base/record/single';
-import { ENTRY_PART, type EntrySink } from './commit-log/entry.ts';
-import type { LogFile, FilePorts } from './commit-log/log-file.ts';
+import { keptSince } from './care/kept-log.ts';
+import type { LoggedMemtable } from './care/replaced-in-log.ts';
+import type { EntrySink } from './commit-log/entry.ts';
+import type { FilePorts, LogFile } from './commit-log/log-file.ts';
 import { checkpointName, checkpointNumbers, logName, logNumbers, TEMPORARY_SUFFIX } from './commit-log/names.ts';
 import { type CutPlace, LogRecovery } from './commit-log/recovery.ts';
 import { DamagePolicy, type Gap } from './commit-log/salvage.ts';
-import { readCheckpoint } from './legacy/checkpoint-reader.ts';
 import { bucketAt, EngineKey, KEY_PREFIX_BYTES } from './key.ts';
+import { readCheckpoint } from './legacy/checkpoint-reader.ts';
+import { recoverManifest } from './manifest/manifest-recovery.ts';
 import { Manifest } from './manifest/manifest.ts';
 import { whatLacksManifest } from './manifest/missing-manifest.ts';
-import { recoverManifest } from './manifest/manifest-recovery.ts';
-import { keptSince } from './care/kept-log.ts';
-import type { LoggedMemtable } from './care/replaced-in-log.ts';
-import type { Memtable } from './memtable/memtable.ts';
 import type { MemtableSet } from './memtable/memtable-set.ts';
+import type { Memtable } from './memtable/memtable.ts';
 import type { EngineOptions } from './options.ts';
-import { decodeStored } from './read/fold.ts';
 import { Reserve } from './reserve.ts';
 import { tableName, tableNumbers } from './sstable/names.ts';
 import { ValueCounts } from './value-counts.ts';
@@ -108,7 +102,7 @@ export function recoverEngine(
     manifestCutBytes: found.cutBytes,
     gaps: policy.gaps,
   };
-  const isWhole = policy.gaps.length === 0 && (!isUnflushed || floor === 0) && !sink.hasMerged;
+  const isWhole = policy.gaps.length === 0 && (!isUnflushed || floor === 0);
   const logged = { memtable: sink.memtable, firstSegment: Math.max(floor, 1), isWhole };
   return { manifest, memtables, state: sink.states, counts, logged, file: log.file, nextBatch: log.nextBatch, report };
 }
@@ -168,8 +162,6 @@ function countAll(memtable: Memtable, counts: ValueCounts): void {
 class MemtableSink implements EntrySink {
   readonly memtable: Memtable;
   readonly states = new Map<number, number>();
-  /** A record came about here, from several that the log has. */
-  hasMerged = false;
   readonly #counts: ValueCounts | undefined;
   readonly #key = new EngineKey();
   /** Snapshots compare batches by their low 32 bits: what is recovered keeps its own. */
@@ -181,21 +173,16 @@ class MemtableSink implements EntrySink {
     this.#counts = counts;
   }
 
-  record(
-    kind: number,
-    change: number,
-    bytes: Uint8Array,
-    keyStart: number,
-    recordStart: number,
-    recordEnd: number,
-  ): void {
+  record(change: number, bytes: Uint8Array, keyStart: number, recordStart: number, recordEnd: number): void {
     if (recordStart - keyStart < KEY_PREFIX_BYTES) throw new DamageError('entry', keyStart, 'a key has no prefix');
     const key = this.#key.aim(bucketAt(bytes, keyStart), bytes, keyStart + KEY_PREFIX_BYTES, recordStart);
     this.#counts?.count(key.bucket, change, 0);
-    const found = this.memtable.find(key);
-    if (kind === ENTRY_PART && found !== 0) this.#merge(key, found, bytes, recordStart, recordEnd);
-    else this.#put(kind, key, found, bytes, recordStart, recordEnd);
-    this.memtable.settle();
+    const { memtable } = this;
+    const found = memtable.find(key);
+    const ref = memtable.stage(key, found, recordEnd - recordStart, this.#batch, true);
+    copyBytes(bytes, recordStart, recordEnd, memtable.bytesOf(ref), memtable.recordAt(ref));
+    memtable.publish(ref, key, found, this.#batch);
+    memtable.settle();
   }
 
   batch(batch: number): void {
@@ -204,22 +191,6 @@ class MemtableSink implements EntrySink {
 
   state(name: number, value: number): void {
     this.states.set(name, value);
-  }
-
-  #put(kind: number, key: EngineKey, found: number, bytes: Uint8Array, start: number, end: number): void {
-    const { memtable } = this;
-    const ref = memtable.stage(key, found, end - start, this.#batch, kind !== ENTRY_PART);
-    copyBytes(bytes, start, end, memtable.bytesOf(ref), memtable.recordAt(ref));
-    memtable.publish(ref, key, found, this.#batch, kind);
-  }
-
-  #merge(key: EngineKey, found: number, bytes: Uint8Array, start: number, end: number): void {
-    const { memtable } = this;
-    const at = memtable.recordAt(found);
-    const mine = decodeStored(memtable.bytesOf(found), at, at + memtable.recordBytes(found));
-    this.hasMerged = true;
-    const merged = encodeRecord(mergeRecords(mine, decodeStored(bytes, start, end)));
-    this.#put(memtable.kindOf(found), key, found, merged, 0, merged.length);
   }
 }
 

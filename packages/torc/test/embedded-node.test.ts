@@ -94,7 +94,8 @@ test('an error has the refusal or the disk error as its cause, and the text of t
     assert.equal(error.message, error.cause.message);
     return [error.code, error.cause.code];
   };
-  world.disk.faults.failNth('read');
+  // The load fails, and so does the second attempt of the command.
+  for (const nth of [1, 2]) world.disk.faults.failNth('read', nth);
   assert.deepEqual(await codesOf(store.get('k')), ['io', 'io']);
   assert.deepEqual(await codesOf(store.put(Buffer.alloc(100_000), 'v')), ['invalid', 'key-too-long']);
   await world.outcomes(store.put('k', 'new'));

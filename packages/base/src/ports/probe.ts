@@ -36,7 +36,6 @@ export const PLANTED_BUGS = [
   'tombstone-dropped-above-older',
   'memtable-dropped-before-its-table',
   'replay-stops-at-bad-frame',
-  'newest-sequence-wins',
   'scan-skips-moved-keys',
   'frozen-memtable-called-durable',
   'merge-drops-a-sibling',

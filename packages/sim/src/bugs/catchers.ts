@@ -210,7 +210,6 @@ const CATCHERS: Readonly<Record<PlantedBug, Catcher>> = {
   'tombstone-dropped-above-older': nodeRun,
   'memtable-dropped-before-its-table': nodeRun,
   'replay-stops-at-bad-frame': flips,
-  'newest-sequence-wins': engineRun,
   'scan-skips-moved-keys': engineRun,
   'frozen-memtable-called-durable': flushingRun,
   'merge-drops-a-sibling': clusterRun,

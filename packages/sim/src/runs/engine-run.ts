@@ -11,26 +11,26 @@ import { CodecError, DamageError, DiskError } from '@torc/base/errors';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { decodeRecord, encodedBytes, encodeRecordInto } from '@torc/base/record/codec';
 import { isLive } from '@torc/base/record/fate';
-import { highestStamp } from '@torc/base/record/version-vector';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
+import { highestStamp } from '@torc/base/record/version-vector';
 import { writeRecord } from '@torc/base/record/write';
-import { ADDS_VALUE, ENTRY_PART, ENTRY_WHOLE, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log/entry';
+import { ADDS_VALUE, REMOVES_VALUE, SAME_VALUES } from '@torc/storage/commit-log/entry';
+import { AT_END, type Cursor, NEEDS_DISK } from '@torc/storage/cursor';
 import { Engine } from '@torc/storage/engine';
-import type { Snapshot } from '@torc/storage/read/snapshot';
 import { EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import type { EngineOptions } from '@torc/storage/options';
-import { AT_END, NEEDS_DISK, type Cursor } from '@torc/storage/cursor';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
+import type { Snapshot } from '@torc/storage/read/snapshot';
 import { SimClock } from '../clock.ts';
 import { Crash } from '../crash.ts';
 import { SimDisk } from '../disk/disk.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { Scheduler } from '../scheduler.ts';
-import type { Settle } from './retry-after-load.ts';
 import { drawEngineOptions, enginePorts } from './engine-setting.ts';
+import type { Settle } from './retry-after-load.ts';
 
 export interface EngineRunOptions {
   readonly seed: number;
@@ -149,35 +149,32 @@ export class EngineRun {
     return true;
   }
 
-  /** A write of this replica, a deletion, or a part: a version that another replica wrote, having seen nothing or everything. */
+  /** A write of this replica, a deletion, or the merge of a version that another replica wrote. */
   async #put(engine: Engine, random: SimRandom, settle: Settle): Promise<void> {
     const number = random.below(random.chance(0.5) ? 8 : KEYS);
     const key = engineKey(number);
     const before = await this.#read(engine, key, settle, true);
     if (before === 'damaged') return;
     this.#stamp = Math.max(this.#stamp, highestStamp(before?.vector ?? [])) + 1;
-    const isPart = random.chance(0.4);
-    const seen = !isPart || random.chance(0.3) ? before : undefined;
-    const dot = { actor: isPart ? 2 + random.below(2) : SELF, stamp: this.#stamp };
+    const isRemote = random.chance(0.4);
+    const seen = !isRemote || random.chance(0.3) ? before : undefined;
+    const dot = { actor: isRemote ? 2 + random.below(2) : SELF, stamp: this.#stamp };
     const value = asciiBytes(`${number}:${this.#stamp}:${'v'.repeat(random.below(150))}`);
-    const deletes = !isPart && random.chance(0.15);
+    const deletes = !isRemote && random.chance(0.15);
     const version = deletes
       ? { value: new Uint8Array(0), tombstone: true as const }
-      : { value, ...(!isPart && random.chance(0.1) ? { expiresAtMs: this.#clock.wallMs() + random.below(60) } : {}) };
+      : { value, ...(!isRemote && random.chance(0.1) ? { expiresAtMs: this.#clock.wallMs() + random.below(60) } : {}) };
     const record = writeRecord(seen, version, dot, { lineageFloor: 0 });
-    const after = isPart && before !== undefined ? mergeRecords(before, record) : record;
+    const after = isRemote && before !== undefined ? mergeRecords(before, record) : record;
     const change = changeOf(before, after);
     // Looked up again: the load took its time, and what was found may have moved.
     engine.withLoaded(() => engine.read(key, this.#view));
-    // A memtable holds no part above what it has.
-    const staysPart = isPart && this.#view.ref === 0;
-    const stored = staysPart ? record : after;
-    const ref = engine.stage(key, this.#view, encodedBytes(stored), false);
-    encodeRecordInto(stored, engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref));
-    engine.publish(ref, key, this.#view, change, staysPart ? ENTRY_PART : ENTRY_WHOLE);
+    const ref = engine.stage(key, this.#view, encodedBytes(after), false);
+    encodeRecordInto(after, engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref));
+    engine.publish(ref, key, this.#view, change);
     engine.commitNow();
     const old = this.#model.get(number);
-    this.#model.set(number, isPart && old !== undefined ? mergeRecords(old, record) : record);
+    this.#model.set(number, isRemote && old !== undefined ? mergeRecords(old, record) : record);
   }
 
   /** The engine's record; `again`: it will be read once more in this turn. */

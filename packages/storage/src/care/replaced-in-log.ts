@@ -3,9 +3,9 @@
  * the log has it, since the memtable began. So no write pays for an undo that hardly ever comes, and the first batch
  * that meets a full disk costs a look into the log, newest segment first, in the turn.
  */
-import { DamageError, DiskError } from '@torc/base/errors';
 import { copyBytes } from '@torc/base/bytes';
-import { ENTRY_WHOLE, type EntrySink } from '../commit-log/entry.ts';
+import { DamageError, DiskError } from '@torc/base/errors';
+import type { EntrySink } from '../commit-log/entry.ts';
 import { FRAME_CLOSED } from '../commit-log/frame.ts';
 import type { FilePorts } from '../commit-log/log-file.ts';
 import type { LogEnd } from '../commit-log/log-ports.ts';
@@ -105,12 +105,12 @@ class ReplacedSink implements EntrySink {
     for (const ref of missing) this.#positions[positionLow(memtable.bytesOf(ref), memtable.keyAt(ref))] = 1;
   }
 
-  record(kind: number, _change: number, bytes: Uint8Array, keyStart: number, start: number, end: number): void {
+  record(_change: number, bytes: Uint8Array, keyStart: number, start: number, end: number): void {
     if (this.#positions[positionLow(bytes, keyStart)] === 0) return;
     const memtable = this.#memtable;
     const ref = memtable.find(this.#key.aim(bucketAt(bytes, keyStart), bytes, keyStart + KEY_PREFIX_BYTES, start));
     if (ref === 0 || !this.#missing.has(ref)) return;
-    const fits = kind === ENTRY_WHOLE && end - start === memtable.recordBytes(ref);
+    const fits = end - start === memtable.recordBytes(ref);
     if (fits) copyBytes(bytes, start, end, memtable.bytesOf(ref), memtable.recordAt(ref));
     this.#fits.set(ref, fits);
   }

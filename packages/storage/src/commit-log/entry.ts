@@ -5,14 +5,14 @@
  *     u32  record length
  *     key, record
  *
- * `whole`: the record stands for all that came before it under the key. `part`: merge it with what lies below (data that
- * arrive by transfer). The change says what the entry did to the number of values in its bucket. `state`: one of the engine's own numbers; the "key" is its one-byte name, the "record" a u64.
+ * A `whole` entry replaces the record of its key, and `change` is its effect on the number of values in its bucket.
+ * A `state` entry holds one of the engine's own numbers: the key is its one-byte name, the record a u64. Kind 2 is
+ * reserved, and was never written.
  */
 import { readU32, readU53, writeU32, writeU53, copyWords } from '@torc/base/bytes';
 
 export const ENTRY_HEADER_BYTES = 8;
 export const ENTRY_WHOLE = 1;
-export const ENTRY_PART = 2;
 export const ENTRY_STATE = 3;
 
 /** Where the kind ends and the change begins, in the byte that holds both. */
@@ -56,14 +56,7 @@ export function stateEntry(name: number, value: number): Uint8Array {
 export interface EntrySink {
   /** The entries that follow were written by this batch. */
   batch?(batch: number): void;
-  record(
-    kind: number,
-    change: number,
-    bytes: Uint8Array,
-    keyStart: number,
-    recordStart: number,
-    recordEnd: number,
-  ): void;
+  record(change: number, bytes: Uint8Array, keyStart: number, recordStart: number, recordEnd: number): void;
   state(name: number, value: number): void;
 }
 
@@ -86,8 +79,8 @@ export function readEntries(bytes: Uint8Array, start: number, end: number, count
     if (kind === ENTRY_STATE) {
       if (recordStart - keyStart !== 1 || recordEnd - recordStart !== 8) return false;
       sink.state(bytes[keyStart] as number, readU53(bytes, recordStart));
-    } else if (kind === ENTRY_WHOLE || kind === ENTRY_PART) {
-      sink.record(kind, change, bytes, keyStart, recordStart, recordEnd);
+    } else if (kind === ENTRY_WHOLE) {
+      sink.record(change, bytes, keyStart, recordStart, recordEnd);
     } else {
       return false;
     }

@@ -2,22 +2,19 @@
  * The inner loop of a compaction: entries of a merge cursor into an output, a slice at a time, so that the caller
  * decides when there is time, and loads what is not in memory.
  *
- * At the bottom, where nothing older lies below, records that may be forgotten are dropped, and a part becomes a whole:
- * that is what it is there. Elsewhere every entry goes through as it is. A record that a newer one stands for may be left out anywhere.
- * Nothing else is ever changed.
+ * At the bottom, where nothing older lies below, records that may be forgotten are dropped. A record that a newer
+ * table replaces may be left out at any level. All other entries are copied unchanged.
  */
 import { DamageError } from '@torc/base/errors';
 import { winnerIsTombstone } from '@torc/base/record/single';
-import { ENTRY_WHOLE } from '../commit-log/entry.ts';
+import { AT_END, type Cursor, type CursorCode, NEEDS_DISK } from '../cursor.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
-import { AT_END, NEEDS_DISK, type Cursor, type CursorCode } from '../cursor.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
-import { isForgettable, type ForgetRule } from './forget-rule.ts';
+import { type ForgetRule, isForgettable } from './forget-rule.ts';
 
 export interface MergeOutput {
   /** Keys rise. Ranges are valid during the call only. */
   add(
-    kind: number,
     keyBytes: Uint8Array,
     keyStart: number,
     keyEnd: number,
@@ -102,8 +99,7 @@ export class TableMerge {
       this.#forget();
       return;
     }
-    const kind = atBottom ? ENTRY_WHOLE : this.#input.kind;
-    this.#output.add(kind, keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd);
+    this.#output.add(keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd);
     this.entriesOut += 1;
     this.bytesOut += length;
   }
@@ -144,7 +140,6 @@ export class SplitOutput implements MergeOutput {
   }
 
   add(
-    kind: number,
     keyBytes: Uint8Array,
     keyStart: number,
     keyEnd: number,
@@ -154,7 +149,7 @@ export class SplitOutput implements MergeOutput {
   ): void {
     if (this.#table !== undefined && this.#table.writtenBytes >= this.#targetBytes) this.finish();
     this.#table ??= this.#begin();
-    this.#table.add(kind, keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd);
+    this.#table.add(keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd);
   }
 
   /** Ends the table that is being written, if there is one. */

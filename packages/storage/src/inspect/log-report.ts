@@ -2,7 +2,7 @@
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import type { CleanEnd } from '../commit-log/clean-end.ts';
-import { ENTRY_PART, type EntrySink } from '../commit-log/entry.ts';
+import type { EntrySink } from '../commit-log/entry.ts';
 import { FRAME_CLOSED, FRAME_ENTRIES } from '../commit-log/frame.ts';
 import { LogReader, walkFrames } from '../commit-log/log-reader.ts';
 import { logName } from '../commit-log/names.ts';
@@ -79,7 +79,7 @@ function inspect(reader: LogReader, number: number, options: LogOptions): LogRep
   });
   const { firstBatch, previousBytes } = header;
   const { endBytes, syncedBytes, nextBatch } = walk;
-  const { whole, parts, states, malformed, shown } = seen;
+  const { whole, states, malformed, shown } = seen;
   return {
     path,
     number,
@@ -89,7 +89,7 @@ function inspect(reader: LogReader, number: number, options: LogOptions): LogRep
     nextBatch,
     frames,
     whole,
-    parts,
+    parts: 0,
     states,
     endBytes,
     syncedBytes,
@@ -117,7 +117,6 @@ class SeenEntries implements EntrySink {
   readonly shown: ShownEntry[] = [];
   readonly malformed: { readonly offset: number; readonly detail: string }[] = [];
   whole = 0;
-  parts = 0;
   states = 0;
   readonly #wanted: number;
 
@@ -135,21 +134,13 @@ class SeenEntries implements EntrySink {
     }
   }
 
-  record(
-    kind: number,
-    _change: number,
-    bytes: Uint8Array,
-    keyStart: number,
-    recordStart: number,
-    recordEnd: number,
-  ): void {
-    if (kind === ENTRY_PART) this.parts += 1;
-    else this.whole += 1;
+  record(_change: number, bytes: Uint8Array, keyStart: number, recordStart: number, recordEnd: number): void {
+    this.whole += 1;
     if (recordStart - keyStart < KEY_PREFIX_BYTES) this.#note(keyStart, 'a key has no prefix');
     const record = decodeOrSay(bytes, recordStart, recordEnd);
     if (typeof record === 'string') this.#note(recordStart, record);
     if (this.shown.length >= this.#wanted) return;
-    this.shown.push(showEntry(keyStart, kind, bytes.slice(keyStart, recordStart), bytes, [recordStart, recordEnd]));
+    this.shown.push(showEntry(keyStart, bytes.slice(keyStart, recordStart), bytes, [recordStart, recordEnd]));
   }
 
   state(): void {

@@ -2,11 +2,10 @@
 import { CodecError } from '@torc/base/errors';
 import { decodeRecord } from '@torc/base/record/codec';
 import type { TorcRecord } from '@torc/base/record/record';
-import { ENTRY_PART } from '../commit-log/entry.ts';
 
 export interface ShownEntry {
   readonly offset: number;
-  readonly kind: 'whole' | 'part';
+  readonly kind: 'whole';
   /** The engine's key. */
   readonly key: Uint8Array;
   readonly recordBytes: number;
@@ -18,12 +17,11 @@ export interface ShownEntry {
 /** The entry with the key, which is kept, and the record `[start, end)`. `offset` is where it, or its block, stands. */
 export function showEntry(
   offset: number,
-  kind: number,
   key: Uint8Array,
   bytes: Uint8Array,
   [start, end]: readonly [start: number, end: number],
 ): ShownEntry {
-  const facts = { offset, kind: kind === ENTRY_PART ? 'part' : 'whole', key, recordBytes: end - start } as const;
+  const facts = { offset, kind: 'whole', key, recordBytes: end - start } as const;
   const record = decodeOrSay(bytes, start, end);
   return typeof record === 'string' ? { ...facts, problem: record } : { ...facts, record };
 }

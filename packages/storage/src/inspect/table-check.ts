@@ -128,7 +128,7 @@ export class TableCheck {
       if (!isIn(range, keyBytes, keyEnd)) return 'a key is not where the index says';
       const record = decodeOrSay(bytes, entry.recordStart, entry.recordEnd);
       if (typeof record === 'string') return record;
-      addFacts(this.#facts, entry.kind, keyEnd, words, entry.recordStart, entry.recordEnd);
+      addFacts(this.#facts, keyEnd, words, entry.recordStart, entry.recordEnd);
       this.#firstKey ??= keyBytes.slice(0, keyEnd);
       if (this.#hashKeys !== undefined) this.#hashes.push(storedKeyHash(keyBytes, 0, keyEnd, this.#hashKeys));
       return undefined;

@@ -131,7 +131,7 @@ class TableInspection {
     if (this.#entries.length >= this.#options.entries) return;
     const { keyBytes, keyEnd, entry } = this.#block;
     const range = [entry.recordStart, entry.recordEnd] as const;
-    this.#entries.push(showEntry(offset, entry.kind, keyBytes.slice(0, keyEnd), bytes, range));
+    this.#entries.push(showEntry(offset, keyBytes.slice(0, keyEnd), bytes, range));
   }
 
   #count({ offset, storedBytes }: TableBlock, bytes: Uint8Array): void {

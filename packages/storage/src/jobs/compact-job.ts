@@ -3,31 +3,30 @@
  */
 import { assert } from '@torc/base/assert';
 import { DiskError } from '@torc/base/errors';
-import { MergeCursor } from '../read/merge-cursor.ts';
-import { BoundedCursor } from '../read/bounded-cursor.ts';
-import type { Cursor } from '../cursor.ts';
-import { RecordFold } from '../read/fold.ts';
-import { RunCursor } from '../read/run-cursor.ts';
 import { SplitOutput, TableMerge } from '../compaction/merge-tables.ts';
+import type { Cursor } from '../cursor.ts';
+import { compareKeys } from '../key.ts';
+import { BoundedCursor } from '../read/bounded-cursor.ts';
+import { MergeCursor } from '../read/merge-cursor.ts';
+import { RunCursor } from '../read/run-cursor.ts';
+import { removeIfPossible } from '../remove-files.ts';
 import { tableName } from '../sstable/names.ts';
-import { Table } from '../sstable/table.ts';
 import { TableCursor } from '../sstable/table-cursor.ts';
 import { TableWriter } from '../sstable/table-writer.ts';
+import { Table } from '../sstable/table.ts';
 import {
-  decodeJob,
-  encodeJob,
   type CompactJob,
   type CompactResult,
+  decodeJob,
+  encodeJob,
   type InputTable,
   type OutputFile,
 } from './job-codec.ts';
-import { compareKeys } from '../key.ts';
-import { removeIfPossible } from '../remove-files.ts';
 import { JobPace } from './job-pace.ts';
+import { type TableParts, withKnown, type WorkerParts } from './job-parts.ts';
 import { NewerTables } from './newer-tables.ts';
 import { publishTables, temporaryTable } from './publish-table.ts';
 import { ReadAhead } from './read-ahead.ts';
-import { withKnown, type TableParts, type WorkerParts } from './job-parts.ts';
 
 /** How much is merged between two looks at the control. */
 const PIECE_BYTES = 512 * 1024;
@@ -89,14 +88,7 @@ async function merge(
   inputs: readonly InputRun[],
   newer: NewerTables,
 ): Promise<CompactResult> {
-  const cursor = new BoundedCursor(
-    new MergeCursor(
-      inputs.map((input) => input.cursor),
-      new RecordFold(ports.probe.planted('newest-sequence-wins')),
-    ),
-    job.range,
-    [],
-  );
+  const cursor = new BoundedCursor(new MergeCursor(inputs.map((input) => input.cursor)), job.range, []);
   const used: number[] = [];
   const output = new SplitOutput(() => begin(ports, job, used), job.targetBytes);
   const work = new TableMerge(cursor, output, job, job.newer.length === 0 ? undefined : newer);

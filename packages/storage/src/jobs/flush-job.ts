@@ -3,7 +3,7 @@
  * not copied, and nothing writes to them any more.
  */
 import { chunkOf, offsetOf, prefetch } from '../memtable/arena.ts';
-import { ENTRY_HEAD_BYTES, entryKeyBytes, entryKind, entryRecordBytes } from '../memtable/entry-layout.ts';
+import { ENTRY_HEAD_BYTES, entryKeyBytes, entryRecordBytes } from '../memtable/entry-layout.ts';
 import { SplitOutput } from '../compaction/merge-tables.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { TableWriter } from '../sstable/table-writer.ts';
@@ -77,6 +77,6 @@ function addEntry(output: SplitOutput, chunks: readonly Uint8Array[], ref: numbe
   const keyStart = at + ENTRY_HEAD_BYTES;
   const recordStart = keyStart + entryKeyBytes(bytes, at);
   const recordEnd = recordStart + entryRecordBytes(bytes, at);
-  output.add(entryKind(bytes, at), bytes, keyStart, recordStart, bytes, recordStart, recordEnd);
+  output.add(bytes, keyStart, recordStart, bytes, recordStart, recordEnd);
   return recordEnd - keyStart;
 }

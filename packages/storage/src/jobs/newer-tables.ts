@@ -5,14 +5,13 @@
 import { compareBytes } from '@torc/base/bytes';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
-import { ENTRY_WHOLE } from '../commit-log/entry.ts';
 import { type HashKeys, storedKeyHash } from '../key-hash.ts';
 import { readBlockNow, type TypedHandle } from '../sstable/block-io.ts';
 import type { BlockOwner, BlockSource } from '../sstable/block-source.ts';
 import { tableName } from '../sstable/names.ts';
 import { BLOCK_DATA } from '../sstable/table-format.ts';
-import { Table } from '../sstable/table.ts';
 import { FOUND, TableLookup } from '../sstable/table-lookup.ts';
+import { Table } from '../sstable/table.ts';
 import { isInRanges } from '../version/version.ts';
 import type { InputTable } from './job-codec.ts';
 
@@ -68,7 +67,7 @@ class NewerRun {
     // Records that were moved down from there stand in an older run now.
     if (isInRanges(input.holes, keyBytes, keyStart, keyEnd)) return false;
     const { table, blocks } = (this.#open ??= this.#opened(input.number));
-    return table.find(lookup, blocks) === FOUND && lookup.kind === ENTRY_WHOLE;
+    return table.find(lookup, blocks) === FOUND;
   }
 
   close(): void {

@@ -121,7 +121,6 @@ class Reception {
   }
 
   add(
-    kind: number,
     keyBytes: Uint8Array,
     keyStart: number,
     keyEnd: number,
@@ -131,7 +130,7 @@ class Reception {
   ): void {
     this.#table ??= this.#beginTable();
     this.#table.skipsCodec = this.#skipsCodec;
-    this.#table.add(kind, keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd);
+    this.#table.add(keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd);
   }
 
   abandon(): void {

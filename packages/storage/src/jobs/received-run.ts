@@ -23,7 +23,6 @@ export class ReceivedRun implements Cursor {
   keyBytes: Uint8Array = NO_BYTES;
   readonly keyStart: number = 0;
   keyEnd = 0;
-  kind = 0;
   recordBytes: Uint8Array = NO_BYTES;
   recordStart = 0;
   recordEnd = 0;
@@ -106,7 +105,6 @@ export class ReceivedRun implements Cursor {
     if (to !== undefined && compareBytes(keyBytes, 0, keyEnd, to, 0, to.length) >= 0) return false;
     this.keyBytes = keyBytes;
     this.keyEnd = keyEnd;
-    this.kind = entry.kind;
     this.recordBytes = bytes;
     this.recordStart = entry.recordStart;
     this.recordEnd = entry.recordEnd;

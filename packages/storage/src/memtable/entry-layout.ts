@@ -10,7 +10,6 @@
  * Read by the memtable and by the flush, which walks the chunks in a worker.
  */
 import { readU32 } from '@torc/base/bytes';
-import { ENTRY_PART, ENTRY_WHOLE } from '../commit-log/entry.ts';
 import { paddedBytes } from './arena.ts';
 
 export const ENTRY_HEAD_BYTES = 16;
@@ -18,8 +17,6 @@ export const KEY_LENGTH_MASK = 0x0fffffff;
 
 /** In the top byte of the key's length: the entry counts no more (it was replaced, or taken back). */
 export const DEAD_BIT = 0x80;
-/** There, too: merge with what lies below. */
-export const PART_BIT = 0x40;
 
 export function entryKeyBytes(bytes: Uint8Array, at: number): number {
   return readU32(bytes, at + 8) & KEY_LENGTH_MASK;
@@ -45,8 +42,4 @@ export function entryHasKey(words: DataView, at: number, key: DataView, keyStart
 
 export function entryIsDead(bytes: Uint8Array, at: number): boolean {
   return ((bytes[at + 11] as number) & DEAD_BIT) !== 0;
-}
-
-export function entryKind(bytes: Uint8Array, at: number): number {
-  return ((bytes[at + 11] as number) & PART_BIT) !== 0 ? ENTRY_PART : ENTRY_WHOLE;
 }

@@ -74,7 +74,6 @@ export class MemtableCursor implements Cursor {
   keyBytes: Uint8Array = NO_BYTES;
   keyStart = 0;
   keyEnd = 0;
-  kind = 0;
   recordBytes: Uint8Array = NO_BYTES;
   recordStart = 0;
   recordEnd = 0;
@@ -185,7 +184,6 @@ export class MemtableCursor implements Cursor {
     this.keyBytes = table.bytesOf(ref);
     this.keyStart = table.keyAt(ref);
     this.keyEnd = table.recordAt(ref);
-    this.kind = table.kindOf(ref);
     this.recordBytes = this.keyBytes;
     this.recordStart = this.keyEnd;
     this.recordEnd = this.keyEnd + table.recordBytes(ref);

@@ -16,16 +16,15 @@
 import { assert } from '@torc/base/assert';
 import { copyBytes, copyWords, equalBytes } from '@torc/base/bytes';
 import { isTombstoneIn, siblingCountIn, winnerExpiresIn } from '@torc/base/record/in-place';
-import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
+import type { PendingBatches } from '../commit-log/pending-batches.ts';
 import { keyHash } from '../key-hash.ts';
-import { Arena, offsetOf, paddedBytes, prefetch, chunkOf } from './arena.ts';
+import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
+import { Arena, chunkOf, offsetOf, paddedBytes, prefetch } from './arena.ts';
 import { BatchUndo, type Undoable } from './batch-undo.ts';
 import { BucketParts, MEMTABLE_PARTS } from './bucket-parts.ts';
 import type { ChunkPool } from './chunk-pool.ts';
-import { DEAD_BIT, ENTRY_HEAD_BYTES, entryHasKey, entryKind, KEY_LENGTH_MASK, PART_BIT } from './entry-layout.ts';
+import { DEAD_BIT, ENTRY_HEAD_BYTES, entryHasKey, KEY_LENGTH_MASK } from './entry-layout.ts';
 import { RefTable } from './ref-table.ts';
-import { ENTRY_PART, ENTRY_WHOLE } from '../commit-log/entry.ts';
-import type { PendingBatches } from '../commit-log/pending-batches.ts';
 
 const TABLE_BITS = 6;
 
@@ -144,8 +143,8 @@ export class Memtable implements Undoable {
     REFS[0] = table.refAt(table.first(this.#hash(key)));
   }
 
-  /** Aims the view at an entry's record. Returns the entry's kind. */
-  show(ref: number, view: EntryView, pending: PendingBatches): number {
+  /** Aims the view at an entry's record. */
+  show(ref: number, view: EntryView, pending: PendingBatches): void {
     const words = this.#arena.wordsOf(ref);
     const at = offsetOf(ref);
     const lengthAndFlags = words.getInt32(at + 8, true);
@@ -154,7 +153,6 @@ export class Memtable implements Undoable {
     view.bytes = this.#arena.bytesOf(ref);
     view.start = at + ENTRY_HEAD_BYTES + (lengthAndFlags & KEY_LENGTH_MASK);
     view.end = view.start + words.getInt32(at + 12, true);
-    return ((lengthAndFlags >>> 24) & PART_BIT) === 0 ? ENTRY_WHOLE : ENTRY_PART;
   }
 
   /**
@@ -215,14 +213,14 @@ export class Memtable implements Undoable {
   }
 
   /** Makes a staged entry the key's newest; `found` is what `stage` was given. */
-  publish(ref: number, key: EngineKey, found: number, batch: number, kind: number): void {
+  publish(ref: number, key: EngineKey, found: number, batch: number): void {
     const words = this.#arena.wordsOf(ref);
     const offset = offsetOf(ref);
     this.expiries.note(ref, words, offset + ENTRY_HEAD_BYTES + KEY_PREFIX_BYTES + key.end - key.start);
-    // An entry that is written over in place was whole and alive, and stays so.
+    // An entry that is written over in place was alive, and stays so.
     if (ref === found) return;
     words.setUint32(offset + 4, batch, true);
-    words.setUint8(offset + 11, (words.getUint8(offset + 11) & 0x0f) | (kind === ENTRY_PART ? PART_BIT : 0));
+    words.setUint8(offset + 11, words.getUint8(offset + 11) & 0x0f);
     this.#beginUndo(batch >>> 0);
     this.#undo.linked(ref);
     const table = this.#tableOf(key.position);
@@ -296,10 +294,6 @@ export class Memtable implements Undoable {
     return this.#arena.wordsOf(ref).getUint32(offsetOf(ref) + 12, true);
   }
 
-  kindOf(ref: number): number {
-    return entryKind(this.#arena.bytesOf(ref), offsetOf(ref));
-  }
-
   /** The low 32 bits of the batch that wrote the entry last. */
   batchOf(ref: number): number {
     return this.#arena.wordsOf(ref).getUint32(offsetOf(ref) + 4, true);
@@ -325,7 +319,6 @@ export class Memtable implements Undoable {
     const before = words.getUint32(at + 4, true);
     const lengthAndFlags = words.getInt32(at + 8, true);
     const oldBytes = words.getInt32(at + 12, true);
-    if (lengthAndFlags >>> 24 === PART_BIT) return false;
     const fixed = ENTRY_HEAD_BYTES + (lengthAndFlags & KEY_LENGTH_MASK);
     if (recordBytes !== oldBytes && paddedBytes(fixed + recordBytes) !== paddedBytes(fixed + oldBytes)) return false;
     if (this.#protectedBatch >= 0 && !isAbove(before, this.#protectedBatch)) return false;

@@ -36,10 +36,6 @@ export class BoundedCursor implements Cursor {
     return this.#inner.keyEnd;
   }
 
-  get kind(): number {
-    return this.#inner.kind;
-  }
-
   get recordBytes(): Uint8Array {
     return this.#inner.recordBytes;
   }

@@ -1,37 +1,27 @@
 /**
- * The read path: memtable, frozen memtables, the one flushed last, record cache, then tables from the newest run down,
- * merged by record rules.
+ * The read path: memtable, frozen memtables, the one flushed last, record cache, then tables from the newest run down.
+ * The first record that is found is the answer.
  *
- * `peek` answers from memory alone. Where that does not suffice it says `NEEDS_DISK` and `wants` names a block; load it and
- * peek again. Nothing is allocated per read that finds a whole record in memory.
+ * `peek` answers from memory alone. If that is not enough it returns `NEEDS_DISK`, and `wants` names a block: load it
+ * and peek again. A read that finds its record in memory allocates nothing.
  */
 import { copyBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import type { Probe } from '@torc/base/ports/probe';
 import { winnerIsLive } from '@torc/base/record/single';
 import { RecordCache } from '../cache/record-cache.ts';
-import { ENTRY_WHOLE } from '../commit-log/entry.ts';
 import type { PendingBatches } from '../commit-log/pending-batches.ts';
-import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
+import type { BlockWant } from '../cursor.ts';
 import { keyHash } from '../key-hash.ts';
-import type { Memtable } from '../memtable/memtable.ts';
+import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
 import type { HeldMemtable, MemtableSet } from '../memtable/memtable-set.ts';
+import type { Memtable } from '../memtable/memtable.ts';
 import type { BlockHandle, BlockOwner, BlockSource } from '../sstable/block-source.ts';
 import { TableLookup } from '../sstable/table-lookup.ts';
 import type { TableShelf, Version } from '../version/table-shelf.ts';
-import { isInRanges, tableFor, type LiveTable, type Run } from '../version/version.ts';
-import type { BlockWant } from '../cursor.ts';
-import { RecordFold } from './fold.ts';
+import { isInRanges, type LiveTable, type Run, tableFor } from '../version/version.ts';
 import type { ReadTrace } from './read-trace.ts';
-import {
-  FROM_ACTIVE,
-  FROM_FROZEN,
-  FROM_KEPT,
-  FROM_RECORD_CACHE,
-  FROM_SEVERAL,
-  FROM_TABLES,
-  type RecordView,
-} from './record-view.ts';
+import { FROM_ACTIVE, FROM_FROZEN, FROM_KEPT, FROM_RECORD_CACHE, FROM_TABLES, type RecordView } from './record-view.ts';
 
 export const ABSENT = 0;
 export const FOUND = 1;
@@ -55,7 +45,6 @@ export class Lookup {
   /** After `NEEDS_DISK`. */
   wants: BlockWant | undefined;
   readonly #parts: LookupParts;
-  readonly #fold: RecordFold;
   readonly #frozenIsDurable: boolean;
   readonly #inTable = new TableLookup();
   readonly #tracing: TracingSource;
@@ -66,7 +55,6 @@ export class Lookup {
 
   constructor(parts: LookupParts) {
     this.#parts = parts;
-    this.#fold = new RecordFold(parts.probe.planted('newest-sequence-wins'));
     this.#frozenIsDurable = parts.probe.planted('frozen-memtable-called-durable');
     this.#tracing = new TracingSource(parts.blocks);
   }
@@ -80,14 +68,13 @@ export class Lookup {
     const ref = memtable.find(key);
     if (ref !== 0) {
       view.from = FROM_ACTIVE;
-      const whole = memtable.show(ref, view, this.#parts.pending) === ENTRY_WHOLE;
-      trace?.memtable(0, whole ? 'whole' : 'part');
-      if (whole) return FOUND;
-      return this.#below(key, view, true, trace);
+      memtable.show(ref, view, this.#parts.pending);
+      trace?.memtable(0, 'whole');
+      return FOUND;
     }
     trace?.memtable(0, 'absent');
     view.clear();
-    if (!expectsNew || !this.#isNew(key)) return this.#below(key, view, false, trace);
+    if (!expectsNew || !this.#isNew(key)) return this.#below(key, view, trace);
     view.pendingBatch = this.#parts.pending.below;
     this.#wasNew = true;
     return ABSENT;
@@ -113,61 +100,30 @@ export class Lookup {
     return true;
   }
 
-  /** Looks below the active memtable. `hasPart`: what the view shows is a part of the answer. */
-  #below(key: EngineKey, view: RecordView, hasPart: boolean, trace: ReadTrace | undefined): LookupCode {
+  /** Looks below the active memtable. */
+  #below(key: EngineKey, view: RecordView, trace: ReadTrace | undefined): LookupCode {
     const { memtables, shelf, records } = this.#parts;
-    const fold = this.#fold;
-    fold.reset();
     view.pendingBatch = Math.max(view.pendingBatch, this.#parts.pending.below);
-    if (hasPart) fold.add(2, view.bytes, view.start, view.end);
     for (let at = 0; at < memtables.frozen.length; at += 1) {
       const { memtable } = memtables.frozen[at] as HeldMemtable;
       const ref = memtable.find(key);
-      const kind = ref === 0 ? 0 : memtable.kindOf(ref);
-      trace?.memtable(at + 1, kind === 0 ? 'absent' : kind === ENTRY_WHOLE ? 'whole' : 'part');
-      if (kind === 0) continue;
+      trace?.memtable(at + 1, ref === 0 ? 'absent' : 'whole');
+      if (ref === 0) continue;
       this.#await(view, memtable.batchOf(ref));
-      const start = memtable.recordAt(ref);
-      const alone = fold.empty;
-      const more = fold.add(kind, memtable.bytesOf(ref), start, start + memtable.recordBytes(ref));
-      if (!more) return this.#show(view, alone ? FROM_FROZEN : FROM_SEVERAL);
+      return showEntry(view, memtable, ref, FROM_FROZEN);
     }
     if (memtables.kept !== undefined) {
-      const isAlone = fold.empty;
-      const hasIt = this.#addKept(memtables.kept, key);
-      trace?.keptMemtable(hasIt ? 'hit' : 'absent');
-      if (hasIt) return this.#show(view, isAlone ? FROM_KEPT : FROM_SEVERAL);
+      const ref = findKept(memtables.kept, key);
+      trace?.keptMemtable(ref === 0 ? 'absent' : 'hit');
+      if (ref !== 0) return showEntry(view, memtables.kept, ref, FROM_KEPT);
     }
-    if (fold.empty && records.count > 0) {
+    if (records.count > 0) {
       const ref = records.find(key, this.#hash(key));
       trace?.recordCache(ref === 0 ? 'absent' : 'hit');
-      if (ref !== 0) {
-        view.bytes = records.bytesOf(ref);
-        view.start = records.recordAt(ref);
-        view.end = records.recordEnd(ref);
-        view.from = FROM_RECORD_CACHE;
-        return FOUND;
-      }
+      if (ref !== 0)
+        return show(view, records.bytesOf(ref), records.recordAt(ref), records.recordEnd(ref), FROM_RECORD_CACHE);
     }
-    if (shelf.current.runs.length > 0) {
-      const code = this.#tables(key, shelf.current, view, trace);
-      if (code !== ABSENT) return code;
-    }
-    return fold.empty ? ABSENT : this.#show(view, FROM_SEVERAL);
-  }
-
-  /**
-   * Takes the key's record from the memtable that was flushed last: whether it had one that counts. A part is left to
-   * the tables, and so is a deleted or expiring record, which a compaction may have forgotten since.
-   */
-  #addKept(kept: Memtable, key: EngineKey): boolean {
-    const ref = kept.find(key);
-    if (ref === 0 || kept.kindOf(ref) !== ENTRY_WHOLE) return false;
-    const bytes = kept.bytesOf(ref);
-    const start = kept.recordAt(ref);
-    if (!winnerIsLive(bytes, start, Number.POSITIVE_INFINITY)) return false;
-    this.#fold.add(ENTRY_WHOLE, bytes, start, start + kept.recordBytes(ref));
-    return true;
+    return shelf.current.runs.length > 0 ? this.#tables(key, shelf.current, view, trace) : ABSENT;
   }
 
   /** The newest batch of a frozen memtable may still be on its way to the disk. */
@@ -177,11 +133,8 @@ export class Lookup {
   }
 
   #tables(key: EngineKey, version: Version, view: RecordView, trace: ReadTrace | undefined): LookupCode {
-    const fold = this.#fold;
     const lookup = this.#inTable;
     lookup.hash = this.#hash(key);
-    const aloneBefore = fold.empty;
-    let found = 0;
     // A trace shows what every run would say.
     const isNew = trace === undefined && !version.known.mayHave(lookup.hash);
     this.#wasNew = isNew && version.unknownRuns.length === 0;
@@ -193,13 +146,9 @@ export class Lookup {
         this.wants = lookup.wants;
         return NEEDS_DISK;
       }
-      if (code === ABSENT) continue;
-      found += 1;
-      if (!fold.add(lookup.kind, lookup.recordBytes, lookup.recordStart, lookup.recordEnd)) {
-        return this.#show(view, aloneBefore && found === 1 ? FROM_TABLES : FROM_SEVERAL);
-      }
+      if (code === FOUND) return show(view, lookup.recordBytes, lookup.recordStart, lookup.recordEnd, FROM_TABLES);
     }
-    return found === 0 ? ABSENT : this.#show(view, FROM_SEVERAL);
+    return ABSENT;
   }
 
   #inRun(run: Run, trace: ReadTrace | undefined): LookupCode {
@@ -229,7 +178,7 @@ export class Lookup {
       if (error instanceof DamageError) trace.table(number, live.placed.rank, 'damaged');
       throw error;
     }
-    if (code === FOUND) trace.table(number, live.placed.rank, lookup.kind === ENTRY_WHOLE ? 'whole' : 'part');
+    if (code === FOUND) trace.table(number, live.placed.rank, 'whole');
     if (code === ABSENT) {
       const verdict =
         lookup.filterVerdict === 'absent'
@@ -240,15 +189,6 @@ export class Lookup {
       trace.table(number, live.placed.rank, verdict);
     }
     return code;
-  }
-
-  #show(view: RecordView, from: number): LookupCode {
-    const fold = this.#fold;
-    view.bytes = fold.bytes;
-    view.start = fold.start;
-    view.end = fold.end;
-    view.from = from;
-    return FOUND;
   }
 
   #writeKey(key: EngineKey): void {
@@ -280,4 +220,23 @@ class TracingSource implements BlockSource {
     if (block !== undefined) this.trace?.block(owner.number, handle.offset, block.length, 'memory', 0);
     return block;
   }
+}
+
+/** Deleted and expiring records are left to the tables, because a compaction may have dropped them since. */
+function findKept(kept: Memtable, key: EngineKey): number {
+  const ref = kept.find(key);
+  return ref !== 0 && winnerIsLive(kept.bytesOf(ref), kept.recordAt(ref), Number.POSITIVE_INFINITY) ? ref : 0;
+}
+
+function showEntry(view: RecordView, memtable: Memtable, ref: number, from: number): LookupCode {
+  const start = memtable.recordAt(ref);
+  return show(view, memtable.bytesOf(ref), start, start + memtable.recordBytes(ref), from);
+}
+
+function show(view: RecordView, bytes: Uint8Array, start: number, end: number, from: number): LookupCode {
+  view.bytes = bytes;
+  view.start = start;
+  view.end = end;
+  view.from = from;
+  return FOUND;
 }

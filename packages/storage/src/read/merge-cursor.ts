@@ -1,5 +1,5 @@
 /**
- * Merge cursor: several cursors as one. A key that several hold becomes one entry, by the record rules (`fold.ts`).
+ * Merge cursor: several cursors as one. Of a key that several hold, it shows the newest entry.
  *
  * The sources that are at an entry stand in `#order`, sorted by key, equal keys newest first.
  * The front is the entry; behind it stand the others of its key (the group). A step moves the group's sources one by one,
@@ -12,9 +12,8 @@
  * 3. `#ties[i]` says whether `#order[i]` and `#order[i + 1]` have one key (where sorted).
  */
 import { compareBytes } from '@torc/base/bytes';
+import { AT_END, AT_ENTRY, type BlockWant, type Cursor, type CursorCode, NEEDS_DISK } from '../cursor.ts';
 import { KEY_PREFIX_BYTES, prefixNumber } from '../key.ts';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockWant, type Cursor, type CursorCode } from '../cursor.ts';
-import { RecordFold } from './fold.ts';
 import type { KeyBuffer } from './key-buffer.ts';
 import { FINISHED, Unfinished } from './unfinished.ts';
 
@@ -50,7 +49,6 @@ export class MergeCursor implements Cursor {
   keyBytes: Uint8Array = NO_BYTES;
   keyStart = 0;
   keyEnd = 0;
-  kind = 0;
   recordBytes: Uint8Array = NO_BYTES;
   recordStart = 0;
   recordEnd = 0;
@@ -67,16 +65,14 @@ export class MergeCursor implements Cursor {
   #sought: number;
   #waiting: Cursor | undefined;
   readonly #unfinished = new Unfinished();
-  readonly #fold: RecordFold;
 
   /** `sources` newest first. */
-  constructor(sources: readonly Cursor[], fold: RecordFold = new RecordFold()) {
+  constructor(sources: readonly Cursor[]) {
     this.#sources = sources.map((cursor, age) => new Source(cursor, age));
     this.#order = new Int32Array(sources.length);
     this.#prefixes = new Float64Array(sources.length);
     this.#sought = sources.length;
     this.#ties = new Uint8Array(sources.length + 1);
-    this.#fold = fold;
   }
 
   get wants(): BlockWant | undefined {
@@ -191,7 +187,6 @@ export class MergeCursor implements Cursor {
 
   /** All sources stand where they should: makes the entry out of the group at the front. */
   #settle(): CursorCode {
-    // First of all: should the entry turn out damaged, the next step goes past it.
     this.#unfinished.call = FINISHED;
     this.#waiting = undefined;
     if (this.#active === 0) return AT_END;
@@ -202,26 +197,10 @@ export class MergeCursor implements Cursor {
     let group = 1;
     while (this.#ties[group - 1] === 1) group += 1;
     this.#group = group;
-    if (group > 1) return this.#foldGroup();
     const { cursor } = front;
-    this.kind = cursor.kind;
     this.recordBytes = cursor.recordBytes;
     this.recordStart = cursor.recordStart;
     this.recordEnd = cursor.recordEnd;
-    return AT_ENTRY;
-  }
-
-  #foldGroup(): CursorCode {
-    const fold = this.#fold;
-    fold.reset();
-    for (let i = 0; i < this.#group; i += 1) {
-      const { cursor } = this.#sourceAt(i);
-      if (!fold.add(cursor.kind, cursor.recordBytes, cursor.recordStart, cursor.recordEnd)) break;
-    }
-    this.kind = fold.kind;
-    this.recordBytes = fold.bytes;
-    this.recordStart = fold.start;
-    this.recordEnd = fold.end;
     return AT_ENTRY;
   }
 }

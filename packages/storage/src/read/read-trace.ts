@@ -4,7 +4,7 @@
  */
 export interface ReadTrace {
   /** A memtable was asked. `frozen` counts from the newest, 0 is the active one. */
-  memtable(frozen: number, verdict: 'absent' | 'whole' | 'part'): void;
+  memtable(frozen: number, verdict: 'absent' | 'whole'): void;
   /** The memtable that was flushed last was asked, as a cache of the tables. */
   keptMemtable(verdict: 'absent' | 'hit'): void;
   recordCache(verdict: 'absent' | 'hit'): void;
@@ -21,5 +21,4 @@ export type TableVerdict =
   | 'absent, though its filter let it pass'
   | 'absent, it has no filter'
   | 'whole'
-  | 'part'
   | 'damaged';

@@ -4,13 +4,13 @@
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
+import type { BlockWant, Cursor } from '../cursor.ts';
 import type { EngineParts } from '../engine-parts.ts';
 import type { EngineKey } from '../key.ts';
-import type { BlockWant, Cursor } from '../cursor.ts';
 import { ABSENT, FOUND, NEEDS_DISK } from './lookup.ts';
 import { NEEDS_LOAD } from './needs-disk.ts';
 import type { ReadTrace } from './read-trace.ts';
-import { FROM_KEPT, FROM_SEVERAL, FROM_TABLES, type RecordView } from './record-view.ts';
+import { FROM_KEPT, FROM_TABLES, type RecordView } from './record-view.ts';
 
 /** Keys of one load that are read side by side. */
 const TOGETHER = 16;
@@ -204,10 +204,6 @@ export class Reader {
   }
 
   #remember(key: EngineKey, view: RecordView): void {
-    // The record cache is asked only where no memtable has the key, and keeps to that.
-    if (view.from === FROM_SEVERAL && view.ref !== 0) return;
-    const { memtables, records } = this.#parts;
-    if (view.from === FROM_SEVERAL && memtables.frozen.some(({ memtable }) => memtable.find(key) !== 0)) return;
-    records.put(key, key.hash, view.bytes, view.start, view.end);
+    this.#parts.records.put(key, key.hash, view.bytes, view.start, view.end);
   }
 }

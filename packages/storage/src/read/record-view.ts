@@ -12,8 +12,6 @@ export const FROM_FROZEN = 2;
 export const FROM_KEPT = 3;
 export const FROM_RECORD_CACHE = 4;
 export const FROM_TABLES = 5;
-/** Merged from parts in more than one place. */
-export const FROM_SEVERAL = 6;
 
 export class RecordView {
   bytes: Uint8Array = NO_BYTES;

@@ -47,10 +47,6 @@ export class RunCursor implements Cursor {
     return this.#cursor.keyEnd;
   }
 
-  get kind(): number {
-    return this.#cursor.kind;
-  }
-
   get recordBytes(): Uint8Array {
     return this.#cursor.recordBytes;
   }

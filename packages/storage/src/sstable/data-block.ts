@@ -5,8 +5,7 @@
  * Builder and point search; `block-cursor.ts` walks.
  */
 import { compareBytes, copyBytes, copyWords, readU32, wordsOf, writeU32 } from '@torc/base/bytes';
-import { ENTRY_PART } from '../commit-log/entry.ts';
-import { ENTRY_OVERHEAD_BYTES, writeVarint, type DataEntry } from './data-entry.ts';
+import { type DataEntry, ENTRY_OVERHEAD_BYTES, writeVarint } from './data-entry.ts';
 import { RESTART_INTERVAL } from './limits.ts';
 
 const FIRST_BYTES = 64 * 1024;
@@ -26,7 +25,7 @@ export class DataBlockBuilder {
   }
 
   /** Begins an entry. Its key, the front of `words`, has `common` bytes in common with the one before. */
-  key(words: DataView, keyBytes: number, common: number, kind: number, recordBytes: number): void {
+  key(words: DataView, keyBytes: number, common: number, recordBytes: number): void {
     const needed = this.rawBytes + ENTRY_OVERHEAD_BYTES + keyBytes + recordBytes + 4;
     if (needed > this.#bytes.length) this.#grow(needed);
     const isRestart = this.entries === this.#restarts.length * RESTART_INTERVAL;
@@ -34,7 +33,7 @@ export class DataBlockBuilder {
     const shared = isRestart ? 0 : common;
     let at = writeVarint(this.#bytes, this.#end, shared);
     at = writeVarint(this.#bytes, at, keyBytes - shared);
-    at = writeVarint(this.#bytes, at, recordBytes * 2 + (kind === ENTRY_PART ? 1 : 0));
+    at = writeVarint(this.#bytes, at, recordBytes * 2);
     copyWords(words, shared, keyBytes, this.#words, at);
     this.#end = at + keyBytes - shared;
   }

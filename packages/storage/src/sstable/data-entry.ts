@@ -1,12 +1,11 @@
 /**
  * One entry of a data block:
  *
- *     varint shared | varint unshared | varint recordBytes * 2 + (part ? 1 : 0) | unshared bytes of key | record
+ *     varint shared | varint unshared | varint recordBytes * 2 | unshared bytes of key | record
  *
  * `shared` is how many bytes the key begins with in common with the one before, never fewer; 0 at a restart point. Varints
  * have seven bits a byte, low ones first, in at most five bytes.
  */
-import { ENTRY_PART, ENTRY_WHOLE } from '../commit-log/entry.ts';
 
 /** The bytes of an entry beside key and record, at most. */
 export const ENTRY_OVERHEAD_BYTES = 15;
@@ -30,7 +29,6 @@ export class DataEntry {
   /** Of the key, the bytes that are not shared. */
   suffixStart = 0;
   suffixEnd = 0;
-  kind = 0;
   recordStart = 0;
   /** Where the next entry begins, too. */
   recordEnd = 0;
@@ -42,10 +40,9 @@ export class DataEntry {
     this.shared = this.#varint(bytes, limit);
     const unshared = this.#varint(bytes, limit);
     const record = this.#varint(bytes, limit);
-    if (this.shared < 0 || unshared < 0 || record < 0) return false;
+    if (this.shared < 0 || unshared < 0 || record < 0 || (record & 1) !== 0) return false;
     this.suffixStart = this.#to;
     this.suffixEnd = this.#to + unshared;
-    this.kind = (record & 1) === 0 ? ENTRY_WHOLE : ENTRY_PART;
     this.recordStart = this.suffixEnd;
     this.recordEnd = this.recordStart + (record >>> 1);
     return this.recordEnd <= limit;

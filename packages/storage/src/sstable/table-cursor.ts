@@ -78,10 +78,6 @@ export class TableCursor implements Cursor {
     return this.#here.keyEnd;
   }
 
-  get kind(): number {
-    return this.#here.entry.kind;
-  }
-
   get recordBytes(): Uint8Array {
     return this.#here.bytes;
   }

@@ -1,6 +1,5 @@
 /** Gathers what a table's properties say about its entries. */
 import { isTombstoneIn, winnerExpiresIn, winnerStampIn } from '@torc/base/record/in-place';
-import { ENTRY_PART } from '../commit-log/entry.ts';
 import type { MetaNumbers } from './table-meta.ts';
 
 type LayoutNumber = 'number' | 'fileBytes' | 'blocks' | 'filterBytes' | 'indexBytes';
@@ -23,18 +22,10 @@ export function noFacts(): TableFacts {
 }
 
 /** Counts an entry with a key of so many bytes and the record `[start, end)`. */
-export function addFacts(
-  facts: TableFacts,
-  kind: number,
-  keyBytes: number,
-  record: DataView,
-  start: number,
-  end: number,
-): void {
+export function addFacts(facts: TableFacts, keyBytes: number, record: DataView, start: number, end: number): void {
   facts.entries += 1;
   facts.keyBytes += keyBytes;
   facts.recordBytes += end - start;
-  if (kind === ENTRY_PART) facts.parts += 1;
   if (isTombstoneIn(record, start)) facts.tombstones += 1;
   const stamp = winnerStampIn(record, start);
   if (stamp < facts.lowStamp) facts.lowStamp = stamp;

@@ -22,7 +22,6 @@ export class TableLookup {
   hash = 0;
 
   /** After `FOUND`: the entry, in a block that stays as it is for the rest of the turn. */
-  kind = 0;
   recordBytes: Uint8Array = NO_BYTES;
   recordStart = 0;
   recordEnd = 0;

@@ -4,7 +4,7 @@ export interface TableMeta {
   readonly number: number;
   readonly fileBytes: number;
   readonly entries: number;
-  /** Entries of kind part. */
+  /** Always 0. The formats and `torc inspect` keep the field. */
   readonly parts: number;
   /** Entries whose winner is a tombstone. */
   readonly tombstones: number;

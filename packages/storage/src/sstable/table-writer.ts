@@ -13,7 +13,6 @@ import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
 import type { Probe } from '@torc/base/ports/probe';
 import { WINNER_BYTES } from '@torc/base/record/codec';
-import { ENTRY_PART, ENTRY_WHOLE } from '../commit-log/entry.ts';
 import { buildFilter } from '../filter/bloom.ts';
 import type { KnownKeys } from '../filter/known-keys.ts';
 import { storedKeyHash } from '../key-hash.ts';
@@ -123,7 +122,6 @@ export class TableWriter {
 
   /** Adds an entry above all before it. The ranges are read during the call only. */
   add(
-    kind: number,
     keyBytes: Uint8Array,
     keyStart: number,
     keyEnd: number,
@@ -133,16 +131,15 @@ export class TableWriter {
   ): void {
     const keyLength = keyEnd - keyStart;
     const recordLength = recordEnd - recordStart;
-    assert(kind === ENTRY_WHOLE || kind === ENTRY_PART, 'an entry of a table is whole or part');
     assert(keyLength >= KEY_PREFIX_BYTES && keyLength <= MAX_KEY_BYTES, "an engine's key has 6 bytes to 64 KiB and 6");
     assert(recordLength >= WINNER_BYTES && recordLength <= MAX_RECORD_BYTES, 'a record has 32 bytes to 32 MiB');
     const common = this.#sharedWithLast(keyBytes, keyStart, keyEnd);
     if (this.#unnamed !== undefined) this.#nameBlock(keyBytes, keyStart, keyLength, common);
     this.#remember(keyBytes, keyStart, keyLength, common);
     const record = this.#wordsOf(recordBytes);
-    this.#data.key(this.#lastKeyWords, keyLength, common, kind, recordLength);
+    this.#data.key(this.#lastKeyWords, keyLength, common, recordLength);
     this.#data.record(record, recordStart, recordEnd);
-    addFacts(this.#facts, kind, keyLength, record, recordStart, recordEnd);
+    addFacts(this.#facts, keyLength, record, recordStart, recordEnd);
     const full = this.#partitionEntries >= this.#limits.entries;
     if (full || this.#data.rawBytes >= this.#settings.blockBytes) this.#closeBlock();
   }

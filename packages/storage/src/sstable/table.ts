@@ -154,7 +154,6 @@ export class Table implements BlockOwner {
     if (answer < 0) throw this.#damaged('a data block does not parse');
     if (answer === 0) return NOT_HERE;
     lookup.found = true;
-    lookup.kind = this.#entry.kind;
     lookup.recordBytes = block;
     lookup.recordStart = this.#entry.recordStart;
     lookup.recordEnd = this.#entry.recordEnd;

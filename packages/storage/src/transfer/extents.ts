@@ -66,9 +66,9 @@ export function* extentsOfMemory(cursor: Cursor, range: KeyRange, mostBytes: num
   while (code === AT_ENTRY) {
     const lowest = cursor.keyBytes.slice(cursor.keyStart, cursor.keyEnd);
     for (; code === AT_ENTRY && (builder.entries === 0 || builder.rawBytes < mostBytes); code = cursor.next()) {
-      const { keyBytes, keyStart, keyEnd, kind, recordBytes, recordStart, recordEnd } = cursor;
+      const { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd } = cursor;
       copyBytes(keyBytes, keyStart, keyEnd, key, 0);
-      builder.key(keyWords, keyEnd - keyStart, 0, kind, recordEnd - recordStart);
+      builder.key(keyWords, keyEnd - keyStart, 0, recordEnd - recordStart);
       builder.record(wordsOf(recordBytes), recordStart, recordEnd);
     }
     const block = sealed(builder.finish());

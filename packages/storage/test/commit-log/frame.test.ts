@@ -1,11 +1,10 @@
 /** The bytes of files and frames: what is written is read back, and what was changed in any bit is not taken for it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { asciiBytes } from '@torc/base/bytes';
 import fc from 'fast-check';
+import { asciiBytes } from '@torc/base/bytes';
 import {
   ADDS_VALUE,
-  ENTRY_PART,
   ENTRY_WHOLE,
   type EntrySink,
   readEntries,
@@ -19,6 +18,7 @@ import {
   encodeFileHeader,
   FILE_FORMAT_VERSION,
   FILE_HEADER_BYTES,
+  type FileHeader,
   FRAME_ALIGNMENT,
   FRAME_CLOSED,
   FRAME_END,
@@ -27,7 +27,6 @@ import {
   frameBytes,
   readFrame,
   sealFrame,
-  type FileHeader,
 } from '../../src/commit-log/frame.ts';
 
 const u32 = fc.integer({ min: 0, max: 0xffffffff });
@@ -133,12 +132,12 @@ test('a frame read with the seed of another file, or past the end of the bytes, 
   );
 });
 
-/** Entries as readable lines: kind, change, key, record. */
+/** Entries as readable lines: change, key, record. */
 class Told implements EntrySink {
   readonly lines: string[] = [];
 
-  record(kind: number, change: number, bytes: Uint8Array, keyStart: number, recordStart: number, end: number): void {
-    this.lines.push(`${kind} ${change} ${text(bytes, keyStart, recordStart)}=${text(bytes, recordStart, end)}`);
+  record(change: number, bytes: Uint8Array, keyStart: number, recordStart: number, end: number): void {
+    this.lines.push(`${change} ${text(bytes, keyStart, recordStart)}=${text(bytes, recordStart, end)}`);
   }
 
   state(name: number, value: number): void {
@@ -161,8 +160,8 @@ test('entries are these bytes: the change stands above the kind, and 0 is what o
   for (const [entry, hex] of [
     [entryOf(ENTRY_WHOLE, SAME_VALUES, 'ab', 'xyz'), '0200000103000000616278797a'],
     [entryOf(ENTRY_WHOLE, ADDS_VALUE, 'ab', 'xyz'), '0200001103000000616278797a'],
-    [entryOf(ENTRY_PART, REMOVES_VALUE, 'a', ''), '010000220000000061'],
-    [entryOf(ENTRY_PART, SAME_VALUES, '', ''), '0000000200000000'],
+    [entryOf(ENTRY_WHOLE, REMOVES_VALUE, 'a', ''), '010000210000000061'],
+    [entryOf(ENTRY_WHOLE, SAME_VALUES, '', ''), '0000000100000000'],
     [stateEntry(7, 258), '0100000308000000070201000000000000'],
   ] as const) {
     assert.equal(hexOf(entry), hex);
@@ -170,19 +169,19 @@ test('entries are these bytes: the change stands above the kind, and 0 is what o
   const old = Uint8Array.from([2, 0, 0, 1, 3, 0, 0, 0, 0x61, 0x62, 0x78, 0x79, 0x7a]);
   const sink = new Told();
   assert.ok(readEntries(old, 0, old.length, 1, sink));
-  assert.deepEqual(sink.lines, ['1 0 ab=xyz']);
+  assert.deepEqual(sink.lines, ['0 ab=xyz']);
 });
 
 test('entries come back in order; a payload cut anywhere, or with bytes left over, does not parse', () => {
   const entries = [
     entryOf(ENTRY_WHOLE, ADDS_VALUE, 'ab', 'xyz'),
     stateEntry(7, Number.MAX_SAFE_INTEGER),
-    entryOf(ENTRY_PART, REMOVES_VALUE, 'c', ''),
+    entryOf(ENTRY_WHOLE, REMOVES_VALUE, 'c', ''),
   ];
   const payload = Uint8Array.from(entries.flatMap((entry) => [...entry]));
   const sink = new Told();
   assert.ok(readEntries(payload, 0, payload.length, 3, sink));
-  assert.deepEqual(sink.lines, ['1 1 ab=xyz', `state 7=${Number.MAX_SAFE_INTEGER}`, '2 2 c=']);
+  assert.deepEqual(sink.lines, ['1 ab=xyz', `state 7=${Number.MAX_SAFE_INTEGER}`, '2 c=']);
   for (let end = 0; end < payload.length; end += 1) {
     assert.equal(readEntries(payload, 0, end, 3, new Told()), false, `cut at ${end}`);
   }
@@ -194,7 +193,7 @@ test('an entry of a kind or with a change that this release does not know does n
     const [kind, change] = [byte & 0x0f, byte >>> 4];
     const entry = new Uint8Array(8);
     writeEntryHeader(entry, 0, kind, change, 0, 0);
-    const known = (kind === ENTRY_WHOLE || kind === ENTRY_PART) && change <= REMOVES_VALUE;
+    const known = kind === ENTRY_WHOLE && change <= REMOVES_VALUE;
     assert.equal(readEntries(entry, 0, entry.length, 1, new Told()), known, `kind ${kind}, change ${change}`);
   }
 });

@@ -1,17 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeRecord, decodeRecord } from '@torc/base/record/codec';
-import { isLive } from '@torc/base/record/fate';
 import fc from 'fast-check';
-import { ENTRY_PART, ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
-import { SplitOutput, TableMerge, type MergeOutput, type TableOutput } from '../../src/compaction/merge-tables.ts';
-import type { ArrayEntry } from '../read/array-cursor.ts';
-import { RecordFold } from '../../src/read/fold.ts';
+import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
+import { isLive } from '@torc/base/record/fate';
+import { type MergeOutput, SplitOutput, TableMerge, type TableOutput } from '../../src/compaction/merge-tables.ts';
 import { MergeCursor } from '../../src/read/merge-cursor.ts';
 import type { TableMeta } from '../../src/sstable/table-meta.ts';
-import { ALWAYS, blockOf, delaysOf, FlakyCursor, NEVER, type Delays } from '../read/flaky-cursor.ts';
+import type { ArrayEntry } from '../read/array-cursor.ts';
+import { ALWAYS, blockOf, type Delays, delaysOf, FlakyCursor, NEVER } from '../read/flaky-cursor.ts';
 import { MIDDLE_MS, STATES } from '../read/history.ts';
-import { anyDelays, anyEntries, foldModel } from '../read/programs.ts';
+import { anyDelays, anyEntries, mergeModel } from '../read/programs.ts';
 import { recordOf } from '../support/world.ts';
 
 const anySources = fc.array(anyEntries, { maxLength: 5 });
@@ -24,8 +22,8 @@ const anyRule = fc.record({
 class Collected implements MergeOutput {
   readonly entries: ArrayEntry[] = [];
 
-  add(kind: number, key: Uint8Array, keyAt: number, keyEnd: number, record: Uint8Array, at: number, end: number): void {
-    this.entries.push({ key: key.slice(keyAt, keyEnd), kind, record: record.slice(at, end) });
+  add(key: Uint8Array, keyAt: number, keyEnd: number, record: Uint8Array, at: number, end: number): void {
+    this.entries.push({ key: key.slice(keyAt, keyEnd), record: record.slice(at, end) });
   }
 }
 
@@ -51,26 +49,23 @@ function drive(merge: TableMerge, input: MergeCursor, stepBytes: number): void {
 }
 
 /** Throws when a merge is not what the model says. */
-function agree(numRuns: number, delaysFrom: (numbers: number[]) => Delays, fold: () => RecordFold): void {
+function agree(numRuns: number, delaysFrom: (numbers: number[]) => Delays): void {
   const anyStepBytes = fc.constantFrom(0, 1, 100, 1000, Infinity);
   fc.assert(
     fc.property(anySources, anyRule, anyDelays, anyStepBytes, (sources, rule, numbers, stepBytes) => {
       const delays = delaysFrom(numbers);
-      const input = new MergeCursor(
-        sources.map((entries) => new FlakyCursor(entries, delays)),
-        fold(),
-      );
+      const input = new MergeCursor(sources.map((entries) => new FlakyCursor(entries, delays)));
       const output = new Collected();
       const merge = new TableMerge(input, output, rule);
       drive(merge, input, stepBytes);
       assert.equal(merge.step(1), 'done');
 
-      const folded = foldModel(sources);
-      const gone = rule.atBottom ? folded.filter((entry) => isOld(entry, rule)) : [];
-      const kept = folded.filter((entry) => !gone.includes(entry));
-      assert.deepEqual(output.entries, rule.atBottom ? kept.map((entry) => ({ ...entry, kind: ENTRY_WHOLE })) : kept);
-      assert.deepEqual([merge.entriesIn, merge.entriesOut, merge.forgotten], [folded.length, kept.length, gone.length]);
-      assert.deepEqual([merge.bytesIn, merge.bytesOut], [bytesOf(folded), bytesOf(kept)]);
+      const merged = mergeModel(sources);
+      const gone = rule.atBottom ? merged.filter((entry) => isOld(entry, rule)) : [];
+      const kept = merged.filter((entry) => !gone.includes(entry));
+      assert.deepEqual(output.entries, kept);
+      assert.deepEqual([merge.entriesIn, merge.entriesOut, merge.forgotten], [merged.length, kept.length, gone.length]);
+      assert.deepEqual([merge.bytesIn, merge.bytesOut], [bytesOf(merged), bytesOf(kept)]);
       const values = gone.filter(({ record }) => decodeRecord(record).siblings[0]?.tombstone !== true);
       assert.deepEqual(
         merge.forgottenValues,
@@ -81,38 +76,13 @@ function agree(numRuns: number, delaysFrom: (numbers: number[]) => Delays, fold:
   );
 }
 
-test('a merge of tables is what the record rules make of them, and at the bottom what is old is gone', () => {
-  agree(1500, delaysOf, () => new RecordFold());
-});
+test('a merge of tables keeps the newest entries, and at the bottom drops the old dead ones', () =>
+  agree(1500, delaysOf));
 
-test('it gets on even if no block is kept', () => {
-  agree(
-    500,
-    () => ALWAYS,
-    () => new RecordFold(),
-  );
-});
+test('it gets on even if no block is kept', () => agree(500, () => ALWAYS));
 
-test('"the newest wins" is not the record rules, and the property sees it', () => {
-  class NewestWins extends RecordFold {
-    override add(kind: number, bytes: Uint8Array, start: number, end: number): boolean {
-      super.add(kind, bytes, start, end);
-      return false;
-    }
-  }
-  assert.throws(
-    () =>
-      agree(
-        1500,
-        () => NEVER,
-        () => new NewestWins(),
-      ),
-    /Property failed/,
-  );
-});
-
-test('above something older nothing is forgotten, and a part stays a part', () => {
-  const entry = { key: Uint8Array.of(0, 1, 0, 0, 0, 0), kind: ENTRY_PART, record: encodeRecord(recordOf(1)) };
+test('above something older nothing is forgotten', () => {
+  const entry = { key: Uint8Array.of(0, 1, 0, 0, 0, 0), record: encodeRecord(recordOf(1)) };
   const run = (atBottom: boolean): ArrayEntry[] => {
     const output = new Collected();
     new TableMerge(new FlakyCursor([entry], NEVER), output, { atBottom, horizon: 9, wallMs: 0 }).step(Infinity);
@@ -128,15 +98,7 @@ class Counted implements TableOutput {
   abandoned = false;
   #entries = 0;
 
-  add(
-    _kind: number,
-    _key: Uint8Array,
-    _at: number,
-    _keyEnd: number,
-    _record: Uint8Array,
-    start: number,
-    end: number,
-  ): void {
+  add(_key: Uint8Array, _at: number, _keyEnd: number, _record: Uint8Array, start: number, end: number): void {
     this.#entries += 1;
     this.writtenBytes += end - start;
   }
@@ -156,7 +118,7 @@ test('tables end before the next key once they are large enough; none is empty',
     tables.push(new Counted());
     return tables.at(-1) as Counted;
   }, 100);
-  const add = (bytes: number): void => split.add(ENTRY_WHOLE, new Uint8Array(6), 0, 6, new Uint8Array(bytes), 0, bytes);
+  const add = (bytes: number): void => split.add(new Uint8Array(6), 0, 6, new Uint8Array(bytes), 0, bytes);
   split.finish();
   assert.equal(tables.length, 0);
   for (const bytes of [60, 39, 1, 500, 10]) add(bytes);

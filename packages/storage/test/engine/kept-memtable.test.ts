@@ -45,20 +45,6 @@ test('a newer record hides what is kept, and takes its place when it is flushed'
   assert.equal(from(engine, 'expires'), FROM_TABLES);
 });
 
-test('a part in memory is merged with what is kept', async () => {
-  const { engine } = await flushed();
-  put(engine, keyOf('lives'), recordOf(9, 'elsewhere'), { part: true });
-  assert.equal(valueUnder(engine, 'lives'), 'elsewhere');
-});
-
-test('a part that was flushed does not stand for the whole', async () => {
-  const { world, engine } = await flushed();
-  put(engine, keyOf('lives'), recordOf(9, 'elsewhere'), { part: true });
-  await world.scheduler.settle(engine.flush());
-  assert.notEqual(from(engine, 'lives'), FROM_KEPT);
-  assert.equal(valueUnder(engine, 'lives'), 'elsewhere');
-});
-
 test('a range that is dropped is dropped from what is kept', async () => {
   const { world, engine } = await flushed();
   await world.scheduler.settle(engine.dropRanges([{ range: { from: new Uint8Array(0) }, isDue: () => true }]));

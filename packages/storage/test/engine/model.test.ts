@@ -1,5 +1,5 @@
 /**
- * The engine against a map folded by record rules: random programs of writes, parts, flushes, compactions, snapshots, full
+ * The engine against a map folded by record rules: random programs of writes, merges, flushes, compactions, snapshots, full
  * disks and restarts of every kind, under random small settings. `TORC_ROUNDS` says how many times as many.
  */
 import assert from 'node:assert/strict';

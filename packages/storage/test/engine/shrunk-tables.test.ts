@@ -1,6 +1,6 @@
 /**
  * Many runs above the bottom and little room: tables are rewritten without what newer records stand for. The answers of reads are those of a map,
- * also where parts lie between, and so it stays when there is room for sweeps again.
+ * also where merged records lie between, and so it stays when there is room for sweeps again.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -31,15 +31,15 @@ class Held {
     const random = this.#random;
     const name = random.pick(KEYS);
     const old = this.#records.get(name);
-    const part = random.chance(0.2);
+    const merges = random.chance(0.2);
     const value = new Uint8Array(random.below(1500)).fill(this.#stamp);
     const version = random.chance(0.3) ? { tombstone: true as const, value: new Uint8Array(0) } : { value };
     this.#stamp += 1;
-    // A part comes from a replica that has seen nothing of this one.
-    const dot = { actor: part ? 2 : 1, stamp: this.#stamp };
-    const record = writeRecord(part ? undefined : old, version, dot, { lineageFloor: part ? this.#stamp : 0 });
-    put(engine, keyOf(name), record, { part });
-    this.#records.set(name, part && old !== undefined ? mergeRecords(old, record) : record);
+    // It comes from a replica that has seen nothing of this one.
+    const dot = { actor: merges ? 2 : 1, stamp: this.#stamp };
+    const record = writeRecord(merges ? undefined : old, version, dot, { lineageFloor: merges ? this.#stamp : 0 });
+    put(engine, keyOf(name), record, { merges });
+    this.#records.set(name, merges && old !== undefined ? mergeRecords(old, record) : record);
   }
 
   check(engine: Engine): void {

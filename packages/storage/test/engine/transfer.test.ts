@@ -29,13 +29,13 @@ function rangeOf(from: number, to: number): KeyRange {
   return { from: Uint8Array.of(0, 1, from, 0, 0, 0), to: Uint8Array.of(0, 1, to, 0, 0, 0) };
 }
 
-/** Several runs, a hole in the middle of the range, parts, tombstones, and a memtable. */
+/** Several runs, a hole in the middle of the range, merges, tombstones, and a memtable. */
 async function sender(seed: number): Promise<{ world: World; engine: Engine }> {
   const [world, random] = [new World({ seed }), new SimRandom(seed)];
   const engine = await world.open(TINY);
   for (let stamp = 1; stamp <= 1500; stamp += 1) {
     const value = random.chance(0.15) ? undefined : `${stamp} ${'y'.repeat(random.below(80))}`;
-    put(engine, fresh(random.pick(KEYS)), recordOf(stamp, value), { part: random.chance(0.2) });
+    put(engine, fresh(random.pick(KEYS)), recordOf(stamp, value), { merges: random.chance(0.2) });
     if (stamp % 15 === 0) await world.turn();
     if (stamp === 1400)
       await world.scheduler.settle(engine.dropRanges([{ range: rangeOf(0x70, 0x74), isDue: () => true }]));

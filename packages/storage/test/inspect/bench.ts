@@ -5,16 +5,10 @@ import { SILENT_PROBE } from '@torc/base/ports/probe';
 import { encodeRecord } from '@torc/base/record/codec';
 import { SimClock } from '@torc/sim/clock';
 import { SimCompressor } from '@torc/sim/compressor';
-import { SimDisk, type DiskImage } from '@torc/sim/disk/disk';
+import { type DiskImage, SimDisk } from '@torc/sim/disk/disk';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
-import {
-  ENTRY_HEADER_BYTES,
-  ENTRY_PART,
-  ENTRY_WHOLE,
-  stateEntry,
-  writeEntryHeader,
-} from '../../src/commit-log/entry.ts';
+import { ENTRY_HEADER_BYTES, ENTRY_WHOLE, stateEntry, writeEntryHeader } from '../../src/commit-log/entry.ts';
 import {
   FRAME_ALIGNMENT,
   FRAME_CLOSED,
@@ -23,7 +17,7 @@ import {
   frameBytes,
   sealFrame,
 } from '../../src/commit-log/frame.ts';
-import { LogFile, type FilePorts } from '../../src/commit-log/log-file.ts';
+import { type FilePorts, LogFile } from '../../src/commit-log/log-file.ts';
 import { logName } from '../../src/commit-log/names.ts';
 import { DamagePolicy } from '../../src/commit-log/salvage.ts';
 import { fsckDirectory, type FsckReport } from '../../src/inspect/fsck.ts';
@@ -89,7 +83,7 @@ export class Directory {
     const nonce = { nonceLow: this.random.uint32(), nonceHigh: this.random.uint32() };
     const file = { number, path: tableName(number), ...nonce };
     const writer = new TableWriter({ disk: this.disk, compressor }, file, this.settingsWith(settings), limits);
-    for (const { kind, key, record } of entries) writer.add(kind, key, 0, key.length, record, 0, record.length);
+    for (const { key, record } of entries) writer.add(key, 0, key.length, record, 0, record.length);
     const meta = writer.finish();
     this.disk.syncDirectory('');
     return meta;
@@ -146,7 +140,6 @@ export function entriesOf(from: number, count: number, valueBytes = 20): Entry[]
     entries.push({
       key: engineKey(`{t}${String(i).padStart(6, '0')}`),
       record: encodeRecord(recordOf(1000 + i, i % 7 === 0 ? undefined : asciiBytes('v'.repeat(valueBytes)))),
-      kind: i % 5 === 0 ? ENTRY_PART : ENTRY_WHOLE,
     });
   }
   return sorted(entries);

@@ -1,9 +1,8 @@
 /** Strict blocks: what the writer made passes; what was changed passes or is refused, and never throws or hangs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { wordsOf, writeU32 } from '@torc/base/bytes';
 import fc from 'fast-check';
-import { ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
+import { wordsOf, writeU32 } from '@torc/base/bytes';
 import { StrictBlock } from '../../src/inspect/strict-block.ts';
 import { DataBlockBuilder, restartsAt } from '../../src/sstable/data-block.ts';
 
@@ -25,7 +24,7 @@ function build(rising: readonly Uint8Array[], share: (common: number) => number 
   for (const key of rising) {
     let common = 0;
     while (common < last.length && last[common] === key[common]) common += 1;
-    builder.key(wordsOf(key), key.length, share(common), ENTRY_WHOLE, RECORD.length);
+    builder.key(wordsOf(key), key.length, share(common), RECORD.length);
     builder.record(wordsOf(RECORD), 0, RECORD.length);
     last = new Uint8Array(key);
   }
@@ -64,6 +63,12 @@ test('what passes has keys that rise, whatever was done to it', () => {
     }),
     { seed: 12, numRuns: 500 },
   );
+});
+
+test('an entry with the reserved bit is refused', () => {
+  const block = build([Uint8Array.of(0, 0, 0, 0, 0, 0, 1)]);
+  block[2] = (block[2] as number) | 1;
+  assert.notEqual(walk(block).problem, undefined);
 });
 
 test('keys out of order, keys that share too little, short keys and wrong restart points are refused', () => {

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeRecord } from '@torc/base/record/codec';
-import { ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
-import { ChunkPool, CHUNK_BYTES } from '../../src/memtable/chunk-pool.ts';
+import { CHUNK_BYTES, ChunkPool } from '../../src/memtable/chunk-pool.ts';
 import { Memtable } from '../../src/memtable/memtable.ts';
 import { keyOf, put, recordOf, recordUnder, valueUnder, World } from '../support/world.ts';
 
@@ -21,7 +20,7 @@ test('200,000 overwrites of records that fit where the old ones stood need no mo
     const found = table.find(key);
     const ref = table.stage(key, found, record.length, batch, true);
     table.bytesOf(ref).set(record, table.recordAt(ref));
-    table.publish(ref, key, found, batch, ENTRY_WHOLE);
+    table.publish(ref, key, found, batch);
     if (n === keys.length - 1) used = table.usedBytes;
   }
   assert.equal(table.usedBytes, used);

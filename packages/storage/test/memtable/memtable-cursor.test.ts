@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
-import { ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
 import { AT_ENTRY } from '../../src/cursor.ts';
 import { bucketAt, EngineKey } from '../../src/key.ts';
 import { ChunkPool } from '../../src/memtable/chunk-pool.ts';
@@ -13,7 +12,7 @@ test('a seek into an empty bucket does not sort the parts of a large one', (t) =
   const memtable = new Memtable(1, 2, new ChunkPool());
   const write = (bucket: number, name: string): void => {
     const key = new EngineKey().aim(bucket, asciiBytes(name), 0, name.length);
-    memtable.publish(memtable.stage(key, 0, 8, 1, false), key, 0, 1, ENTRY_WHOLE);
+    memtable.publish(memtable.stage(key, 0, 8, 1, false), key, 0, 1);
   };
   for (let n = 0; n < 3000; n += 1) write(0, `key ${n}`);
   write(9, 'foo');

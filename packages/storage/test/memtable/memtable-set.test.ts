@@ -1,7 +1,6 @@
 /** Freezing: a frozen memtable stays as it is, and its memory comes back when its table lives and nobody reads it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
 import { CHUNK_BYTES, ChunkPool } from '../../src/memtable/chunk-pool.ts';
 import { MemtableSet } from '../../src/memtable/memtable-set.ts';
 import { keyOf } from '../support/world.ts';
@@ -13,7 +12,7 @@ function write(set: MemtableSet, key: string, byte: number): void {
   const found = memtable.find(keyOf(key));
   const ref = memtable.stage(keyOf(key), found, 8, byte, true);
   memtable.bytesOf(ref).fill(byte, memtable.recordAt(ref), memtable.recordAt(ref) + 8);
-  memtable.publish(ref, keyOf(key), found, byte, ENTRY_WHOLE);
+  memtable.publish(ref, keyOf(key), found, byte);
 }
 
 test('what is written after a freeze goes to a fresh memtable; the frozen one keeps what it had', () => {

@@ -7,12 +7,11 @@ import { test } from 'node:test';
 import { asciiBytes, compareBytes, wordsOf } from '@torc/base/bytes';
 import { FLAG_TOMBSTONE } from '@torc/base/record/codec';
 import { SimRandom } from '@torc/sim/random';
-import { ENTRY_PART, ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
+import { AT_END, AT_ENTRY, type CursorCode } from '../../src/cursor.ts';
 import { EngineKey, writeKeyPrefix } from '../../src/key.ts';
 import { CHUNK_BYTES, ChunkPool } from '../../src/memtable/chunk-pool.ts';
-import { Memtable } from '../../src/memtable/memtable.ts';
 import { MemtableCursor, MemtableOrder } from '../../src/memtable/memtable-cursor.ts';
-import { AT_END, AT_ENTRY, type CursorCode } from '../../src/cursor.ts';
+import { Memtable } from '../../src/memtable/memtable.ts';
 import { keyOf } from '../support/world.ts';
 
 const LONG = 3000;
@@ -36,7 +35,6 @@ const BUCKETS = [0, 1, 0x100, 0xffff];
 interface Held {
   /** Bucket, position, key. */
   readonly key: Uint8Array;
-  readonly kind: number;
   readonly record: Uint8Array;
 }
 
@@ -91,22 +89,21 @@ class Run {
     const key = keyOf(KEYS[at] as Uint8Array, bucket);
     const name = `${bucket} ${at}`;
     const record = new Uint8Array(this.#recordBytes()).map(() => this.#random.below(256));
-    const kind = this.#random.chance(0.1) ? ENTRY_PART : ENTRY_WHOLE;
     const table = this.#table;
     const found = table.find(key);
     assert.equal(found !== 0, this.#model.has(name));
-    const held = { key: engineKey(bucket, KEYS[at] as Uint8Array), kind, record };
+    const held = { key: engineKey(bucket, KEYS[at] as Uint8Array), record };
     this.#model.set(name, held);
     table.fetch([key], 1);
-    const triesShortWay = kind === ENTRY_WHOLE && record.length > 1 && this.#random.chance(0.5);
+    const triesShortWay = record.length > 1 && this.#random.chance(0.5);
     if (triesShortWay && overwrite(table, held.key, record, this.#batch)) {
       this.inPlace += 1;
       return;
     }
-    const ref = table.stage(key, found, record.length, this.#batch, kind === ENTRY_WHOLE);
+    const ref = table.stage(key, found, record.length, this.#batch, true);
     if (ref === found) this.inPlace += 1;
     table.bytesOf(ref).set(record, table.recordAt(ref));
-    table.publish(ref, key, found, this.#batch, kind);
+    table.publish(ref, key, found, this.#batch);
   }
 
   #recordBytes(): number {
@@ -210,7 +207,6 @@ class Run {
     assert.equal(ref !== 0, held !== undefined);
     if (held === undefined) return;
     const at = table.recordAt(ref);
-    assert.equal(table.kindOf(ref), held.kind);
     assert.equal(compare(table.bytesOf(ref).subarray(at, at + table.recordBytes(ref)), held.record), 0);
   }
 }
@@ -237,7 +233,6 @@ function expect(cursor: MemtableCursor, code: CursorCode, held: Held | undefined
   if (held === undefined) return;
   const { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd } = cursor;
   assert.equal(compare(keyBytes.subarray(keyStart, keyEnd), held.key), 0, 'another key');
-  assert.equal(cursor.kind, held.kind);
   assert.equal(compare(recordBytes.subarray(recordStart, recordEnd), held.record), 0, 'another record');
 }
 
@@ -263,7 +258,7 @@ function write(table: Memtable, batch: number, record: Uint8Array, sameShape = t
   const found = table.find(key);
   const ref = table.stage(key, found, record.length, batch, sameShape);
   table.bytesOf(ref).set(record, table.recordAt(ref));
-  table.publish(ref, key, found, batch, ENTRY_WHOLE);
+  table.publish(ref, key, found, batch);
   return ref;
 }
 
@@ -324,7 +319,7 @@ test('overwrite takes neither another key with the same hash, nor a write that c
   const table = new Memtable(11, 22, new ChunkPool());
   const key = keyOf('{tag}abcd');
   const ref = table.stage(key, 0, 2, 1, false);
-  table.publish(ref, key, 0, 1, ENTRY_WHOLE);
+  table.publish(ref, key, 0, 1);
   const [value, tombstone] = [Uint8Array.of(1, 0), Uint8Array.of(1, FLAG_TOMBSTONE)];
   const takes = (name: string, record: Uint8Array): boolean =>
     overwrite(table, engineKey(key.bucket, asciiBytes(name)), record, 2, key.hash);

@@ -4,7 +4,6 @@ import { AT_END, AT_ENTRY, type BlockWant, type Cursor, type CursorCode } from '
 
 export interface ArrayEntry {
   readonly key: Uint8Array;
-  readonly kind: number;
   readonly record: Uint8Array;
 }
 
@@ -32,8 +31,8 @@ export class ArrayCursor implements Cursor {
     return this.keyBytes.length;
   }
 
-  get kind(): number {
-    return this.#entries[this.#at]?.kind ?? 0;
+  get isAtEntry(): boolean {
+    return this.#entries[this.#at] !== undefined;
   }
 
   get recordBytes(): Uint8Array {

@@ -52,7 +52,6 @@ for (const [name, delaysFrom] of [
 test('a hole is jumped over, not stepped through', () => {
   const entries = Array.from({ length: 1000 }, (_, n) => ({
     key: Uint8Array.of(n >>> 8, n),
-    kind: 1,
     record: new Uint8Array(40),
   }));
   const inner = new FlakyCursor(entries, NEVER);

@@ -38,7 +38,6 @@ export class FlakyCursor implements Cursor {
   keyBytes = new Uint8Array(0);
   keyStart = 0;
   keyEnd = 0;
-  kind = 0;
   recordBytes = new Uint8Array(0);
   recordStart = 0;
   recordEnd = 0;
@@ -96,11 +95,10 @@ export class FlakyCursor implements Cursor {
     this.keyEnd = 0;
     this.recordStart = 0;
     this.recordEnd = 0;
-    this.kind = 0;
   }
 
   #show(): void {
-    const { keyBytes, recordBytes, kind } = this.#inner;
+    const { keyBytes, recordBytes } = this.#inner;
     this.#scratch = new Uint8Array(3 + keyBytes.length + recordBytes.length + 2);
     this.#scratch.set(keyBytes, 3);
     this.#scratch.set(recordBytes, 3 + keyBytes.length);
@@ -110,7 +108,6 @@ export class FlakyCursor implements Cursor {
     this.recordBytes = this.#scratch;
     this.recordStart = this.keyEnd;
     this.recordEnd = this.keyEnd + recordBytes.length;
-    this.kind = kind;
   }
 }
 
@@ -134,7 +131,6 @@ export function settled(cursor: Cursor, call: () => CursorCode): CursorCode {
 export function entryAt(cursor: Cursor): ArrayEntry {
   return {
     key: cursor.keyBytes.slice(cursor.keyStart, cursor.keyEnd),
-    kind: cursor.kind,
     record: cursor.recordBytes.slice(cursor.recordStart, cursor.recordEnd),
   };
 }

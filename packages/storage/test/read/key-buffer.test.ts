@@ -22,7 +22,7 @@ test('a walk over the longest keys finds each', () => {
   const entries = [1, 2, 3].map((last) => {
     const key = new Uint8Array(64 * 1024).fill(7);
     key[key.length - 1] = last;
-    return { key, kind: 1, record: new Uint8Array(40) };
+    return { key, record: new Uint8Array(40) };
   });
   const cursor = new MergeCursor([new FlakyCursor(entries, ALWAYS)]);
   settled(cursor, () => cursor.seek(new Uint8Array(0), 0, 0));

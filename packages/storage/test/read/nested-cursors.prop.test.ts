@@ -6,7 +6,7 @@ import { BoundedCursor } from '../../src/read/bounded-cursor.ts';
 import { MergeCursor } from '../../src/read/merge-cursor.ts';
 import { RunCursor, type RunTable } from '../../src/read/run-cursor.ts';
 import { ALWAYS, delaysOf, FlakyCursor, type Delays } from './flaky-cursor.ts';
-import { anyDelays, anyEntries, anyProgram, compareKeys, foldModel, KEYS, runProgram } from './programs.ts';
+import { anyDelays, anyEntries, anyProgram, compareKeys, mergeModel, KEYS, runProgram } from './programs.ts';
 
 const FROM = KEYS[1] as Uint8Array;
 const TO = KEYS[11] as Uint8Array;
@@ -40,7 +40,7 @@ for (const [name, delaysFrom] of [
       fc.property(anySources, anyDelays, anyProgram, (sources, numbers, program) => {
         const runs = sources.map((entries) => runOf(entries, delaysFrom(numbers)));
         const merged = new MergeCursor(runs.map(({ tables }) => new RunCursor(tables)));
-        const expected = foldModel(runs.map(({ seen }) => seen)).filter(
+        const expected = mergeModel(runs.map(({ seen }) => seen)).filter(
           ({ key }) => compareKeys(key, FROM) >= 0 && compareKeys(key, TO) < 0,
         );
         runProgram(new BoundedCursor(merged, { from: FROM, to: TO }, []), expected, program);

@@ -3,13 +3,11 @@
  * one the start of another, so that sources, bounds and seeks meet.
  */
 import assert from 'node:assert/strict';
-import { compareBytes } from '@torc/base/bytes';
-import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
-import { mergeRecords } from '@torc/base/record/merge';
 import fc from 'fast-check';
-import { ENTRY_PART, ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
+import { compareBytes } from '@torc/base/bytes';
+import { encodeRecord } from '@torc/base/record/codec';
+import { AT_END, AT_ENTRY, type Cursor, type CursorCode, NEEDS_DISK } from '../../src/cursor.ts';
 import { ArrayCursor, type ArrayEntry } from './array-cursor.ts';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type Cursor, type CursorCode } from '../../src/cursor.ts';
 import { blockOf, entryAt, settled } from './flaky-cursor.ts';
 import { historyOf } from './history.ts';
 
@@ -49,7 +47,6 @@ export function compareKeys(a: Uint8Array, b: Uint8Array): number {
 /** Under each key any states of one history. */
 export const anyEntry: fc.Arbitrary<ArrayEntry> = fc.record({
   key: fc.constantFrom(...KEYS),
-  kind: fc.constantFrom(ENTRY_WHOLE, ENTRY_PART, ENTRY_PART),
   record: fc.constantFrom(...historyOf(1).map(encodeRecord)),
 });
 
@@ -60,20 +57,9 @@ export const anyEntries: fc.Arbitrary<ArrayEntry[]> = fc
 
 export const anyDelays: fc.Arbitrary<number[]> = fc.array(fc.constantFrom(0, 0, 1, 2), { maxLength: 17 });
 
-/** What sources, newest first, come to: said as plainly as possible, oldest first. */
-export function foldModel(sources: readonly (readonly ArrayEntry[])[]): ArrayEntry[] {
-  return KEYS.flatMap((key) => {
-    const under = sources.flatMap((entries) => entries.filter((entry) => entry.key === key));
-    const whole = under.findIndex((entry) => entry.kind === ENTRY_WHOLE);
-    const counted = whole < 0 ? under : under.slice(0, whole + 1);
-    const [first, ...above] = counted.reverse();
-    if (first === undefined) return [];
-    const record = above.reduce(
-      (below, entry) => mergeRecords(below, decodeRecord(entry.record)),
-      decodeRecord(first.record),
-    );
-    return [{ key, kind: whole < 0 ? ENTRY_PART : ENTRY_WHOLE, record: encodeRecord(record) }];
-  });
+/** The newest entry of each key; `sources` are newest first. */
+export function mergeModel(sources: readonly (readonly ArrayEntry[])[]): ArrayEntry[] {
+  return KEYS.flatMap((key) => sources.flat().find((entry) => entry.key === key) ?? []).map((entry) => ({ ...entry }));
 }
 
 export type Step =
@@ -122,7 +108,7 @@ function make(cursor: Cursor, step: Step): CursorCode {
 }
 
 function check(cursor: Cursor, code: CursorCode, model: ArrayCursor): void {
-  const there = model.kind !== 0;
+  const there = model.isAtEntry;
   assert.equal(code, there ? AT_ENTRY : AT_END);
   if (there) assert.deepEqual(entryAt(cursor), entryAt(model));
 }

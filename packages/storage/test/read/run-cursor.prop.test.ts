@@ -57,7 +57,7 @@ test('tables are opened when the walk gets there, once each', () => {
     lastKey: key,
     open: () => {
       opened += 1;
-      return new FlakyCursor([{ key, kind: 1, record: new Uint8Array(40) }], NEVER);
+      return new FlakyCursor([{ key, record: new Uint8Array(40) }], NEVER);
     },
   }));
   const cursor = new RunCursor(tables);
@@ -73,5 +73,5 @@ test('tables are opened when the walk gets there, once each', () => {
 
 test('a cursor that was never sought is at its end', () => {
   const cursor = new RunCursor(tablesOf([], { lengths: [], hidden: [] }, NEVER));
-  assert.deepEqual([cursor.next(), cursor.keyEnd, cursor.kind], [AT_END, 0, 0]);
+  assert.deepEqual([cursor.next(), cursor.keyEnd], [AT_END, 0]);
 });

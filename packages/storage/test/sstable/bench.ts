@@ -1,8 +1,8 @@
 /** Short ways to write tables from entries and to read them back with a source that may forget. */
 import { asciiBytes, compareBytes } from '@torc/base/bytes';
-import { encodeRecord } from '@torc/base/record/codec';
-import { positionOf } from '@torc/base/position';
 import type { Disk } from '@torc/base/ports/disk';
+import { positionOf } from '@torc/base/position';
+import { encodeRecord } from '@torc/base/record/codec';
 import type { TorcRecord } from '@torc/base/record/record';
 import { SimClock } from '@torc/sim/clock';
 import { SimCompressor } from '@torc/sim/compressor';
@@ -10,10 +10,9 @@ import { SimDisk } from '@torc/sim/disk/disk';
 import type { FaultRates } from '@torc/sim/disk/faults';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
-import { ENTRY_PART, ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
+import { type BlockWant, NEEDS_DISK } from '../../src/cursor.ts';
 import { keyHash } from '../../src/key-hash.ts';
 import { KEY_PREFIX_BYTES, writeKeyPrefix } from '../../src/key.ts';
-import { NEEDS_DISK, type BlockWant } from '../../src/cursor.ts';
 import { readBlockNow } from '../../src/sstable/block-io.ts';
 import type { BlockHandle, BlockOwner, BlockSource } from '../../src/sstable/block-source.ts';
 import type { PartitionLimits } from '../../src/sstable/limits.ts';
@@ -62,7 +61,6 @@ export function recordOf(stamp: number, value?: Uint8Array | string, expiresAtMs
 export interface Entry {
   readonly key: Uint8Array;
   readonly record: Uint8Array;
-  readonly kind: number;
 }
 
 /** The engine's key. */
@@ -98,7 +96,6 @@ export function randomEntries(random: SimRandom, count: number, valueBytes = 40)
     entries.push({
       key: engineKey(name, random.pick([0, 1, 0x1ff])),
       record: randomRecord(random, valueBytes),
-      kind: random.chance(0.2) ? ENTRY_PART : ENTRY_WHOLE,
     });
   }
   return sorted(entries);
@@ -118,7 +115,7 @@ export function writeTable(
   limits?: PartitionLimits,
 ): TableMeta {
   const writer = new TableWriter({ disk, compressor }, FILE, settings, limits);
-  for (const { kind, key, record } of entries) writer.add(kind, key, 0, key.length, record, 0, record.length);
+  for (const { key, record } of entries) writer.add(key, 0, key.length, record, 0, record.length);
   return writer.finish();
 }
 

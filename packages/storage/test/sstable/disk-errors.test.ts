@@ -33,7 +33,7 @@ function write(world: World): 'written' | 'failed' {
   let writer: TableWriter | undefined;
   try {
     writer = new TableWriter({ disk: world.disk, compressor }, FILE, SETTINGS);
-    for (const { kind, key, record } of ENTRIES) writer.add(kind, key, 0, key.length, record, 0, record.length);
+    for (const { key, record } of ENTRIES) writer.add(key, 0, key.length, record, 0, record.length);
     writer.finish();
     return 'written';
   } catch (error) {
@@ -121,19 +121,17 @@ test('the writer refuses keys that do not rise, entries out of bounds, and a tab
   const writer = new TableWriter({ disk: world.disk, compressor }, FILE, SETTINGS);
   assert.throws(() => writer.finish(), { name: 'InvariantError' });
   const { record } = ENTRIES[0] as Entry;
-  const add = (key: Uint8Array, kind = 1, bytes = record): void =>
-    writer.add(kind, key, 0, key.length, bytes, 0, bytes.length);
+  const add = (key: Uint8Array, bytes = record): void => writer.add(key, 0, key.length, bytes, 0, bytes.length);
   add(engineKey('b', 1));
   for (const key of [engineKey('b', 1), engineKey('b', 0), engineKey('b', 1).slice(0, 6), new Uint8Array(5)]) {
     assert.throws(() => add(key), { name: 'InvariantError' });
   }
-  assert.throws(() => add(engineKey('b', 2), 3), { name: 'InvariantError' });
-  assert.throws(() => add(engineKey('b', 2), 1, new Uint8Array(31)), { name: 'InvariantError' });
+  assert.throws(() => add(engineKey('b', 2), new Uint8Array(31)), { name: 'InvariantError' });
   assert.throws(() => add(new Uint8Array(64 * 1024 + 7).fill(255)), { name: 'InvariantError' });
   writer.abandon();
   assert.deepEqual(world.names(), []);
   const senseless = new TableWriter({ disk: world.disk, compressor }, FILE, SETTINGS);
-  senseless.add(1, engineKey('b'), 0, 7, new Uint8Array(40).fill(255), 0, 40);
+  senseless.add(engineKey('b'), 0, 7, new Uint8Array(40).fill(255), 0, 40);
   assert.throws(() => senseless.finish(), { name: 'InvariantError' }, 'stamps that no reader would take');
 });
 
@@ -144,8 +142,8 @@ test('the largest keys, and records beyond any buffer, come back', () => {
   const { record } = ENTRIES[0] as Entry;
   const big = new Uint8Array(3 * 1024 * 1024).fill(7);
   big.set(record);
-  const entries = [long, longer].map((key, i) => ({ key, kind: 1, record: i === 0 ? big : record }));
-  writeTable(world.disk, [{ key: engineKey('first'), kind: 2, record }, ...entries]);
+  const entries = [long, longer].map((key, i) => ({ key, record: i === 0 ? big : record }));
+  writeTable(world.disk, [{ key: engineKey('first'), record }, ...entries]);
   const table = openTable(world.disk);
   for (const { key, record } of entries) {
     const found = find(table, new ForgetfulSource(new SimRandom(1), 0), key);
@@ -156,7 +154,6 @@ test('the largest keys, and records beyond any buffer, come back', () => {
 test('what the properties say of the records is so', () => {
   const world = new World();
   const meta = writeTable(world.disk, ENTRIES);
-  const parts = ENTRIES.filter(({ kind }) => kind === 2).length;
   const flags = ENTRIES.filter(({ record }) => ((record[1] as number) & 1) === 1).length;
   const view = (record: Uint8Array, at: number): number =>
     Number(new DataView(record.buffer, record.byteOffset).getBigUint64(at, true));
@@ -164,15 +161,7 @@ test('what the properties say of the records is so', () => {
   const expiries = ENTRIES.map(({ record }) => view(record, 24)).filter((ms) => ms > 0);
   assert.deepEqual(
     [meta.parts, meta.tombstones, meta.lowStamp, meta.highStamp, meta.expiring, meta.lowExpiryMs, meta.highExpiryMs],
-    [
-      parts,
-      flags,
-      Math.min(...stamps),
-      Math.max(...stamps),
-      expiries.length,
-      Math.min(...expiries),
-      Math.max(...expiries),
-    ],
+    [0, flags, Math.min(...stamps), Math.max(...stamps), expiries.length, Math.min(...expiries), Math.max(...expiries)],
   );
   assert.equal(meta.fileBytes, world.disk.inspect().find(({ path }) => path === PATH)?.sizeBytes);
 });

@@ -4,26 +4,25 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { encodeRecord } from '@torc/base/record/codec';
 import { SimRandom } from '@torc/sim/random';
-import { ENTRY_PART, ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
 import {
   compareKeys,
-  type Entry,
   engineKey,
+  type Entry,
   find,
   ForgetfulSource,
   openTable,
   PATH,
-  writeTable,
   recordOf,
   World,
+  writeTable,
 } from './bench.ts';
 
 const DOCUMENT = new URL('../../../../docs/formats/table.md', import.meta.url);
 
 /** The keys `{t}a` and `{t}b`, of one tag, so of one position. */
 const ENTRIES: readonly Entry[] = [
-  { key: engineKey('{t}a'), kind: ENTRY_WHOLE, record: encodeRecord(recordOf(0x1234, 'hello')) },
-  { key: engineKey('{t}b'), kind: ENTRY_PART, record: encodeRecord(recordOf(0x1235)) },
+  { key: engineKey('{t}a'), record: encodeRecord(recordOf(0x1234, 'hello')) },
+  { key: engineKey('{t}b'), record: encodeRecord(recordOf(0x1235)) },
 ].sort((a, b) => compareKeys(a.key, b.key));
 
 /** The bytes in the lines of the example: an offset, two spaces, bytes, and perhaps words behind three spaces. */
@@ -54,9 +53,8 @@ test('the example in the document reads back', () => {
   for (let at = 0; at < bytes.length; ) at += file.writeNow(bytes, at, bytes.length - at, at);
   const table = openTable(world.disk);
   const source = new ForgetfulSource(new SimRandom(1), 0);
-  for (const { key, record, kind } of ENTRIES) {
+  for (const { key, record } of ENTRIES) {
     const found = find(table, source, key);
-    assert.equal(found?.kind, kind);
     assert.deepEqual(found?.recordBytes.slice(found.recordStart, found.recordEnd), record);
   }
 });

@@ -1,12 +1,11 @@
 /** Pieces: whoever writes or reads a table gives back what he took, and the next one gets it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeRecord } from '@torc/base/record/codec';
 import { SILENT_PROBE } from '@torc/base/ports/probe';
+import { encodeRecord } from '@torc/base/record/codec';
 import { SimRandom } from '@torc/sim/random';
-import { ENTRY_WHOLE } from '../../src/commit-log/entry.ts';
-import { ReadAhead } from '../../src/jobs/read-ahead.ts';
 import { AT_END } from '../../src/cursor.ts';
+import { ReadAhead } from '../../src/jobs/read-ahead.ts';
 import { PIECE_BYTES, PieceMemory } from '../../src/sstable/piece-memory.ts';
 import { TableCursor } from '../../src/sstable/table-cursor.ts';
 import { TableWriter } from '../../src/sstable/table-writer.ts';
@@ -19,12 +18,12 @@ const ENTRIES = randomEntries(new SimRandom(7), 3000, 400);
 function write(pieces: PieceMemory, world: World, end: 'finish' | 'abandon', largeBytes = 0): void {
   const writer = new TableWriter({ disk: world.disk, compressor, pieces }, FILE, { ...SETTINGS, codec: 0 });
   assert.equal(pieces.spares, 0, 'the one piece is in use');
-  for (const { kind, key, record } of ENTRIES) writer.add(kind, key, 0, key.length, record, 0, record.length);
+  for (const { key, record } of ENTRIES) writer.add(key, 0, key.length, record, 0, record.length);
   if (largeBytes > 0) {
     const key = engineKey('large', 65_535);
     const record = recordOf(1, new Uint8Array(largeBytes));
     const bytes = encodeRecord(record);
-    writer.add(ENTRY_WHOLE, key, 0, key.length, bytes, 0, bytes.length);
+    writer.add(key, 0, key.length, bytes, 0, bytes.length);
   }
   writer[end]();
   writer.abandon();

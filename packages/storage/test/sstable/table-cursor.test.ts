@@ -102,7 +102,7 @@ test('what the source had in memory may change after the turn: the walk goes on 
 
 test('a lookup is not misled by an entry that shares less and ends like the key', () => {
   const { record } = randomEntries(new SimRandom(4), 1)[0] as Entry;
-  const entries = sorted(['aba', 'ac', 'acc', 'b'].map((name) => ({ key: engineKey(`{t}${name}`), kind: 1, record })));
+  const entries = sorted(['aba', 'ac', 'acc', 'b'].map((name) => ({ key: engineKey(`{t}${name}`), record })));
   const world = new World();
   writeTable(world.disk, entries, { ...SETTINGS, filterBitsPerKey: 0 });
   const table = openTable(world.disk);

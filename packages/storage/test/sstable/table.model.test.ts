@@ -123,10 +123,9 @@ class Walk {
   }
 
   #same(expected: Entry): void {
-    const { keyBytes, keyStart, keyEnd, kind, recordBytes, recordStart, recordEnd } = this.#cursor;
+    const { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd } = this.#cursor;
     assert.deepEqual(keyBytes.slice(keyStart, keyEnd), expected.key);
     assert.deepEqual(recordBytes.slice(recordStart, recordEnd), expected.record);
-    assert.equal(kind, expected.kind);
   }
 }
 
@@ -158,7 +157,6 @@ test('tables of random shapes answer like sorted arrays', () => {
       const expected = entries.find((entry) => compareKeys(entry.key, key) === 0);
       const found = find(table, source, key);
       assert.deepEqual(found?.recordBytes.slice(found.recordStart, found.recordEnd), expected?.record, `seed ${seed}`);
-      assert.equal(found?.kind, expected?.kind);
     }
     for (const chance of [0, 0.3, 1]) {
       const walk = new Walk(table, entries, new ForgetfulSource(random, chance), random);

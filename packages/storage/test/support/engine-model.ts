@@ -61,10 +61,10 @@ export class EngineModel implements LogListener {
   }
 
   /** Called with the engine's open batch when a record was published. */
-  put(key: ModelKey, record: TorcRecord, batch: number, part: boolean): void {
+  put(key: ModelKey, record: TorcRecord, batch: number, merges: boolean): void {
     if (this.#open.at(-1)?.batch !== batch) this.#open.push({ batch, before: new Map(this.records) });
     const old = this.records.get(key);
-    this.records.set(key, part && old !== undefined ? mergeRecords(old, record) : record);
+    this.records.set(key, merges && old !== undefined ? mergeRecords(old, record) : record);
   }
 
   /** What the engine shows under the key, agreed with; a key that was forgotten is forgotten here, too. */

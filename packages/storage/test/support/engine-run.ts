@@ -78,7 +78,7 @@ export class EngineRun {
     ] as const);
     this.world = new World({ seed, cruelty, jobMs, planted, faults: { shortWrites: 0.1 } });
     this.#options = randomOptions(this.#random);
-    // Where things are forgotten none arrive in parts: what a part would have been merged with may be gone.
+    // Where things are forgotten nothing is merged: the record to merge with may be gone.
     this.#forgets = this.#random.chance(0.5);
     if (this.#forgets) this.model.rule = () => ({ horizon: this.#stamp - 20, wallMs: this.world.clock.wallMs() });
   }
@@ -122,16 +122,16 @@ export class EngineRun {
     const local = this.model.agree(engine, key);
     this.#stamp += 1;
     const version = this.#version();
-    const part = !this.#forgets && this.#random.chance(0.15);
-    const record = part ? this.#remoteWrite(key, local, version) : this.#localWrite(local, version);
+    const merges = !this.#forgets && this.#random.chance(0.15);
+    const record = merges ? this.#remoteWrite(key, local, version) : this.#localWrite(local, version);
     try {
-      put(engine, keyOf(key.name, key.bucket), record, { part });
+      put(engine, keyOf(key.name, key.bucket), record, { merges });
     } catch (error) {
       if (!(error instanceof Refusal) || error.code === 'stopped') throw error;
       return;
     }
-    if (part) this.#remote.set(key, record);
-    this.model.put(key, record, engine.openBatch, part);
+    if (merges) this.#remote.set(key, record);
+    this.model.put(key, record, engine.openBatch, merges);
   }
 
   #version(): NewVersion {

@@ -20,14 +20,7 @@ import { Events, World } from './world.ts';
 export class Collected implements EntrySink {
   readonly lines: string[] = [];
 
-  record(
-    _kind: number,
-    _change: number,
-    bytes: Uint8Array,
-    keyStart: number,
-    recordStart: number,
-    recordEnd: number,
-  ): void {
+  record(_change: number, bytes: Uint8Array, keyStart: number, recordStart: number, recordEnd: number): void {
     this.lines.push(`${text(bytes.subarray(keyStart, recordStart))}=${text(bytes.subarray(recordStart, recordEnd))}`);
   }
 
@@ -63,7 +56,7 @@ export function openLog(world: World, options: LogOptions = {}): OpenLog {
 export function append(log: CommitLog, line: string): void {
   const at = line.indexOf('=');
   const bytes = asciiBytes(line.slice(0, at) + line.slice(at + 1));
-  log.append(ENTRY_WHOLE, SAME_VALUES, wordsOf(bytes), 0, at, bytes.length);
+  log.append(SAME_VALUES, wordsOf(bytes), 0, at, bytes.length);
 }
 
 /** Each line a batch of its own, durable when this returns. */

@@ -9,17 +9,17 @@ import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
 import { winnerIsTombstone } from '@torc/base/record/single';
 import { SimClock } from '@torc/sim/clock';
-import { SimDisk, type DiskImage, type SimDiskOptions } from '@torc/sim/disk/disk';
-import type { LossMode } from '@torc/sim/disk/loss';
 import { SimCompressor } from '@torc/sim/compressor';
+import { type DiskImage, SimDisk, type SimDiskOptions } from '@torc/sim/disk/disk';
+import type { LossMode } from '@torc/sim/disk/loss';
 import { SimExecutor } from '@torc/sim/executor';
 import { SimProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
 import type { LogListener } from '../../src/commit-log/commit-log.ts';
-import { ADDS_VALUE, ENTRY_PART, ENTRY_WHOLE, REMOVES_VALUE, SAME_VALUES } from '../../src/commit-log/entry.ts';
-import { Engine } from '../../src/engine.ts';
+import { ADDS_VALUE, REMOVES_VALUE, SAME_VALUES } from '../../src/commit-log/entry.ts';
 import type { EnginePorts } from '../../src/engine-parts.ts';
+import { Engine } from '../../src/engine.ts';
 import { storageJobs } from '../../src/jobs.ts';
 import { EngineKey } from '../../src/key.ts';
 import type { EngineOptions } from '../../src/options.ts';
@@ -162,26 +162,24 @@ export function recordOf(stamp: number, value?: Uint8Array | string, expiresAtMs
 }
 
 export interface PutOptions {
-  /** Merged with what lies below instead of standing for all of it. */
-  readonly part?: boolean;
+  /** Merged with the stored record, as the write of another replica is. */
+  readonly merges?: boolean;
 }
 
 /** Admits, stages and publishes a record; what it needs of the disk is read in the turn. Returns its ref. */
-export function put(engine: Engine, key: EngineKey, record: TorcRecord, { part = false }: PutOptions = {}): number {
+export function put(engine: Engine, key: EngineKey, record: TorcRecord, { merges = false }: PutOptions = {}): number {
   engine.admit(record.siblings[0]?.tombstone === true);
   const view = new RecordView();
   return engine.withLoaded(() => {
     const found = engine.read(key, view);
     const had = found && !winnerIsTombstone(view.bytes, view.start);
-    const after = part && found ? mergeRecords(decode(view), record) : record;
+    const after = merges && found ? mergeRecords(decode(view), record) : record;
     const has = after.siblings[0]?.tombstone !== true;
-    // A part stands above older tables and memtables, and not above what the memtable itself has.
-    const isPart = part && view.ref === 0;
-    const bytes = encodeRecord(isPart ? record : after);
-    const ref = engine.stage(key, view, bytes.length, found && !isPart);
+    const bytes = encodeRecord(after);
+    const ref = engine.stage(key, view, bytes.length, found);
     engine.memtable.bytesOf(ref).set(bytes, engine.memtable.recordAt(ref));
     const change = had === has ? SAME_VALUES : has ? ADDS_VALUE : REMOVES_VALUE;
-    engine.publish(ref, key, view, change, isPart ? ENTRY_PART : ENTRY_WHOLE);
+    engine.publish(ref, key, view, change);
     return ref;
   });
 }

@@ -67,7 +67,7 @@ export class TailKeys implements EntrySink {
     this.#batch = batch;
   }
 
-  record(_kind: number, _change: number, bytes: Uint8Array, keyStart: number, recordStart: number): void {
+  record(_change: number, bytes: Uint8Array, keyStart: number, recordStart: number): void {
     this.add(bytes, this.#batch, keyStart, recordStart);
   }
 
