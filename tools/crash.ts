@@ -30,8 +30,8 @@ if (values.help) {
 }
 
 /** What the defaults must come to: so many points in all, so many of them in these places. */
-const LEAST_POINTS = 5000;
-const LEAST_INSIDE = 200;
+const MIN_POINTS = 5000;
+const MIN_INSIDE = 200;
 /** Of a script with 22 steps, more or less: for the line that says how far it is. */
 const USUAL_POINTS = 450;
 const INSIDE = ['flush', 'compact', 'manifest'];
@@ -144,10 +144,10 @@ for (const [branch, count] of [...reached].sort(([a], [b]) => a.localeCompare(b)
   process.stdout.write(`reached            ${branch} ${count}\n`);
 
 if (checksCounts) {
-  if (total < LEAST_POINTS) violation(`only ${total} crash points`);
+  if (total < MIN_POINTS) violation(`only ${total} crash points`);
   for (const where of INSIDE) {
     const count = struck.get(where) ?? 0;
-    if (count < LEAST_INSIDE) violation(`only ${count} crash points in ${where}`);
+    if (count < MIN_INSIDE) violation(`only ${count} crash points in ${where}`);
   }
   for (const branch of BRANCHES) if (!reached.has(branch)) violation(`never reached: ${branch}`);
 }

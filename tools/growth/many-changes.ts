@@ -4,10 +4,10 @@ import type { Random } from '@torc/base/ports/random';
 import type { ChangeStatus } from '@torc/server/status';
 import type { ChangingRing, RingNode } from '@torc/testkit/processes/changing-ring';
 
-const LEAST_MEMBERS = 3;
-const MOST_MEMBERS = 6;
+const MIN_MEMBERS = 3;
+const MAX_MEMBERS = 6;
 const KILL_EVERY = 3;
-const MOST_DOWN_MS = 1500;
+const MAX_DOWN_MS = 1500;
 
 interface Step {
   /** The command, as it is typed. */
@@ -47,8 +47,8 @@ export class ManyChanges {
   async #step(isKilled: boolean): Promise<Step> {
     const { nodes } = this.#ring;
     const kinds = [
-      ...(nodes.length < MOST_MEMBERS ? ['add', 'add'] : []),
-      ...(nodes.length > LEAST_MEMBERS ? ['remove', 'remove', 'weight'] : []),
+      ...(nodes.length < MAX_MEMBERS ? ['add', 'add'] : []),
+      ...(nodes.length > MIN_MEMBERS ? ['remove', 'remove', 'weight'] : []),
       'replace',
     ];
     const [kind, old] = [this.#pick(kinds), this.#pick(nodes)];
@@ -71,7 +71,7 @@ export class ManyChanges {
     let left = replicas;
     while (left > wanted) left = (await this.#ring.change(id))?.replicasLeft ?? left;
     await victim.process.kill();
-    await sleep(this.#random.below(MOST_DOWN_MS));
+    await sleep(this.#random.below(MAX_DOWN_MS));
     await victim.process.beginAgain();
     // A node that leaves may have been removed meanwhile, and `left` looks at that.
     await victim.process.ready().catch((error: unknown) => {

@@ -314,7 +314,7 @@ const cases: readonly Case[] = [
     path: pure,
     sins: [
       'class RespDoor {}',
-      'const MOST_SEATS = 1;',
+      'const MAX_SEATS = 1;',
       '// all homes',
       'let greeter;',
       'new NodeSetting();',

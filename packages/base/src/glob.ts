@@ -15,7 +15,7 @@ const DASH = 0x2d;
 
 const NO_MATCH = 0;
 const MATCH = 1;
-const MOST_DEPTH = 1000;
+const MAX_DEPTH = 1000;
 
 /** No match, and a longer text for the star before would not help. */
 const HOPELESS = 2;
@@ -39,7 +39,7 @@ export class Glob {
   }
 
   #match(from: number, text: Uint8Array, start: number, end: number, depth: number): number {
-    if (depth > MOST_DEPTH) return HOPELESS;
+    if (depth > MAX_DEPTH) return HOPELESS;
     const pattern = this.#pattern;
     let p = from;
     let at = start;

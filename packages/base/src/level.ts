@@ -24,7 +24,7 @@ export type NamedLevel = (typeof NAMED_LEVELS)[number];
 /** A name, or exactly so many replicas. */
 export type Level = NamedLevel | number;
 
-export const MOST_REPLICAS = 16;
+export const MAX_REPLICAS = 16;
 
 /** A text that is no level. Its message lists those that there are. */
 export class LevelError extends Error {
@@ -44,9 +44,9 @@ export function parseLevel(text: string): Level {
     throw new LevelError('session is no count of replicas: ask it of a read, alone or as in one+session');
   }
   const count = /^\d{1,3}$/.test(word) ? Number(word) : 0;
-  if (count >= 1 && count <= MOST_REPLICAS) return count;
+  if (count >= 1 && count <= MAX_REPLICAS) return count;
   throw new LevelError(
-    `there is no level "${text}": there are ${NAMED_LEVELS.join(', ')}, and numbers from 1 to ${MOST_REPLICAS}`,
+    `there is no level "${text}": there are ${NAMED_LEVELS.join(', ')}, and numbers from 1 to ${MAX_REPLICAS}`,
   );
 }
 
@@ -64,11 +64,11 @@ export function levelNumber(level: Level): number {
 export function levelOfNumber(byte: number): Level | undefined {
   if (byte < NUMERIC) return NAMED_LEVELS[byte];
   const count = byte - NUMERIC;
-  return count >= 1 && count <= MOST_REPLICAS ? count : undefined;
+  return count >= 1 && count <= MAX_REPLICAS ? count : undefined;
 }
 
 /** Whether it is one of those that there are: what came from outside may be any number. */
 export function isLevel(level: Level): boolean {
   if (typeof level !== 'number') return NAMED_LEVELS.includes(level);
-  return Number.isInteger(level) && level >= 1 && level <= MOST_REPLICAS;
+  return Number.isInteger(level) && level >= 1 && level <= MAX_REPLICAS;
 }

@@ -7,13 +7,13 @@ import {
   levelOfNumber,
   levelText,
   LevelError,
-  MOST_REPLICAS,
+  MAX_REPLICAS,
   NAMED_LEVELS,
   parseLevel,
   type Level,
 } from '../src/level.ts';
 
-const NUMBERS = Array.from({ length: MOST_REPLICAS }, (_, at) => at + 1);
+const NUMBERS = Array.from({ length: MAX_REPLICAS }, (_, at) => at + 1);
 const ALL: readonly Level[] = [...NAMED_LEVELS, ...NUMBERS];
 
 test('every level comes back from its text, in capitals too', () => {
@@ -74,5 +74,5 @@ test('a session is no level', () => {
 
 test('a number that is no count of replicas is no level', () => {
   assert.ok(ALL.every(isLevel));
-  for (const wrong of [0, -1, 1.5, MOST_REPLICAS + 1, Number.NaN]) assert.ok(!isLevel(wrong), String(wrong));
+  for (const wrong of [0, -1, 1.5, MAX_REPLICAS + 1, Number.NaN]) assert.ok(!isLevel(wrong), String(wrong));
 });

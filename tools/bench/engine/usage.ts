@@ -7,7 +7,7 @@ const blockBytes = 512;
 
 /** Between two looks at whether a process has settled, and how many there are at most. */
 const STEP_MS = 100;
-const MOST_STEPS = 3000;
+const MAX_STEPS = 3000;
 
 /** Disk that a folder's files take up: blocks, so that holes do not count and space written ahead does. */
 export function diskBytes(folder: string): number {
@@ -36,7 +36,7 @@ export function residentBytes(pid: number): { readonly now: number; readonly pea
 export async function settled(): Promise<void> {
   let quiet = 0;
   let last = { written: writtenBytes(), cpu: process.cpuUsage() };
-  for (let step = 0; step < MOST_STEPS && quiet < 3; step += 1) {
+  for (let step = 0; step < MAX_STEPS && quiet < 3; step += 1) {
     await sleep(STEP_MS);
     const now = { written: writtenBytes(), cpu: process.cpuUsage() };
     const cpuMs = (now.cpu.user + now.cpu.system - last.cpu.user - last.cpu.system) / 1000;

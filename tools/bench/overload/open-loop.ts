@@ -13,14 +13,14 @@ const SET_BYTES = setOf(0).length;
 const READ = Buffer.alloc(256 * 1024);
 
 /** Counts by whole ms, rounded up. The last one takes all that are slower. */
-const MOST_MS = 10_000;
+const MAX_MS = 10_000;
 
 export class Tally {
   offered = 0;
   /** Errors other than `OVERLOADED`. */
   failed = 0;
-  readonly okByMs: Uint32Array = new Uint32Array(MOST_MS + 1);
-  readonly refusedByMs: Uint32Array = new Uint32Array(MOST_MS + 1);
+  readonly okByMs: Uint32Array = new Uint32Array(MAX_MS + 1);
+  readonly refusedByMs: Uint32Array = new Uint32Array(MAX_MS + 1);
 }
 
 /** Commands of one connection that were due together. */
@@ -85,7 +85,7 @@ class Line {
   #count(first: number | undefined, third: number | undefined, nowMs: number): void {
     const burst = this.#bursts[this.#first] as Burst;
     const { tally } = burst;
-    const ms = Math.min(Math.ceil(nowMs - burst.dueMs), MOST_MS);
+    const ms = Math.min(Math.ceil(nowMs - burst.dueMs), MAX_MS);
     const byMs = first === PLUS ? tally.okByMs : third === LETTER_V ? tally.refusedByMs : undefined;
     if (byMs === undefined) tally.failed += 1;
     else byMs[ms] = (byMs[ms] as number) + 1;

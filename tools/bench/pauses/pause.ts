@@ -1,7 +1,7 @@
 /** The pauses that the probe records in a node, and their summary. Pure. */
 export const AIM_MS = 20;
 /** Shorter stalls are not recorded. */
-export const LEAST_STALL_MS = 10;
+export const MIN_STALL_MS = 10;
 export const WRITE_EVERY_MS = 1000;
 
 interface Collection {

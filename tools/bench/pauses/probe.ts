@@ -7,7 +7,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { PerformanceObserver } from 'node:perf_hooks';
 import { isMainThread } from 'node:worker_threads';
-import { LEAST_STALL_MS, type Pause, WRITE_EVERY_MS } from './pause.ts';
+import { MIN_STALL_MS, type Pause, WRITE_EVERY_MS } from './pause.ts';
 
 const TICK_MS = 2;
 const { readSync } = fs;
@@ -59,7 +59,7 @@ function watchStalls(): void {
   setInterval(() => {
     const now = { ...readAccount(account), stolenMs: readStolenMs(machine) };
     const ms = now.atMs - last.atMs;
-    if (ms >= LEAST_STALL_MS) {
+    if (ms >= MIN_STALL_MS) {
       const ranMs = now.ranMs - last.ranMs;
       const waitedMs = now.waitedMs - last.waitedMs;
       const restMs = Math.max(0, ms - ranMs - waitedMs);

@@ -3,7 +3,7 @@ import type { ClusterCommand } from '../cluster/lane.ts';
 import type { LoadResult } from '../cluster/load.ts';
 import { rate, table } from '../text.ts';
 import type { PausesOptions } from './options.ts';
-import { AIM_MS, type ExplainedStall, LEAST_STALL_MS, type PauseSummary } from './pause.ts';
+import { AIM_MS, type ExplainedStall, MIN_STALL_MS, type PauseSummary } from './pause.ts';
 
 export type Loads = Readonly<Record<ClusterCommand, LoadResult>>;
 
@@ -51,7 +51,7 @@ export function pausesReport(options: PausesOptions, loads: Loads, nodes: readon
         ...[load.p50Ms, load.p99Ms, load.errors].map(shown),
       ]),
     ),
-    `Own time is without waits for a processor and for the disk. Stalls below ${LEAST_STALL_MS} ms count as 0\n`,
+    `Own time is without waits for a processor and for the disk. Stalls below ${MIN_STALL_MS} ms count as 0\n`,
     table(
       ['', ...nodes.map(({ name }) => name)],
       Object.entries(FIGURES).map(([name, figure]) => [name, ...nodes.map(figure).map(shown)]),

@@ -9,7 +9,7 @@ import { TorcError } from '@torc/client/api/errors';
 import type { Store } from '@torc/client/api/store';
 
 const TICK_MS = 20;
-const MOST_UNDER_WAY = 1000;
+const MAX_UNDER_WAY = 1000;
 const WRITE_SHARE = 0.25;
 const CHECKED_AT_ONCE = 200;
 
@@ -35,9 +35,9 @@ export class CheckedLoad {
     let due = 0;
     for (let lastMs = performance.now(); !stop.aborted; await sleep(TICK_MS)) {
       const nowMs = performance.now();
-      due = Math.min(due + (this.rate * (nowMs - lastMs)) / 1000, MOST_UNDER_WAY);
+      due = Math.min(due + (this.rate * (nowMs - lastMs)) / 1000, MAX_UNDER_WAY);
       lastMs = nowMs;
-      for (; due >= 1 && this.#underWay.size < MOST_UNDER_WAY; due -= 1) {
+      for (; due >= 1 && this.#underWay.size < MAX_UNDER_WAY; due -= 1) {
         const key = this.written[Math.floor(Math.random() * this.written.length)];
         const work = key === undefined || Math.random() < WRITE_SHARE ? this.#write() : this.#read(key);
         const request: Promise<void> = this.#count(work).finally(() => this.#underWay.delete(request));

@@ -17,7 +17,7 @@ export interface BenchResult {
 }
 
 /** From here on it may be this process that the figures are about, and not the node. */
-const MOST_BUSY = 0.8;
+const MAX_BUSY = 0.8;
 
 const BAR = 40;
 
@@ -34,7 +34,7 @@ export function benchText({ figures, seconds, neverBegun, rate, busy, isStopped,
     ...(neverBegun === 0
       ? []
       : [`${countText(neverBegun, 'request')} were due and never begun: the node does not keep up with --rate`]),
-    ...(rate !== undefined || busy < MOST_BUSY
+    ...(rate !== undefined || busy < MAX_BUSY
       ? []
       : [
           `torc bench itself was busy ${(busy * 100).toFixed(0)} % of the time: the node may do more; run several of it at once`,

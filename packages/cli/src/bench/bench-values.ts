@@ -9,7 +9,7 @@ import { randomFrom } from '@torc/base/draws/random';
 import { mix32 } from '@torc/base/hash';
 
 /** Two numbers of up to ten digits, a colon and a blank. */
-export const LEAST_VALUE_BYTES = 24;
+export const MIN_VALUE_BYTES = 24;
 
 const POOL_BYTES = 64 * 1024;
 const RUN_BYTES = 32;

@@ -3,7 +3,7 @@ import { build, type Histogram } from 'hdr-histogram-js';
 
 const LONGEST_MICROS = 600_000_000;
 const DIGITS = 3;
-const MOST_EXAMPLES = 5;
+const MAX_EXAMPLES = 5;
 const MICROS_BITS = 32;
 
 export const PERCENTILES = [50, 90, 99, 99.9, 99.99] as const;
@@ -69,7 +69,7 @@ export class Figures {
 
   isWrong(what: string): void {
     this.wrong += 1;
-    if (this.wrongExamples.length < MOST_EXAMPLES) this.wrongExamples.push(what);
+    if (this.wrongExamples.length < MAX_EXAMPLES) this.wrongExamples.push(what);
   }
 
   get failures(): number {

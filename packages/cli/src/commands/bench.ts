@@ -3,7 +3,7 @@ import process from 'node:process';
 import type { Level } from '@torc/base/level';
 import type { Store } from '@torc/client/api/store';
 import { Command, Option } from 'commander';
-import { LEAST_VALUE_BYTES } from '../bench/bench-values.ts';
+import { MIN_VALUE_BYTES } from '../bench/bench-values.ts';
 import { benchJson, benchText, type BenchResult } from '../bench/bench-text.ts';
 import { Figures } from '../bench/figures.ts';
 import { Load, type LoadOptions } from '../bench/load.ts';
@@ -27,10 +27,10 @@ interface BenchFlags extends DataFlags, Omit<LoadOptions, 'reads'> {
 }
 
 /** Published in `docs/operating/limits.md`. */
-const MOST_CONNECTIONS = 1000;
-const MOST_PIPELINE = 1000;
-const MOST_KEYS = 100_000_000;
-const MOST_RETRIES = 100;
+const MAX_CONNECTIONS = 1000;
+const MAX_PIPELINE = 1000;
+const MAX_KEYS = 100_000_000;
+const MAX_RETRIES = 100;
 
 const NO_LIMIT = Number.MAX_SAFE_INTEGER;
 const KIB = 1024;
@@ -64,17 +64,17 @@ function loadOptions(): readonly Option[] {
   const whole = (flag: string, about: string, usual: number, least: number, most: number): Option =>
     new Option(flag, about).default(usual).argParser(wholeIn(least, most));
   return [
-    whole('--keys <number>', 'number of distinct keys', 10_000, 1, MOST_KEYS),
+    whole('--keys <number>', 'number of distinct keys', 10_000, 1, MAX_KEYS),
     new Option('--distribution <kind>', 'every key alike, or few of them most of the time')
       .choices(['uniform', 'zipfian'])
       .default('uniform'),
     whole('--reads <percent>', 'of the requests; the others are writes', 50, 0, 100),
     new Option('--value-bytes <size>', 'size of a value')
       .default(100, '100')
-      .argParser((text) => parseSize(text, LEAST_VALUE_BYTES, 16 * KIB * KIB)),
-    whole('--connections <number>', 'to each node', 4, 1, MOST_CONNECTIONS),
-    whole('--pipeline <number>', 'requests under way at a time for each connection', 16, 1, MOST_PIPELINE),
-    whole('--retries <number>', 'send a failed request again so often; its latency includes that', 0, 0, MOST_RETRIES),
+      .argParser((text) => parseSize(text, MIN_VALUE_BYTES, 16 * KIB * KIB)),
+    whole('--connections <number>', 'to each node', 4, 1, MAX_CONNECTIONS),
+    whole('--pipeline <number>', 'requests under way at a time for each connection', 16, 1, MAX_PIPELINE),
+    whole('--retries <number>', 'send a failed request again so often; its latency includes that', 0, 0, MAX_RETRIES),
     levelOption(),
     new Option('--prefix <text>', 'prefix of the keys').default('torc-bench:'),
     new Option('--fill', 'write every key once before it begins, so that reads find something').default(false),

@@ -14,7 +14,7 @@ import { setExitCode } from '../exit.ts';
 import { wholeIn } from '../flags/flag-values.ts';
 import { teach } from '../teach.ts';
 
-const MOST_NODES = 16;
+const MAX_NODES = 16;
 /** Where `npm start` kept the data of its one node, before it started three. */
 const LONE_DIRECTORY = 'node-1';
 
@@ -25,12 +25,12 @@ export function devCommand(main: string): Command {
     .description(
       'Run a ring of nodes on this machine: RESP on PORT, PORT+1, … Prints "torc cluster ready" when all are connected.',
     )
-    .option('--nodes <count>', 'how many', wholeIn(1, MOST_NODES), 3)
-    .option('--shards <count>', 'nodes per host; two replicas of a key never share a host', wholeIn(1, MOST_NODES), 1)
+    .option('--nodes <count>', 'how many', wholeIn(1, MAX_NODES), 3)
+    .option('--shards <count>', 'nodes per host; two replicas of a key never share a host', wholeIn(1, MAX_NODES), 1)
     .option(
       '--port <port>',
       'RESP port of the first; peer ports are 10000 above',
-      wholeIn(1, 65_535 - PEER_PORT_OFFSET - MOST_NODES),
+      wholeIn(1, 65_535 - PEER_PORT_OFFSET - MAX_NODES),
       DEFAULT_PORT,
     )
     .option('--data <directory>', 'a directory for each node is made in it', './data/dev')

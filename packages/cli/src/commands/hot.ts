@@ -13,7 +13,7 @@ import { printJson } from '../print-json.ts';
 import { type ClusterView, viewFrom, withLeaders } from '../ring-text/cluster-view.ts';
 import { teach } from '../teach.ts';
 
-const MOST_ROWS = 256;
+const MAX_ROWS = 256;
 
 interface HotFlags extends NodeFlags {
   readonly count: number;
@@ -25,7 +25,7 @@ export function hotCommand(): Command {
     .description(
       'Lists the nodes, partitions and keys that took the most commands in the last five to ten seconds. The figures are estimates from samples that every node takes all the time.',
     )
-    .option('--count <number>', 'of partitions, and of keys', wholeIn(1, MOST_ROWS), 10);
+    .option('--count <number>', 'of partitions, and of keys', wholeIn(1, MAX_ROWS), 10);
   addNodeOptions(command);
   command.option('--json', 'print it as JSON', false);
   teach(command, {

@@ -12,8 +12,8 @@ const COMPARE_MS = 3_600_000;
 const AGAIN_MS = 500;
 
 /** Partitions are given up when so many rounds in a row have settled none, while no repair is under way. */
-const MOST_IDLE_ROUNDS = 6;
-const MOST_REPAIR_ROUNDS = 1200;
+const MAX_IDLE_ROUNDS = 6;
+const MAX_REPAIR_ROUNDS = 1200;
 
 export interface PartitionResult {
   readonly placementClass: string;
@@ -53,7 +53,7 @@ export async function compareRing(
     await Promise.all(rounds);
     idleRounds = open.size < before ? 0 : idleRounds + 1;
     const isRepairing = [...open].some((result) => isBeingRepaired(result, view));
-    if (open.size === 0 || idleRounds >= (isRepairing ? MOST_REPAIR_ROUNDS : MOST_IDLE_ROUNDS)) return all;
+    if (open.size === 0 || idleRounds >= (isRepairing ? MAX_REPAIR_ROUNDS : MAX_IDLE_ROUNDS)) return all;
     await sleep(AGAIN_MS);
     view = (await viewFrom(await askStatus(asked), asked.credentials)) ?? view;
   }

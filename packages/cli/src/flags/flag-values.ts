@@ -45,14 +45,14 @@ export function sizeText(bytes: number): string {
 }
 
 const DURATIONS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
-const MOST_DAYS = 36_500;
+const MAX_DAYS = 36_500;
 
 /** In ms. A plain number is seconds. */
 export function parseDuration(text: string): number {
   const [, amount = '', unit = 's'] = /^(\d{1,12}(?:\.\d{1,3})?)(ms|s|m|h|d)?$/.exec(text) ?? [];
   const ms = Math.round(Number(amount) * (DURATIONS[unit] ?? 0));
-  if (amount !== '' && ms >= 1 && ms <= MOST_DAYS * 86_400_000) return ms;
-  throw new InvalidArgumentError(`it is a time from 1ms to ${MOST_DAYS}d: a number with ms, s, m, h or d.`);
+  if (amount !== '' && ms >= 1 && ms <= MAX_DAYS * 86_400_000) return ms;
+  throw new InvalidArgumentError(`it is a time from 1ms to ${MAX_DAYS}d: a number with ms, s, m, h or d.`);
 }
 
 /** A parser for an option. */

@@ -27,7 +27,7 @@ export interface NodeFlags {
 export const NODE_GROUP = 'Which node:';
 const LOGIN_GROUP = 'User and TLS:';
 
-const MOST_PEM_BYTES = 1024 * 1024;
+const MAX_PEM_BYTES = 1024 * 1024;
 
 export function addNodeOptions(command: Command): void {
   const node = [
@@ -87,5 +87,5 @@ function urlOf(text: string | undefined, isFlag: boolean): RedisUrl | undefined 
 }
 
 function pemIn(path: string | undefined): string | undefined {
-  return path === undefined ? undefined : decodedText(readTextFile(path, MOST_PEM_BYTES));
+  return path === undefined ? undefined : decodedText(readTextFile(path, MAX_PEM_BYTES));
 }

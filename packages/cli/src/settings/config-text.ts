@@ -4,14 +4,14 @@ import { decodedText } from '@torc/server/process/decoded-text';
 import { SettingsError } from './settings-error.ts';
 
 /** Published in `docs/operating/limits.md`. */
-const MOST_BYTES = 1024 * 1024;
+const MAX_BYTES = 1024 * 1024;
 
 /** Stands for bytes that are none of the file's encoding; it may stand in a comment. */
 export const NOT_READ = '\uFFFD';
 
 export function configText(path: string): string {
   try {
-    if (statSync(path).size > MOST_BYTES) throw new SettingsError([`${path}: a file of settings has at most 1 MiB`]);
+    if (statSync(path).size > MAX_BYTES) throw new SettingsError([`${path}: a file of settings has at most 1 MiB`]);
     return decodedText(readFileSync(path));
   } catch (error) {
     if (error instanceof SettingsError) throw error;

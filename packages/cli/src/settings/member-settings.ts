@@ -1,7 +1,7 @@
 /** The settings of `torc start` that say which ring a node belongs to, and how it proves that. */
 import { parseBucketList } from '@torc/server/join/bucket-list';
 import { parseAddress } from '@torc/server/join/node-address';
-import { FIRST_PARTITIONS, MOST_MEMBERS, parsePeerList, PeerListError } from '@torc/server/join/peer-list';
+import { FIRST_PARTITIONS, MAX_MEMBERS, parsePeerList, PeerListError } from '@torc/server/join/peer-list';
 import { InvalidArgumentError } from 'commander';
 import { choice, list, onOff, option, type Setting, text, whole } from './setting.ts';
 
@@ -43,7 +43,7 @@ export const MEMBER_SETTINGS: readonly Setting[] = [
     'expect',
     'with --bootstrap: found a ring of this many nodes, and wait for the others',
     undefined,
-    [1, MOST_MEMBERS],
+    [1, MAX_MEMBERS],
     option('expect'),
   ),
   text(

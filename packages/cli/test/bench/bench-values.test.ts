@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { BenchValues, LEAST_VALUE_BYTES } from '../../src/bench/bench-values.ts';
+import { BenchValues, MIN_VALUE_BYTES } from '../../src/bench/bench-values.ts';
 
 const values = new BenchValues();
 const number = fc.integer({ min: 0, max: 2 ** 31 });
-const size = fc.oneof(fc.integer({ min: LEAST_VALUE_BYTES, max: 300 }), fc.integer({ min: 60_000, max: 200_000 }));
+const size = fc.oneof(fc.integer({ min: MIN_VALUE_BYTES, max: 300 }), fc.integer({ min: 60_000, max: 200_000 }));
 
 test('a value is right under its key, of any size, and wrong under another', () => {
   fc.assert(

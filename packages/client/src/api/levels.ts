@@ -1,5 +1,5 @@
 /** The check of a level that a program hands in. */
-import { isLevel, MOST_REPLICAS, NAMED_LEVELS, type Level } from '@torc/base/level';
+import { isLevel, MAX_REPLICAS, NAMED_LEVELS, type Level } from '@torc/base/level';
 import { TorcError } from './errors.ts';
 
 /** Throws `invalid` for what is no level. */
@@ -7,6 +7,6 @@ export function checkLevel(level: Level): Level {
   if (isLevel(level)) return level;
   throw new TorcError(
     'invalid',
-    `there is no level ${level}: ${NAMED_LEVELS.join(', ')}, or 1 to ${MOST_REPLICAS} replicas`,
+    `there is no level ${level}: ${NAMED_LEVELS.join(', ')}, or 1 to ${MAX_REPLICAS} replicas`,
   );
 }

@@ -14,7 +14,7 @@ import type { Argument } from '../driver/channel.ts';
 
 /** Published in `docs/operating/limits.md`. */
 const FIRST_PAUSE_MS = 50;
-const MOST_PAUSE_MS = 2000;
+const MAX_PAUSE_MS = 2000;
 
 export interface EndpointOptions {
   readonly address: string;
@@ -133,7 +133,7 @@ export class Endpoint {
 
   #broke(): void {
     this.#failures += 1;
-    const pauseMs = Math.min(MOST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** Math.min(this.#failures - 1, 10));
+    const pauseMs = Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** Math.min(this.#failures - 1, 10));
     this.#pauseUntilMs = this.#machine.clock.monotonicMs() + pauseMs * (0.5 + this.#machine.fraction() / 2);
     this.#options.lost();
   }

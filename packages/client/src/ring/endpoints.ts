@@ -18,7 +18,7 @@ import { SlotTable } from './slot-table.ts';
 /** Published in `docs/operating/limits.md`. */
 const TABLE_MS = 5000;
 const LEARN_WITHIN_MS = 2000;
-const MOST_ENDPOINTS = 1024;
+const MAX_ENDPOINTS = 1024;
 
 const STAY_MS = 1000;
 
@@ -135,7 +135,7 @@ export class Endpoints {
   /** Asks one after the other, until one answers. */
   async #ask(): Promise<void> {
     this.#learnedMs = this.#machine.clock.monotonicMs();
-    for (const endpoint of this.#endpointsOf([]).slice(0, MOST_ENDPOINTS)) {
+    for (const endpoint of this.#endpointsOf([]).slice(0, MAX_ENDPOINTS)) {
       if (this.#isClosed) return;
       try {
         if (await this.#askOne(endpoint)) return;
@@ -160,7 +160,7 @@ export class Endpoints {
       return true;
     }
     const table = SlotTable.of(reply);
-    if (table.addresses.length > MOST_ENDPOINTS) throw new CodecError('a table of too many nodes');
+    if (table.addresses.length > MAX_ENDPOINTS) throw new CodecError('a table of too many nodes');
     if (this.#table === undefined && table.addresses.length <= 1) {
       // The only node is asked where it was found: behind a tunnel, the address that it names may be another server's.
       if (this.#levelDenial === undefined) await this.#probeLevels(endpoint, call);

@@ -21,11 +21,11 @@ import type { RetryBudget } from './retry-budget.ts';
 
 /** Published in `docs/operating/limits.md`. */
 const FIRST_BACKOFF_MS = 10;
-const MOST_BACKOFF_MS = 500;
+const MAX_BACKOFF_MS = 500;
 /** Attempts after the first. */
-const MOST_ATTEMPTS = 5;
+const MAX_ATTEMPTS = 5;
 /** Within one attempt, from nodes with `--redirect moved`. Nothing was done, so they cost no retry. */
-const MOST_REDIRECTS = 16;
+const MAX_REDIRECTS = 16;
 
 const MOVED = /^MOVED \d+ (\S+):(\d+)$/;
 
@@ -76,7 +76,7 @@ export class RingChannel implements Channel {
       const error = isUnreached && !isLost ? (refusal ?? outcome.error) : outcome.error;
       isOpen ||= isLost && call.isWrite;
       call.mayHaveBegun = isOpen;
-      if (!mayTryAgain || attempt >= MOST_ATTEMPTS || !this.#budget.take())
+      if (!mayTryAgain || attempt >= MAX_ATTEMPTS || !this.#budget.take())
         throw isOpen ? unknownOf(error, call) : error;
       if (isLost) this.#endpoints.doubt();
       await call.sleep(this.#backoffMs(attempt));
@@ -102,7 +102,7 @@ export class RingChannel implements Channel {
     try {
       const reply = await endpoint.ask(asksMet ? [...args, 'MET'] : args, call, connectionLevel);
       const [, host, port] = reply instanceof ErrorReply ? (MOVED.exec(reply.text) ?? []) : [];
-      if (host !== undefined && redirects < MOST_REDIRECTS) {
+      if (host !== undefined && redirects < MAX_REDIRECTS) {
         call.check();
         return await this.#attempt(
           this.#endpoints.redirected(addressOf(host, Number(port))),
@@ -135,7 +135,7 @@ export class RingChannel implements Channel {
   }
 
   #backoffMs(attempt: number): number {
-    const mostMs = Math.min(MOST_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** Math.min(attempt, 10));
+    const mostMs = Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** Math.min(attempt, 10));
     return mostMs * (0.5 + this.#machine.fraction() / 2);
   }
 }

@@ -7,8 +7,8 @@ import type { Reply } from '@torc/wire/resp/reply';
 import { addressOf } from '../connection/redis-url.ts';
 
 /** Ranges and replicas that are believed; a table has far fewer. */
-const MOST_RANGES = SLOT_COUNT;
-const MOST_REPLICAS = 64;
+const MAX_RANGES = SLOT_COUNT;
+const MAX_REPLICAS = 64;
 
 export class SlotTable {
   /** By slot: a place in `#replicas`, or -1. */
@@ -28,12 +28,12 @@ export class SlotTable {
 
   /** Of a reply of `CLUSTER SLOTS`. Anything else is a `CodecError`. */
   static of(reply: Reply): SlotTable {
-    if (!Array.isArray(reply) || reply.length > MOST_RANGES) throw new CodecError('no table of slots');
+    if (!Array.isArray(reply) || reply.length > MAX_RANGES) throw new CodecError('no table of slots');
     const slots = new Int32Array(SLOT_COUNT).fill(-1);
     const replicas: (readonly string[])[] = [];
     for (const range of reply as readonly Reply[]) {
       const [from, to, ...places] = Array.isArray(range) ? (range as readonly Reply[]) : [];
-      if (!isSlot(from) || !isSlot(to) || from > to || places.length === 0 || places.length > MOST_REPLICAS) {
+      if (!isSlot(from) || !isSlot(to) || from > to || places.length === 0 || places.length > MAX_REPLICAS) {
         throw new CodecError('no table of slots: a range is malformed');
       }
       slots.fill(replicas.length, from, to + 1);

@@ -20,7 +20,7 @@ import type { Voter } from './voter.ts';
 
 /** How long a round waits for votes. */
 const ROUND_MS = 1000;
-const MOST_ATTEMPTS = 8;
+const MAX_ATTEMPTS = 8;
 /** A leader that was outbid waits up to so long, times its attempts, so that the other one can finish. */
 const BACKOFF_MS = 50;
 /** More epochs than lost disks are assumed to have committed without any other member hearing of one. */
@@ -70,7 +70,7 @@ export class Proposer {
 
   /** Asks every member, and says what `recover` would do. Undefined: the topology keeps changing. */
   async plan(): Promise<VotersPlan | undefined> {
-    for (let attempt = 0; attempt < MOST_ATTEMPTS; attempt += 1) {
+    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
       const base = this.#host.topology();
       const asked = await this.#round({ type: 'ask', base }, allOf(actorsOf(base)));
       if (asked !== undefined) return planVoters(base, asked);
@@ -97,7 +97,7 @@ export class Proposer {
   #attempts(deadlineMs: number, attempt: () => Promise<Outcome>): Promise<boolean> {
     const { clock, random } = this.#host;
     const turn = this.#turn.then(async () => {
-      for (let count = 1; count <= MOST_ATTEMPTS && clock.monotonicMs() < deadlineMs; count += 1) {
+      for (let count = 1; count <= MAX_ATTEMPTS && clock.monotonicMs() < deadlineMs; count += 1) {
         const outcome = await attempt();
         if (outcome === 'agreed' || outcome === 'failed') return outcome === 'agreed';
         if (outcome === 'again') continue;

@@ -19,7 +19,7 @@ import type { Replica } from '../replication/replica.ts';
 const LOOK_MS = 100;
 /** How long a preferred replica is caught up before it leads again, and how many partitions return at one look. */
 const CAUGHT_UP_MS = 10_000;
-const MOST_RETURNED = 64;
+const MAX_RETURNED = 64;
 /** How long a successor has to answer, and the pause before a leader that has to go tries again. */
 const ANSWER_MS = 400;
 const AGAIN_MS = 1000;
@@ -90,7 +90,7 @@ export class HandOvers {
       const { state } = role;
       const isDue = this.#isDue(state);
       state.isLeaving = isDue && this.#mustGo(state);
-      if (!isDue || (!state.isLeaving && this.#attempts.size >= MOST_RETURNED)) continue;
+      if (!isDue || (!state.isLeaving && this.#attempts.size >= MAX_RETURNED)) continue;
       this.#triedMs.set(state, nowMs);
       this.#preferred.delete(state);
       this.#attempts.set(state, { number: this.#leader.confirm(state), untilMs: nowMs + ANSWER_MS });

@@ -6,7 +6,7 @@
  * 2. `stretch` multiplies the timeouts. It rises with the delay of the event loop, and falls by a tenth in each round.
  */
 
-const MOST_STRETCH = 8;
+const MAX_STRETCH = 8;
 const DECAY = 0.9;
 
 export class LocalHealth {
@@ -32,7 +32,7 @@ export class LocalHealth {
   /** To be called once a round. */
   tick(nowMs: number): void {
     const roundsTaken = (nowMs - this.#tickedMs) / this.#roundMs;
-    this.#stretch = Math.min(Math.max(1, DECAY * this.#stretch, roundsTaken), MOST_STRETCH);
+    this.#stretch = Math.min(Math.max(1, DECAY * this.#stretch, roundsTaken), MAX_STRETCH);
     this.#awakeMs = this.awakeMs(nowMs);
     this.#tickedMs = nowMs;
   }

@@ -17,7 +17,7 @@ const UNCONFIRMED_DENIAL_MS: number = 4 * DENIAL_MS;
 
 const WINDOW = 64;
 /** A punctual member would otherwise be suspected for its first delay. */
-const LEAST_DEVIATION_MS = 100;
+const MIN_DEVIATION_MS = 100;
 /** One long absence must not blunt the detector for the whole window. */
 const LONGEST_INTERVAL_MS = 2000;
 
@@ -73,7 +73,7 @@ class Phi {
     const intervals = this.#intervals;
     const mean = intervals.reduce((sum, ms) => sum + ms, 0) / intervals.length;
     const variance = intervals.reduce((sum, ms) => sum + (ms - mean) ** 2, 0) / intervals.length;
-    const z = ((nowMs - this.#lastMs) / stretch - mean) / Math.max(Math.sqrt(variance), LEAST_DEVIATION_MS);
+    const z = ((nowMs - this.#lastMs) / stretch - mean) / Math.max(Math.sqrt(variance), MIN_DEVIATION_MS);
     // The tail of the normal distribution, by a logistic curve.
     return Math.log10(1 + Math.exp(z * (1.5976 + 0.070566 * z * z)));
   }

@@ -9,7 +9,7 @@ import {
   GOSSIP_TYPES,
   type GossipMessage,
   HEALTHS,
-  MOST_ENTRIES,
+  MAX_ENTRIES,
 } from './messages.ts';
 
 const RELEASE_BYTES = 32;
@@ -19,7 +19,7 @@ const QUESTION_MARK = 0x3f;
 const ROOM = new Uint8Array(4096);
 
 export function encodeGossip({ type, third, entries }: GossipMessage): Uint8Array {
-  assert(entries.length > 0 && entries.length <= MOST_ENTRIES, 'a gossip message has 1 to 16 entries');
+  assert(entries.length > 0 && entries.length <= MAX_ENTRIES, 'a gossip message has 1 to 16 entries');
   const writer = new ByteWriter(ROOM);
   writer.u8(GOSSIP_TYPES.indexOf(type) + 1);
   writer.varint(third);
@@ -34,7 +34,7 @@ export function decodeGossip(bytes: Uint8Array): GossipMessage {
   const type = reader.choice(GOSSIP_TYPES, 'type', 1);
   const third = reader.varint();
   const count = reader.u8();
-  reader.require(count > 0 && count <= MOST_ENTRIES, 'too few or too many entries');
+  reader.require(count > 0 && count <= MAX_ENTRIES, 'too few or too many entries');
   const entries: Entry[] = [];
   while (entries.length < count) entries.push(readEntry(reader));
   reader.finish();

@@ -21,12 +21,12 @@ export const ROUND_MS = 250;
 
 const WATCHED = 3;
 /** Suspects are watched on top of the three, so that a row of dead members is found at once. */
-const MOST_WATCHED = 6;
+const MAX_WATCHED = 6;
 const RANDOM_PINGS = 2;
 const HELPERS = 3;
 /** Indirect probes that a node begins in one round, and that it carries out for others. */
-const MOST_PROBES = 2;
-const MOST_HELPED = 8;
+const MAX_PROBES = 2;
+const MAX_HELPED = 8;
 /** Draws for each random member that is wanted: most may be unfit. */
 const DRAWS = 4;
 /** A start begins above the denials of the starts before it. */
@@ -96,7 +96,7 @@ export class Gossip {
     if (type === 'ping') this.#send(from, 'ack', third, outdated);
     if (type === 'report' || this.#list.get(third) === undefined) return;
     if (type === 'ack') this.#send(third, 'report', from, [from]);
-    if (type === 'probe' && this.#helped < MOST_HELPED) {
+    if (type === 'probe' && this.#helped < MAX_HELPED) {
       this.#helped += 1;
       this.#send(third, 'ping', from);
     }
@@ -134,7 +134,7 @@ export class Gossip {
     const watches = new Map<number, Watch>();
     let alive = 0;
     for (const actor of this.#list.successors) {
-      if (alive === WATCHED || watches.size === MOST_WATCHED) break;
+      if (alive === WATCHED || watches.size === MAX_WATCHED) break;
       const { health } = this.#list.get(actor) as Entry;
       if (health === 'down') continue;
       if (health === 'alive') alive += 1;
@@ -150,7 +150,7 @@ export class Gossip {
       const known = this.#list.get(actor) as Entry;
       const isConfirmed = known.accusers.filter((accuser) => accuser !== self).length >= CONFIRMATIONS - 1;
       const judgement = watch.judge(this.#awakeMs(), this.#health.stretch, isConfirmed);
-      if (judgement === 'probe' && probes < MOST_PROBES) {
+      if (judgement === 'probe' && probes < MAX_PROBES) {
         probes += 1;
         const helpers = this.#draw(HELPERS, (entry) => entry.actor !== actor && entry.health === 'alive');
         for (const helper of helpers) this.#send(helper, 'probe', actor);

@@ -6,7 +6,7 @@
  */
 import { mix32 } from '@torc/base/hash';
 import { mergeEntries, unheardEntry } from './entries.ts';
-import { type Entry, MOST_ENTRIES } from './messages.ts';
+import { type Entry, MAX_ENTRIES } from './messages.ts';
 
 const REPEATS_PER_DOUBLING = 4;
 const ENTRIES_IN_TURN = 2;
@@ -62,10 +62,10 @@ export class MemberList {
 
   /** The entries of a message: `own`, those of `wanted`, news, and those whose turn it is. */
   select(own: Entry, wanted: readonly number[]): Entry[] {
-    const chosen = new Set(wanted.slice(0, MOST_ENTRIES / 2));
+    const chosen = new Set(wanted.slice(0, MAX_ENTRIES / 2));
     const sent: [number, number][] = [];
     for (const item of this.#news) {
-      if (1 + chosen.size + ENTRIES_IN_TURN >= MOST_ENTRIES) break;
+      if (1 + chosen.size + ENTRIES_IN_TURN >= MAX_ENTRIES) break;
       chosen.add(item[0]);
       sent.push(item);
     }

@@ -8,7 +8,7 @@ export type Health = (typeof HEALTHS)[number];
 export const CONFIRMATIONS = 2;
 
 /** Of one message. */
-export const MOST_ENTRIES = 16;
+export const MAX_ENTRIES = 16;
 
 /** The things that a member tells about itself. Gossip carries them, and acts on none. */
 export interface Facts {

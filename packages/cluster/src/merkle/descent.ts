@@ -7,7 +7,7 @@
 import { isLeaf, type MerkleTree, parentOf, ROOT, type TreeNode } from './tree.ts';
 
 /** So many nodes are opened by one question: a level of one bucket. */
-export const MOST_OPENED = 256;
+export const MAX_OPENED = 256;
 
 export class Descent {
   /** The leaves that differ: all of them once there is no question left. */
@@ -21,12 +21,12 @@ export class Descent {
 
   /** The nodes whose children are wanted next. Empty: the descent is over. */
   get question(): number[] {
-    return this.#unopened.slice(0, MOST_OPENED);
+    return this.#unopened.slice(0, MAX_OPENED);
   }
 
   /** Nodes that were not asked for are ignored, so every descent ends. */
   answer(children: readonly TreeNode[]): void {
-    const opened = new Set(this.#unopened.splice(0, MOST_OPENED));
+    const opened = new Set(this.#unopened.splice(0, MAX_OPENED));
     const own = new Map(this.#own.childrenOf([...opened]).map((one) => [one.node, one]));
     for (const { node, low, high } of children) {
       if (node === ROOT || !opened.has(parentOf(node))) continue;

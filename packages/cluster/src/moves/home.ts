@@ -10,7 +10,7 @@ import { membersInService } from '../topology/out-of-service.ts';
 import { canGrow, GROWTH_FORMAT, type Member, type PlacedClass, type Topology } from '../topology/topology.ts';
 
 /** With fewer copies, one that is down leaves no leader to fill a spare. */
-export const LEAST_COPIES = 3;
+export const MIN_COPIES = 3;
 
 /** Two replicas on one host weigh more than any spread over racks and data centres. */
 const SHARED_HOST = 1000;
@@ -92,6 +92,6 @@ export function crowding({ domains }: ClassHome, holders: readonly Member[]): nu
 /** Whether any partition could give a replica to a spare. */
 export function hasSpares(homePlan: HomePlan): boolean {
   return [...homePlan.values()].some(
-    ({ domains }) => domains.replicas >= LEAST_COPIES && domains.nodes.length > domains.replicas,
+    ({ domains }) => domains.replicas >= MIN_COPIES && domains.nodes.length > domains.replicas,
   );
 }

@@ -18,15 +18,15 @@
 import { assert } from '@torc/base/assert';
 import type { ReplicaEdit } from '../topology/replica-edits.ts';
 import { isUnanimous, type Member, type Placement, type Topology } from '../topology/topology.ts';
-import { type ClassHome, crowding, type HomePlan, LEAST_COPIES } from './home.ts';
+import { type ClassHome, crowding, type HomePlan, MIN_COPIES } from './home.ts';
 import { deadLeavers, openChanges, subjectsOf } from './open-changes.ts';
 import type { Presence } from './presence.ts';
 
 /** Replicas that are being filled at a time, in the whole ring. */
-export const MOST_FILLING = 16;
+export const MAX_FILLING = 16;
 
 /** Partitions that get another order in one epoch. Each has an election. */
-const MOST_REORDERED = 32;
+const MAX_REORDERED = 32;
 
 /** `little`: it is given no further replica. `none`: it is not filled any further, either. */
 export type Room = 'enough' | 'little' | 'none';
@@ -109,7 +109,7 @@ export function nextSteps(situation: Situation, reports: Reports): ReplicaEdit[]
   }
   edits.push(...reported.filter(isMoving).flatMap((one) => goOn(one, outlook, reports)));
   // A move without a leader copies nothing, and takes no other's turn.
-  let free = MOST_FILLING - reported.filter(({ added }) => added !== undefined).length;
+  let free = MAX_FILLING - reported.filter(({ added }) => added !== undefined).length;
   const lacksCopy = (one: Reported): number => Number(one.actors.some((actor) => isAway(one, actor, outlook)));
   const resting = reported.filter((one) => !isMoving(one));
   const held = heldBy(situation.topology);
@@ -122,7 +122,7 @@ export function nextSteps(situation: Situation, reports: Reports): ReplicaEdit[]
     free -= 1;
   }
   const misordered = resting.filter((one) => isMisordered(one) && !edits.some((edit) => isAt(edit, one.at)));
-  for (const { at, home } of misordered.slice(0, MOST_REORDERED)) edits.push({ ...at, kind: 'order', actors: home });
+  for (const { at, home } of misordered.slice(0, MAX_REORDERED)) edits.push({ ...at, kind: 'order', actors: home });
   return edits;
 }
 
@@ -190,7 +190,7 @@ function isShrinkPaused({ actors, classHome, home }: Unsettled, { isPaused, topo
 
 /** A replica is away, or one has to go and the member that should take it is away. */
 function wantsSpare({ actors, classHome, home }: Unsettled, { away }: Outlook): boolean {
-  if (home.length < LEAST_COPIES) return false;
+  if (home.length < MIN_COPIES) return false;
   const mustGo = actors.some((actor) => !classHome.nodeOf.has(actor));
   return actors.some((actor) => away.has(actor)) || (mustGo && home.some((actor) => away.has(actor)));
 }

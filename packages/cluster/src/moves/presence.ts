@@ -9,7 +9,7 @@
 const STEADY_MS = 30_000;
 
 /** One look counts for no more: this node may have stood still, and seen nothing. */
-const MOST_STEP_MS = 2000;
+const MAX_STEP_MS = 2000;
 
 export interface Presence {
   readonly down: ReadonlySet<number>;
@@ -31,7 +31,7 @@ export class PresenceWatch {
 
   look(members: readonly number[], isDown: (actor: number) => boolean, nowMs: number): Presence {
     const down = new Set(members.filter(isDown));
-    const stepMs = Math.min(nowMs - (this.#lookedMs ?? nowMs), MOST_STEP_MS);
+    const stepMs = Math.min(nowMs - (this.#lookedMs ?? nowMs), MAX_STEP_MS);
     this.#lookedMs = nowMs;
     if (2 * down.size >= members.length) this.#seen.clear();
     const [away, steady] = [new Set<number>(), new Set<number>()];

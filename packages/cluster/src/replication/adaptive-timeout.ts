@@ -9,7 +9,7 @@ const USUAL_MS = 30;
 
 /** A round trip includes two syncs and a turn of each node's event loop. */
 const DELAYS_PER_ROUND = 4;
-const MOST_EXTRA_MS = 2000;
+const MAX_EXTRA_MS = 2000;
 
 /** Half-life of an observed delay. */
 const HALVED_MS = 2000;
@@ -24,7 +24,7 @@ export class AdaptiveTimeout {
 
   /** Records the duration of a tick or a commit. */
   observe(tookMs: number): void {
-    this.#extraMs = Math.max(this.#extraMs, Math.min(DELAYS_PER_ROUND * (tookMs - USUAL_MS), MOST_EXTRA_MS));
+    this.#extraMs = Math.max(this.#extraMs, Math.min(DELAYS_PER_ROUND * (tookMs - USUAL_MS), MAX_EXTRA_MS));
   }
 
   /** Returns how long this process was paused since the last tick. Peers must not be blamed for that time. */

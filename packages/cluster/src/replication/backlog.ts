@@ -28,7 +28,7 @@ const END_AT = 12;
 const HEAD_BYTES = 16;
 /** Chunks start small, since most partitions change little. */
 const CHUNK_BYTES = { least: 256, most: 8 * 1024 };
-const MOST_SPARE = 3;
+const MAX_SPARE = 3;
 
 /** Entries of one term, in `[start, end)`. */
 class Chunk {
@@ -203,7 +203,7 @@ export class Backlog {
       if (first.start < first.end) continue;
       this.#chunks.shift();
       if (first === this.#open) this.#open = undefined;
-      if (bytes.length === CHUNK_BYTES.most && this.#spare.length < MOST_SPARE) this.#spare.push(first);
+      if (bytes.length === CHUNK_BYTES.most && this.#spare.length < MAX_SPARE) this.#spare.push(first);
     }
   }
 

@@ -69,7 +69,7 @@ const NO_TABLES: Tables = {
   isInstalling: () => false,
 };
 
-const MOST_DOUBLINGS = 3;
+const MAX_DOUBLINGS = 3;
 
 function atOnce(_kind: PacedWork, work: () => void): boolean {
   work();
@@ -143,7 +143,7 @@ export class ProtocolContext {
 
   /** The election timeout. It doubles after each failed election, since the other nodes may be slow. */
   electionMs({ electionAttempts }: Replica): number {
-    const doublings = Math.min(Math.max(electionAttempts - 1, 0), MOST_DOUBLINGS);
+    const doublings = Math.min(Math.max(electionAttempts - 1, 0), MAX_DOUBLINGS);
     return Math.max(2 * this.options.leaseMs * 2 ** doublings, this.timeouts.extraMs);
   }
 

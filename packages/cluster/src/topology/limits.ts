@@ -1,5 +1,5 @@
 /** Limits of the topology document, and what its names are made of. They are part of the format. */
-import { MOST_REPLICAS } from '@torc/base/level';
+import { MAX_REPLICAS } from '@torc/base/level';
 
 export const LIMITS = {
   members: 4096,
@@ -7,7 +7,7 @@ export const LIMITS = {
   classes: 64,
   /** Replicas that a class may ask for. One partition may hold one more while a replica is added before another goes. */
   copies: 15,
-  replicas: MOST_REPLICAS as number,
+  replicas: MAX_REPLICAS as number,
   /** Buckets from 0xff00 on belong to the store (`docs/formats/position.md`). */
   bucketNumber: 0xfeff,
   nameBytes: 64,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { Descent, MOST_OPENED } from '../../src/merkle/descent.ts';
+import { Descent, MAX_OPENED } from '../../src/merkle/descent.ts';
 import { type KeyDigests, keyDifferences } from '../../src/merkle/key-differences.ts';
 import { arcsOf, type Digest, digestOf, MerkleTree, ROOT } from '../../src/merkle/tree.ts';
 
@@ -35,7 +35,7 @@ function descend(own: MerkleTree, other: MerkleTree): { leaves: number[]; questi
   const descent = new Descent(own);
   let questions = 0;
   for (let nodes = descent.question; nodes.length > 0; nodes = descent.question) {
-    assert.ok(nodes.length <= MOST_OPENED);
+    assert.ok(nodes.length <= MAX_OPENED);
     descent.answer(other.childrenOf(nodes));
     questions += 1;
   }

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { describe, it } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { hasSpares, homePlanOf } from '../../src/moves/home.ts';
-import { MOST_FILLING, nextSteps, type Room, unsettled } from '../../src/moves/next-steps.ts';
+import { MAX_FILLING, nextSteps, type Room, unsettled } from '../../src/moves/next-steps.ts';
 import { editsOf } from '../../src/placement/moves.ts';
 import { planReplicas } from '../../src/placement/plan.ts';
 import { addMember, bootstrap, changeMember, type NewMember } from '../../src/topology/edits.ts';
@@ -216,7 +216,7 @@ describe('the steps of a replica that moves', () => {
   it('fills a bounded number of replicas at a time, and shares them among the spares', () => {
     const ring = new Ring(6, 8);
     ring.step({ away: [1] });
-    assert.equal(ring.texts.filter((text) => text.includes('(')).length, MOST_FILLING);
+    assert.equal(ring.texts.filter((text) => text.includes('(')).length, MAX_FILLING);
     ring.run({ away: [1] });
     const held = [2, 3, 4, 5, 6].map((actor) => ring.texts.filter((text) => text.includes(String(actor))).length);
     assert.ok(Math.max(...held) - Math.min(...held) <= 4, held.join());
@@ -245,7 +245,7 @@ describe('the steps of a replica that moves', () => {
           assert.ok(came.length <= 1 && went.length <= 1 && is.length <= copies + 1, `seed ${seed}: ${text}`);
           assert.ok(is.filter((one) => !one.includes('(')).length >= copies, `seed ${seed}: ${text}`);
         }
-        assert.ok(ring.texts.filter((text) => text.includes('(')).length <= MOST_FILLING);
+        assert.ok(ring.texts.filter((text) => text.includes('(')).length <= MAX_FILLING);
       }
       ring.run({});
       assert.deepEqual(ring.texts, home, `seed ${seed}`);

@@ -6,7 +6,7 @@ import { RequestLog } from '../../src/replication/request-log.ts';
 import type { LoggedRequest } from '../../src/replication/messages.ts';
 import { NOWHERE, type Position } from '../../src/replication/position.ts';
 
-const [MOST, REPLY_BYTES] = [8, 24];
+const [MAX, REPLY_BYTES] = [8, 24];
 
 type Ran = LoggedRequest & { readonly at: Position };
 
@@ -14,7 +14,7 @@ function compare(names: RequestLog, all: readonly Ran[]): void {
   const kept = all.filter(({ stamp }) => stamp > names.since);
   const listed = names.after(NOWHERE);
   assert.equal(listed.length, kept.length);
-  assert.ok(kept.length < MOST * 1.25 && names.replyBytes <= REPLY_BYTES);
+  assert.ok(kept.length < MAX * 1.25 && names.replyBytes <= REPLY_BYTES);
   let leftBytes = names.replyBytes;
   for (const { id, at, stamp, reply: whole } of kept.toReversed()) {
     const reply = whole.subarray(0, leftBytes > 0 ? undefined : 0);
@@ -40,7 +40,7 @@ test('through trims and joins each command keeps its name, its position and its 
       if (undone < 0) names.add(id, ran.at, ran.stamp, reply);
       else names.replaceAfter(all.at(-1)?.at ?? NOWHERE, ran.at, [ran], 0);
       all.push(ran);
-      names.trim(MOST, REPLY_BYTES);
+      names.trim(MAX, REPLY_BYTES);
       assert.ok(names.replyBytes >= reply.length);
       for (const other of gone) assert.notEqual(names.find(other.id, other.stamp).was, 'done');
       compare(names, all);

@@ -4,7 +4,7 @@ import type { Call } from '../call.ts';
 import { clampToSafe, type Int64, parseInt64 } from '../values/int64.ts';
 
 /** Redis's own bound: 2^32 bits. */
-const MOST_BITS: number = 2 ** 32;
+const MAX_BITS: number = 2 ** 32;
 
 /** Parses a bit offset. With a leading `#`, where that is allowed, it counts fields of `width` bits. */
 export function bitOffset(call: Call, arg: number, width = 0): number | undefined {
@@ -16,7 +16,7 @@ export function bitOffset(call: Call, arg: number, width = 0): number | undefine
   const offset = parseInt64(call.args.bytes, start, end);
   if (offset === undefined || offset < 0) return undefined;
   const bit = clampToSafe(offset) * (isField ? width : 1);
-  return bit < MOST_BITS ? bit : undefined;
+  return bit < MAX_BITS ? bit : undefined;
 }
 
 export function bitAt(bytes: Uint8Array, start: number, end: number, bit: number): number {

@@ -5,8 +5,8 @@ import type { Row } from '../table/row.ts';
 import { deferred, eachKey, LAST_POSITION } from './walk.ts';
 
 /** The whole reply is held in memory, so a larger one is refused. */
-const MOST_KEYS = 1_000_000;
-const MOST_BYTES: number = 16 * 1024 * 1024;
+const MAX_KEYS = 1_000_000;
+const MAX_BYTES: number = 16 * 1024 * 1024;
 
 const keys: Row = {
   name: 'keys',
@@ -21,14 +21,14 @@ const keys: Row = {
     const glob = new Glob(call.copy(1));
     const found: Uint8Array[] = [];
     let foundBytes = 0;
-    const isTooMuch = (): boolean => found.length > MOST_KEYS || foundBytes > MOST_BYTES;
+    const isTooMuch = (): boolean => found.length > MAX_KEYS || foundBytes > MAX_BYTES;
     const failed = await eachKey(call, {}, (bytes, start, end) => {
       if (!glob.isAll && !glob.matches(bytes, start, end)) return false;
       found.push(bytes.slice(start, end));
       foundBytes += end - start;
       return isTooMuch();
     });
-    if (isTooMuch()) return answerError(`ERR more than ${MOST_KEYS} keys or ${MOST_BYTES} bytes match: use SCAN`);
+    if (isTooMuch()) return answerError(`ERR more than ${MAX_KEYS} keys or ${MAX_BYTES} bytes match: use SCAN`);
     return failed ?? ((reply) => reply.value(found));
   }),
 };
@@ -62,7 +62,7 @@ const dbsize: Row = {
 };
 
 /** RANDOMKEY skips up to this many keys, because keys that share a hash tag share a position. */
-const MOST_PASSED = 16;
+const MAX_PASSED = 16;
 
 const randomkey: Row = {
   name: 'randomkey',
@@ -73,7 +73,7 @@ const randomkey: Row = {
   // The choice is not uniform, which would take a full scan.
   ...deferred(async (call) => {
     const from = Math.floor(call.server.random() * (LAST_POSITION + 1));
-    let passing = Math.floor(call.server.random() * MOST_PASSED);
+    let passing = Math.floor(call.server.random() * MAX_PASSED);
     let found: Uint8Array | undefined;
     const visit = (bytes: Uint8Array, start: number, end: number): boolean => {
       found = bytes.slice(start, end);

@@ -5,7 +5,7 @@ import { readKey, stampOfKey } from '../key-access.ts';
 import type { Container } from '../table/row.ts';
 
 /** Redis calls a string up to this length `embstr`. */
-const MOST_EMBEDDED_BYTES = 44;
+const MAX_EMBEDDED_BYTES = 44;
 
 const NO_LFU =
   'ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.';
@@ -58,5 +58,5 @@ export const object: Container = {
 
 function encodingOf(bytes: Uint8Array, start: number, end: number): string {
   if (parseInt64(bytes, start, end) !== undefined) return 'int';
-  return end - start <= MOST_EMBEDDED_BYTES ? 'embstr' : 'raw';
+  return end - start <= MAX_EMBEDDED_BYTES ? 'embstr' : 'raw';
 }

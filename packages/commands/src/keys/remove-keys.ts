@@ -11,7 +11,7 @@ import { sendAll } from '../routing/send.ts';
 import { OK_REPLY } from '../table/row.ts';
 
 /** A delete is idempotent, so an unknown outcome is retried, too. */
-const MOST_TRIES = 5;
+const MAX_TRIES = 5;
 
 /** Resolves with an error reply if some keys may remain. */
 export async function removeAtLeaders(
@@ -33,7 +33,7 @@ export async function removeAtLeaders(
     body: commandBody(argsFrom(['UNLINK', ...group]), db, 2),
   }));
   let problem: string | undefined;
-  for (let tries = 0; tries < MOST_TRIES && left.length > 0; tries += 1) {
+  for (let tries = 0; tries < MAX_TRIES && left.length > 0; tries += 1) {
     const requests = left;
     const replies = await new Promise<readonly Uint8Array[]>((resolve) => {
       sendAll(call, ringHost, requests, { writes: true }, (outcomes) =>

@@ -19,8 +19,8 @@ const TOKENS: number = 2 ** COUNT_BITS - 1;
 const BOOTS: number = 2 ** (TOKEN_BITS - COUNT_BITS);
 
 /** Limits of the stored places; the oldest goes first. */
-const MOST_PLACES = 16_384;
-const MOST_KEY_BYTES: number = 8 * 1024 * 1024;
+const MAX_PLACES = 16_384;
+const MAX_KEY_BYTES: number = 8 * 1024 * 1024;
 
 const POSITIONS: number = 2 ** 32;
 
@@ -67,7 +67,7 @@ export class ScanCursors {
     this.#places.set(token, { db, position, key });
     this.#keyBytes += key.length;
     for (const [oldest] of this.#places) {
-      if (this.#places.size <= MOST_PLACES && this.#keyBytes <= MOST_KEY_BYTES) break;
+      if (this.#places.size <= MAX_PLACES && this.#keyBytes <= MAX_KEY_BYTES) break;
       this.#drop(oldest);
     }
     return position * TOKEN_RANGE + token;

@@ -19,10 +19,10 @@ interface Asked {
 const DEFAULT_COUNT = 10;
 
 /** COUNT is a hint: no page looks at more records. */
-const MOST_COUNT = 10_000;
+const MAX_COUNT = 10_000;
 
 /** A page ends after this many bytes of keys. */
-const MOST_BYTES: number = 1024 * 1024;
+const MAX_BYTES: number = 1024 * 1024;
 
 export const scan: Row = {
   name: 'scan',
@@ -66,7 +66,7 @@ async function localPage({ db, node, server }: Call, asked: Asked): Promise<Rend
     if (!isWanted(asked, bytes, from, to)) return false;
     keys.push(bytes.slice(from, to));
     foundBytes += to - from;
-    return foundBytes >= MOST_BYTES;
+    return foundBytes >= MAX_BYTES;
   });
   if (end === undefined) return page(0, keys);
   const { scanCursors } = server;
@@ -92,7 +92,7 @@ function parse(call: Call): Asked | string {
       const count = call.int64(at + 1);
       if (count === undefined) return NOT_AN_INTEGER;
       if (count < 1) return SYNTAX_ERROR;
-      asked.count = Math.min(MOST_COUNT, clampToSafe(count));
+      asked.count = Math.min(MAX_COUNT, clampToSafe(count));
     } else if (call.isWord(at, 'match')) {
       const glob = new Glob(args.bytes.slice(args.starts[at + 1], args.ends[at + 1]));
       asked.glob = glob.isAll ? undefined : glob;

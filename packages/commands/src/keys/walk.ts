@@ -45,12 +45,12 @@ export async function eachKey(
 const PAGE_KEYS = 1024;
 
 /** The time limit of one command. Published in `docs/operating/limits.md`. */
-const MOST_WALK_MS = 60_000;
+const MAX_WALK_MS = 60_000;
 
 const TOO_LONG: Rejected = {
   outcome: 'rejected',
   code: 'timed-out',
-  text: `there are more keys than can be walked in ${MOST_WALK_MS / 1000} s: use SCAN`,
+  text: `there are more keys than can be walked in ${MAX_WALK_MS / 1000} s: use SCAN`,
 };
 const ENDED: Rejected = { outcome: 'rejected', code: 'stopped', text: 'the connection or the node ends' };
 
@@ -71,7 +71,7 @@ export async function walkKeys(
   { db, from = 0, isWanted, take }: Walk,
 ): Promise<Rejected | undefined> {
   const level = call.session.readLevel;
-  const endMs = ring.monotonicMs() + MOST_WALK_MS;
+  const endMs = ring.monotonicMs() + MAX_WALK_MS;
   let cursor = firstCursor(from);
   do {
     if (call.session.closing) return ENDED;

@@ -3,7 +3,7 @@
  * short command could bring gigabytes to this node before their size is known.
  */
 import type { RequestOutcome } from '@torc/node/request';
-import { MOST_REPLY_BYTES, ReplyTooLong } from '@torc/wire/resp/reply-buffer';
+import { MAX_REPLY_BYTES, ReplyTooLong } from '@torc/wire/resp/reply-buffer';
 import { copyArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { RingAccess } from '../ring-access.ts';
@@ -14,7 +14,7 @@ import { arrayOf, type Part } from './split.ts';
 
 /** Published in `docs/operating/limits.md`. */
 const FIRST_KEYS = 8;
-const MOST_KEYS = 256;
+const MAX_KEYS = 256;
 const WAVE_BYTES = 2 * 1024 * 1024;
 
 const TOO_LONG = errorReply(`ERR ${new ReplyTooLong().message}`);
@@ -43,7 +43,7 @@ export async function readMany(
   held.set(ringHost, all);
   let [bytes, largest] = [0, 1];
   try {
-    for (let size = FIRST_KEYS; ; size = Math.min(MOST_KEYS, Math.ceil(WAVE_BYTES / largest))) {
+    for (let size = FIRST_KEYS; ; size = Math.min(MAX_KEYS, Math.ceil(WAVE_BYTES / largest))) {
       const wave = byArc(left.splice(-size));
       const outcomes = await Promise.all([...wave].map(read));
       const replies = outcomes.map(outcomeReply);
@@ -56,9 +56,9 @@ export async function readMany(
         bytes += value.length;
         all.bytes += value.length;
       }
-      if (bytes > MOST_REPLY_BYTES) return [TOO_LONG, outcomes];
+      if (bytes > MAX_REPLY_BYTES) return [TOO_LONG, outcomes];
       if (left.length === 0) return [arrayOf(values), outcomes];
-      if (bytes > WAVE_BYTES && all.bytes > MOST_REPLY_BYTES) return [NO_ROOM, outcomes];
+      if (bytes > WAVE_BYTES && all.bytes > MAX_REPLY_BYTES) return [NO_ROOM, outcomes];
     }
   } finally {
     all.bytes -= bytes;

@@ -1,5 +1,5 @@
 /** GET and the other commands that return whole values, or their length. */
-import { MOST_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
+import { MAX_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { copyValue, countLookup, KEEP, lookUpKey, readKey, updateKey, WRITE } from '../key-access.ts';
@@ -132,7 +132,7 @@ const mget: Row = {
 function sizeFrom(call: Call, first: number): number {
   const { args, view } = call;
   let bytes = 0;
-  for (let at = first; at < args.count && bytes <= MOST_REPLY_BYTES; at += 1) {
+  for (let at = first; at < args.count && bytes <= MAX_REPLY_BYTES; at += 1) {
     bytes += ELEMENT_BYTES;
     if (readKey(call, at)) bytes += view.valueEnd - view.valueStart;
   }

@@ -4,7 +4,7 @@ import type { Call } from '../call.ts';
 import { lookUpValue } from '../key-access.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
-import { commonSubsequence, type CommonSubsequence, lcsCells, MOST_LCS_CELLS } from './longest-subsequence.ts';
+import { commonSubsequence, type CommonSubsequence, lcsCells, MAX_LCS_CELLS } from './longest-subsequence.ts';
 
 interface Asked {
   length: boolean;
@@ -28,7 +28,7 @@ export const lcs: Row = {
     if (typeof asked === 'string') return reply.error(asked);
     const a = lookUpValue(call, 1) ?? new Uint8Array(0);
     const b = lookUpValue(call, 2) ?? new Uint8Array(0);
-    if (lcsCells(a, b) > MOST_LCS_CELLS) {
+    if (lcsCells(a, b) > MAX_LCS_CELLS) {
       return reply.error('ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len');
     }
     const found = commonSubsequence(a, b);

@@ -15,7 +15,7 @@ const HIGHEST = 16384;
 const LOWEST = -16445;
 
 /** Redis rejects longer input. */
-const MOST_CHARS = 5 * 1024 - 1;
+const MAX_CHARS = 5 * 1024 - 1;
 
 const ZERO: LongDouble = { mantissa: 0n, exponent: 0 };
 
@@ -24,7 +24,7 @@ const HEXADECIMAL = /^([+-]?)0x([0-9a-f]*)\.?([0-9a-f]*)(?:p([+-]?\d+))?$/i;
 
 /** `undefined`: invalid or out of range. `'infinite'`: a literal infinity. */
 export function parseLongDouble(bytes: Uint8Array, start: number, end: number): LongDouble | 'infinite' | undefined {
-  if (end - start > MOST_CHARS || end === start) return undefined;
+  if (end - start > MAX_CHARS || end === start) return undefined;
   let text = '';
   for (let at = start; at < end; at += 1) text += String.fromCharCode(bytes[at] as number);
   if (/^[+-]?inf(inity)?$/i.test(text)) return 'infinite';
@@ -41,8 +41,8 @@ function parseDecimal(text: string): LongDouble | undefined {
   if (digits === 0n) return ZERO;
   // Far outside of the format whatever the digits are: no need to build such a number.
   const tenPower = Number(power) - fraction;
-  if (tenPower > MOST_CHARS) return undefined;
-  if (tenPower < -2 * MOST_CHARS) return undefined;
+  if (tenPower > MAX_CHARS) return undefined;
+  if (tenPower < -2 * MAX_CHARS) return undefined;
   const signed = significand.startsWith('-') ? -digits : digits;
   return inRange(
     tenPower >= 0 ? rounded(signed * 10n ** BigInt(tenPower), 0) : divided(signed, 10n ** BigInt(-tenPower)),

@@ -1,7 +1,7 @@
 /** The longest common subsequence of two strings. It uses Redis's table of lengths, so ties are broken alike. */
 
 /** A cell has 4 bytes. Larger tables are refused, because building them blocks all clients. */
-export const MOST_LCS_CELLS: number = 8 * 1024 * 1024;
+export const MAX_LCS_CELLS: number = 8 * 1024 * 1024;
 
 export interface CommonRange {
   readonly aFrom: number;

@@ -25,7 +25,7 @@ const substr: Row = {
 };
 
 /** Above this offset the error is Redis's. Torc's own limit is lower, and has its own error. */
-const REDIS_MOST_BYTES = 512 * 1024 * 1024;
+const REDIS_MAX_BYTES = 512 * 1024 * 1024;
 
 /** SETRANGE pads a shorter value with zeros. */
 const setrange: Row = {
@@ -45,7 +45,7 @@ const setrange: Row = {
     const part = args.bytes.subarray(args.starts[3], args.ends[3]);
     const before = readLength(call);
     if (part.length === 0) return reply.integer(before);
-    if (at + part.length > REDIS_MOST_BYTES) {
+    if (at + part.length > REDIS_MAX_BYTES) {
       return reply.error('ERR string exceeds maximum allowed size (proto-max-bulk-len)');
     }
     writePart(call, part, at, before);

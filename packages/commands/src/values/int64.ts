@@ -6,7 +6,7 @@ export const INT64_MIN: bigint = -(1n << 63n);
 
 /** A number of this many digits is a safe integer, and so is the sum of two. */
 const SAFE_DIGITS = 15;
-const MOST_DIGITS = 19;
+const MAX_DIGITS = 19;
 
 const MINUS = 0x2d;
 const ZERO = 0x30;
@@ -16,7 +16,7 @@ export function parseInt64(bytes: Uint8Array, start: number, end: number): Int64
   const negative = start < end && bytes[start] === MINUS;
   const first = negative ? start + 1 : start;
   const digits = end - first;
-  if (digits < 1 || digits > MOST_DIGITS) return undefined;
+  if (digits < 1 || digits > MAX_DIGITS) return undefined;
   if (bytes[first] === ZERO) return digits === 1 && !negative ? 0 : undefined;
   let value = 0;
   for (let at = first; at < end; at += 1) {

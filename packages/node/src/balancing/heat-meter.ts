@@ -18,7 +18,7 @@ const MAX_WAITS = 4096;
 const MAX_DATABASES = 64;
 
 /** A percentile of fewer waits would be the slowest one. */
-const LEAST_WAITS = 100;
+const MIN_WAITS = 100;
 
 /** `copy`: a read that any replica may answer. */
 export type Access = 'write' | 'read' | 'copy';
@@ -97,7 +97,7 @@ export class HeatMeter {
   p99Ms(nowMs: number): number {
     const kept = this.#span(nowMs).windows.flatMap((window) => Array.from(window.waitsMs.subarray(0, window.waits)));
     const waitsMs = Float64Array.from(kept).sort();
-    return waitsMs.length < LEAST_WAITS ? 0 : (waitsMs[Math.ceil(waitsMs.length * 0.99) - 1] as number);
+    return waitsMs.length < MIN_WAITS ? 0 : (waitsMs[Math.ceil(waitsMs.length * 0.99) - 1] as number);
   }
 
   /** A slot may come twice; its heat is then the sum. */

@@ -8,7 +8,7 @@ import { encodeCommands, encodeResults, HEAD_BYTES, type SentCommand, type SentE
 const MESSAGE_BYTES = 512 * 1024;
 
 /** The assumed minimum speed of a peer's clock, relative to this node's. */
-const LEAST_RATE = 0.99;
+const MIN_RATE = 0.99;
 
 export interface ForwardingParts {
   readonly clock: Clock;
@@ -100,7 +100,7 @@ class PeerClockBounds {
   /** A time that the peer's clock has passed; 0 before the peer told any. */
   at(node: number, nowMs: number): number {
     const readings = this.#readings.get(node);
-    return readings === undefined ? 0 : readings.theirsMs + LEAST_RATE * (nowMs - readings.oursMs);
+    return readings === undefined ? 0 : readings.theirsMs + MIN_RATE * (nowMs - readings.oursMs);
   }
 
   heard(node: number, theirsMs: number, nowMs: number): void {

@@ -7,7 +7,7 @@
  */
 
 /** The minimum silence after which a leader is suspected. */
-const LEAST_MS = 250;
+const MIN_MS = 250;
 
 const MAX_MS = 2000;
 
@@ -29,7 +29,7 @@ export class Silence {
   }
 
   get limitMs(): number {
-    return Math.min(Math.max(2 * this.#slowestMs, LEAST_MS), MAX_MS);
+    return Math.min(Math.max(2 * this.#slowestMs, MIN_MS), MAX_MS);
   }
 
   tick(nowMs: number): void {

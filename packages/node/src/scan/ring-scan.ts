@@ -20,7 +20,7 @@ import { confirmLeaders, listKeys, PAGE_BYTES, type KeysAsk, type ScanParts } fr
  * These limits are published in `docs/operating/limits.md`.
  */
 const ROUND_PARTITIONS = [1, 16, 256, 1024, 1024, 1024, 1024];
-const LEAST_KEYS = 32;
+const MIN_KEYS = 32;
 
 /** How often a request that has no answer checks that its node is still up. */
 const WATCH_MS = 250;
@@ -135,7 +135,7 @@ export class RingScan {
       }
       from = to + 1;
     }
-    const limit = Math.max(LEAST_KEYS, Math.ceil(count / shares.size));
+    const limit = Math.max(MIN_KEYS, Math.ceil(count / shares.size));
     const pages = await Promise.all(
       [...shares.values()].map(({ actor, fromCopy, ranges }) => {
         const place = Math.max(0, cursor - firstCursor(ranges[0]?.from ?? 0));

@@ -11,7 +11,7 @@ import type { Engine } from '@torc/storage/engine';
 import { EngineKey, FIRST_SYSTEM_BUCKET, KEY_PREFIX_BYTES } from '@torc/storage/key';
 
 /** The rest of an entry's room is for a version vector that is longer than that. */
-const MOST_BYTES: number = LEADER_LIMITS.changesBytes - 512 * 1024;
+const MAX_BYTES: number = LEADER_LIMITS.changesBytes - 512 * 1024;
 
 export class RunningCommand {
   /** The stamp with which the command was sent here, and at which its writes stand; 0: none. */
@@ -77,8 +77,8 @@ export class RunningCommand {
   /** All changes of a command travel in one frame. Throws a `Refusal`. */
   requireRoom(bytes: number): void {
     if (this.isOn && this.isHalted) throw new Refusal('disk-full', 'the disk is full: nothing was written');
-    if (!this.isOn || this.#writtenBytes + bytes <= MOST_BYTES) return;
-    const text = `on a ring one command or transaction changes at most ${MOST_BYTES} bytes; nothing was written`;
+    if (!this.isOn || this.#writtenBytes + bytes <= MAX_BYTES) return;
+    const text = `on a ring one command or transaction changes at most ${MAX_BYTES} bytes; nothing was written`;
     throw new Refusal('value-too-long', text);
   }
 

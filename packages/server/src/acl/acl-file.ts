@@ -11,8 +11,8 @@ import { readTextFile, TextFileError } from '../process/text-file.ts';
 import { applyRules, isUserName, RuleError } from './rules.ts';
 
 /** Published in `docs/operating/limits.md`. */
-const MOST_BYTES = 4 * 1024 * 1024;
-const MOST_PROBLEMS_TOLD = 5;
+const MAX_BYTES = 4 * 1024 * 1024;
+const MAX_PROBLEMS_TOLD = 5;
 
 /** A change of users that was refused. The message says what to do. */
 export class UsersError extends Error {
@@ -25,7 +25,7 @@ export function readAclFile(path: string, catalog: Catalog): ReadonlyMap<string,
   if (orElse(false, () => !statSync(path).isFile()))
     throw new UsersError(`${path}: an ACL file has to be a regular file`);
   try {
-    return parseAclFile(readTextFile(path, MOST_BYTES), path, catalog);
+    return parseAclFile(readTextFile(path, MAX_BYTES), path, catalog);
   } catch (error) {
     if (!(error instanceof TextFileError)) throw error;
     throw new UsersError(error.message);
@@ -45,8 +45,8 @@ export function parseAclFile(bytes: Buffer, path: string, catalog: Catalog): Rea
     if (problem !== undefined) problems.push(`${path}, line ${index + 1}: ${problem}`);
   }
   if (problems.length === 0) return users;
-  const more = problems.length > MOST_PROBLEMS_TOLD ? [`${problems.length - MOST_PROBLEMS_TOLD} more lines`] : [];
-  throw new UsersError([...problems.slice(0, MOST_PROBLEMS_TOLD), ...more].join('; '));
+  const more = problems.length > MAX_PROBLEMS_TOLD ? [`${problems.length - MAX_PROBLEMS_TOLD} more lines`] : [];
+  throw new UsersError([...problems.slice(0, MAX_PROBLEMS_TOLD), ...more].join('; '));
 }
 
 /** Returns the problem of the line, if it has one. */

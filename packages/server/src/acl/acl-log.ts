@@ -19,7 +19,7 @@ export interface AclLogEntry extends Denied {
 }
 
 /** Published in `docs/operating/limits.md`. */
-export const MOST_ACL_LOG_ENTRIES = 10_000;
+export const MAX_ACL_LOG_ENTRIES = 10_000;
 const SAME_WITHIN_MS = 60_000;
 
 /** A denial is compared with so many of the newest entries. */

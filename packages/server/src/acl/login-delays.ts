@@ -4,11 +4,11 @@
  * The figures are published in `docs/operating/limits.md`.
  */
 const FIRST_DELAY_MS = 10;
-const MOST_DELAY_MS = 1000;
+const MAX_DELAY_MS = 1000;
 const FORGET_MS = 60_000;
 
 /** Beyond these, the address that failed longest ago is forgotten. */
-const MOST_ADDRESSES = 4096;
+const MAX_ADDRESSES = 4096;
 
 export class LoginDelays {
   readonly #failures = new Map<string, { readonly delayMs: number; readonly atMs: number }>();
@@ -17,10 +17,10 @@ export class LoginDelays {
   failed(address: string, nowMs: number): number {
     const last = this.#failures.get(address);
     const isRecent = last !== undefined && nowMs - last.atMs < FORGET_MS;
-    const delayMs = isRecent ? Math.min(last.delayMs * 2, MOST_DELAY_MS) : FIRST_DELAY_MS;
+    const delayMs = isRecent ? Math.min(last.delayMs * 2, MAX_DELAY_MS) : FIRST_DELAY_MS;
     this.#failures.delete(address);
     this.#failures.set(address, { delayMs, atMs: nowMs });
-    if (this.#failures.size > MOST_ADDRESSES) this.#failures.delete(this.#failures.keys().next().value as string);
+    if (this.#failures.size > MAX_ADDRESSES) this.#failures.delete(this.#failures.keys().next().value as string);
     return delayMs;
   }
 }

@@ -8,7 +8,7 @@ import { documentText, parseDocument, type UsersDocument } from './users-documen
 export const USERS_FILE = 'users';
 
 /** Far more than the limits on users let a file grow. */
-const MOST_BYTES = 32 * 1024 * 1024;
+const MAX_BYTES = 32 * 1024 * 1024;
 
 /** Digests of what this node's settings said when they were last taken in. A start takes in only what differs. */
 export interface Imported {
@@ -24,7 +24,7 @@ export interface StoredUsers {
 
 /** `undefined`: there is none. Anything but what was written is a `DamageError`. */
 export function readUsersFile(disk: Disk): StoredUsers | undefined {
-  const bytes = readSmallFile(disk, USERS_FILE, MOST_BYTES);
+  const bytes = readSmallFile(disk, USERS_FILE, MAX_BYTES);
   return bytes && decodeUsersFile(bytes);
 }
 

@@ -27,8 +27,8 @@ import { documentText, merge, nextStamp, parseDocument, type UsersDocument, with
 import type { Imported, StoredUsers } from './users-file.ts';
 
 /** Of the document, tombstones included. Published in `docs/operating/limits.md`. */
-const MOST_DOCUMENT_BYTES = 4 * 1024 * 1024;
-const MOST_USER_BYTES = 64 * 1024;
+const MAX_DOCUMENT_BYTES = 4 * 1024 * 1024;
+const MAX_USER_BYTES = 64 * 1024;
 
 /** A user with one of these commands can repair the users of a running node. */
 const ADMINISTRATOR_COMMANDS: readonly string[] = ['acl|setuser', 'acl|load'];
@@ -148,7 +148,7 @@ export class Users {
   /** Rejects with a `RuleError`, a `UsersError` or a `DiskError`, as the changes below do; then nothing has changed. */
   async setUser(name: string, rules: readonly string[]): Promise<readonly string[]> {
     const vocabulary = { catalog: this.#parts.catalog, keepsUnknown: false };
-    if (rules.reduce((sum, { length }) => sum + length + 1, 0) > MOST_USER_BYTES) throw tooLong();
+    if (rules.reduce((sum, { length }) => sum + length + 1, 0) > MAX_USER_BYTES) throw tooLong();
     return this.#change(() => ({
       edits: new Map([[name, applyRules(this.find(name)?.user ?? NEW_USER, rules, vocabulary)]]),
     }));
@@ -234,10 +234,10 @@ export class Users {
   #edited(edits: Edits): UsersDocument {
     const { document } = this.#stored;
     const changes = new Map([...edits].map(([name, user]) => [name, user && userRules(user)]));
-    for (const [name, rules = ''] of changes) if (name.length + rules.length > MOST_USER_BYTES) throw tooLong();
+    for (const [name, rules = ''] of changes) if (name.length + rules.length > MAX_USER_BYTES) throw tooLong();
     const edited = withChanges(document, changes, nextStamp(document, this.#parts.wallMs()));
-    if (documentText(edited).length <= Math.max(MOST_DOCUMENT_BYTES, this.#bytes.length)) return edited;
-    throw new UsersError(`all users together have at most ${MOST_DOCUMENT_BYTES} bytes of rules: delete some`);
+    if (documentText(edited).length <= Math.max(MAX_DOCUMENT_BYTES, this.#bytes.length)) return edited;
+    throw new UsersError(`all users together have at most ${MAX_DOCUMENT_BYTES} bytes of rules: delete some`);
   }
 
   #tell(...change: Parameters<Watcher>): void {
@@ -301,5 +301,5 @@ function bytesOf(document: UsersDocument): Uint8Array {
 }
 
 function tooLong(): UsersError {
-  return new UsersError(`a user has at most ${MOST_USER_BYTES} bytes of name and rules`);
+  return new UsersError(`a user has at most ${MAX_USER_BYTES} bytes of name and rules`);
 }

@@ -17,7 +17,7 @@ import { lookupHost } from '../net/host-names.ts';
 import { decodedText } from '../process/decoded-text.ts';
 
 /** Published in `docs/operating/limits.md`. */
-const MOST_ANSWER_BYTES = 1024 * 1024;
+const MAX_ANSWER_BYTES = 1024 * 1024;
 const CONFLICT_ATTEMPTS = 3;
 const SHOWN_CHARS = 500;
 
@@ -130,7 +130,7 @@ export class KubernetesProvider implements Provider {
       let text = '';
       for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
         text += chunk;
-        if (text.length > MOST_ANSWER_BYTES) throw new Error('the answer is too long');
+        if (text.length > MAX_ANSWER_BYTES) throw new Error('the answer is too long');
       }
       return { status: response.statusCode ?? 0, text };
     } catch (error) {

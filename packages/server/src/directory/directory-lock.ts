@@ -30,7 +30,7 @@ import { Tenure } from './tenure.ts';
 const [readFrom, writeTo, closeLater] = [promisify(read), promisify(write), promisify(close)];
 
 /** Times that a start begins anew because the lock changed while it looked. */
-const MOST_TRIES = 8;
+const MAX_TRIES = 8;
 
 /** WSL reports `linux`. Durability needs POSIX renames, hard links and directory syncs, and is not tested elsewhere. */
 const SUPPORTED: readonly NodeJS.Platform[] = ['linux', 'darwin'];
@@ -59,7 +59,7 @@ export class DirectoryLock {
     makeDurably(directory);
     const holder = thisProcess(randomBytes(8).toString('hex'));
     try {
-      for (let tries = 0; tries < MOST_TRIES; tries += 1) {
+      for (let tries = 0; tries < MAX_TRIES; tries += 1) {
         const { text } = await requireDead(directory, LOCK_NAME, waits);
         if (withRoom(directory, () => take(directory, holder, text))) return new DirectoryLock(directory, holder);
         const guard = await requireDead(directory, `${LOCK_NAME}.takeover`, waits);

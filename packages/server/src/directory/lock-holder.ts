@@ -20,7 +20,7 @@ const MAX_PID = 2 ** 31 - 1;
 /** The file never changes its length: a counter is written over in place, which a full disk allows. */
 const LOCK_BYTES = 512;
 const BEAT_DIGITS = 12;
-const MOST_HOST_LETTERS = 64;
+const MAX_HOST_LETTERS = 64;
 
 export interface Holder {
   readonly pid: number;
@@ -46,7 +46,7 @@ export function thisProcess(nonce: string): Holder {
     startTime: startTimeOf(process.pid),
     bootId: bootId(),
     nonce,
-    host: hostname().slice(0, MOST_HOST_LETTERS),
+    host: hostname().slice(0, MAX_HOST_LETTERS),
     pidNamespace: pidNamespace(),
     beat: 0,
   };
@@ -63,7 +63,7 @@ export function stateOf(holder: Holder, directory: string): HolderState {
   // Of a file system that one machine has by itself, another boot is an earlier one.
   if (holder.bootId !== bootId()) return isOnThisMachine(directory) ? 'dead' : 'elsewhere';
   if (holder.pidNamespace !== pidNamespace()) return 'elsewhere';
-  if (holder.pidNamespace === '' && holder.host !== hostname().slice(0, MOST_HOST_LETTERS)) return 'elsewhere';
+  if (holder.pidNamespace === '' && holder.host !== hostname().slice(0, MAX_HOST_LETTERS)) return 'elsewhere';
   if (!isRunning(holder)) return 'dead';
   // Without a start time the pid may be another process by now.
   return holder.startTime === '' ? 'elsewhere' : 'alive';

@@ -63,7 +63,7 @@ export interface FormOptions extends AddressOptions, ProtectionOptions {
 }
 
 /** Free ports that are tried when any will do. */
-const MOST_PICKS = 64;
+const MAX_PICKS = 64;
 
 interface Formed {
   readonly node: string;
@@ -205,7 +205,7 @@ async function openPorts(options: FormOptions, { certificates, peers }: NodeCred
     } catch (error) {
       await server.close();
       // A free port whose peer port is taken, or none at all: another one.
-      if (port !== 0 || attempt === MOST_PICKS) throw error;
+      if (port !== 0 || attempt === MAX_PICKS) throw error;
     }
   }
 }

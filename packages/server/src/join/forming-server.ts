@@ -12,7 +12,7 @@ import { encodeAnswer, JoinRefusal, type JoinAnswer, refusalReply } from './join
 import { type ListedMember, parseMember } from './peer-list.ts';
 
 /** Connections at once; one more is let go of. */
-const MOST_CONNECTIONS = 256;
+const MAX_CONNECTIONS = 256;
 const SILENCE_MS = 10_000;
 /** A member with all its attributes takes less than half of one argument. */
 const LIMITS = { bulkBytes: 1024, args: 64, commandBytes: 16 * 1024, inlineBytes: 1024 };
@@ -36,7 +36,7 @@ export class FormingServer {
   private constructor(options: ClientPortOptions, takesJoins: boolean) {
     this.#takesJoins = takesJoins;
     this.#ports = new ClientPorts(this.#clock, options, {
-      room: () => MOST_CONNECTIONS - this.#sockets.size,
+      room: () => MAX_CONNECTIONS - this.#sockets.size,
       take: (socket) => this.#accept(socket),
       refuse: (socket) => void socket.destroy(),
     });

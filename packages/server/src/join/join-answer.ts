@@ -6,7 +6,7 @@
 import { AskError } from '../net/ask-server.ts';
 import { AWAY_MS } from './member-addresses.ts';
 import { addressText, parseAddress } from './node-address.ts';
-import { checkedList, MOST_MEMBERS, memberText, parseMember, PeerListError, type ListedMember } from './peer-list.ts';
+import { checkedList, MAX_MEMBERS, memberText, parseMember, PeerListError, type ListedMember } from './peer-list.ts';
 
 /** Raised when an answer changes its meaning. */
 const JOIN_VERSION = 1;
@@ -134,5 +134,5 @@ function answerIn(text: string): JoinAnswer | undefined {
 }
 
 function isTexts(value: unknown): value is readonly string[] {
-  return Array.isArray(value) && value.length <= MOST_MEMBERS && value.every((item) => typeof item === 'string');
+  return Array.isArray(value) && value.length <= MAX_MEMBERS && value.every((item) => typeof item === 'string');
 }

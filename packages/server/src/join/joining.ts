@@ -9,10 +9,10 @@
 import { answerOfMember, JoinRefusal, type JoinAnswer } from './join-answer.ts';
 import { HERE_MS } from './founding.ts';
 import { addressText } from './node-address.ts';
-import { MOST_MEMBERS, type ListedMember } from './peer-list.ts';
+import { MAX_MEMBERS, type ListedMember } from './peer-list.ts';
 
 /** Servers beyond these are not remembered: twice as many as a cluster has. */
-const MOST_ENDPOINTS = 128;
+const MAX_ENDPOINTS = 128;
 
 /** How long a taken name is retried: by then a dead namesake is forgotten. */
 const TAKEN_MS = 2 * HERE_MS;
@@ -36,7 +36,7 @@ export class Joining {
 
   /** The known servers, the current one first: the answer to other joining nodes. */
   get endpoints(): readonly string[] {
-    return [this.endpoint, ...this.#endpoints.filter((endpoint) => endpoint !== this.endpoint)].slice(0, MOST_MEMBERS);
+    return [this.endpoint, ...this.#endpoints.filter((endpoint) => endpoint !== this.endpoint)].slice(0, MAX_MEMBERS);
   }
 
   /**
@@ -54,7 +54,7 @@ export class Joining {
     const own = addressText(this.#own);
     const news = answer.ask.filter((endpoint) => endpoint !== own && !this.#endpoints.includes(endpoint));
     // They are asked next, because a joining node lists its own current server first.
-    this.#endpoints.splice(this.#at + 1, 0, ...news.slice(0, MOST_ENDPOINTS - this.#endpoints.length));
+    this.#endpoints.splice(this.#at + 1, 0, ...news.slice(0, MAX_ENDPOINTS - this.#endpoints.length));
     if (answer.expected === 0) this.silent();
     return undefined;
   }

@@ -11,7 +11,7 @@ import type { ListedMember, MemberAddress } from './peer-list.ts';
 
 /** Published in `docs/operating/limits.md`. */
 export const AWAY_MS = 15_000;
-const MOST_HINTS = 3;
+const MAX_HINTS = 3;
 
 export interface Move {
   readonly node: string;
@@ -81,7 +81,7 @@ export class MemberAddresses {
   hinted(node: string, address: MemberAddress): void {
     const entry = this.#entries.get(node);
     if (entry === undefined || isSame(entry.now, address)) return;
-    entry.hints = distinct([address, ...entry.hints]).slice(0, MOST_HINTS);
+    entry.hints = distinct([address, ...entry.hints]).slice(0, MAX_HINTS);
   }
 
   /** Whether a node without a directory may take a member's place from this address: not while the member lives elsewhere. */

@@ -28,11 +28,11 @@ const ASSUMED_BYTES_PER_MS: number = (32 * 1024 * 1024) / 1000;
 /** Three steps of each replica wait for an agreement and an election, sixteen replicas at a time. */
 const MS_PER_REPLICA = 40;
 /** A smaller change tells more of its steps than of its bytes. */
-const LEAST_MEASURED_BYTES: number = 256 * 1024 * 1024;
+const MIN_MEASURED_BYTES: number = 256 * 1024 * 1024;
 
 /** With the pace of the last large change that ran to its end. */
 export function timed(plan: ChangePlan, past: readonly ChangeStatus[]): TimedPlan {
-  const last = past.findLast(({ state, bytes }) => state === 'done' && bytes >= LEAST_MEASURED_BYTES);
+  const last = past.findLast(({ state, bytes }) => state === 'done' && bytes >= MIN_MEASURED_BYTES);
   const tookMs = last === undefined ? 0 : (last.endedMs ?? 0) - last.beganMs;
   const bytesPerMs = last !== undefined && tookMs > 0 ? last.bytes / tookMs : ASSUMED_BYTES_PER_MS;
   return { ...plan, estimatedMs: Math.round(Math.max(plan.bytes / bytesPerMs, plan.replicas * MS_PER_REPLICA)) };

@@ -10,12 +10,12 @@ import type { Disk } from '@torc/base/ports/disk';
 import { MembershipError } from '@torc/node/membership/enrol';
 import { readSmallText, replaceSmallFile, requireVersion, withChecksum } from '@torc/node/membership/small-file';
 import { orElse } from '../process/error-code.ts';
-import { checkedList, memberText, MOST_MEMBERS, parseMember, PeerListError, type ListedMember } from './peer-list.ts';
+import { checkedList, memberText, MAX_MEMBERS, parseMember, PeerListError, type ListedMember } from './peer-list.ts';
 
 export const MEMBERS_FILE = 'cluster/members';
 
 const LONGEST_LINE = 640;
-const MOST_BYTES = (MOST_MEMBERS + 3) * LONGEST_LINE;
+const MAX_BYTES = (MAX_MEMBERS + 3) * LONGEST_LINE;
 const FORM = /^torc members 1\nnode (\S+)\n((?:member \S+\n)+)sum [\da-f]{8}\n$/;
 
 export interface StoredMembers {
@@ -26,7 +26,7 @@ export interface StoredMembers {
 
 /** `undefined`: there is none. Anything but what was written is a `DamageError`. */
 export function readMembers(disk: Disk): StoredMembers | undefined {
-  const text = readSmallText(disk, MEMBERS_FILE, MOST_BYTES);
+  const text = readSmallText(disk, MEMBERS_FILE, MAX_BYTES);
   if (text === undefined) return undefined;
   requireVersion(MEMBERS_FILE, text, 1);
   const [, node = '', lines = ''] = FORM.exec(text) ?? [];

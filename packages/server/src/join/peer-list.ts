@@ -12,7 +12,7 @@ export { FIRST_PARTITIONS } from '@torc/node/membership/first-topology';
 /** A peer port is so far above the RESP port, unless the list says where that is. */
 export const PEER_PORT_OFFSET = 10_000;
 
-export const MOST_MEMBERS = 64;
+export const MAX_MEMBERS = 64;
 export const NAME: RegExp = /^[A-Za-z0-9][\w.-]{0,63}$/;
 const ENTRY = /^([^=/]+)=(\[[^\]]+\]|[^:/]+):(\d{1,5})((?:\/[a-z]+=[^/]+)*)$/;
 
@@ -37,7 +37,7 @@ export function parsePeerList(text: string): readonly ListedMember[] {
 /** The members by name, when they can be together. Throws a `PeerListError`. */
 export function checkedList(list: readonly ListedMember[]): readonly ListedMember[] {
   const members = [...list].sort((a, b) => (a.node < b.node ? -1 : 1));
-  if (members.length > MOST_MEMBERS) throw new PeerListError(`${members.length} members; at most ${MOST_MEMBERS}`);
+  if (members.length > MAX_MEMBERS) throw new PeerListError(`${members.length} members; at most ${MAX_MEMBERS}`);
   const taken = new Map<string, string>();
   for (const { node, host, peerPort, respPort } of members) {
     for (const what of [`the name ${node}`, `port ${peerPort} of ${host}`, `port ${respPort} of ${host}`]) {

@@ -8,7 +8,7 @@ import {
   type ListedMember,
   type MemberAddress,
   memberText,
-  MOST_MEMBERS,
+  MAX_MEMBERS,
   parseMember,
   PeerListError,
 } from './peer-list.ts';
@@ -87,7 +87,7 @@ function presenceOf({ clusterId, processId, timeMs, places }: Fields): Presence 
     return address === undefined ? [] : [[node, address] as const];
   });
   const time = Number.isSafeInteger(timeMs) ? { timeMs: timeMs as number } : {};
-  return { clusterId, processId, ...time, places: new Map(entries.slice(0, MOST_MEMBERS)) };
+  return { clusterId, processId, ...time, places: new Map(entries.slice(0, MAX_MEMBERS)) };
 }
 
 function addressOf(value: unknown): MemberAddress | undefined {

@@ -15,7 +15,7 @@ const WAIT_MS = 10_000;
 const NEXT = 'every member has to run, with an empty directory if its disk is gone';
 
 /** Giving up a damaged block takes a moment, and is followed by another step. */
-const MOST_ROUNDS = 40;
+const MAX_ROUNDS = 40;
 const ROUND_MS = 250;
 
 /** Rejects with an `AskError` unless every member reports all its replicas: a silent one may have the best copy. */
@@ -36,7 +36,7 @@ export async function acceptLoss(
 ): Promise<readonly StuckPartition[]> {
   const names = new Set(agreed.map(nameOf));
   let stuck = agreed;
-  for (let round = 0; round < MOST_ROUNDS && stuck.length > 0; round += 1) {
+  for (let round = 0; round < MAX_ROUNDS && stuck.length > 0; round += 1) {
     const steps = stuck.flatMap((one) => one.at.map((node) => ({ ...one, node })));
     const orders = groupBy(steps, ({ node, step, placementClass }) => `${node} ${step} ${placementClass}`);
     const sent = [...orders.values()].map((order) => {

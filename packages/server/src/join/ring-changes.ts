@@ -12,7 +12,7 @@ import { sharesPort } from './founding.ts';
 import { answerOfMember, askAtPeerPort, type JoinAnswer, JoinRefusal } from './join-answer.ts';
 import { candidateAt, type MemberChanges, type Order, timed, type TimedPlan } from './member-changes.ts';
 import { addressText } from './node-address.ts';
-import { type ListedMember, type MemberAddress, MOST_MEMBERS } from './peer-list.ts';
+import { type ListedMember, type MemberAddress, MAX_MEMBERS } from './peer-list.ts';
 import type { RollCall } from './roll-call.ts';
 import { hasAddresses, joiningNode } from './roster.ts';
 
@@ -99,8 +99,8 @@ export class RingChanges implements MemberChanges {
       const cure = `If it has lost its disk, start it with --node ${name} and --join: it is rebuilt. torc moves shows changes under way`;
       return { refused: 'invalid', message: `${addressText(place)} is the address of the member ${name}. ${cure}` };
     }
-    if (places.length < MOST_MEMBERS) return undefined;
-    return { refused: 'invalid', message: `a ring has at most ${MOST_MEMBERS} members: remove one first` };
+    if (places.length < MAX_MEMBERS) return undefined;
+    return { refused: 'invalid', message: `a ring has at most ${MAX_MEMBERS} members: remove one first` };
   }
 
   #isMember(name: string): boolean {

@@ -15,7 +15,7 @@ import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { callMember } from './ask-member.ts';
 import { MemberAddresses, type Move } from './member-addresses.ts';
 import { addressText, parseAddress } from './node-address.ts';
-import { type ListedMember, type MemberAddress, MOST_MEMBERS, PeerListError } from './peer-list.ts';
+import { type ListedMember, type MemberAddress, MAX_MEMBERS, PeerListError } from './peer-list.ts';
 import { type Presence, presenceLine, type Question } from './questions.ts';
 import { rosterOf } from './roster.ts';
 
@@ -23,7 +23,7 @@ import { rosterOf } from './roster.ts';
 const RECALL_MS = 1000;
 
 const ADDRESSES_FILE = 'cluster/addresses';
-const MOST_BYTES = MOST_MEMBERS * 1024;
+const MAX_BYTES = MAX_MEMBERS * 1024;
 
 export interface RollCallParts {
   readonly node: string;
@@ -198,7 +198,7 @@ export class RollCall {
  * which does not prevent a start: the members announce their addresses again.
  */
 export function readMoves(disk: Disk): readonly Move[] | undefined {
-  const text = readSmallText(disk, ADDRESSES_FILE, MOST_BYTES);
+  const text = readSmallText(disk, ADDRESSES_FILE, MAX_BYTES);
   if (text === undefined) return [];
   try {
     const moves = [...text.matchAll(/^moved (\S+) (\S+) (\S+)$/gm)].map(([, node = '', listed = '', now = '']) => ({

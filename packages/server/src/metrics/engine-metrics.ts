@@ -2,7 +2,7 @@
 import { type Metric, metricsOf, type Sample } from './metric.ts';
 
 /** Runs that have a line of their own; there are more only where compactions are hopelessly behind. */
-const MOST_RUNS = 40;
+const MAX_RUNS = 40;
 
 export const ENGINE_METRICS: readonly Metric[] = metricsOf({
   torc_keys: {
@@ -42,7 +42,7 @@ export const ENGINE_METRICS: readonly Metric[] = metricsOf({
     help: 'Tables by run: 1 is the newest, the highest number the bottom, where most data is.',
     labels: ['run'],
     read: ({ engine }) =>
-      engine.runTables.slice(0, MOST_RUNS).map((tables, i): Sample => [{ run: String(i + 1) }, tables]),
+      engine.runTables.slice(0, MAX_RUNS).map((tables, i): Sample => [{ run: String(i + 1) }, tables]),
   },
   torc_table_bytes: {
     help: 'Size of all live tables on the disk.',

@@ -15,7 +15,7 @@ import { isReady, type Observed } from './observation.ts';
 import { CONTENT_TYPE, renderPage } from './page.ts';
 
 /** Published in `docs/operating/limits.md`. */
-const MOST_CONNECTIONS = 32;
+const MAX_CONNECTIONS = 32;
 const REQUEST_MS = 5000;
 const HEADER_BYTES = 8 * 1024;
 const FRESH_MS = 100;
@@ -52,7 +52,7 @@ export class MetricsServer {
       { maxHeaderSize: HEADER_BYTES, headersTimeout: REQUEST_MS, requestTimeout: REQUEST_MS },
       (request, response) => void answer(request, response, sources),
     );
-    server.maxConnections = MOST_CONNECTIONS;
+    server.maxConnections = MAX_CONNECTIONS;
     await listen(server, host, port).catch((error: unknown) => {
       throw new MetricsPortError(port, error as Error);
     });

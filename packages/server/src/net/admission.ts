@@ -9,7 +9,7 @@
 import type { Clock, Timer } from '@torc/base/ports/clock';
 
 /** Published in `docs/operating/limits.md`. */
-export const MOST_WAIT_MS = 60_000;
+export const MAX_WAIT_MS = 60_000;
 /** A burst is the share of this span, which bounds the pause that other clients see. */
 const BURST_MS = 20;
 const STRANGER_TURN = 8;
@@ -71,7 +71,7 @@ export class Admission<T> {
     this.#tokens = Math.min(this.#burst, this.#tokens + ((nowMs - this.#filledMs) * perSecond) / 1000);
     this.#filledMs = nowMs;
     for (const queue of [this.#known, this.#strangers]) {
-      while (nowMs - (queue[0]?.sinceMs ?? nowMs) > MOST_WAIT_MS) refuse((queue.shift() as Waiting<T>).connection);
+      while (nowMs - (queue[0]?.sinceMs ?? nowMs) > MAX_WAIT_MS) refuse((queue.shift() as Waiting<T>).connection);
     }
     for (; this.#tokens >= 1 && this.waiting > 0; this.#tokens -= 1) admit(this.#next().connection);
     this.#timer = this.waiting === 0 ? undefined : clock.setTimer(BURST_MS / 4, () => this.#admitSome());

@@ -8,7 +8,7 @@ import { type Endpoint, endpointText } from './endpoint.ts';
 import { lookupHost } from './host-names.ts';
 
 /** A ring of 16384 partitions takes half a MiB. */
-const MOST_BYTES = 16 * 1024 * 1024;
+const MAX_BYTES = 16 * 1024 * 1024;
 
 /** Nobody answered, or not so that it could be understood. */
 export class AskError extends Error {
@@ -59,7 +59,7 @@ function exchange({ host, port }: Endpoint, words: readonly string[], waitMs: nu
     socket.on('connect', () => socket.write(commandBytes(words)));
     socket.on('data', (chunk: Buffer) => {
       try {
-        if (socket.bytesRead > MOST_BYTES) throw new AskError(`${where} answered too much`);
+        if (socket.bytesRead > MAX_BYTES) throw new AskError(`${where} answered too much`);
         decoder.push(chunk);
         const reply = decoder.next();
         if (reply === undefined) return;

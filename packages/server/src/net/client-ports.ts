@@ -10,7 +10,7 @@ import { readInPlace } from './read-in-place.ts';
 
 /** Published in `docs/operating/limits.md`. A machine that opens thousands of connections at once answers late. */
 const HANDSHAKE_MS = 30_000;
-const MOST_KNOWN = 10_000;
+const MAX_KNOWN = 10_000;
 /** A client that has gone without a word is found out by probes after so long a silence. */
 const KEEP_ALIVE_MS = 300_000;
 
@@ -77,7 +77,7 @@ export class ClientPorts {
   authenticated(address: string): void {
     this.#known.delete(address);
     this.#known.add(address);
-    if (this.#known.size > MOST_KNOWN) this.#known.delete(this.#known.values().next().value as string);
+    if (this.#known.size > MAX_KNOWN) this.#known.delete(this.#known.values().next().value as string);
   }
 
   /** Cuts the connections that were not handed on yet. */

@@ -4,8 +4,8 @@ import type { Certificates } from '../tls/certificates.ts';
 import type { Method } from './handshake.ts';
 
 /** Published in `docs/operating/limits.md`. */
-const MOST_SECRETS = 4;
-const LEAST_SECRET_CHARS = 32;
+const MAX_SECRETS = 4;
+const MIN_SECRET_CHARS = 32;
 
 export interface PeerAuthOptions {
   readonly peerSecretFile?: string;
@@ -60,14 +60,14 @@ function secretsIn(path: string, text: string): readonly string[] {
   const lines = text.split('\n').map((line) => line.trim());
   const secrets = lines.filter((line) => line !== '' && !line.startsWith('#'));
   const cure = 'openssl rand -hex 32 prints a good one';
-  const short = secrets.find((secret) => secret.length < LEAST_SECRET_CHARS);
+  const short = secrets.find((secret) => secret.length < MIN_SECRET_CHARS);
   if (secrets.length === 0) throw new CredentialError(`${path} holds no secret: ${cure}`);
   if (short !== undefined) {
     const where = `${path}, line ${lines.indexOf(short) + 1}`;
-    throw new CredentialError(`${where}: a secret has at least ${LEAST_SECRET_CHARS} characters; ${cure}`);
+    throw new CredentialError(`${where}: a secret has at least ${MIN_SECRET_CHARS} characters; ${cure}`);
   }
-  if (secrets.length > MOST_SECRETS) {
-    throw new CredentialError(`${path} holds ${secrets.length} secrets, one on each line; at most ${MOST_SECRETS}`);
+  if (secrets.length > MAX_SECRETS) {
+    throw new CredentialError(`${path} holds ${secrets.length} secrets, one on each line; at most ${MAX_SECRETS}`);
   }
   return secrets;
 }

@@ -17,8 +17,8 @@ import { HANDSHAKE_LINE_BYTES, QUESTION_BYTES, readLine, readUntil } from './soc
 
 /** Published in `docs/operating/limits.md`. */
 const GATE_MS = 3000;
-const MOST_AT_GATE = 128;
-const MOST_TLS_PER_SECOND = 100;
+const MAX_AT_GATE = 128;
+const MAX_TLS_PER_SECOND = 100;
 
 const SNIFFED_BYTES = 4;
 
@@ -62,7 +62,7 @@ export class PeerGate {
   async enter(socket: Socket): Promise<void> {
     socket.on('error', () => socket.destroy());
     if (this.taker === undefined && this.answerer === undefined) return void socket.destroy();
-    if (this.#waiting.size >= MOST_AT_GATE) this.#displace();
+    if (this.#waiting.size >= MAX_AT_GATE) this.#displace();
     const address = socket.remoteAddress ?? '';
     const late = setTimeout(() => socket.destroy(), GATE_MS);
     this.#waiting.set(socket, address);
@@ -116,7 +116,7 @@ export class PeerGate {
     this.#second = second;
     const count = (this.#handshakes.get(address) ?? 0) + 1;
     this.#handshakes.set(address, count);
-    return count <= MOST_TLS_PER_SECOND;
+    return count <= MAX_TLS_PER_SECOND;
   }
 
   async #shake(

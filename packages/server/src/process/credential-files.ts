@@ -8,7 +8,7 @@ import { codeOf } from './error-code.ts';
 
 /** Published in `docs/operating/limits.md`. */
 const LOOK_MS = 1000;
-const MOST_BYTES = 1024 * 1024;
+const MAX_BYTES = 1024 * 1024;
 
 /** A file cannot be used. The message names it and the remedy, and nothing of its content. */
 export class CredentialError extends Error {
@@ -77,7 +77,7 @@ export class CredentialFiles<T> {
 export function credentialText(path: string): string {
   try {
     const stat = statSync(path);
-    if (stat.isFile() && stat.size <= MOST_BYTES) return decodedText(readFileSync(path));
+    if (stat.isFile() && stat.size <= MAX_BYTES) return decodedText(readFileSync(path));
   } catch (error) {
     const code = codeOf(error);
     if (code === 'ENOENT') throw new CredentialError(`${path}: there is no such file`);

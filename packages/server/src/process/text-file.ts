@@ -4,7 +4,7 @@ import { decodedText } from './decoded-text.ts';
 import { codeOf } from './error-code.ts';
 
 /** Published in `docs/operating/limits.md`. */
-const MOST_PASSWORD_BYTES = 4096;
+const MAX_PASSWORD_BYTES = 4096;
 
 /** The message names the file, and never shows its content. */
 export class TextFileError extends Error {
@@ -34,7 +34,7 @@ export function readTextFile(path: string, mostBytes: number): Buffer {
 
 /** The one line of a file that holds a password. Spaces belong to the password. Throws a `TextFileError`. */
 export function readPasswordFile(path: string): string {
-  const lines = decodedText(readTextFile(path, MOST_PASSWORD_BYTES))
+  const lines = decodedText(readTextFile(path, MAX_PASSWORD_BYTES))
     .split('\n')
     .filter((line) => line.trim() !== '');
   const [password] = lines;

@@ -45,12 +45,12 @@ const MONITOR = COMMANDS.named('monitor') as Command;
 const MEMORY_SAMPLE_MS = 1000;
 
 /** The number of clients that are sent "max number of clients reached" at a time. */
-const MOST_TOLD = 16;
+const MAX_TOLD = 16;
 
 /** Memory limits of all connections together. Input may take half of the memory budget, within these bounds. */
-const LEAST_UNFINISHED_BYTES: number = 64 * 1024 * 1024;
-const MOST_UNFINISHED_BYTES: number = 256 * 1024 * 1024;
-const MOST_UNSENT_BYTES: number = 48 * 1024 * 1024;
+const MIN_UNFINISHED_BYTES: number = 64 * 1024 * 1024;
+const MAX_UNFINISHED_BYTES: number = 256 * 1024 * 1024;
+const MAX_UNSENT_BYTES: number = 48 * 1024 * 1024;
 
 /** The share of that limit that one connection may fill with commands behind unread replies. */
 const WAITING_SHARE = 0.25;
@@ -62,7 +62,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   readonly node: TorcNode;
   readonly limits: RespLimits;
   readonly unfinished: HeldMemory<Connection>;
-  readonly unsent: HeldMemory<Connection> = new HeldMemory(MOST_UNSENT_BYTES, (one) => one.dropOutput());
+  readonly unsent: HeldMemory<Connection> = new HeldMemory(MAX_UNSENT_BYTES, (one) => one.dropOutput());
   readonly info: ServerInfo;
   readonly #options: RespServerOptions;
   readonly ports: ClientPorts;
@@ -110,8 +110,8 @@ export class RespServer implements NodeListener, ConnectionHost {
     this.limits = options.limits;
     this.budget = options.latencyBudgetMs ? new LatencyBudget(options.latencyBudgetMs) : undefined;
     this.#options = options;
-    const half = Math.max(LEAST_UNFINISHED_BYTES, options.memoryBytes / 2);
-    this.unfinished = new HeldMemory(Math.min(half, MOST_UNFINISHED_BYTES), (one) => one.dropInput());
+    const half = Math.max(MIN_UNFINISHED_BYTES, options.memoryBytes / 2);
+    this.unfinished = new HeldMemory(Math.min(half, MAX_UNFINISHED_BYTES), (one) => one.dropInput());
     this.mostWaitingBytes = this.unfinished.mostBytes * WAITING_SHARE;
     this.ports = new ClientPorts(clock, options, {
       room: () => Math.min(options.maxConnections, this.#fileRoom()) - this.#connections.size,
@@ -349,7 +349,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   #refuse(socket: Socket, canBeTold: boolean): void {
     this.info.refusedConnections += 1;
     // A refused socket holds a file descriptor until it closes, so only a few get the error.
-    if (!canBeTold || this.#open + this.ports.waiting > this.#fileRoom() + MOST_TOLD) return void socket.destroy();
+    if (!canBeTold || this.#open + this.ports.waiting > this.#fileRoom() + MAX_TOLD) return void socket.destroy();
     socket.on('error', () => socket.destroy());
     socket.write('-ERR max number of clients reached\r\n');
     endSlowly(socket);

@@ -26,8 +26,8 @@ export const DEFAULT_TRANSPORT_LIMITS: TransportLimits = {
 };
 
 /** Connections that came in, and of those the ones that have not said who they are. More are turned away. */
-const MOST_TAKEN = 1024;
-const MOST_STRANGERS = 64;
+const MAX_TAKEN = 1024;
+const MAX_STRANGERS = 64;
 
 /** Of the shorter of both times: so often connections are looked at. */
 const REVIEW_SHARE = 1 / 8;
@@ -126,7 +126,7 @@ export class FrameTransport implements Transport, ConnectionOwner {
   #take(link: ByteLink): void {
     let strangers = 0;
     for (const connection of this.#taken) if (connection.isStranger) strangers += 1;
-    if (this.#isClosing || this.#taken.size >= MOST_TAKEN || strangers >= MOST_STRANGERS) {
+    if (this.#isClosing || this.#taken.size >= MAX_TAKEN || strangers >= MAX_STRANGERS) {
       link.cut();
       return;
     }

@@ -15,7 +15,7 @@ import { until } from '@torc/testkit/until';
 const MIB = 1024 * 1024;
 const SILENT = 30;
 /** All unfinished commands, `docs/operating/limits.md`; and what is being copied or was let go of a moment ago. */
-const MOST_GROWN_BYTES = (256 + 128) * MIB;
+const MAX_GROWN_BYTES = (256 + 128) * MIB;
 
 test('half-sent commands do not keep others from writing', { skip: torcOnly }, async () => {
   await using torc = await TorcProcess.start();
@@ -49,7 +49,7 @@ test('half-sent commands do not keep others from writing', { skip: torcOnly }, a
     assert.match(reply.message, /^ERR other connections needed the memory of this unfinished command/);
   }
   const grown = Math.round(resident.peakGrownBytes / MIB);
-  assert.ok(resident.peakGrownBytes <= MOST_GROWN_BYTES, `resident memory grew by ${grown} MiB`);
+  assert.ok(resident.peakGrownBytes <= MAX_GROWN_BYTES, `resident memory grew by ${grown} MiB`);
   assert.equal(await other.command('EXISTS', 'half'), 0);
   for (const { socket } of silent) socket.destroy();
 });

@@ -17,7 +17,7 @@ import { untilNumber } from '@torc/testkit/until';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
-const MOST = Math.min(10_000, openFilesLimit() - 500);
+const MAX = Math.min(10_000, openFilesLimit() - 500);
 const HOSTILE = 100;
 
 /** Published: `docs/operating/limits.md`. */
@@ -58,7 +58,7 @@ describe('very many connections', { skip: torcOnly }, () => {
   }
 
   before(async () => {
-    torc = await TorcProcess.start('--max-connections', String(MOST));
+    torc = await TorcProcess.start('--max-connections', String(MAX));
     other = await RawClient.connect(torc.port);
     assert.equal(await other.command('SET', 'large', Buffer.alloc(MIB, 'v')), 'OK');
   });
@@ -69,7 +69,7 @@ describe('very many connections', { skip: torcOnly }, () => {
 
   test('idle ones cost little each, hostile ones a bounded amount, and others are served', async () => {
     const resident = new Resident(torc.pid);
-    const idle = MOST - HOSTILE - 10;
+    const idle = MAX - HOSTILE - 10;
     for (let n = 0; n < idle; n += 100)
       await Promise.all(Array.from({ length: Math.min(100, idle - n) }, () => open()));
     await untilNumber('all are connected', 30_000, clients, (count) => count === idle + 1);
@@ -94,8 +94,8 @@ describe('very many connections', { skip: torcOnly }, () => {
 
   test('beyond the most, a connection is told so and closed; when one goes, the next is served', async () => {
     await untilNumber('visitors are forgotten', 30_000, clients, (count) => count === sockets.size + 1);
-    while (sockets.size + 1 < MOST) await open();
-    await untilNumber('the server is full', 30_000, clients, (count) => count === MOST);
+    while (sockets.size + 1 < MAX) await open();
+    await untilNumber('the server is full', 30_000, clients, (count) => count === MAX);
     const before = await infoNumber(other, 'rejected_connections');
     for (let n = 0; n < 3; n += 1) {
       assert.deepEqual(await converse(torc.port, ''), {
@@ -105,7 +105,7 @@ describe('very many connections', { skip: torcOnly }, () => {
     }
     assert.equal(await infoNumber(other, 'rejected_connections'), before + 3);
     for (const socket of [...sockets].slice(0, 5)) socket.destroy();
-    await untilNumber('some have gone', 30_000, clients, (count) => count < MOST);
+    await untilNumber('some have gone', 30_000, clients, (count) => count < MAX);
     using next = await RawClient.connect(torc.port);
     assert.equal(await next.command('PING'), 'PONG');
   });

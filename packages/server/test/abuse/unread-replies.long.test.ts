@@ -19,12 +19,12 @@ import { until } from '@torc/testkit/until';
 
 const MIB = 1024 * 1024;
 const GREEDY = 20;
-const MOST_GROWN_BYTES = 128 * MIB;
+const MAX_GROWN_BYTES = 128 * MIB;
 /**
  * Not held yet by a ring for commands over many keys: values are counted when they are here, and those that twenty such commands have under
  * way come all at once. 4000 MiB are asked for.
  */
-const MOST_GROWN_THERE_BYTES = 512 * MIB;
+const MAX_GROWN_THERE_BYTES = 512 * MIB;
 /** On a machine that is busy with other things a ring takes seconds for this. */
 const SERVED_MS = 120_000;
 
@@ -74,7 +74,7 @@ for (const where of ['a node that is alone', 'a member of a ring'] as const) {
         }
         await restOf(other);
         const grown = Math.round(resident.peakGrownBytes / MIB);
-        const most = ring !== undefined && commands[0]?.[0] === 'MGET' ? MOST_GROWN_THERE_BYTES : MOST_GROWN_BYTES;
+        const most = ring !== undefined && commands[0]?.[0] === 'MGET' ? MAX_GROWN_THERE_BYTES : MAX_GROWN_BYTES;
         assert.ok(resident.peakGrownBytes <= most, `resident memory grew by ${grown} MiB`);
         for (const { socket } of greedy) socket.destroy();
         assert.deepEqual(await inTime(other, 'GET', 'large:3'), Buffer.alloc(MIB, 'large:3'));

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { Admission, MOST_WAIT_MS } from '../../src/net/admission.ts';
+import { Admission, MAX_WAIT_MS } from '../../src/net/admission.ts';
 
 class Bench {
   readonly admitted: (readonly [name: string, atMs: number])[] = [];
@@ -49,7 +49,7 @@ test('no span of time has more than the rate and a burst, and each connection ha
       bench.arrive(`${random.chance(0.5) ? 'k' : 's'}${i}`, random.chance(0.9));
       if (random.chance(0.05)) bench.pass(random.below(500));
     }
-    bench.pass(2 * MOST_WAIT_MS);
+    bench.pass(2 * MAX_WAIT_MS);
     const ends = [...bench.admitted.map(([name]) => name), ...bench.refused];
     assert.deepEqual([ends.length, new Set(ends).size], [400, 400], `seed ${seed}`);
     for (const [from, [, fromMs]] of bench.admitted.entries()) {

@@ -2,7 +2,7 @@
 import { SimRandom } from '@torc/sim/random';
 
 /** An offset that lies in the data of any table of some dozen such values. */
-export const LEAST_TABLE_DATA = 2000;
+export const MIN_TABLE_DATA = 2000;
 
 export function valueOf(n: number): string {
   const random = new SimRandom(`value ${n}`);

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { LEAST_TABLE_DATA, valueOf } from './cold-keys.ts';
+import { MIN_TABLE_DATA, valueOf } from './cold-keys.ts';
 import { RespWorld, type RespWorldOptions } from './resp-world.ts';
 import { PlainClient, wire } from './plain-client.ts';
 
@@ -249,7 +249,7 @@ for (const [where, options] of [
 /** Flips a bit in the middle of the table's data, and answers which key cannot be read any more. */
 async function damageOneBlock(world: RespWorld): Promise<string> {
   const table = world.disk.list('').find((name) => name.startsWith('table-')) as string;
-  world.disk.flipBit(table, LEAST_TABLE_DATA, 3);
+  world.disk.flipBit(table, MIN_TABLE_DATA, 3);
   const probe = new PlainClient(world);
   probe.send(...Array.from({ length: KEYS }, (_, n) => `GET k${n}`));
   const answers = await replies(world, probe, KEYS);

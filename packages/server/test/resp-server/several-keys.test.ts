@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LEAST_TABLE_DATA, valueOf } from './cold-keys.ts';
+import { MIN_TABLE_DATA, valueOf } from './cold-keys.ts';
 import { RespWorld } from './resp-world.ts';
 import { PlainClient } from './plain-client.ts';
 
@@ -111,7 +111,7 @@ test('damage under one of the keys is the answer, and nothing of the transaction
   const world = await coldWorld();
   const client = new PlainClient(world);
   const table = world.disk.list('').find((name) => name.startsWith('table-')) as string;
-  world.disk.flipBit(table, LEAST_TABLE_DATA, 3);
+  world.disk.flipBit(table, MIN_TABLE_DATA, 3);
   client.send('MULTI', ...Array.from({ length: KEYS }, (_, n) => `SET k${n} new`), 'SET fresh 1', 'EXEC', 'GET fresh');
   const replies = await until(world, client, KEYS + 4);
   assert.match(replies.at(-2) as string, /^DAMAGED /);

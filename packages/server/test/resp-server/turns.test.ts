@@ -10,7 +10,7 @@ import { PlainClient, wire } from './plain-client.ts';
 
 const COMMAND_MS = 0.1;
 /** The clock is looked at once in eight commands. */
-const MOST_A_TURN = TURN_WORK_MS / COMMAND_MS + 8;
+const MAX_A_TURN = TURN_WORK_MS / COMMAND_MS + 8;
 
 interface Turns {
   /** Commands that ran in each turn so far. */
@@ -41,8 +41,8 @@ function assertBounded({ counts }: Turns, commands: number): void {
     counts.reduce((sum, count) => sum + count, 0),
     commands,
   );
-  assert.ok(Math.max(...counts) <= MOST_A_TURN, counts.join(' '));
-  assert.ok(counts.length >= commands / MOST_A_TURN, counts.join(' '));
+  assert.ok(Math.max(...counts) <= MAX_A_TURN, counts.join(' '));
+  assert.ok(counts.length >= commands / MAX_A_TURN, counts.join(' '));
 }
 
 function echoes(name: string, count: number): string[] {
@@ -92,8 +92,8 @@ test('clients that all send more than a turn takes are served in rotation, and o
     return served.every((count) => count === 400);
   }, 60_000);
   assert.deepEqual(small.replies, ['PONG']);
-  assert.ok(smallAfter <= clients.length * MOST_A_TURN, `after ${smallAfter} commands of others`);
-  assert.ok(worst <= 3 * MOST_A_TURN, `one was ${worst} commands ahead`);
+  assert.ok(smallAfter <= clients.length * MAX_A_TURN, `after ${smallAfter} commands of others`);
+  assert.ok(worst <= 3 * MAX_A_TURN, `one was ${worst} commands ahead`);
   await world.scheduler.runFor(1);
   assertBounded(turns, 10 * 400 + 1);
 });
@@ -110,7 +110,7 @@ test('a command that arrives in the middle of a long pipeline is answered before
     small.send('PING');
     await world.scheduler.runUntil(() => small.replies.length === 1, 60_000);
     const others = world.server.info.totalCommands - before - 1;
-    assert.ok(others <= MOST_A_TURN, `after ${others} commands of the other`);
+    assert.ok(others <= MAX_A_TURN, `after ${others} commands of the other`);
   }
   assert.ok(busy.replies.length < 3000);
 });

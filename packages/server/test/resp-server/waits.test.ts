@@ -20,7 +20,7 @@ import { encode } from '@torc/testkit/clients/raw-client';
 import { RespWorld } from './resp-world.ts';
 
 /** Many made-up commands are wrong on purpose: they answer before they look at a key. */
-const MOST_TRIES = 500;
+const MAX_TRIES = 500;
 const ANSWERS = 20;
 const DASH = 0x2d;
 
@@ -39,14 +39,14 @@ for (const row of ROWS) {
     const world = await RespWorld.open();
     const random = new Seeded(11);
     let answered = 0;
-    for (let n = 0; n < MOST_TRIES && answered < ANSWERS; n += 1) {
+    for (let n = 0; n < MAX_TRIES && answered < ANSWERS; n += 1) {
       const { session, isError } = runFresh(world, row, makeCommand(row, random));
       await world.scheduler.runFor(5);
       if (isError || session === undefined) continue;
       answered += 1;
       assert.equal(session.waitBatch, session.openBatch, `try ${n}`);
     }
-    assert.equal(answered, ANSWERS, `of ${MOST_TRIES} only so many were no errors`);
+    assert.equal(answered, ANSWERS, `of ${MAX_TRIES} only so many were no errors`);
   });
 }
 

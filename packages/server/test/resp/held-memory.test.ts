@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { HeldMemory, HeldShare, SMALL_HELD_BYTES, type Holder } from '../../src/resp/connection/held-memory.ts';
 
-const MOST = 10 * SMALL_HELD_BYTES;
+const MAX = 10 * SMALL_HELD_BYTES;
 const LARGE = 3 * SMALL_HELD_BYTES;
 
 class FakeHolder implements Holder {
@@ -25,7 +25,7 @@ class FakeHolder implements Holder {
 }
 
 function crowd(count: number): { memory: HeldMemory<FakeHolder>; holders: FakeHolder[] } {
-  const memory = new HeldMemory<FakeHolder>(MOST, (holder) => holder.cut());
+  const memory = new HeldMemory<FakeHolder>(MAX, (holder) => holder.cut());
   return { memory, holders: Array.from({ length: count }, () => new FakeHolder(memory)) };
 }
 
@@ -68,7 +68,7 @@ test('NO-EVICT is cut last, and cut all the same', () => {
   for (const holder of holders.slice(0, 3)) holder.share.set(LARGE, true);
   holders[3]?.share.set(LARGE, true);
   assert.deepEqual(cut(holders), [1]);
-  holders[3]?.share.set(MOST, true);
+  holders[3]?.share.set(MAX, true);
   assert.deepEqual(cut(holders), [0, 1, 2]);
 });
 

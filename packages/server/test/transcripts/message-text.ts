@@ -14,7 +14,7 @@ import { decodeMessage } from '@torc/wire/peer/codec';
 import { argsOf } from '@torc/commands/routing/body';
 import { ReplyReader, textOf } from '@torc/testkit/clients/reply-reader';
 
-const MOST_LISTED = 3;
+const MAX_LISTED = 3;
 
 /** No line for beats, gossip, greetings and topologies. */
 export function messageLines(bytes: Uint8Array): readonly string[] {
@@ -111,14 +111,14 @@ function changesText(changes: Uint8Array): string {
     const version = reader.isAbsent ? undefined : decodeRecord(changes, reader.keyEnd, reader.end).siblings[0];
     items.push(version === undefined ? key : `${key}=${text(version.value)}`);
   }
-  return `{${items.length > MOST_LISTED ? `${items.length} records` : items.join(', ')}}`;
+  return `{${items.length > MAX_LISTED ? `${items.length} records` : items.join(', ')}}`;
 }
 
 /** A node of a Merkle tree is named by its path from the top of its bucket, in hex digits. */
 function nodesText(nodes: readonly number[]): string {
   const pathOf = (node: number): string =>
     parentOf(node) === ROOT ? 'top' : `${pathOf(parentOf(node))}.${((node - 1) % FAN_OUT).toString(16)}`;
-  return nodes.length > MOST_LISTED ? `${nodes.length} nodes` : nodes.map(pathOf).join(', ');
+  return nodes.length > MAX_LISTED ? `${nodes.length} nodes` : nodes.map(pathOf).join(', ');
 }
 
 function positionText({ term, number }: Position): string {

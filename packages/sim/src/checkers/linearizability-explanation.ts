@@ -11,7 +11,7 @@ import {
 import type { Explanation } from './linearizability.ts';
 
 /** Values tried as another answer; each costs one search. */
-const MOST_TRIED = 40;
+const MAX_TRIED = 40;
 
 /** `prefix` is illegal, and legal without its last reply. `why` is a plain contradiction, where there is one. */
 export function explain(
@@ -55,7 +55,7 @@ function possibleAnswers(
   const { kind } = last.request;
   if (last.reply.outcome !== 'applied' || (kind !== 'read' && kind !== 'read-modify-write')) return [];
   const written = prefix.filter((operation) => operation !== last).map(({ request }) => writtenValue(request));
-  const tried = [...new Set([undefined, initial, ...written.reverse()])].slice(0, MOST_TRIED);
+  const tried = [...new Set([undefined, initial, ...written.reverse()])].slice(0, MAX_TRIED);
   return tried.filter((returned) => {
     const changed: Operation = { ...last, reply: { outcome: 'applied', returned } };
     return isLegal(prefix.map((operation) => (operation === last ? changed : operation)));

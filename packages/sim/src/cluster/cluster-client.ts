@@ -15,7 +15,7 @@ import type { SimMember } from './sim-member.ts';
 
 const HURRIED_MS = 50;
 /** How often a client looks for a running node before it skips a request, and how long it waits in between. */
-const MOST_LOOKS = 5000;
+const MAX_LOOKS = 5000;
 const LOOK_MS = 20;
 /** After so many calls one mixed key is left alone and a new one begins, since a later write would hide a lost one. */
 const CALLS_PER_KEY = 40;
@@ -24,9 +24,9 @@ const SCANS = 0.003;
 const SAMPLES = 0.005;
 /** The share of sends that are pipelines, and the most requests in one. */
 const PIPELINES = 0.12;
-const MOST_PIPELINED = 6;
+const MAX_PIPELINED = 6;
 /** The longest pause between WATCH and EXEC. */
-const MOST_THINK_MS = 40;
+const MAX_THINK_MS = 40;
 
 /** With these levels half of the requests go to registers and counters. */
 const STRONG: ReadonlySet<Level> = new Set(['quorum', 'strict', 'all']);
@@ -70,12 +70,12 @@ export class ClusterClient {
     };
     for (let done = 0, count = 1; done < operations; done += count) {
       count = this.#random.chance(PIPELINES)
-        ? Math.min(2 + this.#random.below(MOST_PIPELINED - 1), operations - done)
+        ? Math.min(2 + this.#random.below(MAX_PIPELINED - 1), operations - done)
         : 1;
       const untilBurstMs = burst > 0 ? beganMs + Math.floor(done / burst) * everyMs - world.scheduler.nowMs() : 0;
       await world.sleep(Math.max(0, untilBurstMs) + this.#random.fraction() * 2 * pauseMs * count);
       let at = anyMember();
-      for (let looks = 0; at.member === undefined && looks < MOST_LOOKS; looks += 1) {
+      for (let looks = 0; at.member === undefined && looks < MAX_LOOKS; looks += 1) {
         await world.sleep(LOOK_MS);
         at = anyMember();
       }
@@ -115,7 +115,7 @@ export class ClusterClient {
   async #watchAndSet(at: SimMember, write: Intent, timeoutMs: number | undefined): Promise<void> {
     const read = await this.#ask(at, { ...write, kind: 'read', form: 'watch', value: undefined }, timeoutMs);
     if (read.outcome !== 'applied') return;
-    await this.#run.world.sleep(this.#random.fraction() * MOST_THINK_MS);
+    await this.#run.world.sleep(this.#random.fraction() * MAX_THINK_MS);
     await this.#ask(at, { ...write, form: 'multi', expected: read.values[0] }, timeoutMs);
   }
 

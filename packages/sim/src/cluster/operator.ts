@@ -11,7 +11,7 @@ import type { SimMember } from './sim-member.ts';
 /** Longer than a node tries for itself. */
 const ANSWER_MS = 15_000;
 /** A larger ring is slow to simulate, and shows nothing more. */
-const MOST_MEMBERS = 8;
+const MAX_MEMBERS = 8;
 
 /** Undefined: the member gave no answer. */
 export function askGrowth<T>(at: SimMember, ask: (growth: GrowthApi) => Promise<T>): Promise<T | undefined> {
@@ -64,7 +64,7 @@ export class Operator {
     const newest = openChanges(topology).at(-1)?.id ?? 0;
     switch (kind) {
       case 'add-node':
-        if (topology.members.length >= MOST_MEMBERS) return growth.apply({ kind: 'remove', node });
+        if (topology.members.length >= MAX_MEMBERS) return growth.apply({ kind: 'remove', node });
         return growth.apply({ kind: 'add', node: this.#joiner(subject) });
       case 'remove-node':
       case 'shrink':

@@ -6,14 +6,14 @@ import { isStrong, precedes, type Call, type CallLog, type Span } from './calls.
 import type { ClusterWorld } from './cluster-world.ts';
 import { isList, textsOf, type Answer } from './requests.ts';
 
-const MOST_FAILURES = 3;
+const MAX_FAILURES = 3;
 
 /** Undefined: too many pages failed, and the scan was given up. */
 export async function scanBucket(world: ClusterWorld, log: CallLog, random: SimRandom): Promise<Scan | undefined> {
   const invoked = log.now();
   const keys = new Set<string>();
   const count = random.pick(['3', '10', '100']);
-  for (let cursor = '0', failures = 0; failures < MOST_FAILURES; ) {
+  for (let cursor = '0', failures = 0; failures < MAX_FAILURES; ) {
     const at = random.pick(world.members);
     const connection = at.member && at.connect();
     const step = { args: ['SCAN', cursor, 'COUNT', count], parse: parsePage };

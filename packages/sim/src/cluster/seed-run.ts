@@ -11,10 +11,10 @@ import type { ClusterPlan } from './plan.ts';
 /** Every so many seeds one runs twice. */
 const TWICE_EVERY = 5;
 
-const LEAST_NODES = 3;
-const LEAST_PARTITIONS = 8;
-const LEAST_OPERATIONS = 2000;
-const LEAST_FAULTS = 10;
+const MIN_NODES = 3;
+const MIN_PARTITIONS = 8;
+const MIN_OPERATIONS = 2000;
+const MIN_FAULTS = 10;
 
 export interface SeedRun extends Omit<ClusterRunResult, 'contended' | 'faults' | 'reached'> {
   readonly seed: number;
@@ -95,12 +95,12 @@ export function lacksOf(result: ClusterRunResult): readonly string[] {
   const struck = [...faults.values()].reduce((sum, count) => sum + count, 0);
   const branches = [...reached].filter(([, times]) => times > 0).map(([branch]) => branch);
   return [
-    ...atLeast(LEAST_NODES, nodes, 'nodes'),
-    ...atLeast(LEAST_PARTITIONS, partitions, 'partitions'),
+    ...atLeast(MIN_NODES, nodes, 'nodes'),
+    ...atLeast(MIN_PARTITIONS, partitions, 'partitions'),
     ...atLeast(1, contended.filter(isLatest).length, 'contended keys that answer the latest'),
     ...atLeast(1, contended.filter((key) => !isLatest(key)).length, 'contended keys that show siblings'),
-    ...atLeast(LEAST_OPERATIONS, asked, 'operations'),
-    ...atLeast(LEAST_FAULTS, struck, 'faults'),
+    ...atLeast(MIN_OPERATIONS, asked, 'operations'),
+    ...atLeast(MIN_FAULTS, struck, 'faults'),
     ...atLeast(1, branches.filter((branch) => branch === 'memtable-flushed').length, 'flushes'),
     ...atLeast(1, branches.filter((branch) => branch.startsWith('compacted-')).length, 'compactions'),
   ];

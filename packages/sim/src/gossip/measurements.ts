@@ -3,7 +3,7 @@ import { ROUND_MS } from '@torc/cluster/gossip/gossip';
 import { type GossipNode, GossipWorld } from './gossip-world.ts';
 
 const WARM_UP_MS = 3000;
-const MOST_WAIT_MS = 120_000;
+const MAX_WAIT_MS = 120_000;
 const STALL = { ms: 2000, everyMs: 10_000 };
 
 export interface CrashFigures {
@@ -47,9 +47,9 @@ export function measureCrashes(nodes: number, seed: number, crashes: number): Cr
       if (actor === victim.actor && health === 'down') verdicts.push(world.nowMs - crashedMs);
     };
     world.crash(victim);
-    const isKnown = world.until(() => world.allHold([victim], 'down'), MOST_WAIT_MS) < MOST_WAIT_MS;
+    const isKnown = world.until(() => world.allHold([victim], 'down'), MAX_WAIT_MS) < MAX_WAIT_MS;
     world.start(victim);
-    world.until(() => world.allHold([victim], 'alive'), MOST_WAIT_MS);
+    world.until(() => world.allHold([victim], 'alive'), MAX_WAIT_MS);
     world.pass(1000);
     return { firstMs: verdicts[0] ?? Infinity, allMs: isKnown ? (verdicts.at(-1) as number) : Infinity };
   });
@@ -80,7 +80,7 @@ export function measureMassFailure(nodes: number, seed: number): MassFailure {
   world.onHealth = (_, { actor, health }) => {
     if (health === 'down' && !dead.has(world.node(actor))) falselyDown.add(actor);
   };
-  const allMs = world.until(() => world.allHold([...dead], 'down'), MOST_WAIT_MS);
+  const allMs = world.until(() => world.allHold([...dead], 'down'), MAX_WAIT_MS);
   const bytes = world.running.map(({ sentBytes }) => (1000 * sentBytes) / allMs);
   const messages = world.running.map(({ sentMessages }) => (1000 * sentMessages) / allMs);
   return {

@@ -22,7 +22,7 @@ import type { Host, Path } from './path.ts';
 import { Pipe } from './pipe.ts';
 import { MESSAGE_OVERHEAD_BYTES, type NetworkSettings } from './settings.ts';
 
-const MOST_PREFIX_BYTES = 7;
+const MAX_PREFIX_BYTES = 7;
 
 /** The network and the transport, as one end of a connection sees them. */
 export interface ConnectionOwner {
@@ -355,7 +355,7 @@ class Inbox {
  * handler that keeps it or assumes offset 0.
  */
 function handOver(handler: ConnectionHandler, message: Uint8Array): void {
-  const start = message.length % (MOST_PREFIX_BYTES + 1);
+  const start = message.length % (MAX_PREFIX_BYTES + 1);
   const buffer = new Uint8Array(start + message.length + 1).fill(0xa5);
   buffer.set(message, start);
   try {

@@ -57,7 +57,7 @@ export interface NetworkSettings {
 /** The overhead of a message, in a queue and on the link. */
 export const MESSAGE_OVERHEAD_BYTES = 16;
 
-const MOST_TAIL = 50;
+const MAX_TAIL = 50;
 
 /** Connections as in life: order within one, loss only by a break that somebody caused. 10 Gbit/s. */
 export const CALM_NETWORK: NetworkSettings = {
@@ -108,5 +108,5 @@ export function checkSettings({ limits, windowBytes, pieceBytes, bytesPerMs }: N
 export function drawLatencyMs(latency: Latency, random: SimRandom): number {
   const plainMs = latency.baseMs + latency.jitterMs * random.fraction();
   if (!random.chance(latency.tailShare)) return plainMs;
-  return plainMs + latency.tailMs * Math.min(1 / (1 - random.fraction()) - 1, MOST_TAIL);
+  return plainMs + latency.tailMs * Math.min(1 / (1 - random.fraction()) - 1, MAX_TAIL);
 }

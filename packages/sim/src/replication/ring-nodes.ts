@@ -7,7 +7,7 @@ import { LeaderNode } from './leader-node.ts';
 import { KEYS } from './leader-store.ts';
 import type { COMMON_RING, LeaderRunOptions } from './rings.ts';
 
-const MOST_OLD_WRITES = 4;
+const MAX_OLD_WRITES = 4;
 
 export function makeNodes(
   { messageBytes, nodes, isOld, stores }: LeaderRunOptions & typeof COMMON_RING,
@@ -39,7 +39,7 @@ export function writeOld(
     // Often a partition is the same everywhere.
     const isAlike = random.chance(0.3);
     for (const key of KEYS) {
-      for (let left = random.below(MOST_OLD_WRITES); left > 0; left -= 1) {
+      for (let left = random.below(MAX_OLD_WRITES); left > 0; left -= 1) {
         writes += 1;
         const value = random.chance(0.3) ? undefined : `old${writes}`;
         const request: Request = value === undefined ? { kind: 'delete' } : { kind: 'write', value };

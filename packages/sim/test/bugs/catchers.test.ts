@@ -5,11 +5,11 @@ import { PLANTED_BUGS } from '@torc/base/ports/probe';
 import { catchAll } from '../../src/bugs/catchers.ts';
 
 const BUGS = 5;
-const MOST_RUNS = 100;
+const MAX_RUNS = 100;
 
-test(`the first ${BUGS} planted bugs are caught within ${MOST_RUNS} runs, in their order`, async () => {
+test(`the first ${BUGS} planted bugs are caught within ${MAX_RUNS} runs, in their order`, async () => {
   const caught: string[] = [];
-  for await (const { bug, runs, verdict } of catchAll(PLANTED_BUGS, MOST_RUNS)) {
+  for await (const { bug, runs, verdict } of catchAll(PLANTED_BUGS, MAX_RUNS)) {
     assert.ok(runs > 0, `${bug}: ${verdict}`);
     assert.notEqual(verdict, '');
     caught.push(bug);

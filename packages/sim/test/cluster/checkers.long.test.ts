@@ -13,7 +13,7 @@ import type { FaultKind } from '../../src/cluster/fault-plan.ts';
 import { drawPlan } from '../../src/cluster/plan-draw.ts';
 import type { ClientPlan, ClusterPlan } from '../../src/cluster/plan.ts';
 
-const MOST_SEEDS = 60;
+const MAX_SEEDS = 60;
 
 interface Bug {
   readonly name: string;
@@ -106,7 +106,7 @@ function planFor({ levels, fault }: Bug, seed: number): ClusterPlan {
 
 for (const bug of BUGS) {
   test(`a checker reports it when ${bug.name}`, async (t) => {
-    for (let seed = 0; seed < MOST_SEEDS; seed += 1) {
+    for (let seed = 0; seed < MAX_SEEDS; seed += 1) {
       const plan = planFor(bug, seed);
       bug.plant(t.mock);
       const { violations } = await new ClusterRun({ plan }).run();
@@ -115,6 +115,6 @@ for (const bug of BUGS) {
       t.diagnostic(`seed ${seed}`);
       return assert.deepEqual((await new ClusterRun({ plan }).run()).violations, [], 'without the bug');
     }
-    assert.fail(`not in ${MOST_SEEDS} seeds`);
+    assert.fail(`not in ${MAX_SEEDS} seeds`);
   });
 }

@@ -14,7 +14,7 @@ import { FLUSHING_WEIGHTS, HARSH_TABLE_WEIGHTS, HARSH_WEIGHTS, type Weights } fr
 
 const SCRIPTS = [11, 12];
 const STEPS = 18;
-const LEAST_POINTS = 500;
+const MIN_POINTS = 500;
 const HARSH_RUNS = 120;
 
 /** Fresh unless `TORC_SEED` names one, as the gate does. */
@@ -64,7 +64,7 @@ test('a crash at any disk operation, with any loss, breaks no promise', async ()
     }
   }
   assert.deepEqual(violations, []);
-  assert.ok(points >= LEAST_POINTS, `${points} crash points`);
+  assert.ok(points >= MIN_POINTS, `${points} crash points`);
   assert.equal(losses.size, LOSS_MODES.length + 1);
   for (const where of ['flush', 'compact', 'manifest', 'log', 'start']) assert.ok(struck.has(where), where);
 });

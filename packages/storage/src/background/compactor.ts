@@ -32,7 +32,7 @@ const DROPS = { withinMs: 10_000, freeShare: 1 / 4 };
 const STEP_TABLES = 2;
 
 /** The reckoning is not exact: it does not say that next to nothing will be left. */
-const LEAST_LIVE_SHARE = 0.2;
+const MIN_LIVE_SHARE = 0.2;
 
 const BRANCHES = {
   tier: 'compacted-a-tier',
@@ -220,7 +220,7 @@ export class Compactor {
   #liveShare(runs: readonly Run[]): number {
     // As of the last flush: what is deleted in memory only makes no room yet.
     const values = runs.reduce((sum, { tables }) => sum + tables.reduce((all, live) => all + valuesIn(live), 0), 0);
-    return Math.max(LEAST_LIVE_SHARE, Math.min(this.#requested.liveShare, this.#liveValues() / Math.max(values, 1)));
+    return Math.max(MIN_LIVE_SHARE, Math.min(this.#requested.liveShare, this.#liveValues() / Math.max(values, 1)));
   }
 
   #liveValues(): number {

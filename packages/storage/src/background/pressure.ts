@@ -34,7 +34,7 @@ const FREE_RUNS = 16;
 const FULL_RUNS = 40;
 
 /** There, writers go at this share of the speed of flushes; beyond, at a third of it for each memtable more. */
-const LEAST_SHARE = 0.1;
+const MIN_SHARE = 0.1;
 const SHARE_A_MEMTABLE = 1 / 3;
 
 /** A batch waits no longer than this, however large it is. */
@@ -45,7 +45,7 @@ export function delayMs(openBytes: number, backlog: Backlog | undefined): number
   const pressure = pressureOf(backlog);
   if (pressure <= 0 || backlog === undefined) return 0;
   const beyond = Math.max(backlog.unflushedBytes / backlog.memtableBytes - FULL_MEMTABLES, 0);
-  const share = (1 + (LEAST_SHARE - 1) * pressure) * SHARE_A_MEMTABLE ** beyond;
+  const share = (1 + (MIN_SHARE - 1) * pressure) * SHARE_A_MEMTABLE ** beyond;
   return Math.min((openBytes / (share * backlog.flushBytesPerSecond)) * 1000, MAX_DELAY_MS);
 }
 

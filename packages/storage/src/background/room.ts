@@ -9,8 +9,8 @@ import type { Disk } from '@torc/base/ports/disk';
 const TABLE_SHARE = 1 / 8;
 
 /** But it is no smaller than this share of what it may be, or of all tables: else there would be too many of them. */
-const LEAST_SHARE = 1 / 16;
-const LEAST_SHARE_OF_ALL = 1 / 512;
+const MIN_SHARE = 1 / 16;
+const MIN_SHARE_OF_ALL = 1 / 512;
 
 /** The free bytes; none where the disk cannot tell. */
 export function freeBytes(disk: Disk): number {
@@ -24,7 +24,7 @@ export function freeBytes(disk: Disk): number {
 
 /** How large a table may become. */
 export function tableBytesFor(free: number, liveBytes: number, tableBytes: number): number {
-  const least = Math.max(tableBytes * LEAST_SHARE, liveBytes * LEAST_SHARE_OF_ALL);
+  const least = Math.max(tableBytes * MIN_SHARE, liveBytes * MIN_SHARE_OF_ALL);
   return Math.ceil(Math.min(tableBytes, Math.max(free * TABLE_SHARE, least)));
 }
 

@@ -28,8 +28,8 @@ const MAX_BLOCK_SHARE = 1 / 8;
  * Of the limit: buffers between two blocks. An evicted block waits there until the turn ends, so the share follows
  * the turns: it grows at once, and after so many turns it is what the largest of them needed.
  */
-const LEAST_SPARE_SHARE = 1 / 16;
-const MOST_SPARE_SHARE = 1 / 3;
+const MIN_SPARE_SHARE = 1 / 16;
+const MAX_SPARE_SHARE = 1 / 3;
 const SPARE_TURNS = 256;
 
 /** Blocks of dropped tables that leave at once, in one turn. */
@@ -160,8 +160,8 @@ export class BlockCache {
 
   /** Gives spare buffers about so much of the limit, and blocks the rest. */
   #divide(spareBytes: number): void {
-    const least = Math.floor(this.#limitBytes * LEAST_SPARE_SHARE);
-    const most = Math.floor(this.#limitBytes * MOST_SPARE_SHARE);
+    const least = Math.floor(this.#limitBytes * MIN_SPARE_SHARE);
+    const most = Math.floor(this.#limitBytes * MAX_SPARE_SHARE);
     this.#spareLimit = Math.min(Math.max(spareBytes, least), most);
     this.#blockLimit = this.#limitBytes - this.#spareLimit;
     this.#memory.resize(this.#spareLimit);

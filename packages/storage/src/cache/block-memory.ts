@@ -20,7 +20,7 @@ const LARGEST_BYTES = 1 << 30;
 const POISON = 0xdb;
 
 /** A slab is made only where the limit has room for so many, so that small caches stay exact. */
-const LEAST_SLABS = 16;
+const MIN_SLABS = 16;
 
 export const SLAB_CELLS = 16;
 const NO_SLOT = -1;
@@ -123,7 +123,7 @@ export class BlockMemory {
 
   #addSlab(spares: Uint8Array[], sizeBytes: number): void {
     const slabBytes = SLAB_CELLS * sizeBytes;
-    if (LEAST_SLABS * slabBytes > this.#limitBytes || this.#bytes + slabBytes > this.#limitBytes) return;
+    if (MIN_SLABS * slabBytes > this.#limitBytes || this.#bytes + slabBytes > this.#limitBytes) return;
     spares.push(...this.#slabs.make(sizeBytes));
     this.#spareCount += SLAB_CELLS;
     this.#bytes += slabBytes;

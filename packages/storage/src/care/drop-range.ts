@@ -21,7 +21,7 @@ const TURN_BYTES = 256 * 1024;
 const ENTRY_BYTES = 256;
 
 /** After so many values no further range begins, since compaction waits meanwhile. */
-const MOST_VALUES = 200_000;
+const MAX_VALUES = 200_000;
 
 /** The keys in a range that count as values. */
 interface Values {
@@ -58,7 +58,7 @@ export async function dropWritten(
     }
     let values = 0;
     for (const drop of due) {
-      if (values >= MOST_VALUES) return drops.indexOf(drop);
+      if (values >= MAX_VALUES) return drops.indexOf(drop);
       if (!drop.isDue()) continue;
       const cursor = snapshot.cursor(drop.range, engine.parts.blocks.passing);
       values += await dropFromTables(engine, cursor, drop.range, held.rank);

@@ -28,7 +28,7 @@ const HASH_BITS = 12;
  * one, so that nothing is cleared between them.
  */
 const TABLE = new Int32Array(1 << HASH_BITS);
-const MOST_POSITION = 0x7fffffff;
+const MAX_POSITION = 0x7fffffff;
 let nextPosition = 1;
 
 /** The offset of the match that `nextMatch` found. */
@@ -94,7 +94,7 @@ function nextMatch(bytes: DataView, anchor: number, searchEnd: number, first: nu
 
 /** Takes so many positions. */
 function firstPosition(length: number): number {
-  if (nextPosition > MOST_POSITION - length) {
+  if (nextPosition > MAX_POSITION - length) {
     TABLE.fill(0);
     nextPosition = 1;
   }

@@ -17,7 +17,7 @@ const TWO_32 = 4294967296;
 const MEMORY_SHARE = 1 / 32;
 
 /** With more bits set it lets every tenth key pass. */
-const MOST_SET = 0.68;
+const MAX_SET = 0.68;
 
 /** So many bits a key are plenty: with fewer keys in tables it is crowded by such as are gone. */
 const PLENTY_BITS = 10;
@@ -88,7 +88,7 @@ export class KnownKeys {
     const words = Math.min(this.#words.length, 1024);
     let set = 0;
     for (let i = 0; i < words; i += 1) set += bitsOf(this.#words[i] as number);
-    return set > MOST_SET * 32 * words;
+    return set > MAX_SET * 32 * words;
   }
 
   #lineOf(hash: number): number {

@@ -20,7 +20,7 @@ import { publishTables, temporaryTable } from './publish-table.ts';
 import type { TableParts } from './job-parts.ts';
 
 /** A few of the largest blocks. A sender that keeps to the order of keys stays far below. */
-const MOST_HELD_BYTES = 256 * 1024 * 1024;
+const MAX_HELD_BYTES = 256 * 1024 * 1024;
 
 /** Nothing lies below a range that was empty, and nothing is forgotten on the way. */
 const AS_IT_COMES = { atBottom: true, horizon: 0, wallMs: 0 };
@@ -110,7 +110,7 @@ class Reception {
     if ((this.#table?.writtenBytes ?? 0) >= job.targetBytes) this.#finishTable();
     const isDone = this.#merge.step(Number.POSITIVE_INFINITY) === 'done';
     const isOutputUsed = this.#used.at(-1) === job.output.number;
-    if (this.#sources.reduce((sum, { heldBytes }) => sum + heldBytes, 0) > MOST_HELD_BYTES) {
+    if (this.#sources.reduce((sum, { heldBytes }) => sum + heldBytes, 0) > MAX_HELD_BYTES) {
       throw new DamageError(RECEIVED, 0, 'its sources do not come in the order of their keys');
     }
     for (const source of this.#sources) source.leaveSlice();

@@ -12,7 +12,7 @@ import { BLOCK_TRAILER_BYTES } from '../sstable/table-format.ts';
 import { rangeOf } from '../version/key-ranges.ts';
 
 /** An engine slows its writers down long before it has so many runs. */
-const MOST_SOURCES = 1024;
+const MAX_SOURCES = 1024;
 
 /** Blocks of data that follow each other in one file. */
 export interface Extent {
@@ -75,7 +75,7 @@ export function writeExtent(writer: ByteWriter, source: number, extent: Extent):
 export function decodeSlice(bytes: Uint8Array): Slice {
   const reader: ByteReader = new ByteReader('a slice of tables', bytes);
   const sources = reader.varint();
-  reader.require(sources <= MOST_SOURCES, 'too many sources');
+  reader.require(sources <= MAX_SOURCES, 'too many sources');
   const extents: CarriedExtent[] = [];
   while (!reader.isDone) {
     const [source, seed, offset] = [reader.varint(), reader.varint(), reader.varint()];

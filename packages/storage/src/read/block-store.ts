@@ -32,7 +32,7 @@ const TURN_READ_MS = 3;
 const TURN_BLOCKS = 128;
 
 /** Each of them is unpacked in the turn in which it lands, and many may land in one. */
-const MOST_ON_THE_POOL = 16;
+const MAX_ON_THE_POOL = 16;
 
 const RENEWED_ENTRIES = 1024;
 
@@ -210,7 +210,7 @@ export class BlockStore implements BlockSource {
 
   async #readOnThePool(owner: BlockOwner, handle: BlockHandle): Promise<Uint8Array> {
     // A read that is woken takes the place of the read that ended.
-    if (this.#onThePool < MOST_ON_THE_POOL) this.#onThePool += 1;
+    if (this.#onThePool < MAX_ON_THE_POOL) this.#onThePool += 1;
     else await new Promise<void>((resolve) => this.#poolWaits.push(resolve));
     try {
       const block = await readBlockLater(fileOf(owner), owner, handle, this.#ports.compressor);

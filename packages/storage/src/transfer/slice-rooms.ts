@@ -4,7 +4,7 @@
  */
 
 /** Enough for four leaders that send at once. Further slices, and larger ones, get arrays of their own. */
-const MOST_ROOMS = 16;
+const MAX_ROOMS = 16;
 const ROOM_BYTES = 512 * 1024;
 
 export class SliceRooms {
@@ -24,7 +24,7 @@ export class SliceRooms {
   }
 
   #make(): SharedArrayBuffer | undefined {
-    if (this.#made === MOST_ROOMS) return undefined;
+    if (this.#made === MAX_ROOMS) return undefined;
     this.#made += 1;
     return new SharedArrayBuffer(ROOM_BYTES);
   }

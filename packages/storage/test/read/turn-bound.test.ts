@@ -14,7 +14,7 @@ import { keyOf, put, recordOf, valueUnder, World, type WorldOptions } from '../s
 const KEYS = 400;
 const TURN_BLOCKS = 128;
 const TURN_MS = 3;
-const MOST_ON_THE_POOL = 16;
+const MAX_ON_THE_POOL = 16;
 /** A filter, an index and the key's own block. */
 const BLOCKS_A_KEY = 3;
 
@@ -151,7 +151,7 @@ test('where a single read takes longer than a turn may, each turn reads one key,
     inTurn.every((blocks) => blocks > 0 && blocks <= BLOCKS_A_KEY),
     turns.join(' '),
   );
-  assert.ok(Math.max(...turns) <= MOST_ON_THE_POOL + BLOCKS_A_KEY, turns.join(' '));
+  assert.ok(Math.max(...turns) <= MAX_ON_THE_POOL + BLOCKS_A_KEY, turns.join(' '));
   assert.ok((world.probe.counts.get('read-on-the-pool') ?? 0) > 0);
   for (let n = 0; n < 100; n += 1) assert.equal(valueUnder(engine, keyName(n)), valueOf(n));
 });
@@ -170,7 +170,7 @@ test('so many reads are under way on the pool, and no more', async () => {
     assert.ok(step < 40);
     const before = blocks.diskReads;
     await world.scheduler.runFor(LOAD_MS);
-    assert.ok(blocks.diskReads - before <= MOST_ON_THE_POOL);
+    assert.ok(blocks.diskReads - before <= MAX_ON_THE_POOL);
   }
   await Promise.all(loads);
   assert.equal(blocks.diskReads - shared, 100);

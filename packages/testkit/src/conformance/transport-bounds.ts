@@ -3,8 +3,8 @@ import { type Case, expect, expectEqual, noise } from './suite.ts';
 import { type End, type TransportBench, transportCase, type TransportWorld } from './transport-bench.ts';
 
 /** No queue of some hundred KiB takes so much before anything has left it. */
-const MOST_MESSAGES = 200_000;
-const MOST_BYTES = 8 * 1024 * 1024;
+const MAX_MESSAGES = 200_000;
+const MAX_BYTES = 8 * 1024 * 1024;
 
 export const BOUND_CASES: readonly Case<TransportBench>[] = [
   transportCase('limits are published, and fit each other', async ({ bench }) => {
@@ -34,7 +34,7 @@ export const BOUND_CASES: readonly Case<TransportBench>[] = [
     const message = noise(500);
     let result = near.send(message);
     for (let count = 1; result !== 'refused'; count++) {
-      expect(count * message.length < MOST_BYTES, 'the queue has no bound');
+      expect(count * message.length < MAX_BYTES, 'the queue has no bound');
       const { queuedBytes } = near.connection;
       expectEqual(result, queuedBytes < highWaterBytes ? 'sent' : 'slow', `answer at ${queuedBytes} queued bytes`);
       result = near.send(message);
@@ -88,8 +88,8 @@ export const BOUND_CASES: readonly Case<TransportBench>[] = [
     world.bench.hold();
     const nothing = new Uint8Array(0);
     let count = 0;
-    while (count < MOST_MESSAGES && near.send(nothing) !== 'refused') count++;
-    expect(count < MOST_MESSAGES, `took ${count} empty messages`);
+    while (count < MAX_MESSAGES && near.send(nothing) !== 'refused') count++;
+    expect(count < MAX_MESSAGES, `took ${count} empty messages`);
     expect(near.connection.queuedBytes > 0, 'they count');
   }),
   transportCase('what waits for a connection to open is bounded, too', async (world) => {
@@ -129,7 +129,7 @@ function fill(end: End, mostBytes: number, seed: number = 1): { taken: Uint8Arra
   let sawSlow = false;
   let takenBytes = 0;
   for (;;) {
-    expect(taken.length < MOST_MESSAGES && takenBytes < MOST_BYTES, 'the queue has no bound');
+    expect(taken.length < MAX_MESSAGES && takenBytes < MAX_BYTES, 'the queue has no bound');
     const message = noise(1 + ((taken.length * 131) % mostBytes), seed + taken.length);
     const result = end.send(message);
     if (result === 'refused') return { taken, sawSlow };

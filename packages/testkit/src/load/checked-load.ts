@@ -27,7 +27,7 @@ interface KeyState {
 /** A client moves on after so many requests, so that new nodes get their share. */
 const REQUESTS_A_CONNECTION = 200;
 const NEW_KEY_SHARE = 0.1;
-const MOST_KEYS_A_CLIENT = 2000;
+const MAX_KEYS_A_CLIENT = 2000;
 
 export class CheckedLoad {
   /** Wrong answers, and requests that failed twice. */
@@ -76,7 +76,7 @@ export class CheckedLoad {
     const { ports, thinkMs } = this.#options;
     using line = new Line(ports);
     for (let count = 1; !this.#isStopped; count += 1) {
-      const isNew = keys.length === 0 || (keys.length < MOST_KEYS_A_CLIENT && Math.random() < NEW_KEY_SHARE);
+      const isNew = keys.length === 0 || (keys.length < MAX_KEYS_A_CLIENT && Math.random() < NEW_KEY_SHARE);
       if (isNew) keys.push({ key: `load:${client}:${keys.length}`, acknowledged: 0, open: new Set() });
       const state = keys.at(isNew ? -1 : Math.floor(Math.random() * keys.length)) as KeyState;
       const sentMs = performance.now();

@@ -15,7 +15,7 @@ import { CounterHistory } from './counter-history.ts';
 import { KeyHistory, type Basis, type Violation, type Write } from './key-history.ts';
 
 const LIVE_KEYS = 48;
-const MOST_OPERATIONS = 400;
+const MAX_OPERATIONS = 400;
 const REST_MS = 100;
 const KINDS = ['set', 'delete', 'context', 'siblings', 'counter', 'once', 'expiring', 'renewed'] as const;
 /** A key of the kind `once` is deleted after about so many others were written: often in a later fault. */
@@ -259,10 +259,10 @@ export class NemesisLoad {
   #newSlot(slot: number): Slot {
     const kind = KINDS[slot % KINDS.length] as KeyKind;
     if (kind === 'once' || kind === 'expiring' || kind === 'renewed') return { key: kind, operationsLeft: Infinity };
-    if (kind !== 'counter') return { key: this.#newKey(kind), operationsLeft: MOST_OPERATIONS };
+    if (kind !== 'counter') return { key: this.#newKey(kind), operationsLeft: MAX_OPERATIONS };
     const counter = new CounterHistory(`counter:${this.counters.length}`);
     this.counters.push(counter);
-    return { key: counter, operationsLeft: MOST_OPERATIONS };
+    return { key: counter, operationsLeft: MAX_OPERATIONS };
   }
 
   #newKey(kind: KeyKind): NemesisKey {

@@ -8,7 +8,7 @@ import type { NemesisLoad } from './load.ts';
 import type { OrderedLoad } from './ordered-load.ts';
 import type { Disorder } from './slot-history.ts';
 
-const MOST_LISTED = 20;
+const MAX_LISTED = 20;
 
 export interface NemesisReport {
   readonly seed: string;
@@ -113,8 +113,8 @@ export function nemesisReport(outcome: Outcome): NemesisReport {
     crashes,
     failures,
     evidence: [
-      ...evidenceOf(load, new Set(violations.slice(0, MOST_LISTED).map(({ key }) => key))),
-      ...disorders.slice(0, MOST_LISTED).flatMap(({ evidence }) => evidence),
+      ...evidenceOf(load, new Set(violations.slice(0, MAX_LISTED).map(({ key }) => key))),
+      ...disorders.slice(0, MAX_LISTED).flatMap(({ evidence }) => evidence),
     ],
   };
 }
@@ -132,7 +132,7 @@ export function reportLines(report: NemesisReport): string[] {
   ];
   return [
     ...rows.map(([name, value]) => `${name.padEnd(width)}  ${value}`),
-    ...wrongs.flatMap((lines) => lines.slice(0, MOST_LISTED)),
+    ...wrongs.flatMap((lines) => lines.slice(0, MAX_LISTED)),
     ...(report.folder === undefined ? [] : [`data and logs are kept in ${report.folder}`]),
   ];
 }

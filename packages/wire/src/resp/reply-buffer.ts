@@ -10,7 +10,7 @@ import { asciiBytes, copyBytes, copyWords, releaseBytes, wordsOf } from '@torc/b
 const FIRST_BYTES = 2 * 1024;
 
 /** Replies that wait in one array. One value always fits: it has 16 MiB at most. Published in `docs/operating/limits.md`. */
-export const MOST_REPLY_BYTES: number = 32 * 1024 * 1024;
+export const MAX_REPLY_BYTES: number = 32 * 1024 * 1024;
 
 /** An array that grew beyond this for one large reply is let go when it has been sent. */
 const KEEP_BYTES = 256 * 1024;
@@ -30,7 +30,7 @@ export class ReplyTooLong extends Error {
   override readonly name = 'ReplyTooLong';
 
   constructor() {
-    super(`a reply has at most ${MOST_REPLY_BYTES} bytes: ask for less at once`);
+    super(`a reply has at most ${MAX_REPLY_BYTES} bytes: ask for less at once`);
   }
 }
 
@@ -170,7 +170,7 @@ export class ReplyBuffer {
 
   /** Makes room for values of `length` more bytes with all that belongs to them, or throws `ReplyTooLong`. */
   reserveValues(length: number): void {
-    if (this.end + length > MOST_REPLY_BYTES) throw new ReplyTooLong();
+    if (this.end + length > MAX_REPLY_BYTES) throw new ReplyTooLong();
     this.reserve(length);
   }
 

@@ -8,7 +8,7 @@ import { BYE, HEADER_BYTES, HELLO, MESSAGE, PROBE, type FrameKind, writeFrame } 
 import { BROKEN, FRAME, FrameReader, MORE } from '@torc/wire/frame/frame-reader';
 import { frameOf } from './frame-of.ts';
 
-const MOST_BYTES = 1_000_000;
+const MAX_BYTES = 1_000_000;
 
 interface Read {
   readonly kind: number;
@@ -22,7 +22,7 @@ function read(reader: FrameReader, chunks: readonly Uint8Array[]): Read[] {
     reader.feed(chunk);
     for (let progress = reader.next(); progress === FRAME; progress = reader.next()) {
       found.push({ kind: reader.kind, payload: reader.bytes.slice(reader.start, reader.end) });
-      reader.allowMessages(MOST_BYTES);
+      reader.allowMessages(MAX_BYTES);
     }
   }
   return found;
@@ -67,7 +67,7 @@ test('wherever a stream is split, the same frames come out', () => {
 test('the memory for an unfinished frame follows what arrived', () => {
   const reader = new FrameReader();
   assert.equal(read(reader, [frameOf(HELLO, 0, noise(50))]).length, 1);
-  const frame = frameOf(MESSAGE, 1, noise(MOST_BYTES));
+  const frame = frameOf(MESSAGE, 1, noise(MAX_BYTES));
   for (let at = 0; at < frame.length; at += 10_000) {
     read(reader, [frame.slice(at, at + 10_000)]);
     assert.ok(reader.heldBytes <= Math.max(1024, 2 * (at + 10_000)), `${reader.heldBytes} held at ${at}`);
@@ -80,7 +80,7 @@ test('the memory for an unfinished frame follows what arrived', () => {
 test('a claimed length holds nothing until its bytes come', () => {
   const reader = new FrameReader();
   read(reader, [frameOf(HELLO, 0, noise(50))]);
-  read(reader, [frameOf(MESSAGE, 1, noise(MOST_BYTES)).slice(0, HEADER_BYTES + 1)]);
+  read(reader, [frameOf(MESSAGE, 1, noise(MAX_BYTES)).slice(0, HEADER_BYTES + 1)]);
   assert.ok(reader.heldBytes <= 1024, `${reader.heldBytes} held`);
 });
 
@@ -92,7 +92,7 @@ test('what may not come breaks the stream', () => {
     ['a long hello', [frameOf(HELLO, 0, noise(2049))]],
     ['a second hello', [hello, frameOf(HELLO, 1, noise(20))]],
     ['a probe with a payload', [hello, frameOf(PROBE, 1, noise(1))]],
-    ['a message that is too long', [hello, frameOf(MESSAGE, 1, noise(MOST_BYTES + 1))]],
+    ['a message that is too long', [hello, frameOf(MESSAGE, 1, noise(MAX_BYTES + 1))]],
     ['a long farewell', [hello, frameOf(BYE, 1, noise(2))]],
     ['an unknown kind', [hello, frameOf(5 as FrameKind, 1, noise(1))]],
     ['kind 0', [hello, frameOf(0 as FrameKind, 1, noise(1))]],

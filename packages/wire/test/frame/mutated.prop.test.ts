@@ -15,7 +15,7 @@ import { decodeHello, encodeHello } from '@torc/wire/frame/hello';
 import { frameOf } from './frame-of.ts';
 
 const RUNS = 100_000;
-const MOST_BYTES = 4096;
+const MAX_BYTES = 4096;
 const CLAIMS = [0, 1, 2, 37, 2048, 2049, 4096, 4097, 65_536, 0x7fff_ffff, 0x8000_0000, 0xffff_ffff];
 
 const GREETING = encodeHello({
@@ -101,9 +101,9 @@ test(`${RUNS} mutated streams: a beginning of what was sent, or nothing`, () => 
         const isWanted = kind === wantedKind && equalBytes(bytes, start, end, wanted, 0, wanted.length);
         assert.ok(isWanted || isSigned, `run ${run}, ${mutation.name}: frame ${delivered}`);
         if (kind === HELLO && !isHello(bytes, start, end)) counts.badHello += 1;
-        assert.ok(end - start <= (kind === HELLO ? 2048 : MOST_BYTES), `run ${run}: ${end - start} bytes`);
+        assert.ok(end - start <= (kind === HELLO ? 2048 : MAX_BYTES), `run ${run}: ${end - start} bytes`);
         delivered += 1;
-        reader.allowMessages(MOST_BYTES);
+        reader.allowMessages(MAX_BYTES);
       }
     }
     assert.ok(reader.heldBytes <= 2048, `run ${run}: ${reader.heldBytes} held`);

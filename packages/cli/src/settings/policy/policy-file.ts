@@ -9,7 +9,7 @@ import {
   type Signal,
   SIGNALS,
 } from '@torc/server/autoscale/autoscale-settings';
-import { MOST_MEMBERS } from '@torc/server/join/peer-list';
+import { MAX_MEMBERS } from '@torc/server/join/peer-list';
 import { InvalidArgumentError } from 'commander';
 import { parse, TomlError } from 'smol-toml';
 import { parseDuration, wholeIn } from '../../flags/flag-values.ts';
@@ -58,10 +58,10 @@ function parsed(path: string): Readonly<Record<string, unknown>> {
 
 function policyOf(top: PolicyTable): Policy {
   const usual = DEFAULT_POLICY;
-  const minNodes = top.value('min-nodes', wholeIn(1, MOST_MEMBERS)) ?? usual.minNodes;
+  const minNodes = top.value('min-nodes', wholeIn(1, MAX_MEMBERS)) ?? usual.minNodes;
   return {
     minNodes,
-    maxNodes: top.value('max-nodes', wholeIn(1, MOST_MEMBERS)) ?? Math.max(minNodes, usual.maxNodes),
+    maxNodes: top.value('max-nodes', wholeIn(1, MAX_MEMBERS)) ?? Math.max(minNodes, usual.maxNodes),
     everyMs: top.value('every', parseTime) ?? usual.everyMs,
     hotPartition: top.value('hot-partition', orOff(parsePercent)) ?? usual.hotPartition,
     grow: top.table('grow', (table) => directionOf(table, usual.grow)),

@@ -12,7 +12,7 @@ const KINDS = ['process', 'kubernetes', 'command'] as const;
 
 const DEFAULT_PREFIX = 'auto-';
 const TIMEOUT_MS = { command: 300_000, kubernetes: 10_000 };
-const MOST_WAIT_MS = 86_400_000;
+const MAX_WAIT_MS = 86_400_000;
 
 /** `folder`: that of the file, where relative paths begin. The answer is of no use if the table has had a problem. */
 export function providerOf(table: PolicyTable, folder: string, maxNodes: number): ProviderSettings | undefined {
@@ -55,7 +55,7 @@ export function providerOf(table: PolicyTable, folder: string, maxNodes: number)
 
 function parseWait(text: string): number {
   const ms = parseDuration(text);
-  if (ms <= MOST_WAIT_MS) return ms;
+  if (ms <= MAX_WAIT_MS) return ms;
   throw new InvalidArgumentError('it is a day at most.');
 }
 

@@ -42,7 +42,7 @@ const CATCH_UPS_BYTES: number = 4 * 1024 * 1024;
 const TURN_BYTES: number = 64 * 1024;
 
 /** Maximum background steps per follower that wait for the disk at once. Those reads are not paced. */
-const MOST_LOADING = 4;
+const MAX_LOADING = 4;
 
 /** A follower that catches up from the backlog this early in a term has missed little more than the election. */
 const LATE_VOTER_MS = 500;
@@ -103,7 +103,7 @@ export class CatchUpSender implements CatchUpDriver {
         continue;
       }
       const mayLoad = isPiece || (progress.phase === 'catching-up' && hasMajority(role.state));
-      const isFull = sentBytes > (isPiece ? PIECES_BYTES : CATCH_UPS_BYTES) || (mayLoad && loading >= MOST_LOADING);
+      const isFull = sentBytes > (isPiece ? PIECES_BYTES : CATCH_UPS_BYTES) || (mayLoad && loading >= MAX_LOADING);
       if (isFull || turnBytes > TURN_BYTES || !this.#attempt(stream, role.state, progress)) {
         role.state.progressMs = Math.max(role.state.progressMs, stream.ackedSentMs);
         continue;

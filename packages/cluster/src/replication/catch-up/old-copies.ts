@@ -18,7 +18,7 @@ import type { Replica } from '../replica.ts';
 import { compareTerms } from '../term.ts';
 
 /** Maximum outstanding page requests per follower. A page has about 256 KiB. */
-const MOST_PAGES = 8;
+const MAX_PAGES = 8;
 
 const FROM_BEGINNING = new Uint8Array(0);
 
@@ -48,7 +48,7 @@ export class OldCopies {
     const isAsked = progress.number > 0;
     if (nowMs < progress.againMs || (isAsked && stream.acked < progress.number)) return;
     const againMs = nowMs + options.leaseMs / 4;
-    if (isAsked || pagesAsked(stream) < MOST_PAGES) {
+    if (isAsked || pagesAsked(stream) < MAX_PAGES) {
       stream.addProbe({ partition, term, from: progress.from });
       stream.setProgress(partition, { ...progress, number: this.#leader.openFrame(), againMs });
       return;

@@ -13,7 +13,7 @@ import { commitOf } from '../marks.ts';
 import type { Position } from '../position.ts';
 
 /** Bounds the work of splitting the keys into single lists, which happens in one turn. */
-const MOST_KEYS_BYTES = 1024 * 1024;
+const MAX_KEYS_BYTES = 1024 * 1024;
 
 export class TransferTracker {
   readonly #context: ProtocolContext;
@@ -46,7 +46,7 @@ export class TransferTracker {
 
   #note(): void {
     const { backlog, term, touched } = this.#state;
-    if (!backlog.reaches(this.#noted) || this.#keysBytes > MOST_KEYS_BYTES) this.#keys = undefined;
+    if (!backlog.reaches(this.#noted) || this.#keysBytes > MAX_KEYS_BYTES) this.#keys = undefined;
     if (this.#keys === undefined || this.#context.flaws.transferMissesChanges) return;
     for (const keys of backlog.after(this.#noted)) {
       this.#keys.push(keys.slice());

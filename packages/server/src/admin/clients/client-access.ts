@@ -17,7 +17,7 @@ import { clientLine, type Clients } from './clients.ts';
 
 /** The time that a connection has to authenticate, and the bytes that it may send until then. Published in `docs/operating/limits.md`. */
 const LOGIN_MS = 10_000;
-export const MOST_BYTES_BEFORE_LOGIN: number = 16 * 1024;
+export const MAX_BYTES_BEFORE_LOGIN: number = 16 * 1024;
 
 /** In place of a name that no user has: people type passwords into the field for the name. */
 const UNKNOWN_USER = '(unknown)';

@@ -2,7 +2,7 @@
 import type { Command } from '@torc/commands/command';
 
 /** The longest delay of one timer. */
-const MOST_TIMER_MS = 0x7fff_ffff;
+const MAX_TIMER_MS = 0x7fff_ffff;
 
 export class ClientPause {
   isOn = false;
@@ -49,6 +49,6 @@ export class ClientPause {
     clearTimeout(this.#timer);
     const leftMs = this.#endsMs - this.#nowMs();
     if (leftMs <= 0) return this.unpause();
-    this.#timer = setTimeout(() => this.#arm(), Math.min(Math.ceil(leftMs), MOST_TIMER_MS)).unref();
+    this.#timer = setTimeout(() => this.#arm(), Math.min(Math.ceil(leftMs), MAX_TIMER_MS)).unref();
   }
 }

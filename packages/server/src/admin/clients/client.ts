@@ -4,7 +4,7 @@ import { badSubcommand } from '@torc/commands/errors';
 import { clampToSafe, type Int64 } from '@torc/commands/values/int64';
 import type { AdminCall, AdminContainer, AdminSubcommand } from '../server-info.ts';
 import { clientKill } from './client-kill.ts';
-import { BAD_NAME, isClientName, MOST_NAME_BYTES } from './client-name.ts';
+import { BAD_NAME, isClientName, MAX_NAME_BYTES } from './client-name.ts';
 import { clientLine, clientType } from './clients.ts';
 
 export const client: AdminContainer = {
@@ -111,7 +111,7 @@ export const client: AdminContainer = {
       syntax: '<LIB-NAME libname | LIB-VER libver>',
       run(call): void {
         const { reply } = call;
-        const value = call.text(3, MOST_NAME_BYTES + 1);
+        const value = call.text(3, MAX_NAME_BYTES + 1);
         const isName = call.isWord(2, 'lib-name');
         if (!isName && !call.isWord(2, 'lib-ver')) return reply.error(`ERR Unrecognized option '${call.text(2)}'`);
         if (!isClientName(value)) {
@@ -127,7 +127,7 @@ export const client: AdminContainer = {
       summary: 'Sets the name of the connection; an empty name removes it.',
       syntax: 'connection-name',
       run(call): void {
-        const name = call.text(2, MOST_NAME_BYTES + 1);
+        const name = call.text(2, MAX_NAME_BYTES + 1);
         if (!isClientName(name)) return call.reply.error(BAD_NAME);
         call.session.name = name;
         call.reply.ok();

@@ -3,7 +3,7 @@ import { DEFAULT_USER } from '@torc/commands/acl/user';
 import { argText, SYNTAX_ERROR } from '@torc/commands/args';
 import { REDIS_VERSION } from '../info/info-sections.ts';
 import type { AdminCall, AdminRow } from '../server-info.ts';
-import { BAD_NAME, isClientName, MOST_NAME_BYTES } from './client-name.ts';
+import { BAD_NAME, isClientName, MAX_NAME_BYTES } from './client-name.ts';
 
 const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';
 const NOT_AUTHENTICATED =
@@ -59,7 +59,7 @@ function parseHello(call: AdminCall): Greeting | string {
       asked.login = [argText(args, at + 1), call.copy(at + 2)];
       at += 2;
     } else if (call.isWord(at, 'setname') && left >= 1) {
-      asked.name = call.text(at + 1, MOST_NAME_BYTES + 1);
+      asked.name = call.text(at + 1, MAX_NAME_BYTES + 1);
       if (!isClientName(asked.name)) return BAD_NAME;
       at += 1;
     } else {

@@ -13,7 +13,7 @@ export const clusterCountkeysinslot: Subcommand = {
   summary: 'Counts the keys of a slot.',
   syntax: 'slot:integer',
   databases: (_args, db) => [db],
-  ...deferred((call) => keysOfSlot(call, MOST_KEYS, 'ERR Invalid slot', (keys) => keys.length)),
+  ...deferred((call) => keysOfSlot(call, MAX_KEYS, 'ERR Invalid slot', (keys) => keys.length)),
 };
 
 export const clusterGetkeysinslot: Subcommand = {
@@ -26,8 +26,8 @@ export const clusterGetkeysinslot: Subcommand = {
 };
 
 /** No answer has more keys, nor is made of more bytes of them. */
-const MOST_KEYS = 1_000_000;
-const MOST_BYTES: number = 64 * 1024 * 1024;
+const MAX_KEYS = 1_000_000;
+const MAX_BYTES: number = 64 * 1024 * 1024;
 
 /** Collects at most `most` keys of the slot that argument 2 names. */
 async function keysOfSlot(
@@ -40,13 +40,13 @@ async function keysOfSlot(
   if (slot === undefined || most === undefined) return answerError(NOT_AN_INTEGER);
   if (slot < 0 || slot >= SLOT_COUNT || most < 0) return answerError(outOfRange);
   const from = clampToSafe(slot) * POSITIONS_PER_SLOT;
-  const wanted = Math.min(MOST_KEYS, clampToSafe(most));
+  const wanted = Math.min(MAX_KEYS, clampToSafe(most));
   const found: Uint8Array[] = [];
   let foundBytes = 0;
   const failed = await eachKey(call, { from, to: from + POSITIONS_PER_SLOT - 1 }, (bytes, start, end) => {
     if (wanted > 0) found.push(bytes.slice(start, end));
     foundBytes += end - start;
-    return found.length >= wanted || foundBytes >= MOST_BYTES;
+    return found.length >= wanted || foundBytes >= MAX_BYTES;
   });
   return failed ?? ((reply) => reply.value(replyOf(found)));
 }

@@ -17,7 +17,7 @@ import { sampledKeys } from './sampled-keys.ts';
 /** Published in `docs/operating/limits.md`. */
 const MEAN_GAP = { least: 4, most: 512 };
 const SAMPLES_A_SECOND = 1000;
-const MOST_UNCOMMITTED = 1024;
+const MAX_UNCOMMITTED = 1024;
 
 /** The gap is set anew after so many samples, or so long. */
 const TUNE = { samples: 64, ms: 1000 };
@@ -66,7 +66,7 @@ export class CommandSampler {
       tracking?.add(keys, tookUs, bytes, this.#random());
       if (!isHeat) return;
       if (batch <= call.node.agreedBatch) this.#answered(askedMs);
-      else if (this.#uncommitted.length < MOST_UNCOMMITTED) this.#uncommitted.push({ batch, askedMs });
+      else if (this.#uncommitted.length < MAX_UNCOMMITTED) this.#uncommitted.push({ batch, askedMs });
     };
   }
 

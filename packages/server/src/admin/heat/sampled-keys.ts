@@ -8,8 +8,8 @@ import { keyArguments, type QueuedCall, queuedCalls } from '@torc/commands/table
 import type { SampledKey } from '@torc/node/balancing/heat-meter';
 
 /** Published in `docs/operating/limits.md`. */
-const MOST_KEY_BYTES = 1024;
-const MOST_KEYS = 64;
+const MAX_KEY_BYTES = 1024;
+const MAX_KEYS = 64;
 
 const COPY_LEVELS: readonly string[] = ['one', 'local_one', '1'];
 
@@ -23,7 +23,7 @@ export interface SampledKeys {
 export function sampledKeys(command: Command, call: Call, draw: number): SampledKeys {
   const calls = command.runsQueue === true ? queuedCalls(call) : [{ command, call }];
   const places = calls.map((one) => keyArguments(one.command, one.call.args));
-  const stride = Math.ceil(places.reduce((sum, { length }) => sum + length, 0) / MOST_KEYS);
+  const stride = Math.ceil(places.reduce((sum, { length }) => sum + length, 0) / MAX_KEYS);
   const keys: SampledKey[] = [];
   let at = Math.floor(draw * stride);
   for (const [i, one] of calls.entries()) {
@@ -47,7 +47,7 @@ function sampledKey({ call, command }: QueuedCall, arg: number): SampledKey {
   const { args, db } = call;
   const [start, end] = [args.starts[arg] as number, args.ends[arg] as number];
   // A key is kept whole or not at all: rights cannot be checked on a part of it.
-  const name = end - start > MOST_KEY_BYTES ? undefined : `${db}:${argText(args, arg)}`;
+  const name = end - start > MAX_KEY_BYTES ? undefined : `${db}:${argText(args, arg)}`;
   const position = positionOf(args.bytes, start, end);
   const readsCopy = COPY_LEVELS.includes(String(namedLevel(call, command) ?? readLevelAt(call, position)));
   return { db, slot: slotOf(position), name, access: command.writes ? 'write' : readsCopy ? 'copy' : 'read' };

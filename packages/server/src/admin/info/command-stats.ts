@@ -11,7 +11,7 @@ import { LatencyEvents } from './latency-events.ts';
 import { SlowLog, withoutSecrets } from './slow-log.ts';
 
 /** So many different codes of errors are told apart; the codes of Torc are a fixed few. */
-const MOST_ERROR_CODES = 128;
+const MAX_ERROR_CODES = 128;
 
 /**
  * Reading the clock costs a tenth of what a GET does: so many calls of one quick command, one behind the other, share a reading.
@@ -211,7 +211,7 @@ export class CommandStats implements CallObserver {
       code += String.fromCharCode(reply[at] as number);
     }
     const count = this.#errors.get(code);
-    if (count === undefined && this.#errors.size >= MOST_ERROR_CODES) return;
+    if (count === undefined && this.#errors.size >= MAX_ERROR_CODES) return;
     this.#errors.set(code, (count ?? 0) + 1);
   }
 }

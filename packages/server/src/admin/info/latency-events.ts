@@ -10,7 +10,7 @@ export interface LatencySeries {
 }
 
 /** Spikes kept of one event, as Redis has it. */
-const MOST_SAMPLES = 160;
+const MAX_SAMPLES = 160;
 
 export class LatencyEvents {
   /** 0: nothing is watched. */
@@ -33,7 +33,7 @@ export class LatencyEvents {
       return;
     }
     series.samples.push({ wallSeconds, latencyMs });
-    if (series.samples.length > MOST_SAMPLES) series.samples.shift();
+    if (series.samples.length > MAX_SAMPLES) series.samples.shift();
   }
 
   /** Forgets these events, or all; answers how many there were. */

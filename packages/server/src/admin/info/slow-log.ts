@@ -12,11 +12,11 @@ export interface SlowEntry {
 }
 
 /** Limits of one entry. */
-const MOST_ARGS = 32;
-const MOST_ARG_BYTES = 128;
+const MAX_ARGS = 32;
+const MAX_ARG_BYTES = 128;
 
 /** No setting raises the length of the log above this: with 32 arguments of 150 bytes, about 50 MiB. */
-export const MOST_SLOW_ENTRIES = 10_000;
+export const MAX_SLOW_ENTRIES = 10_000;
 
 export const REDACTED = '(redacted)';
 
@@ -64,7 +64,7 @@ export function withoutSecrets(command: Command, args: CommandArgs): CommandArgs
   const { count } = args;
   const [starts, ends] = [new Int32Array(count), new Int32Array(count)];
   let text = '';
-  for (let arg = 0; arg < Math.min(count, MOST_ARGS); arg += 1) {
+  for (let arg = 0; arg < Math.min(count, MAX_ARGS); arg += 1) {
     starts[arg] = text.length;
     text += isSecret(args, arg) ? REDACTED : argText(args, arg);
     ends[arg] = text.length;
@@ -73,13 +73,13 @@ export function withoutSecrets(command: Command, args: CommandArgs): CommandArgs
 }
 
 function shortened({ bytes, starts, ends, count }: CommandArgs): Uint8Array[] {
-  const shown = count > MOST_ARGS ? MOST_ARGS - 1 : count;
+  const shown = count > MAX_ARGS ? MAX_ARGS - 1 : count;
   const args: Uint8Array[] = [];
   for (let arg = 0; arg < shown; arg += 1) {
     const start = starts[arg] as number;
     const end = ends[arg] as number;
-    const more = end - start - MOST_ARG_BYTES;
-    const head = bytes.slice(start, more > 0 ? start + MOST_ARG_BYTES : end);
+    const more = end - start - MAX_ARG_BYTES;
+    const head = bytes.slice(start, more > 0 ? start + MAX_ARG_BYTES : end);
     args.push(more > 0 ? Buffer.concat([head, Buffer.from(`... (${more} more bytes)`)]) : head);
   }
   if (shown < count) args.push(Buffer.from(`... (${count - shown} more arguments)`));

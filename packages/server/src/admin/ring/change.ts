@@ -9,8 +9,8 @@ import { PeerListError } from '../../join/peer-list.ts';
 import type { AdminCall, AdminContainer, AdminRow, AdminSubcommand } from '../server-info.ts';
 
 /** An address with the longest name of a host. */
-const MOST_CHARS = 300;
-const MOST_WEIGHT = 65_535;
+const MAX_CHARS = 300;
+const MAX_WEIGHT = 65_535;
 
 const ORDER =
   '<ADD address | REMOVE node [FEWERCOPIES] | REPLACE node address | WEIGHT node weight:integer | REBALANCE>';
@@ -77,7 +77,7 @@ export function answerOf(outcome: object): Render {
 function orderOf(call: AdminCall): Order | string {
   const more = call.args.count - 3;
   const is = (word: string, count: number): boolean => more === count && call.isWord(2, word);
-  const text = (arg: number): string => call.text(arg, MOST_CHARS);
+  const text = (arg: number): string => call.text(arg, MAX_CHARS);
   try {
     if (is('add', 1)) return { kind: 'add', at: parseAddress(text(3)) };
     if (is('replace', 2)) return { kind: 'replace', node: text(3), at: parseAddress(text(4)) };
@@ -91,5 +91,5 @@ function orderOf(call: AdminCall): Order | string {
   if (is('rebalance', 0)) return { kind: 'rebalance' };
   if (!is('weight', 2)) return SYNTAX_ERROR;
   const weight = call.integer(4) ?? -1;
-  return weight < 0 || weight > MOST_WEIGHT ? NOT_AN_INTEGER : { kind: 'weight', node: text(3), weight };
+  return weight < 0 || weight > MAX_WEIGHT ? NOT_AN_INTEGER : { kind: 'weight', node: text(3), weight };
 }

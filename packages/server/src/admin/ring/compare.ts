@@ -5,7 +5,7 @@ import type { RingApi } from '@torc/node/admin/ring-api';
 import type { AdminCall, AdminRow } from '../server-info.ts';
 
 /** More than the name of a class has. */
-const MOST_CHARS = 100;
+const MAX_CHARS = 100;
 
 export const torcVerify: AdminRow = {
   name: 'torc.verify',
@@ -35,9 +35,9 @@ export const torcRepair: AdminRow = {
 };
 
 async function compare(call: AdminCall, ring: RingApi, aim: 'verify' | 'repair'): Promise<Render> {
-  const index = call.args.count === 3 ? call.text(2, MOST_CHARS) : '';
+  const index = call.args.count === 3 ? call.text(2, MAX_CHARS) : '';
   if (!/^\d{1,5}$/.test(index)) return answerError('ERR syntax error');
-  const report = await ring.compare(call.text(1, MOST_CHARS), Number(index), aim);
+  const report = await ring.compare(call.text(1, MAX_CHARS), Number(index), aim);
   if (report === undefined) return answerError('ERR no such partition: torc ring lists classes and partitions');
   return (reply) => reply.verbatim(JSON.stringify(report));
 }

@@ -9,7 +9,7 @@ import type { AdminContainer, AdminRow, AdminSubcommand } from '../server-info.t
 import { answerOf } from './change.ts';
 
 /** More than a name has. */
-const MOST_CHARS = 300;
+const MAX_CHARS = 300;
 
 export const torcDc: AdminContainer = {
   name: 'torc.dc',
@@ -38,7 +38,7 @@ export const torcQuiesce: AdminRow = {
   run: ({ reply }) => reply.error(RING_ONLY),
   async onRing(call, ring) {
     if (call.args.count > 3) return answerError(SYNTAX_ERROR);
-    const node = call.text(1, MOST_CHARS);
+    const node = call.text(1, MAX_CHARS);
     if (call.args.count === 2) return answerOf(await ring.quiesce.status(node));
     const forMs = call.integer(2) ?? -1;
     if (forMs < 0 || forMs > MAX_QUIESCE_MS) return answerError(NOT_AN_INTEGER);
@@ -56,7 +56,7 @@ function ordering(verb: 'plan' | 'apply', summary: string): AdminSubcommand {
       const action = DC_ACTIONS.find((word) => call.isWord(2, word));
       const acceptsLoss = count === 5 && action === 'fence' && call.isWord(4, 'acceptloss');
       if (action === undefined || (count > 4 && !acceptsLoss)) return answerError(SYNTAX_ERROR);
-      const request = { action, dc: call.text(3, MOST_CHARS) };
+      const request = { action, dc: call.text(3, MAX_CHARS) };
       if (verb === 'apply') return answerOf(await ring.dcs.apply(request, acceptsLoss));
       const plan = await ring.dcs.plan(request);
       return answerOf('refused' in plan ? plan : timed(plan, ring.growth.list()));

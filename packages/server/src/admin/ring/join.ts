@@ -7,7 +7,7 @@ import { LoneChanges } from '../../join/lone-changes.ts';
 import { parseMember, PeerListError } from '../../join/peer-list.ts';
 import type { AdminCall, AdminRow } from '../server-info.ts';
 
-const MOST_CHARS = 1024;
+const MAX_CHARS = 1024;
 
 export const torcJoin: AdminRow = {
   name: 'torc.join',
@@ -23,7 +23,7 @@ export const torcJoin: AdminRow = {
     const { ringHost: host, reply } = call;
     if (host !== undefined) {
       const answer = host.answerJoin ?? ((asker) => answerOfMember(host.listed, asker));
-      return answerAsker({ answer }, call.text(1, MOST_CHARS), reply);
+      return answerAsker({ answer }, call.text(1, MAX_CHARS), reply);
     }
     const why = call.result;
     call.result = undefined;
@@ -39,7 +39,7 @@ function becomeRing(call: AdminCall): Promise<NoRing | undefined> | undefined {
   const { changes } = call.server;
   if (!(changes instanceof LoneChanges) || call.session.isChecked) return undefined;
   try {
-    const ring: Promise<object> = changes.ringForJoiner(parseMember(call.text(1, MOST_CHARS)));
+    const ring: Promise<object> = changes.ringForJoiner(parseMember(call.text(1, MAX_CHARS)));
     return ring.then((outcome) => ('refused' in outcome ? new NoRing((outcome as Refused).message) : undefined));
   } catch (error) {
     if (!(error instanceof PeerListError)) throw error;

@@ -4,7 +4,7 @@ import { stepNamed } from '@torc/node/replication/recovery/stuck-partitions';
 import type { AdminRow } from '../server-info.ts';
 
 /** Enough for all partitions that a ring can have. */
-const MOST_CHARS = 100_000;
+const MAX_CHARS = 100_000;
 
 export const torcRecover: AdminRow = {
   name: 'torc.recover',
@@ -19,11 +19,11 @@ export const torcRecover: AdminRow = {
     const recovery = host?.ring.recovery;
     if (recovery === undefined) return call.reply.error(RING_ONLY);
     if (args.count === 1) return reply.verbatim(JSON.stringify(recovery.reports()));
-    const step = args.count === 4 ? stepNamed(call.text(1, MOST_CHARS)) : undefined;
-    const list = step === undefined ? '' : call.text(3, MOST_CHARS);
-    if (step === undefined || list.length >= MOST_CHARS || !/^\d{1,5}(,\d{1,5})*$/.test(list)) {
+    const step = args.count === 4 ? stepNamed(call.text(1, MAX_CHARS)) : undefined;
+    const list = step === undefined ? '' : call.text(3, MAX_CHARS);
+    if (step === undefined || list.length >= MAX_CHARS || !/^\d{1,5}(,\d{1,5})*$/.test(list)) {
       return reply.error('ERR syntax error');
     }
-    reply.integer(recovery.recover(step, call.text(2, MOST_CHARS), list.split(',').map(Number)));
+    reply.integer(recovery.recover(step, call.text(2, MAX_CHARS), list.split(',').map(Number)));
   },
 };

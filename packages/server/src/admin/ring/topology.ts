@@ -4,7 +4,7 @@ import { answerError } from '@torc/commands/render';
 import type { AdminRow } from '../server-info.ts';
 
 /** Enough for the names of all members that a ring can have. */
-const MOST_CHARS = 300_000;
+const MAX_CHARS = 300_000;
 
 export const torcTopology: AdminRow = {
   name: 'torc.topology',
@@ -28,7 +28,7 @@ export const torcVoters: AdminRow = {
   async onRing(call, ring) {
     if (call.args.count > 2) return answerError('ERR syntax error');
     if (call.args.count === 2) {
-      const isDone = await ring.topology.recover(call.text(1, MOST_CHARS).split(','));
+      const isDone = await ring.topology.recover(call.text(1, MAX_CHARS).split(','));
       return (reply) => reply.integer(Number(isDone));
     }
     const report = await ring.topology.voters();

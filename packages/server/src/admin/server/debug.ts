@@ -13,7 +13,7 @@ const HELP = helpLines('debug', [
 ]);
 
 /** Longer is not for tests. */
-const MOST_SLEEP_MS = 3_600_000;
+const MAX_SLEEP_MS = 3_600_000;
 
 export const debug: AdminRow = {
   name: 'debug',
@@ -25,7 +25,7 @@ export const debug: AdminRow = {
   comesAfterAll: true,
   begin(call): Promise<void> | undefined {
     if (!call.server.debugAllowed || call.args.count !== 3 || !call.isWord(1, 'sleep')) return undefined;
-    const sleepMs = Math.min(MOST_SLEEP_MS, Number(call.text(2)) * 1000);
+    const sleepMs = Math.min(MAX_SLEEP_MS, Number(call.text(2)) * 1000);
     return sleepMs > 0 ? new Promise((resolve) => void setTimeout(resolve, sleepMs).unref()) : undefined;
   },
   run(call): void {

@@ -1,8 +1,8 @@
 /** The settings of CONFIG GET, under Redis's names. A few can be set while the node runs. */
-import { MOST_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
-import { MOST_ACL_LOG_ENTRIES } from '../../acl/acl-log.ts';
+import { MAX_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
+import { MAX_ACL_LOG_ENTRIES } from '../../acl/acl-log.ts';
 import type { ServerInfo } from '../server-info.ts';
-import { MOST_SLOW_ENTRIES } from '../info/slow-log.ts';
+import { MAX_SLOW_ENTRIES } from '../info/slow-log.ts';
 
 export interface Setting {
   readonly name: string;
@@ -22,13 +22,13 @@ export const SETTINGS: readonly Setting[] = [
   {
     name: 'acllog-max-len',
     value: (info) => info.access.log.maxLength,
-    change: { least: 0, most: MOST_ACL_LOG_ENTRIES, set: (info, value) => (info.access.log.maxLength = value) },
+    change: { least: 0, most: MAX_ACL_LOG_ENTRIES, set: (info, value) => (info.access.log.maxLength = value) },
   },
   { name: 'appendfsync', value: (info) => info.sync, isFixed: true },
   { name: 'appendonly', value: () => 'yes', isFixed: true },
   { name: 'bind', value: (info) => info.bind.join(' ') },
   // One connection's; a reply that would be longer is answered with an error, and the connection goes on.
-  { name: 'client-output-buffer-limit', value: () => `normal ${MOST_REPLY_BYTES} 0 0` },
+  { name: 'client-output-buffer-limit', value: () => `normal ${MAX_REPLY_BYTES} 0 0` },
   { name: 'client-query-buffer-limit', value: (info) => info.maxCommandBytes },
   { name: 'cluster-enabled', value: () => 'no' },
   { name: 'databases', value: (info) => info.databases },
@@ -65,7 +65,7 @@ export const SETTINGS: readonly Setting[] = [
   {
     name: 'slowlog-max-len',
     value: (info) => info.stats.slowLog.maxLength,
-    change: { least: 0, most: MOST_SLOW_ENTRIES, set: (info, value) => (info.stats.slowLog.maxLength = value) },
+    change: { least: 0, most: MAX_SLOW_ENTRIES, set: (info, value) => (info.stats.slowLog.maxLength = value) },
   },
   { name: 'timeout', value: () => 0, isFixed: true },
   { name: 'tls-port', value: (info) => info.tlsPort ?? 0 },

@@ -19,7 +19,7 @@ import { changeUsers } from './change-users.ts';
 
 const FOR_ALL = ['noscript', 'loading', 'stale'] as const;
 const USUAL_BITS = 256;
-const MOST_BITS = 4096;
+const MAX_BITS = 4096;
 const USUAL_ENTRIES = 10;
 
 export const acl: AdminContainer = {
@@ -68,9 +68,9 @@ export const acl: AdminContainer = {
         if (args.count > 3) return reply.error(badSubcommand(call.args, 'ACL'));
         const bits = args.count === 3 ? call.int64(2) : USUAL_BITS;
         if (bits === undefined) return reply.error(NOT_AN_INTEGER);
-        if (bits <= 0 || bits > MOST_BITS) {
+        if (bits <= 0 || bits > MAX_BITS) {
           return reply.error(
-            `ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to ${MOST_BITS}`,
+            `ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to ${MAX_BITS}`,
           );
         }
         const digits = Math.ceil(Number(bits) / 4);

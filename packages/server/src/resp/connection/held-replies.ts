@@ -4,7 +4,7 @@
  * On a node that is alone at most two batches are outstanding, the one in flight and the open one. A leader has as many as its followers are behind.
  */
 
-const MOST_PASSED = 64;
+const MAX_PASSED = 64;
 const NO_FLAGS = new Uint8Array(0);
 
 interface Voided {
@@ -62,7 +62,7 @@ export class HeldReplies {
     if (this.#first === before) return false;
     this.#dropReleasedFlags();
     if (!this.any) this.#cut(0);
-    else if (this.#first >= MOST_PASSED) this.#letGo();
+    else if (this.#first >= MAX_PASSED) this.#letGo();
     return true;
   }
 

@@ -6,20 +6,20 @@
  *    pipeline sees its own writes, as on one node.
  * 2. After a command that concerns all keys, nothing begins until it is answered.
  * 3. A reply that is ready at once is parked behind the pending ones.
- * 4. The larger the replies, the fewer commands are in progress: about `MOST_BYTES` of replies, estimated from the last
+ * 4. The larger the replies, the fewer commands are in progress: about `MAX_BYTES` of replies, estimated from the last
  *    ones. After a timeout the estimate doubles, because late replies still load the ring.
  */
 import type { Render } from '@torc/commands/render';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 
 /** Commands of one connection that are under way. */
-const MOST_UNDER_WAY = 64;
+const MAX_UNDER_WAY = 64;
 
 /** Replies of one connection that are expected to be parked at a time. */
-const MOST_BYTES: number = 1024 * 1024;
+const MAX_BYTES: number = 1024 * 1024;
 
 /** Before the first reply has come nothing is known, so a connection begins with one command under way. */
-const FIRST_GUESS_BYTES: number = MOST_BYTES;
+const FIRST_GUESS_BYTES: number = MAX_BYTES;
 
 export interface Slot {
   render: Render | undefined;
@@ -48,7 +48,7 @@ export class ParkedReplies {
 
   get isFull(): boolean {
     const { length } = this.#slots;
-    return length >= MOST_UNDER_WAY || length * this.#guessBytes >= MOST_BYTES || this.#heldBytes >= MOST_BYTES;
+    return length >= MAX_UNDER_WAY || length * this.#guessBytes >= MAX_BYTES || this.#heldBytes >= MAX_BYTES;
   }
 
   /** A command is in progress after which nothing may begin. */
@@ -82,7 +82,7 @@ export class ParkedReplies {
     this.#heldBytes += heldBytes;
     this.#guessBytes =
       render.hasFailed === true
-        ? Math.min(MOST_BYTES, this.#guessBytes * 2)
+        ? Math.min(MAX_BYTES, this.#guessBytes * 2)
         : Math.max(heldBytes, this.#guessBytes >> 2, 1);
     if (slot.isAlone) this.#alone -= 1;
     const users = slot.writes ? this.#writers : this.#readers;
