@@ -5,9 +5,9 @@
  * - Entries are whole records, applied on arrival instead of on commit. The leader thus runs commands like a standalone
  *   node, and the engine needs no second store for uncommitted data. There is no log to truncate: catch-up undoes an
  *   uncommitted entry by overwriting its keys with the leader's records.
- * - A *frame* (AppendEntries) carries one event-loop turn's entries for all partitions, and its number is their log
+ * - An *append* (AppendEntries) carries one event-loop turn's entries for all partitions, and its number is their log
  *   index. So the number of messages does not grow with the partitions.
- * - Frames travel on ordered, gapless streams, so they need no consistency check. A new stream starts with a probe.
+ * - Appends travel on ordered, gapless streams, so they need no consistency check. A new stream starts with a probe.
  * - Idle leaders send no heartbeats. An election starts when a connection closes or a request times out.
  *
  * Invariants, which assertions cite by number:
@@ -19,9 +19,9 @@
  * I4. A leader's copy is complete, and at least as up to date as those of its voters, so it has every committed entry.
  * I5. A replica votes for no other node while a lease that it granted runs, unless the leader has released it.
  * I6. A copy takes entries in the order of their positions.
- * I7. A frame is committed once a majority of caught-up, counted replicas has it on disk. The commit number never
+ * I7. An append is committed once a majority of caught-up, counted replicas has it on disk. The commit number never
  *     falls.
- * I8. Only a leader runs commands, and only after the first frame of its term is committed.
+ * I8. Only a leader runs commands, and only after the first append of its term is committed.
  * I9. A follower is probed, then caught up, and only then counted.
  *
  * Assertions check local state only. Messages may be stale or duplicated, and are rejected or ignored instead.
@@ -145,7 +145,7 @@ export class Leadership {
     this.leaderGone(node, nowMs);
   }
 
-  /** The outgoing stream to `node` broke; its last frames may be lost. */
+  /** The outgoing stream to `node` broke; its last appends may be lost. */
   streamEnded(node: number, nowMs: number): void {
     this.#context.nowMs = nowMs;
     this.#leader.disconnected(node);
@@ -186,7 +186,7 @@ export class Leadership {
     return (state === 'whole' || state === 'old') && replica?.counts(this.#context.node) === true;
   }
 
-  /** All frames up to this number are committed, in every partition that this node leads. */
+  /** All appends up to this number are committed, in every partition that this node leads. */
   get committed(): number {
     return this.#context.ownStream.committed;
   }
@@ -259,7 +259,7 @@ export class Leadership {
     return this.#ledAt(partition)?.runsCommands === true;
   }
 
-  /** Like `canRun`, and a majority has also acknowledged a recent frame. */
+  /** Like `canRun`, and a majority has also acknowledged a recent append. */
   isFollowed(partition: number): boolean {
     const state = this.#ledAt(partition);
     if (state?.runsCommands !== true) return false;
@@ -269,7 +269,7 @@ export class Leadership {
   }
 
   /**
-   * Replicates a command's changes, and returns the number of their frame. A forwarded request passes its id and its
+   * Replicates a command's changes, and returns the number of their append. A forwarded request passes its id and its
    * reply, which the next leader repeats if the request is retried after a failover.
    */
   wrote(partition: number, changes: ChangeRange, id?: RequestId, reply?: KeptReply): number {
@@ -277,7 +277,7 @@ export class Leadership {
   }
 
   /**
-   * Looks up a retried request. `new`: it may run. `done`: it ran, and `reply` (if kept) may be sent once frame
+   * Looks up a retried request. `new`: it may run. `done`: it ran, and `reply` (if kept) may be sent once append
    * `number` is committed. `lost`: the request log does not reach back far enough, so the outcome is unknown.
    */
   earlier(partition: number, id: RequestId, firstSent: number): EarlierRequest {
@@ -285,19 +285,19 @@ export class Leadership {
     const found = this.#context.flaws.requestsForgotten
       ? ({ was: 'new' } as const)
       : replica.requests.find(id, firstSent);
-    // Entries of earlier terms are already committed (I8), so they wait for frame 0.
+    // Entries of earlier terms are already committed (I8), so they wait for append 0.
     if (found.was !== 'done') return { was: found.was, number: 0, reply: NO_REPLY };
     const { at, reply, was } = found;
     return { was, number: compareTerms(at.term, term) === 0 ? at.number : 0, reply };
   }
 
-  /** Requests a notice with this token when the frame is committed. */
+  /** Requests a notice with this token when the append is committed. */
   whenWritten(partition: number, number: number, token: number): void {
     this.#leader.wait(this.#mustLead(partition), number, token);
   }
 
   /**
-   * Like `whenWritten`, for a read whose value has been taken. Waits until `number`, the last frame that changed its
+   * Like `whenWritten`, for a read whose value has been taken. Waits until `number`, the last append that changed its
    * keys, is committed and leadership is confirmed: by leases, or else by a round trip (Raft's ReadIndex). `isStrict`
    * never trusts leases.
    */
@@ -316,12 +316,12 @@ export class Leadership {
     );
   }
 
-  /** The last frame that changed a led partition, or else the first frame of the term. */
-  lastFrameOf(partition: number): number {
+  /** The last append that changed a led partition, or else the first append of the term. */
+  lastAppendOf(partition: number): number {
     return this.#mustLead(partition).touched;
   }
 
-  /** The nodes known to have a committed frame of a led partition; by default, all committed frames. */
+  /** The nodes known to have a committed append of a led partition; by default, all committed appends. */
   replicasWith(partition: number, number: number = Number.POSITIVE_INFINITY): readonly number[] {
     const state = this.#ledAt(partition);
     return state === undefined ? [] : this.#leader.replicasWith(state, number);
@@ -356,9 +356,9 @@ export class Leadership {
 
   #take(from: number, message: Message): void {
     switch (message.type) {
-      case 'frame':
+      case 'append':
         if (message.receipt !== undefined) this.#leader.onAck(from, ackOf(message.receipt));
-        return this.#follower.onFrame(from, message);
+        return this.#follower.onAppend(from, message);
       case 'ack':
         return this.#leader.onAck(from, message);
       case 'ballot':

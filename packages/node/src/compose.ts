@@ -78,7 +78,7 @@ export async function compose(
     const start = { boot: node.identity.boot, life: random.fork('life').uint32() };
     await own.starts.add(start);
     return () => {
-      // Standalone writes are in no frame, so they must be answered while durable still means committed.
+      // Standalone writes are in no append, so they must be answered while durable still means committed.
       const wasAlone = role.isAlone;
       if (wasAlone) parts.engine.settleNow();
       role.isAlone = false;
@@ -95,7 +95,7 @@ export async function compose(
 }
 
 /**
- * With followers a durable batch is not yet committed. Its frame leaves before this node's disk has it, so a refused
+ * With followers a durable batch is not yet committed. Its append leaves before this node's disk has it, so a refused
  * batch may be on other disks, and no client may be told that nothing was written.
  */
 function throughLeaders(

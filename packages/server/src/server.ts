@@ -245,7 +245,7 @@ export class TorcServer {
       await writeMembers(runtime.ports.disk, peering);
       isDecided = true;
       const begin = await resp.node.prepareRing(membershipOf(await peers.enrol(runtime.ports), options, users));
-      // A FLUSHALL that is under way writes without frames.
+      // A FLUSHALL that is under way writes without appends.
       while (resp.hasLongWrite) await sleep(resp.clock, JOIN_POLL_MS);
       const member = begin();
       const side = new RingSide(member, peers, runtime, options);

@@ -7,7 +7,7 @@
  * 3. A preferred replica gets its partitions back when it has been caught up for a while, a few at a time. A node that
  *    takes nearly all commands comes before it (`gathering.ts`), and so does the data centre that writes
  *    (`writing-dc.ts`). A node that an operator has taken out of service comes last.
- * 4. A successor first acknowledges a fresh frame, since an idle leader cannot tell a silent follower from a responsive one.
+ * 4. A successor first acknowledges a fresh append, since an idle leader cannot tell a silent follower from a responsive one.
  */
 import type { ProtocolContext } from '../replication/protocol-context.ts';
 import type { Leader } from '../replication/leader/leader.ts';
@@ -29,7 +29,7 @@ const FAR = 2 ** 8;
 const AVOIDED = 2 ** 16;
 
 interface Attempt {
-  /** The frame that a successor has to acknowledge. */
+  /** The append that a successor has to acknowledge. */
   readonly number: number;
   readonly untilMs: number;
 }

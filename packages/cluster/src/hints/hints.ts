@@ -300,7 +300,7 @@ export class Hints {
     const changes = isIn ? 'had' : copies.merge(partition, hint.changes, this.#leader.nextNumber(), horizon);
     if (changes === 'loading') return;
     if (!isIn) this.merged.set(from, (this.merged.get(from) ?? 0) + 1);
-    // The write that superseded the hint may be uncommitted, so wait for the last frame.
+    // The write that superseded the hint may be uncommitted, so wait for the last append.
     const number = changes === 'had' ? state.touched : this.#leader.append(state, rangeOf(changes), id);
     const say = (): void => {
       const taken: Taken = { id, at: { term: state.term, number } };

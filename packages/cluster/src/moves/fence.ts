@@ -2,7 +2,7 @@
  * A fence takes the replicas of a lost data centre away all at once, without a leader: `docs/operating/data-centres.md`.
  *
  * 1. The replicas that answer, count and are whole stay. They are the partition's survivors.
- * 2. The next leader needs the vote of every survivor, and so has every frame that any of them has.
+ * 2. The next leader needs the vote of every survivor, and so has every append that any of them has.
  * 3. No commit is lost, and no earlier leader can go on, if each majority of the old placement has a survivor.
  * 4. A partition without a survivor stays as it is, and has no leader until a replica returns.
  */

@@ -22,7 +22,7 @@ export interface BacklogEntry {
 
 export type KeyCopier = Pick<Copies, 'copyKeys'>;
 
-/** An entry's header: its frame number (f64), the size of its changes (u32) and its end offset (u32). */
+/** An entry's header: its append number (f64), the size of its changes (u32) and its end offset (u32). */
 const SIZE_AT = 8;
 const END_AT = 12;
 const HEAD_BYTES = 16;
@@ -38,7 +38,7 @@ class Chunk {
   readonly roomBytes: number;
   start = 0;
   end = 0;
-  /** The frame number of its last entry. */
+  /** The append number of its last entry. */
   number = 0;
   sizeBytes = 0;
 
@@ -126,10 +126,10 @@ export class Backlog {
     this.#term = term;
   }
 
-  /** Like `add`, for a range of a frame's changes in the current term. */
+  /** Like `add`, for a range of an append's changes in the current term. */
   addRange(number: number, changes: DataView, start: number, end: number): void {
     let chunk = this.#open ?? this.#nextChunk(0);
-    assert(chunk.number <= number, 'I6: the frame numbers of a term never fall');
+    assert(chunk.number <= number, 'I6: the append numbers of a term never fall');
     let keysEnd = this.#copier.copyKeys(changes, start, end, chunk, chunk.end + HEAD_BYTES);
     if (keysEnd > chunk.roomBytes) {
       if (chunk.end === 0) this.#chunks.pop();

@@ -50,8 +50,8 @@ export interface TransferOrder {
   readonly partition: number;
   readonly follower: number;
   readonly term: Term;
-  /** The frame with the first piece, which the follower has acknowledged. */
-  readonly frame: number;
+  /** The append with the first piece, which the follower has acknowledged. */
+  readonly append: number;
   /** False once the full copy is aborted. */
   isWanted(): boolean;
 }
@@ -106,7 +106,7 @@ export interface Copies {
   /** One page of the partition, or of the given ranges, starting at `from`. Undefined while blocks are being loaded. */
   page(partition: number, from: Uint8Array | undefined, within?: readonly Range[]): Page | undefined;
   /**
-   * Merges each record of a page into the local copy. `changed` receives each resulting change, and returns its frame
+   * Merges each record of a page into the local copy. `changed` receives each resulting change, and returns its append
    * number. Returns false if there was no room for all records.
    */
   gather(partition: number, page: Changes, changed: (changes: Changes) => number): boolean;
@@ -118,7 +118,7 @@ export interface Copies {
   forgetHint(id: RequestId): void;
   /**
    * Merges a hint's record into the local copy. Returns the changes, `had` if the local record is at least as new, or
-   * `loading` to be retried. Reads of the key must wait for frame `number`. Siblings in the hint that are below
+   * `loading` to be retried. Reads of the key must wait for append `number`. Siblings in the hint that are below
    * `horizon` and absent here are skipped.
    */
   merge(partition: number, changes: Changes, number: number, horizon: number): Changes | 'had' | 'loading';

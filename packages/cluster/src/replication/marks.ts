@@ -1,15 +1,15 @@
 /**
  * The protocol's persistent state. A *mark* is written in the same batch as the data that it describes.
  *
- * - A frame updates one stream mark, however many partitions it touches. A copy that follows the stream derives its
+ * - An append updates one stream mark, however many partitions it touches. A copy that follows the stream derives its
  *   position and commit from that mark.
  * - When a copy stops following, its position is frozen in its own partition mark.
- * - A stream's commit number applies to a partition only from its catch-up frame on.
+ * - A stream's commit number applies to a partition only from its catch-up append on.
  */
 import { NOWHERE, type Position } from './position.ts';
 import type { Term } from './term.ts';
 
-/** Identifies a stream: an ordered, gapless sequence of frames from one node to another. */
+/** Identifies a stream: an ordered, gapless sequence of appends from one node to another. */
 export interface StreamName {
   /** Rises with each start of the sender. */
   readonly boot: number;
@@ -23,12 +23,12 @@ export function compareStreams(a: StreamName, b: StreamName): number {
 }
 
 export interface StreamMark {
-  /** The sender. A node also keeps a mark for its own frames. */
+  /** The sender. A node also keeps a mark for its own appends. */
   readonly from: number;
   readonly name: StreamName;
-  /** The last frame applied. */
+  /** The last append applied. */
   number: number;
-  /** All frames up to this number are committed, in every partition that the sender leads. */
+  /** All appends up to this number are committed, in every partition that the sender leads. */
   committed: number;
   /** No write with a smaller stamp can still arrive, so older tombstones count as absent. */
   horizon: number;
@@ -52,7 +52,7 @@ export interface Copy {
   readonly commit: Position;
   /** The horizon before the copy began to follow `stream`. */
   readonly horizon: number;
-  /** The stream that advances the copy. A leader's copy follows the node's own frames. */
+  /** The stream that advances the copy. A leader's copy follows the node's own appends. */
   readonly stream: StreamMark | undefined;
 }
 
@@ -63,7 +63,7 @@ export interface PartitionMark {
 }
 
 /**
- * No change of the partition was committed in `(from, upTo]`. Empty frames advance positions, so replicas with equal
+ * No change of the partition was committed in `(from, upTo]`. Empty appends advance positions, so replicas with equal
  * records rarely have equal commits. After a restart this span lets the backlog reach back to the others' commits,
  * which avoids a full copy.
  */

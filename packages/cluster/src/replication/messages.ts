@@ -1,6 +1,6 @@
 /**
- * The messages of the protocol. Ballots and hints may be lost, delayed or duplicated. Frames arrive in order, and a
- * lost frame ends its stream; acknowledgements arrive in order too. Messages hold lists that cover many partitions, so
+ * The messages of the protocol. Ballots and hints may be lost, delayed or duplicated. Appends arrive in order, and a
+ * lost append ends its stream; acknowledgements arrive in order too. Messages hold lists that cover many partitions, so
  * electing leaders for all of them takes one message per peer and round.
  */
 import type { Changes, Keys } from './changes.ts';
@@ -76,7 +76,7 @@ export interface LoggedRequest {
   readonly stamp: number;
 }
 
-/** Makes a follower's copy equal to the leader's as of this frame. */
+/** Makes a follower's copy equal to the leader's as of this append. */
 export interface CatchUp {
   readonly partition: number;
   readonly term: Term;
@@ -119,8 +119,8 @@ export interface Offer extends PartitionTerm {
   readonly next: Uint8Array | undefined;
 }
 
-/** A forwarded request whose changes are among the entries of the same frame. */
-export interface FrameRequest {
+/** A forwarded request whose changes are among the entries of the same append. */
+export interface AppendRequest {
   readonly partition: number;
   readonly id: RequestId;
   /** Lets the next leader answer a retry. */
@@ -128,8 +128,8 @@ export interface FrameRequest {
 }
 
 /** Raft's AppendEntries, for all partitions that the sender leads and the receiver replicates. */
-export interface Frame {
-  readonly type: 'frame';
+export interface Append {
+  readonly type: 'append';
   readonly stream: StreamName;
   readonly number: number;
   /** Raft's `leaderCommit`, valid for every partition that the sender leads. */
@@ -140,16 +140,16 @@ export interface Frame {
   readonly stamp: number;
   /** The stream's horizon if it has risen; otherwise 0. */
   readonly horizon: number;
-  /** Partitions in which the sender has stepped down. Processed before the rest of the frame. */
+  /** Partitions in which the sender has stepped down. Processed before the rest of the append. */
   readonly left: readonly number[];
   readonly entries: Entries;
-  readonly requests: readonly FrameRequest[];
+  readonly requests: readonly AppendRequest[];
   readonly probes: readonly ProbeRequest[];
   readonly pieces: readonly Piece[];
   readonly catchUps: readonly CatchUp[];
   /** The sender has stepped down, and the receiver should campaign at once: Raft's TimeoutNow. */
   readonly handOvers: readonly PartitionTerm[];
-  /** Old copies whose records are all committed. From this frame on they are whole, or are being replaced. */
+  /** Old copies whose records are all committed. From this append on they are whole, or are being replaced. */
   readonly settled: readonly number[];
   /** A piggybacked acknowledgement for the stream in the other direction. */
   receipt: Receipt | undefined;
@@ -162,9 +162,9 @@ export const STOPPING = 2;
 export interface Ack {
   readonly type: 'ack';
   readonly stream: StreamName;
-  /** All frames up to this number are durable, except in the partitions in `rejected`. */
+  /** All appends up to this number are durable, except in the partitions in `rejected`. */
   readonly number: number;
-  /** `sentMs` of that frame. */
+  /** `sentMs` of that append. */
   readonly echoMs: number;
   /** Partitions in which the sender does not follow this stream, each with its promised term. */
   readonly rejected: readonly PartitionTerm[];
@@ -210,4 +210,4 @@ export interface HintMessage {
   readonly taken: readonly Taken[];
 }
 
-export type Message = Frame | Ack | Ballot | HintMessage;
+export type Message = Append | Ack | Ballot | HintMessage;

@@ -12,7 +12,7 @@ export interface Sent {
 }
 
 export type Notice =
-  /** The frame that the token waited for is committed. */
+  /** The append that the token waited for is committed. */
   | { readonly type: 'committed'; readonly token: number }
   /** The leader stepped down first, so the command's outcome is unknown. */
   | { readonly type: 'unknown'; readonly token: number }
@@ -67,16 +67,16 @@ export class Outbox {
   }
 
   /**
-   * Sends the turn's acknowledgements. One without reports is piggybacked on a frame to the same node, which halves the
-   * messages between nodes that both lead. That frame may be lost while the acknowledged stream continues, so the
+   * Sends the turn's acknowledgements. One without reports is piggybacked on an append to the same node, which halves the
+   * messages between nodes that both lead. That append may be lost while the acknowledged stream continues, so the
    * newest one is repeated on its own at `repeatMs`.
    */
   sendAcks(repeatMs: number): void {
     for (let sent = this.#acks.shift(); sent !== undefined; sent = this.#acks.shift()) {
       const { to, message: ack } = sent;
       const isReceipt = ack.rejected.length + ack.inventories.length + ack.offers.length + ack.condition === 0;
-      const carrier = this.#sent.find((other) => other.to === to && other.message.type === 'frame')?.message;
-      if (isReceipt && carrier?.type === 'frame') {
+      const carrier = this.#sent.find((other) => other.to === to && other.message.type === 'append')?.message;
+      if (isReceipt && carrier?.type === 'append') {
         carrier.receipt = ack;
         this.#ridden.set(to, { ack, repeatMs: this.#ridden.get(to)?.repeatMs ?? repeatMs });
       } else {

@@ -11,8 +11,8 @@ export interface Overview {
   readonly behind: ReadonlyMap<number, number>;
   /** For each node, the writes of the current terms that it has missed in those partitions. */
   readonly missed: ReadonlyMap<number, number>;
-  /** This node's last frame, and the last one that all caught-up followers have. */
-  readonly frames: { readonly last: number; readonly replicated: number };
+  /** This node's last append, and the last one that all caught-up followers have. */
+  readonly appends: { readonly last: number; readonly replicated: number };
 }
 
 export const NO_OVERVIEW: Overview = {
@@ -21,7 +21,7 @@ export const NO_OVERVIEW: Overview = {
   leaderless: 0,
   behind: new Map(),
   missed: new Map(),
-  frames: { last: 0, replicated: 0 },
+  appends: { last: 0, replicated: 0 },
 };
 
 export function overviewOf({ replicas, ownStream }: Pick<ProtocolContext, 'replicas' | 'ownStream'>): Overview {
@@ -44,5 +44,5 @@ export function overviewOf({ replicas, ownStream }: Pick<ProtocolContext, 'repli
       if (acked < touched) replicated = Math.min(replicated, acked);
     }
   }
-  return { leads, follows, leaderless, behind, missed, frames: { last: ownStream.number, replicated } };
+  return { leads, follows, leaderless, behind, missed, appends: { last: ownStream.number, replicated } };
 }

@@ -101,7 +101,7 @@ export class ProtocolContext {
   readonly outbox: Outbox;
   readonly timeouts: AdaptiveTimeout = new AdaptiveTimeout();
   readonly horizon: Horizon = new Horizon();
-  /** This node's own frames: one sequence of numbers for all partitions and followers. */
+  /** This node's own appends: one sequence of numbers for all partitions and followers. */
   readonly ownStream: StreamMark;
   /** The monotonic clock at the start of the current call. */
   nowMs = 0;

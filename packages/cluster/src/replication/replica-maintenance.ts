@@ -117,11 +117,11 @@ export class ReplicaMaintenance {
     return role.copying === undefined ? 'replicating' : 'copying';
   }
 
-  /** Whether the full copy begun in this term and frame is still running, and the local records are dispensable. */
-  takesTables(partition: number, term: Term, frame: number): boolean {
+  /** Whether the full copy begun in this term and append is still running, and the local records are dispensable. */
+  takesTables(partition: number, term: Term, append: number): boolean {
     const replica = this.#context.replicas.get(partition);
     if (replica?.role.kind !== 'follower' || compareTerms(replica.role.term, term) !== 0) return false;
-    return replica.role.copying?.firstFrame === frame && ['empty', 'behind'].includes(replica.copy.state);
+    return replica.role.copying?.firstAppend === append && ['empty', 'behind'].includes(replica.copy.state);
   }
 
   /** Repairs a caught-up follower whose records were found to differ from the leader's. */

@@ -15,7 +15,7 @@ import type { Backlog, BacklogEntry } from './backlog.ts';
 import type { Changes, Keys } from './changes.ts';
 import { type RequestLimits, RequestLog } from './request-log.ts';
 import { commitOf, type Copy, type PartitionMark, type QuietSpan, stopped } from './marks.ts';
-import type { FrameRequest, Inventory } from './messages.ts';
+import type { AppendRequest, Inventory } from './messages.ts';
 import { comparePositions, NOWHERE, type Position } from './position.ts';
 import { compareTerms, NO_TERM, type Term } from './term.ts';
 import type { IncomingStream } from './follower/incoming-stream.ts';
@@ -42,7 +42,7 @@ export type Role =
 
 /** A full copy in progress, at the follower. */
 export interface Copying {
-  readonly firstFrame: number;
+  readonly firstAppend: number;
   /** The changes received so far, while the previous copy must stay intact. Undefined if they are applied in place. */
   readonly staged: Changes[] | undefined;
   /** The leader's changes since the first piece, and those uncommitted at that time. Becomes the backlog. */
@@ -153,7 +153,7 @@ export class Replica {
   }
 
   /** Records that a forwarded request ran, evicting the oldest ids and replies. */
-  logRequest({ id, reply }: FrameRequest, at: Position, stamp: number, limits: RequestLimits): void {
+  logRequest({ id, reply }: AppendRequest, at: Position, stamp: number, limits: RequestLimits): void {
     this.requests.add(id, at, stamp, reply);
     this.requests.trim(limits.commandNames, limits.replyBytes);
   }

@@ -3,7 +3,7 @@
  * does not run twice. It plays the part of Raft's client sessions.
  *
  * 1. It has every such request that ran after stamp `since`. It is not persisted: at startup `since` is above the
- *    stamps of all frames on disk.
+ *    stamps of all appends on disk.
  * 2. Every message raises its receiver's stamp, so a request runs at a higher stamp than it was first sent at. A
  *    request that was first sent after `since` and is not here therefore never ran.
  * 3. A catch-up removes the requests whose entries it undoes, and their replies.

@@ -1,9 +1,9 @@
-/** Frames as a stream gathers them, and acknowledgements that ride on them. */
+/** Appends as a stream gathers them, and acknowledgements that ride on them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rangeOf } from '../../src/replication/changes.ts';
 import { unpack } from '../../src/replication/codec/entries.ts';
-import { type Ack, type Frame, STOPPING } from '../../src/replication/messages.ts';
+import { type Ack, type Append, STOPPING } from '../../src/replication/messages.ts';
 import { Outbox, ackOf as receiptAck } from '../../src/replication/outbox.ts';
 import { OutgoingStream } from '../../src/replication/leader/outgoing-stream.ts';
 import { NO_TERM } from '../../src/replication/term.ts';
@@ -13,14 +13,14 @@ const HEAD = { number: 1, committed: 0, sentMs: 0, stamp: 0, horizon: 0 };
 
 const ackOf = (number: number): Ack => receiptAck({ stream: STREAM, number, echoMs: 0 });
 
-/** The messages of a turn with a frame for `frameTo`, and an acknowledgement for node 2. */
-function turn(outbox: Outbox, frameTo: number, ack: Ack, repeatMs: number): string[] {
-  const stream = new OutgoingStream(frameTo, STREAM);
+/** The messages of a turn with an append for `appendTo`, and an acknowledgement for node 2. */
+function turn(outbox: Outbox, appendTo: number, ack: Ack, repeatMs: number): string[] {
+  const stream = new OutgoingStream(appendTo, STREAM);
   stream.isWanted = true;
   outbox.acknowledge(2, ack);
-  outbox.send(frameTo, stream.frame(HEAD) as Frame);
+  outbox.send(appendTo, stream.append(HEAD) as Append);
   outbox.sendAcks(repeatMs);
-  return outbox.takeSent().map(({ message }) => (message.type === 'frame' && message.receipt ? 'both' : message.type));
+  return outbox.takeSent().map(({ message }) => (message.type === 'append' && message.receipt ? 'both' : message.type));
 }
 
 test('a plain acknowledgement rides, and the newest is repeated when the oldest is due', () => {
@@ -33,31 +33,31 @@ test('a plain acknowledgement rides, and the newest is repeated when the oldest 
   assert.deepEqual(outbox.takeSent(), [{ to: 2, message: ackOf(2) }]);
 });
 
-test('one that says more, or finds no frame, goes by itself, and no older one follows it', () => {
+test('one that says more, or finds no append, goes by itself, and no older one follows it', () => {
   const rejected = [{ partition: 1, term: NO_TERM }];
-  for (const [frameTo, more] of [
+  for (const [appendTo, more] of [
     [2, { rejected }],
     [2, { condition: STOPPING }],
     [3, {}],
   ] as const) {
     const outbox = new Outbox(1000);
     turn(outbox, 2, ackOf(1), 50);
-    assert.deepEqual(turn(outbox, frameTo, { ...ackOf(2), ...more }, 60), ['frame', 'ack']);
+    assert.deepEqual(turn(outbox, appendTo, { ...ackOf(2), ...more }, 60), ['append', 'ack']);
     outbox.repeatAcks(100);
     assert.deepEqual(outbox.takeSent(), []);
   }
 });
 
-test('a partition that is left goes out of the frame that gathers, and not out of an earlier one of the turn', () => {
+test('a partition that is left goes out of the append that gathers, and not out of an earlier one of the turn', () => {
   const stream = new OutgoingStream(2, STREAM);
   const entries = [1, 2, 1, 3].map((partition, n) => ({ partition, changes: new Uint8Array(90 * n + 1).fill(n) }));
-  const frames = [9, 1].map((left) => {
+  const appends = [9, 1].map((left) => {
     for (const { partition, changes } of entries) stream.addEntry(partition, rangeOf(changes));
     stream.leave(left);
-    return stream.frame(HEAD) as Frame;
+    return stream.append(HEAD) as Append;
   });
   assert.deepEqual(
-    frames.map((frame) => unpack(frame.entries)),
+    appends.map((append) => unpack(append.entries)),
     [entries, [entries[1], entries[3]]],
   );
 });

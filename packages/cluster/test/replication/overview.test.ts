@@ -59,6 +59,6 @@ test('a leader counts from when it serves, and tells which followers are behind'
       [3, 20],
       [2, 10],
     ]),
-    frames: { last: 6, replicated: 1 },
+    appends: { last: 6, replicated: 1 },
   });
 });

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { SILENT_PROBE } from '@torc/base/ports/probe';
 import { decodeLeader, encodeLeader } from '@torc/cluster/replication/codec/codec';
-import type { Ballot, Frame, Message, VoteRequest } from '@torc/cluster/replication/messages';
+import type { Ballot, Append, Message, VoteRequest } from '@torc/cluster/replication/messages';
 import type { Position } from '@torc/cluster/replication/position';
 import { LEADER_OPTIONS, type LeaderOptions } from '@torc/cluster/replication/protocol-context';
 import type { Placement } from '@torc/cluster/replication/replica';
@@ -188,8 +188,8 @@ export class RaftGroup {
     return this.#node(node).store.versionOf(0, key)?.[0] ?? undefined;
   }
 
-  frames(from: number, to: number): Frame[] {
-    return this.#messages(from, to, 0).filter((message) => message.type === 'frame');
+  appends(from: number, to: number): Append[] {
+    return this.#messages(from, to, 0).filter((message) => message.type === 'append');
   }
 
   ballots(from: number, to: number, start = 0): Ballot[] {

@@ -55,7 +55,7 @@ export interface LeaderStatus {
   readonly missed?: Readonly<Record<string, number>>;
   /** By name: in how many partitions a comparison found that member to differ from this one. Absent in earlier releases. */
   readonly differing?: Readonly<Record<string, number>>;
-  /** Its last frame, and the last one that all caught-up followers have. Absent in earlier releases. */
+  /** Its last append, and the last one that all caught-up followers have. Absent in earlier releases. */
   readonly frames?: { readonly last: number; readonly replicated: number };
   /** How often it began to lead a partition since it started. */
   readonly terms: number;
@@ -127,7 +127,7 @@ function withServiceStates({ node, ring }: Member, members: readonly MemberStatu
 
 export function leaderStatus({ leaders, ring, router }: Member): LeaderStatus {
   const { antiEntropy, hintCount, overview } = leaders;
-  const { behind, follows, frames, leaderless, leads, missed } = overview;
+  const { behind, follows, appends, leaderless, leads, missed } = overview;
   const named = (counts: ReadonlyMap<number, number>): Record<string, number> =>
     Object.fromEntries([...counts].map(([actor, count]) => [ring.nameOf(actor), count]));
   return {
@@ -137,7 +137,7 @@ export function leaderStatus({ leaders, ring, router }: Member): LeaderStatus {
     behind: named(behind),
     missed: named(missed),
     differing: named(antiEntropy.differences.counts),
-    frames,
+    frames: appends,
     terms: leaders.counts.terms,
     hints: hintCount,
     sloppyCommands: router.sloppyCommands,

@@ -2,7 +2,7 @@
  * The leader's end of a comparison: builds its tree while a follower builds its own, and descends to the differences.
  *
  * A comparison with a caught-up follower is exact even under load. In one step the leader commits the open batch, which
- * sends its frames, takes its snapshot, and sends the request after those frames.
+ * sends its appends, takes its snapshot, and sends the request after those appends.
  */
 import { compareTerms } from '@torc/cluster/replication/term';
 import { Descent } from '@torc/cluster/merkle/descent';

@@ -1,6 +1,6 @@
 /**
  * The expiry sweep on a ring: a node deletes the expired values of the partitions that it leads, and followers receive
- * the tombstones in ordinary frames.
+ * the tombstones in ordinary appends.
  *
  * A value is deleted only when the clock of another member has passed its expiry too. So one clock that jumps ahead
  * deletes nothing early.

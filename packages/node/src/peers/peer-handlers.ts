@@ -18,7 +18,7 @@ type MessageHandler<M> = (from: number, message: M) => boolean | void;
 /**
  * - `reached`: this node's connection to the peer has opened.
  * - `lost`: that connection has closed.
- * - `left`: the connection on which the peer sent frames and commands has closed.
+ * - `left`: the connection on which the peer sent appends and commands has closed.
  */
 type ConnectionEvent = 'reached' | 'lost' | 'left';
 

@@ -149,7 +149,7 @@ export class Peers {
     if (link !== undefined) link.isWanted = true;
   }
 
-  /** Like `send`, on the connection that the peer opened and last sent frames or commands on. */
+  /** Like `send`, on the connection that the peer opened and last sent appends or commands on. */
   sendBack(actor: number, message: PeerMessage): boolean {
     return this.#sendNow(this.speaking.of(actor), message);
   }
@@ -239,7 +239,7 @@ export class Peers {
     link.connection = connection;
   }
 
-  /** A peer that connects is up. Waiting out the backoff would leave it without votes and frames for seconds. */
+  /** A peer that connects is up. Waiting out the backoff would leave it without votes and appends for seconds. */
   #dialBack(actor: number): void {
     const link = this.#links.get(actor);
     if (link === undefined || link.connection !== undefined) return;

@@ -1,5 +1,5 @@
 /**
- * Tracks the incoming connection on which each peer sends frames and commands. Acknowledgements and results return on
+ * Tracks the incoming connection on which each peer sends appends and commands. Acknowledgements and results return on
  * the same connection, so that the peer notices when one is lost.
  */
 import type { Connection } from '@torc/base/ports/transport';
@@ -23,7 +23,7 @@ export class Speaking {
     this.#connections.set(actor, connection);
     if (before === undefined) return;
     // A late message on a dead connection may displace the live one. Closing it tells the peer that its stream has
-    // ended. Otherwise the peer would keep sending frames that are ignored.
+    // ended. Otherwise the peer would keep sending appends that are ignored.
     before.close();
     this.#left(actor);
   }

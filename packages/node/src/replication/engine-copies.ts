@@ -32,7 +32,7 @@ import type { Partitions } from './partitions.ts';
 
 export class EngineCopies implements Copies {
   readonly copyKeys: Copies['copyKeys'] = copyKeys;
-  /** Called when a merged record is sent in this frame. Readers of the record must wait for that frame. */
+  /** Called when a merged record is sent in this append. Readers of the record must wait for that append. */
   onMerged: (number: number) => void = () => {};
   /** Partitions whose changes could not be applied because of a damaged block. The host discards their copies. */
   readonly spoiled: number[] = [];

@@ -3,7 +3,7 @@
  * silent member counts as 0.
  *
  * 1. `oldestStamp` promises to send no older write to any leader. The lowest promise is the horizon, which leaders put
- *    into their frames. A leader accepts no hint below the horizon of its copy.
+ *    into their appends. A leader accepts no hint below the horizon of its copy.
  * 2. The promise survives restarts, because it is below the durable stamp ceiling, where the next start begins.
  * 3. A disk that went back in time has lost its ceiling, and only the wall clock keeps its stamps up. So the promise
  *    stays a grace period behind that clock.

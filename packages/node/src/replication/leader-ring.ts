@@ -2,7 +2,7 @@
  * Runs the replication protocol (`@torc/cluster/leadership`) on this node's engine, clock and connections. Its states are
  * in `lifecycle.ts`. It knows nothing about commands: the router observes it.
  *
- * 1. Frames leave on the connection that this node opened, and are acknowledged on it. A stream ends with its connection.
+ * 1. Appends leave on the connection that this node opened, and are acknowledged on it. A stream ends with its connection.
  * 2. The protocol is flushed at the end of each turn of the event loop, and before each batch of the commit log. So a
  *    batch holds changes together with their log positions.
  * 3. Partitions are placed only after the peers have accepted this start: an empty disk that replaces a lost one must
@@ -24,7 +24,7 @@ import { decoded } from '../peers/receive-message.ts';
 import type { Needs } from '../shared-parts.ts';
 import { placedHint } from './copies/hint-records.ts';
 import { EngineCopies } from './engine-copies.ts';
-import { FrameBatches } from './frame-batches.ts';
+import { AppendBatches } from './append-batches.ts';
 import { Lifecycle } from './lifecycle.ts';
 import type { Partitions } from './partitions.ts';
 import { Placing } from './placing.ts';
@@ -70,7 +70,7 @@ export interface ReplicationObserver {
 
 export class LeaderRing {
   readonly copies: EngineCopies;
-  readonly frames: FrameBatches;
+  readonly appends: AppendBatches;
   readonly recovery: Recovery;
   readonly antiEntropy: AntiEntropy;
   readonly transfers: Transfers;
@@ -100,8 +100,8 @@ export class LeaderRing {
     this.#parts = parts;
     this.#placing = new Placing({ ...parts, engine, split: (times, renumber) => this.#split(times, renumber) });
     this.copies = new EngineCopies(node, partitions);
-    this.frames = new FrameBatches(engine.durableBatch);
-    this.copies.onMerged = (number) => this.frames.wrote(engine.openBatch, number);
+    this.appends = new AppendBatches(engine.durableBatch);
+    this.copies.onMerged = (number) => this.appends.wrote(engine.openBatch, number);
     const placed = { ...parts, copies: this.copies, placing: this.#placing, partitions };
     this.recovery = new Recovery({ ...placed, leadership: () => this.leadership });
     const background: AntiEntropyParts & TransfersParts = {
@@ -163,7 +163,7 @@ export class LeaderRing {
   begin(): void {
     const { engine } = this.#parts.node;
     if (!this.#lifecycle.apply('begin')) return;
-    engine.pending.waitFor(this.frames);
+    engine.pending.waitFor(this.appends);
     engine.beforeBatch(() => this.#flush());
     this.#restartLater();
     this.#tick();
@@ -179,9 +179,9 @@ export class LeaderRing {
 
   onDurable(batch: number): void {
     const { clock } = this.#parts;
-    this.frames.durable(batch);
+    this.appends.durable(batch);
     this.#reportCommitted();
-    // Commands that arrived during the sync run first, so that the acknowledgement rides on their frame.
+    // Commands that arrived during the sync run first, so that the acknowledgement rides on their append.
     clock.onTurnEnd(() => {
       const leadership = this.#active;
       if (leadership === undefined) return;
@@ -205,7 +205,7 @@ export class LeaderRing {
     this.transfers.close();
   }
 
-  /** Records a clean stop on disk. Call it last, when no more frames can arrive. */
+  /** Records a clean stop on disk. Call it last, when no more appends can arrive. */
   noteStop(): void {
     if (this.#lifecycle.state === 'closed') this.copies.noteStop(this.#protocol.maintenance.quietSpans);
   }
@@ -247,7 +247,7 @@ export class LeaderRing {
     this.#restarts += 1;
     this.copies.refused();
     this.#parts.onAbandoned(this.#committedBatch);
-    this.frames.clear();
+    this.appends.clear();
     this.#protocol = this.#createProtocol();
     this.#placing.reset();
     // Not earlier: the listener above may run commands, which must not see the stale protocol.
@@ -352,14 +352,14 @@ export class LeaderRing {
     if (leadership === undefined) return;
     leadership.flush(this.#parts.clock.monotonicMs());
     for (const { to, message } of leadership.takeMessages()) this.#send(leadership, to, message);
-    // This comes first: abandoned frames no longer hold `committed` back, and would seem to be committed.
+    // This comes first: abandoned appends no longer hold `committed` back, and would seem to be committed.
     if (leadership.takeAbandoned()) this.#parts.onAbandoned(this.#committedBatch);
-    this.frames.committed(leadership.committed);
+    this.appends.committed(leadership.committed);
     this.#reportCommitted();
   }
 
   #reportCommitted(): void {
-    const { agreedBatch } = this.frames;
+    const { agreedBatch } = this.appends;
     if (agreedBatch <= this.#committedBatch) return;
     this.#committedBatch = agreedBatch;
     this.#parts.node.pacer.committed(agreedBatch);
@@ -368,12 +368,12 @@ export class LeaderRing {
 
   #send(leadership: Leadership, to: number, message: Message): void {
     const { clock, node, peers } = this.#parts;
-    // The stream has just ended. A later, smaller frame might fit the queue, and would arrive after a gap.
-    if (message.type === 'frame' && this.#pendingStreams.has(to)) return;
+    // The stream has just ended. A later, smaller append might fit the queue, and would arrive after a gap.
+    if (message.type === 'append' && this.#pendingStreams.has(to)) return;
     const lead = { kind: 'lead', stamp: node.stamps.last, body: encodeLeader(message, LEAD_ROOM) } as const;
     if (message.type === 'ack') peers.sendBack(to, lead);
-    else if (!peers.send(to, lead) && message.type === 'frame' && peers.isConnected(to)) {
-      // A stream has no gaps, so a frame that does not fit the queue ends it.
+    else if (!peers.send(to, lead) && message.type === 'append' && peers.isConnected(to)) {
+      // A stream has no gaps, so an append that does not fit the queue ends it.
       const nowMs = clock.monotonicMs();
       leadership.streamEnded(to, nowMs);
       this.#pendingStreams.set(to, nowMs + RETRY_MS);

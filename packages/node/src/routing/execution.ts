@@ -18,7 +18,7 @@ import { runAside } from '@torc/storage/run-aside';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
 import type { EngineCopies } from '../replication/engine-copies.ts';
-import type { FrameBatches } from '../replication/frame-batches.ts';
+import type { AppendBatches } from '../replication/append-batches.ts';
 import { type CommandResult, type CommandRunner, isCopyCount } from '../request.ts';
 import type { CommandEnd, SentCommand } from './command-codec.ts';
 import type { Routes } from './routes.ts';
@@ -37,7 +37,7 @@ export interface ForwardedRequest {
 export interface ExecutionParts {
   readonly node: NodeParts;
   readonly copies: Pick<EngineCopies, 'batch' | 'begin' | 'written'>;
-  readonly frames: FrameBatches;
+  readonly appends: AppendBatches;
   readonly routes: Pick<Routes, 'demandOf' | 'hasMajority' | 'isReachable'>;
   runner(): CommandRunner;
   /** `undefined` between a rollback and the next restart. Nothing runs here then. */
@@ -51,7 +51,7 @@ export type ExpireOutcome = 'done' | 'not-leader' | 'refused';
 interface Waiting {
   readonly request: ForwardedRequest;
   readonly end: CommandEnd;
-  /** The frame that has its changes. */
+  /** The append that has its changes. */
   readonly number: number | undefined;
   readonly heldBy: CommandResult['heldBy'];
   /** Until when it waits for more than a majority. `ForwardedRequest.sentMs` would not do: it falls behind on an idle link. */
@@ -123,7 +123,7 @@ export class Execution {
     return this.#expire(leadership, partition, key, cutoffMs) === false ? 'refused' : 'done';
   }
 
-  /** The frame that this command waited for is on the disks of a majority. */
+  /** The append that this command waited for is on the disks of a majority. */
   committed(token: number): void {
     const waiting = this.#waiting.take(token);
     if (waiting !== undefined) this.#answer(waiting);
@@ -160,7 +160,7 @@ export class Execution {
   }
 
   #run(leadership: Leadership, request: ForwardedRequest): void {
-    const { copies, frames, node } = this.#parts;
+    const { copies, appends, node } = this.#parts;
     const { body, firstSent, level, partition } = request.command;
     const { clock } = node.ports;
     copies.begin(firstSent);
@@ -173,12 +173,12 @@ export class Execution {
     if (changes === undefined) {
       // It met a damaged block: the next leader answers.
       if (!leadership.canRun(partition)) return request.onEnd(request.command, endWithout('elsewhere'));
-      const seen = Math.max(frames.frameOf(result.pendingBatch), this.#bury(leadership, partition, expired));
+      const seen = Math.max(appends.appendOf(result.pendingBatch), this.#bury(leadership, partition, expired));
       const token = this.#token({ request, end, number: undefined, heldBy });
       return leadership.whenRead(partition, seen, token, isConfirmed(level), clock.monotonicMs());
     }
     const written = leadership.wrote(partition, changes, request.id, result.isForeseen ? undefined : reply);
-    frames.wrote(copies.batch, written);
+    appends.wrote(copies.batch, written);
     const number = Math.max(written, this.#bury(leadership, partition, expired));
     leadership.whenWritten(partition, number, this.#token({ request, end, number, heldBy }));
   }
@@ -186,13 +186,13 @@ export class Execution {
   /** Waits here even if too few followers are caught up: held at its sender, it would delay the commands behind it. */
   #countCopies(leadership: Leadership, request: ForwardedRequest, nowMs: number): void {
     const { partition } = request.command;
-    const number = leadership.lastFrameOf(partition);
+    const number = leadership.lastAppendOf(partition);
     const heldBy = (nodes: readonly number[]): Uint8Array => Uint8Array.of(nodes.length);
     const token = this.#token({ request, end: endWithout('answered'), number, heldBy });
     leadership.whenRead(partition, number, token, false, nowMs);
   }
 
-  /** Deletes the expired values that a command found. Answers the frame that has that; 0: none. */
+  /** Deletes the expired values that a command found. Answers the append that has that; 0: none. */
   #bury(leadership: Leadership, partition: number, expired: readonly EngineKey[] = []): number {
     const { clock, engine } = this.#parts.node;
     let number = 0;
@@ -203,9 +203,9 @@ export class Execution {
     return number;
   }
 
-  /** Returns the frame that has the tombstone, 0 when nothing has expired, or false when the engine refused. */
+  /** Returns the append that has the tombstone, 0 when nothing has expired, or false when the engine refused. */
   #expire(leadership: Leadership, partition: number, key: EngineKey, cutoffMs: number): number | false {
-    const { copies, frames, node } = this.#parts;
+    const { copies, appends, node } = this.#parts;
     let isAccepted: boolean;
     let changes: ChangeRange | undefined;
     copies.begin();
@@ -216,7 +216,7 @@ export class Execution {
     }
     if (changes === undefined) return isAccepted && 0;
     const number = leadership.wrote(partition, changes);
-    frames.wrote(copies.batch, number);
+    appends.wrote(copies.batch, number);
     return number;
   }
 

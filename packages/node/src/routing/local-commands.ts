@@ -20,8 +20,8 @@ export interface LocalParts {
   /** By partition: commands that wait for a leader. */
   readonly held: ReadonlyMap<number, unknown>;
   readonly counts: RequestCounts;
-  /** Changes in this batch leave with this frame. */
-  onFrame(batch: number, number: number): void;
+  /** Changes in this batch leave with this append. */
+  onAppend(batch: number, number: number): void;
 }
 
 export class LocalCommands implements LocalApi {
@@ -31,7 +31,7 @@ export class LocalCommands implements LocalApi {
   #partition = 0;
   /** A majority has to confirm the leader, should the command change nothing. */
   #isStrict = false;
-  /** The arguments of the last `onFrame`. */
+  /** The arguments of the last `onAppend`. */
   #batch = 0;
   #number = 0;
 
@@ -75,12 +75,12 @@ export class LocalCommands implements LocalApi {
       counts.localReads += 1;
       return true;
     }
-    // Without a frame the reply waits until the protocol begins anew, and is unknown then.
+    // Without an append the reply waits until the protocol begins anew, and is unknown then.
     const number = this.#leadership?.wrote(this.#partition, changes) ?? Number.POSITIVE_INFINITY;
     if (number !== this.#number || engine.openBatch !== this.#batch) {
       this.#number = number;
       this.#batch = engine.openBatch;
-      this.#parts.onFrame(this.#batch, number);
+      this.#parts.onAppend(this.#batch, number);
     }
     counts.localWrites += 1;
     return true;

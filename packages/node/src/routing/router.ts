@@ -39,7 +39,7 @@ export interface RouterParts extends Needs<'node' | 'ring' | 'peers' | 'deadline
 }
 
 /** What the router's own parts are built from. */
-interface Shared extends RouterParts, Pick<LeaderRing, 'copies' | 'frames' | 'wake'> {
+interface Shared extends RouterParts, Pick<LeaderRing, 'copies' | 'appends' | 'wake'> {
   runner(): CommandRunner;
   partitions(): Partitions;
   leadership(): Leadership | undefined;
@@ -122,8 +122,8 @@ export class Router implements LeaderApi, ReplicationObserver {
       leaders,
       held: this.#commands.held,
       counts: this.counts,
-      onFrame: (batch, number) => {
-        parts.frames.wrote(batch, number);
+      onAppend: (batch, number) => {
+        parts.appends.wrote(batch, number);
         parts.wake();
       },
     });
@@ -239,7 +239,7 @@ export class Router implements LeaderApi, ReplicationObserver {
     return {
       ...parts,
       copies: leaders.copies,
-      frames: leaders.frames,
+      appends: leaders.appends,
       runner: () => {
         assert(this.#runner !== undefined, 'no command runs before the router has begun');
         return this.#runner;

@@ -1,7 +1,7 @@
 /**
  * Lists the live keys of ranges of positions from a snapshot of this node, for a scan here or on another node.
  *
- * A leader answers only after a majority has acknowledged a frame sent after the snapshot, in the term of the snapshot.
+ * A leader answers only after a majority has acknowledged an append sent after the snapshot, in the term of the snapshot.
  * The page then has every committed key, and nothing that a later leader could undo.
  */
 import { DamageError, DiskError } from '@torc/base/errors';

@@ -29,7 +29,7 @@ export function isAbsent(bytes: Uint8Array, start: number): boolean {
 export class RecordPutter {
   readonly #engine: Engine;
   readonly #view = new RecordView();
-  /** The array that the last record came from: the records of a frame share it. */
+  /** The array that the last record came from: the records of an append share it. */
   #from: Uint8Array = ABSENT;
   #words: DataView = wordsOf(ABSENT);
 

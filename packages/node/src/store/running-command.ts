@@ -17,7 +17,7 @@ export class RunningCommand {
   /** The stamp with which the command was sent here, and at which its writes stand; 0: none. */
   sentStamp = 0;
   isOn = false;
-  /** The disk refused a batch while the command ran: no frame would have its further writes. */
+  /** The disk refused a batch while the command ran: no append would have its further writes. */
   isHalted = false;
   /** The keys whose values the last command found expired. */
   expired: EngineKey[] | undefined;
@@ -74,7 +74,7 @@ export class RunningCommand {
     this.expired.push(new EngineKey().aim(bucket, bytes.slice(start, end), 0, end - start));
   }
 
-  /** All changes of a command travel in one frame. Throws a `Refusal`. */
+  /** All changes of a command travel in one append. Throws a `Refusal`. */
   requireRoom(bytes: number): void {
     if (this.isOn && this.isHalted) throw new Refusal('disk-full', 'the disk is full: nothing was written');
     if (!this.isOn || this.#writtenBytes + bytes <= MAX_BYTES) return;

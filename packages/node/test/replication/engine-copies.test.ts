@@ -45,7 +45,7 @@ test('what a command wrote is there elsewhere, value, count and all', async () =
   assert.equal(follower.count(), 0);
 });
 
-test('a caught-up follower reads no record for a frame, and still counts right and shows nothing old', async (t) => {
+test('a caught-up follower reads no record for an append, and still counts right and shows nothing old', async (t) => {
   const [leader, follower] = [await new CopiesWorld(1).open(), await new CopiesWorld(2).open()];
   const write = (key: string, value?: string): void =>
     follower.copies.putAll(pack([{ partition: partitionOf(key), changes: leader.write(key, value) }]));

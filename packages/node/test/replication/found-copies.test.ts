@@ -16,7 +16,7 @@ import { RecordPutter } from '../../src/store/record-putter.ts';
 import { OPTIONS } from '../support/node-world.ts';
 import { at, CopiesWorld, following, partitionOf, streamOf } from '../support/copies-world.ts';
 
-/** Segments of a few frames. */
+/** Segments of a few log frames. */
 const SMALL = { ...OPTIONS, engine: { ...OPTIONS.engine, segmentBytes: 2000 } };
 
 const PARTITION = partitionOf('k0');
@@ -60,7 +60,7 @@ class Follower {
     return this;
   }
 
-  /** Frame `number` changes the key with this number, and says up to where all is committed. */
+  /** Append `number` changes the key with this number, and says up to where all is committed. */
   async take(number: number, committed: number): Promise<void> {
     const { copies } = this.world;
     copies.put(PARTITION, this.#leader.write(KEYS[number] as string, 'v'.repeat(100)), at(number));

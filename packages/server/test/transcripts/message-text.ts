@@ -3,7 +3,7 @@ import { decodeRecord } from '@torc/base/record/codec';
 import { decodeGossip } from '@torc/cluster/gossip/codec';
 import { decodeLeader } from '@torc/cluster/replication/codec/codec';
 import { unpack } from '@torc/cluster/replication/codec/entries';
-import type { Ballot, Frame, HintMessage, Inventory, Message } from '@torc/cluster/replication/messages';
+import type { Ballot, Append, HintMessage, Inventory, Message } from '@torc/cluster/replication/messages';
 import type { Position } from '@torc/cluster/replication/position';
 import type { Term } from '@torc/cluster/replication/term';
 import { FAN_OUT, parentOf, ROOT } from '@torc/cluster/merkle/tree';
@@ -60,7 +60,7 @@ function commandText({ body, isAgain, isFetch }: SentCommand): string {
 }
 
 function leaderLines(message: Message): readonly string[] {
-  if (message.type === 'frame') return [frameText(message)];
+  if (message.type === 'append') return [appendText(message)];
   if (message.type === 'ballot') return ballotLines(message);
   if (message.type === 'hints') return hintLines(message);
   return [
@@ -68,14 +68,14 @@ function leaderLines(message: Message): readonly string[] {
   ];
 }
 
-function frameText(frame: Frame): string {
+function appendText(append: Append): string {
   return [
-    `frame #${frame.number}, committed to #${frame.committed}`,
-    ...unpack(frame.entries).map(({ changes }) => changesText(changes)),
-    ...frame.requests.filter(({ reply }) => reply.length > 0).map(({ reply }) => `its reply is ${replyText(reply)}`),
-    ...frame.probes.map(() => 'how far is your copy?'),
-    ...frame.pieces.map(({ changes, isFirst }) => (isFirst ? 'a copy begins' : `piece ${changesText(changes)}`)),
-    ...frame.catchUps.map(({ changes }) => `catch-up ${changesText(changes)}`),
+    `append #${append.number}, committed to #${append.committed}`,
+    ...unpack(append.entries).map(({ changes }) => changesText(changes)),
+    ...append.requests.filter(({ reply }) => reply.length > 0).map(({ reply }) => `its reply is ${replyText(reply)}`),
+    ...append.probes.map(() => 'how far is your copy?'),
+    ...append.pieces.map(({ changes, isFirst }) => (isFirst ? 'a copy begins' : `piece ${changesText(changes)}`)),
+    ...append.catchUps.map(({ changes }) => `catch-up ${changesText(changes)}`),
   ].join('; ');
 }
 

@@ -64,7 +64,7 @@ transcript('A failover', async (ring) => {
   await ask('SET visits 41');
   await ring.pass(200);
   ring.killAfter(2.4, 'n1');
-  await ring.show('The leader dies between its frame and its reply.', async () =>
+  await ring.show('The leader dies between its append and its reply.', async () =>
     assert.equal(await ask('INCR visits'), '42'),
   );
   assert.equal(await ask('GET visits'), '42');

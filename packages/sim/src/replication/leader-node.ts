@@ -176,7 +176,7 @@ export class LeaderNode {
   }
 
   receive(from: number, message: Message, atMs: number): void {
-    if (message.type === 'frame') this.observe(message.stamp);
+    if (message.type === 'append') this.observe(message.stamp);
     this.leadership.receive(from, message, this.ownMs(atMs));
   }
 
@@ -221,7 +221,7 @@ export class LeaderNode {
     this.#leaving = [];
     this.store.beforeBatch?.(() => {
       leadership.flush(this.ownMs(this.#atMs));
-      // Copy the messages, since the next entry overwrites a frame's bytes. A real node sends them at once.
+      // Copy the messages, since the next entry overwrites an append's bytes. A real node sends them at once.
       for (const { to, message } of leadership.takeMessages()) {
         this.#leaving.push({ to, message: decodeLeader(encodeLeader(message)) });
       }

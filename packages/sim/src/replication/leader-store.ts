@@ -12,7 +12,7 @@ export type Version = readonly [value: string | null, stamp: number];
 export interface LeaderStore extends Copies {
   /** The hints on disk at startup. */
   readonly hints: readonly Hint[];
-  /** The last frame of this node that touched a key, by `partition/key`. */
+  /** The last append of this node that touched a key, by `partition/key`. */
   readonly touched: Map<string, number>;
   found(partition: number): StoredPartition | undefined;
   versionOf(partition: number, key: string): Version | undefined;

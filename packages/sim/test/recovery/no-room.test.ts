@@ -71,7 +71,7 @@ test('a leader whose memory is full refuses writes, and no follower gets them', 
   await writeAll(story, follower, 'b');
 });
 
-test('a follower whose memory is full takes no more frames, and catches up later', async (t) => {
+test('a follower whose memory is full takes no more appends, and catches up later', async (t) => {
   const story = await startRing('overrun', { partitionBits: 0 });
   const [leader = '', follower = ''] = story.replicas('key-0');
   const { mock } = t.mock.getter(story.node(follower).node.engine.parts.memtables, 'usedBytes', () => 9 * MIB);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { LeaderRing } from '@torc/node/replication/leader-ring';
 import { nodesOf, Story } from '../cluster/story.ts';
 
-test('a follower whose connection ends just after its disk refused a frame is given that write again', async () => {
+test('a follower whose connection ends just after its disk refused an append is given that write again', async () => {
   const story = await Story.start({ seed: 'refused', members: nodesOf('a', 3), copies: 3 });
   const { world } = story;
   await world.pass(1000);
@@ -12,7 +12,7 @@ test('a follower whose connection ends just after its disk refused a frame is gi
   const follower = story.sim(story.replicas('k').find((id) => id !== leader) as string);
   await story.write(leader, 'k', 'old', 'all');
   follower.disk.capacityBytes = 0;
-  // It reads the frames, and the news of their commit, in one turn.
+  // It reads the appends, and the news of their commit, in one turn.
   follower.clock.block(60);
   const value = 'new'.repeat(2000);
   await story.write(leader, 'k', value, 'quorum');

@@ -12,7 +12,9 @@ test('three replicas elect a leader, commit a write, and go on without the leade
   const story = new Transcript();
   story.say('Three replicas start. None votes before a lease has passed: it may have given one before it started.');
   story.pass(130);
-  story.say('A write: the frame leaves while the disk of the leader is still busy, and two disks of three are enough.');
+  story.say(
+    'A write: the append leaves while the disk of the leader is still busy, and two disks of three are enough.',
+  );
   story.run(0, 'a', { kind: 'write', value: '1' });
   story.pass(20);
   story.say('The leader dies with a write that has left it, and that nobody has answered.');

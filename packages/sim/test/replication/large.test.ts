@@ -79,7 +79,7 @@ class Ring {
   }
 }
 
-test('what a turn changes goes in several frames, and a follower that lacks too much for one is copied', () => {
+test('what a turn changes goes in several appends, and a follower that lacks too much for one is copied', () => {
   const ring = new Ring();
   ring.pass(150);
   const { leader } = ring;

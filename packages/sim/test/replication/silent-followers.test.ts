@@ -20,12 +20,12 @@ test('a write that nobody asked about ends the leading of a node whose followers
   assert.equal(leader.leadership.takeAbandoned(), true);
 });
 
-test('a frame that still gathers is not committed by a tick that finds nothing in it', () => {
+test('an append that still gathers is not committed by a tick that finds nothing in it', () => {
   const story = new Transcript();
   story.pass(150);
   const leader = story.nodes[0] ?? assert.fail();
   const { leadership, store } = leader;
-  // A strict read opens the frame, and a write follows in it.
+  // A strict read opens the append, and a write follows in it.
   leadership.whenRead(0, 0, 1, true, 150);
   leadership.tick(150);
   const number = leadership.wrote(0, rangeOf(store.write(0, 'a', ['1', leader.stamp()])));

@@ -124,7 +124,7 @@ function describe(message: Message): string[] {
     ...message.left.map(() => 'left'),
     ...message.handOvers.map(() => 'hand-over'),
   ];
-  return [`frame #${message.number}, committed to #${message.committed}${parts.map((part) => `; ${part}`).join('')}`];
+  return [`append #${message.number}, committed to #${message.committed}${parts.map((part) => `; ${part}`).join('')}`];
 }
 
 function inventory({ commit, tail }: Inventory): string {

@@ -99,7 +99,7 @@ function refusal(): Field<Body<'refused'>> {
 
 const payload = blob('messageBytes');
 
-/** No `struct`, for speed: every frame and every forwarded command travels in one. */
+/** No `struct`, for speed: every append and every forwarded command travels in one. */
 const envelope: Field<Body<'lead'>> = {
   bytes: ({ body }) => payload.bytes(body),
   write: (writer, { body }) => payload.write(writer, body),
@@ -130,7 +130,7 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   'tree-nodes': [52, struct({ ...reply, nodes: treeNodes })],
   'digest-keys': [53, struct({ ...request, ...subject, leaves: nodeNumbers })],
   'key-digests': [54, struct({ ...reply, digests, isCut: flag })],
-  'put-slice': [55, struct({ ...request, partition: u32, term, frame: u53, bucket: u16, index: u32, slice: payload })],
+  'put-slice': [55, struct({ ...request, partition: u32, term, append: u53, bucket: u16, index: u32, slice: payload })],
   'slice-taken': [56, struct({ ...reply })],
   'ask-voter': [60, struct({ ...request, body: payload })],
   voted: [61, struct({ ...reply, body: payload })],

@@ -5,8 +5,8 @@ import type { TreeSubject } from './tree-messages.ts';
 /** From a leader to a follower whose copy it replaces. */
 export interface PutSlice extends Request, Pick<TreeSubject, 'partition' | 'term'> {
   readonly kind: 'put-slice';
-  /** Of the frame with which the replacing began: u53. */
-  readonly frame: number;
+  /** Of the append with which the replacing began: u53. */
+  readonly append: number;
   /** The slices are of the partition's keys in this bucket: u16. */
   readonly bucket: number;
   /** Counts them from 0: u32. */

@@ -95,7 +95,7 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     ...request,
     partition: u32,
     term: subject.term,
-    frame: u53,
+    append: u53,
     bucket: u16,
     index: u32,
     slice: bytes,

@@ -68,7 +68,7 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     ...request,
     partition: 201,
     term: subject.term,
-    frame: 57,
+    append: 57,
     bucket: 3,
     index: 0,
     slice: asciiBytes('body'),

@@ -10,7 +10,7 @@
  * 4. The leader's uncommitted records are sent before the pieces. The follower thus knows its tail afterwards, even if
  *    the tail is too large for the final `CatchUp`.
  * 5. Pieces cover only the ranges that differ. The comparison starts once the follower receives entries, and needs no
- *    snapshot: a key that changes later travels in a frame, and any other key is equal if its range was.
+ *    snapshot: a key that changes later travels in an append, and any other key is equal if its range was.
  * 6. A diverged copy is gathered first, like an old one, if the leader may be the faulty replica.
  * 7. Catch-up is paced, unless writes are waiting for this follower or it has merely voted late.
  * 8. An empty or `behind` copy is sent tables first, if the host supports it (`transfer-tracker.ts`).
@@ -80,7 +80,7 @@ export class CatchUpSender implements CatchUpDriver {
     const half = this.#context.options.messageBytes / 2;
     const { lagging } = stream;
     if (lagging.length === 0) return;
-    if (stream.sizeBytes > half) this.#leader.sendFrame();
+    if (stream.sizeBytes > half) this.#leader.sendAppend();
     const sent = (this.#unacknowledged.get(stream) ?? []).filter(({ number }) => number > stream.acked);
     this.#unacknowledged.set(stream, sent);
     let sentBytes = sent.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
@@ -189,7 +189,7 @@ export class CatchUpSender implements CatchUpDriver {
   ): void {
     stream.diverged.delete(partition);
     stream.addPiece({ partition, term, changes: NOTHING, isFirst: true, inPlace });
-    const number = this.#leader.openFrame();
+    const number = this.#leader.openAppend();
     const isOld = state === 'old';
     const isEmpty = state === 'empty';
     if ((isEmpty || state === 'behind') && !stream.byRecords.delete(partition) && this.#context.tables.suit(stream.to))
@@ -216,7 +216,7 @@ export class CatchUpSender implements CatchUpDriver {
     if (stream.acked < number) return;
     if (progress.tracker === undefined) {
       const isWanted = (): boolean => !stream.isOver && stream.progressOf(partition) === begun;
-      const transfer = this.#context.tables.send({ partition, follower: stream.to, term, frame: number, isWanted });
+      const transfer = this.#context.tables.send({ partition, follower: stream.to, term, append: number, isWanted });
       const begun: Progress = { ...progress, tracker: new TransferTracker(this.#context, state, transfer) };
       return stream.setProgress(partition, begun);
     }
@@ -247,7 +247,7 @@ export class CatchUpSender implements CatchUpDriver {
       return this.#sendCatchUp(stream, state, since, recent.length > options.messageBytes ? NOTHING : recent, isOld);
     }
     if (tail.length > 0) {
-      // A single record fits any frame. Its key stays in the tail while the record is being loaded.
+      // A single record fits any append. Its key stays in the tail while the record is being loaded.
       for (let key = tail.at(-1); key !== undefined && stream.sizeBytes <= PIECES_BYTES; key = tail.at(-1)) {
         const changes = copies.valuesOf(partition, [key]);
         if (changes === undefined || (stream.sizeBytes > 0 && stream.sizeBytes + changes.length > options.messageBytes))
@@ -255,7 +255,7 @@ export class CatchUpSender implements CatchUpDriver {
         tail.pop();
         if (changes.length === 0) continue;
         stream.addEntry(partition, rangeOf(changes));
-        stream.setProgress(partition, { ...progress, number: this.#leader.openFrame() });
+        stream.setProgress(partition, { ...progress, number: this.#leader.openAppend() });
       }
       return;
     }
@@ -270,7 +270,7 @@ export class CatchUpSender implements CatchUpDriver {
       ...progress,
       from: page.next,
       isLast: page.next === undefined,
-      number: this.#leader.openFrame(),
+      number: this.#leader.openAppend(),
     });
   }
 
@@ -284,7 +284,7 @@ export class CatchUpSender implements CatchUpDriver {
     const { requests } = replica;
     assert(replica.copy.state === 'whole' || replica.copy.state === 'old', 'I4: a leader has a complete copy');
     assert(compareTerms(term, replica.promised) === 0, 'I1: a leader has promised no higher term');
-    if (stream.sizeBytes + changes.length > this.#context.options.messageBytes) this.#leader.sendFrame();
+    if (stream.sizeBytes + changes.length > this.#context.options.messageBytes) this.#leader.sendAppend();
     if (isOld && replica.copy.state !== 'old') stream.addSettled(partition);
     stream.addCatchUp({
       partition,
@@ -294,6 +294,6 @@ export class CatchUpSender implements CatchUpDriver {
       requests: requests.after(since),
       requestsSince: requests.since,
     });
-    stream.setProgress(partition, { phase: 'replicating', number: this.#leader.openFrame() });
+    stream.setProgress(partition, { phase: 'replicating', number: this.#leader.openAppend() });
   }
 }

@@ -5,7 +5,7 @@
  * 1. An old copy votes and may be elected. The leader *gathers* a follower's old copy, merging its records into its
  *    own, before it overwrites that copy. A leader with an old copy serves once the merge is committed.
  * 2. Copies with equal digests at startup (`Replica.base`) skip gathering, and catch up from their backlogs.
- * 3. A copy stays old until all its records are committed, so an interrupted merge can start again. `Frame.settled`
+ * 3. A copy stays old until all its records are committed, so an interrupted merge can start again. `Append.settled`
  *    ends that state no later than the first command's entry, so an old copy never offers a write that was undone.
  */
 import { rangeOf } from '../changes.ts';
@@ -50,7 +50,7 @@ export class OldCopies {
     const againMs = nowMs + options.leaseMs / 4;
     if (isAsked || pagesAsked(stream) < MAX_PAGES) {
       stream.addProbe({ partition, term, from: progress.from });
-      stream.setProgress(partition, { ...progress, number: this.#leader.openFrame(), againMs });
+      stream.setProgress(partition, { ...progress, number: this.#leader.openAppend(), againMs });
       return;
     }
     // Too many pages are outstanding. Probe instead, which keeps the follower from starting an election.

@@ -1,6 +1,6 @@
 /**
  * Encodes the protocol's messages as in `docs/protocols/leader-messages.md`. The encoding is canonical: a decoded
- * message encodes to the same bytes. Malformed or oversized input throws a `CodecError`. A decoded frame's entries are
+ * message encodes to the same bytes. Malformed or oversized input throws a `CodecError`. A decoded append's entries are
  * views of the input; all other byte fields are copies.
  */
 import { CodecError } from '@torc/base/errors';
@@ -9,11 +9,11 @@ import { ItemWriter } from './item-writer.ts';
 import * as items from './items.ts';
 import { LEADER_LIMITS as LIMITS } from './limits.ts';
 import type { StreamName } from '../marks.ts';
-import type { Ack, Ballot, Frame, HintMessage, Message, Receipt } from '../messages.ts';
+import type { Ack, Ballot, Append, HintMessage, Message, Receipt } from '../messages.ts';
 
 const VERSION = 1;
 /** The index is the code on the wire. */
-const TYPES = ['frame', 'ack', 'ballot', 'hints'] as const satisfies readonly Message['type'][];
+const TYPES = ['append', 'ack', 'ballot', 'hints'] as const satisfies readonly Message['type'][];
 /** If the message fits into `scratch`, the result is a view of it, valid until `scratch` is reused. */
 export function encodeLeader(message: Message, scratch?: Uint8Array): Uint8Array {
   const writer = new ItemWriter(scratch);
@@ -41,8 +41,8 @@ export function decodeLeader(bytes: Uint8Array): Message {
 
 function writeBody(writer: ItemWriter, message: Message): void {
   switch (message.type) {
-    case 'frame':
-      return writeFrame(writer, message);
+    case 'append':
+      return writeAppend(writer, message);
     case 'ack':
       return writeAck(writer, message);
     case 'ballot':
@@ -54,8 +54,8 @@ function writeBody(writer: ItemWriter, message: Message): void {
 
 function readBody(reader: ItemReader, type: Message['type']): Message {
   switch (type) {
-    case 'frame':
-      return readFrame(reader);
+    case 'append':
+      return readAppend(reader);
     case 'ack':
       return readAck(reader);
     case 'ballot':
@@ -65,27 +65,27 @@ function readBody(reader: ItemReader, type: Message['type']): Message {
   }
 }
 
-function writeFrame(writer: ItemWriter, frame: Frame): void {
-  writeStream(writer, frame.stream);
-  writer.varint(frame.number);
-  writer.varint(frame.committed);
-  writer.f64(frame.sentMs);
-  writer.varint(frame.stamp);
-  writer.list(frame.left, items.writePartition);
-  writer.entries(frame.entries);
-  writer.list(frame.probes, items.writeProbe);
-  writer.list(frame.pieces, items.writePiece);
-  writer.list(frame.catchUps, items.writeCatchUp);
-  writer.list(frame.handOvers, items.writePartitionTerm);
-  writer.number(frame.horizon);
-  writer.list(frame.settled, items.writePartition);
-  writer.list(frame.requests, items.writeFrameRequest);
-  if (writer.flag(frame.receipt !== undefined)) writeReceipt(writer, frame.receipt as Receipt);
+function writeAppend(writer: ItemWriter, append: Append): void {
+  writeStream(writer, append.stream);
+  writer.varint(append.number);
+  writer.varint(append.committed);
+  writer.f64(append.sentMs);
+  writer.varint(append.stamp);
+  writer.list(append.left, items.writePartition);
+  writer.entries(append.entries);
+  writer.list(append.probes, items.writeProbe);
+  writer.list(append.pieces, items.writePiece);
+  writer.list(append.catchUps, items.writeCatchUp);
+  writer.list(append.handOvers, items.writePartitionTerm);
+  writer.number(append.horizon);
+  writer.list(append.settled, items.writePartition);
+  writer.list(append.requests, items.writeAppendRequest);
+  if (writer.flag(append.receipt !== undefined)) writeReceipt(writer, append.receipt as Receipt);
 }
 
-function readFrame(reader: ItemReader): Frame {
+function readAppend(reader: ItemReader): Append {
   return {
-    type: 'frame',
+    type: 'append',
     stream: readStream(reader),
     number: reader.varint(),
     committed: reader.varint(),
@@ -99,7 +99,7 @@ function readFrame(reader: ItemReader): Frame {
     handOvers: reader.list(items.readPartitionTerm),
     horizon: reader.number(),
     settled: reader.list(items.readPartition),
-    requests: reader.list(items.readFrameRequest),
+    requests: reader.list(items.readAppendRequest),
     receipt: reader.flag() ? readReceipt(reader) : undefined,
   };
 }

@@ -1,5 +1,5 @@
 /**
- * A frame's entries, which stay bytes from the leader's command to the follower's log. At 100,000 entries a second, an
+ * An append's entries, which stay bytes from the leader's command to the follower's log. At 100,000 entries a second, an
  * object for each would cost more than storing it.
  */
 import { ByteWriter } from '@torc/base/byte-writer';

@@ -86,7 +86,7 @@ export class ItemWriter extends ByteWriter {
     this.varint(term.node);
   }
 
-  /** Two fields, because the partitions of a stream share a frame number but differ in their terms. */
+  /** Two fields, because the partitions of a stream share an append number but differ in their terms. */
   position({ term, number }: Position, before: Position = NOWHERE): void {
     this.term(term, before.term);
     this.number(number, before.number);

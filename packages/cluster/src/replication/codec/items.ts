@@ -11,7 +11,7 @@ import type {
   Ack,
   VoteRequest,
   RequestId,
-  FrameRequest,
+  AppendRequest,
   Hint,
   ProbeRequest,
   Inventory,
@@ -80,13 +80,17 @@ export function readRefusal(reader: ItemReader, before: VoteRefusal | undefined)
   };
 }
 
-export function writeFrameRequest(writer: ItemWriter, request: FrameRequest, before: FrameRequest | undefined): void {
+export function writeAppendRequest(
+  writer: ItemWriter,
+  request: AppendRequest,
+  before: AppendRequest | undefined,
+): void {
   writer.partition(request.partition, before?.partition);
   writeRequestId(writer, request.id, before?.id);
   writer.blob(request.reply);
 }
 
-export function readFrameRequest(reader: ItemReader, before: FrameRequest | undefined): FrameRequest {
+export function readAppendRequest(reader: ItemReader, before: AppendRequest | undefined): AppendRequest {
   const partition = reader.partition(before?.partition);
   return { partition, id: readRequestId(reader, before?.id), reply: readReply(reader) };
 }

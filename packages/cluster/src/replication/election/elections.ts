@@ -7,8 +7,8 @@
  * 3. A voter refuses while a lease that it granted to another leader runs (I5).
  * 4. A vote is sent only when its promise is durable (I2).
  * 5. A replica that lost its copy does not vote, unless it is one of two: then the other has every committed entry.
- * 6. An idle leader holds no leases, yet a returning node must not depose it. On a pre-vote the leader sends a frame,
- *    and its followers wait one lease for that frame before they agree.
+ * 6. An idle leader holds no leases, yet a returning node must not depose it. On a pre-vote the leader sends an append,
+ *    and its followers wait one lease for that append before they agree.
  *
  * Timeouts are staggered by the order of preference. Raft randomises them instead, but has no preferred leader.
  */
@@ -158,7 +158,7 @@ export class Elections {
     const { flaws, nowMs, options, timeouts } = this.#context;
     if (flaws.leaseIgnored) return 0;
     if (role.kind === 'leader') {
-      // If no majority acknowledges the frame, the leader steps down.
+      // If no majority acknowledges the append, the leader steps down.
       if (role.state.waits.length === 0) this.#leader.wait(role.state, this.#leader.confirm(role.state), () => {});
       return options.leaseMs;
     }

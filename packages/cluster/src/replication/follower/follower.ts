@@ -1,11 +1,11 @@
 /**
- * The follower's side of replication, for all partitions: applies frames and acknowledges them.
+ * The follower's side of replication, for all partitions: applies appends and acknowledges them.
  *
  * 1. Entries are applied on arrival. The next catch-up overwrites those that were never committed.
- * 2. A frame is written in one batch with its stream's mark, and acknowledged when that batch is durable.
+ * 2. An append is written in one batch with its stream's mark, and acknowledged when that batch is durable.
  * 3. Messages of a term below the promised one are rejected (I3). Every acknowledgement lists the rejected partitions
  *    until the leader reacts.
- * 4. A newer stream from a node ends the older one, whose late frames are ignored.
+ * 4. A newer stream from a node ends the older one, whose late appends are ignored.
  */
 import { assert } from '@torc/base/assert';
 import { readU32, wordsOf } from '@torc/base/bytes';
@@ -16,7 +16,7 @@ import { type Entry, INDEX_BYTES, pack, unpack } from '../codec/entries.ts';
 import { IncomingStream } from './incoming-stream.ts';
 import type { Leader } from '../leader/leader.ts';
 import { commitOf, compareStreams, horizonOf, stopped, type StreamName } from '../marks.ts';
-import type { Frame, ProbeRequest, Inventory, CatchUp, Piece } from '../messages.ts';
+import type { Append, ProbeRequest, Inventory, CatchUp, Piece } from '../messages.ts';
 import { NOWHERE, type Position } from '../position.ts';
 import type { Copying, Replica } from '../replica.ts';
 import { compareTerms, NO_TERM, type Term } from '../term.ts';
@@ -38,22 +38,22 @@ export class Follower {
     this.#startElection = request;
   }
 
-  onFrame(from: number, frame: Frame): void {
-    const incoming = this.#streamOf(from, frame);
+  onAppend(from: number, append: Append): void {
+    const incoming = this.#streamOf(from, append);
     if (incoming === undefined) return;
     const { copies } = this.#context;
-    for (const partition of frame.left) this.#onLeft(incoming, partition);
-    for (const partition of frame.settled) this.#onSettled(incoming, partition, frame.number);
-    if (frame.entries.index.length > 0) this.#onEntries(incoming, frame);
-    for (const probe of frame.probes) this.#onProbe(incoming, probe);
-    for (const piece of frame.pieces) this.#onPiece(incoming, piece, frame);
-    for (const catchUp of frame.catchUps) this.#onCatchUp(incoming, catchUp, frame);
-    incoming.mark.number = Math.max(incoming.mark.number, frame.number);
-    incoming.mark.committed = Math.max(incoming.mark.committed, frame.committed);
-    incoming.mark.horizon = Math.max(incoming.mark.horizon, frame.horizon);
+    for (const partition of append.left) this.#onLeft(incoming, partition);
+    for (const partition of append.settled) this.#onSettled(incoming, partition, append.number);
+    if (append.entries.index.length > 0) this.#onEntries(incoming, append);
+    for (const probe of append.probes) this.#onProbe(incoming, probe);
+    for (const piece of append.pieces) this.#onPiece(incoming, piece, append);
+    for (const catchUp of append.catchUps) this.#onCatchUp(incoming, catchUp, append);
+    incoming.mark.number = Math.max(incoming.mark.number, append.number);
+    incoming.mark.committed = Math.max(incoming.mark.committed, append.committed);
+    incoming.mark.horizon = Math.max(incoming.mark.horizon, append.horizon);
     copies.markStream(incoming.mark);
-    incoming.scheduleAck(copies.batch, frame.number, frame.sentMs);
-    for (const { partition, term } of frame.handOvers) this.#onHandOver(incoming, partition, term);
+    incoming.scheduleAck(copies.batch, append.number, append.sentMs);
+    for (const { partition, term } of append.handOvers) this.#onHandOver(incoming, partition, term);
   }
 
   /** Ends the stream from `node`. Its partitions become leaderless, but its lease keeps running. */
@@ -126,7 +126,7 @@ export class Follower {
     return { state: 'old', commit: NOWHERE, tail: isKnown ? tail : NOTHING, base: isKnown ? base : 0 };
   }
 
-  #streamOf(from: number, { stream }: Frame): IncomingStream | undefined {
+  #streamOf(from: number, { stream }: Append): IncomingStream | undefined {
     const known = this.#incoming.get(from);
     if (known !== undefined) {
       const order = compareStreams(known.mark.name, stream);
@@ -148,13 +148,13 @@ export class Follower {
       // A successor may be campaigning already; give it time.
       this.#context.stopFollowing(replica, this.#context.options.leaseMs + this.#context.timeouts.extraMs);
     }
-    // Release the lease even if the replica had stopped following: other partitions' frames would renew it forever.
+    // Release the lease even if the replica had stopped following: other partitions' appends would renew it forever.
     if (replica?.lease === incoming) replica.lease = undefined;
     incoming.rejected.delete(partition);
   }
 
-  /** Applies the entries of all replicating partitions in one call. Usually the frame has no others. */
-  #onEntries(incoming: IncomingStream, { requests, entries, number, stamp }: Frame): void {
+  /** Applies the entries of all replicating partitions in one call. Usually the append has no others. */
+  #onEntries(incoming: IncomingStream, { requests, entries, number, stamp }: Append): void {
     const { copies, options, replicas } = this.#context;
     const { changes, index } = entries;
     const words = wordsOf(changes);
@@ -233,7 +233,7 @@ export class Follower {
   #onPiece(
     incoming: IncomingStream,
     { partition, term, changes, inPlace, isFirst }: Piece,
-    { number, settled }: Frame,
+    { number, settled }: Append,
   ): void {
     const replica = this.#acceptable(incoming, partition, term);
     if (replica === undefined) return;
@@ -242,7 +242,7 @@ export class Follower {
       // Only an electable copy is worth keeping intact until the last piece.
       const isStaged = !inPlace && (replica.copy.state === 'whole' || replica.copy.state === 'old');
       this.#becomeFollower(replica, incoming, term, {
-        firstFrame: number,
+        firstAppend: number,
         staged: isStaged ? [] : undefined,
         recent: new Backlog(this.#context.copies, at),
       });
@@ -266,7 +266,7 @@ export class Follower {
     else staged.push(changes.slice());
   }
 
-  #onCatchUp(incoming: IncomingStream, catchUp: CatchUp, { number, settled, stamp }: Frame): void {
+  #onCatchUp(incoming: IncomingStream, catchUp: CatchUp, { number, settled, stamp }: Append): void {
     const { partition, term, since, changes, requests } = catchUp;
     const replica = this.#acceptable(incoming, partition, term);
     if (replica === undefined) return;

@@ -31,7 +31,7 @@ export class IncomingStream {
     this.mark = { from, name, number: 0, committed: 0, horizon: 0 };
   }
 
-  /** Schedules a frame's acknowledgement for when `batch` is durable. */
+  /** Schedules an append's acknowledgement for when `batch` is durable. */
   scheduleAck(batch: number, number: number, echoMs: number): void {
     this.#due.push({ batch, number, echoMs });
     this.#echoMs = echoMs;
@@ -49,7 +49,7 @@ export class IncomingStream {
     this.#offers.push({ batch, offer });
   }
 
-  /** One acknowledgement for all newly durable frames, if any; several if the reports exceed one message. */
+  /** One acknowledgement for all newly durable appends, if any; several if the reports exceed one message. */
   acks(durable: number, promisedIn: (partition: number) => Term, mostBytes: number, condition: number): Ack[] {
     const last = takeUntil(this.#due, durable).at(-1);
     if (last === undefined) return [];

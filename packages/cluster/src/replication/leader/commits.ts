@@ -20,7 +20,7 @@ export class Group {
   /** When `committed` last rose. */
   advancedMs = 0;
   touched = 0;
-  /** A majority has acknowledged frames sent at this time or later. The leader's lease runs from here. */
+  /** A majority has acknowledged appends sent at this time or later. The leader's lease runs from here. */
   confirmedMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(key: string, followers: readonly OutgoingStream[], majority: number) {
@@ -30,7 +30,7 @@ export class Group {
     this.confirm();
   }
 
-  /** The highest frame number that a majority has on disk. */
+  /** The highest append number that a majority has on disk. */
   count(ownSynced: number): number {
     let committed = this.#havingAtLeast(ownSynced) + 1 >= this.majority ? ownSynced : 0;
     for (const { acked } of this.followers) {
@@ -71,7 +71,7 @@ export class Commits {
   regroup(state: LeaderState, streams: Iterable<OutgoingStream>, ownSynced: number): void {
     const { replica } = state;
     const { countsBeforeCatchUp = false, countsRemoved = false } = this.#flaws;
-    // A node whose replica was removed still acknowledges frames for other partitions, and must not be counted.
+    // A node whose replica was removed still acknowledges appends for other partitions, and must not be counted.
     const caughtUp = [...streams].filter((stream) =>
       replica.counts(stream.to)
         ? countsBeforeCatchUp || stream.isCaughtUp(replica.partition)
@@ -126,7 +126,7 @@ export class Commits {
     return advanced;
   }
 
-  /** The commit number that holds for all led partitions. `last` is the number of the last frame. */
+  /** The commit number that holds for all led partitions. `last` is the number of the last append. */
   upTo(last: number): number {
     let lowest = last;
     for (const { touched, committed } of this.#groups.values()) {
@@ -138,7 +138,7 @@ export class Commits {
   }
 }
 
-/** Whether a frame is committed. As in Raft §5.4.2, nothing is until the first frame of the term is. */
+/** Whether an append is committed. As in Raft §5.4.2, nothing is until the first append of the term is. */
 export function isCommitted({ first, group }: LeaderState, number: number): boolean {
   assert(group !== undefined, 'I7: a led partition is in a commit group');
   return group.committed >= Math.max(first, number);

@@ -16,12 +16,12 @@ export class LeaderState {
   readonly partition: number;
   readonly backlog: Backlog;
   readonly term: Term;
-  /** The term's first frame, Raft's no-op entry. Committing it commits all entries of earlier terms. */
+  /** The term's first append, Raft's no-op entry. Committing it commits all entries of earlier terms. */
   readonly first: number;
   readonly beganMs: number;
-  /** The last frame with records gathered from old copies. It too must be committed before the leader serves. */
+  /** The last append with records gathered from old copies. It too must be committed before the leader serves. */
   gathered = 0;
-  /** The last frame that changed the partition. */
+  /** The last append that changed the partition. */
   touched: number;
   group: Group | undefined;
   /** Number of entries in this term. */
@@ -38,7 +38,7 @@ export class LeaderState {
   /** Deadline of the hand-over. */
   handOverEndMs = 0;
   successor: number | undefined;
-  /** Sorted by frame number. */
+  /** Sorted by append number. */
   readonly waits: Wait[] = [];
   waitingSinceMs = 0;
 

@@ -1,13 +1,13 @@
 /**
- * Log replication (Raft §5.3) for all partitions that this node leads: sends frames, counts acknowledgements, and
+ * Log replication (Raft §5.3) for all partitions that this node leads: sends appends, counts acknowledgements, and
  * notifies the host of commits.
  *
- * 1. A turn's entries form one frame, or several if they are large. All partitions and followers share one sequence of
- *    frame numbers.
+ * 1. A turn's entries form one append, or several if they are large. All partitions and followers share one sequence of
+ *    append numbers.
  * 2. A follower receives a partition's entries from its catch-up, or the first piece of a full copy, onwards.
- * 3. Frames are sent before the local disk has them, so all disks sync in parallel.
- * 4. A step-down is announced in the next frame of every stream that had the partition. Otherwise the follower would
- *    apply that frame's commit number to the abandoned entries too.
+ * 3. Appends are sent before the local disk has them, so all disks sync in parallel.
+ * 4. A step-down is announced in the next append of every stream that had the partition. Otherwise the follower would
+ *    apply that append's commit number to the abandoned entries too.
  */
 import { assert } from '@torc/base/assert';
 import { PartitionMap } from '../../ring/partition-map.ts';
@@ -23,12 +23,12 @@ import { OutgoingStream, type Repair } from './outgoing-stream.ts';
 import type { Replica } from '../replica.ts';
 import { compareTerms, type Term } from '../term.ts';
 
-/** A frame of this size takes no more entries, so that it fits the reusable buffers of both nodes. */
-const FULL_FRAME_BYTES = 96 * 1024;
+/** An append of this size takes no more entries, so that it fits the reusable buffers of both nodes. */
+const FULL_APPEND_BYTES = 96 * 1024;
 
 /** The leader's side of catch-up, implemented by `CatchUpSender`. */
 export interface CatchUpDriver {
-  /** Adds the next catch-up step of each lagging partition to the stream's open frame. */
+  /** Adds the next catch-up step of each lagging partition to the stream's open append. */
   advance(stream: OutgoingStream): void;
   /** Merges a page of a follower's old copy. */
   onOffer(stream: OutgoingStream, state: LeaderState, offer: Offer): void;
@@ -51,17 +51,17 @@ export class Leader {
   readonly #states = new Set<LeaderState>();
   #streams: readonly OutgoingStream[] = [];
   readonly #unsynced: Written[] = [];
-  /** Partitions with a wait added in this turn. Its frame may be committed already. */
+  /** Partitions with a wait added in this turn. Its append may be committed already. */
   readonly #waiting = new Set<LeaderState>();
   #streamCount: number;
   /** Time of the next quorum check. It runs on every tick while a partition holds commands. */
   #reviewMs = 0;
   #hasAbandoned = false;
-  /** The last frame that is durable locally. */
+  /** The last append that is durable locally. */
   #synced = 0;
-  /** The frame being assembled has been given its number. */
-  #isFrameOpen = false;
-  #turnHasFrame = false;
+  /** The append being assembled has been given its number. */
+  #isAppendOpen = false;
+  #turnHasAppend = false;
   /** The turn wrote to the local disk. */
   #isDirty = false;
 
@@ -77,7 +77,7 @@ export class Leader {
     this.disconnected(node);
     this.#streamCount += 1;
     const stream = new OutgoingStream(node, { boot: this.#context.boot, count: this.#streamCount });
-    // After a restart of the protocol, an empty frame tells the follower that the old stream and its terms have ended.
+    // After a restart of the protocol, an empty append tells the follower that the old stream and its terms have ended.
     stream.isWanted = this.#context.streamsBefore > 0;
     this.#streams = [...this.#streams, stream];
     for (const { partition, replica } of this.#states)
@@ -104,7 +104,7 @@ export class Leader {
     assert(votes.size >= replica.votesNeeded && votes.has(node), 'I2: a majority has voted, including the leader');
     assert(this.byPartition.get(partition) === undefined, 'I2: the previous term has ended');
     assert(compareTerms(replica.copy.at.term, term) < 0, 'I6: a new term lies after the position of the copy');
-    const first = this.openFrame();
+    const first = this.openAppend();
     this.#isDirty = true;
     const copy = stopped(replica.copy);
     // A full copy from here lacks the tombstones below this horizon, so followers must learn it.
@@ -126,19 +126,19 @@ export class Leader {
     this.#regroup(partition);
   }
 
-  /** Appends a command's changes to the open frame, and returns the frame's number. */
+  /** Appends a command's changes to the open append, and returns the append's number. */
   append(state: LeaderState, changes: ChangeRange, id?: RequestId, reply: KeptReply = NO_REPLY): number {
     const { backlog, partition, replica, term, group } = state;
     const { words, start, end } = changes;
     const { options } = this.#context;
     const { messageBytes } = options;
     assert(group !== undefined, 'I7: a led partition is in a commit group');
-    assert(end - start <= messageBytes, 'the changes of one command fit into a frame');
+    assert(end - start <= messageBytes, 'the changes of one command fit into an append');
     this.#makeRoom(messageBytes - (end - start));
-    const number = this.openFrame();
+    const number = this.openAppend();
     this.#isDirty = true;
     if (isCommitted(state, state.touched) && state.waits.length === 0) state.waitingSinceMs = this.#context.nowMs;
-    assert(number >= state.touched, 'I6: entries are appended in frame order');
+    assert(number >= state.touched, 'I6: entries are appended in append order');
     state.touched = number;
     state.writes += 1;
     group.touched = number;
@@ -150,11 +150,11 @@ export class Leader {
     return number;
   }
 
-  /** Returns the token in a notice, or calls it, when frame `number` is committed. */
+  /** Returns the token in a notice, or calls it, when append `number` is committed. */
   wait(state: LeaderState, number: number, token: Wait['token']): void {
     const { waits } = state;
     if (waits.length === 0) state.waitingSinceMs = this.#context.nowMs;
-    // A read may wait for an earlier frame than the last write does.
+    // A read may wait for an earlier append than the last write does.
     let at = waits.length;
     while (at > 0 && (waits[at - 1] as Wait).number > number) at -= 1;
     if (at === waits.length) waits.push({ number, token });
@@ -163,10 +163,10 @@ export class Leader {
     this.#waiting.add(state);
   }
 
-  /** Forces a frame, and returns its number. Its commit proves that this node still leads (Raft's ReadIndex). */
+  /** Forces an append, and returns its number. Its commit proves that this node still leads (Raft's ReadIndex). */
   confirm({ partition }: LeaderState): number {
     for (const stream of this.#streams) if (stream.carries(partition)) stream.isWanted = true;
-    return this.openFrame();
+    return this.openAppend();
   }
 
   /** Whether leases cover a read. `askedMs` may be any time since the read arrived. */
@@ -180,7 +180,7 @@ export class Leader {
     return (group?.confirmedMs ?? Number.NEGATIVE_INFINITY) + 0.9 * this.#context.options.leaseMs;
   }
 
-  /** The nodes known to have frame `number` on disk. Infinity stands for the commit number. */
+  /** The nodes known to have append `number` on disk. Infinity stands for the commit number. */
   replicasWith({ group }: LeaderState, number: number): number[] {
     // The group's commit is no substitute for `number`: it falls when a follower that had the write leaves the group.
     const upTo = Number.isFinite(number) ? number : (group?.committed ?? 0);
@@ -213,17 +213,17 @@ export class Leader {
   durable(batch: number): void {
     while (this.#unsynced.length > 0 && (this.#unsynced[0] as Written).batch <= batch) {
       const { number } = this.#unsynced.shift() as Written;
-      assert(number >= this.#synced, 'I7: frames become durable in order');
+      assert(number >= this.#synced, 'I7: appends become durable in order');
       this.#synced = number;
     }
   }
 
-  /** Ends the turn: advances catch-ups and commits, and sends the open frame. */
+  /** Ends the turn: advances catch-ups and commits, and sends the open append. */
   flush(): void {
     const { copies, ownStream } = this.#context;
     for (const stream of this.#streams) this.#catchUp.advance(stream);
     this.#raiseHorizon();
-    if (this.#turnHasFrame) this.#trackOwnSync(ownStream.number);
+    if (this.#turnHasAppend) this.#trackOwnSync(ownStream.number);
     for (const group of this.#commits.advance(this.#synced)) {
       group.advancedMs = this.#context.nowMs;
       this.#context.timeouts.observe(group.advancedMs - group.confirmedMs);
@@ -233,23 +233,23 @@ export class Leader {
     if (this.#waiting.size > 0) this.#waiting.clear();
     const committed = this.#commits.upTo(ownStream.number);
     assert(committed >= ownStream.committed, 'I7: the commit number never falls');
-    assert(committed <= ownStream.number, 'I7: only existing frames are committed');
-    assert(this.#synced <= ownStream.number, 'I7: only existing frames are durable');
+    assert(committed <= ownStream.number, 'I7: only existing appends are committed');
+    assert(this.#synced <= ownStream.number, 'I7: only existing appends are durable');
     ownStream.committed = committed;
     if (this.#isDirty) copies.markStream(ownStream);
-    this.sendFrame();
+    this.sendAppend();
     for (const stream of this.#streams) stream.endTurn();
-    this.#turnHasFrame = false;
+    this.#turnHasAppend = false;
     this.#isDirty = false;
   }
 
-  /** Excludes the open frame, which must not be reported as committed: a write may still be added to it. */
+  /** Excludes the open append, which must not be reported as committed: a write may still be added to it. */
   #lastSent(): number {
-    return this.#context.ownStream.number - (this.#isFrameOpen ? 1 : 0);
+    return this.#context.ownStream.number - (this.#isAppendOpen ? 1 : 0);
   }
 
   /**
-   * An idle leader sends an empty frame for this, because tombstones are dropped only when all copies have the horizon.
+   * An idle leader sends an empty append for this, because tombstones are dropped only when all copies have the horizon.
    */
   #raiseHorizon(): void {
     const { horizon, probe, ownStream } = this.#context;
@@ -258,26 +258,26 @@ export class Leader {
     probe.reached('leader: the horizon rose');
     if (this.#isDirty) return;
     for (const stream of this.#streams) stream.isWanted = true;
-    this.openFrame();
+    this.openAppend();
     this.#isDirty = true;
   }
 
-  /** Sends the open frame. Later entries get the next number. */
-  sendFrame(): void {
+  /** Sends the open append. Later entries get the next number. */
+  sendAppend(): void {
     const { nowMs, outbox, ownStream } = this.#context;
     const { committed, horizon, number } = ownStream;
     const head = { number, committed, horizon, sentMs: nowMs, stamp: this.#context.stamp() };
     for (const stream of this.#streams) {
-      const frame = stream.frame(head);
-      if (frame !== undefined) outbox.send(stream.to, frame);
+      const append = stream.append(head);
+      if (append !== undefined) outbox.send(stream.to, append);
     }
-    this.#isFrameOpen = false;
+    this.#isAppendOpen = false;
   }
 
-  /** Sends the open frame if it exceeds the given size on any stream. */
+  /** Sends the open append if it exceeds the given size on any stream. */
   #makeRoom(mostBytes: number): void {
     for (const { sizeBytes } of this.#streams) {
-      if (sizeBytes > 0 && sizeBytes > Math.min(mostBytes, FULL_FRAME_BYTES)) return this.sendFrame();
+      if (sizeBytes > 0 && sizeBytes > Math.min(mostBytes, FULL_APPEND_BYTES)) return this.sendAppend();
     }
   }
 
@@ -334,7 +334,7 @@ export class Leader {
         if (state.isHolding) this.#reviewMs = 0;
       }
     }
-    // An idle stream gets an empty frame to announce the last commit, or to renew the leases while reads use them.
+    // An idle stream gets an empty append to announce the last commit, or to renew the leases while reads use them.
     const committed = this.#commits.upTo(this.#lastSent());
     for (const stream of this.#streams) {
       const isQuiet = nowMs - stream.sentMs >= options.leaseMs / 4;
@@ -421,29 +421,29 @@ export class Leader {
     this.#settle(state);
   }
 
-  /** Records which batch makes this turn's frame durable locally. */
+  /** Records which batch makes this turn's append durable locally. */
   #trackOwnSync(number: number): void {
     const last = this.#unsynced.at(-1);
     if (this.#isDirty) this.#unsynced.push({ batch: this.#context.copies.batch, number });
-    // The turn wrote nothing, so its frame is durable as soon as all earlier ones are.
+    // The turn wrote nothing, so its append is durable as soon as all earlier ones are.
     else if (last === undefined) this.#synced = number;
     else this.#unsynced[this.#unsynced.length - 1] = { batch: last.batch, number };
   }
 
   /**
-   * The number of the frame that will take the next single record. Makes room first, since a record may have 20 MiB.
+   * The number of the append that will take the next single record. Makes room first, since a record may have 20 MiB.
    */
   nextNumber(): number {
     this.#makeRoom(this.#context.options.messageBytes / 16);
-    return this.#context.ownStream.number + (this.#isFrameOpen ? 0 : 1);
+    return this.#context.ownStream.number + (this.#isAppendOpen ? 0 : 1);
   }
 
-  /** Returns the number of the open frame, opening one if necessary. */
-  openFrame(): number {
+  /** Returns the number of the open append, opening one if necessary. */
+  openAppend(): number {
     const { ownStream } = this.#context;
-    if (!this.#isFrameOpen) ownStream.number += 1;
-    this.#isFrameOpen = true;
-    this.#turnHasFrame = true;
+    if (!this.#isAppendOpen) ownStream.number += 1;
+    this.#isAppendOpen = true;
+    this.#turnHasAppend = true;
     return ownStream.number;
   }
 }

@@ -1,16 +1,16 @@
 /**
- * The leader's end of the stream to one node: the frame being assembled, and the follower's progress in each partition.
+ * The leader's end of the stream to one node: the append being assembled, and the follower's progress in each partition.
  *
  * The usual path is `needs-probe`, `probing`, `catching-up`, `replicating`. If the backlog does not suffice,
  * `sending-pieces` comes before `replicating`, and for an empty copy `sending-tables` before that. A follower is
- * *caught up*, and counts for commits, once it has acknowledged the frame in which `replicating` began.
+ * *caught up*, and counts for commits, once it has acknowledged the append in which `replicating` began.
  */
 import { assert } from '@torc/base/assert';
 import { PartitionMap } from '../../ring/partition-map.ts';
 import type { ChangeRange, Comparison, Keys } from '../changes.ts';
 import { EntriesWriter } from '../codec/entries.ts';
 import type { StreamName } from '../marks.ts';
-import type { Frame, FrameRequest, ProbeRequest, Inventory, CatchUp, Piece, PartitionTerm } from '../messages.ts';
+import type { Append, AppendRequest, ProbeRequest, Inventory, CatchUp, Piece, PartitionTerm } from '../messages.ts';
 import { ITEM_BYTES, sizeOf } from '../codec/message-size.ts';
 import type { Term } from '../term.ts';
 
@@ -29,7 +29,7 @@ export type Progress =
       readonly inventory: Inventory;
       /** The first key of the next page. */
       readonly from: Uint8Array;
-      /** The frame that requested the page; 0 if none has yet. */
+      /** The append that requested the page; 0 if none has yet. */
       readonly number: number;
       /** When the request is repeated. */
       readonly againMs: number;
@@ -39,12 +39,12 @@ export type Progress =
       readonly inventory: Inventory;
       /** The leader has merged the follower's old copy. */
       readonly isGathered?: boolean;
-      /** A full copy is needed. It waits until `untilMs` for frame `touched` to commit, so that it can go in place. */
+      /** A full copy is needed. It waits until `untilMs` for append `touched` to commit, so that it can go in place. */
       readonly copy?: { readonly touched: number; readonly untilMs: number };
     }
   | {
       readonly phase: 'sending-tables';
-      /** The frame with the first piece. */
+      /** The append with the first piece. */
       readonly number: number;
       readonly inPlace: boolean;
       /** Undefined until that piece is acknowledged. */
@@ -62,7 +62,7 @@ export type Progress =
       readonly isLast: boolean;
       readonly inPlace: boolean;
       readonly isOld: boolean;
-      /** The frame with the last piece. The next piece waits for its acknowledgement. */
+      /** The append with the last piece. The next piece waits for its acknowledgement. */
       readonly number: number;
     }
   | { readonly phase: 'replicating'; readonly number: number };
@@ -89,11 +89,11 @@ export class OutgoingStream {
   readonly to: number;
   readonly name: StreamName;
   acked = 0;
-  /** When the newest acknowledged frame was sent. */
+  /** When the newest acknowledged append was sent. */
   ackedSentMs: number = Number.NEGATIVE_INFINITY;
-  /** When the newest frame was sent. */
+  /** When the newest append was sent. */
   sentMs: number = Number.NEGATIVE_INFINITY;
-  /** Send the next frame even if it is empty. */
+  /** Send the next append even if it is empty. */
   isWanted = false;
   /** Partitions in which the follower was caught up, yet had different records. */
   readonly diverged: Map<number, Repair> = new Map();
@@ -109,10 +109,10 @@ export class OutgoingStream {
   readonly #carried = new PartitionMap<boolean>();
   sentCommit = 0;
   #sentHorizon = 0;
-  /** Estimated size of the open frame. */
+  /** Estimated size of the open append. */
   #sizeBytes = 0;
   readonly #entries = new EntriesWriter();
-  #requests: FrameRequest[] = [];
+  #requests: AppendRequest[] = [];
   #probes: ProbeRequest[] = [];
   #pieces: Piece[] = [];
   #catchUps: CatchUp[] = [];
@@ -162,7 +162,7 @@ export class OutgoingStream {
     return true;
   }
 
-  /** Removes the partition, also from the open frame. False if it was not on this stream. */
+  /** Removes the partition, also from the open append. False if it was not on this stream. */
   leave(partition: number): boolean {
     this.#lagging.delete(partition);
     this.#unconfirmed.delete(partition);
@@ -204,7 +204,7 @@ export class OutgoingStream {
     return this.#sizeBytes;
   }
 
-  addEntry(partition: number, changes: ChangeRange, request?: FrameRequest): void {
+  addEntry(partition: number, changes: ChangeRange, request?: AppendRequest): void {
     this.#sizeBytes += ITEM_BYTES + changes.end - changes.start;
     this.#entries.add(partition, changes);
     if (request === undefined) return;
@@ -212,7 +212,7 @@ export class OutgoingStream {
     this.#requests.push(request);
   }
 
-  /** Call after the turn's last frame. Its bytes stay valid until the next entry is added. */
+  /** Call after the turn's last append. Its bytes stay valid until the next entry is added. */
   endTurn(): void {
     this.#entries.rewind();
   }
@@ -241,13 +241,13 @@ export class OutgoingStream {
     else this.#handOvers.push({ partition, term: handedOver });
   }
 
-  /** Takes the open frame; undefined if there is nothing to send. */
-  frame(head: Pick<Frame, 'number' | 'committed' | 'sentMs' | 'stamp' | 'horizon'>): Frame | undefined {
+  /** Takes the open append; undefined if there is nothing to send. */
+  append(head: Pick<Append, 'number' | 'committed' | 'sentMs' | 'stamp' | 'horizon'>): Append | undefined {
     const notes = this.#probes.length + this.#left.length + this.#handOvers.length + this.#settled.length;
     const carried = this.#pieces.length + this.#catchUps.length;
     if (!this.isWanted && this.#entries.isEmpty && notes + carried === 0) return undefined;
-    const frame: Frame = {
-      type: 'frame',
+    const append: Append = {
+      type: 'append',
       stream: this.name,
       number: head.number,
       committed: head.committed,
@@ -269,7 +269,7 @@ export class OutgoingStream {
     this.#sizeBytes = 0;
     this.sentCommit = head.committed;
     this.#sentHorizon = head.horizon;
-    return frame;
+    return append;
   }
 }
 

@@ -5,7 +5,7 @@ import { LEASE_MS, RaftGroup, term } from '../raft-group.ts';
 
 /** The keys in the catch-ups that one node has sent to another. The test store encodes changes as JSON. */
 function caughtUpKeys(group: RaftGroup, from: number, to: number): string[] {
-  const catchUps = group.frames(from, to).flatMap((frame) => frame.catchUps);
+  const catchUps = group.appends(from, to).flatMap((append) => append.catchUps);
   return catchUps.flatMap(({ changes }) => Object.keys(JSON.parse(new TextDecoder().decode(changes)) as object));
 }
 
@@ -62,10 +62,10 @@ test('a follower that has promised a higher term takes no entries of the old lea
   assert.deepEqual([group.valueAt(2, 'a'), group.positionOf(2)], ['first', position]);
 });
 
-test('late frames of an ended stream are ignored', () => {
+test('late appends of an ended stream are ignored', () => {
   const group = RaftGroup.elected();
   group.commit(0, 'a', 'second');
-  const [late] = group.frames(0, 2);
+  const [late] = group.appends(0, 2);
   assert.ok(late !== undefined);
   group.isolate(2);
   group.commit(0, 'a', 'third');
@@ -79,7 +79,7 @@ test('a vote carries an inventory, so a voter catches up without a probe', () =>
   const group = RaftGroup.elected();
   group.isolate(0);
   group.until(() => group.serves(1));
-  const [first] = group.frames(1, 2);
+  const [first] = group.appends(1, 2);
   assert.deepEqual([first?.probes.length, first?.catchUps.length], [0, 1]);
 });
 
@@ -89,7 +89,7 @@ test('a returning follower is probed, and then receives only the keys that it mi
   group.commit(0, 'b', 'missed');
   group.reconnect(2);
   group.until(() => group.isCaughtUp(0, 2));
-  assert.equal(group.frames(0, 2)[0]?.probes.length, 1);
+  assert.equal(group.appends(0, 2)[0]?.probes.length, 1);
   assert.deepEqual([caughtUpKeys(group, 0, 2), group.valueAt(2, 'b')], [['b'], 'missed']);
 });
 
@@ -142,7 +142,7 @@ test('a full copy is staged while no majority exists without the follower', () =
   group.isolate(1);
   const isAcknowledged = group.write(0, 'b', 'waiting');
   group.reconnect(2);
-  group.until(() => group.frames(0, 2).some(({ pieces }) => pieces.some(({ changes }) => changes.length > 0)));
+  group.until(() => group.appends(0, 2).some(({ pieces }) => pieces.some(({ changes }) => changes.length > 0)));
   group.pass(1);
   assert.deepEqual([group.copyStateOf(2), group.valueAt(2, 'a')], ['whole', 'first']);
   group.until(isAcknowledged);

@@ -6,7 +6,7 @@ import type {
   Ballot,
   VoteRequest,
   RequestId,
-  Frame,
+  Append,
   Hint,
   HintMessage,
   ProbeRequest,
@@ -95,8 +95,8 @@ const piece: fc.Arbitrary<Piece> = record({
   inPlace: fc.boolean(),
 });
 
-const frame: fc.Arbitrary<Frame> = record({
-  type: fc.constant('frame'),
+const append: fc.Arbitrary<Append> = record({
+  type: fc.constant('append'),
   stream: record({ boot: number, count: number }),
   number,
   committed: number,
@@ -142,4 +142,4 @@ const hints: fc.Arbitrary<HintMessage> = record({
   taken: fc.array(taken),
 });
 
-export const message: fc.Arbitrary<Message> = fc.oneof(frame, ack, ballot, hints);
+export const message: fc.Arbitrary<Message> = fc.oneof(append, ack, ballot, hints);

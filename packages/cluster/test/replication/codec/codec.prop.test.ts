@@ -6,11 +6,11 @@ import fc from 'fast-check';
 import { decodeLeader, encodeLeader } from '../../../src/replication/codec/codec.ts';
 import { NO_ENTRIES, pack } from '../../../src/replication/codec/entries.ts';
 import { LEADER_LIMITS as LIMITS } from '../../../src/replication/codec/limits.ts';
-import type { Ballot, VoteRequest, Frame, Message } from '../../../src/replication/messages.ts';
+import type { Ballot, VoteRequest, Append, Message } from '../../../src/replication/messages.ts';
 import { message } from './arbitrary-message.ts';
 
-const FRAME: Frame = {
-  type: 'frame',
+const APPEND: Append = {
+  type: 'append',
   stream: { boot: 12, count: 40 },
   number: 8_123_456,
   committed: 8_123_440,
@@ -80,7 +80,7 @@ test('every cut is refused, and so is every byte too many', () => {
 });
 
 test('another version, and fields of a later one, are refused', () => {
-  const bytes = encodeLeader(FRAME);
+  const bytes = encodeLeader(APPEND);
   assert.throws(() => decodeLeader(bytes.with(0, 2)), /version 2; version 1 is known here/);
   assert.throws(() => decodeLeader(bytes.with(1, 4)), /a type that is not known/);
   assert.throws(() => decodeLeader(encodeLeader(ballotOf([])).with(2, 0x80)), /a field that is not known/);
@@ -96,17 +96,17 @@ test('a count is held against the bytes and the limit before anything is made fo
 
 test('the sender keeps to the limits, too', () => {
   const left = Array.from({ length: LIMITS.items }, (_, at) => at);
-  assert.equal((decodeLeader(encodeLeader({ ...FRAME, left })) as Frame).left.length, LIMITS.items);
-  assert.throws(() => encodeLeader({ ...FRAME, left: [...left, 0] }), CodecError);
+  assert.equal((decodeLeader(encodeLeader({ ...APPEND, left })) as Append).left.length, LIMITS.items);
+  assert.throws(() => encodeLeader({ ...APPEND, left: [...left, 0] }), CodecError);
   const entries = pack([{ partition: 0, changes: new Uint8Array(LIMITS.messageBytes) }]);
-  assert.throws(() => encodeLeader({ ...FRAME, entries }), CodecError);
+  assert.throws(() => encodeLeader({ ...APPEND, entries }), CodecError);
   assert.throws(() => decodeLeader(new Uint8Array(LIMITS.messageBytes + 1)), /24117249 bytes/);
 });
 
-test('a quiet frame has 30 bytes, an entry eight beside its changes, and 256 claims 739', () => {
-  assert.equal(encodeLeader(FRAME).length, 30);
+test('a quiet append has 30 bytes, an entry eight beside its changes, and 256 claims 739', () => {
+  assert.equal(encodeLeader(APPEND).length, 30);
   const entries = pack(Array.from({ length: 100 }, (_, at) => ({ partition: at * 37, changes: new Uint8Array(200) })));
-  assert.equal(encodeLeader({ ...FRAME, entries }).length, 30 + 1 + 100 * (8 + 200));
+  assert.equal(encodeLeader({ ...APPEND, entries }).length, 30 + 1 + 100 * (8 + 200));
   const last = { placement: 3, count: 7, node: 2 };
   const request = { term: { placement: 3, count: 8, node: 1 }, position: { term: last, number: 8_123_456 } };
   const rest = { ...request, isPreVote: false, released: undefined };
@@ -119,8 +119,8 @@ test('a quiet frame has 30 bytes, an entry eight beside its changes, and 256 cla
 test('entries are ranges of the message, and other bytes are copies', () => {
   const changes = new Uint8Array(100).fill(7);
   const piece = { partition: 5, term: { placement: 1, count: 1, node: 1 }, changes, isFirst: false, inPlace: false };
-  const bytes = encodeLeader({ ...FRAME, entries: pack([{ partition: 5, changes }]), pieces: [piece] });
-  const { entries, pieces } = decodeLeader(bytes) as Frame;
+  const bytes = encodeLeader({ ...APPEND, entries: pack([{ partition: 5, changes }]), pieces: [piece] });
+  const { entries, pieces } = decodeLeader(bytes) as Append;
   bytes.fill(0);
   assert.deepEqual([entries.changes, pieces], [new Uint8Array(100), [piece]]);
 });

@@ -5,17 +5,17 @@ import { wordsOf } from '@torc/base/bytes';
 import fc from 'fast-check';
 import { type Entries, EntriesWriter, type Entry, unpack } from '../../../src/replication/codec/entries.ts';
 
-test('all frames of a turn keep their entries, wherever those stood and whichever partitions left', () => {
+test('all appends of a turn keep their entries, wherever those stood and whichever partitions left', () => {
   const batch = Uint8Array.from({ length: 250 }, (_, n) => n);
   const words = wordsOf(batch);
   const step = fc.tuple(fc.constantFrom('next', 'apart', 'apart', 'remove', 'take'), fc.nat(1));
   const property = fc.property(fc.array(step, { minLength: 20, maxLength: 50 }), (steps) => {
     const writer = new EntriesWriter();
-    const frames: [Entries, Entry[]][] = [];
+    const appends: [Entries, Entry[]][] = [];
     let gathered: Entry[] = [];
     let end = 0;
     for (const [what, partition] of steps) {
-      if (what === 'take') frames.push([writer.take(), gathered.splice(0)]);
+      if (what === 'take') appends.push([writer.take(), gathered.splice(0)]);
       else if (what === 'remove') {
         writer.remove(partition);
         gathered = gathered.filter((entry) => entry.partition !== partition);
@@ -25,7 +25,7 @@ test('all frames of a turn keep their entries, wherever those stood and whicheve
         gathered.push({ partition, changes: batch.slice(end - 3, end) });
       }
     }
-    for (const [taken, expected] of frames) assert.deepEqual(unpack(taken), expected);
+    for (const [taken, expected] of appends) assert.deepEqual(unpack(taken), expected);
   });
   fc.assert(property, { seed: 1, numRuns: 300 });
 });

@@ -20,7 +20,7 @@ function bytesUnder(heading: string): Uint8Array {
 
 test('the page has an example of every type, and of nothing else', () => {
   const headings = [...PAGE.matchAll(/^### `(.*)`$/gm)].map(([, heading]) => heading);
-  assert.deepEqual(headings, ['frame', 'ack', 'ballot', 'hints']);
+  assert.deepEqual(headings, ['append', 'ack', 'ballot', 'hints']);
   assert.deepEqual(Object.keys(EXAMPLES), headings);
 });
 

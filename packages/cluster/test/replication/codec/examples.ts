@@ -11,8 +11,8 @@ const AT = { term: OLD, number: 1000 };
 const NAME = { node: 5, boot: 1, count: 300 };
 
 export const EXAMPLES: Readonly<Record<string, Message>> = {
-  frame: {
-    type: 'frame',
+  append: {
+    type: 'append',
     stream: STREAM,
     number: 1001,
     committed: 1000,

@@ -94,7 +94,7 @@ test('a voter refuses a candidate whose copy is behind its own (I4, §5.4.1)', (
   assert.equal(group.requestVote(2, term(2, 1), { position: { ...own, number: own.number - 1 } }), 'ahead');
 });
 
-test('positions compare by term first, and then by frame number (I4, §5.4.1)', () => {
+test('positions compare by term first, and then by append number (I4, §5.4.1)', () => {
   const group = RaftGroup.elected();
   assert.equal(group.requestVote(2, term(3, 1), { position: { ...NOWHERE, number: 1000 } }), 'ahead');
   assert.equal(group.requestVote(2, term(3, 1), { position: { term: term(2, 1), number: 1 } }), 'granted');
@@ -188,7 +188,7 @@ test('a leader whose majority is silent holds new commands, and then steps down'
   group.until(() => group.termOf(0) === undefined);
 });
 
-test('a new leader serves only when the first frame of its term is committed (I8, §5.4.2)', () => {
+test('a new leader serves only when the first append of its term is committed (I8, §5.4.2)', () => {
   const group = new RaftGroup();
   group.until(() => group.termOf(0) !== undefined);
   group.stalledDisks.add(1).add(2);

@@ -33,7 +33,7 @@ interface Stream {
   live: StreamMark;
   written: StreamMark;
   sinceBatch: number;
-  /** Uncommitted frames, with the first batch that holds their changes. */
+  /** Uncommitted appends, with the first batch that holds their changes. */
   readonly open: { readonly number: number; readonly batch: number }[];
   followers: number;
 }
@@ -57,7 +57,7 @@ export class Marks {
   readonly #node: number;
   /** The last changes that were applied. */
   #put: { readonly partition: number; readonly at: Position } | undefined;
-  /** The first batch with changes that have no mark yet: from local commands, and from frames. */
+  /** The first batch with changes that have no mark yet: from local commands, and from appends. */
   readonly #unmarked = { own: NO_TAIL, others: NO_TAIL };
   /** Whether earlier changes of this node waited for their mark at the last `writes`. */
   #hadUnmarkedWrites = false;
@@ -265,7 +265,7 @@ export class Marks {
 
   #streamOf(mark: StreamMark): Stream {
     const newest = this.#newest.get(mark.from);
-    // Fast path for every frame: avoids building the stream's name.
+    // Fast path for every append: avoids building the stream's name.
     if (newest?.live === mark) return newest;
     const text = streamText(mark);
     let stream = this.#streams.get(text);

@@ -60,14 +60,14 @@ export class Recovery {
     this.damage.tick(leadership, nowMs);
   }
 
-  /** Passes a message to the protocol if allowed. Returns false if a frame was dropped, which must end its stream. */
+  /** Passes a message to the protocol if allowed. Returns false if an append was dropped, which must end its stream. */
   receive(leadership: Leadership, from: number, message: Message): boolean {
     const { clock, copies, node, placing, recoveryStatus } = this.#parts;
     // This peer may know that the disk is an old copy.
-    if (recoveryStatus.state === 'sound' && !recoveryStatus.isAcceptedBy(from)) return message.type !== 'frame';
-    if (message.type === 'frame' && node.engine.isOverrun) return false;
+    if (recoveryStatus.state === 'sound' && !recoveryStatus.isAcceptedBy(from)) return message.type !== 'append';
+    if (message.type === 'append' && node.engine.isOverrun) return false;
     if (message.type === 'ballot') placing.place(leadership, copies);
-    if (message.type === 'frame' && message.entries.index.length + message.catchUps.length > 0)
+    if (message.type === 'append' && message.entries.index.length + message.catchUps.length > 0)
       node.stamps.cover(message.stamp - 1, SKEW_MS);
     leadership.receive(from, message.type === 'hints' ? this.#placed(message) : message, clock.monotonicMs());
     if (message.type === 'ack') leadership.maintenance.setCondition(from, message.condition);

@@ -1,7 +1,7 @@
 /**
  * The follower's end of a table transfer (`docs/concepts/filling.md`).
  *
- * 1. A range is accepted only while the sender is replacing this copy, from the frame that it names, and only if the
+ * 1. A range is accepted only while the sender is replacing this copy, from the append that it names, and only if the
  *    range is empty here. Both conditions are checked again when the tables are installed.
  * 2. A refusal only costs time: the leader then compares the copy and sends records.
  */
@@ -51,8 +51,8 @@ export class TableReceiver {
 
   /** The bytes of the slice are valid only until this call returns. */
   async serve(from: number, request: PutSlice): Promise<Answer> {
-    const { bucket, frame, index, partition, term } = request;
-    const name = [partition, term.placement, term.count, term.node, frame, bucket].join();
+    const { bucket, append, index, partition, term } = request;
+    const name = [partition, term.placement, term.count, term.node, append, bucket].join();
     const receiving = this.#open.get(name) ?? (index === 0 ? this.#begin(name, request) : undefined);
     if (receiving?.index !== index || term.node !== from) return NOT_WAITING;
     receiving.index += 1;
@@ -115,9 +115,9 @@ export class TableReceiver {
     void runAside(this.#parts.node.ports.clock, abandoned);
   }
 
-  #waitsFor({ frame, partition, term }: PutSlice): boolean {
+  #waitsFor({ append, partition, term }: PutSlice): boolean {
     const maintenance = this.#parts.leadership()?.maintenance;
-    return maintenance?.takesTables(partition, term, frame) === true && !this.#parts.isUnsteady(partition);
+    return maintenance?.takesTables(partition, term, append) === true && !this.#parts.isUnsteady(partition);
   }
 }
 

@@ -14,7 +14,7 @@ import type { Partitions } from '../partitions.ts';
 /** Transfers for each follower. While one partition's tables are synced, the next keeps the follower busy. */
 const MAX_AT_ONCE = 2;
 
-/** A slice fits the buffer that messages are written in. Frames wait behind the slices that are under way. */
+/** A slice fits the buffer that messages are written in. Appends wait behind the slices that are under way. */
 const SIZES = { sliceBytes: 480 * 1024, windowBytes: 2 * 480 * 1024, leastBytes: 256 * 1024 };
 /** Sizes for simulations, whose tables are tiny. */
 const CRUEL_SIZES = { sliceBytes: 256, windowBytes: 1024, leastBytes: 1 };
@@ -118,8 +118,8 @@ export class TableSender {
 
   async #put(order: TransferOrder, { from }: KeyRange, index: number, slice: Uint8Array): Promise<boolean> {
     const { node, peers } = this.#parts;
-    const { follower, frame, partition, term } = order;
-    const ask = { kind: 'put-slice', partition, term, frame, bucket: bucketAt(from, 0), index, slice } as const;
+    const { follower, append, partition, term } = order;
+    const ask = { kind: 'put-slice', partition, term, append, bucket: bucketAt(from, 0), index, slice } as const;
     const reply = await peers.ask(follower, ask, node.ports.clock.monotonicMs() + TAKE_MS);
     if (typeof reply === 'string' || reply.kind !== 'slice-taken') return false;
     this.sentBytes += slice.length;

@@ -1,9 +1,9 @@
-/** All changes of a command travel in one frame, so a small command must not make more than a frame holds. */
+/** All changes of a command travel in one append, so a small command must not make more than an append holds. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LedTalk } from '../../support/led-talk.ts';
 
-test('the commands of a transaction that change more than a frame holds are refused', async () => {
+test('the commands of a transaction that change more than an append holds are refused', async () => {
   await using talk = await LedTalk.begin();
   const commands = Array.from({ length: 23 }, (_, n) => `SETRANGE {t}${n} 1048575 x`);
   const reply = (await talk.ask('MULTI', ...commands, 'EXEC')).at(-1) ?? '';
