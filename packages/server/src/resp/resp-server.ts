@@ -406,7 +406,12 @@ export class RespServer implements NodeListener, ConnectionHost {
 
 function savesOf(node: TorcNode, { saves }: RespServerOptions): Saves {
   const writes = (): number => node.engine.publishedRecords;
-  return new Saves({ ...saves, checkpoint: node.engine.checkpoint.bind(node), wallMs: () => node.wallMs(), writes });
+  return new Saves({
+    ...saves,
+    checkpoint: node.engine.checkpoint.bind(node.engine),
+    wallMs: () => node.wallMs(),
+    writes,
+  });
 }
 
 function openToAll(clock: Clock): ClientAccess {
