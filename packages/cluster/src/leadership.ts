@@ -43,7 +43,7 @@ import { CatchUpSender } from './replication/catch-up/catch-up-sender.ts';
 import type { ChangeRange } from './replication/changes.ts';
 import { ProtocolContext, type ProtocolParts } from './replication/protocol-context.ts';
 import { Backlog, type BacklogEntry } from './replication/backlog.ts';
-import { type RequestOutcome, NO_REPLY } from './replication/request-log.ts';
+import { type EarlierAttempt, NO_REPLY } from './replication/request-log.ts';
 import { Elections } from './replication/election/elections.ts';
 import { Follower } from './replication/follower/follower.ts';
 import { PartitionSplit } from './replication/partition-split.ts';
@@ -71,7 +71,7 @@ export interface StoredPartition {
 }
 
 export interface EarlierRequest {
-  readonly was: RequestOutcome['was'];
+  readonly was: EarlierAttempt['was'];
   readonly number: number;
   readonly reply: KeptReply;
 }

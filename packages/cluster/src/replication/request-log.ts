@@ -23,7 +23,7 @@ const FIELDS = 6;
 const NO_ROWS = new Float64Array(0);
 
 /** `new`: the request never ran. `done`: it ran at this position. `lost`: the log does not reach back far enough. */
-export type RequestOutcome =
+export type EarlierAttempt =
   | { readonly was: 'new' | 'lost' }
   | { readonly was: 'done'; readonly at: Position; readonly reply: KeptReply };
 
@@ -102,7 +102,7 @@ export class RequestLog {
     this.#since = Math.max(this.#since, since);
   }
 
-  find({ node, boot, count }: RequestId, firstSent: number): RequestOutcome {
+  find({ node, boot, count }: RequestId, firstSent: number): EarlierAttempt {
     const rows = this.#rows;
     const last = count > (this.#highest.get(boot) ?? -1) ? -1 : this.#count - 1;
     for (let row = last, at = row * FIELDS; row >= 0; row -= 1, at -= FIELDS) {

@@ -14,7 +14,7 @@ import { keyArguments } from '../table/keys.ts';
 import { commandBody } from './body.ts';
 import { outcomeReply } from './outcome-reply.ts';
 import { bulkOf, isError } from './reply-parts.ts';
-import { type Request, sendAll } from './send.ts';
+import { type ArcCommand, sendAll } from './send.ts';
 
 export function runOnValues(
   outer: Call,
@@ -24,7 +24,7 @@ export function runOnValues(
 ): void {
   const call = outer.nested(copyArgs(outer.args), outer.db);
   const keys = keyArguments(command, call.args);
-  const requests = keys.map((arg): Request => {
+  const requests = keys.map((arg): ArcCommand => {
     const key = call.copy(arg);
     const arc = ringHost.leaders.arcAt(call.db, positionOf(key, 0, key.length));
     assert(arc !== undefined, 'the bucket exists');

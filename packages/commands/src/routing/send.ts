@@ -7,7 +7,7 @@ import type { Session } from '../session.ts';
 import { commandLevel } from './levels.ts';
 import { isError } from './reply-parts.ts';
 
-export interface Request {
+export interface ArcCommand {
   readonly arc: number;
   readonly body: Uint8Array;
 }
@@ -17,7 +17,7 @@ type Asked = Pick<Command, 'optionsAt' | 'writes'>;
 export function send(
   call: Call,
   { leaders, ring }: RingAccess,
-  { arc, body }: Request,
+  { arc, body }: ArcCommand,
   asked: Asked,
   ended: (outcome: RequestOutcome) => void,
 ): void {
@@ -34,7 +34,7 @@ export function send(
 export function sendAll(
   call: Call,
   ringHost: RingAccess,
-  requests: readonly Request[],
+  requests: readonly ArcCommand[],
   asked: Asked,
   ended: (outcomes: readonly RequestOutcome[]) => void,
 ): void {

@@ -3,7 +3,6 @@
  */
 import { copyBytes, copyWords, wordsOf } from '@torc/base/bytes';
 import type { NewVersion } from '@torc/base/record/write';
-import { cutCopy } from '@torc/base/slab';
 
 const NO_BYTES = new Uint8Array(0);
 /** One read of a socket. */
@@ -77,13 +76,6 @@ export class NextVersion {
     this.tombstone = true;
     this.id = undefined;
     return this;
-  }
-
-  /** Becomes a copy of another version, with its own value bytes. */
-  copyOf({ bytes, valueStart, valueEnd, expiresAtMs, tombstone, id, storedBytes }: NextVersion): this {
-    if (tombstone) return this.deletion().named(id);
-    this.value(cutCopy(bytes, valueStart, valueEnd), 0, valueEnd - valueStart, expiresAtMs);
-    return this.fromStored(storedBytes).named(id);
   }
 
   /** The same as an object, with a value of its own. `firstStamp`: where it stands, when that is not at its dot; else 0. */

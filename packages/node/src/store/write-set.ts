@@ -9,23 +9,24 @@
  *    command asks for its dot or version vector; later writes of that key then build on it.
  * 4. A key that is written many times is stored once.
  */
-import { latin1Text } from '@torc/base/bytes';
+import { copyBytes, latin1Text } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { VersionVector } from '@torc/base/record/version-vector';
-import { cutCopy } from '@torc/base/slab';
+import { cutBytes } from '@torc/base/slab';
 import { EngineKey } from '@torc/storage/key';
 import type { RecordStore } from './record-store.ts';
 import { NextVersion, type ReadView } from './views.ts';
 
-interface PendingWrite {
+/** Flat, because one command may have half a million. Its totals are those up to and including this write. */
+interface PendingWrite extends WriteTotals, Pick<NextVersion, 'expiresAtMs' | 'tombstone' | 'id' | 'storedBytes'> {
   readonly name: string;
-  readonly key: EngineKey;
-  readonly next: NextVersion;
+  readonly bucket: number;
+  /** The key, then the value. */
+  readonly bytes: Uint8Array;
+  readonly keyBytes: number;
   /** The write of the same key that this one replaces. */
   readonly previous: PendingWrite | undefined;
-  /** Totals up to and including this write. */
-  readonly totals: WriteTotals;
   record: TorcRecord | undefined;
 }
 
@@ -44,6 +45,8 @@ export class WriteSet {
   readonly #writes: PendingWrite[] = [];
   readonly #latest = new Map<string, PendingWrite>();
   readonly #lineageFloor: number;
+  readonly #key = new EngineKey();
+  readonly #next = new NextVersion();
 
   constructor(store: RecordStore) {
     this.#store = store;
@@ -69,10 +72,10 @@ export class WriteSet {
   read(key: EngineKey, into: ReadView): boolean {
     const write = this.#find(key);
     if (write === undefined) return this.#store.read(key, into);
-    const { next, record } = write;
-    const isLive = !next.tombstone && !this.#store.hasExpired(next.expiresAtMs);
-    const blind = isLive ? { value: next.bytes, expiresAtMs: next.expiresAtMs } : undefined;
-    return into.show(record === undefined ? blind : this.#store.live(key.bucket, record)[0]);
+    const { bytes, expiresAtMs, keyBytes, record, tombstone } = write;
+    if (record !== undefined) return into.show(this.#store.live(key.bucket, record)[0]);
+    const isLive = !tombstone && !this.#store.hasExpired(expiresAtMs);
+    return into.show(isLive ? { value: bytes.subarray(keyBytes), expiresAtMs } : undefined);
   }
 
   stampOf(key: EngineKey): number {
@@ -85,20 +88,34 @@ export class WriteSet {
   }
 
   /** Throws a `Refusal` or `NEEDS_LOAD`; then nothing was added. */
-  write(given: EngineKey, next: NextVersion, context?: VersionVector): void {
-    const name = nameOf(given);
+  write(key: EngineKey, next: NextVersion, context?: VersionVector): void {
+    const name = nameOf(key);
     const previous = this.#latest.get(name);
     const needsRecord = context !== undefined || previous?.record !== undefined;
-    let totals = this.#store.admit(given, next, this.#writes.at(-1)?.totals ?? NO_WRITES);
-    const record = needsRecord ? this.#store.draft(this.record(given), next, context) : undefined;
+    let totals = this.#store.admit(key, next, this.#writes.at(-1) ?? NO_WRITES);
+    const record = needsRecord ? this.#store.draft(this.record(key), next, context) : undefined;
     if (record !== undefined) totals = this.#store.admitRecord(record, next, totals);
-    const key = new EngineKey().aim(
-      given.bucket,
-      cutCopy(given.bytes, given.start, given.end),
-      0,
-      given.end - given.start,
-    );
-    const write = { name, key, next: new NextVersion().copyOf(next), previous, totals, record };
+    const { bucket, start, end } = key;
+    const { expiresAtMs, id, storedBytes, tombstone, valueEnd, valueStart } = next;
+    const keyBytes = end - start;
+    const bytes = cutBytes(keyBytes + valueEnd - valueStart);
+    copyBytes(key.bytes, start, end, bytes, 0);
+    copyBytes(next.bytes, valueStart, valueEnd, bytes, keyBytes);
+    const { logBytes, highest } = totals;
+    const write = {
+      name,
+      bucket,
+      bytes,
+      keyBytes,
+      expiresAtMs,
+      tombstone,
+      id,
+      storedBytes,
+      previous,
+      record,
+      logBytes,
+      highest,
+    };
     this.#writes.push(write);
     this.#latest.set(name, write);
   }
@@ -128,15 +145,15 @@ export class WriteSet {
     const store = this.#store;
     const last = this.#writes.at(-1);
     if (last === undefined) return;
-    store.reserveStamps(last.totals, this.#latest.size);
+    store.reserveStamps(last, this.#latest.size);
     // Reserving can sync the log. If a full disk refused that batch, the commands may have read writes that are gone.
     if (store.lineageFloor !== this.#lineageFloor) {
       throw new Refusal('disk-full', 'the disk is full: nothing was written');
     }
     store.withRoom(() => {
-      for (const { key, next, record } of this.#latest.values()) {
-        if (record === undefined) store.write(key, next);
-        else store.put(key, record);
+      for (const write of this.#latest.values()) {
+        if (write.record === undefined) store.write(this.#keyOf(write), this.#versionOf(write));
+        else store.put(this.#keyOf(write), write.record);
       }
     });
     this.#writes.length = 0;
@@ -148,7 +165,16 @@ export class WriteSet {
   }
 
   #recordOf(write: PendingWrite): TorcRecord {
-    return (write.record ??= this.#store.draft(this.#store.record(write.key), write.next));
+    return (write.record ??= this.#store.draft(this.#store.record(this.#keyOf(write)), this.#versionOf(write)));
+  }
+
+  #keyOf({ bucket, bytes, keyBytes }: PendingWrite): EngineKey {
+    return this.#key.aim(bucket, bytes, 0, keyBytes);
+  }
+
+  #versionOf({ bytes, expiresAtMs, id, keyBytes, storedBytes, tombstone }: PendingWrite): NextVersion {
+    const next = tombstone ? this.#next.deletion() : this.#next.value(bytes, keyBytes, bytes.length, expiresAtMs);
+    return next.fromStored(storedBytes).named(id);
   }
 }
 

@@ -138,7 +138,7 @@ export class Leader {
     const number = this.openAppend();
     this.#isDirty = true;
     if (isCommitted(state, state.touched) && state.waits.length === 0) state.waitingSinceMs = this.#context.nowMs;
-    assert(number >= state.touched, 'I6: entries are appended in append order');
+    assert(number >= state.touched, 'I6: entries follow the order of their appends');
     state.touched = number;
     state.writes += 1;
     group.touched = number;
