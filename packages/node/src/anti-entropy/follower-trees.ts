@@ -2,7 +2,7 @@
  * The follower's end of comparisons: builds a tree when its leader asks, and keeps it while the leader descends.
  *
  * A request comes between the appends of its leader, and the snapshot is taken before the next append. So a follower that
- * has joined shows its copy at the log position at which the leader sent the request.
+ * has caught up shows its copy at the log position at which the leader sent the request.
  */
 import { isLeaf, type MerkleTree, ROOT } from '@torc/cluster/merkle/tree';
 import type { BuildTree, DigestKeys, OpenTree } from '@torc/wire/peer/tree-messages';

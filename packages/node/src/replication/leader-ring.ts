@@ -10,6 +10,7 @@
  */
 import { assert } from '@torc/base/assert';
 import type { Timer } from '@torc/base/ports/clock';
+import type { ProtocolParts } from '@torc/cluster/replication/protocol-context';
 import type { Comparison } from '@torc/cluster/replication/changes';
 import { decodeLeader, encodeLeader } from '@torc/cluster/replication/codec/codec';
 import type { Notice } from '@torc/cluster/replication/outbox';
@@ -217,11 +218,11 @@ export class LeaderRing {
   #createProtocol(): Leadership {
     const { clock, node, probe, ring } = this.#parts;
     const { catchUps } = this.counts;
-    const parts = {
+    const parts: ProtocolParts = {
       node: node.identity.actor,
       boot: ring.epoch * BOOTS_PER_EPOCH + node.identity.boot,
       isDamaged: (partition: number): boolean => this.recovery.damage.has(partition),
-      onJoin: (outcome: string): void => void catchUps.set(outcome, (catchUps.get(outcome) ?? 0) + 1),
+      onCatchUp: (outcome: string): void => void catchUps.set(outcome, (catchUps.get(outcome) ?? 0) + 1),
       compare: (partition: number, follower: number): Comparison => this.antiEntropy.compare(partition, follower),
       pace: (kind: PacedWork, work: () => void): boolean => node.pacer.attempt(kind, work),
       holdsCommands: (): boolean => this.#observer?.holdsCommands === true,

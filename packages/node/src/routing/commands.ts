@@ -279,8 +279,8 @@ export class Commands {
     const { routes } = this.#parts;
     const { command, demand } = request;
     const isNear = (node: number): boolean => routes.isReachable(node);
-    const mayJoin = demand.beyond.every(({ nodes, count }) => nodes.filter(isNear).length >= count);
-    if (mayJoin || request.isAgain) return this.#hold(request);
+    const mayCatchUp = demand.beyond.every(({ nodes, count }) => nodes.filter(isNear).length >= count);
+    if (mayCatchUp || request.isAgain) return this.#hold(request);
     const text = `${command.level} wants ${demand.disks} replicas, and fewer can be reached; nothing was written`;
     this.#end(request, rejected('unavailable', text));
   }

@@ -84,7 +84,7 @@ describe('rights are those of redis-server', {
 
   test('reading and writing by key pattern, for every command with keys', async () => {
     const random = new Seeded(1);
-    const keyed = ROWS.filter(({ keySpecs }) => keySpecs !== undefined);
+    const keyed = ROWS.filter(({ keySpecs }) => keySpecs.length > 0);
     const madeUp = keyed.flatMap((row) => Array.from({ length: 16 }, () => makeCommand(row, random)));
     // In Redis `%R~*` does not cover the empty key; in Torc it does.
     const commands = madeUp.filter((command) => command.every(({ length }) => length > 0));

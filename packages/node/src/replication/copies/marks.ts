@@ -156,9 +156,9 @@ export class Marks {
     const key = before?.key ?? this.#keyOf(partition);
     const { at, stream } = mark.copy;
     // A catch-up includes everything after the last commit. Without one, the tail stays where it was.
-    const isJoined =
+    const isCaughtUp =
       this.#put?.partition === partition && comparePositions(this.#put.at, at) === 0 && stream !== undefined;
-    const tail = isJoined || before === undefined ? NO_TAIL : tailOf(before);
+    const tail = isCaughtUp || before === undefined ? NO_TAIL : tailOf(before);
     const sinceBatch = tail === NO_TAIL ? this.#openSince('others') : tail;
     const follows = stream === undefined ? undefined : this.#streamOf(stream);
     if (follows !== undefined) follows.followers += 1;
@@ -329,8 +329,8 @@ function tailOf({ mark, stream, sinceBatch }: Held): number {
   const { copy } = mark;
   if (stream === undefined) return comparePositions(copy.commit, copy.at) < 0 ? sinceBatch : NO_TAIL;
   const asWritten = { ...copy, stream: stream.written };
-  const isJoinCommitted = stream.written.committed >= copy.at.number;
-  if (isJoinCommitted) return stream.sinceBatch;
+  const isCatchUpCommitted = stream.written.committed >= copy.at.number;
+  if (isCatchUpCommitted) return stream.sinceBatch;
   // While a copy is being replaced, the changes that arrive may be all that a start finds of its tail.
   const isOpen =
     (copy.state !== 'whole' && copy.state !== 'old') ||
