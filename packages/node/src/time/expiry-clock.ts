@@ -7,13 +7,15 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { Engine } from '@torc/storage/engine';
 import { STATE_WALL_MS } from '@torc/storage/state-names';
 
+type Clocks = Pick<Clock, 'monotonicMs' | 'wallMs'>;
+
 export class ExpiryClock {
-  readonly #clock: Clock;
+  readonly #clock: Clocks;
   #lastMs: number;
   #lastMonotonicMs: number;
 
   /** `leastMs`: the time is not before this; an earlier start had come so far. */
-  constructor(clock: Clock, leastMs: number) {
+  constructor(clock: Clocks, leastMs: number) {
     this.#clock = clock;
     this.#lastMs = leastMs;
     this.#lastMonotonicMs = clock.monotonicMs();
@@ -26,9 +28,11 @@ export class ExpiryClock {
 
   /** Whole ms since 1970. */
   wallMs(): number {
+    // In the other order, a pause between the two readings would be counted twice, and the time would stay ahead.
+    const wallMs = this.#clock.wallMs();
     const monotonicMs = this.#clock.monotonicMs();
     const steadyMs = this.#lastMs + monotonicMs - this.#lastMonotonicMs;
-    this.#lastMs = Math.max(this.#clock.wallMs(), steadyMs);
+    this.#lastMs = Math.max(wallMs, steadyMs);
     this.#lastMonotonicMs = monotonicMs;
     return Math.floor(this.#lastMs);
   }
