@@ -49,7 +49,7 @@ import { RunningCommand } from './running-command.ts';
 import { orderStampIn } from './order-stamp.ts';
 import type { StampSource } from '../time/stamp-source.ts';
 import { type NextVersion, type ReadView, ValueCopier } from './views.ts';
-import { WriteSet, type WriteTotals } from './write-set.ts';
+import { Scratch, WriteSet, type WriteTotals } from './write-set.ts';
 import type { Bucket } from '../bucket.ts';
 
 export interface RecordStoreIdentity {
@@ -90,6 +90,7 @@ export class RecordStore {
   onWrite: ((key: EngineKey) => void) | undefined;
   readonly #values = new ValueCopier();
   readonly #seen = new SeenClock();
+  #scratch: Scratch | undefined;
 
   constructor(parts: RecordStoreParts, identity: RecordStoreIdentity) {
     this.#identity = identity;
@@ -335,7 +336,11 @@ export class RecordStore {
 
   /** Opens a write set on these records. */
   writeSet(): WriteSet {
-    return new WriteSet(this);
+    return new WriteSet(this, (this.#scratch ??= new Scratch()));
+  }
+
+  hashOf(key: EngineKey): number {
+    return this.#engine.memtable.hashOf(key);
   }
 
   /** Checks a write that a write set will apply after the `pending` ones. Throws a `Refusal` or `NEEDS_LOAD`. */

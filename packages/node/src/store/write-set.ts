@@ -9,24 +9,28 @@
  *    command asks for its dot or version vector; later writes of that key then build on it.
  * 4. A key that is written many times is stored once.
  */
-import { copyBytes, latin1Text } from '@torc/base/bytes';
+import { copyBytes, equalBytes, wordsOf } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { VersionVector } from '@torc/base/record/version-vector';
-import { cutBytes } from '@torc/base/slab';
 import { EngineKey } from '@torc/storage/key';
 import type { RecordStore } from './record-store.ts';
-import { NextVersion, type ReadView } from './views.ts';
+import { NextVersion, type ReadView, ValueCopier } from './views.ts';
 
 /** Flat, because one command may have half a million. Its totals are those up to and including this write. */
 interface PendingWrite extends WriteTotals, Pick<NextVersion, 'expiresAtMs' | 'tombstone' | 'id' | 'storedBytes'> {
-  readonly name: string;
   readonly bucket: number;
-  /** The key, then the value. */
-  readonly bytes: Uint8Array;
-  readonly keyBytes: number;
+  readonly position: number;
+  readonly hash: number;
+  /** Offsets in the scratch buffer. The value follows the key. */
+  readonly keyStart: number;
+  readonly valueStart: number;
+  readonly valueEnd: number;
   /** The write of the same key that this one replaces. */
   readonly previous: PendingWrite | undefined;
+  /** The last earlier write with the same hash, of any key. */
+  readonly collision: PendingWrite | undefined;
+  isReplaced: boolean;
   record: TorcRecord | undefined;
 }
 
@@ -39,16 +43,33 @@ export interface WriteTotals {
 
 const NO_WRITES: WriteTotals = { logBytes: 0, highest: 0 };
 
+const SCRATCH_BYTES = 64 * 1024;
+
+/** Holds the keys and values of a write set. Consecutive write sets reuse one; a larger one is made on demand. */
+export class Scratch {
+  readonly bytes: Uint8Array;
+  readonly words: DataView;
+
+  constructor(sizeBytes: number = SCRATCH_BYTES) {
+    this.bytes = new Uint8Array(sizeBytes);
+    this.words = wordsOf(this.bytes);
+  }
+}
+
 export class WriteSet {
   readonly mayBeStale = false;
   readonly #store: RecordStore;
   readonly #writes: PendingWrite[] = [];
-  readonly #latest = new Map<string, PendingWrite>();
+  /** The last write with each hash. */
+  readonly #latest = new Map<number, PendingWrite>();
   readonly #lineageFloor: number;
   readonly #key = new EngineKey();
   readonly #next = new NextVersion();
+  readonly #values = new ValueCopier();
+  #scratch: Scratch;
 
-  constructor(store: RecordStore) {
+  constructor(store: RecordStore, scratch: Scratch) {
+    this.#scratch = scratch;
     this.#store = store;
     this.#lineageFloor = store.lineageFloor;
   }
@@ -72,10 +93,10 @@ export class WriteSet {
   read(key: EngineKey, into: ReadView): boolean {
     const write = this.#find(key);
     if (write === undefined) return this.#store.read(key, into);
-    const { bytes, expiresAtMs, keyBytes, record, tombstone } = write;
+    const { expiresAtMs, record, tombstone, valueEnd, valueStart } = write;
     if (record !== undefined) return into.show(this.#store.live(key.bucket, record)[0]);
     const isLive = !tombstone && !this.#store.hasExpired(expiresAtMs);
-    return into.show(isLive ? { value: bytes.subarray(keyBytes), expiresAtMs } : undefined);
+    return into.show(isLive ? { value: this.#scratch.bytes.subarray(valueStart, valueEnd), expiresAtMs } : undefined);
   }
 
   stampOf(key: EngineKey): number {
@@ -89,35 +110,43 @@ export class WriteSet {
 
   /** Throws a `Refusal` or `NEEDS_LOAD`; then nothing was added. */
   write(key: EngineKey, next: NextVersion, context?: VersionVector): void {
-    const name = nameOf(key);
-    const previous = this.#latest.get(name);
+    const hash = this.#store.hashOf(key);
+    const collision = this.#latest.get(hash);
+    const previous = this.#findFrom(collision, key);
     const needsRecord = context !== undefined || previous?.record !== undefined;
     let totals = this.#store.admit(key, next, this.#writes.at(-1) ?? NO_WRITES);
     const record = needsRecord ? this.#store.draft(this.record(key), next, context) : undefined;
     if (record !== undefined) totals = this.#store.admitRecord(record, next, totals);
-    const { bucket, start, end } = key;
-    const { expiresAtMs, id, storedBytes, tombstone, valueEnd, valueStart } = next;
-    const keyBytes = end - start;
-    const bytes = cutBytes(keyBytes + valueEnd - valueStart);
-    copyBytes(key.bytes, start, end, bytes, 0);
-    copyBytes(next.bytes, valueStart, valueEnd, bytes, keyBytes);
+    const { bucket, position, start, end } = key;
+    const { expiresAtMs, id, storedBytes, tombstone } = next;
+    const keyStart = this.#writes.at(-1)?.valueEnd ?? 0;
+    const valueStart = keyStart + end - start;
+    const valueEnd = valueStart + next.valueEnd - next.valueStart;
+    const { bytes, words } = this.#reserve(valueEnd);
+    copyBytes(key.bytes, start, end, bytes, keyStart);
+    this.#values.copy(next, bytes, words, valueStart);
     const { logBytes, highest } = totals;
     const write = {
-      name,
       bucket,
-      bytes,
-      keyBytes,
+      position,
+      hash,
+      keyStart,
+      valueStart,
+      valueEnd,
       expiresAtMs,
       tombstone,
       id,
       storedBytes,
       previous,
+      collision,
+      isReplaced: false,
       record,
       logBytes,
       highest,
     };
     this.#writes.push(write);
-    this.#latest.set(name, write);
+    this.#latest.set(hash, write);
+    if (previous !== undefined) previous.isReplaced = true;
   }
 
   writeSeen(key: EngineKey, next: NextVersion, context: VersionVector): void {
@@ -134,9 +163,10 @@ export class WriteSet {
 
   /** Drops the writes after a savepoint. */
   truncate(size: number): void {
-    for (const { name, previous } of this.#writes.splice(size).reverse()) {
-      if (previous === undefined) this.#latest.delete(name);
-      else this.#latest.set(name, previous);
+    for (const { collision, hash, previous } of this.#writes.splice(size).reverse()) {
+      if (previous !== undefined) previous.isReplaced = false;
+      if (collision === undefined) this.#latest.delete(hash);
+      else this.#latest.set(hash, collision);
     }
   }
 
@@ -145,13 +175,14 @@ export class WriteSet {
     const store = this.#store;
     const last = this.#writes.at(-1);
     if (last === undefined) return;
-    store.reserveStamps(last, this.#latest.size);
+    store.reserveStamps(last, this.#writes.length);
     // Reserving can sync the log. If a full disk refused that batch, the commands may have read writes that are gone.
     if (store.lineageFloor !== this.#lineageFloor) {
       throw new Refusal('disk-full', 'the disk is full: nothing was written');
     }
     store.withRoom(() => {
-      for (const write of this.#latest.values()) {
+      for (const write of this.#writes) {
+        if (write.isReplaced) continue;
         if (write.record === undefined) store.write(this.#keyOf(write), this.#versionOf(write));
         else store.put(this.#keyOf(write), write.record);
       }
@@ -161,23 +192,44 @@ export class WriteSet {
   }
 
   #find(key: EngineKey): PendingWrite | undefined {
-    return this.#latest.size === 0 ? undefined : this.#latest.get(nameOf(key));
+    return this.#latest.size === 0 ? undefined : this.#findFrom(this.#latest.get(this.#store.hashOf(key)), key);
   }
 
   #recordOf(write: PendingWrite): TorcRecord {
     return (write.record ??= this.#store.draft(this.#store.record(this.#keyOf(write)), this.#versionOf(write)));
   }
 
-  #keyOf({ bucket, bytes, keyBytes }: PendingWrite): EngineKey {
-    return this.#key.aim(bucket, bytes, 0, keyBytes);
+  /** Unlike `EngineKey.aim`, it does not compute position and hash again. */
+  #keyOf({ bucket, hash, keyStart, position, valueStart }: PendingWrite): EngineKey {
+    const key = this.#key;
+    key.bucket = bucket;
+    key.bytes = this.#scratch.bytes;
+    key.start = keyStart;
+    key.end = valueStart;
+    key.position = position;
+    key.hash = hash >>> 0;
+    return key;
   }
 
-  #versionOf({ bytes, expiresAtMs, id, keyBytes, storedBytes, tombstone }: PendingWrite): NextVersion {
-    const next = tombstone ? this.#next.deletion() : this.#next.value(bytes, keyBytes, bytes.length, expiresAtMs);
-    return next.fromStored(storedBytes).named(id);
+  #versionOf({ expiresAtMs, id, storedBytes, tombstone, valueEnd, valueStart }: PendingWrite): NextVersion {
+    if (tombstone) this.#next.deletion();
+    else this.#next.value(this.#scratch.bytes, valueStart, valueEnd, expiresAtMs);
+    return this.#next.fromStored(storedBytes).named(id);
   }
-}
 
-function nameOf({ bucket, bytes, start, end }: EngineKey): string {
-  return String.fromCharCode(bucket) + latin1Text(bytes, start, end);
+  #findFrom(last: PendingWrite | undefined, { bucket, bytes, start, end }: EngineKey): PendingWrite | undefined {
+    for (let write = last; write !== undefined; write = write.collision) {
+      const isSame = equalBytes(this.#scratch.bytes, write.keyStart, write.valueStart, bytes, start, end);
+      if (isSame && write.bucket === bucket) return write;
+    }
+    return undefined;
+  }
+
+  #reserve(sizeBytes: number): Scratch {
+    const { bytes } = this.#scratch;
+    if (sizeBytes <= bytes.length) return this.#scratch;
+    this.#scratch = new Scratch(Math.max(sizeBytes, 2 * bytes.length));
+    this.#scratch.bytes.set(bytes);
+    return this.#scratch;
+  }
 }

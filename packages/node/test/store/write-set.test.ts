@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { randomFrom } from '@torc/base/draws/random';
 import { Refusal } from '@torc/base/errors';
 import { LOSS_MODES } from '@torc/sim/disk/loss';
+import { Memtable } from '@torc/storage/memtable/memtable';
 import { NextVersion } from '../../src/store/views.ts';
 import { NodeWorld, OPTIONS } from '../support/node-world.ts';
 
@@ -82,7 +83,7 @@ test('a key that is written many times is logged once', async () => {
   assert.equal(world.value('k'), 'value 99');
 });
 
-test('a write set leaves what direct writes leave, without those of failed commands', async () => {
+test('a write set leaves what direct writes leave, without those of failed commands', async (t) => {
   const options = { ...OPTIONS, buckets: OPTIONS.buckets.map((one) => ({ ...one, conflict: 'siblings' as const })) };
   const keys = ['a', 'b', 'c'];
   const failure = new Error('the command fails');
@@ -91,13 +92,15 @@ test('a write set leaves what direct writes leave, without those of failed comma
     const [direct, buffered] = [new NodeWorld(), new NodeWorld()];
     await direct.open(options);
     const { keyspace } = await buffered.open(options);
+    // In half of the runs all keys have the same hash.
+    if (seed === 11) t.mock.method(Memtable.prototype, 'hashOf', () => 7);
     const random = randomFrom(seed);
     const pick = (count: number): number => Math.floor(random() * count);
     const recordOf = (world: NodeWorld, key: string) => world.node.keyspace.record(0, Buffer.from(key), 0, 1);
     const valuesOf = (world: NodeWorld, key: string) =>
       world.node.live(0, recordOf(world, key)).map(({ value }) => Buffer.from(value).toString());
     const drawWrite = (): ((world: NodeWorld) => void) => {
-      const [key, text, kind] = [keys[pick(3)] as string, `v${pick(1000)}`, pick(6)];
+      const [key, text, kind] = [keys[pick(3)] as string, `v${pick(1000)}`.repeat(pick(8) === 0 ? 8000 : 1), pick(6)];
       const value = Buffer.from(text);
       // `world.write` asks for the stamp, which builds the record; this write stays blind.
       const blind = new NextVersion().value(value, 0, value.length, kind === 0 ? 1 : 0);

@@ -111,7 +111,7 @@ export class Memtable implements Undoable {
   /** The ref of the key's newest entry, or 0. */
   find(key: EngineKey): number {
     const table = this.#tableOf(key.position);
-    const at = this.#place(table, key, this.#hash(key));
+    const at = this.#place(table, key, this.hashOf(key));
     return at < 0 ? 0 : table.refAt(at);
   }
 
@@ -124,7 +124,7 @@ export class Memtable implements Undoable {
     const tables = this.#tables;
     for (let i = 0; i < count; i += 1) {
       const key = keys[i] as EngineKey;
-      HASHES[i] = this.#hash(key);
+      HASHES[i] = this.hashOf(key);
       TABLES[i] = key.position >>> (32 - TABLE_BITS);
     }
     for (let i = 0; i < count; i += 1) {
@@ -140,7 +140,7 @@ export class Memtable implements Undoable {
   /** Begins to load the key's place in its table. */
   prefetchSlot(key: EngineKey): void {
     const table = this.#tableOf(key.position);
-    REFS[0] = table.refAt(table.first(this.#hash(key)));
+    REFS[0] = table.refAt(table.first(this.hashOf(key)));
   }
 
   /** Aims the view at an entry's record. */
@@ -160,7 +160,7 @@ export class Memtable implements Undoable {
    * its prefix stands before it, and the record behind it up to `end`. `false`: another case, and nothing has changed.
    */
   overwrite(key: EngineKey, from: DataView, end: number, batch: number): boolean {
-    const ref = this.#tableOf(key.position).firstWith(this.#hash(key));
+    const ref = this.#tableOf(key.position).firstWith(this.hashOf(key));
     if (ref === 0) return false;
     const words = this.#arena.wordsOf(ref);
     const at = offsetOf(ref);
@@ -225,12 +225,12 @@ export class Memtable implements Undoable {
     this.#undo.linked(ref);
     const table = this.#tableOf(key.position);
     if (found === 0) {
-      table.insert(this.#hash(key), ref);
+      table.insert(this.hashOf(key), ref);
       this.#count += 1;
       this.filled.add(key.bucket, key.position);
       return;
     }
-    table.replace(table.placeOf(this.#hash(key), found), ref);
+    table.replace(table.placeOf(this.hashOf(key), found), ref);
     this.#markDead(found, true);
   }
 
@@ -247,7 +247,7 @@ export class Memtable implements Undoable {
   unlink(ref: number): void {
     const key = this.keyOf(ref, this.#scratch);
     const table = this.#tableOf(key.position);
-    const at = this.#place(table, key, this.#hash(key));
+    const at = this.#place(table, key, this.hashOf(key));
     assert(at >= 0 && table.refAt(at) === ref, 'only the newest entry of a key is undone');
     const old = this.previousOf(ref);
     this.#markDead(ref, true);
@@ -352,7 +352,8 @@ export class Memtable implements Undoable {
   }
 
   /** With a sign: V8 allocates for larger numbers that pass between functions. */
-  #hash(key: EngineKey): number {
+  /** The keyed hash of a key, which clients cannot predict. It is cached in the key. */
+  hashOf(key: EngineKey): number {
     if (key.hash < 0) key.hash = keyHash(key.bucket, key.bytes, key.start, key.end, this.#key0, this.#key1);
     return key.hash | 0;
   }
