@@ -1,5 +1,5 @@
 /**
- * Who may import whom. This is the one place where it is written: `npm run tidy` checks every import, package.json
+ * The allowed imports between packages, defined only here: `npm run tidy` checks every import, package.json
  * and tsconfig.json against it, and `npm run docs` draws the diagram in ARCHITECTURE.md from it.
  *
  * From top to bottom: a package imports only from rows below its own.

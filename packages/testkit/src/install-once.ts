@@ -9,7 +9,7 @@ const LOOK_AGAIN_MS = 100;
  * `install` gives the reason why it failed, or `false`; so does this function, for `{ skip }`.
  */
 export function installOnce(folder: string, version: string, install: () => string | false): string | false {
-  // Written last, so that an interrupted or outdated installation is made again.
+  // The marker is written last, so an interrupted or outdated installation is redone.
   const complete = join(folder, 'complete');
   const isComplete = (): boolean => existsSync(complete) && readFileSync(complete, 'utf8') === version;
   if (isComplete()) return false;

@@ -28,7 +28,7 @@ export class ForwardedRunner implements CommandRunner {
   readonly #server: CommandServer;
   readonly #table: CommandTable;
   readonly #args = new BodyArgs();
-  /** By body: commands that will come again because their keys have been loaded. */
+  /** Results of finished key loads, by request body, for the command's second attempt. */
   readonly #prepared = new WeakMap<Uint8Array, Prepared>();
   #call: Call;
 

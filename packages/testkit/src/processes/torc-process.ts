@@ -87,7 +87,7 @@ export class TorcProcess implements AsyncDisposable {
     this.#run.port = Number((await this.says(/"event":"ready".*?"port":(\d+)\D/))[1]);
   }
 
-  /** Waits until the output matches. Rejects when the process ends without that. */
+  /** Waits until the output matches. Rejects if the process exits first. */
   says(wanted: RegExp): Promise<RegExpExecArray> {
     return this.#run.says(wanted);
   }

@@ -8,7 +8,7 @@ export interface Sent {
 export interface Request extends Sent {
   /** Unique per sender and boot. */
   readonly id: number;
-  /** What is left of the deadline: u32. */
+  /** Remaining time until the deadline: u32. */
   readonly remainingMs: number;
 }
 
