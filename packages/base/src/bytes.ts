@@ -190,13 +190,35 @@ export function asciiBytes(text: string): Uint8Array {
   return bytes;
 }
 
-export function latin1Text(bytes: Uint8Array, start = 0, end: number = bytes.length): string {
+export function latin1Text(bytes: Uint8Array, start = 0, limit: number = bytes.length): string {
+  const end = Math.min(limit, bytes.length);
+  if (end - start <= SHORT_TEXT_BYTES) return shortText(bytes, start, end);
   let text = '';
+  if (end - start <= 16 * SHORT_TEXT_BYTES) {
+    for (let at = start; at < end; at += SHORT_TEXT_BYTES) {
+      text += shortText(bytes, at, Math.min(end, at + SHORT_TEXT_BYTES));
+    }
+    return text;
+  }
   for (let at = start; at < end; at += TEXT_CHUNK_BYTES) {
     const chunk = bytes.subarray(at, Math.min(end, at + TEXT_CHUNK_BYTES));
     text += Reflect.apply(String.fromCharCode, undefined, chunk) as string;
   }
   return text;
+}
+
+const SHORT_TEXT_BYTES = 64;
+
+/** One reusable array for each length. V8 passes a plain array as arguments several times faster than a typed array. */
+const CHAR_CODES: readonly number[][] = Array.from({ length: SHORT_TEXT_BYTES + 1 }, (_, length) =>
+  Array.from({ length }, () => 0),
+);
+
+function shortText(bytes: Uint8Array, start: number, end: number): string {
+  if (end <= start) return '';
+  const codes = CHAR_CODES[end - start] as number[];
+  for (let i = 0; i < codes.length; i += 1) codes[i] = bytes[start + i] as number;
+  return String.fromCharCode.apply(undefined, codes);
 }
 
 /** Limits the number of arguments per `String.fromCharCode` call, to avoid a stack overflow. */

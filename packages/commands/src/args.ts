@@ -25,12 +25,12 @@ export function copyArgs(args: CommandArgs): CommandArgs {
     low = Math.min(low, starts[i] as number);
     high = Math.max(high, ends[i] as number);
   }
-  return {
-    bytes: bytes.slice(low, high),
-    starts: starts.slice(0, count).map((at) => at - low),
-    ends: ends.slice(0, count).map((at) => at - low),
-    count,
-  };
+  const copy = { bytes: bytes.slice(low, high), starts: new Int32Array(count), ends: new Int32Array(count), count };
+  for (let i = 0; i < count; i += 1) {
+    copy.starts[i] = (starts[i] as number) - low;
+    copy.ends[i] = (ends[i] as number) - low;
+  }
+  return copy;
 }
 
 /** Builds command arguments from separate values. The offset arrays of `spare` are reused if they are long enough. */

@@ -3,6 +3,7 @@
  * these fields and never compares command names. COMMAND, the statistics and `docs/reference/commands.md` are also
  * derived from the entries.
  */
+import type { ByteRange } from '@torc/base/byte-range';
 import type { RingApi } from '@torc/node/admin/ring-api';
 import type { EngineKey } from '@torc/storage/key';
 import type { TopicKind } from '@torc/wire/peer/pubsub-messages';
@@ -113,13 +114,19 @@ export interface Prepared {
   readonly finish?: (call: Call) => boolean;
 }
 
+/** The fields of a call that remain valid after its connection has moved on to other commands. */
+export type Caller = Pick<Call, 'args' | 'session'>;
+
+/** Receives the reply to one forwarded command. */
+export interface ReplySink {
+  /** `reply`: RESP bytes, or a function that writes them. `tookUs`: the time that the command took at its leader. */
+  settle(reply: ByteRange | Render, tookUs: number, caller: Caller): void;
+}
+
 /** What a command's own forwarding logic gets besides the call. */
 export interface Forwarder {
   readonly command: Command;
-  /** A copy of the call's arguments. */
-  readonly args: CommandArgs;
-  /** Delivers the reply. `tookUs` is the time that the command took at its leader. */
-  readonly settle: (render: Render, tookUs?: number) => void;
+  readonly sink: ReplySink;
   /** Returns the error reply that redirects the client to another node, or `undefined` to forward the command. */
   readonly redirect: ((command: Command) => string | undefined) | undefined;
 }
@@ -283,6 +290,13 @@ export interface Command
    * Whether the command always takes exactly one key, and has no option to override the connection's consistency level.
    */
   readonly isSimple: boolean;
+  /**
+   * Whether a script may call the command. Torc's own commands with a LEVEL option are excluded, because their replies
+   * depend on replication.
+   */
+  readonly runsInScripts: boolean;
+  /** Whether it has the flag `movablekeys`: `keys` does not describe all of its keys. */
+  readonly hasMovableKeys: boolean;
   /**
    * Whether the statistics may measure a run of consecutive calls of this command with one clock reading, instead of
    * timing each call. Default: true if the command has the flag `fast`.

@@ -1,15 +1,14 @@
 /** Forwards a command to the leader of its keys, or in parts to several leaders, and builds the client's reply. */
-import type { ByteRange } from '@torc/base/byte-range';
 import { CodecError } from '@torc/base/errors';
 import { type RequestOutcome, RoutedRequest } from '@torc/node/request';
 import { type CommandArgs, copyArgs } from '../args.ts';
 import type { Call } from '../call.ts';
-import type { Command } from '../command.ts';
+import type { Caller, Command, ReplySink } from '../command.ts';
 import { failureText } from '../errors.ts';
 import { answerError, holding, publishing, type Render, thrown } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import type { Session } from '../session.ts';
-import { hasSeveralKeys } from '../table/keys.ts';
+import { onlyKeyArgument } from '../table/keys.ts';
 import { argsOf, commandBody, hasMessages, replyOf, tookUsOf } from './body.ts';
 import { commandLevel } from './levels.ts';
 import { CROSS_SLOT } from './shared-arc.ts';
@@ -19,15 +18,6 @@ import { runOnValues } from './read-values.ts';
 import { isError } from './reply-parts.ts';
 import { noteWrite, sendAll } from './send.ts';
 import { joinReplies, type Part, partsOf } from './split.ts';
-
-/** The fields of a call that remain valid after its connection has moved on to other commands. */
-export type Caller = Pick<Call, 'args' | 'session'>;
-
-/** Receives the reply to one forwarded command. */
-export interface ReplySink {
-  /** `reply`: RESP bytes, or a function that writes them. `tookUs`: the time that the command took at its leader. */
-  settle(reply: ByteRange | Render, tookUs: number, caller: Caller): void;
-}
 
 /** Returns the error reply that redirects the client to another node, or `undefined` to forward the command. */
 export type Redirect = (command: Command) => string | undefined;
@@ -76,8 +66,8 @@ export function forward(
 }
 
 function arcOfOnlyKey({ args, db, keyspace }: Call, { leaders }: RingAccess, command: Command): number | undefined {
-  const arg = command.keys[0];
-  if (!command.isSimple && (arg === 0 || arg >= args.count || hasSeveralKeys(command, args))) return undefined;
+  const arg = onlyKeyArgument(command, args);
+  if (arg === 0) return undefined;
   return leaders.arcAt(db, keyspace.positionOf(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number));
 }
 
@@ -102,11 +92,10 @@ function forwardSeveral(
   sink: ReplySink,
   redirect: Redirect | undefined,
 ): void {
-  const caller = callerOf(call);
-  const settle = (render: Render, tookUs = 0): void => sink.settle(render, tookUs, caller);
   try {
-    if (command.forward !== undefined)
-      return command.forward(call, ringHost, { command, args: caller.args, settle, redirect });
+    if (command.forward !== undefined) return command.forward(call, ringHost, { command, sink, redirect });
+    const caller = callerOf(call);
+    const settle = (render: Render, tookUs = 0): void => sink.settle(render, tookUs, caller);
     const parts = partsOf(call, command, ringHost.leaders);
     if (typeof parts === 'string') {
       const readsValues = parts === CROSS_SLOT && command.acrossSlots === 'values';
@@ -117,7 +106,7 @@ function forwardSeveral(
     else forwardParts(call, ringHost, command, parts, caller, sink);
   } catch (error) {
     if (!(error instanceof CodecError) && failureText(error) === undefined) throw error;
-    settle(thrown(error));
+    sink.settle(thrown(error), 0, callerOf(call));
   }
 }
 
@@ -150,7 +139,7 @@ function forwardParts(
   });
 }
 
-function callerOf({ args, session }: Call): Caller {
+export function callerOf({ args, session }: Call): Caller {
   return { args: copyArgs(args), session };
 }
 

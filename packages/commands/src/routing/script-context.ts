@@ -2,8 +2,8 @@
  * What a leader needs, besides the command itself, to run a forwarded script: the code, the caller's permissions, and
  * the slot. Numbers are varints, and a string is its length followed by its bytes.
  *
- *     context   position | 1 if the leader may ask for another slot | user, a string | count of programs | each: name,
- *               SHA-1 and source, three strings
+ *     context   position | flags: 1 for `isGuess`, 2 for `isScriptImplied` | user, a string | count of programs |
+ *               each: name, SHA-1 and source, three strings
  *
  * The node that received the command resolves all names, so a leader needs neither its users nor its libraries.
  */
@@ -17,6 +17,8 @@ export interface ScriptContext {
   readonly position: number;
   /** Whether `position` is only a guess, because the script declares no keys. */
   readonly isGuess: boolean;
+  /** Whether the command is an EVALSHA whose script the sender has. `programs` then does not repeat its SHA-1. */
+  readonly isScriptImplied: boolean;
   /** The caller's name and ACL rules (`scripting/callers.ts`). Empty if the caller may do everything. */
   readonly user: string;
   readonly programs: readonly NamedProgram[];
@@ -29,6 +31,9 @@ export interface NamedProgram {
   /** Empty if the leader is expected to have the source. */
   readonly source: string;
 }
+
+const IS_GUESS = 1;
+const IS_SCRIPT_IMPLIED = 2;
 
 /** The first byte of a `Resend` reply. No RESP reply starts with it, so a script cannot imitate one. */
 export const RESEND = '?';
@@ -43,9 +48,10 @@ export class Resend extends CommandAborted {
   }
 }
 
-export function writeContext(writer: ByteWriter, { position, isGuess, user, programs }: ScriptContext): void {
+export function writeContext(writer: ByteWriter, context: ScriptContext): void {
+  const { position, isGuess, isScriptImplied, user, programs } = context;
   writer.varint(position);
-  writer.varint(isGuess ? 1 : 0);
+  writer.varint((isGuess ? IS_GUESS : 0) | (isScriptImplied ? IS_SCRIPT_IMPLIED : 0));
   writeString(writer, user);
   writer.varint(programs.length);
   for (const { name, sha, source } of programs) {
@@ -57,7 +63,7 @@ export function writeContext(writer: ByteWriter, { position, isGuess, user, prog
 
 export function readContext(reader: ByteReader, bytes: Uint8Array): ScriptContext {
   const position = reader.varint();
-  const isGuess = reader.varint() === 1;
+  const flags = reader.varint();
   const user = readString(reader, bytes);
   const programs: NamedProgram[] = [];
   for (let left = reader.varint(); left > 0; left -= 1) {
@@ -67,7 +73,13 @@ export function readContext(reader: ByteReader, bytes: Uint8Array): ScriptContex
       source: readString(reader, bytes),
     });
   }
-  return { position, isGuess, user, programs };
+  return {
+    position,
+    isGuess: (flags & IS_GUESS) !== 0,
+    isScriptImplied: (flags & IS_SCRIPT_IMPLIED) !== 0,
+    user,
+    programs,
+  };
 }
 
 function writeString(writer: ByteWriter, text: string): void {

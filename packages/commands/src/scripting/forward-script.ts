@@ -6,33 +6,48 @@
  * declared keys is first sent to the leader of slot 0, and again to the right leader if it uses a key of another slot.
  * In both cases the first attempt has written nothing.
  */
-import type { RequestOutcome } from '@torc/node/request';
+import { type LeaderApi, type RequestHead, type RequestOutcome, RoutedRequest } from '@torc/node/request';
 import { argText, type CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
-import type { Command, Forwarder } from '../command.ts';
+import type { Caller, Command, Forwarder, ReplySink } from '../command.ts';
 import { answerError, holding, publishing, type Render } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
-import { scriptBody, tookUsOf } from '../routing/body.ts';
+import { argsOf, BodyReader, hasMessages, replyOf, scriptBody, tookUsOf } from '../routing/body.ts';
+import { callerOf } from '../routing/forward.ts';
 import { outcomeMessages, outcomeReply } from '../routing/outcome-reply.ts';
 import { lineOf } from '../routing/reply-parts.ts';
 import { type NamedProgram, RESEND, type ScriptContext } from '../routing/script-context.ts';
-import { sendWith, type Terms } from '../routing/send.ts';
+import { noteWrite } from '../routing/send.ts';
 import { SharedArc, unroutable } from '../routing/shared-arc.ts';
+import type { Session } from '../session.ts';
 import type { QueuedCall } from '../table/keys.ts';
 import { type ResolvedScript, resolveScript } from './invocation.ts';
 import { MAX_SOURCE_BYTES } from './lua/interpreter.ts';
-import { callerOf } from './script-commands.ts';
+import { accountOf } from './script-commands.ts';
 
-export function forwardScript(call: Call, ringHost: RingAccess, forwarder: Forwarder): void {
-  const { command, redirect, settle } = forwarder;
+const NO_PROGRAMS: readonly NamedProgram[] = [];
+
+export function forwardScript(call: Call, { leaders, ring }: RingAccess, { command, redirect, sink }: Forwarder): void {
+  const { args, db, session } = call;
   const script = resolveScript(call, command);
-  const place = new SharedArc(ringHost.leaders);
+  const place = new SharedArc(leaders);
   place.takeKeys(call, command);
   const refusal = place.problem ?? (script.keyCount > 0 ? redirect?.(command) : undefined);
-  if (refusal !== undefined) return settle(answerError(refusal));
-  const programs = command.script === 'source' ? [] : [named(script, '')];
-  const context = { position: place.position, isGuess: script.keyCount === 0, user: userOf(call), programs };
-  new ForwardedScript(call, ringHost, forwarder, script).send(context);
+  const arc = place.arc ?? leaders.arcAt(db, place.position);
+  if (refusal !== undefined || arc === undefined) {
+    return sink.settle(answerError(refusal ?? unroutable(leaders, db)), 0, callerOf(call));
+  }
+  const body = scriptBody(args, db, call.reply.protocol, {
+    position: place.position,
+    isGuess: script.keyCount === 0,
+    isScriptImplied: command.script === 'sha',
+    user: userOf(call),
+    programs: command.script === 'function' ? [named(script, '')] : NO_PROGRAMS,
+  });
+  const writes = command.writes && !script.isReadOnly;
+  const head = { arc, body, writes, level: writes ? session.writeLevel : session.readLevel };
+  const deadlineMs = call.deadlineMs ?? session.lastInputMs + ring.options.deadlineMs;
+  leaders.run(new ForwardedScript(head, deadlineMs, { leaders, script, session, sink }));
 }
 
 /**
@@ -51,7 +66,13 @@ export function transactionContext(queue: readonly QueuedCall[], position: numbe
     if (!programs.has(sha + name)) programs.set(sha + name, { name, sha, source: shas.has(sha) ? '' : source });
     shas.add(sha);
   }
-  return { position, isGuess: false, user: userOf(scripts[0].call), programs: [...programs.values()] };
+  return {
+    position,
+    isGuess: false,
+    isScriptImplied: false,
+    user: userOf(scripts[0].call),
+    programs: [...programs.values()],
+  };
 }
 
 /**
@@ -73,60 +94,77 @@ function named({ functionName = '', program }: ResolvedScript, source: string): 
 }
 
 function userOf(call: Call): string {
-  const account = callerOf(call);
+  const account = accountOf(call);
   return account === undefined ? '' : call.server.scripts.callers.encode(account);
 }
 
-class ForwardedScript {
-  readonly #ringHost: RingAccess;
-  readonly #settle: Forwarder['settle'];
-  readonly #script: ResolvedScript;
-  readonly #args: CommandArgs;
-  readonly #db: number;
-  readonly #protocol: 2 | 3;
-  readonly #terms: Omit<Terms, 'deadlineMs'>;
-  readonly #deadlineMs: number | undefined;
+interface Sender {
+  readonly leaders: LeaderApi;
+  readonly script: ResolvedScript;
+  readonly session: Session;
+  readonly sink: ReplySink;
+}
 
-  constructor(call: Call, ringHost: RingAccess, { args, command, settle }: Forwarder, script: ResolvedScript) {
-    const { session } = call;
-    const writes = command.writes && !script.isReadOnly;
-    this.#ringHost = ringHost;
-    this.#settle = settle;
-    this.#script = script;
-    this.#args = args;
-    this.#db = call.db;
-    this.#protocol = call.reply.protocol;
-    this.#terms = { session, writes, level: writes ? session.writeLevel : session.readLevel };
-    this.#deadlineMs = call.deadlineMs;
+/** One attempt to run a script at a leader. Its arguments are kept encoded, and decoded only on demand. */
+class ForwardedScript extends RoutedRequest implements Caller {
+  readonly #sender: Sender;
+
+  constructor(head: RequestHead, deadlineMs: number, sender: Sender) {
+    super(head, deadlineMs);
+    this.#sender = sender;
   }
 
-  send(context: ScriptContext): void {
-    const { leaders, ring } = this.#ringHost;
-    const arc = leaders.arcAt(this.#db, context.position);
-    if (arc === undefined) return this.#settle(answerError(unroutable(leaders, this.#db)));
-    const body = scriptBody(this.#args, this.#db, this.#protocol, context);
-    const deadlineMs = this.#deadlineMs ?? ring.monotonicMs() + ring.options.deadlineMs;
-    sendWith(leaders, { ...this.#terms, deadlineMs }, [{ arc, body }], (outcomes) =>
-      this.#onEnd(context, outcomes[0] as RequestOutcome),
-    );
+  get args(): CommandArgs {
+    return argsOf(this.body);
   }
 
-  #onEnd(context: ScriptContext, outcome: RequestOutcome): void {
+  get session(): Session {
+    return this.#sender.session;
+  }
+
+  onEnd(outcome: RequestOutcome): void {
+    const { session, sink } = this.#sender;
+    if (outcome.outcome === 'answered' && outcome.reply.bytes[outcome.reply.start] === RESEND.charCodeAt(0)) {
+      return this.#resend(lineOf(outcomeReply(outcome)));
+    }
+    if (this.writes) noteWrite(session, this.arc, outcome);
+    if (outcome.outcome === 'answered' && !hasMessages(outcome.reply)) {
+      sink.settle(replyOf(outcome.reply), tookUsOf(outcome.reply), this);
+    } else this.#settleWithRender(outcome);
+  }
+
+  #settleWithRender(outcome: RequestOutcome): void {
+    const { session, sink } = this.#sender;
     const reply = outcomeReply(outcome);
-    if (reply[0] === RESEND.charCodeAt(0)) return this.#resend(context, lineOf(reply));
     const render: Render = holding(reply.length, (into) => into.raw(reply));
     render.hasFailed = outcome.outcome !== 'answered';
     const tookUs = outcome.outcome === 'answered' ? tookUsOf(outcome.reply) : 0;
-    this.#settle(publishing(render, this.#terms.session.outbox, outcomeMessages(outcome)), tookUs);
+    sink.settle(publishing(render, session.outbox, outcomeMessages(outcome)), tookUs, this);
   }
 
   /** A leader can ask for each of the two things only once. */
-  #resend(context: ScriptContext, wanted: string): void {
-    const script = this.#script;
-    if (wanted !== 'source' && context.isGuess)
-      this.send({ ...context, position: Number(wanted) >>> 0, isGuess: false });
-    else if (context.programs[0]?.source === '' && script.program.source !== '') {
-      this.send({ ...context, programs: [named(script, script.program.source)] });
-    } else this.#settle(answerError('UNAVAILABLE another node sent a malformed reply'));
+  #resend(wanted: string): void {
+    const { leaders, script, sink } = this.#sender;
+    const reader = new BodyReader(this.body);
+    const db = reader.varint();
+    const context = amended(reader.context as ScriptContext, wanted, script);
+    const arc = context && leaders.arcAt(db, context.position);
+    if (context === undefined || arc === undefined) {
+      const problem =
+        context === undefined ? 'UNAVAILABLE another node sent a malformed reply' : unroutable(leaders, db);
+      return sink.settle(answerError(problem), 0, this);
+    }
+    const body = scriptBody(this.args, db, reader.protocol, context);
+    const head = { arc, body, writes: this.writes, level: this.level };
+    leaders.run(new ForwardedScript(head, this.deadlineMs, this.#sender));
   }
+}
+
+/** Returns the context with the source or the position that a leader wants, or `undefined` if it already had that. */
+function amended(context: ScriptContext, wanted: string, script: ResolvedScript): ScriptContext | undefined {
+  if (wanted !== 'source')
+    return context.isGuess ? { ...context, position: Number(wanted) >>> 0, isGuess: false } : undefined;
+  const lacksSource = context.isScriptImplied || (context.programs[0]?.source === '' && script.program.source !== '');
+  if (!lacksSource) return undefined;
+  return { ...context, isScriptImplied: false, programs: [named(script, script.program.source)] };
 }

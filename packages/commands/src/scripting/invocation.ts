@@ -5,8 +5,10 @@ import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CommandAborted } from '../errors.ts';
 import { Resend } from '../routing/script-context.ts';
+import { FIRST_SCRIPT_KEY } from '../table/keys.ts';
 import type { Invocation, Program } from './lua/bridge.ts';
 import { MAX_SOURCE_BYTES } from './lua/interpreter.ts';
+import { SHA_CHARS } from './script-cache.ts';
 
 export type ScriptCommand = Pick<Command, 'script' | 'writes'>;
 
@@ -15,19 +17,18 @@ export interface ResolvedScript extends Pick<Invocation, 'program' | 'functionNa
   readonly isReadOnly: boolean;
 }
 
-export const FIRST_KEY = 3;
-const SHA_CHARS = 40;
-
 const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 
 /** Throws a `CommandAborted` with Redis's error reply if the call is invalid. The checks are in Redis's order. */
 export function resolveScript(call: Call, { script, writes }: ScriptCommand): ResolvedScript {
-  const name = sourceAt(call, 1);
-  if (script === 'sha' && name.length !== SHA_CHARS) throw new CommandAborted(NO_SCRIPT);
+  const { starts, ends } = call.args;
+  if (script === 'sha' && (ends[1] as number) - (starts[1] as number) !== SHA_CHARS)
+    throw new CommandAborted(NO_SCRIPT);
+  const name = script === 'sha' ? '' : sourceAt(call, 1);
   const { scripts } = call.server;
   const library = script === 'function' ? libraryOf(call, name) : undefined;
   const keyCount = keyCountOf(call, library === undefined ? NOT_AN_INTEGER : 'ERR Bad number of keys provided');
-  const program = library ?? (script === 'sha' ? cachedScript(call, name.toLowerCase()) : scripts.add(name, 'eval'));
+  const program = library ?? (script === 'sha' ? cachedScript(call) : scripts.add(name, 'eval'));
   const functionName = library && name;
   const flags = scripts.flagsOf(program, functionName);
   if (flags === undefined) return { program, functionName, keyCount, isReadOnly: !writes };
@@ -44,8 +45,8 @@ export function resolveScript(call: Call, { script, writes }: ScriptCommand): Re
 export function invocationOf({ args, reply }: Call, { program, functionName, keyCount }: ResolvedScript): Invocation {
   const keys: string[] = [];
   const rest: string[] = [];
-  for (let arg = FIRST_KEY; arg < args.count; arg += 1) {
-    (arg < FIRST_KEY + keyCount ? keys : rest).push(argText(args, arg));
+  for (let arg = FIRST_SCRIPT_KEY; arg < args.count; arg += 1) {
+    (arg < FIRST_SCRIPT_KEY + keyCount ? keys : rest).push(argText(args, arg));
   }
   return { program, functionName, keys, args: rest, protocol: reply.protocol };
 }
@@ -62,14 +63,18 @@ function keyCountOf(call: Call, notANumber: string): number {
   const count = call.int64(2);
   if (count === undefined) throw new CommandAborted(notANumber);
   if (count < 0) throw new CommandAborted("ERR Number of keys can't be negative");
-  if (count <= call.args.count - FIRST_KEY) return Number(count);
+  if (count <= call.args.count - FIRST_SCRIPT_KEY) return Number(count);
   throw new CommandAborted("ERR Number of keys can't be greater than number of args");
 }
 
-function cachedScript(call: Call, sha: string): Program {
-  const program = call.scriptContext === undefined ? call.server.scripts.cache.find(sha) : sent(call, 'sha', sha);
-  if (program === undefined) throw new CommandAborted(NO_SCRIPT);
-  return program;
+function cachedScript(call: Call): Program {
+  const { args, scriptContext, server } = call;
+  const mayUseCache = scriptContext === undefined || scriptContext.isScriptImplied;
+  const program = mayUseCache
+    ? server.scripts.cache.findAt(args.bytes, args.starts[1] as number)
+    : sent(call, 'sha', argText(args, 1).toLowerCase());
+  if (program !== undefined) return program;
+  throw scriptContext?.isScriptImplied === true ? new Resend('source') : new CommandAborted(NO_SCRIPT);
 }
 
 function libraryOf(call: Call, name: string): Program {

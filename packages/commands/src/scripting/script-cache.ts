@@ -3,12 +3,16 @@
  * its script again. Scripts from EVAL are evicted before those from SCRIPT LOAD, because programs that build their
  * scripts dynamically use EVAL. Within each group, the oldest is evicted first.
  */
+import { latin1Text } from '@torc/base/bytes';
 import { sha1Hex } from '@torc/base/sha1';
 import type { Program } from './lua/bridge.ts';
 
 /** Published in `docs/reference/limits.md`. */
 const MAX_BYTES = 32 * 1024 * 1024;
 const MAX_SCRIPTS = 10_000;
+
+export const SHA_CHARS = 40;
+const RECENT_SLOTS = 256;
 
 export class ScriptCache {
   /** The total size of the sources. */
@@ -17,6 +21,8 @@ export class ScriptCache {
   readonly #loaded = new Map<string, Program>();
   /** Saves hashing the source at each EVAL. */
   readonly #bySource = new Map<string, Program>();
+  /** Programs that `findAt` has found, indexed by a hash of their SHA-1. It saves creating a string at each EVALSHA. */
+  readonly #recent = Array.from<Program | undefined>({ length: RECENT_SLOTS });
 
   get count(): number {
     return this.#evaluated.size + this.#loaded.size;
@@ -25,6 +31,16 @@ export class ScriptCache {
   /** `sha` must be in lower case. */
   find(sha: string): Program | undefined {
     return this.#loaded.get(sha) ?? this.#evaluated.get(sha);
+  }
+
+  /** Like `find`, for the `SHA_CHARS` hexadecimal digits at `start`, which may be in upper case. */
+  findAt(bytes: Uint8Array, start: number): Program | undefined {
+    let hash = 0;
+    for (let i = 0; i < 4; i += 1) hash = hash * 31 + (bytes[start + i] as number);
+    const slot = hash % RECENT_SLOTS;
+    const recent = this.#recent[slot];
+    if (recent !== undefined && isAt(recent.sha, bytes, start)) return recent;
+    return (this.#recent[slot] = this.find(latin1Text(bytes, start, start + SHA_CHARS).toLowerCase()));
   }
 
   /** Returns the program with this source, without adding it. */
@@ -46,6 +62,7 @@ export class ScriptCache {
 
   clear(): void {
     for (const map of [this.#evaluated, this.#loaded, this.#bySource]) map.clear();
+    this.#recent.fill(undefined);
     this.sizeBytes = 0;
   }
 
@@ -54,6 +71,12 @@ export class ScriptCache {
     this.#evaluated.delete(program.sha);
     this.#loaded.delete(program.sha);
     this.#bySource.delete(program.source);
+    this.#recent.fill(undefined);
     this.sizeBytes -= program.source.length;
   }
+}
+
+function isAt(sha: string, bytes: Uint8Array, start: number): boolean {
+  for (let i = 0; i < SHA_CHARS; i += 1) if (sha.charCodeAt(i) !== bytes[start + i]) return false;
+  return true;
 }

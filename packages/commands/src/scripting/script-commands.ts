@@ -12,7 +12,6 @@ import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { loggedDenial } from '../acl/access-check.ts';
 import { CommandNeeds } from '../acl/command-needs.ts';
 import type { Account, Denial } from '../acl/rights.ts';
-import { argsFrom } from '../args.ts';
 import { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { arityFits, subcommandOf } from '../dispatch.ts';
@@ -21,6 +20,7 @@ import { executeUntimed } from '../execute.ts';
 import { Session } from '../session.ts';
 import { commandKeys } from '../table/keys.ts';
 import type { CommandRequest } from './lua/bridge.ts';
+import { ScriptArgs } from './script-args.ts';
 import { type ScriptScope, scopeOf } from './script-scope.ts';
 
 const DENIALS: Readonly<Record<Denial['reason'], string>> = {
@@ -30,6 +30,8 @@ const DENIALS: Readonly<Record<Denial['reason'], string>> = {
   database: "can't access this database",
 };
 
+const NO_WORDS: readonly string[] = [];
+
 /** The error reply for a script that has exceeded a limit. */
 export function overLimit(problem: string): CommandAborted {
   return new CommandAborted(`ERR ${problem}; the script was stopped, and nothing was written`);
@@ -37,7 +39,7 @@ export function overLimit(problem: string): CommandAborted {
 
 /** Whether a command is synchronous, and changes nothing but keys. A transaction of such commands can be repeated. */
 export function isRepeatable(call: Call, command: Command): boolean {
-  return command.script !== undefined || (isAllowed(command) && !needsAllKeys(call, command, true));
+  return command.script !== undefined || (command.runsInScripts && !needsAllKeys(call, command, true));
 }
 
 export class ScriptCommands {
@@ -55,7 +57,7 @@ export class ScriptCommands {
     const { session } = call;
     call.keyspace = outer.keyspace;
     session.db = outer.db;
-    session.account = callerOf(outer);
+    session.account = accountOf(outer);
     this.reply = call.reply;
     this.#outer = outer;
     this.#call = call;
@@ -69,9 +71,9 @@ export class ScriptCommands {
     const { reply, server } = call;
     reply.end = 0;
     reply.protocol = protocol;
-    call.args = argsFrom(words, call.args);
+    const args = call.args as ScriptArgs;
+    args.set(words);
     call.begin();
-    const { args } = call;
     const base = server.table.find(args.bytes, args.starts[0] as number, args.ends[0] as number);
     const command = base?.subcommands === undefined || args.count < 2 ? base : subcommandOf(call, base);
     this.#command = command;
@@ -89,12 +91,14 @@ export class ScriptCommands {
 
   /** Passes the script's messages and keyspace events to its caller. */
   keepMessages(): void {
-    this.#call.session.outbox.copyTo(this.#outer.session.outbox);
+    const { outbox } = this.#call.session;
+    if (outbox.size > 0) outbox.copyTo(this.#outer.session.outbox);
   }
 
   /** Releases what the script has left in the reused session. */
   close(): void {
     this.#call.session.outbox.truncate(0);
+    (this.#call.args as ScriptArgs).set(NO_WORDS);
     this.reply.discard(this.reply.end, false);
   }
 
@@ -108,11 +112,11 @@ export class ScriptCommands {
   #refusal(command: Command): string | undefined {
     const call = this.#call;
     if (!arityFits(command, call.args.count)) return 'Wrong number of args calling Redis command from script';
-    if (!isAllowed(command)) return 'This Redis command is not allowed from script';
+    if (!command.runsInScripts) return 'This Redis command is not allowed from script';
     const denial = call.session.account && loggedDenial(call, call.session.account, command, call.db);
     if (denial !== undefined) return `The user executing the script ${DENIALS[denial.reason]}`;
     if (command.writes && this.#isReadOnly) return 'Write commands are not allowed from read-only scripts.';
-    if (needsAllKeys(call, command, call.keyspace.pendingBytes > 0)) {
+    if (needsAllKeys(call, command, command.readsEngine === true && call.keyspace.pendingBytes > 0)) {
       return `a script cannot run '${command.name}' here, because that command covers all keys or all nodes: run it in the client`;
     }
     return undefined;
@@ -124,17 +128,17 @@ export class ScriptCommands {
     call.failure = undefined;
     executeUntimed(call, command);
     const { failure, keyspace } = call;
-    if (failure instanceof TooManyChanges || keyspace.pendingBytes > MAX_CHANGE_BYTES) {
+    if (command.writes && (failure instanceof TooManyChanges || keyspace.pendingBytes > MAX_CHANGE_BYTES)) {
       throw overLimit(`the script wrote more than ${MAX_CHANGE_BYTES} bytes`);
     }
-    if (isNodeFailure(failure)) throw new CommandAborted(failureText(failure));
+    if (failure !== undefined && isNodeFailure(failure)) throw new CommandAborted(failureText(failure));
     if (call.waitBatch > this.#outer.waitBatch) this.#outer.waitBatch = call.waitBatch;
     call.server.onScriptCommand(command, call);
   }
 }
 
 /** Returns the account whose rules apply to a script, or `undefined` if its caller may do everything. */
-export function callerOf({ scriptContext, server, session }: Call): Account | undefined {
+export function accountOf({ scriptContext, server, session }: Call): Account | undefined {
   if (scriptContext === undefined) return session.isChecked ? session.account : undefined;
   return scriptContext.user === '' ? undefined : server.scripts.callers.decode(scriptContext.user);
 }
@@ -142,12 +146,7 @@ export function callerOf({ scriptContext, server, session }: Call): Account | un
 function newScriptCall({ server, session: { id } }: Call): Call {
   const session = new Session(new ReplyBuffer(), id, () => 'lua');
   session.isScript = true;
-  return new Call(server, session, argsFrom([]));
-}
-
-/** Torc's own commands with a LEVEL option are excluded, because their replies depend on replication. */
-function isAllowed({ flags, optionsAt }: Command): boolean {
-  return !flags.includes('noscript') && !flags.includes('admin') && optionsAt === undefined;
+  return new Call(server, session, new ScriptArgs());
 }
 
 /** Whether the command takes several event-loop turns, involves other nodes, or would not see buffered writes. */

@@ -2,12 +2,13 @@
 import { positionOf, slotOf } from '@torc/base/position';
 import { isUnsharded, type LeaderApi } from '@torc/node/request';
 import type { HoldScope } from '@torc/node/store/key-holds';
+import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CommandAborted } from '../errors.ts';
 import { Resend, type ScriptContext } from '../routing/script-context.ts';
 import { OTHER_PLACES, unroutable } from '../routing/shared-arc.ts';
-import { keyArguments } from '../table/keys.ts';
+import { keyArguments, onlyKeyArgument } from '../table/keys.ts';
 
 const OTHER_SLOT =
   'CROSSSLOT the script used a key of another slot, so nothing was written: give its keys the same hash tag, or use an unsharded database';
@@ -44,9 +45,9 @@ export class ScriptScope implements HoldScope {
       for (const { bucket, position } of command.places(call)) this.#requireKey(bucket, position);
       return;
     }
-    for (const arg of keyArguments(command, args)) {
-      this.#requireKey(db, positionOf(args.bytes, args.starts[arg] as number, args.ends[arg] as number));
-    }
+    const only = onlyKeyArgument(command, args);
+    if (only > 0) this.#requireKey(db, positionAt(args, only));
+    else for (const arg of keyArguments(command, args)) this.#requireKey(db, positionAt(args, arg));
   }
 
   #requireKey(bucket: number, position: number): void {
@@ -56,4 +57,8 @@ export class ScriptScope implements HoldScope {
     if (!leaders.admits(this.partition, bucket)) throw new CommandAborted(unroutable(leaders, bucket));
     throw this.#context.isGuess ? new Resend(position) : new CommandAborted(OTHER_SLOT);
   }
+}
+
+function positionAt({ bytes, starts, ends }: CommandArgs, arg: number): number {
+  return positionOf(bytes, starts[arg] as number, ends[arg] as number);
 }

@@ -5,6 +5,9 @@ import { type CommandArgs, int64At } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command, KeySpec } from '../command.ts';
 
+/** The index of a script's first key, after its name and `numkeys`. */
+export const FIRST_SCRIPT_KEY = 3;
+
 /** Returns the indexes of the key arguments. */
 export function keyArguments({ keySpecs }: Command, args: CommandArgs): number[] {
   const found: number[] = [];
@@ -28,10 +31,19 @@ export function specArguments(
 }
 
 /** Returns false if a call with these arguments certainly has at most one key, and true otherwise. */
-export function hasSeveralKeys({ flags, keys, places }: Command, args: CommandArgs): boolean {
+export function hasSeveralKeys({ hasMovableKeys, keys, places }: Command, args: CommandArgs): boolean {
   if (places !== undefined) return true;
   const { 0: first, 1: last, 2: step } = keys;
-  return (first !== 0 && (last < 0 ? args.count + last : last) >= first + step) || flags.includes('movablekeys');
+  return (first !== 0 && (last < 0 ? args.count + last : last) >= first + step) || hasMovableKeys;
+}
+
+/** Returns the index of a call's only key argument. Returns 0 if the call has no key, or may have several. */
+export function onlyKeyArgument(command: Command, args: CommandArgs): number {
+  const first = command.keys[0];
+  if (command.isSimple) return first;
+  if (command.script !== undefined)
+    return args.count > FIRST_SCRIPT_KEY && int64At(args, 2) === 1 ? FIRST_SCRIPT_KEY : 0;
+  return first < args.count && !hasSeveralKeys(command, args) ? first : 0;
 }
 
 /** Copies of all keys of a call. */
@@ -49,9 +61,8 @@ export function keyAt(args: CommandArgs, db: number, arg: number): EngineKey {
 export type KeyHashes = number | ReadonlySet<number>;
 
 export function keyHashes(command: Command, args: CommandArgs, db: number): KeyHashes {
-  const first = command.keys[0];
-  const hasOne = command.isSimple || (first > 0 && first < args.count && !hasSeveralKeys(command, args));
-  if (hasOne) return keyHash(args, db, first);
+  const only = onlyKeyArgument(command, args);
+  if (only > 0) return keyHash(args, db, only);
   const hashes = new Set<number>();
   for (const arg of keyArguments(command, args)) hashes.add(keyHash(args, db, arg));
   return hashes;

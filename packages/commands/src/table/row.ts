@@ -120,6 +120,8 @@ function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]
     keys,
     isRead: flags.includes('readonly'),
     isSimple: hasOneKey && row.optionsAt === undefined && row.onRing === undefined,
+    runsInScripts: !flags.includes('noscript') && !flags.includes('admin') && row.optionsAt === undefined,
+    hasMovableKeys: flags.includes('movablekeys'),
     isQuick: row.isQuick ?? flags.includes('fast'),
     keySpecs,
     group,

@@ -20,6 +20,7 @@ import type { SentMessage } from '../pubsub/outbox.ts';
 import { answerError, holding, publishing, type Render, thrown } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { type PlacedArgs, transactionBody } from '../routing/body.ts';
+import { callerOf } from '../routing/forward.ts';
 import { SharedArc, CROSS_SLOT, isForwarded } from '../routing/shared-arc.ts';
 import { errorReply, outcomeMessages, outcomeReply } from '../routing/outcome-reply.ts';
 import { elementsOf, isArray, isError, lineOf } from '../routing/reply-parts.ts';
@@ -55,8 +56,9 @@ interface Returned {
 /** Maps a hash range to the result of its leader. */
 type Replies = ReadonlyMap<number, Returned>;
 
-export function forwardExec(call: Call, ringHost: RingAccess, { settle }: Forwarder): void {
-  new ForwardedExec(call, ringHost, settle).start();
+export function forwardExec(call: Call, ringHost: RingAccess, { sink }: Forwarder): void {
+  const caller = callerOf(call);
+  new ForwardedExec(call, ringHost, (render) => sink.settle(render, 0, caller)).start();
 }
 
 class ForwardedExec {

@@ -22,6 +22,12 @@ const CR = 0x0d;
 const LF = 0x0a;
 const ZERO = 0x30;
 
+/** The index of a script's first key, and the first two letters of the commands that run scripts. */
+const SCRIPT_KEY = 3;
+const EV = 0x6576;
+const FC = 0x6663;
+const LOWER_CASE = 0x2020;
+
 /** The look-ahead parser stops when a RESP length field has this many digits or more. */
 const MAX_DIGITS = 7;
 
@@ -61,11 +67,22 @@ export class KeyScout {
       if (count < 2 || count > limits.args) break;
       at = this.#arguments(bytes, this.#at, end, found, count, limits);
       if (at < 0) break;
+      if (count > SCRIPT_KEY) this.#takeScriptKey(bytes, found);
       this.counts[found] = count;
       found += 1;
       this.begins[found] = at;
     }
     return found;
+  }
+
+  /** If the command's name begins like EVAL or FCALL, takes the script's first key instead of its first argument. */
+  #takeScriptKey(bytes: Uint8Array, command: number): void {
+    const first = command * SCOUT_ARGS;
+    const name = this.argStarts[first] as number;
+    const prefix = ((bytes[name] as number) << 8) | (bytes[name + 1] as number) | LOWER_CASE;
+    if (prefix !== EV && prefix !== FC) return;
+    this.starts[command] = this.argStarts[first + SCRIPT_KEY] as number;
+    this.ends[command] = this.argEnds[first + SCRIPT_KEY] as number;
   }
 
   /** Scans a command's arguments. Returns its end offset, or -1 if it is incomplete, invalid or too large. */

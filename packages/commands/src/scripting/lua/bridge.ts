@@ -14,8 +14,9 @@ export interface Invocation {
   readonly program: Program;
   /** The function to call, if the program is a library. */
   readonly functionName: string | undefined;
-  readonly keys: readonly string[];
-  readonly args: readonly string[];
+  /** These two arrays become the script's tables, so the script may change them. */
+  readonly keys: string[];
+  readonly args: string[];
   /** The client's protocol, in which the script's result is encoded. */
   readonly protocol: RespProtocol;
 }

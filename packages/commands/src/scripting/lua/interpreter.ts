@@ -125,15 +125,15 @@ export class Interpreter {
     this.#state.host = host;
     this.#state.protocol = 2;
     if (called !== undefined) {
-      return this.#machine.call(called.callback, [new LuaTable([...keys]), new LuaTable([...args])], this.#budget);
+      return this.#machine.call(called.callback, [new LuaTable(keys), new LuaTable(args)], this.#budget);
     }
     this.#setArguments(invocation);
     return this.#machine.run(script, this.#budget);
   }
 
   #setArguments(invocation: Invocation | undefined): void {
-    this.#machine.setGlobal('KEYS', invocation && new LuaTable(invocation.keys.slice()));
-    this.#machine.setGlobal('ARGV', invocation && new LuaTable(invocation.args.slice()));
+    this.#machine.setGlobal('KEYS', invocation && new LuaTable(invocation.keys));
+    this.#machine.setGlobal('ARGV', invocation && new LuaTable(invocation.args));
   }
 
   #runLibrary(script: Script): ReadonlyMap<string, Registration> {

@@ -62,7 +62,10 @@ export class ReplyReader {
 
   #array(): LuaTable | false {
     const length = this.#integer();
-    return length >= 0 && this.#runtime.newTable(Array.from({ length }, () => this.value()));
+    if (length < 0) return false;
+    const values: Value[] = [];
+    for (let left = length; left > 0; left -= 1) values.push(this.value());
+    return this.#runtime.newTable(values);
   }
 
   #entries(hasValues: boolean): LuaTable {

@@ -50,11 +50,15 @@ export class ResultWriter {
     if (depth > MAX_NESTING) {
       throw new LimitError('depth', `the script's result has more than ${MAX_NESTING} levels of nested tables`);
     }
-    if (table.keys.length > 0 && TAGS.some((tag) => this.#tagged(tag, table.get(tag), depth))) return;
+    if (table.keys.length > 0 && this.#writeIfTagged(table, depth)) return;
     let length = 0;
     while (table.get(length + 1) !== undefined) length += 1;
     this.#reply.array(length);
     for (let index = 1; index <= length; index += 1) this.write(table.get(index), depth);
+  }
+
+  #writeIfTagged(table: LuaTable, depth: number): boolean {
+    return TAGS.some((tag) => this.#tagged(tag, table.get(tag), depth));
   }
 
   /** Returns false, and writes nothing, if the field does not have the type that its tag requires. */

@@ -6,7 +6,7 @@
 import { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Call, CallObserver } from '@torc/commands/call';
-import type { Command } from '@torc/commands/command';
+import type { Caller, Command } from '@torc/commands/command';
 import { CommandSampler, type SampleEnd } from '../heat/command-sampler.ts';
 import { LatencyEvents } from './latency-events.ts';
 import { SlowLog, withoutSecrets } from './slow-log.ts';
@@ -30,8 +30,6 @@ export class CommandCounts extends DurationHistogram {
   failed = 0;
   rejected = 0;
 }
-
-type Caller = Pick<Call, 'args' | 'session'>;
 
 export class CommandStats implements CallObserver {
   readonly slowLog: SlowLog = new SlowLog();

@@ -3,11 +3,11 @@
  * decides when the next command has to wait.
  */
 import type { ByteRange } from '@torc/base/byte-range';
-import type { Command } from '@torc/commands/command';
+import type { Caller, Command, ReplySink } from '@torc/commands/command';
 import { abandonedReply } from '@torc/commands/errors';
 import { answerError, asRender, holding, publishing, type Render, thrown } from '@torc/commands/render';
 import { isForwarded } from '@torc/commands/routing/shared-arc';
-import { forward, type Caller, type Redirect, type ReplySink } from '@torc/commands/routing/forward';
+import { forward, type Redirect } from '@torc/commands/routing/forward';
 import { hasSeveralKeys, type KeyHashes, keyHashes } from '@torc/commands/table/keys';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { SampleEnd } from '../../admin/heat/command-sampler.ts';
