@@ -1,8 +1,8 @@
-/** Tests that `copyWords` gives the same result as `copyBytes` at any offset and length, and changes no other bytes. */
+/** Compares the optimized functions on bytes with simple ones, at any offset and length. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { copyBytes, copyWords, wordsOf } from '../src/bytes.ts';
+import { copyBytes, copyWords, latin1Text, wordsOf } from '../src/bytes.ts';
 
 const SIDE_BYTES = 70_000;
 
@@ -25,4 +25,16 @@ test('copyWords does what copyBytes does, over memory of either kind', () => {
       },
     ),
   );
+});
+
+test('latin1Text decodes a range of any length as Buffer does', () => {
+  const bytes = Uint8Array.from({ length: 20_000 }, (_, at) => (at * 7) % 251);
+  for (const length of [0, 1, 63, 64, 65, 128, 1024, 1025, 8192, 8193, 30_000]) {
+    for (const start of [0, 3, 19_990]) {
+      assert.equal(
+        latin1Text(bytes, start, start + length),
+        Buffer.from(bytes).toString('latin1', start, start + length),
+      );
+    }
+  }
 });
