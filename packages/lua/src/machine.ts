@@ -13,9 +13,10 @@
 import { LuaClosure, type Prototype } from './compiler/closure.ts';
 import { compile } from './compiler/compile.ts';
 import { installLibraries } from './libraries/install.ts';
+import { isStackOverflow } from './runtime/errors.ts';
 import { createLibrary, type Members } from './runtime/host-function.ts';
 import type { Budget } from './runtime/meter.ts';
-import { Runtime } from './runtime/runtime.ts';
+import { Runtime, stackOverflow } from './runtime/runtime.ts';
 import type { LuaTable } from './runtime/table.ts';
 import { NO_VALUES, type LuaFunction, type Results, type Value } from './runtime/values.ts';
 
@@ -68,6 +69,9 @@ export class Machine {
     this.runtime.beginRun(budget);
     try {
       return callee.invoke(args);
+    } catch (error) {
+      // The depth limit is based on an estimate, so JavaScript's stack can end first if the host has used much of it.
+      throw isStackOverflow(error) ? stackOverflow() : error;
     } finally {
       this.runtime.endRun();
     }

@@ -79,3 +79,30 @@ it('nesting beyond the limit is a syntax error', () => {
     for (const source of nestings) assert.throws(() => machine.compile(source, 'x'), /too many syntax levels/);
   }
 });
+
+it("the end of JavaScript's stack is reported as the depth limit", () => {
+  assertEndsAt('depth', 'local function f() return 1 + f() end f()', { maxDepth: Number.POSITIVE_INFINITY });
+});
+
+it('long lists of arguments count as depth', () => {
+  const source = 'local function f(n, ...) if n > 0 then f(n - 1, ...) end end f(100, unpack({}, 1, 7000))';
+  assertEndsAt('depth', source, {});
+});
+
+it('a measurement of the heap discounts small garbage, but neither live data nor large strings', () => {
+  const maxMemoryBytes = 1_000_000;
+  const garbage = 'for i = 1, 3e4 do local s = "key:" .. i .. ":suffix" end';
+  assertEndsAt('memory', garbage, { maxMemoryBytes });
+  assert.deepEqual(evaluate(garbage, { maxMemoryBytes, measureHeap: () => 0 }, machine), []);
+  assertEndsAt('memory', garbage, { maxMemoryBytes, measureHeap: () => 900_000 });
+  assertEndsAt('memory', 'for i = 1, 11 do local s = ("a"):rep(1e5) end', { maxMemoryBytes, measureHeap: () => 0 });
+});
+
+describe('a slow operation spends steps in proportion', () => {
+  const sparse = 'local t = {1, [2] = 1} for i = 2, 40 do t[2^i] = 1 end';
+  const operations = ['#t', 'table.getn(t)', 'unpack(t, 1, 1)', 'string.len(0.1)', '0.1 .. ""', 'cjson.encode(0.1)'];
+  for (const operation of operations) {
+    const source = `${sparse} for i = 1, 1000 do local result = ${operation} end`;
+    it(operation, () => assertEndsAt('steps', source, { maxSteps: 25_000 }));
+  }
+});

@@ -54,7 +54,9 @@ export class LuaClosure extends LuaFunction {
     const code = this.#code;
     const { parameters } = code;
     this.#runtime.spend(code.steps);
-    const frame = new Frame(this.#runtime, caller, code.height, this.#upvalues, new Array<Value>(code.slotCount));
+    // A long list of arguments counts as depth, which bounds the memory that the lists of all active calls take.
+    const height = code.height + (args.length >>> 5);
+    const frame = new Frame(this.#runtime, caller, height, this.#upvalues, new Array<Value>(code.slotCount));
     for (let at = 0; at < parameters.length; at += 1) {
       declare(frame, parameters[at] as Variable, at < args.length ? args[at] : undefined);
     }

@@ -101,7 +101,7 @@ export function compileUnary(compiler: Compiler, { operator, operand, line }: Un
   return (frame) => {
     const value = valueOf(frame);
     if (typeof value === 'string') return value.length;
-    if (value instanceof LuaTable) return value.length();
+    if (value instanceof LuaTable) return frame.runtime.lengthOf(value);
     frame.site = site;
     throw frame.runtime.typeError('get length of', value, site.operands[0]);
   };

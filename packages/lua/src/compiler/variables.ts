@@ -3,7 +3,7 @@
  * Each execution of its declaration creates a new box, so closures made in a loop do not share the variable.
  */
 import { Box, type Frame } from '../runtime/frame.ts';
-import { concatenate, toText } from '../runtime/operators.ts';
+import { concatenate, meteredText } from '../runtime/operators.ts';
 import type { Value } from '../runtime/values.ts';
 import type { Append, Reference, Variable } from '../syntax/tree.ts';
 import { NORMAL, siteOf, type Compiler, type Evaluate, type Execute } from './code.ts';
@@ -57,9 +57,9 @@ export function compileAppend(compiler: Compiler, { target, value }: Append): Ex
     const box = boxOf(frame);
     const operands = [box.value];
     for (const suffix of suffixes) operands.push(suffix(frame));
-    let text = toText(operands[0]);
+    let text = meteredText(runtime, operands[0]);
     for (let at = 1; at < operands.length && text !== undefined; at += 1) {
-      const suffix = toText(operands[at]);
+      const suffix = meteredText(runtime, operands[at]);
       text = suffix === undefined ? undefined : text + runtime.counted(suffix);
     }
     if (text === undefined) {

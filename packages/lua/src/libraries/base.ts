@@ -4,7 +4,7 @@
 import { parseInteger } from '../numbers/parse.ts';
 import { LuaError } from '../runtime/errors.ts';
 import { HostFunction, MAX_RESULTS, type Arguments, type Members } from '../runtime/host-function.ts';
-import { toNumber, toText } from '../runtime/operators.ts';
+import { meteredText, toNumber, toText } from '../runtime/operators.ts';
 import { positionPrefix, type Runtime } from '../runtime/runtime.ts';
 import { LuaTable } from '../runtime/table.ts';
 import { firstOf, isTruthy, listOf, LuaFunction, NO_VALUES, typeName, Userdata } from '../runtime/values.ts';
@@ -154,7 +154,7 @@ function select(args: Arguments): Results {
 function unpack(args: Arguments, runtime: Runtime): Results {
   const table = args.table(0);
   const first = args.int32(1, 1);
-  const last = args.int32(2, table.length());
+  const last = args.int32(2, runtime.lengthOf(table));
   if (last - first + 1 + args.count > MAX_RESULTS) throw runtime.error('too many results to unpack');
   const values: Value[] = [];
   for (let index = first; index <= last; index += 1) values.push(table.get(index));
@@ -173,7 +173,7 @@ function tonumber(args: Arguments, runtime: Runtime): Value {
 
 function tostring(value: Value, runtime: Runtime, addresses: Addresses): Value {
   if (typeof value === 'string') return value;
-  if (typeof value !== 'object') return runtime.counted(toText(value) ?? String(value ?? 'nil'));
+  if (typeof value !== 'object') return runtime.counted(meteredText(runtime, value) ?? String(value ?? 'nil'));
   if (value instanceof Userdata) return value.text;
   const handler = runtime.metamethod(value, '__tostring');
   if (handler !== undefined) return firstOf(runtime.call(handler, [value]));

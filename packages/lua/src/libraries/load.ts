@@ -3,7 +3,7 @@ import { LuaClosure } from '../compiler/closure.ts';
 import { checkSourceSize, compile } from '../compiler/compile.ts';
 import { LuaError } from '../runtime/errors.ts';
 import type { Arguments, Members } from '../runtime/host-function.ts';
-import { toText } from '../runtime/operators.ts';
+import { meteredText } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { firstOf, type Results } from '../runtime/values.ts';
 import { StringBuilder } from './string-builder.ts';
@@ -27,7 +27,7 @@ function load(args: Arguments, runtime: Runtime): Results {
     for (;;) {
       const value = firstOf(runtime.call(reader, []));
       if (value === undefined || value === '') return text.finish();
-      const piece = toText(value);
+      const piece = meteredText(runtime, value);
       if (piece === undefined) throw runtime.error('reader function must return a string');
       text.add(piece);
       checkSourceSize(text.length);

@@ -32,7 +32,7 @@ class Sorter {
 
   /** Returns false if the comparator contradicted itself. */
   sort(): boolean {
-    const pending: [low: number, high: number][] = [[1, this.#table.length()]];
+    const pending: [low: number, high: number][] = [[1, this.#runtime.lengthOf(this.#table)]];
     for (let range = pending.pop(); range !== undefined; range = pending.pop()) {
       const [low, high] = range;
       if (low >= high) continue;

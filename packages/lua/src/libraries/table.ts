@@ -1,6 +1,6 @@
 /** The `table` library (Lua 5.1 manual, section 5.5), with the functions of Lua 5.0 that Redis still has. */
 import type { Arguments, Members } from '../runtime/host-function.ts';
-import { toText } from '../runtime/operators.ts';
+import { meteredText } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { firstOf, NO_VALUES, typeName, type Results } from '../runtime/values.ts';
 import { forEachEntry, nextPosition, rawSet } from './raw-access.ts';
@@ -11,7 +11,7 @@ export const TABLE_LIBRARY: Members = {
   concat,
   foreach,
   foreachi,
-  getn: (args) => args.table(0).length(),
+  getn: (args, runtime) => runtime.lengthOf(args.table(0)),
   insert,
   maxn,
   remove,
@@ -26,11 +26,11 @@ function concat(args: Arguments, runtime: Runtime): string {
   const separator = args.string(1, '');
   const table = args.table(0);
   const first = args.int32(2, 1);
-  const last = args.int32(3, table.length());
+  const last = args.int32(3, runtime.lengthOf(table));
   const result = new StringBuilder(runtime);
   for (let index = first; index <= last; index += 1) {
     const value = table.get(index);
-    const text = toText(value);
+    const text = meteredText(runtime, value);
     if (text === undefined) {
       throw runtime.error(`invalid value (${typeName(value)}) at index ${index} in table for 'concat'`);
     }
@@ -43,7 +43,7 @@ function concat(args: Arguments, runtime: Runtime): string {
 function insert(args: Arguments, runtime: Runtime): Results {
   const table = args.table(0);
   if (args.count !== 2 && args.count !== 3) throw runtime.error("wrong number of arguments to 'insert'");
-  const end = table.length() + 1;
+  const end = runtime.lengthOf(table) + 1;
   const position = args.count === 2 ? end : args.int32(1);
   for (let index = end; index > position; index -= 1) rawSet(runtime, table, index, table.get(index - 1));
   rawSet(runtime, table, position, args.values[args.count - 1]);
@@ -52,7 +52,7 @@ function insert(args: Arguments, runtime: Runtime): Results {
 
 function remove(args: Arguments, runtime: Runtime): Results {
   const table = args.table(0);
-  const last = table.length();
+  const last = runtime.lengthOf(table);
   const position = args.int32(1, last);
   if (position < 1 || position > last) return NO_VALUES;
   const removed = table.get(position);
@@ -82,7 +82,7 @@ function foreach(args: Arguments, runtime: Runtime): Results {
 function foreachi(args: Arguments, runtime: Runtime): Results {
   const table = args.table(0);
   const visit = args.callback(1);
-  const length = table.length();
+  const length = runtime.lengthOf(table);
   for (let index = 1; index <= length; index += 1) {
     const result = firstOf(runtime.call(visit, [index, table.get(index)]));
     if (result !== undefined) return result;

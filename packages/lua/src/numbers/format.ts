@@ -5,8 +5,13 @@
 
 /** Formats a number as `%.14g`, which is Lua's `tostring`, or with another precision. `redis.call` needs 17. */
 export function formatNumber(value: number, precision = 14): string {
-  if (precision >= 14 && Number.isInteger(value) && Math.abs(value) < 1e14 && !Object.is(value, -0)) return `${value}`;
+  if (precision >= 14 && isPlainInteger(value)) return `${value}`;
   return (isNegative(value) ? '-' : '') + formatMagnitude(Math.abs(value), 'g', precision, false);
+}
+
+/** Whether JavaScript prints the number as `%.14g` does, which is far quicker than the general conversion. */
+export function isPlainInteger(value: number): boolean {
+  return Number.isInteger(value) && Math.abs(value) < 1e14 && !Object.is(value, -0);
 }
 
 /** NaN counts as negative, because arithmetic on x86-64 produces a NaN that C prints as `-nan`. */

@@ -32,3 +32,8 @@ export class LimitError extends Error {
     this.limit = limit;
   }
 }
+
+/** Whether an exception says that JavaScript's own stack is exhausted. */
+export function isStackOverflow(error: unknown): boolean {
+  return error instanceof RangeError && error.message.includes('call stack');
+}

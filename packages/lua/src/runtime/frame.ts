@@ -1,13 +1,7 @@
 /** The state of one running function, and the call stack that these frames form. */
-import { LimitError, type Position } from './errors.ts';
+import type { Position } from './errors.ts';
 import type { Runtime } from './runtime.ts';
 import { NO_VALUES, type Results, type Value } from './values.ts';
-
-/**
- * The limit on `Frame.depth`. Lua calls use JavaScript's stack, of which this limit allows about two thirds. The rest
- * is left for the host.
- */
-export const MAX_DEPTH = 4000;
 
 /** An operation in the source text that can fail or call a function. */
 export interface Site extends Position {
@@ -58,10 +52,6 @@ export class Frame {
     this.depth = (parent === undefined ? 0 : parent.depth) + height;
     this.upvalues = upvalues;
     this.slots = slots;
-    checkDepth(this.depth);
+    runtime.checkDepth(this.depth);
   }
-}
-
-export function checkDepth(depth: number): void {
-  if (depth > MAX_DEPTH) throw new LimitError('depth', 'stack overflow: the script nests its calls too deeply');
 }

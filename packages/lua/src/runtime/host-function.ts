@@ -1,6 +1,6 @@
 /** Functions that are written in TypeScript and called from Lua, and the checks of their arguments. */
 import type { LuaError } from './errors.ts';
-import { toNumber, toText } from './operators.ts';
+import { meteredText, toNumber } from './operators.ts';
 import type { Runtime } from './runtime.ts';
 import { LuaTable } from './table.ts';
 import { LuaFunction, typeName, type Results, type Value } from './values.ts';
@@ -32,7 +32,7 @@ export class HostFunction extends LuaFunction {
   }
 }
 
-/** The arguments of a call, indexed from 0. The typed accessors coerce and complain as Lua's standard library does. */
+/** The arguments of a call, indexed from 0. The typed accessors convert and reject values as Lua's standard library does. */
 export class Arguments {
   readonly values: readonly Value[];
   readonly #runtime: Runtime;
@@ -54,7 +54,7 @@ export class Arguments {
 
   string(at: number, fallback?: string): string {
     const value = this.values[at];
-    const text = value === undefined ? fallback : toText(value);
+    const text = value === undefined ? fallback : meteredText(this.#runtime, value);
     if (text === undefined) throw this.typeError(at, 'string');
     return text;
   }

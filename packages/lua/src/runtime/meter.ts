@@ -3,16 +3,24 @@
  *
  * 1. Work that a script can make arbitrarily long spends steps in proportion. A step is roughly 10 to 100 ns.
  * 2. Memory is counted before it is allocated, unless its size is bounded by memory that is counted already.
- * 3. The memory count never decreases during a run, because JavaScript does not report what its collector frees.
+ * 3. The memory count includes garbage, because JavaScript does not report what its collector frees. If the host can
+ *    measure the heap, the count is corrected whenever it reaches the limit.
+ * 4. That correction never goes below the sum of the large allocations. JavaScript builds a long string only when its
+ *    bytes are first read, so a measurement can miss it.
  */
+import { isPlainInteger } from '../numbers/format.ts';
 import { LimitError } from './errors.ts';
 
 /** The limits of one run. */
 export interface Budget {
   /** Default: unlimited, for a host that ends runs in `onCheckpoint`. */
   readonly maxSteps?: number;
-  /** The limit on the sum of all allocations. Default: 64 MiB. */
+  /** The limit on the memory count. Default: 64 MiB. */
   readonly maxMemoryBytes?: number;
+  /** Collects garbage, and returns the bytes still in use. Only a run that has a heap to itself can provide this. */
+  readonly measureHeap?: () => number;
+  /** The limit on `Frame.depth`. The default suits a stack of 1 MB, and allows about 400 calls of a simple function. */
+  readonly maxDepth?: number;
   /** Called every `checkpointSteps`. It may throw to end the run, and must not use the machine. */
   readonly onCheckpoint?: () => void;
   /** Default: 10,000. */
@@ -22,11 +30,16 @@ export interface Budget {
 const DEFAULT_MAX_MEMORY_BYTES = 64 * 1024 * 1024;
 const DEFAULT_CHECKPOINT_STEPS = 10_000;
 const STRING_HEADER_BYTES = 24;
+const LARGE_BYTES = 64 * 1024;
+/** A run goes on only if a measurement leaves this share of the limit free, so that measurements stay rare. */
+const MIN_FREE_SHARE = 1 / 8;
+const FORMAT_STEPS = 30;
 
 export class Meter {
   #budget: Budget = {};
   #maxMemoryBytes = DEFAULT_MAX_MEMORY_BYTES;
   #allocatedBytes = 0;
+  #largeBytes = 0;
   /** The value of `steps` at which the next checkpoint is due. */
   #checkpointAt = 0;
   #stepsToCheckpoint = 0;
@@ -43,6 +56,7 @@ export class Meter {
     this.#budget = budget;
     this.#maxMemoryBytes = budget.maxMemoryBytes ?? DEFAULT_MAX_MEMORY_BYTES;
     this.#allocatedBytes = 0;
+    this.#largeBytes = 0;
     this.#scheduleCheckpoint(0);
   }
 
@@ -56,10 +70,16 @@ export class Meter {
     if (typeof value === 'string' && value.length > 32) this.spend(value.length >>> 4);
   }
 
+  /** Spends the steps for converting a number to text, which is quick only for an integer of moderate size. */
+  spendOnFormat(value: number): void {
+    if (!isPlainInteger(value)) this.spend(FORMAT_STEPS);
+  }
+
   /** Counts an allocation, and spends the steps for filling it. */
   allocate(bytes: number): void {
     this.checkFits(bytes);
     this.#allocatedBytes += bytes;
+    if (bytes > LARGE_BYTES) this.#largeBytes += bytes;
     this.spend(bytes >>> 5);
   }
 
@@ -75,8 +95,15 @@ export class Meter {
 
   /** Throws if an allocation of this size would exceed the limit. */
   checkFits(bytes: number): void {
-    if (this.#allocatedBytes + bytes <= this.#maxMemoryBytes) return;
-    throw new LimitError('memory', `the script allocated more than ${this.#maxMemoryBytes} bytes of memory`);
+    if (this.#allocatedBytes + bytes > this.#maxMemoryBytes) this.#makeRoom(bytes);
+  }
+
+  #makeRoom(bytes: number): void {
+    const maxBytes = this.#maxMemoryBytes;
+    const liveBytes = this.#budget.measureHeap?.() ?? this.#allocatedBytes;
+    this.#allocatedBytes = Math.max(liveBytes, this.#largeBytes);
+    if (this.#allocatedBytes + Math.max(bytes, maxBytes * MIN_FREE_SHARE) <= maxBytes) return;
+    throw new LimitError('memory', `the script needs more than ${maxBytes} bytes of memory`);
   }
 
   #checkpoint(): void {

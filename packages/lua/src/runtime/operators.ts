@@ -27,6 +27,14 @@ export function toText(value: Value): string | undefined {
   return typeof value === 'number' ? formatNumber(value) : undefined;
 }
 
+/** Like `toText`, and spends the steps for formatting a number. */
+export function meteredText(runtime: Runtime, value: Value): string | undefined {
+  if (typeof value === 'string') return value;
+  if (typeof value !== 'number') return undefined;
+  runtime.spendOnFormat(value);
+  return formatNumber(value);
+}
+
 export function index(runtime: Runtime, object: Value, key: Value): Value {
   let current = object;
   for (let hops = 0; hops < MAX_METATABLE_CHAIN; hops += 1) {
@@ -121,8 +129,8 @@ export function concatenate(runtime: Runtime, operands: readonly Value[]): Value
   let uncounted = false;
   for (let at = operands.length - 2; at >= 0; at -= 1) {
     const left = operands[at];
-    const a = toText(left);
-    const b = toText(right);
+    const a = meteredText(runtime, left);
+    const b = meteredText(runtime, right);
     if (a !== undefined && b !== undefined) {
       runtime.allocateString(a.length + (uncounted ? 0 : b.length));
       right = a + b;

@@ -2,8 +2,8 @@
  * The state that compiled code and library functions share: the meter, the call stack and the globals. Host functions
  * use it to raise errors, call Lua functions and count what they allocate.
  */
-import { LuaError } from './errors.ts';
-import { checkDepth, Frame, type Box, type Site } from './frame.ts';
+import { LimitError, LuaError } from './errors.ts';
+import { Frame, type Box, type Site } from './frame.ts';
 import { Meter, type Budget } from './meter.ts';
 import { ARRAY_ENTRY_BYTES, LuaTable, TABLE_BYTES } from './table.ts';
 import { LuaFunction, typeName, type Results, type Value } from './values.ts';
@@ -12,6 +12,11 @@ import { LuaFunction, typeName, type Results, type Value } from './values.ts';
 const HOST_CALL_HEIGHT = 12;
 /** Creating and throwing a JavaScript error takes microseconds. */
 const ERROR_STEPS = 100;
+/**
+ * The default limit on `Frame.depth`. Lua calls use JavaScript's stack, of which this limit allows about two thirds on
+ * the main thread. The rest is left for the host.
+ */
+const DEFAULT_MAX_DEPTH = 4000;
 const NO_UPVALUES: readonly Box[] = [];
 const NO_SLOTS: Value[] = [];
 
@@ -20,6 +25,7 @@ export class Runtime extends Meter {
   readonly stringMetatable: LuaTable = new LuaTable();
   /** The number of runs so far. Libraries compare it to reset their settings for each run. */
   runCount = 0;
+  #maxDepth = DEFAULT_MAX_DEPTH;
   readonly #rootFrame = new Frame(this, undefined, 0, NO_UPVALUES, NO_SLOTS);
   /** The innermost frame. An exception does not unwind it, so code that catches one must restore it. */
   frame: Frame = this.#rootFrame;
@@ -29,6 +35,7 @@ export class Runtime extends Meter {
     if (this.#isRunning) throw new Error('the Lua machine is already running: host functions must use Runtime.call');
     this.#isRunning = true;
     this.runCount += 1;
+    this.#maxDepth = budget.maxDepth ?? DEFAULT_MAX_DEPTH;
     this.start(budget);
   }
 
@@ -63,7 +70,18 @@ export class Runtime extends Meter {
 
   /** Checks that a recursive host function may use `height` JavaScript stack frames. */
   checkStack(height: number): void {
-    checkDepth(this.frame.depth + height);
+    this.checkDepth(this.frame.depth + height);
+  }
+
+  checkDepth(depth: number): void {
+    if (depth > this.#maxDepth) throw stackOverflow();
+  }
+
+  /** Returns the result of `#`, and spends the steps for a search in the hash part. */
+  lengthOf(table: LuaTable): number {
+    const length = table.length();
+    if (length > table.array.length) this.spend(2 * Math.ceil(Math.log2(length)));
+    return length;
   }
 
   metatableOf(value: Value): LuaTable | undefined {
@@ -117,6 +135,10 @@ export class Runtime extends Meter {
     }
     return remaining === 0 ? frame?.site : undefined;
   }
+}
+
+export function stackOverflow(): LimitError {
+  return new LimitError('depth', 'stack overflow: the script nests its calls too deeply');
 }
 
 export function positionPrefix(site: Site | undefined): string {

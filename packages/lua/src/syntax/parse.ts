@@ -5,10 +5,12 @@
  * - It rejects `break;`, so the semicolon is blanked.
  * - It mistakes strings for keywords, as in `return "end"`. So it is told to discard their values, and `decodeString`
  *   reads them from the source.
+ * - Its lexer describes an invalid character with the parser's last token, and fails if there is none yet. So an empty
+ *   chunk is parsed first.
  * - It accepts `1x` as two tokens, has no limit on nesting, and words its errors differently.
  */
 import luaparse, { type Chunk, type Node, type Options } from 'luaparse';
-import type { LuaError } from '../runtime/errors.ts';
+import { isStackOverflow, type LuaError } from '../runtime/errors.ts';
 import type { Meter } from '../runtime/meter.ts';
 import { MAX_SYNTAX_LEVELS, type Source } from './source.ts';
 
@@ -43,7 +45,7 @@ export function parse(source: Source, meter: Meter): Parsed {
   } catch (error) {
     if (error instanceof SyntaxError && 'index' in error) throw translate(source, error, Number(error.index), lastNode);
     // luaparse overflows the stack only on nesting far beyond the limit that the resolver would enforce next.
-    if (error instanceof RangeError && error.message.includes('call stack')) throw source.nestingError(0);
+    if (isStackOverflow(error)) throw source.nestingError(0);
     throw error;
   }
 }
@@ -69,6 +71,7 @@ export function decodeString(literal: string): string {
 function scanTokens(source: Source, meter: Meter): { text: string; closingParentheses: Map<number, number> } {
   const overlong = source.text.search(OVERLONG_BRACKET);
   if (overlong >= 0) throw source.error(overlong, "long string delimiter has more than 32 '=' signs");
+  luaparse.parse('', OPTIONS);
   const lexer = luaparse.parse(source.text, { ...OPTIONS, wait: true });
   // The lexer does not skip a `#!` line by itself, as the parser does.
   if (source.text.startsWith('#!')) throw source.error(0, "unexpected symbol near '#'");

@@ -102,6 +102,7 @@ class Encoder {
 
   #number(value: number): string {
     const { encodesInvalidNumbers, numberPrecision } = this.#settings;
+    this.#runtime.spendOnFormat(value);
     if (Number.isFinite(value)) return formatNumber(value, numberPrecision);
     if (encodesInvalidNumbers === 'off') throw this.#error(value, 'must not be NaN or Inf');
     if (encodesInvalidNumbers === 'null') return 'null';
