@@ -25,7 +25,7 @@ export function register(registered: Map<string, Registration>, { values }: Argu
     throw raised(runtime, 'wrong number of arguments to redis.register_function');
   }
   const registration = values.length === 1 ? fromTable(values[0], runtime) : fromPair(values, runtime);
-  runtime.allocateString(registration.name.length);
+  runtime.allocateString(registration.name.length + (registration.description?.length ?? 0));
   if (!isValidName(registration.name)) throw raised(runtime, INVALID_NAME);
   const key = registration.name.toLowerCase();
   if (registered.has(key)) throw raised(runtime, 'Function already exists in the library');
