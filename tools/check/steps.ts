@@ -34,8 +34,8 @@ export const steps: readonly Step[] = [
   long(tests('long:shell', 'long tests with I/O', ['build'], () => shellTests('long'))),
   long(script('corpus', 'replay of every simulated run that ever failed', 'tools/corpus.ts')),
   long(script('crash', 'crash enumeration and bit flips', 'tools/crash.ts')),
-  seeds('sim', 1, 2),
-  long(seeds('long:sim', 3, 28)),
+  seeds('sim', 1, 1),
+  long(seeds('long:sim', 2, 14)),
   long(script('bugs', 'planted bugs are caught', 'tools/bugs.ts', ['--known'])),
   command('types', 'types of tests, tools and examples', 'tsc', ['-p', 'tsconfig.test.json', '--pretty', 'false']),
   script('tidy', 'style rules and layering', 'tools/tidy/main.ts'),
@@ -45,7 +45,7 @@ export const steps: readonly Step[] = [
     '--no-config-hints',
   ]),
   { name: 'smoke', about: "built output on the machine's own Node", needs: ['build'], run: runSmoke },
-  deep(seeds('deep:sim', 31, 40)),
+  deep(seeds('deep:sim', 16, 55)),
   alone(deep(tests('deep:shell', 'the slowest tests with processes', ['build'], () => deepTests(false)))),
   alone(deep(tests('deep:alone', 'the demonstration of autoscaling', ['build'], () => deepTests(true)))),
 ];
@@ -80,7 +80,7 @@ function script(name: string, about: string, file: string, args: readonly string
  */
 function seeds(name: string, first: number, count: number): Step {
   const args = ['--seed', String(first), '--seeds', String(count), '--jobs', '2'];
-  return script(name, `${count} seeds of whole clusters under faults`, 'tools/sim.ts', args);
+  return script(name, `whole clusters under faults, seeds ${first} to ${first + count - 1}`, 'tools/sim.ts', args);
 }
 
 async function execute(file: string, args: readonly string[]): Promise<StepResult> {
