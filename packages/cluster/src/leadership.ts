@@ -208,6 +208,12 @@ export class Leadership {
     return (state === 'whole' || state === 'old') && replica?.counts(this.#context.node) === true;
   }
 
+  /** Whether a local replica has received part of a full copy, which it will apply only once the copy is complete. */
+  get hasStagedCopy(): boolean {
+    const replicas = [...this.#context.replicas.values()];
+    return replicas.some(({ role }) => role.kind === 'follower' && role.copying?.staged !== undefined);
+  }
+
   /**
    * The commit index of this node as a leader. All partitions that it leads share one sequence of log indexes, so this
    * value applies to each of them.

@@ -5,7 +5,8 @@
  * 1. Close the databases in the topology. A member that has this topology runs no command on their keys.
  * 2. Wait until every member has it, and holds no hint. Then check that no member has a key of these databases.
  * 3. Change the layout in the topology.
- * 4. Wait until every member has the new layout, and reopen the databases.
+ * 4. Wait until every member has the new layout, and has applied the copies of partitions that it was receiving. Such a
+ *    copy may still cover these databases, and would erase their new keys. Then reopen the databases.
  *
  * Invariant: a database is open only while all members agree on its layout. If a change is interrupted, the databases
  * therefore stay closed until a later change takes them over and completes step 4.
@@ -38,6 +39,14 @@ const NO_REPORT: Readonly<Record<NoReport, string>> = {
   'too-old': 'runs a release without unsharded databases: upgrade every member first',
 };
 
+/** Returns the reason why a member's report does not allow the next step, or `undefined` if it does. */
+type Check = (report: DatabaseReport) => string | undefined;
+
+const NO_HINTS: Check = ({ hints }) =>
+  hints > 0 ? 'holds undelivered writes: run torc converge, and try again' : undefined;
+const NO_STAGED_COPY: Check = ({ hasStagedCopy }) =>
+  hasStagedCopy ? 'is receiving a copy of a partition: run torc converge, and try again' : undefined;
+
 export class LayoutChange {
   readonly #member: Member;
   readonly #growth: GrowthApi;
@@ -64,7 +73,7 @@ export class LayoutChange {
     const { ring } = this.#member;
     if (this.#databases.length === 0 && closureOf(ring.topology) === undefined) return;
     // Check before closing anything, so that a request that cannot succeed does not interrupt clients.
-    this.#requireEmpty(await this.#survey());
+    this.#requireEmpty(await this.#survey(NO_STAGED_COPY));
     await this.#edit((now) => this.#close(now));
     try {
       await this.#switch();
@@ -93,8 +102,8 @@ export class LayoutChange {
     if (this.#changing(this.#member.ring.topology).length === 0) return;
     // A hint may be delivered between two members' reports, and so appear in neither. Count the keys only in a second
     // survey, which starts after every member was seen without hints.
-    await this.#survey(true);
-    const reports = await this.#survey(true);
+    await this.#survey(NO_HINTS);
+    const reports = await this.#survey(NO_HINTS);
     const { epoch } = this.#member.ring;
     if (!this.#member.node.probe.planted('layout-change-trusts-first-check')) this.#requireEmpty(reports);
     this.#mayDisagree = true;
@@ -112,7 +121,11 @@ export class LayoutChange {
     const { ring } = this.#member;
     const surveyed = unshardedDatabases(ring.topology).join();
     try {
-      if (this.#mayDisagree) await this.#survey();
+      if (this.#mayDisagree) {
+        // Look for copies in a second survey, because a leader with the old layout may start one during the first.
+        await this.#survey();
+        await this.#survey(NO_STAGED_COPY);
+      }
       await this.#edit((now) => {
         if (closureOf(now) === undefined) return undefined;
         this.#requireOwn(now);
@@ -144,17 +157,15 @@ export class LayoutChange {
     );
   }
 
-  /** Waits until every member reports that it uses this node's current topology, or a newer one. */
-  async #survey(needsNoHints = false): Promise<DatabaseReport[]> {
+  /** Waits until every member reports that it uses this node's current topology, or a newer one, and passes `check`. */
+  async #survey(check?: Check): Promise<DatabaseReport[]> {
     const { databases, peers, ring } = this.#member;
     const { epoch } = ring;
     const deadlineMs = this.#clock.monotonicMs() + STEP_MS;
     const problemOf = (report: DatabaseReport | NoReport): string | undefined => {
       if (typeof report === 'string') return NO_REPORT[report];
       if (report.epoch < epoch) return 'has not received the newest topology yet: try again';
-      return needsNoHints && report.hints > 0
-        ? 'holds undelivered writes: run torc converge, and try again'
-        : undefined;
+      return check?.(report);
     };
     for (; ; await sleep(this.#clock, RETRY_MS)) {
       const answers = [...(await databases.collect())];

@@ -12,10 +12,10 @@ const TIMEOUT_MS = 1000;
 
 export interface DatabaseSurveyParts extends Needs<'clock' | 'engine' | 'peers' | 'ring'> {
   readonly disk: Pick<Disk, 'freeBytes'>;
-  readonly leaders: Pick<LeaderRing, 'hintCount' | 'partitions' | 'trusted'>;
+  readonly leaders: Pick<LeaderRing, 'hasStagedCopy' | 'hintCount' | 'partitions' | 'trusted'>;
 }
 
-export type DatabaseReport = Pick<Databases, 'epoch' | 'hints' | 'stored'>;
+export type DatabaseReport = Pick<Databases, 'epoch' | 'hasStagedCopy' | 'hints' | 'stored'>;
 
 /** The reason why a member sent no report. With `too-old`, it runs a release without unsharded databases. */
 export type NoReport = 'unreachable' | 'not-ready' | 'too-old';
@@ -56,6 +56,6 @@ export class DatabaseSurvey {
       return refused('rebuilding', 'this node has not verified its data with its peers yet');
     const { epoch, buckets } = leaders.partitions;
     const stored = Array.from(buckets, (db) => storedDatabase(engine, db));
-    return { kind: 'databases', epoch, hints: leaders.hintCount, stored };
+    return { kind: 'databases', epoch, hints: leaders.hintCount, hasStagedCopy: leaders.hasStagedCopy, stored };
   }
 }

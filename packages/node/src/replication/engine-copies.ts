@@ -28,7 +28,7 @@ import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import type { Position } from '@torc/cluster/replication/position';
 import { EMPTY_COPY } from '@torc/cluster/replication/replica';
 import { copyKeys } from '@torc/storage/commit-log/entry';
-import type { EngineKey } from '@torc/storage/key';
+import { bucketAt, type EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
 import { RecordPutter } from '../store/record-putter.ts';
 import { Bookmarks } from './copies/bookmarks.ts';
@@ -176,6 +176,14 @@ export class EngineCopies implements Copies {
   onSplit(): void {
     this.#marks.split();
     this.#forgetLog();
+    this.onRangesChanged();
+  }
+
+  /**
+   * Call after keys were assigned to other partitions. Pending deletions of dropped partitions then use the new key
+   * ranges. The old ranges may include keys of a partition that this node keeps.
+   */
+  onRangesChanged(): void {
     this.#dropped.clear();
     this.#dropAll();
   }
@@ -242,7 +250,11 @@ export class EngineCopies implements Copies {
   }
 
   page(partition: number, from: Uint8Array | undefined, within?: readonly Range[]): Page | undefined {
-    return this.#records.page(partition, within ?? this.#partitions().rangesOf(partition), from);
+    const partitions = this.#partitions();
+    // `within` may predate a change of a database's layout. The follower deletes every record that a page's ranges
+    // cover and the page lacks, so the page must not cover a database that has left this partition.
+    const ranges = within?.filter((range) => partitions.spans(partition, bucketAt(range.from, 0)));
+    return this.#records.page(partition, ranges ?? partitions.rangesOf(partition), from);
   }
 
   /** Whether this node has stored replication state for the partition, even if its replica is incomplete. */

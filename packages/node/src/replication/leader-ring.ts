@@ -137,7 +137,7 @@ export class LeaderRing {
       ...parts,
       engine,
       split: (times, renumber) => this.#split(times, renumber),
-      onLayoutChange: () => this.#regroupHints(),
+      onLayoutChange: () => this.#onLayoutChange(),
     });
     this.copies = new EngineCopies(node, partitions);
     this.appends = new AppendBatches(engine.durableBatch);
@@ -190,6 +190,10 @@ export class LeaderRing {
   /** Whether ticks are paused because all peers are up, all local replicas have leaders, and no work is pending. */
   get isIdle(): boolean {
     return this.#ticker.isAsleep;
+  }
+
+  get hasStagedCopy(): boolean {
+    return this.#protocol.hasStagedCopy;
   }
 
   get hintCount(): number {
@@ -342,6 +346,11 @@ export class LeaderRing {
     this.recovery.damage.onSplit();
     this.#observer?.onSplit();
     this.#parts.probe.reached('doubling: replicas split');
+  }
+
+  #onLayoutChange(): void {
+    this.copies.onRangesChanged();
+    this.#regroupHints();
   }
 
   #regroupHints(): void {

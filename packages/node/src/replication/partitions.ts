@@ -76,7 +76,12 @@ export class Partitions {
    * was routed by a layout that the database no longer has.
    */
   admits(partition: number, db: number): boolean {
-    const first = this.#openFirsts[db];
+    return this.#openFirsts[db] !== undefined && this.spans(partition, db);
+  }
+
+  /** Whether the database's layout allows this partition to hold its keys. */
+  spans(partition: number, db: number): boolean {
+    const first = this.#firsts[db];
     return first !== undefined && (first === partition || !(isUnsharded(first) || isUnsharded(partition)));
   }
 

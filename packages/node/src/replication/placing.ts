@@ -11,7 +11,7 @@ import type { StoredPartition, Leadership } from '@torc/cluster/leadership';
 import { EMPTY_COPY, OLD_COPY, type Placement } from '@torc/cluster/replication/replica';
 import { NO_TERM } from '@torc/cluster/replication/term';
 import { isUnsharded } from '@torc/cluster/ring/partition-number';
-import { hasUnshardedClass, unshardedDatabases } from '@torc/cluster/topology/database-layout';
+import { hasUnshardedClass, layoutOf, unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { isUnanimous, type Topology } from '@torc/cluster/topology/topology';
 import { runAside } from '@torc/storage/run-aside';
 import type { Needs } from '../shared-parts.ts';
@@ -36,6 +36,8 @@ export class Placing {
   readonly #parts: PlacingParts;
   #looked: Topology;
   #placed: Topology | undefined;
+  /** The topology whose layout of databases the stored keys are known to follow. */
+  #laidOut: Topology;
   #old: { readonly topology: Topology; readonly records: OldRecords | undefined } | undefined;
   #isReading = false;
   #doublesAtMs: number | undefined;
@@ -49,6 +51,7 @@ export class Placing {
   constructor(parts: PlacingParts) {
     this.#parts = parts;
     this.#looked = parts.ring.topology;
+    this.#laidOut = this.#looked;
     this.partitions = new Partitions(this.#looked);
   }
 
@@ -172,6 +175,31 @@ export class Placing {
       leadership.place(partition, next, this.#based(partition, isAll ? UNMARKED : found), clock.monotonicMs());
     }
     this.#old = undefined;
+    this.#removeStrayKeys(leadership, copies);
+  }
+
+  /**
+   * A database is empty when its layout changes, but an outdated disk may still have its keys. Their deletion is not in
+   * the log of the partitions that they now belong to, so no catch-up would remove them. This rebuilds the local
+   * replicas of those partitions, and deletes the keys of the others.
+   */
+  #removeStrayKeys(leadership: Leadership, copies: EngineCopies): void {
+    const { engine, ring } = this.#parts;
+    const [before, now] = [this.#laidOut, this.#looked];
+    this.#laidOut = now;
+    // A ring of one member keeps its keys when the layout changes.
+    if (before.members.length === 1 || now.members.length === 1) return;
+    const stray = [...this.partitions.buckets].filter(
+      (db) => layoutOf(before, db) !== layoutOf(now, db) && engine.valueCount(db) > 0,
+    );
+    if (stray.length === 0) return;
+    for (const { partition, placement } of this.partitions.all()) {
+      if (!stray.some((db) => this.partitions.spans(partition, db))) continue;
+      const isOwn = copies.holds(partition) || placement.replicas.some(({ actor }) => actor === ring.actor);
+      const hasOther = placement.replicas.some(({ actor, counted }) => counted && actor !== ring.actor);
+      if (!isOwn) copies.drop(partition);
+      else if (hasOther) leadership.maintenance.discard(partition);
+    }
   }
 
   #based(partition: number, found: StoredPartition | undefined): StoredPartition | undefined {

@@ -21,5 +21,7 @@ export interface Databases extends Reply {
   readonly epoch: number;
   /** The number of hinted writes, to any database, that the sender has not delivered yet: u53. */
   readonly hints: number;
+  /** Whether the sender has received part of a full copy of a partition, and has not applied it yet. */
+  readonly hasStagedCopy: boolean;
   readonly stored: readonly StoredDatabase[];
 }

@@ -94,7 +94,7 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     served: [{ partition: 201, placement: 4, caughtUp: [1, 2] }],
   },
   'ask-databases': { kind: 'ask-databases', ...request },
-  databases: { kind: 'databases', ...reply, epoch: 12, hints: 0, stored: [{ db: 1, keys: 300, bytes: 65_536 }] },
+  databases: { kind: 'databases', ...reply, epoch: 12, hints: 0, hasStagedCopy: false, stored: [{ db: 1, keys: 300, bytes: 65_536 }] },
   publish: { kind: 'publish', stamp: STAMP, life: 0x1f2e3d4c, sequence: 9, body: asciiBytes('body') },
   'ask-subscribers': { kind: 'ask-subscribers', ...request, of: 'channel', pattern: asciiBytes('a*') },
   subscribers: { kind: 'subscribers', ...reply, body: asciiBytes('body') },

@@ -17,7 +17,7 @@ const RETRY_MS = 5000;
 const MAX_AT_ONCE = 16;
 
 interface Dropped {
-  /** The partition to delete. `undefined` if it has since been split; its halves then have their own queue entries. */
+  /** The partition to delete. `undefined` if its key ranges have since changed, and were queued again. */
   partition: number | undefined;
   readonly ranges: readonly KeyRange[];
 }
@@ -53,7 +53,7 @@ export class DroppedPartitions {
     if (!this.#isRunning) void runAside(this.#clock, this.#run());
   }
 
-  /** Empties the deletion queue after partitions have been split. Deletions that have already started still finish. */
+  /** Empties the deletion queue, because the partitions' key ranges have changed. No further range of it is deleted. */
   clear(): void {
     this.#dropped.splice(this.#begun);
     for (const dropped of this.#dropped) dropped.partition = undefined;

@@ -1,0 +1,116 @@
+/** Work that began under a database's old layout must not harm its keys under the new one. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { closureOf, type Layout, layoutOf } from '@torc/cluster/topology/database-layout';
+import { DatabaseApi } from '@torc/node/admin/database-api';
+import { GrowthApi } from '@torc/node/admin/growth-api';
+import { rangesIn } from '@torc/node/replication/copies/change-list';
+import { bucketAt } from '@torc/storage/key';
+import { commandBytes } from '@torc/wire/resp/command-bytes';
+import type { Reply } from '@torc/wire/resp/reply';
+import { smallRing } from '../../src/bugs/small-ring.ts';
+import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
+import type { SimMember } from '../../src/cluster/sim-member.ts';
+
+const DB = 1;
+const KEYS = Array.from({ length: 24 }, (_, n) => `key${n}`);
+const SET_ALL = ['MSET', ...KEYS.flatMap((key) => [key, 'value'])];
+
+async function newRing(): Promise<ClusterWorld> {
+  const shape = { racks: ['r', 'r', 'r', 'r', 'r'], partitionBits: 2, buckets: ['default', 'changing'] };
+  const { world } = smallRing(1, 'layout leftovers', shape);
+  await world.start();
+  await world.pass(2500);
+  return world;
+}
+
+/** Returns the result as JSON. */
+async function setLayout(world: ClusterWorld, layout: Layout): Promise<string> {
+  const at = world.members[0] as SimMember;
+  const api = new DatabaseApi(at.running, new GrowthApi(at.running, at.clock), at.clock);
+  return JSON.stringify(await world.settle(at.serve(() => api.setLayout([DB], layout), 20_000)));
+}
+
+async function changeLayout(world: ClusterWorld, layout: Layout): Promise<void> {
+  assert.doesNotMatch(await setLayout(world, layout), /refused/);
+  await world.pass(1500);
+}
+
+async function ask(world: ClusterWorld, command: string[], at = world.members[0]): Promise<Reply | undefined> {
+  const connection = (at as SimMember).connectRaw();
+  for (const words of [['SELECT', String(DB)], command]) connection.send(commandBytes(words));
+  await world.pass(2000);
+  return connection.received[1];
+}
+
+function keyCount({ running }: SimMember): number {
+  return running.node.engine.valueCount(DB);
+}
+
+function allCopies(world: ClusterWorld): number {
+  return world.members.reduce((sum, member) => sum + keyCount(member), 0);
+}
+
+test('the pending deletion of a moved partition spares a database that has become unsharded', async () => {
+  const world = await newRing();
+  const { promise: ended, resolve: resume } = Promise.withResolvers<void>();
+  for (const { running } of world.members) {
+    const { copies, partitions } = running.leaders;
+    // Deletions wait for this promise.
+    Object.defineProperty(running.node.engine.parts.dropping, 'ended', { value: ended });
+    for (const { partition } of partitions.all()) if (!copies.holds(partition)) copies.drop(partition);
+  }
+  await changeLayout(world, 'unsharded');
+  assert.equal(await ask(world, SET_ALL), 'OK');
+  resume();
+  await world.pass(3000);
+  assert.equal(allCopies(world), 3 * KEYS.length);
+});
+
+test('a catch-up that began earlier does not cover a database that has left the partition', async () => {
+  const world = await newRing();
+  const { leaders } = (world.members[0] as SimMember).running;
+  const ranges = leaders.partitions.rangesOf(0);
+  const covered = async (): Promise<number[]> => {
+    for (; ; await world.pass(5)) {
+      const page = leaders.copies.page(0, undefined, ranges);
+      if (page !== undefined) return rangesIn(page.changes).map(({ from }) => bucketAt(from, 0));
+    }
+  };
+  assert.deepEqual(await covered(), [0, DB]);
+  await changeLayout(world, 'unsharded');
+  assert.deepEqual(await covered(), [0]);
+});
+
+test('the database stays closed while a member has a partly received copy of a partition', async () => {
+  const world = await newRing();
+  let isCopying = true;
+  const get = (): boolean => isCopying && layoutOf(world.topology, DB) === 'unsharded';
+  Object.defineProperty((world.members[1] as SimMember).running.leaders, 'hasStagedCopy', { get });
+  assert.match(await setLayout(world, 'unsharded'), /a2 is receiving a copy.*stay closed/);
+  isCopying = false;
+  await changeLayout(world, 'unsharded');
+  assert.equal(closureOf(world.topology), undefined);
+});
+
+test('a disk from before the change loses its old keys, and its multi-key write reaches the new leaders', async () => {
+  const world = await newRing();
+  await changeLayout(world, 'unsharded');
+  await ask(world, ['MSET', ...KEYS.flatMap((key) => [`old-${key}`, 'value'])]);
+  const outdated = world.members.findLast((member) => keyCount(member) > 0) as SimMember;
+  const image = outdated.copyDisk();
+  assert.equal(await ask(world, ['DEL', ...KEYS.map((key) => `old-${key}`)]), KEYS.length);
+  await changeLayout(world, 'sharded');
+
+  outdated.crash('process');
+  outdated.restoreDisk(image);
+  const cut = world.network.isolate([outdated.host]);
+  await world.settle(outdated.start());
+  await world.pass(12_000);
+  assert.equal(layoutOf(outdated.running.ring.topology, DB), 'unsharded');
+  assert.equal(await ask(world, SET_ALL, outdated), 'OK');
+  cut.heal();
+  await world.pass(15_000);
+  assert.equal(await ask(world, ['EXISTS', ...KEYS]), KEYS.length);
+  assert.equal(allCopies(world), 3 * KEYS.length);
+});
