@@ -29,6 +29,11 @@ export interface ClusterOptions {
    * writes. Buckets that are not listed keep their defaults.
    */
   readonly buckets?: readonly BucketOptions[];
+  /**
+   * The numbers of the unsharded databases, in which a script may use any key. By default, all are sharded. A cluster
+   * that is reopened from a directory keeps its layout.
+   */
+  readonly unsharded?: readonly number[];
   /** Data centre names, assigned to the nodes round-robin. Default: a single data centre. */
   readonly dcs?: readonly string[];
   /** Timeout of a call in ms. Default: 5,000. */
@@ -186,11 +191,13 @@ export function cluster(options: ClusterOptions): Promise<Cluster> {
 }
 
 function expectedOf(
-  { directory, dcs = ['dc1'] }: ClusterOptions,
+  { directory, dcs = ['dc1'], unsharded = [] }: ClusterOptions,
   names: readonly string[],
   buckets: readonly Bucket[],
 ): Omit<Expected, 'node'> {
   if (dcs.length === 0) throw new TorcError('invalid', 'the option dcs must list at least one data centre');
+  if (unsharded.some((db) => !buckets.some((bucket) => bucket.db === db)))
+    throw new TorcError('invalid', 'the option unsharded must list database numbers from 0 to 15');
   const members = names.map((id, at) => {
     const dc = dcs[at % dcs.length] as string;
     return { id, host: id, rack: id, dc, weight: 1 };
@@ -200,7 +207,7 @@ function expectedOf(
   return {
     members,
     clusterId,
-    first: firstTopology(clusterId, members, { buckets, partitionBits: PARTITION_BITS }),
+    first: firstTopology(clusterId, members, { buckets, partitionBits: PARTITION_BITS, unsharded }),
     mayFound: true,
   };
 }
