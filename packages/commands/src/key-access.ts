@@ -5,6 +5,7 @@
 import { type Change, KEEP, WRITE } from '@torc/node/store/keyspace';
 import type { NextVersion, ReadView } from '@torc/node/store/views';
 import type { Call } from './call.ts';
+import { notify, notifyIfNew, reportsNewKeys } from './pubsub/notify.ts';
 
 export { KEEP, WRITE };
 
@@ -31,16 +32,21 @@ export function readKey(call: Call, arg: number, db: number = call.db): boolean 
   return found;
 }
 
-/** Counts a client's read as a hit or a miss in INFO. */
-export function countLookup({ server: { stats } }: Call, isHit: boolean): void {
+/** Counts a client's read of a key as a hit or a miss in INFO, and reports a miss as a keyspace event. */
+export function countLookup(call: Call, arg: number, isHit: boolean): void {
+  const { stats } = call.server;
   if (isHit) stats.keyspaceHits += 1;
-  else stats.keyspaceMisses += 1;
+  else {
+    stats.keyspaceMisses += 1;
+    // If the values were gathered from other nodes, those nodes have reported the misses.
+    if (call.reads === undefined) notify(call, 'keymiss', arg);
+  }
 }
 
 /** Like `readKey`, and counts a hit or a miss for INFO. */
 export function lookUpKey(call: Call, arg: number): boolean {
   const found = readKey(call, arg);
-  countLookup(call, found);
+  countLookup(call, arg, found);
   return found;
 }
 
@@ -59,13 +65,14 @@ export function copyValue(call: Call, arg: number): Uint8Array | undefined {
 /** Like `copyValue`, and counts a hit or a miss for INFO. */
 export function lookUpValue(call: Call, arg: number): Uint8Array | undefined {
   const value = copyValue(call, arg);
-  countLookup(call, value !== undefined);
+  countLookup(call, arg, value !== undefined);
   return value;
 }
 
 /** Writes the version in `call.next` to the key. */
 export function writeKey(call: Call, arg: number, db: number = call.db): void {
   const { args, next } = call;
+  if (reportsNewKeys(call) && !next.tombstone) notifyIfNew(call, arg, db);
   call.keyspace.write(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, next);
   waitForWrite(call);
 }
@@ -112,6 +119,7 @@ export function updateKey(call: Call, arg: number, decide: Decide): boolean {
   const wrote = call.keyspace.update(call.db, args.bytes, start, args.ends[arg] as number, decision, view);
   if (wrote) waitForWrite(call);
   else waitForRead(call);
+  if (wrote && !view.live) notify(call, 'new', arg);
   return wrote;
 }
 

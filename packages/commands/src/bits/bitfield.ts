@@ -2,7 +2,7 @@
 import { READ, WRITE } from '../acl/user.ts';
 import { type CommandArgs, isWord } from '../args.ts';
 import type { Call } from '../call.ts';
-import { copyValue } from '../key-access.ts';
+import { lookUpValue } from '../key-access.ts';
 import { notify } from '../pubsub/notify.ts';
 import type { Row } from '../table/row.ts';
 import { paddedCopy, readLength, rewrite } from '../values/rewrite.ts';
@@ -32,7 +32,7 @@ function runFields(call: Call, isReadOnly: boolean): void {
   if (typeof steps === 'string') return reply.error(steps);
   const length = bytesWritten(steps);
   const before = length === 0 ? 0 : readLength(call);
-  const value = length === 0 ? (copyValue(call, 1) ?? new Uint8Array(0)) : paddedCopy(call, Math.max(before, length));
+  const value = length === 0 ? (lookUpValue(call, 1) ?? new Uint8Array(0)) : paddedCopy(call, Math.max(before, length));
   const { answers, isChanged } = runSteps(value, steps);
   if (isChanged || length > before) {
     rewrite(call, value);

@@ -3,8 +3,8 @@ import { equalBytes } from '@torc/base/bytes';
 import type { EngineKey } from '@torc/storage/key';
 import { type CommandArgs, isWord, numbersAt, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { readKey, removeKey, writeKey } from '../key-access.ts';
-import { notify } from '../pubsub/notify.ts';
+import { lookUpKey, readKey, removeKey, writeKey } from '../key-access.ts';
+import { notify, reportsNewKeys } from '../pubsub/notify.ts';
 import { keyAt } from '../table/keys.ts';
 import { OK_REPLY, ONE_REPLY, type Row } from '../table/row.ts';
 
@@ -64,7 +64,7 @@ const copy: Row = {
     if (db === call.db && isSameKey(call, 1, 2)) {
       return reply.error('ERR source and destination objects are the same');
     }
-    if (!readKey(call, 1) || (!replaces && readKey(call, 2, db))) return reply.integer(0);
+    if (!lookUpKey(call, 1) || (!replaces && readKey(call, 2, db))) return reply.integer(0);
     copyKey(call, { arg: 1, db: call.db }, { arg: 2, db }, false);
     reply.integer(1);
   },
@@ -137,6 +137,8 @@ function copyKey(call: Call, from: Place, to: Place, removes: boolean): boolean 
   const value = view.bytes.slice(view.valueStart, view.valueEnd);
   const { expiresAtMs } = view;
   next.value(value, 0, value.length, expiresAtMs).fromStored(value.length);
+  // As in Redis, the destination counts as a new key even if it replaces a value.
+  if (reportsNewKeys(call) && readKey(call, to.arg, to.db)) notify(call, 'new', to.arg, to.db);
   writeKey(call, to.arg, to.db);
   if (removes) {
     const verb = from.db === to.db ? 'rename' : 'move';

@@ -1,10 +1,11 @@
 /** Reports a command's changes as keyspace notifications. */
-import { eventMessages, type KeyEvent } from '@torc/node/pubsub/keyspace-events';
+import { eventMessages, type KeyEvent, NEW_KEYS } from '@torc/node/pubsub/keyspace-events';
+import { ReadView } from '@torc/node/store/views';
 import type { Call } from '../call.ts';
 
 /**
- * Reports that the key in argument `arg` was changed. Call it after the write. A write that is stored as a hint has no
- * event, because only the leader decides later whether it takes effect.
+ * Reports an event of the key in argument `arg`. A command that runs without a leader has no events, because only the
+ * leader decides later whether its writes take effect.
  */
 export function notify(call: Call, event: KeyEvent, arg: number, db: number = call.db): void {
   if (call.node.broker.eventClasses !== 0 && !call.keyspace.mayBeStale) addEvent(call, event, arg, db);
@@ -14,6 +15,18 @@ export function notify(call: Call, event: KeyEvent, arg: number, db: number = ca
 export function notifySet(call: Call, arg: number, expiresAtMs = 0): void {
   notify(call, 'set', arg);
   if (expiresAtMs !== 0) notify(call, 'expire', arg);
+}
+
+/** Whether the event `new` is enabled. */
+export function reportsNewKeys({ node }: Call): boolean {
+  return (node.broker.eventClasses & NEW_KEYS) !== 0;
+}
+
+/** Reports the event `new` if the key has no value. Call it just before a value is written. It keeps `call.view`. */
+export function notifyIfNew(call: Call, arg: number, db: number = call.db): void {
+  const { bytes, starts, ends } = call.args;
+  if (!call.keyspace.read(db, bytes, starts[arg] as number, ends[arg] as number, new ReadView()))
+    notify(call, 'new', arg, db);
 }
 
 function addEvent({ args, node, session }: Call, event: KeyEvent, arg: number, db: number): void {

@@ -10,7 +10,7 @@
  * Nested commands, such as those of a transaction, share the outbox of their session.
  */
 import { Refusal } from '@torc/base/errors';
-import type { Broker } from '@torc/node/pubsub/broker';
+import { type Broker, MAX_HELD_EVENT_BYTES } from '@torc/node/pubsub/broker';
 import { heldBytesOf, type Message } from '@torc/node/pubsub/message';
 
 /** Limit on the messages of one command or transaction. Published in `docs/reference/limits.md`. */
@@ -34,6 +34,9 @@ export class Outbox {
   /** The approximate memory of the messages, which exceeds their encoded size. */
   messageBytes = 0;
   #entries: Entry[] = [];
+  #eventBytes = 0;
+  /** The number of events that were dropped because the command had too many. */
+  #droppedEvents = 0;
 
   /** Adds a message. Throws a `Refusal` if the command has published too much. */
   publish(message: Message): void {
@@ -49,6 +52,7 @@ export class Outbox {
     other.#requireRoom(this.messageBytes);
     for (const { message, isEvent } of this.#entries)
       other.#add(message, isEvent, keepsSteps ? message.step : other.step);
+    other.#droppedEvents += this.#droppedEvents;
   }
 
   /** Adds messages that were accepted earlier, by a leader or before their reply had to wait. */
@@ -64,14 +68,19 @@ export class Outbox {
   truncate(size: number): void {
     if (size >= this.size) return;
     for (const { message, isEvent } of this.#entries.splice(size)) {
-      if (!isEvent) this.messageBytes -= heldBytesOf(message);
+      if (isEvent) this.#eventBytes -= heldBytesOf(message);
+      else this.messageBytes -= heldBytesOf(message);
     }
+    if (this.#eventBytes === 0) this.#droppedEvents = 0;
     this.size = size;
   }
 
   /** Moves the keyspace events to the broker, which publishes them when `batch` is committed. */
   sendEvents(broker: Broker, batch: number): void {
-    if (!this.#entries.some(({ isEvent }) => isEvent)) return;
+    if (this.#eventBytes === 0) return;
+    broker.counts.droppedEvents += this.#droppedEvents;
+    this.#droppedEvents = 0;
+    this.#eventBytes = 0;
     for (const { message, isEvent } of this.#entries) if (isEvent) broker.publishEvent(batch, message);
     this.#entries = this.#entries.filter(({ isEvent }) => !isEvent);
     this.size = this.#entries.length;
@@ -80,9 +89,7 @@ export class Outbox {
   /** Empties the outbox, and returns its messages. Call it after `execute`. */
   take(): SentMessage[] {
     const messages = this.#entries.filter(({ isEvent }) => !isEvent).map(({ message }) => message);
-    this.#entries = [];
-    this.messageBytes = 0;
-    this.size = 0;
+    this.truncate(0);
     return messages;
   }
 
@@ -93,8 +100,13 @@ export class Outbox {
   }
 
   #add(message: Message, isEvent: boolean, step: number = this.step): void {
+    if (isEvent && this.#eventBytes >= MAX_HELD_EVENT_BYTES) {
+      this.#droppedEvents += 1;
+      return;
+    }
     const { kind, channel, payload } = message;
     this.size = this.#entries.push({ message: { kind, channel, payload, step }, isEvent });
-    if (!isEvent) this.messageBytes += heldBytesOf(message);
+    if (isEvent) this.#eventBytes += heldBytesOf(message);
+    else this.messageBytes += heldBytesOf(message);
   }
 }

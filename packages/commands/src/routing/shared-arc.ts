@@ -9,7 +9,7 @@ export const CROSS_SLOT =
   "CROSSSLOT Keys in request don't hash to the same slot: give them the same hash tag, or use an unsharded database";
 
 export const OTHER_PLACES =
-  'CROSSSLOT an unsharded database is stored apart from all others, so one command or transaction cannot use both';
+  'CROSSSLOT an unsharded database is stored apart from all others, so one command or transaction cannot use both: keep its keys in one database';
 
 /** The error reply for a database that does not exist, or whose layout is changing. */
 export function unroutable(leaders: LeaderApi, db: number): string {

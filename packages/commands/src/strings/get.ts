@@ -41,7 +41,7 @@ const getdel: Row = {
       return WRITE;
     });
     if (old !== undefined) notify(call, 'del', 1);
-    countLookup(call, old !== undefined);
+    countLookup(call, 1, old !== undefined);
     if (old === undefined) reply.null();
     else reply.bulk(old, 0, old.length);
   },

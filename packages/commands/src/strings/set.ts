@@ -3,7 +3,7 @@ import { CONDITIONS } from '@torc/base/ports/transport';
 import { READ, WRITE as WRITE_ACCESS } from '../acl/user.ts';
 import { hasWord, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { countLookup, KEEP, readKey, updateKey, WRITE, writeArg } from '../key-access.ts';
+import { KEEP, lookUpValue, readKey, updateKey, WRITE, writeArg } from '../key-access.ts';
 import { notifySet } from '../pubsub/notify.ts';
 import { OK_REPLY, ONE_REPLY, type Row } from '../table/row.ts';
 import { badExpiry, type ExpiryOption, expiryTime } from '../values/expiry.ts';
@@ -55,9 +55,8 @@ function perform(call: Call, expiresAtMs: number): void {
   // As in Redis, a malformed digest is an error only if it would be compared: the key exists, and NX is not given.
   const isMalformed = comparison !== undefined && hasBadDigest(comparison, args, operandArg);
   if (isMalformed && condition !== 'absent' && readKey(call, 1)) return reply.error(BAD_DIGEST);
-  let old: Uint8Array | undefined;
+  const old = answersOld ? lookUpValue(call, 1) : undefined;
   const wrote = updateKey(call, 1, (current, next) => {
-    old = answersOld && current.live ? current.bytes.slice(current.valueStart, current.valueEnd) : undefined;
     if (condition !== undefined && current.live !== (condition === 'present')) return KEEP;
     if (comparison !== undefined && !satisfies(current, comparison, args, operandArg)) return KEEP;
     const kept = current.live ? current.expiresAtMs : 0;
@@ -65,7 +64,6 @@ function perform(call: Call, expiresAtMs: number): void {
     return WRITE;
   });
   if (wrote) notifySet(call, 1, expiresAtMs);
-  if (answersOld) countLookup(call, old !== undefined);
   if (old !== undefined) reply.bulk(old, 0, old.length);
   else if (wrote && !answersOld) reply.ok();
   else reply.null();
@@ -132,15 +130,10 @@ const getset: Row = {
   summary: 'Sets a key, removes its expiry and returns the old value.',
   syntax: 'key value',
   run(call): void {
-    const { args, reply } = call;
-    let old: Uint8Array | undefined;
-    updateKey(call, 1, (current, next) => {
-      old = current.live ? current.bytes.slice(current.valueStart, current.valueEnd) : undefined;
-      next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, 0);
-      return WRITE;
-    });
+    const { reply } = call;
+    const old = lookUpValue(call, 1);
+    writeArg(call, 1, 2);
     notifySet(call, 1);
-    countLookup(call, old !== undefined);
     if (old === undefined) reply.null();
     else reply.bulk(old, 0, old.length);
   },

@@ -10,7 +10,7 @@ import { SKEW_MS } from '@torc/node/peers/receive-message';
 import { argText, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { waitForWrite } from '../key-access.ts';
-import { notifySet } from '../pubsub/notify.ts';
+import { notifyIfNew, notifySet, reportsNewKeys } from '../pubsub/notify.ts';
 import { askedMet, possibleLevelOf } from '../routing/levels.ts';
 import type { Row } from '../table/row.ts';
 import { expiryOption, expiryTime } from '../values/expiry.ts';
@@ -38,6 +38,7 @@ export const torcPut: Row = {
     if ('problem' in options) return reply.error(options.problem);
     const { context, expiresAtMs, id } = options;
     next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, expiresAtMs).named(id);
+    if (reportsNewKeys(call)) notifyIfNew(call, 1);
     keyspace.write(db, args.bytes, args.starts[1] as number, args.ends[1] as number, next, context);
     waitForWrite(call);
     notifySet(call, 1, expiresAtMs);

@@ -12,8 +12,11 @@ import { CommitQueue } from './commit-queue.ts';
 import type { Message } from './message.ts';
 import { Subscriptions, type TopicQuery } from './subscriptions.ts';
 
-/** Limit on the keyspace events that wait for a commit. Published in `docs/reference/limits.md`. */
-const MAX_HELD_EVENT_BYTES = 64 * 1024 * 1024;
+/**
+ * Limit on the keyspace events that wait for a commit, and on those of one command. Published in
+ * `docs/reference/limits.md`.
+ */
+export const MAX_HELD_EVENT_BYTES: number = 64 * 1024 * 1024;
 
 /** The broker's interface to the other members of a ring. */
 export interface RingBroker {

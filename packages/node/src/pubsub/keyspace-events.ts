@@ -3,10 +3,10 @@ import { asciiBytes } from '@torc/base/bytes';
 import type { Message } from './message.ts';
 
 /**
- * The letters of the setting, in the order in which Redis prints them. Each stands for the bit flag at its index, so
- * new letters go at the end. `e` (evicted) and the letters of types that Torc lacks are accepted and have no events.
+ * The letters of the setting, in the order in which Redis prints them. Each stands for the bit flag at its index, which
+ * members exchange. `e` (evicted) and the letters of types that Torc lacks are accepted and have no events.
  */
-const LETTERS = 'g$lshzxetdKE';
+const LETTERS = 'g$lshzxetdnKEm';
 
 function flagOf(letter: string): number {
   return 1 << LETTERS.indexOf(letter);
@@ -14,7 +14,10 @@ function flagOf(letter: string): number {
 
 const [KEYSPACE, KEYEVENT] = [flagOf('K'), flagOf('E')];
 /** The classes that the letter `A` stands for. */
-const ALL = KEYSPACE - 1;
+const ALL = flagOf('n') - 1;
+
+/** The flag of the event `new`. Commands test it, because that event needs an additional read. */
+export const NEW_KEYS: number = flagOf('n');
 
 /** Maps each event to the letter of its class. */
 const EVENTS = {
@@ -33,6 +36,8 @@ const EVENTS = {
   setbit: '$',
   setrange: '$',
   expired: 'x',
+  keymiss: 'm',
+  new: 'n',
 } as const;
 
 export type KeyEvent = keyof typeof EVENTS;
@@ -40,13 +45,12 @@ export type KeyEvent = keyof typeof EVENTS;
 /** Parses the setting into bit flags. A string result says why the setting is invalid. */
 export function parseEventClasses(text: string): number | string {
   if (/[^Ag$lshzxetdKEmn]/.test(text)) return "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
-  if (/[mn]/.test(text)) return "Torc does not send the event classes 'm' (key miss) and 'n' (new key)";
   return Array.from(text).reduce((classes, letter) => classes | (letter === 'A' ? ALL : flagOf(letter)), 0);
 }
 
 export function eventClassesText(classes: number): string {
   const text = Array.from(LETTERS, (letter) => ((classes & flagOf(letter)) === 0 ? '' : letter)).join('');
-  return (classes & ALL) === ALL ? `A${text.slice(LETTERS.indexOf('K'))}` : text;
+  return (classes & ALL) === ALL ? `A${text.slice(LETTERS.indexOf('n'))}` : text;
 }
 
 /** Returns the messages that report an event under the setting `classes`: none, one or two. They do not keep `key`. */
@@ -61,7 +65,7 @@ export function eventMessages(classes: number, event: KeyEvent, db: number, key:
     messages.push({ kind: 'channel', channel, payload: asciiBytes(event) });
   }
   if ((classes & KEYEVENT) !== 0) {
-    messages.push({ kind: 'channel', channel: asciiBytes(`__keyevent@${db}__:${event}`), payload: key.slice() });
+    messages.push({ kind: 'channel', channel: asciiBytes(`__keyevent@${db}__:${event}`), payload: new Uint8Array(key) });
   }
   return messages;
 }

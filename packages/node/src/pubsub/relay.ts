@@ -34,11 +34,6 @@ export class Relay implements RingBroker {
   readonly #incoming: IncomingQueue;
   readonly #reported = new Map<number, Counts>();
   readonly #lastBatches = new Map<number, Pick<Publish, 'life' | 'sequence'>>();
-  /**
-   * Peers that lacked pub/sub when this node last reached them. A member that this node has not reached since it
-   * started is not listed: it has no reachable subscribers, so it must not make pub/sub unavailable.
-   */
-  readonly #outdated = new Set<number>();
 
   constructor(parts: RelayParts) {
     const { broker, peers, ring } = parts;
@@ -55,8 +50,10 @@ export class Relay implements RingBroker {
     broker.ring = this;
   }
 
+  /** A member that has not been connected since this node started has no reachable subscribers, and does not count. */
   get outdatedMember(): string | undefined {
-    return this.#outdated.size === 0 ? undefined : this.#parts.ring.nameOf(Math.min(...this.#outdated));
+    const actor = this.#parts.peers.knownFeatures.lacking(PUBSUB)[0];
+    return actor === undefined ? undefined : this.#parts.ring.nameOf(actor);
   }
 
   send(message: Message): void {
@@ -109,11 +106,7 @@ export class Relay implements RingBroker {
 
   #forgetRemoved(): void {
     const { others } = this.#parts.ring;
-    for (const peer of [...this.#outdated, ...this.#lastBatches.keys()]) {
-      if (others.includes(peer)) continue;
-      this.#outdated.delete(peer);
-      this.#lastBatches.delete(peer);
-    }
+    for (const peer of this.#lastBatches.keys()) if (!others.includes(peer)) this.#lastBatches.delete(peer);
   }
 
   #answer({ of: kind, pattern, names }: AskSubscribers): Answer {
@@ -137,9 +130,7 @@ export class Relay implements RingBroker {
 
   #onReached(peer: number): void {
     const { broker, clock, peers } = this.#parts;
-    if (!peers.hasFeature(peer, PUBSUB)) return void this.#outdated.add(peer);
-    this.#outdated.delete(peer);
-    if (broker.eventClassesVersion > 0) void runAside(clock, this.#sendSetting([peer]));
+    if (broker.eventClassesVersion > 0 && peers.hasFeature(peer, PUBSUB)) void runAside(clock, this.#sendSetting([peer]));
   }
 
   #sendSetting(to: readonly number[]): Promise<unknown> {

@@ -163,7 +163,6 @@ test('a command beyond a limit subscribes to nothing and publishes nothing', asy
     [`PSUBSCRIBE ${'*'.repeat(1025)}`, /pattern may have at most 1024 bytes/],
     [`PSUBSCRIBE ${many(16_385, 1)}`, /too many patterns/],
     [`SSUBSCRIBE ${many(257, 65_536)}`, /too many subscriptions/],
-    ['CONFIG SET notify-keyspace-events Em', /does not send the event classes/],
   ] as const;
   for (const [command, expected] of refusals) {
     client.send(command);
@@ -176,4 +175,15 @@ test('a command beyond a limit subscribes to nothing and publishes nothing', asy
   await world.scheduler.runFor(10);
   assert.match(client.replies.pop() ?? '', /may publish at most 20971520 bytes/);
   assert.equal(counts.published, 2);
+});
+
+test('the events of one command are bounded, and the surplus is counted', async () => {
+  const world = await RespWorld.open();
+  const client = new PlainClient(world);
+  const source = "local k = string.rep('k', 60000) for i = 1, 600 do redis.call('GET', k) end return 1";
+  client.send('CONFIG SET notify-keyspace-events KEm', `EVAL ${source.replaceAll(' ', '\t')} 0`);
+  await world.scheduler.runUntil(() => client.replies.length === 2, 70_000);
+  assert.deepEqual(client.replies, ['OK', '1']);
+  const { droppedEvents, published } = world.node.broker.counts;
+  assert.deepEqual([published + droppedEvents, Math.round((published * 60_000) / MIB)], [1200, 64]);
 });

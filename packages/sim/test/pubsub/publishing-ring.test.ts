@@ -72,6 +72,16 @@ test('a restarted node learns the subscriber counts and the event classes, and a
   assert.equal(await ask(ring, third, 'CONFIG GET notify-keyspace-events'), 'notify-keyspace-events xE');
 });
 
+test('a member that starts for the first time gets the event classes', async () => {
+  const ring = newRing();
+  const [first, , late] = ring.nodes;
+  await ring.world.start([late.id]);
+  await ask(ring, first, 'CONFIG SET notify-keyspace-events Ex');
+  await ring.world.settle(late.start());
+  await ring.world.pass(1000);
+  assert.equal(await ask(ring, late, 'CONFIG GET notify-keyspace-events'), 'notify-keyspace-events xE');
+});
+
 test('one subscription hears each expired key of the ring once', async () => {
   const ring = newRing();
   const [first, second] = ring.nodes;

@@ -96,6 +96,7 @@ async function compareChannelRules(admin: Judge, context: ScriptContext): Promis
 }
 
 const WRITES = STREAMED.filter(({ writes }) => writes);
+const READS = STREAMED.filter(({ flags }) => flags.includes('readonly'));
 
 export const KEYSPACE_EVENTS: Script = {
   name: 'keyspace events',
@@ -103,16 +104,16 @@ export const KEYSPACE_EVENTS: Script = {
     using writer = await Judge.open(context);
     using subscriber = await Judge.open(context);
     const setting = 'notify-keyspace-events';
-    for (const classes of ['', 'AKE', 'Kg$', 'xE', 'g$lshzxetdK', 'E', 'q', 'Eg$']) {
+    for (const classes of ['', 'AKE', 'Kg$', 'xE', 'g$lshzxetdK', 'E', 'q', 'mEnK$', 'Am', 'Eg$']) {
       await same(writer, `CONFIG SET ${setting} ${classes || "''"}; CONFIG GET ${setting}`);
     }
-    await same(writer, `FLUSHALL; CONFIG SET ${setting} KEg$`);
+    await same(writer, `FLUSHALL; CONFIG SET ${setting} KEg$mn`);
     await sameOutput(subscriber, 'PSUBSCRIBE __key*');
     const random = new Seeded(context.protocol);
     const seen = new Set<string>();
-    for (let count = 0; count < 700; count += 1) {
-      const command =
-        count % 8 === 0 ? ['SET', random.pick(KEYS), '1', 'EX', '9000'] : makeCommand(random.pick(WRITES), random);
+    for (let count = 0; count < 900; count += 1) {
+      const kind = random.pick(count % 4 === 1 ? READS : WRITES);
+      const command = count % 8 === 0 ? ['SET', random.pick(KEYS), '1', 'EX', '9000'] : makeCommand(kind, random);
       const { torc, redis } = await writer.both(...command);
       const [ours, theirs] = await Promise.all([
         untilPong(subscriber.pair.torc, []),
@@ -120,12 +121,14 @@ export const KEYSPACE_EVENTS: Script = {
       ]);
       // If a BITFIELD step overflows, the value may still grow. Torc counts that as a change, and Redis does not.
       const hasOverflowed = torc.parts.some((part) => part.kind === '_' || part.text === undefined);
+      // Redis may look a key up before it finds that an argument is invalid.
+      const compared = (events: string[]): string[] => events.filter((e) => torc.kind !== '-' || !/keymiss/.test(e));
       if (line(torc) === line(redis) && !hasOverflowed)
-        assert.deepEqual(ours, theirs, JSON.stringify(command.map(String)));
+        assert.deepEqual(compared(ours), compared(theirs), JSON.stringify(command.map(String)));
       else await writer.same('FLUSHALL');
       for (const event of ours) seen.add(/__keyevent@\d+__:(\w+)/.exec(event)?.[1] ?? 'keyspace');
     }
-    assert.ok(seen.size >= 14, [...seen].join());
+    assert.ok(seen.size >= 16, [...seen].join());
     await same(writer, `FLUSHALL; CONFIG SET ${setting} Ex; SET brief 1 PX 1`);
     const [ours, theirs] = await Promise.all([subscriber.pair.torc.send([], 1), subscriber.pair.redis.send([], 1)]);
     assert.deepEqual(ours.map(line), theirs.map(line));
