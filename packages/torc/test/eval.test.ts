@@ -38,5 +38,11 @@ test('in an unsharded database of an in-process cluster, a script may use keys o
   t.after(() => ring.close());
   const source = "return redis.call('INCR', KEYS[1]) + redis.call('INCR', KEYS[2])";
   await assert.rejects(ring.store.eval(source, { keys: ['a', 'b'] }), /same slot/);
-  assert.equal(await ring.node(2).bucket('db1').eval(source, { keys: ['a', 'b'] }), 2);
+  assert.equal(
+    await ring
+      .node(2)
+      .bucket('db1')
+      .eval(source, { keys: ['a', 'b'] }),
+    2,
+  );
 });

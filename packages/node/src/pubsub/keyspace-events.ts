@@ -65,7 +65,11 @@ export function eventMessages(classes: number, event: KeyEvent, db: number, key:
     messages.push({ kind: 'channel', channel, payload: asciiBytes(event) });
   }
   if ((classes & KEYEVENT) !== 0) {
-    messages.push({ kind: 'channel', channel: asciiBytes(`__keyevent@${db}__:${event}`), payload: new Uint8Array(key) });
+    messages.push({
+      kind: 'channel',
+      channel: asciiBytes(`__keyevent@${db}__:${event}`),
+      payload: new Uint8Array(key),
+    });
   }
   return messages;
 }

@@ -130,7 +130,8 @@ export class Relay implements RingBroker {
 
   #onReached(peer: number): void {
     const { broker, clock, peers } = this.#parts;
-    if (broker.eventClassesVersion > 0 && peers.hasFeature(peer, PUBSUB)) void runAside(clock, this.#sendSetting([peer]));
+    if (broker.eventClassesVersion > 0 && peers.hasFeature(peer, PUBSUB))
+      void runAside(clock, this.#sendSetting([peer]));
   }
 
   #sendSetting(to: readonly number[]): Promise<unknown> {

@@ -53,7 +53,8 @@ function allCopies(world: ClusterWorld): number {
 
 test('the pending deletion of a moved partition spares a database that has become unsharded', async () => {
   const world = await newRing();
-  const { promise: ended, resolve: resume } = Promise.withResolvers<void>();
+  let resume = (): void => {};
+  const ended = new Promise<void>((resolve) => (resume = resolve));
   for (const { running } of world.members) {
     const { copies, partitions } = running.leaders;
     // Deletions wait for this promise.

@@ -131,7 +131,7 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     ...reply,
     epoch: u53,
     hints: u53,
-    hasStagedCopy: flag,
+    hasStagedCopy: fc.boolean(),
     stored: few(fields({ db: u16, keys: u53, bytes: u53 })),
   }),
   publish: fields({ kind: only('publish'), stamp: u53, life: u32, sequence: u53, body: bytes }),
