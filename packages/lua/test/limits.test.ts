@@ -100,8 +100,9 @@ it('a measurement of the heap discounts small garbage, but neither live data nor
 
 describe('a slow operation spends steps in proportion', () => {
   const sparse = 'local t = {1, [2] = 1} for i = 2, 40 do t[2^i] = 1 end';
-  const operations = ['#t', 'table.getn(t)', 'unpack(t, 1, 1)', 'string.len(0.1)', '0.1 .. ""', 'cjson.encode(0.1)'];
-  for (const operation of operations) {
+  const lengths = ['#t', 'table.getn(t)', 'unpack(t, 1, 1)'];
+  const conversions = ['string.len(0.1)', '0.1 .. ""', 'cjson.encode(0.1)'];
+  for (const operation of [...lengths, ...conversions, 'string.find("", "[a]" .. i)']) {
     const source = `${sparse} for i = 1, 1000 do local result = ${operation} end`;
     it(operation, () => assertEndsAt('steps', source, { maxSteps: 25_000 }));
   }

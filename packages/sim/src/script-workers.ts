@@ -57,8 +57,10 @@ export class SimScriptWorkers implements ScriptWorkers {
   #replay(invocation: Invocation, replies: readonly Uint8Array[]): CommandRequest | ScriptEnd | undefined {
     const left = replies.values();
     let unanswered: CommandRequest | undefined;
+    // A script may change its KEYS and ARGV, so each replay needs its own.
+    const fresh = { ...invocation, keys: [...invocation.keys], args: [...invocation.args] };
     try {
-      return (this.#interpreter ??= new Interpreter()).runToEnd(invocation, {
+      return (this.#interpreter ??= new Interpreter()).runToEnd(fresh, {
         serve(request): Uint8Array {
           const reply = left.next().value;
           if (reply !== undefined) return reply;

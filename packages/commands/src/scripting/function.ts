@@ -13,6 +13,7 @@ import type { Container, Subcommand } from '../table/row.ts';
 import { sourceAt } from './invocation.ts';
 import type { LibraryEntry } from './libraries-document.ts';
 import { isFlushMode, kill } from './script.ts';
+import type { RunningFunction } from './scripts.ts';
 
 const ON_ALL_SHARDS = ['request_policy:all_shards', 'response_policy:all_succeeded'];
 
@@ -61,6 +62,12 @@ export const functionCommand: Container = {
       complexity: 'O(N)',
       syntax: '[LIBRARYNAME library-name-pattern] [WITHCODE]',
       run: list,
+    },
+    stats: {
+      flags: ['noscript', 'allow_busy'],
+      tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
+      summary: 'Returns the function that has been running longest on this node, and counts libraries and functions.',
+      run: stats,
     },
     kill,
   },
@@ -126,4 +133,19 @@ function describe({ name, source, functions }: LibraryEntry, withCode: boolean):
     })),
     library_code: withCode ? latin1Bytes(source) : undefined,
   };
+}
+
+function stats({ reply, server: { clock, scripts } }: Call): void {
+  const [running] = scripts.runningFunctions;
+  const { all } = scripts.libraries;
+  const functionCount = all.reduce((count, { functions }) => count + functions.length, 0);
+  reply.value({
+    running_script: running === undefined ? null : describeRunning(running, clock.monotonicMs()),
+    engines: { LUA: { libraries_count: all.length, functions_count: functionCount } },
+  });
+}
+
+function describeRunning({ args, beganMs }: RunningFunction, nowMs: number): ReplyValue {
+  const command = Array.from({ length: args.count }, (_, arg) => args.bytes.subarray(args.starts[arg], args.ends[arg]));
+  return { name: argText(args, 1), command, duration_ms: Math.floor(nowMs - beganMs) };
 }

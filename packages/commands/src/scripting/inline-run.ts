@@ -26,7 +26,9 @@ export function runInline(call: Call, command: ScriptCommand): void {
     allowance.check(0, false);
     runResolved(call, resolveScript(call, command), allowance);
   } catch (error) {
-    throw error instanceof LimitError ? overLimit(error.message) : error;
+    if (!(error instanceof LimitError)) throw error;
+    // A worker has a far larger stack.
+    throw error.limit === 'depth' && allowance.mayMove ? RUNS_LONG : overLimit(error.message);
   } finally {
     allowance.charge(interpreter.work - workBefore);
   }

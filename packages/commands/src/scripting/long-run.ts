@@ -108,13 +108,15 @@ export class LongRun {
   /** Runs the script whose arguments are in `call`, and appends its reply. If it throws, its writes are dropped. */
   async script(command: ScriptCommand): Promise<void> {
     const { call } = this;
-    const { workers } = call.server.scripts;
+    const { runningFunctions, workers } = call.server.scripts;
     assert(workers !== undefined, 'only a node with workers runs long scripts');
     const script = resolveScript(call, command);
     const commands = new ScriptCommands(call, script.isReadOnly);
     const rollBack = this.#hold.savepoint();
     const worker = workers.start(invocationOf(call, script));
     this.#worker = worker;
+    const running = { args: call.args, beganMs: call.server.clock.monotonicMs() };
+    if (script.functionName !== undefined) runningFunctions.add(running);
     try {
       const reply = await this.#serve(worker, commands);
       call.reply.reserveValues(reply.length);
@@ -125,6 +127,7 @@ export class LongRun {
       throw error;
     } finally {
       this.#waitBatch = Math.max(this.#waitBatch, call.waitBatch);
+      runningFunctions.delete(running);
       worker.stop();
       commands.close();
     }

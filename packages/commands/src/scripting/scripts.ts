@@ -4,6 +4,7 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { KeyHolds } from '@torc/node/store/key-holds';
 import type { ScriptAction } from '@torc/wire/peer/script-messages';
 import type { Catalog } from '../acl/catalog.ts';
+import type { CommandArgs } from '../args.ts';
 import { CommandAborted } from '../errors.ts';
 import { Callers } from './callers.ts';
 import { Libraries } from './libraries.ts';
@@ -24,6 +25,12 @@ export interface ScriptsParts {
   readonly libraries?: Libraries | undefined;
 }
 
+/** A call of FCALL that is running in a worker. */
+export interface RunningFunction {
+  readonly args: CommandArgs;
+  readonly beganMs: number;
+}
+
 /** The methods that compile a program throw a `CommandAborted` if it is invalid. */
 export class Scripts {
   readonly cache: ScriptCache = new ScriptCache();
@@ -31,6 +38,8 @@ export class Scripts {
   readonly callers: Callers;
   readonly time: ScriptTime;
   readonly workers: ScriptWorkers | undefined;
+  /** In the order in which the calls began. */
+  readonly runningFunctions: Set<RunningFunction> = new Set();
   readonly #holds: KeyHolds;
   #interpreter: Interpreter | undefined;
 

@@ -4,14 +4,15 @@ import { assert } from '@torc/base/assert';
 import type { Invocation, ScriptHost } from '@torc/commands/scripting/lua/bridge';
 import { Interpreter } from '@torc/commands/scripting/lua/interpreter';
 import { lowerThreadPriority } from '../process/thread-priority.ts';
+import { heapGauge } from './heap-gauge.ts';
 import type { ThreadSettings } from './script-threads.ts';
 
 lowerThreadPriority();
 
 const port = parentPort;
 assert(port !== null, 'this module runs in a worker');
-const { replies, signal } = workerData as ThreadSettings;
-const interpreter = new Interpreter();
+const { maxDepth, replies, signal } = workerData as ThreadSettings;
+const interpreter = new Interpreter({ maxDepth, measureHeap: heapGauge() });
 
 const host: ScriptHost = {
   serve(request): Uint8Array {

@@ -20,7 +20,12 @@ const IDLE_MS = 30_000;
 /** A backstop for the interpreter's own memory limit, which counts estimated sizes. */
 const HEAP_MIB = 512;
 
+/** The stack of a thread, and the interpreter's depth limit for it: about 20,000 calls, as in Redis. */
+const STACK_MIB = 64;
+const MAX_DEPTH = 200_000;
+
 export interface ThreadSettings {
+  readonly maxDepth: number;
   /** The port on which the replies to the script's commands arrive. */
   readonly replies: MessagePort;
   /** Its only element is set to 1 when a reply has been posted. */
@@ -77,12 +82,12 @@ class Thread {
 
   constructor() {
     const { port1, port2 } = new MessageChannel();
-    const workerData: ThreadSettings = { replies: port2, signal: this.#signal };
+    const workerData: ThreadSettings = { maxDepth: MAX_DEPTH, replies: port2, signal: this.#signal };
     this.#replies = port1;
     this.#worker = new Worker(new URL(moduleBeside(import.meta.url, 'script-thread-entry')), {
       workerData,
       transferList: [port2],
-      resourceLimits: { maxOldGenerationSizeMb: HEAP_MIB },
+      resourceLimits: { maxOldGenerationSizeMb: HEAP_MIB, stackSizeMb: STACK_MIB },
     });
     this.#worker.on('message', (step: Step) => this.#onStep(step));
     this.#worker.on('error', (error: unknown) => this.#fail(error instanceof Error ? error.message : String(error)));

@@ -68,6 +68,15 @@ test("another client's PING stays fast during scripts that never end or exceed a
   assert.deepEqual([await ask(node, 'EVAL', long, '0'), await ask(node, 'EVAL', long, '0')], ['500', '1000']);
 });
 
+test('a script may recurse deeply, and create more garbage than the memory limit', options, async () => {
+  await using node = await TorcProcess.start();
+  const recursion =
+    "redis.call('INCR', 'n') local function f(n) return n == 0 and 0 or 1 + f(n - 1) end return f(15000)";
+  assert.deepEqual([await ask(node, 'EVAL', recursion, '0'), await ask(node, 'GET', 'n')], ['15000', '1']);
+  const garbage = "local s for i = 1, 2e5 do s = ('x'):rep(1000) .. i end return #s";
+  assert.equal(await ask(node, 'EVAL', garbage, '0'), '1006');
+});
+
 test('libraries are durable, and reach a node that was down', options, async () => {
   const library = (name: string): string =>
     `#!lua name=${name}\nredis.register_function('${name}', function() return 7 end)`;

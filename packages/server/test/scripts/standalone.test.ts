@@ -47,6 +47,11 @@ for (const always of [[], ['script-runs-long']]) {
       assert.equal(exists, '1');
     });
 
+    test('a script may change its arguments', async () => {
+      const script = evalOf("local key = table.remove(KEYS) redis.call('SET', key, 1) return key", 'a', 'b');
+      assert.deepEqual(await ask(await RespWorld.open(options), script, 'EXISTS b'), ['b', '1']);
+    });
+
     test('keys on disk cause neither a Lua error nor a second write', async () => {
       const engine = { blockBytes: 256 };
       const world = await RespWorld.open({ always: [...always, 'read-on-the-pool'], engine });
@@ -137,4 +142,44 @@ test('many short scripts in one transaction move it to a worker', async () => {
   const replies = await ask(world, 'MULTI', ...Array<string>(300).fill(script), 'EXEC', 'GET n');
   assert.equal(replies.at(-1), '300');
   assert.equal(world.probe.counts.get('script: runs in a worker'), 1);
+});
+
+/** Loads a library. Its spaces become tabs, as in `evalOf`. */
+async function loadLibrary(world: RespWorld, body: string, name = 'lib'): Promise<string> {
+  const source = `#!lua\tname=${name}\n${body}`.replaceAll(' ', '\t');
+  return (await ask(world, `FUNCTION LOAD ${source}`)).join();
+}
+
+test('FUNCTION STATS shows a function while it runs', async () => {
+  const world = await RespWorld.open();
+  await loadLibrary(world, "redis.register_function('spin', function() while true do end end)");
+  await started(world, 'FCALL spin 1 k v');
+  const [running] = await ask(world, 'FUNCTION STATS', 'FUNCTION KILL');
+  assert.match(running ?? '', /name\W+spin\W+command\W+FCALL\W+spin\W+1\W+k\W+v\W+duration_ms\W+\d{3,4}\W+engines/);
+  assert.doesNotMatch((await ask(world, 'FUNCTION STATS')).join(), /spin/);
+});
+
+test('a library whose descriptions are too large is refused', async () => {
+  const body = `local text = ('x'):rep(2^20) for i = 1, 1000 do
+    redis.register_function{function_name = 'f' .. i, callback = type, description = text} end`;
+  assert.match(await loadLibrary(await RespWorld.open(), body), /ERR Error registering functions: .*memory/);
+});
+
+test('a library with a very long name is refused', async () => {
+  const reply = await loadLibrary(await RespWorld.open(), "redis.register_function('f', type)", 'n'.repeat(257));
+  assert.match(reply, /at most 256 characters/);
+});
+
+test('a library that no longer registers a function does not run as a script', async () => {
+  const world = await RespWorld.open();
+  await ask(world, evalOf('math.randomseed(0)'));
+  const body = `if math.random(1e6) == 170829 then redis.register_function('f', type)
+    else pcall(redis.call, 'SET', 'k', 'v') end`;
+  assert.equal(await loadLibrary(world, body), 'lib');
+  assert.match((await ask(world, 'FCALL f 0', 'EXISTS k')).join(), /Function not found\W*,0$/);
+});
+
+test('a script that would take too long to compile is refused', async () => {
+  const [reply] = await ask(await RespWorld.open(), evalOf(`return {${'1,'.repeat(40_000)}}`));
+  assert.match(reply ?? '', /ERR Error compiling script .*memory/);
 });

@@ -18,18 +18,16 @@ import { ResultWriter } from './result-writer.ts';
 import { libraryName, ProgramError, scriptFlags, withoutShebang } from './shebang.ts';
 
 /**
- * The limits on a program's source and on the body of a library. Both are processed on the main thread, which they must
- * not block for long. Published in `docs/reference/limits.md`.
+ * The limits on a program's source, on its compiled size and on the body of a library. Programs are compiled on the
+ * main thread, which they must not block for long. Published in `docs/reference/limits.md`.
  */
 export const MAX_SOURCE_BYTES: number = 256 * 1024;
+const COMPILE_BUDGET: Budget = { maxMemoryBytes: 8 * 1024 * 1024 };
 const LIBRARY_BUDGET: Budget = { maxSteps: 1_000_000, maxMemoryBytes: 4 * 1024 * 1024 };
 
-/**
- * Compiled programs are kept until their sources total this size, since they take many times the memory of their
- * sources. The oldest are then dropped, and compiled again when needed.
- */
-const COMPILED_SOURCE_BYTES = 2 * 1024 * 1024;
-const ENTRY_BYTES = 256;
+/** The estimated memory of all compiled programs. Beyond it, the oldest are dropped, and compiled again when needed. */
+const MAX_COMPILED_BYTES = 64 * 1024 * 1024;
+const ENTRY_BYTES = 2048;
 
 /** The approximate cost of compiling. */
 const STEPS_PER_SOURCE_BYTE = 5;
@@ -52,9 +50,11 @@ export class Interpreter {
   #compiledBytes = 0;
   /** Collects the functions of a library while its body runs. */
   #registered: Map<string, Registration> | undefined;
-  readonly #budget: Budget = { onCheckpoint: () => this.#state.host?.checkpoint(this.#machine.runtime.steps) };
+  readonly #budget: Budget;
 
-  constructor() {
+  /** A thread that runs nothing but scripts can allow them more, through `limits`. */
+  constructor(limits: Pick<Budget, 'maxDepth' | 'measureHeap'> = {}) {
+    this.#budget = { ...limits, onCheckpoint: () => this.#state.host?.checkpoint(this.#machine.runtime.steps) };
     const library = this.#machine.defineLibrary('redis', {
       ...redisLibrary(this.#state),
       register_function: (args, runtime) => {
@@ -122,6 +122,8 @@ export class Interpreter {
     const { program, functionName, keys, args } = invocation;
     const { script } = this.#compile(program, functionName !== undefined);
     const called = functionName === undefined ? undefined : this.#runLibrary(script).get(functionName.toLowerCase());
+    // The body may depend on `math.random`, and so register other functions than it did when the library was loaded.
+    if (functionName !== undefined && called === undefined) throw new LuaError('Function not found');
     this.#state.host = host;
     this.#state.protocol = 2;
     if (called !== undefined) {
@@ -156,7 +158,7 @@ export class Interpreter {
     const compiled = isLibrary ? this.#compileLibrary(source) : this.#compileScript(source);
     this.#compiledBytes += compiled.sizeBytes;
     for (const [oldest, { sizeBytes }] of this.#compiled) {
-      if (this.#compiledBytes <= COMPILED_SOURCE_BYTES) break;
+      if (this.#compiledBytes <= MAX_COMPILED_BYTES) break;
       this.#compiled.delete(oldest);
       this.#compiledBytes -= sizeBytes;
     }
@@ -166,19 +168,21 @@ export class Interpreter {
 
   #compileScript(source: string): Compiled {
     const flags = scriptFlags(source);
-    const compile = (): Script => this.#machine.compile(withoutShebang(source), 'user_script');
+    const compile = (): Script => this.#machine.compile(withoutShebang(source), 'user_script', COMPILE_BUDGET);
     const script = checked('Error compiling script (new function)', compile);
-    return { script, sizeBytes: ENTRY_BYTES + source.length, flags, functions: undefined };
+    return { script, sizeBytes: ENTRY_BYTES + this.#machine.runtime.allocatedBytes, flags, functions: undefined };
   }
 
   #compileLibrary(source: string): Compiled {
     libraryName(source);
-    const compile = (): Script => this.#machine.compile(withoutShebang(source), 'user_function');
+    const compile = (): Script => this.#machine.compile(withoutShebang(source), 'user_function', COMPILE_BUDGET);
     const script = checked('Error compiling function', compile);
+    const codeBytes = this.#machine.runtime.allocatedBytes;
     const registered = checked('Error registering functions', () => this.#runLibrary(script));
     if (registered.size === 0) throw new ProgramError('ERR No functions registered');
     const functions = new Map([...registered].map(([key, { callback: _, ...info }]) => [key, info]));
-    return { script, sizeBytes: ENTRY_BYTES + source.length, flags: undefined, functions };
+    const sizeBytes = ENTRY_BYTES + codeBytes + this.#machine.runtime.allocatedBytes;
+    return { script, sizeBytes, flags: undefined, functions };
   }
 }
 

@@ -16,6 +16,12 @@ export const SCRIPT_FLAGS: readonly string[] = [
 /** The maximum length of a word that an error reply quotes. */
 const SHOWN_CHARS = 128;
 
+/**
+ * A deleted library's name is kept forever, and counts against the size of all libraries. Published in
+ * `docs/reference/limits.md`.
+ */
+const MAX_NAME_CHARS = 256;
+
 /** An invalid program. The message is the error reply. */
 export class ProgramError extends Error {
   override readonly name = 'ProgramError';
@@ -50,6 +56,8 @@ export function libraryName(source: string): string {
   }
   if (name === undefined) throw new ProgramError('ERR Library name was not given');
   if (!isValidName(name)) throw new ProgramError(`ERR ${INVALID_NAME}`);
+  if (name.length > MAX_NAME_CHARS)
+    throw new ProgramError(`ERR a library's name may have at most ${MAX_NAME_CHARS} characters`);
   if (engine.toLowerCase() !== '#!lua') throw new ProgramError(`ERR Engine '${shown(engine.slice(2))}' not found`);
   return name;
 }

@@ -16,6 +16,7 @@ export type Item =
 
 const MAX_CACHED_PATTERNS = 64;
 const MAX_CACHED_LENGTH = 128;
+const REFILL_STEPS = 200 * MAX_CACHED_PATTERNS;
 const ITEM_BYTES = 64;
 const SET_BYTES = 512;
 
@@ -40,7 +41,10 @@ const CLASSES: ReadonlyMap<string, ByteSet> = new Map(
   ]),
 );
 
-/** Keeps recently compiled short patterns. The steps spent do not depend on whether a pattern was cached. */
+/**
+ * Keeps recently compiled short patterns. The steps spent do not depend on whether a pattern was cached, except that a
+ * run that overflows the cache pays for filling it.
+ */
 export class PatternCache {
   readonly #patterns = new Map<string, readonly Item[]>();
 
@@ -50,7 +54,10 @@ export class PatternCache {
     let items = this.#patterns.get(pattern);
     if (items === undefined) {
       items = compilePattern(pattern, undefined);
-      if (this.#patterns.size >= MAX_CACHED_PATTERNS) this.#patterns.clear();
+      if (this.#patterns.size >= MAX_CACHED_PATTERNS) {
+        this.#patterns.clear();
+        meter.spend(REFILL_STEPS);
+      }
       // The key is a copy, because a substring would keep its whole parent string in memory.
       this.#patterns.set(pattern.split('').join(''), items);
     }

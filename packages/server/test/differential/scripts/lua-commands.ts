@@ -175,6 +175,7 @@ function compareFunctions(judge: Judge): Promise<void> {
     ['FUNCTION', 'LIST', 'LIBRARYNAME', 'sm*', 'WITHCODE'],
     ['FUNCTION', 'LIST', 'LIBRARYNAME'],
     ['FUNCTION', 'LIST', 'ALL'],
+    ['FUNCTION', 'STATS'],
     ['FUNCTION', 'DELETE', 'compared'],
     ['FUNCTION', 'DELETE', 'compared'],
     ['FUNCTION', 'LIST'],
